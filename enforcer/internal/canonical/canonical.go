@@ -21,6 +21,14 @@ type Received struct {
 // A malformed escape in the path is an error. The path then contains it as plain text, for
 // front ends that also accept decoded paths.
 func (r *Received) Describe(h *request.HTTP) (query Query, err error) {
+	if query, ok := r.describePlain(h); ok {
+		return query, nil
+	}
+	return r.describeAny(h)
+}
+
+// describeAny is Describe for all spellings.
+func (r *Received) describeAny(h *request.HTTP) (query Query, err error) {
 	_, path, rest := split(r.Target)
 	if r.Target != "" {
 		path = cmp.Or(path, "/")
