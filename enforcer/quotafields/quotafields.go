@@ -5,6 +5,7 @@ package quotafields
 
 import (
 	"strconv"
+	"unsafe"
 
 	"github.com/dunglas/httpsfv"
 
@@ -23,6 +24,7 @@ type Writer struct {
 
 	quotas request.PerQuota[quota]
 	fields []Field
+	text   []byte // the last value of RateLimit
 }
 
 // quota has the cached parts of a quota: the values of RateLimit-Policy and X-RateLimit-Limit,
@@ -41,28 +43,33 @@ const neverWait = limit.Day
 // Of returns the fields for an answer. They describe the limit that decided it. If there is no
 // such limit, or the client is unlimited, Of returns no fields. The result is valid until the
 // next call.
-func (w *Writer) Of(ans *request.Answer) []Field {
-	v := &ans.Verdict
+func (w *Writer) Of(ans *request.Answer) []Field { return w.write(&ans.Verdict, false) }
+
+// Borrow is like Of, but allocates no memory. The next call also overwrites the bytes of the
+// values, so copy them before it.
+func (w *Writer) Borrow(ans *request.Answer) []Field { return w.write(&ans.Verdict, true) }
+
+func (w *Writer) write(v *request.Verdict, borrow bool) []Field {
 	if v.Quota == nil || v.Quota.Requests == limit.MaxAmount {
 		return nil
 	}
-	wait := WaitSeconds(v)
 	q := w.quotas.Of(v.Quota, describe)
+	state, remaining, wait := w.state(q.name, v, borrow)
 	fields := w.fields[:0]
 	if q.policy != "" {
 		fields = append(fields, Field{"RateLimit-Policy", q.policy})
 	}
 	if q.name != "" && v.Remaining <= maxInteger {
-		fields = append(fields, Field{"RateLimit", q.state(int64(v.Remaining), wait)})
+		fields = append(fields, Field{"RateLimit", state})
 	}
-	if after, ok := RetryAfter(v); ok {
-		fields = append(fields, Field{"Retry-After", after})
+	if v.Denied {
+		fields = append(fields, Field{"Retry-After", wait})
 	}
 	if !w.OmitXRateLimit {
 		fields = append(fields,
 			Field{"X-RateLimit-Limit", q.limit},
-			Field{"X-RateLimit-Remaining", strconv.FormatInt(int64(v.Remaining), 10)},
-			Field{"X-RateLimit-Reset", strconv.FormatInt(wait, 10)})
+			Field{"X-RateLimit-Remaining", remaining},
+			Field{"X-RateLimit-Reset", wait})
 	}
 	w.fields = fields
 	return fields
@@ -70,13 +77,22 @@ func (w *Writer) Of(ans *request.Answer) []Field {
 
 // state returns the value of RateLimit: the available quota (a), and the window in seconds in
 // which the client can use it (w). Clients of drafts before 12 read the same numbers as r and t.
-func (q *quota) state(remaining, wait int64) string {
-	b := make([]byte, 0, 128)
-	b = strconv.AppendInt(append(append(b, q.name...), ";a="...), remaining, 10)
-	b = strconv.AppendInt(append(b, ";w="...), max(1, wait), 10) // the draft requires at least 1
-	b = strconv.AppendInt(append(b, ";r="...), remaining, 10)
-	b = strconv.AppendInt(append(b, ";t="...), wait, 10)
-	return string(b)
+// The results remaining and wait are these two parts of the value.
+func (w *Writer) state(name string, v *request.Verdict, borrow bool) (value, remaining, wait string) {
+	seconds := WaitSeconds(v)
+	b := append(append(w.text[:0], name...), ";a="...)
+	from := len(b)
+	b = strconv.AppendInt(b, int64(v.Remaining), 10)
+	to := len(b)
+	b = strconv.AppendInt(append(b, ";w="...), max(1, seconds), 10) // the draft requires at least 1
+	b = append(append(append(b, ";r="...), b[from:to]...), ";t="...)
+	w.text = strconv.AppendInt(b, seconds, 10)
+	if borrow {
+		value = unsafe.String(unsafe.SliceData(w.text), len(w.text))
+	} else {
+		value = string(w.text)
+	}
+	return value, value[from:to], value[len(b):]
 }
 
 func describe(q *request.Quota) quota {

@@ -111,6 +111,9 @@ func TestFields(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if diff := cmp.Diff(tc.want, writer.Borrow(&request.Answer{Verdict: tc.verdict})); diff != "" {
+				t.Errorf("borrowed fields (-want +got):\n%s", diff)
+			}
 			got := writer.Of(&request.Answer{Verdict: tc.verdict})
 			if diff := cmp.Diff(tc.want, got); diff != "" {
 				t.Errorf("fields (-want +got):\n%s", diff)
@@ -123,6 +126,26 @@ func TestFields(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// Front ends send the values after the Writer has gone on to another request.
+func TestValuesSurviveTheNextCall(t *testing.T) {
+	quota := request.Quota{Policy: "shop", Limit: "per-client", Requests: 10, Burst: 10, Per: limit.Second}
+	var writer quotafields.Writer
+	first := writer.Of(&request.Answer{Verdict: request.Verdict{Quota: &quota, Remaining: 3}})[1]
+	writer.Borrow(&request.Answer{Verdict: request.Verdict{Quota: &quota, Remaining: 2}})
+	if want := `"shop/per-client";a=3;w=1;r=3;t=0`; first.Value != want {
+		t.Errorf("the first value is now %s, want %s", first.Value, want)
+	}
+}
+
+func TestBorrowAllocatesNothing(t *testing.T) {
+	quota := request.Quota{Policy: "shop", Limit: "per-client", Requests: 5000, Burst: 5000, Per: limit.Hour}
+	ans := request.Answer{Verdict: request.Verdict{Quota: &quota, Remaining: 4000, ResetAfter: limit.Hour}}
+	var writer quotafields.Writer
+	if n := testing.AllocsPerRun(100, func() { writer.Borrow(&ans) }); n != 0 {
+		t.Errorf("%v allocations", n)
 	}
 }
 
