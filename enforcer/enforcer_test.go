@@ -32,6 +32,7 @@ const patience = 20 * time.Second
 type running struct {
 	t testing.TB
 	enforcer.Addresses
+	inline   func() *enforcer.Inline
 	options  enforcer.Options // for a restart
 	stopping func()           // asks it to stop; it answers calls until stop
 	stop     func() error     // stops it and returns the result of Run
@@ -69,7 +70,7 @@ func launch(t testing.TB, o enforcer.Options) *running {
 	e.AnswerUntil(noticed)
 	done := make(chan error, 1)
 	go func() { done <- e.Run(ctx) }()
-	r := &running{t: t, options: o, Addresses: e.Addresses(), stopping: cancel}
+	r := &running{t: t, options: o, Addresses: e.Addresses(), inline: e.Inline, stopping: cancel}
 	r.stop = func() error {
 		cancel()
 		notice()

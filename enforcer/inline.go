@@ -17,7 +17,7 @@ import (
 type Inline struct {
 	observed
 	opened  *atomic.Bool
-	observe func(outcome string, took time.Duration)
+	observe func(outcome string, took time.Duration) // nil without an admin port, which serves the metrics
 }
 
 // InlineCall is one request of the proxy, and its answer. Call Reset before you use it again.
@@ -72,7 +72,9 @@ func (p *Inline) Decide(c *InlineCall, w lease.Waiter) (waits bool, err error) {
 		return waits, err
 	}
 	p.record(&c.Request, &c.Answer)
-	p.observe(c.Answer.Outcome.String(), p.clock.Now().Sub(c.began).Duration())
+	if p.observe != nil {
+		p.observe(c.Answer.Outcome.String(), p.clock.Now().Sub(c.began).Duration())
+	}
 	return false, nil
 }
 

@@ -90,3 +90,11 @@ func TestInlineChargesTheRealCost(t *testing.T) {
 		t.Errorf("%d left, want 1000 - 300 - 1", got)
 	}
 }
+
+func TestInlineHasMetricsWithAnAdminPort(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "web.yaml")
+	writePolicy(t, path, inlinePolicy)
+	r := start(t, enforcer.Options{Node: "envoy", Policies: path})
+	call(t, r.inline(), "/chat", 0)
+	r.hasMetric(`sluice_request_duration_seconds_count{frontend="envoy",outcome="admitted"} 1`)
+}

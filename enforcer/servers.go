@@ -51,7 +51,11 @@ func (e *Enforcer) serve() error {
 		return err
 	}
 	e.newInline = func() *Inline {
-		return &Inline{observed: i.decider("envoy"), opened: &e.opened, observe: i.latency.Observer("envoy")}
+		p := &Inline{observed: i.decider("envoy"), opened: &e.opened}
+		if e.listeners.admin != nil {
+			p.observe = i.latency.Observer("envoy")
+		}
+		return p
 	}
 	e.limits = newLimitsService(holder{i.decider("client")}, i.latency.Observer("client"))
 	e.rls = e.newRLS(i)

@@ -200,13 +200,18 @@ func NewLatency(r prometheus.Registerer) (*Latency, error) {
 // Observer returns the Observe function of a front end. It creates the metric of each outcome
 // beforehand, so that an observation needs no lookup by labels.
 func (l *Latency) Observer(frontend string) func(outcome string, took time.Duration) {
-	byOutcome := map[string]prometheus.Observer{}
-	for _, outcome := range []string{"admitted", "denied", "not_limited", "invalid"} {
-		byOutcome[outcome] = l.seconds.WithLabelValues(frontend, outcome)
-	}
+	of := func(outcome string) prometheus.Observer { return l.seconds.WithLabelValues(frontend, outcome) }
+	admitted, denied, notLimited, invalid := of("admitted"), of("denied"), of("not_limited"), of("invalid")
 	return func(outcome string, took time.Duration) {
-		if o, ok := byOutcome[outcome]; ok {
-			o.Observe(took.Seconds())
+		switch outcome {
+		case "admitted":
+			admitted.Observe(took.Seconds())
+		case "denied":
+			denied.Observe(took.Seconds())
+		case "not_limited":
+			notLimited.Observe(took.Seconds())
+		case "invalid":
+			invalid.Observe(took.Seconds())
 		}
 	}
 }
