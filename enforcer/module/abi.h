@@ -30,6 +30,7 @@ CALLBACK(const void *, get_most_specific_route_config)(void *filter);
 CALLBACK(size_t, http_get_headers_size)(void *filter, int set);
 CALLBACK(bool, http_get_headers)(void *filter, int set, field *out);
 CALLBACK(bool, http_get_header)(void *filter, int set, text name, text *value, size_t index, size_t *count);
+CALLBACK(bool, http_add_header)(void *filter, int set, text name, text value);
 CALLBACK(bool, http_set_header)(void *filter, int set, text name, text value);
 CALLBACK(bool, http_get_metadata_number)(void *filter, int source, text space, text key, double *value);
 CALLBACK(bool, http_filter_get_attribute_string)(void *filter, int attribute, text *value);
@@ -59,7 +60,7 @@ typedef struct {
   field fields[max_fields];
   text body;
   char *more;              // memory of an answer that is too long for room, or null
-  char room[1024];
+  char room[640];          // with more, a stream is too large for the quick path of glibc's malloc
 } stream;
 
 // received is a request as Envoy has received it. Its memory is valid only during the call.

@@ -3,6 +3,7 @@ package main
 import (
 	"iter"
 	"net/http"
+	"runtime/cgo"
 	"strings"
 	"unsafe"
 
@@ -27,6 +28,26 @@ type call struct {
 	writer quotafields.Writer
 	body   []byte
 	waiter waiter
+
+	settings lastHandle[settings]
+	route    lastHandle[routeSettings]
+}
+
+// lastHandle caches the value of one handle. Go never uses the number of a handle again.
+type lastHandle[T any] struct {
+	handle cgo.Handle
+	value  *T
+}
+
+// of returns the value of a handle, or nil for 0.
+func (l *lastHandle[T]) of(h cgo.Handle) *T {
+	if h == 0 {
+		return nil
+	}
+	if h != l.handle {
+		l.handle, l.value = h, h.Value().(*T)
+	}
+	return l.value
 }
 
 // headers are the fields of a request, with names in lower case, as Envoy has them.
@@ -128,7 +149,7 @@ func (c *call) decide(p *enforcer.Inline, w lease.Waiter) decision {
 // answer returns the fields for the client and, for a denial, the body. They are valid until the call
 // is used again.
 func (c *call) answer(d decision) (fields []quotafields.Field, body []byte) {
-	fields = c.writer.Of(&c.Answer)
+	fields = c.writer.Borrow(&c.Answer)
 	if d != denied {
 		return fields, nil
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"net/http"
+	"runtime/cgo"
 	"strings"
 	"testing"
 
@@ -92,5 +93,18 @@ func TestTheResponseHasTheCost(t *testing.T) {
 	h.end(10, true)
 	if d := asked(s, nil, "/chat").decide(e, nil); d != admitted {
 		t.Errorf("after the first one has cost 10, the second gets %d", d)
+	}
+}
+
+func TestACallFollowsTheSettingsOfEachRequest(t *testing.T) {
+	shop, models := &routeSettings{Domain: "shop"}, &routeSettings{Domain: "models"}
+	handles := map[*routeSettings]cgo.Handle{shop: cgo.NewHandle(shop), models: cgo.NewHandle(models)}
+	defer handles[shop].Delete()
+	defer handles[models].Delete()
+	var c call
+	for i, want := range []*routeSettings{nil, shop, shop, nil, models, shop} {
+		if got := c.route.of(handles[want]); got != want {
+			t.Errorf("request %d has the settings %v, want %v", i+1, got, want)
+		}
 	}
 }

@@ -107,22 +107,18 @@ func sluiceRemoveRoute(settings C.uintptr_t) { cgo.Handle(settings).Delete() }
 
 //export sluiceDecide
 func sluiceDecide(r *C.received, s *C.stream) (result C.int) {
-	config := cgo.Handle(r.settings).Value().(*settings)
+	c := calls.Get().(*call)
+	config := c.settings.of(cgo.Handle(r.settings))
 	defer recoverTo(&result, config, s)
 	p := host.current.Load()
 	if p == nil || !p.Ready() {
-		return undecided(config, s)
+		return finish(c, p, config, failed, s)
 	}
-	var route *routeSettings
-	if r.route != 0 {
-		route = cgo.Handle(r.route).Value().(*routeSettings)
-	}
-	c := calls.Get().(*call)
 	c.reset()
 	for _, f := range unsafe.Slice(r.fields, int(r.n)) {
 		c.addHeader(stringOf(f.name), stringOf(f.value))
 	}
-	c.describe(config, route, stringOf(r.client))
+	c.describe(config, c.route.of(cgo.Handle(r.route)), stringOf(r.client))
 	c.waiter.prepare()
 	d := c.decide(p, &c.waiter)
 	if d == waits {
@@ -230,7 +226,7 @@ func recoverTo(result *C.int, config *settings, s *C.stream) {
 	*result = undecided(config, s)
 }
 
-// write copies an answer into memory of C, with the names of fields in lower case.
+// write copies an answer into memory of C. Envoy converts the names of fields to lower case.
 func write(s *C.stream, status int, fields []quotafields.Field, body []byte) {
 	size := len(body)
 	for _, f := range fields {
@@ -250,22 +246,10 @@ func write(s *C.stream, status int, fields []quotafields.Field, body []byte) {
 	}
 	s.status, s.n = C.uint32_t(status), 0
 	for _, f := range fields[:min(len(fields), len(s.fields))] {
-		s.fields[s.n] = C.field{name: put(lower(f.Name)), value: put(f.Value)}
+		s.fields[s.n] = C.field{name: put(f.Name), value: put(f.Value)}
 		s.n++
 	}
 	s.body = put(unsafe.String(unsafe.SliceData(body), len(body)))
-}
-
-// lowered has the names of all fields in lower case, as HTTP/2 needs them.
-var lowered sync.Map
-
-func lower(name string) string {
-	if l, ok := lowered.Load(name); ok {
-		return l.(string)
-	}
-	l := strings.ToLower(name)
-	lowered.Store(name, l)
-	return l
 }
 
 //export sluiceEnd
@@ -297,3 +281,8 @@ func costOf(filter unsafe.Pointer, c *cost) (cost int64, known bool) {
 	cost, err := strconv.ParseInt(strings.TrimSpace(stringOf(value)), 10, 64)
 	return cost, err == nil
 }
+
+// sluiceYield begins a new time slice, see renew_time_slice in hooks.c.
+//
+//export sluiceYield
+func sluiceYield() { runtime.Gosched() }

@@ -1,10 +1,18 @@
 // The functions that Envoy calls. A call from C into Go takes about a microsecond, so a request makes
 // one: to decide. Only few requests make more, when they wait or when something ends with them.
+#include <stdatomic.h>
 #include <stdlib.h>
+#include <strings.h>
+#include <time.h>
 #include "abi.h"
 #include "_cgo_export.h"
 
 #define TEXT(literal) (text){literal, sizeof literal - 1}
+
+enum { usual = 64 }; // number of header fields that fit on the stack
+
+// any_route is set when the first route has its own settings. Until then, requests do not look for them.
+static atomic_bool any_route;
 
 HOOK(const char *, program_init)(void) { return "v0.2.0"; }
 
@@ -27,6 +35,7 @@ HOOK(void, http_filter_config_destroy)(const void *config) {
 HOOK(const void *, http_filter_per_route_config_new)(text name, text config) {
   uintptr_t settings = sluiceConfigureRoute(config);
   if (!settings) return NULL;
+  any_route = true;
   filter_config *c = calloc(1, sizeof *c);
   c->settings = settings;
   return c;
@@ -34,6 +43,21 @@ HOOK(const void *, http_filter_per_route_config_new)(text name, text config) {
 HOOK(void, http_filter_per_route_config_destroy)(const void *config) {
   sluiceRemoveRoute(((const filter_config *)config)->settings);
   free((void *)config);
+}
+
+// renew_time_slice lets a busy thread yield to Go's scheduler before its time slice of 10 ms ends.
+// For Go, all calls of one thread are one goroutine that never pauses. After the time slice, Go's monitor
+// (sysmon) would wake thousands of times a second to preempt it. That costs 3 % of a core.
+static void renew_time_slice(void) {
+  enum { every_us = 8000, min_requests = 8 }; // a thread is busy if it serves more requests in this time
+  static _Thread_local struct { int64_t began_us; int requests; } slice;
+  if (++slice.requests < min_requests) return;
+  struct timespec t;
+  clock_gettime(CLOCK_MONOTONIC, &t);
+  int64_t now_us = t.tv_sec * 1000000 + t.tv_nsec / 1000;
+  if (now_us - slice.began_us < every_us) return;
+  if (slice.requests > min_requests) sluiceYield();
+  slice.began_us = now_us, slice.requests = 0;
 }
 
 HOOK(const void *, http_filter_new)(const void *config, void *filter) {
@@ -47,6 +71,7 @@ HOOK(void, http_filter_destroy)(stream *s) {
   if (s->held) sluiceEnd(NULL, s);
   free(s->more);
   free(s);
+  renew_time_slice();
 }
 
 static void count(void *filter, size_t counter) {
@@ -68,10 +93,9 @@ static int act(void *filter, stream *s, int decision) {
 }
 
 HOOK(int, http_filter_request_headers)(void *filter, stream *s, bool end) {
-  enum { usual = 64 };
   field some[usual], *fields = some;
   received r = {.filter = filter, .settings = s->config->settings};
-  const filter_config *route = envoy_dynamic_module_callback_get_most_specific_route_config(filter);
+  const filter_config *route = any_route ? envoy_dynamic_module_callback_get_most_specific_route_config(filter) : NULL;
   if (route) r.route = route->settings;
   r.n = envoy_dynamic_module_callback_http_get_headers_size(filter, request_headers);
   if (r.n > usual && !(fields = malloc(r.n * sizeof *fields))) return go_on;
@@ -93,9 +117,29 @@ HOOK(void, http_filter_scheduled)(void *filter, stream *s, uint64_t event) {
     envoy_dynamic_module_callback_http_filter_continue_decoding(filter);
 }
 
-HOOK(int, http_filter_response_headers)(void *filter, stream *s, bool end) {
+static bool has_field(const field *fields, size_t n, text name) {
+  for (size_t i = 0; i < n; i++)
+    if (fields[i].name.length == name.length && !strncasecmp(fields[i].name.at, name.at, name.length)) return true;
+  return false;
+}
+
+// all_new reports whether it is certain that the response has no field of the answer.
+static bool all_new(void *filter, const stream *s) {
+  field present[usual];
+  size_t n = envoy_dynamic_module_callback_http_get_headers_size(filter, response_headers);
+  if (n > usual || !envoy_dynamic_module_callback_http_get_headers(filter, response_headers, present)) return false;
   for (size_t i = 0; i < s->n; i++)
-    envoy_dynamic_module_callback_http_set_header(filter, response_headers, s->fields[i].name, s->fields[i].value);
+    if (has_field(present, n, s->fields[i].name)) return false;
+  return true;
+}
+
+// The fields of the answer replace those of the application. Envoy adds a field twice as fast as it replaces one.
+HOOK(int, http_filter_response_headers)(void *filter, stream *s, bool end) {
+  bool add = s->n && all_new(filter, s);
+  for (const field *f = s->fields; f < s->fields + s->n; f++) {
+    if (add) envoy_dynamic_module_callback_http_add_header(filter, response_headers, f->name, f->value);
+    else envoy_dynamic_module_callback_http_set_header(filter, response_headers, f->name, f->value);
+  }
   return go_on;
 }
 HOOK(void, http_filter_stream_complete)(void *filter, stream *s) {

@@ -32,6 +32,9 @@ func startApplication() (*application, error) {
 func (a *application) close() { _ = a.server.Close() }
 
 func (a *application) serve(w http.ResponseWriter, r *http.Request) {
+	for name, values := range r.URL.Query() { // the client chooses fields of the response
+		w.Header()[name] = values
+	}
 	switch r.URL.Path {
 	case "/slow":
 		now := a.inFlight.Add(1)

@@ -54,6 +54,7 @@ var facts = []fact{
 	{"sharing: Exact never admits more than the limit", (*guests).checkExact},
 	{"a limit on requests in flight holds over both Envoys", (*guests).checkInFlight},
 	{"the response has the cost of a request", (*guests).checkCost},
+	{"a response has each RateLimit field once, also over HTTP/2", (*guests).checkFields},
 	{"the counts survive five changes of the listener", (*guests).checkListeners},
 	{"after a crash: at most 20 % too much, for at most 5 s", (*guests).checkCrash},
 	{"after a restart: at most 20 % too much, for at most 5 s", (*guests).checkRestart},

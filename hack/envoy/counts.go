@@ -11,8 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/program"
 )
 
-// tolerance are the parts of a limit that the issue of the pool may miss, in normal operation and after
-// a failure.
+// The parts by which the pool may miss a limit, in normal operation and after a failure.
 const tolerance, toleranceAfterFailure = 0.02, 0.20
 
 // client has its own connections to the members.
