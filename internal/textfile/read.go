@@ -22,7 +22,11 @@ type File struct {
 // mounted ConfigMap has both.
 func Read(path string) (all []File, err error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
-		return readFile(path)
+		text, err := ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		return []File{{path, text}}, nil
 	}
 	entries, err := os.ReadDir(path)
 	for _, e := range entries {
@@ -38,7 +42,8 @@ func Read(path string) (all []File, err error) {
 	return all, err
 }
 
-func readFile(path string) ([]File, error) {
+// ReadFile returns the text of one file in UTF-8.
+func ReadFile(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -48,5 +53,5 @@ func readFile(path string) ([]File, error) {
 	if len(text) > maxSize {
 		return nil, fmt.Errorf("%s has more than %d bytes: split the file", path, maxSize)
 	}
-	return []File{{path, UTF8(text)}}, err
+	return UTF8(text), err
 }

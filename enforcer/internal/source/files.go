@@ -21,9 +21,6 @@ import (
 )
 
 const (
-	// maxFile is the largest file of policies, in bytes.
-	maxFile = 64 << 20
-
 	// settleTime is how long the files must stay unchanged before they are read. An editor
 	// makes several changes to save one file.
 	settleTime = 50 * time.Millisecond
@@ -93,7 +90,7 @@ func (f *Files) load(ctx context.Context) (*policy.Document, error) {
 	var policies []located
 	var errs []error
 	for _, file := range files {
-		content, err := read(file.path)
+		content, err := textfile.ReadFile(file.path)
 		if err == nil {
 			var found []located
 			found, err = f.parser.parse(ctx, file.path, content)
@@ -210,21 +207,6 @@ func (f *Files) watch() (changed <-chan struct{}, stop func()) {
 		}
 	}()
 	return signal, func() { _ = watcher.Close(); <-done }
-}
-
-func read(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, fmt.Errorf("policies: %w", err)
-	}
-	if info.Size() > maxFile {
-		return nil, fmt.Errorf("policies: %s has %d bytes, more than %d: split the file", path, info.Size(), maxFile)
-	}
-	content, err := os.ReadFile(path)
-	if err != nil {
-		return nil, fmt.Errorf("policies: %w", err)
-	}
-	return textfile.UTF8(content), nil
 }
 
 // duplicates returns an error for each policy that is defined twice. It would be random which
