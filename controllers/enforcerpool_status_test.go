@@ -3,8 +3,10 @@ package controllers
 import (
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -128,6 +130,16 @@ func TestMembers(t *testing.T) {
 		}
 		if got := f.members(); got != want {
 			t.Errorf("counts %v: %q, want %q", counts, got, want)
+		}
+	}
+}
+
+func TestTheStatusNamesTheServiceForProxies(t *testing.T) {
+	for own, want := range map[string]string{"": "sluice", "limits": "limits"} {
+		pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Name: v1alpha1.DefaultPool}}
+		pool.Spec.ServiceName = own
+		if got := poolStatus(pool, poolFacts{}, time.Time{}).Service; got != want {
+			t.Errorf("with spec.serviceName %q, status.service is %q, want %q", own, got, want)
 		}
 	}
 }
