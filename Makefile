@@ -93,7 +93,7 @@ bench: ## Run the benchmarks of the core
 	go test -run '^$$' -bench . -benchmem ./enforcer/...
 
 .PHONY: sim
-sim: ## Simulate sharing and print the results with their goals; SIM=--short takes a minute, SIM=--help lists the flags
+sim: ## Simulate sharing and print the results with their goals; SIM=--short is quicker, SIM=--help lists the flags
 	go run ./enforcer/internal/sim/table $(SIM)
 
 .PHONY: keys
@@ -116,7 +116,7 @@ envoy: build module ## Check the module in a real Envoy: counts, failures, load 
 	@exec bin/local/envoy --envoy "$$(hack/proxies/install.sh envoy)" check $(ENVOY)
 
 .PHONY: bench-envoy
-bench-envoy: build module ## Measure Envoy without a limit, with its own, and with Sluice (3 minutes); needs h2load
+bench-envoy: build module ## Measure Envoy without a limit, with its own, and with Sluice (5 minutes); needs h2load
 	go build -trimpath -o bin/local/envoy ./hack/envoy
 	@exec bin/local/envoy --envoy "$$(hack/proxies/install.sh envoy)" bench $(ENVOY)
 

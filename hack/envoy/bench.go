@@ -64,9 +64,10 @@ func (s *stage) bench() error {
 		return err
 	}
 	for _, workers := range s.opts.workers {
+		local := &variant{name: "Envoy's `local_ratelimit`", filters: []object{localLimit()}}
 		variants := []*variant{
 			{name: "no limit"},
-			{name: "Envoy's `local_ratelimit`", filters: []object{localLimit()}},
+			local,
 			{name: "Sluice, gRPC", filters: []object{grpcLimit()}},
 			{name: "Sluice, module", filters: []object{module(object{"domain": "shop", "policies": path, "gossipListen": "127.0.0.1:0"})}},
 		}
@@ -76,13 +77,16 @@ func (s *stage) bench() error {
 			}
 		}
 		for round := range s.opts.rounds {
+			if round%10 == 0 {
+				fmt.Fprintf(os.Stderr, "round %d of %d\n", round+1, s.opts.rounds)
+			}
 			for i := range variants { // each round begins with another one
 				if err := s.measure(variants[(i+round)%len(variants)], enforcer.Program); err != nil {
 					return err
 				}
 			}
 		}
-		if err := printBench(workers, variants); err != nil {
+		if err := printBench(workers, variants, local); err != nil {
 			return err
 		}
 		for _, v := range variants {
@@ -214,18 +218,29 @@ func quantile[T cmp.Ordered](all []T, q float64) T {
 	return sorted[min(len(sorted)-1, int(q*float64(len(sorted))))]
 }
 
+// percentOf returns the rate of v in percent of another one. It compares within each round, because the
+// speed of a shared machine changes between rounds.
+func (v *variant) percentOf(other *variant) float64 {
+	percents := make([]float64, len(v.rates))
+	for round, rate := range v.rates {
+		percents[round] = 100 * rate / other.rates[round]
+	}
+	return quantile(percents, .5)
+}
+
 // printBench prints the medians as a table in Markdown.
-func printBench(workers int, variants []*variant) error {
+func printBench(workers int, variants []*variant, local *variant) error {
 	fmt.Printf("\nEnvoy with %d worker threads\n\n", workers)
 	t := tabwriter.NewWriter(os.Stdout, 0, 0, 1, ' ', 0)
-	fmt.Fprint(t, "| limit\t| latency at 500/s, p50\t| p99\t| requests/s, 16 connections\t| CPU of a request\t| memory\t|\n|---\t|---\t|---\t|---\t|---\t|---\t|\n")
+	fmt.Fprint(t, "| limit\t| latency at 500/s, p50\t| p99\t| requests/s, 16 connections\t| of `local_ratelimit`\t| CPU of a request\t| memory\t|\n|---\t|---\t|---\t|---\t|---\t|---\t|---\t|\n")
 	for _, v := range variants {
 		memory, err := residentMB(v.PID())
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(t, "| %s\t| %.2f ms\t| %.1f ms\t| %.0f\t| %.0f µs\t| %.0f MB\t|\n", v.name,
-			quantile(v.latencies, .5).Seconds()*1000, quantile(v.latencies, .99).Seconds()*1000, quantile(v.rates, .5), quantile(v.cpu, .5), memory)
+		fmt.Fprintf(t, "| %s\t| %.2f ms\t| %.1f ms\t| %.0f\t| %.1f %%\t| %.0f µs\t| %.0f MB\t|\n", v.name,
+			quantile(v.latencies, .5).Seconds()*1000, quantile(v.latencies, .99).Seconds()*1000,
+			quantile(v.rates, .5), v.percentOf(local), quantile(v.cpu, .5), memory)
 	}
 	return t.Flush()
 }

@@ -22,7 +22,7 @@ const usage = `Check or measure Envoy with Sluice as a dynamic module, on loopba
 Usage:
   make envoy                                two Envoys and an enforcer: limits, failures, load (2 minutes)
   make envoy ENVOY='--load 1h'              the same, with an hour under load
-  make bench-envoy                          what a limit costs a request (3 minutes)
+  make bench-envoy                          what a limit costs a request (5 minutes)
   make bench-envoy ENVOY='--rounds 1'       a first look
 
 Flags:
@@ -46,7 +46,7 @@ func main() {
 	flags.StringVar(&opts.module, "module", "bin/module/"+runtime.GOARCH, "`folder` of libsluice.so (make module)")
 	flags.DurationVar(&opts.load, "load", time.Minute, "check: `time` under load at the end")
 	flags.IntVar(&opts.loadRate, "load-rate", 500, "check: `requests` a second of this load")
-	flags.IntVar(&opts.rounds, "rounds", 20, "bench: `number` of rounds; the variants take turns in each")
+	flags.IntVar(&opts.rounds, "rounds", 60, "bench: `number` of rounds; the variants take turns in each")
 	flags.IntSliceVar(&opts.workers, "workers", []int{2}, "bench: `numbers` of Envoy's worker threads")
 	flags.Usage = func() { fmt.Fprint(os.Stderr, usage, flags.FlagUsages()) }
 	err := flags.Parse(os.Args[1:])

@@ -109,7 +109,7 @@ func parse(args []string, out io.Writer) (*options, error) {
 	flags.Uint64Var(&o.first, "first", 1, "the first seed; judge a change by other seeds than those it was made with")
 	flags.StringSliceVar(&o.rows, "rows", nil, "only these rows: names or patterns such as 'step*'")
 	flags.StringVar(&o.sharing, "sharing", "Gossip", "how the engine shares: Gossip or Exact; Exact has its own row, 'above', and the goals of the other rows are those of Gossip")
-	flags.BoolVar(&o.short, "short", false, "at most 3 seeds, 50 nodes and 5 minutes of virtual time; takes about a minute")
+	flags.BoolVar(&o.short, "short", false, "at most 3 seeds, 50 nodes and 5 minutes of virtual time")
 	flags.BoolVar(&o.markdown, "markdown", false, "print a Markdown table")
 	flags.BoolVar(&o.cases, "cases", false, "print a line for every case of a row")
 	flags.BoolVar(&o.naive, "naive", true, "also run the naive algorithms")
