@@ -8,6 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/structpb"
+
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -90,13 +93,26 @@ func parseSettings(text []byte) (*settings, error) {
 // parseRoute reads the configuration of a route.
 func parseRoute(text []byte) (*routeSettings, error) {
 	s := &routeSettings{}
-	if err := parse(text, s); err != nil {
+	if err := parse(asJSON(text), s); err != nil {
 		return nil, err
 	}
 	if s.Domain == "" && s.Cost == nil {
 		return nil, errors.New("the settings of a route have neither domain nor cost: set one of them")
 	}
 	return s, s.validate()
+}
+
+// asJSON converts a google.protobuf.Struct in binary form, and returns other input unchanged. Envoy 1.38
+// passes the settings of a route in this form: https://github.com/envoyproxy/envoy/pull/44743.
+func asJSON(config []byte) []byte {
+	var s structpb.Struct
+	if json.Valid(config) || proto.Unmarshal(config, &s) != nil {
+		return config
+	}
+	if text, err := s.MarshalJSON(); err == nil {
+		return text
+	}
+	return config
 }
 
 // parse decodes the JSON that Envoy makes of a google.protobuf.Struct.

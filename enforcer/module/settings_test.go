@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/structpb"
 )
 
 func TestSettings(t *testing.T) {
@@ -65,7 +67,34 @@ func TestWrongSettings(t *testing.T) {
 	}
 }
 
+// binaryOf returns the settings of a route as Envoy 1.38 passes them.
+func binaryOf(t testing.TB, text string) []byte {
+	t.Helper()
+	var s structpb.Struct
+	if err := s.UnmarshalJSON([]byte(text)); err != nil {
+		t.Fatal(err)
+	}
+	binary, err := proto.Marshal(&s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return binary
+}
+
+func TestARouteHasJSONOrProtobuf(t *testing.T) {
+	const text = "\n" + `{"domain":"models","cost":{"responseHeader":"a","estimate":5000000}}` // both begin with this byte
+	for _, config := range [][]byte{[]byte(text), binaryOf(t, text)} {
+		if got, err := parseRoute(config); err != nil || got.Domain != "models" || got.Cost.Estimate != 5000000 {
+			t.Errorf("%q gives %+v and the error %v", config, got, err)
+		}
+	}
+	if _, err := parseRoute(binaryOf(t, `{"domian":"models"}`)); err == nil || !strings.Contains(err.Error(), `unknown field "domian"`) {
+		t.Errorf("a wrong name gives the error %v", err)
+	}
+}
+
 func FuzzSettings(f *testing.F) {
+	f.Add(binaryOf(f, `{"domain":"models"}`))
 	f.Add([]byte(`{"domain":"shop","peers":"a:1","cost":{"responseHeader":"a","estimate":1,"timeout":"10s"}}`))
 	f.Add([]byte(`{"domain":"shop","cost":{"metadata":{"namespace":"n","key":"k"}}}`))
 	f.Fuzz(func(t *testing.T, text []byte) {
