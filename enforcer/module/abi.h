@@ -60,7 +60,7 @@ typedef struct {
   field fields[max_fields];
   text body;
   char *more;              // memory of an answer that is too long for room, or null
-  char room[640];          // with more, a stream is too large for the quick path of glibc's malloc
+  char room[640];          // keeps a stream below 1 kB, which glibc allocates quickly
 } stream;
 
 // received is a request as Envoy has received it. Its memory is valid only during the call.

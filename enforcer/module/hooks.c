@@ -1,5 +1,5 @@
 // The functions that Envoy calls. A call from C into Go takes about a microsecond, so a request makes
-// one: to decide. Only few requests make more, when they wait or when something ends with them.
+// one: to decide. Few requests make more: to wait, to return what they hold, or to renew the time slice.
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <strings.h>
@@ -123,7 +123,7 @@ static bool has_field(const field *fields, size_t n, text name) {
   return false;
 }
 
-// all_new reports whether it is certain that the response has no field of the answer.
+// all_new reports whether the response has no field of the answer. It is false for a response with very many fields.
 static bool all_new(void *filter, const stream *s) {
   field present[usual];
   size_t n = envoy_dynamic_module_callback_http_get_headers_size(filter, response_headers);

@@ -46,7 +46,7 @@ const neverWait = limit.Day
 func (w *Writer) Of(ans *request.Answer) []Field { return w.write(&ans.Verdict, false) }
 
 // Borrow is like Of, but allocates no memory. The next call also overwrites the bytes of the
-// values, so copy them before it.
+// values, so copy them first.
 func (w *Writer) Borrow(ans *request.Answer) []Field { return w.write(&ans.Verdict, true) }
 
 func (w *Writer) write(v *request.Verdict, borrow bool) []Field {
@@ -77,7 +77,7 @@ func (w *Writer) write(v *request.Verdict, borrow bool) []Field {
 
 // state returns the value of RateLimit: the available quota (a), and the window in seconds in
 // which the client can use it (w). Clients of drafts before 12 read the same numbers as r and t.
-// The results remaining and wait are these two parts of the value.
+// Remaining and wait are the texts of r and t. They share the memory of value.
 func (w *Writer) state(name string, v *request.Verdict, borrow bool) (value, remaining, wait string) {
 	seconds := WaitSeconds(v)
 	b := append(append(w.text[:0], name...), ";a="...)

@@ -9,8 +9,8 @@ import (
 // describePlain is Describe for the usual request, which is canonical apart from its ports. It
 // reports false for others.
 //
-// This file has plain loops instead of calls to libraries. Inside Envoy, the processor's caches lose
-// all Go code between two requests, so each additional function takes longer than a loop.
+// This file has plain loops instead of calls to libraries. Inside Envoy, Go code is rarely in the
+// processor's caches, so a call takes longer than a short loop.
 func (r *Received) describePlain(h *request.HTTP) (query Query, ok bool) {
 	path, query, pathOK := plainTarget(r.Target)
 	name, hostOK := plainHost(r.Host)
@@ -80,7 +80,7 @@ func plainIPv4(text string) (address string, ok bool) {
 		case inPort && digit:
 		case inPort:
 			return "", false
-		case digit && (digits == 0 || octet > 0) && 10*octet+int(c-'0') <= 255:
+		case digit && (digits == 0 || octet > 0) && 10*octet+int(c-'0') <= 255: // no leading zero
 			digits, octet = digits+1, 10*octet+int(c-'0')
 		case c == '.' && digits > 0:
 			dots, digits, octet = dots+1, 0, 0
