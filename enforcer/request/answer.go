@@ -85,6 +85,10 @@ type Verdict struct {
 	// Denied reports whether the limit had fewer tokens left than the request costs.
 	Denied bool
 
+	// Unavailable is set together with Denied if the limit could not be checked: the owner of the
+	// counter did not answer, or a table is full. The client may well have quota left.
+	Unavailable bool
+
 	// Remaining is the number of tokens left, never negative. It is limit.MaxAmount if the
 	// client is unlimited.
 	Remaining limit.Amount
