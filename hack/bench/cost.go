@@ -64,7 +64,7 @@ func idleCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	}
 	before := make([]time.Duration, len(pods))
 	for i, p := range pods {
-		if before[i], err = p.cpu(); err != nil {
+		if before[i], err = p.process().cpu(); err != nil {
 			return false, err
 		}
 	}
@@ -78,7 +78,7 @@ func idleCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	}
 	var worst, total float64
 	for i, p := range pods {
-		after, err := p.cpu()
+		after, err := p.process().cpu()
 		if err != nil {
 			return false, err
 		}

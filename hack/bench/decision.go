@@ -69,7 +69,7 @@ func newServer(name string, all []*process, addresses []string, connect func(str
 func newPoolServer(name string, pods []*pod) (*server, error) {
 	var addresses []string
 	for _, p := range pods {
-		addresses = append(addresses, p.rls)
+		addresses = append(addresses, p.RLS)
 	}
 	s, err := newServer(name, processes(pods), addresses, dial)
 	if err != nil {

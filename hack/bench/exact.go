@@ -59,9 +59,12 @@ func (a ownerCalls) localSince(before ownerCalls) float64 {
 
 func ownerCallsOf(pods []*pod) (sum ownerCalls, err error) {
 	for _, p := range pods {
-		if err := p.sum(map[string]*float64{"sluice_exact_decisions_total": &sum.decisions, "sluice_exact_waits_total": &sum.waits}); err != nil {
+		m, err := p.Metrics()
+		if err != nil {
 			return sum, err
 		}
+		sum.decisions += m.Sum("sluice_exact_decisions_total")
+		sum.waits += m.Sum("sluice_exact_waits_total")
 	}
 	return sum, nil
 }

@@ -161,7 +161,7 @@ func (s *stage) gubernator(quotas []quota) (r contender, err error) {
 		if err := c.(gubernator).conn.Invoke(s.Context, gubernatorLive, []byte{}, &alive, grpc.ForceCodec(plain{})); err != nil {
 			return r, fmt.Errorf("--gubernator %s: %w", address, err)
 		}
-		r.pods = append(r.pods, &pod{process: &process{name: "gubernator at " + address}, conn: c})
+		r.pods = append(r.pods, &pod{conn: c})
 	}
 	var all []*process
 	for _, pid := range s.opts.gubernatorPIDs {

@@ -63,7 +63,7 @@ func (s *stage) overload(t *tabwriter.Writer, name string, connections int) (met
 	}
 	var conns []conn
 	for range connections {
-		c, err := dial(p.rls)
+		c, err := dial(p.RLS)
 		if err != nil {
 			return false, err
 		}
@@ -80,7 +80,7 @@ func (s *stage) overload(t *tabwriter.Writer, name string, connections int) (met
 
 	saturated := ask(saturatingCallers)
 	ask(saturatingCallers * overloadedBy)
-	before, err := p.memory()
+	before, err := p.process().memory()
 	if err != nil {
 		return false, err
 	}
@@ -89,7 +89,7 @@ func (s *stage) overload(t *tabwriter.Writer, name string, connections int) (met
 	go func() { probes <- p.probe(probing) }()
 	overloaded := ask(saturatingCallers * overloadedBy)
 	stopProbes()
-	after, memoryErr := p.memory()
+	after, memoryErr := p.process().memory()
 	took := <-probes
 	recovery, recoveryErr := recovered(s.Context, conns[0], crowd.Calls[0], 2*saturated.Quantile(.99))
 	if err := errors.Join(memoryErr, recoveryErr); err != nil {
@@ -131,7 +131,7 @@ func (p *pod) probe(ctx context.Context) (took []time.Duration) {
 	client := http.Client{Timeout: probeTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 	for i := 0; i == 0 || ctx.Err() == nil; i++ {
 		began := time.Now()
-		resp, err := client.Get("http://" + p.admin + []string{"/readyz", "/healthz"}[i%2])
+		resp, err := client.Get("http://" + p.Admin + []string{"/readyz", "/healthz"}[i%2])
 		one := time.Since(began)
 		if err != nil {
 			one = probeTimeout

@@ -15,6 +15,8 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 // page is a page in the browser.
@@ -27,7 +29,7 @@ type page struct {
 }
 
 // open starts the browser with the console of an enforcer.
-func open(t *testing.T, e *enforcer) *page {
+func open(t *testing.T, e *program.Enforcer) *page {
 	t.Helper()
 	options := append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(chromium(t)), chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true))
@@ -52,7 +54,7 @@ func open(t *testing.T, e *enforcer) *page {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate("http://"+e.admin+"/"))
+	p.do(chromedp.EmulateViewport(1280, 900), chromedp.Navigate("http://"+e.Admin+"/"))
 	return p
 }
 
@@ -64,7 +66,7 @@ func (p *page) do(actions ...chromedp.Action[chromedp.Void]) {
 // run returns the result of an action.
 func run[T any](p *page, action chromedp.Action[T]) T {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	ctx, cancel := context.WithTimeout(p.ctx, timeout)
 	defer cancel()
 	out, err := chromedp.Run(ctx, action)
 	if err != nil {
@@ -146,13 +148,15 @@ func TestThePageShowsTheWholePool(t *testing.T) {
 		t.Errorf("the browser reports errors: %q", p.problems)
 	}
 
-	pool[2].stop()
+	pool[2].Kill()
 	p.sees("#problems", "The figures lack enforcer-3")
 	p.sees("#enforcers", "does not answer", "nothing from enforcer-3")
-	pool[0].stop()
+	pool[0].Kill()
 	p.sees("#status", "This enforcer does not answer. The figures are from ")
 	p.looks("unreachable", 1280, "light")
-	pool[0].start(t)
+	if err := pool[0].Restart(); err != nil {
+		t.Fatal(err)
+	}
 	eventually(t, "the page works again", func() error {
 		if text := value[string](p, "document.querySelector('#status').innerText"); text != "" {
 			return fmt.Errorf("it says %q", text)

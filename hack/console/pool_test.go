@@ -2,91 +2,37 @@ package console
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
-	"os/exec"
-	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
-// patience is how long a test waits for something that takes a moment.
-const patience = 30 * time.Second
+// timeout is how long a test waits for something that takes a moment.
+const timeout = 30 * time.Second
 
-// enforcer is a real enforcer on this machine.
-type enforcer struct {
-	name, http, admin string
-	args              []string
-	cmd               *exec.Cmd
-}
-
-// startPool starts enforcers with the policies of a folder, and waits until they are ready.
-func startPool(t *testing.T, policies string, size int) []*enforcer {
+// startPool starts enforcers with the policies of a folder, and waits until they are connected.
+func startPool(t *testing.T, policies string, size int) program.Pool {
 	t.Helper()
-	var pool []*enforcer
-	var gossip []string
-	for range size {
-		gossip = append(gossip, free(t))
+	stage, err := program.NewStageIn(t.Context(), t.TempDir(), t.Output())
+	if err != nil {
+		t.Fatal(err)
 	}
-	for i := range size {
-		e := &enforcer{name: fmt.Sprintf("enforcer-%d", i+1), http: free(t), admin: free(t)}
-		e.args = []string{
-			"--node-name", e.name, "--policies", policies, "--peers", strings.Join(gossip, ","),
-			"--http-listen", e.http, "--admin-listen", e.admin, "--rls-listen", "127.0.0.1:0", "--gossip-listen", gossip[i],
-		}
-		e.start(t)
-		t.Cleanup(e.stop)
-		pool = append(pool, e)
-	}
-	for _, e := range pool {
-		eventually(t, e.name+" is ready", func() error {
-			resp, err := http.Get("http://" + e.admin + "/readyz")
-			if err != nil {
-				return err
-			}
-			defer func() { _ = resp.Body.Close() }()
-			if resp.StatusCode != http.StatusOK {
-				return errors.New(resp.Status)
-			}
-			return nil
-		})
+	t.Cleanup(stage.Kill)
+	pool, err := stage.StartPool(program.PoolOptions{Size: size, Binary: "../../bin/enforcer", Flags: []string{"--policies", policies}})
+	if err != nil {
+		t.Fatal(err)
 	}
 	return pool
 }
 
-// free returns a free address, for TCP and most likely for UDP.
-func free(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().String()
-}
-
-func (e *enforcer) start(t *testing.T) {
-	t.Helper()
-	e.cmd = exec.Command("../../bin/enforcer", e.args...)
-	e.cmd.Stderr = t.Output()
-	if err := e.cmd.Start(); err != nil {
-		t.Fatalf("%v: make console builds it", err)
-	}
-}
-
-// stop kills the enforcer, as a crash would.
-func (e *enforcer) stop() {
-	_ = e.cmd.Process.Kill()
-	_ = e.cmd.Wait()
-}
-
 // load sends requests of some clients to all enforcers in turn, until the test ends.
-func load(t *testing.T, pool []*enforcer) {
+func load(t *testing.T, pool program.Pool) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	var done sync.WaitGroup
@@ -114,8 +60,8 @@ func load(t *testing.T, pool []*enforcer) {
 }
 
 // ask requests a decision. It ignores errors, because an enforcer may be stopped.
-func ask(ctx context.Context, e *enforcer, domain, path, client string) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+e.http+"/v1/auth/"+domain, nil)
+func ask(ctx context.Context, e *program.Enforcer, domain, path, client string) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+e.HTTP+"/v1/auth/"+domain, nil)
 	if err != nil {
 		return
 	}
@@ -132,13 +78,13 @@ func ask(ctx context.Context, e *enforcer, domain, path, client string) {
 
 func eventually(t *testing.T, what string, check func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) {
 		err := check()
 		if err == nil {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v: %v", what, patience, err)
+			t.Fatalf("%s: not within %v: %v", what, timeout, err)
 		}
 	}
 }

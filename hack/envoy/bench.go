@@ -51,11 +51,7 @@ func (s *stage) bench() error {
 	if err != nil {
 		return err
 	}
-	rls, err := s.Ports.Free(s.Context)
-	if err != nil {
-		return err
-	}
-	enforcer, err := s.startEnforcer("enforcer", path, "--rls-listen", rls)
+	enforcer, err := s.startEnforcer(path)
 	if err != nil {
 		return err
 	}
@@ -72,7 +68,7 @@ func (s *stage) bench() error {
 			{name: "Sluice, module", filters: []object{module(object{"domain": "shop", "policies": path, "gossipListen": "127.0.0.1:0"})}},
 		}
 		for _, v := range variants {
-			if err := s.startVariant(v, workers, app, rls); err != nil {
+			if err := s.startVariant(v, workers, app, enforcer.RLS); err != nil {
 				return err
 			}
 		}

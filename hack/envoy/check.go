@@ -3,9 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"strings"
-	"time"
 
 	"github.com/sluice-dev/sluice/internal/program"
 )
@@ -41,7 +39,7 @@ type guests struct {
 	app    *application
 	keys   string
 	envoys [2]*member
-	pool   *member
+	pool   *program.Enforcer
 }
 
 // fact is a statement about the module.
@@ -99,7 +97,7 @@ func (s *stage) startGuests() (g *guests, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if g.pool, err = s.startEnforcer("enforcer", path, "--gossip-key-file", g.keys, "--peers", "127.0.0.1:1"); err != nil {
+	if g.pool, err = s.startEnforcer(path, "--gossip-key-file", g.keys, "--peers", "127.0.0.1:1"); err != nil {
 		return nil, err
 	}
 	for i := range g.envoys {
@@ -115,22 +113,13 @@ func (s *stage) startGuests() (g *guests, err error) {
 
 // connected returns nil if the enforcer reports both Envoys as guests with its policies.
 func (g *guests) connected() error {
-	resp, err := http.Get("http://" + g.pool.admin + "/v1/state")
+	state, err := g.pool.State()
 	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	var state struct {
-		Document struct{ Digest string }
-		Peers    []struct{ LastHeard *time.Time }
-		Guests   []struct{ Node, Document string }
-	}
-	if err := json.NewDecoder(resp.Body).Decode(&state); err != nil {
 		return err
 	}
 	running := 0
 	for _, guest := range state.Guests {
-		if guest.Document == state.Document.Digest {
+		if state.Document != nil && guest.Document == state.Document.Digest {
 			running++
 		}
 	}
@@ -142,7 +131,7 @@ func (g *guests) connected() error {
 
 // settings are those of the module in one Envoy.
 func (g *guests) settings(i int) object {
-	return object{"domain": "shop", "peers": g.pool.gossip, "gossipKeyFile": g.keys, "gossipListen": g.envoys[i].gossip}
+	return object{"domain": "shop", "peers": g.pool.Gossip, "gossipKeyFile": g.keys, "gossipListen": g.envoys[i].gossip}
 }
 
 // listener returns the listener of one Envoy. The route /chat has another domain, and a cost that only
@@ -199,10 +188,10 @@ func (g *guests) checkErrors() error {
 		settings object
 		reason   string
 	}{
-		{object{"domain": "shop", "peer": g.pool.gossip}, `unknown field "peer"`},
-		{object{"peers": g.pool.gossip}, "domain is empty"},
+		{object{"domain": "shop", "peer": g.pool.Gossip}, `unknown field "peer"`},
+		{object{"peers": g.pool.Gossip}, "domain is empty"},
 		{object{"domain": "shop", "policies": "/nowhere"}, "policies /nowhere"},
-		{object{"domain": "shop", "peers": g.pool.gossip, "gossipKeyFile": "/nowhere"}, "gossipKeyFile /nowhere"},
+		{object{"domain": "shop", "peers": g.pool.Gossip, "gossipKeyFile": "/nowhere"}, "gossipKeyFile /nowhere"},
 	} {
 		wrong.settings["gossipListen"] = m.gossip
 		l := listener(m.traffic, object{}, module(wrong.settings))

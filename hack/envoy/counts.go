@@ -22,7 +22,7 @@ var client = &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{
 func (g *guests) ask(member int, path, user string) (int, error) {
 	url, auth := "", member == len(g.envoys)
 	if auth {
-		url = "http://" + g.pool.traffic + "/v1/auth/shop"
+		url = "http://" + g.pool.HTTP + "/v1/auth/shop"
 	} else {
 		url = "http://" + g.envoys[member].traffic + path
 	}

@@ -19,10 +19,10 @@ type stage struct {
 	opts options
 }
 
-// member is an enforcer process, or an Envoy with the module.
+// member is an Envoy, usually with the module.
 type member struct {
 	*program.Program
-	traffic, admin, gossip string // addresses; traffic is for clients of Envoy, or HTTP checks
+	traffic, admin, gossip string // addresses; traffic is for its clients
 }
 
 // newMember returns a member with free addresses.
@@ -55,19 +55,14 @@ func (s *stage) writeKeys() (path string, err error) {
 }
 
 // startEnforcer starts an enforcer that reads its policies from a file.
-func (s *stage) startEnforcer(name, policies string, flags ...string) (*member, error) {
-	m, err := s.newMember()
+func (s *stage) startEnforcer(policies string, flags ...string) (*program.Enforcer, error) {
+	pool, err := s.StartPool(program.PoolOptions{
+		Size: 1, Binary: filepath.Join(s.opts.bin, "enforcer"), Flags: append([]string{"--policies", policies}, flags...),
+	})
 	if err != nil {
 		return nil, err
 	}
-	m.Program, err = s.Start(name, nil, filepath.Join(s.opts.bin, "enforcer"), append([]string{
-		"--policies", policies, "--node-name", name,
-		"--http-listen", m.traffic, "--admin-listen", m.admin, "--gossip-listen", m.gossip,
-	}, flags...)...)
-	if err != nil {
-		return nil, err
-	}
-	return m, s.Eventually(name+" to be ready", func() error { return m.Ready("http://" + m.admin + "/readyz") })
+	return pool[0], nil
 }
 
 // startEnvoy starts an Envoy with a configuration, and waits until it is ready.

@@ -181,17 +181,17 @@ func demoManagerDown(s *stage, w *product) error {
 		return fmt.Errorf("with the manager killed: %w", err)
 	}
 	s.Say("manager killed: decisions unchanged")
-	return w.manager.restart()
+	return restart(w.manager)
 }
 
 // demoEnforcerDown kills one enforcer: the others go on, and it catches up.
 func demoEnforcerDown(s *stage, w *product) error {
 	victim := w.pool[1]
 	victim.Kill()
-	if err := victim.restart(); err != nil {
+	if err := restart(victim.Program); err != nil {
 		return err
 	}
-	took, err := s.Within(victim.Name+" ready again", 10*time.Second, victim.ready)
+	took, err := s.Within(victim.Name+" ready again", 10*time.Second, victim.Ready)
 	if err != nil {
 		return err
 	}
@@ -216,10 +216,10 @@ func demoAPIServerDown(s *stage, w *product) error {
 	}
 	last := w.pool[2]
 	last.Kill()
-	if err := last.restart(); err != nil {
+	if err := restart(last.Program); err != nil {
 		return err
 	}
-	if _, err := s.Within(last.Name+" ready without the API server", 15*time.Second, last.ready); err != nil {
+	if _, err := s.Within(last.Name+" ready without the API server", 15*time.Second, last.Ready); err != nil {
 		return err
 	}
 	if err := w.decides(s, "from-journal"); err != nil {
@@ -237,7 +237,7 @@ func (w *product) decides(s *stage, apiKey string) error {
 	client := &http.Client{Timeout: 2 * time.Second}
 	admitted, limited := 0, 0
 	for i := range 60 {
-		code, err := w.pool[i%len(w.pool)].ask(s.Context, client, sampleDomain, apiKey)
+		code, err := ask(s.Context, w.pool[i%len(w.pool)], client, sampleDomain, apiKey)
 		switch {
 		case err != nil:
 			return err

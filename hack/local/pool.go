@@ -2,101 +2,61 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/http"
+	"path/filepath"
 	"strings"
-	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 // poolSize is the number of enforcers that every command starts.
 const poolSize = 3
 
-// enforcer is an enforcer process and its addresses.
-type enforcer struct {
-	*process
-	http, rls, admin, gossip string
-}
-
-// startPool starts the enforcers. source returns the flags that select the policies of an
-// enforcer.
-func (s *stage) startPool(source func(name string) []string) ([]*enforcer, error) {
-	pool := make([]*enforcer, poolSize)
-	peers := make([]string, poolSize)
-	for i := range pool {
-		e := &enforcer{}
-		for role, addr := range []*string{&e.http, &e.rls, &e.admin, &e.gossip} {
-			a, err := s.address(role*10 + i + 1)
-			if err != nil {
-				return nil, err
-			}
-			*addr = a
-		}
-		pool[i], peers[i] = e, e.gossip
+// launchPool starts the enforcers, and does not wait for them. Source returns the flags that select
+// the policies of an enforcer.
+func (s *stage) launchPool(source func(name string) []string) (program.Pool, error) {
+	o := program.PoolOptions{
+		Size: poolSize, Binary: filepath.Join(s.opts.bin, "enforcer"),
+		Configure: func(e *program.Enforcer) { e.Flags = source(e.Name) },
 	}
-	for i, e := range pool {
-		name := fmt.Sprintf("enforcer-%d", i+1)
-		p, err := s.start(name, "enforcer", append([]string{
-			"--node-name", name,
-			"--peers", strings.Join(peers, ","),
-			"--http-listen", e.http, "--rls-listen", e.rls, "--admin-listen", e.admin, "--gossip-listen", e.gossip,
-		}, source(name)...)...)
-		if err != nil {
+	if s.fixedPorts {
+		o.BasePort = s.opts.basePort
+	}
+	pool, err := s.LaunchPool(o)
+	if err != nil {
+		return nil, explainPortInUse(err)
+	}
+	for _, p := range programs(pool) {
+		if err := writePID(p); err != nil {
 			return nil, err
 		}
-		e.process = p
 	}
 	return pool, nil
 }
 
-// awaitPool waits until every enforcer is ready.
-func (s *stage) awaitPool(pool []*enforcer) error {
-	for _, e := range pool {
-		if _, err := s.Within(e.Name+" ready", 30*time.Second, e.ready); err != nil {
-			return err
-		}
+// awaitPool waits until the enforcers are ready and connected. An exact limit denies until all of
+// them have agreed on the owners of the counters.
+func (s *stage) awaitPool(pool program.Pool) error {
+	if err := pool.AwaitConnected(); err != nil {
+		return err
 	}
-	s.Say("%d enforcers ready; HTTP at %s", len(pool), strings.Join(each(pool, func(e *enforcer) string { return e.http }), ", "))
+	s.Say("%d enforcers ready; HTTP at %s", len(pool), strings.Join(pool.Each(httpAddress), ", "))
 	return nil
 }
 
-// each returns one string for each enforcer, such as an address.
-func each(pool []*enforcer, of func(*enforcer) string) []string {
-	all := make([]string, len(pool))
+func httpAddress(e *program.Enforcer) string { return e.HTTP }
+
+func programs(pool program.Pool) []*program.Program {
+	all := make([]*program.Program, len(pool))
 	for i, e := range pool {
-		all[i] = of(e)
+		all[i] = e.Program
 	}
 	return all
-}
-
-// processes returns the processes of the enforcers.
-func processes(pool []*enforcer) []*process {
-	all := make([]*process, len(pool))
-	for i, e := range pool {
-		all[i] = e.process
-	}
-	return all
-}
-
-// ready returns nil if the enforcer reports that it is ready.
-func (e *enforcer) ready() error { return e.Ready("http://" + e.admin + "/readyz") }
-
-// state reads GET /v1/state.
-func (e *enforcer) state() (report.State, error) {
-	var state report.State
-	resp, err := http.Get("http://" + e.admin + "/v1/state")
-	if err != nil {
-		return state, err
-	}
-	defer resp.Body.Close()
-	return state, json.NewDecoder(resp.Body).Decode(&state)
 }
 
 // generation returns the generation of a policy that the enforcer runs, or 0.
-func (e *enforcer) generation(namespace, name string) (int64, error) {
-	state, err := e.state()
+func generation(e *program.Enforcer, namespace, name string) (int64, error) {
+	state, err := e.State()
 	if err != nil {
 		return 0, err
 	}
@@ -109,8 +69,8 @@ func (e *enforcer) generation(namespace, name string) (int64, error) {
 }
 
 // ask requests a decision for a client, and returns the status code.
-func (e *enforcer) ask(ctx context.Context, client *http.Client, domain, apiKey string) (int, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+e.http+"/v1/auth/"+domain, nil)
+func ask(ctx context.Context, e *program.Enforcer, client *http.Client, domain, apiKey string) (int, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+e.HTTP+"/v1/auth/"+domain, nil)
 	if err != nil {
 		return 0, err
 	}

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 // newTestStage creates a stage that starts programs from /bin.
@@ -24,7 +26,7 @@ func newTestStage(t *testing.T) *stage {
 	return s
 }
 
-func start(t *testing.T, s *stage, script string) *process {
+func start(t *testing.T, s *stage, script string) *program.Program {
 	t.Helper()
 	p, err := s.start("program", "sh", "-c", script)
 	if err != nil {
@@ -34,7 +36,7 @@ func start(t *testing.T, s *stage, script string) *process {
 }
 
 // awaitOutput waits until the log of a program has a line a number of times.
-func awaitOutput(t *testing.T, s *stage, p *process, line string, times int) {
+func awaitOutput(t *testing.T, s *stage, p *program.Program, line string, times int) {
 	t.Helper()
 	_, err := s.Within(line, 20*time.Second, func() error {
 		text, err := os.ReadFile(p.Log)
@@ -67,7 +69,7 @@ func TestTheMemoryOfAProgram(t *testing.T) {
 		t.Skip("there is no /proc")
 	}
 	_, err := s.Within("it is loaded", 20*time.Second, func() error {
-		now, most, err := p.memory()
+		now, most, err := memory(p)
 		if err == nil && (now < 100e3 || now > 100e6 || most < now) {
 			err = fmt.Errorf("%.0f bytes are resident, at most %.0f", now, most)
 		}
@@ -87,24 +89,24 @@ func TestRestartWritesTheNewProcessID(t *testing.T) {
 	}
 	first := p.PID()
 	p.Kill()
-	if err := p.restart(); err != nil {
+	if err := restart(p); err != nil {
 		t.Fatal(err)
 	}
 	awaitOutput(t, s, p, "up", 2)
-	text, err := os.ReadFile(p.pid)
+	text, err := os.ReadFile(pidFile(p))
 	if err != nil {
 		t.Fatal(err)
 	}
 	id, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || id == first || id != p.PID() {
-		t.Errorf("%s says %d (%v); it was %d and is %d", p.pid, id, err, first, p.PID())
+		t.Errorf("%s says %d (%v); it was %d and is %d", pidFile(p), id, err, first, p.PID())
 	}
 }
 
 func TestCloseStopsAllPrograms(t *testing.T) {
 	s := newTestStage(t)
 	// The second program has already ended, and the third stops with a delay.
-	all := []*process{
+	all := []*program.Program{
 		start(t, s, "exec sleep 60"),
 		start(t, s, "exit 0"),
 		start(t, s, "trap 'echo bye; exit 0' TERM; echo up; while :; do sleep 0.01; done"),
@@ -112,7 +114,7 @@ func TestCloseStopsAllPrograms(t *testing.T) {
 	awaitOutput(t, s, all[2], "up", 1)
 	s.close()
 	for i, p := range all {
-		if p.State() == nil {
+		if p.Exit() == nil {
 			t.Errorf("program %d still runs", i)
 		}
 	}

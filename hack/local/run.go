@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 // The sample policy that run and demo apply.
@@ -19,8 +21,8 @@ const (
 // product is the whole product on this machine: control plane, manager and enforcers.
 type product struct {
 	cluster *cluster
-	manager *process
-	pool    []*enforcer
+	manager *program.Program
+	pool    program.Pool
 }
 
 // startProduct starts everything, applies the sample, and waits until its policy is Ready.
@@ -33,7 +35,7 @@ func (s *stage) startProduct() (*product, error) {
 	if err != nil {
 		return nil, err
 	}
-	pool, err := s.startPool(func(name string) []string {
+	pool, err := s.launchPool(func(name string) []string {
 		return []string{
 			"--kubeconfig", enforcerConfig, "--pool-namespace", namespace, "--pool-name", "default",
 			"--journal", filepath.Join(s.Dir, name+".journal"),
@@ -60,7 +62,7 @@ func (s *stage) startProduct() (*product, error) {
 	return w, nil
 }
 
-func (s *stage) startManager(c *cluster, pool []*enforcer) (*process, error) {
+func (s *stage) startManager(c *cluster, pool program.Pool) (*program.Program, error) {
 	config, err := c.serviceAccount("sluice-manager")
 	if err != nil {
 		return nil, err
@@ -73,7 +75,7 @@ func (s *stage) startManager(c *cluster, pool []*enforcer) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	admins := strings.Join(each(pool, func(e *enforcer) string { return e.admin }), ",")
+	admins := strings.Join(pool.Each(func(e *program.Enforcer) string { return e.Admin }), ",")
 	return s.start("manager", "manager",
 		"--kubeconfig", config, "--namespace", namespace, "--enforcers", admins,
 		"--metrics-listen", metrics, "--health-listen", health, "--leader-elect=false")
@@ -98,7 +100,7 @@ func run(s *stage) error {
 	if err := printGuide(s, w); err != nil {
 		return err
 	}
-	s.keepUp(append(processes(w.pool), w.manager))
+	s.keepUp(append(programs(w.pool), w.manager))
 	fmt.Println("\nStopping.")
 	return nil
 }
@@ -157,9 +159,9 @@ func printGuide(s *stage, w *product) error {
 		"{namespace}", sampleNamespace,
 		"{domain}", sampleDomain,
 		"{sample}", sampleFile,
-		"{enforcers}", strings.Join(each(w.pool, func(e *enforcer) string { return e.http }), " "),
-		"{admin}", w.pool[0].admin,
-		"{all}", strings.Join(each(w.pool, func(e *enforcer) string { return "--enforcer http://" + e.admin }), " "),
+		"{enforcers}", strings.Join(w.pool.Each(httpAddress), " "),
+		"{admin}", w.pool[0].Admin,
+		"{all}", strings.Join(w.pool.Each(func(e *program.Enforcer) string { return "--enforcer http://" + e.Admin }), " "),
 		"{pause}", restartDelay.String(),
 		"{dir}", s.Dir,
 	).Replace(guide))
@@ -168,10 +170,10 @@ func printGuide(s *stage, w *product) error {
 
 // awaitGeneration waits until every enforcer reports a generation of the sample, and returns
 // how long that took.
-func (s *stage) awaitGeneration(pool []*enforcer, want int64, within time.Duration) (time.Duration, error) {
+func (s *stage) awaitGeneration(pool program.Pool, want int64, within time.Duration) (time.Duration, error) {
 	return s.Within(fmt.Sprintf("generation %d on every enforcer", want), within, func() error {
 		for _, e := range pool {
-			got, err := e.generation(sampleNamespace, sampleName)
+			got, err := generation(e, sampleNamespace, sampleName)
 			if err != nil {
 				return err
 			}

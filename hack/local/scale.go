@@ -16,6 +16,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 // The sizes and the goals of scale.
@@ -140,7 +142,7 @@ func (r *scaling) awaitEnforced(i int) error {
 	want := strconv.Itoa(r.rates[i])
 	for _, e := range r.pool {
 		_, err := r.Within(fmt.Sprintf("policy %d enforced by %s", i, e.Name), time.Minute, func() error {
-			got, err := e.limitOf(r.Context, r.client, fmt.Sprintf("%s.policy-%05d", sampleNamespace, i))
+			got, err := limitOf(r.Context, e, r.client, fmt.Sprintf("%s.policy-%05d", sampleNamespace, i))
 			if err == nil && got != want {
 				err = fmt.Errorf("its limit is %q, want %s", got, want)
 			}
@@ -186,7 +188,7 @@ func (r *scaling) change(atOnce int) error {
 // restart restarts the manager, and waits until a change takes effect.
 func (r *scaling) restart() error {
 	r.manager.Kill()
-	if err := r.manager.restart(); err != nil {
+	if err := restart(r.manager); err != nil {
 		return err
 	}
 	if err := r.apply(0); err != nil {
@@ -201,7 +203,7 @@ func (r *scaling) memory(of string) error {
 	if err := sleepUntil(r.Context, time.Now().Add(settleTime)); err != nil {
 		return err
 	}
-	now, most, err := r.manager.memory()
+	now, most, err := memory(r.manager)
 	if err != nil {
 		return err
 	}
@@ -211,8 +213,8 @@ func (r *scaling) memory(of string) error {
 }
 
 // limitOf returns the limit that an enforcer reports for a domain.
-func (e *enforcer) limitOf(ctx context.Context, client *http.Client, domain string) (string, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+e.http+"/v1/auth/"+domain, nil)
+func limitOf(ctx context.Context, e *program.Enforcer, client *http.Client, domain string) (string, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+e.HTTP+"/v1/auth/"+domain, nil)
 	if err != nil {
 		return "", err
 	}
@@ -224,7 +226,7 @@ func (e *enforcer) limitOf(ctx context.Context, client *http.Client, domain stri
 }
 
 // memory returns the current and the highest resident memory of a program in bytes.
-func (p *process) memory() (now, most float64, err error) {
+func memory(p *program.Program) (now, most float64, err error) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.PID()))
 	if err != nil {
 		return 0, 0, fmt.Errorf("the memory of %s is read from Linux's /proc: %w", p.Name, err)

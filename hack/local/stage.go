@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"github.com/sluice-dev/sluice/internal/loopback"
 	"github.com/sluice-dev/sluice/internal/program"
@@ -54,8 +56,13 @@ func (s *stage) address(offset int) (string, error) {
 		return s.Ports.Free(s.Context)
 	}
 	a, err := loopback.Free(s.Context, s.opts.basePort+offset)
-	if err != nil {
-		return "", fmt.Errorf("%s is in use: stop the program that uses it, or choose other ports with BASE_PORT=9100 for make, or --base-port: %w", a, err)
+	return a, explainPortInUse(err)
+}
+
+// explainPortInUse adds advice to an error about a port that is in use.
+func explainPortInUse(err error) error {
+	if errors.Is(err, syscall.EADDRINUSE) {
+		return fmt.Errorf("%w: stop the program that uses it, or choose other ports with BASE_PORT=9100 for make, or --base-port", err)
 	}
-	return a, nil
+	return err
 }

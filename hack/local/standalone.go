@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 const standaloneGuide = `
@@ -25,7 +27,7 @@ Logs are in the same folder. Ctrl-C stops the enforcers. Next, make run adds the
 
 // standalone runs three enforcers with the policies of config/samples, without Kubernetes.
 func standalone(s *stage) error {
-	pool, err := s.startPool(func(string) []string { return []string{"--policies", "config/samples"} })
+	pool, err := s.launchPool(func(string) []string { return []string{"--policies", "config/samples"} })
 	if err != nil {
 		return err
 	}
@@ -35,46 +37,28 @@ func standalone(s *stage) error {
 	if err := s.showDenial(pool); err != nil {
 		return err
 	}
-	addresses := strings.Join(each(pool, func(e *enforcer) string { return e.http }), " ")
-	fmt.Printf(standaloneGuide, pool[0].admin, addresses, sampleDomain, sampleFile, s.Dir)
-	s.keepUp(processes(pool))
+	addresses := strings.Join(pool.Each(httpAddress), " ")
+	fmt.Printf(standaloneGuide, pool[0].Admin, addresses, sampleDomain, sampleFile, s.Dir)
+	s.keepUp(programs(pool))
 	return nil
 }
 
 // showDenial asks the enforcers in turn until one denies, and prints the answers.
-func (s *stage) showDenial(pool []*enforcer) error {
+func (s *stage) showDenial(pool program.Pool) error {
 	const maxRequests = 30 // the sample admits 10, but the user may have raised its limit
 	client := &http.Client{Timeout: 5 * time.Second}
 	defer client.CloseIdleConnections()
 
-	// An exact limit denies until all enforcers have agreed on the owners of the counters.
-	if err := s.Eventually("the enforcers to find each other", func() error { return connected(pool) }); err != nil {
-		return err
-	}
 	fmt.Printf("\nOne client asks the enforcers in turn. Its limit is in %s.\n\n", sampleFile)
 	for i := range maxRequests {
 		e := pool[i%len(pool)]
-		code, err := e.ask(s.Context, client, sampleDomain, "alice")
+		code, err := ask(s.Context, e, client, sampleDomain, "alice")
 		if err != nil {
 			return err
 		}
 		fmt.Printf("  %2d  %s  %d %s\n", i+1, e.Name, code, http.StatusText(code))
 		if code != http.StatusOK {
 			break
-		}
-	}
-	return nil
-}
-
-// connected returns nil if each enforcer reaches all others.
-func connected(pool []*enforcer) error {
-	for _, e := range pool {
-		state, err := e.state()
-		if err != nil {
-			return err
-		}
-		if len(state.Peers) != len(pool)-1 {
-			return fmt.Errorf("%s has %d peers", e.Name, len(state.Peers))
 		}
 	}
 	return nil

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 // traffic has the requests of one client as an open loop: the client sends at a constant rate
@@ -23,7 +25,7 @@ type tally struct{ admitted, limited, failed int }
 func (t tally) total() int { return t.admitted + t.limited + t.failed }
 
 // send sends the requests, and returns a tally for each enforcer.
-func (t traffic) send(ctx context.Context, pool []*enforcer) ([]tally, error) {
+func (t traffic) send(ctx context.Context, pool program.Pool) ([]tally, error) {
 	client := &http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
 	defer client.CloseIdleConnections()
 
@@ -41,7 +43,7 @@ func (t traffic) send(ctx context.Context, pool []*enforcer) ([]tally, error) {
 		}
 		to := t.pick(i)
 		asked.Go(func() {
-			code, err := pool[to].ask(ctx, client, t.domain, t.apiKey)
+			code, err := ask(ctx, pool[to], client, t.domain, t.apiKey)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {

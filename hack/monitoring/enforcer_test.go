@@ -4,121 +4,95 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
 	"math/big"
-	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/loopback"
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
-// patience is how long a test waits for something that takes a moment.
-const patience = 30 * time.Second
+// timeout is how long a test waits for something that takes a moment.
+const timeout = 30 * time.Second
 
 // enforcer is a real enforcer on this machine.
 type enforcer struct {
-	name, http, admin string
-	client            *http.Client
+	*program.Enforcer
+	name string
 }
 
 // buildEnforcer returns the path of the program.
 func buildEnforcer(t *testing.T) string {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "enforcer")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", program, "./cmd/enforcer")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
-	return program
-}
-
-// start starts an enforcer with the policy of config/samples/per-client.yaml, and waits until it serves
-// its metrics.
-func start(t *testing.T, program, name string, flags []string) *enforcer {
-	t.Helper()
-	// Prometheus does not verify the certificates of enforcers either (config/monitoring/podmonitor.yaml).
-	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
-	t.Cleanup(transport.CloseIdleConnections)
-	e := &enforcer{name, "http://" + free(t), "http://" + free(t), &http.Client{Transport: transport, Timeout: patience}}
-	cmd := exec.CommandContext(t.Context(), program, append([]string{
-		"--policies", root + "config/samples/per-client.yaml", "--node-name", name, "--rls-listen", "127.0.0.1:0", "--gossip-listen", "127.0.0.1:0",
-		"--http-listen", strings.TrimPrefix(e.http, "http://"), "--admin-listen", strings.TrimPrefix(e.admin, "http://"),
-	}, flags...)...)
-	cmd.Stderr = t.Output()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
-	for _, flag := range flags {
-		if flag == "--tls-cert-file" {
-			e.admin = strings.Replace(e.admin, "http", "https", 1)
-		}
-	}
-	eventually(t, name+" serves its metrics", func() error {
-		_, err := e.get(e.admin+"/metrics", "")
-		return err
-	})
-	return e
-}
-
-// scrape has the value of each series by its text, such as `sluice_peers` or `metric{label="value"}`.
-type scrape map[string]float64
-
-func (e *enforcer) scrape(t *testing.T) scrape {
-	t.Helper()
-	text, err := e.get(e.admin+"/metrics", "")
+	binary, err := program.BuildEnforcer(t.Context(), root, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := scrape{}
-	for line := range strings.Lines(text) {
-		space := strings.LastIndexByte(line, ' ')
-		if strings.HasPrefix(line, "#") || space < 0 {
-			continue
-		}
-		if all[line[:space]], err = strconv.ParseFloat(strings.TrimSpace(line[space:]), 64); err != nil {
-			t.Fatal(err)
-		}
+	return binary
+}
+
+// ports is shared by all enforcers and tests, so that none gets an address twice.
+var ports = loopback.OfProcess()
+
+// start starts an enforcer with the policy of config/samples/per-client.yaml, and waits until it serves
+// its metrics.
+func start(t *testing.T, binary, name string, flags []string) *enforcer {
+	t.Helper()
+	stage, err := program.NewStageIn(t.Context(), t.TempDir(), t.Output())
+	if err != nil {
+		t.Fatal(err)
 	}
-	return all
+	stage.Ports = ports
+	t.Cleanup(stage.Kill)
+	e, err := stage.NewEnforcer(name, binary, append([]string{"--policies", root + "config/samples/per-client.yaml"}, flags...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := e.Start(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, name+" serves its metrics", func() error {
+		_, err := e.Metrics()
+		return err
+	})
+	return &enforcer{e, name}
+}
+
+// scrape has the value of each series by its text, such as `sluice_peers` or `metric{label="value"}`.
+type scrape program.Metrics
+
+func (e *enforcer) scrape(t *testing.T) scrape {
+	t.Helper()
+	metrics, err := e.Metrics()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return scrape(metrics)
 }
 
 // total returns the sum of a metric's series.
-func (s scrape) total(metric string) (sum float64) {
-	for series, value := range s {
-		if name, _, _ := strings.Cut(series, "{"); name == metric {
-			sum += value
-		}
-	}
-	return sum
-}
+func (s scrape) total(metric string) float64 { return program.Metrics(s).Sum(metric) }
 
 // ask sends one request of each of some clients, in the way of a proxy.
 func (e *enforcer) ask(t *testing.T, domain string, clients int) {
 	t.Helper()
 	for i := range clients {
-		if _, err := e.get(e.http+"/v1/auth/"+domain, fmt.Sprint("client-", i)); err != nil {
+		if _, err := get("http://"+e.HTTP+"/v1/auth/"+domain, fmt.Sprint("client-", i)); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
 // get returns the body of an answer. An admission or a denial is no error.
-func (e *enforcer) get(url, apiKey string) (string, error) {
+func get(url, apiKey string) (string, error) {
 	req, err := http.NewRequest(http.MethodGet, url, nil)
 	if err != nil {
 		return "", err
@@ -126,7 +100,7 @@ func (e *enforcer) get(url, apiKey string) (string, error) {
 	for name, value := range map[string]string{"X-Api-Key": apiKey, "X-Forwarded-For": "203.0.113.7", "X-Forwarded-Uri": "/"} {
 		req.Header.Set(name, value)
 	}
-	resp, err := e.client.Do(req)
+	resp, err := (&http.Client{Timeout: timeout}).Do(req)
 	if err != nil {
 		return "", err
 	}
@@ -141,26 +115,25 @@ func (e *enforcer) get(url, apiKey string) (string, error) {
 // eventually waits until check returns nil.
 func eventually(t *testing.T, what string, check func() error) {
 	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) {
 		err := check()
 		if err == nil {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v: %v", what, patience, err)
+			t.Fatalf("%s: not within %v: %v", what, timeout, err)
 		}
 	}
 }
 
-// free returns a free address, for TCP and most likely for UDP.
+// free returns a free address.
 func free(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	address, err := ports.Free(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = l.Close() }()
-	return l.Addr().String()
+	return address
 }
 
 func writeFile(t *testing.T, name, text string) (path string) {

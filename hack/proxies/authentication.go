@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"os"
 	"slices"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 // credentials are those of the user ann, whose password is "secret".
@@ -45,14 +47,14 @@ func nginxWith(directives string) proxy {
 
 // checkAuthentication checks that nginx-auth.conf keeps strangers out, and limits both strangers and
 // members. It does nothing if nginx is not checked.
-func (s *stage) checkAuthentication(e *enforcer) error {
+func (s *stage) checkAuthentication(e *program.Enforcer) error {
 	path, err := s.programOf("nginx", "nginx")
 	if path == "" {
 		return err
 	}
 	stranger := ask{target: "/", from: "127.0.0.3", header: map[string]string{"Authorization": "Basic YW5uOndyb25n", "X-Forwarded-For": client}}
 	for _, a := range authentications {
-		i, err := s.startProxy(nginxWith(a.directives), path, "nginx-"+a.name, false, slices.Repeat([]*enforcer{e}, poolSize))
+		i, err := s.startProxy(nginxWith(a.directives), path, "nginx-"+a.name, false, slices.Repeat(program.Pool{e}, poolSize))
 		if err != nil {
 			return err
 		}

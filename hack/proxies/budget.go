@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 // The budget of config/samples/budget.yaml, and what its client does.
@@ -55,14 +57,14 @@ func envoyWith(name, part string) proxy {
 
 // checkSecondCalls checks the limits that need a second call after the response. It does nothing if
 // Envoy is not checked.
-func (s *stage) checkSecondCalls(pool []*enforcer) error {
+func (s *stage) checkSecondCalls(pool program.Pool) error {
 	path, err := s.programOf("Envoy", "envoy")
 	if path == "" {
 		return err
 	}
 	for _, c := range []struct {
 		proxy proxy
-		check func(instance, []*enforcer) error
+		check func(instance, program.Pool) error
 	}{
 		{envoyWith("Envoy-budget", "envoy-budget.yaml"), s.checkBudget},
 		{envoyWith("Envoy-in-flight", "envoy-in-flight.yaml"), s.checkInFlight},
@@ -82,7 +84,7 @@ func (s *stage) checkSecondCalls(pool []*enforcer) error {
 }
 
 // checkBudget checks that a client spends its budget, and then is denied.
-func (s *stage) checkBudget(i instance, pool []*enforcer) error {
+func (s *stage) checkBudget(i instance, pool program.Pool) error {
 	began := time.Now()
 	spent, admitted, err := i.spendBudget(s.Context)
 	if err != nil {
@@ -102,28 +104,9 @@ func (s *stage) checkBudget(i instance, pool []*enforcer) error {
 }
 
 // countedTokens returns how many tokens of the budget all enforcers have counted.
-func countedTokens(pool []*enforcer) (sum int, err error) {
-	const metric = `sluice_limit_tokens_total{limit="tokens",namespace="shop",outcome="admitted",policy="models"} `
-	for _, e := range pool {
-		resp, err := http.Get("http://" + e.admin + "/metrics")
-		if err != nil {
-			return 0, err
-		}
-		text, err := io.ReadAll(resp.Body)
-		if err = errors.Join(err, resp.Body.Close()); err != nil {
-			return 0, err
-		}
-		for line := range strings.Lines(string(text)) {
-			if value, ok := strings.CutPrefix(line, metric); ok {
-				tokens, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
-				if err != nil {
-					return 0, err
-				}
-				sum += int(tokens)
-			}
-		}
-	}
-	return sum, nil
+func countedTokens(pool program.Pool) (int, error) {
+	m, err := pool.Metrics()
+	return int(m.Sum("sluice_limit_tokens_total", `policy="models"`, `limit="tokens"`, `outcome="admitted"`)), err
 }
 
 // spendBudget sends one request after the other. It returns the cost of those that reached the
@@ -162,7 +145,7 @@ func (i instance) spendBudget(ctx context.Context) (spent, admitted int, err err
 const exportSlots = 20
 
 // checkInFlight sends twice as many parallel requests as a limit allows, and repeats that.
-func (s *stage) checkInFlight(i instance, _ []*enforcer) error {
+func (s *stage) checkInFlight(i instance, _ program.Pool) error {
 	for range 3 {
 		var served atomic.Int64
 		var sending sync.WaitGroup

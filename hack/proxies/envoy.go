@@ -25,10 +25,10 @@ func placeEnvoy(at site) []string {
 	}
 	var gossip []string
 	for i, e := range at.enforcers {
-		gossip = append(gossip, e.gossip)
+		gossip = append(gossip, e.Gossip)
 		pairs = append(pairs,
-			fmt.Sprintf("{address: enforcer-%d, port_value: 8080}", i+1), socketAddress(e.http),
-			fmt.Sprintf("{address: enforcer-%d, port_value: 8081}", i+1), socketAddress(e.rls))
+			fmt.Sprintf("{address: enforcer-%d, port_value: 8080}", i+1), socketAddress(e.HTTP),
+			fmt.Sprintf("{address: enforcer-%d, port_value: 8081}", i+1), socketAddress(e.RLS))
 	}
 	return append(pairs, // of envoy-module.yaml
 		"dns:default-enforcers.sluice-system:7946", strings.Join(gossip, ","),

@@ -35,7 +35,7 @@ var proxies = []proxy{
 	{
 		name: "ingress-nginx", program: "nginx", files: []string{"ingress-nginx.yaml"},
 		place: func(at site) []string {
-			return []string{"sluice.sluice-system.svc.cluster.local:8080", at.enforcers[0].http}
+			return []string{"sluice.sluice-system.svc.cluster.local:8080", at.enforcers[0].HTTP}
 		},
 		closed:  [2]string{"nginx.ingress.kubernetes.io/auth-snippet", "removed"},
 		wrapper: ingressMain,

@@ -28,13 +28,13 @@ const (
 var outages = []string{factRestart, factHangOpen, factHangClosed, factGoneOpen, factGoneClosed}
 
 // checkOutages restarts, suspends and stops the enforcers while all proxies send them requests.
-func (s *stage) checkOutages(pool []*enforcer, lanes []*lane, t *table) error {
+func (s *stage) checkOutages(pool program.Pool, lanes []*lane, t *table) error {
 	if err := s.checkRestart(pool, lanes, t); err != nil {
 		return err
 	}
 	signalAll(pool, syscall.SIGSTOP)
 	for _, e := range pool {
-		if err := s.Eventually(e.Name+" to hang", e.hangs); err != nil {
+		if err := s.Eventually(e.Name+" to hang", func() error { return hangs(e) }); err != nil {
 			return err
 		}
 	}
@@ -113,7 +113,7 @@ const (
 )
 
 // checkRestart restarts one enforcer after the other under load.
-func (s *stage) checkRestart(pool []*enforcer, lanes []*lane, t *table) error {
+func (s *stage) checkRestart(pool program.Pool, lanes []*lane, t *table) error {
 	left := slices.DeleteFunc(slices.Clone(lanes), func(l *lane) bool { return l.lacks[factRestart] != "" })
 	for range restarts {
 		results, err := s.restartUnderLoad(pool, left)
@@ -135,7 +135,7 @@ func (s *stage) checkRestart(pool []*enforcer, lanes []*lane, t *table) error {
 }
 
 // restartUnderLoad returns the result of each lane.
-func (s *stage) restartUnderLoad(pool []*enforcer, lanes []*lane) ([]error, error) {
+func (s *stage) restartUnderLoad(pool program.Pool, lanes []*lane) ([]error, error) {
 	ctx, stop := context.WithCancel(s.Context)
 	defer stop()
 	loads := make([]load, len(lanes))
@@ -148,7 +148,7 @@ func (s *stage) restartUnderLoad(pool []*enforcer, lanes []*lane) ([]error, erro
 		if err := e.Restart(); err != nil {
 			return nil, err
 		}
-		if err := s.Eventually(e.Name+" to be ready again", e.ready); err != nil {
+		if err := e.AwaitReady(); err != nil {
 			return nil, err
 		}
 		s.Say("%s has restarted", e.Name)

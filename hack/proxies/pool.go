@@ -31,17 +31,11 @@ var toDescriptors = strings.NewReplacer(
 	"source.address", "descriptor['remote_address']",
 )
 
-// enforcer is one enforcer process, and its addresses.
-type enforcer struct {
-	*program.Program
-	http, rls, admin, gossip string
-}
-
 // poolSize is the number of enforcers that the files in config/proxies name.
 const poolSize = 3
 
 // startPool starts n enforcers that share their counts.
-func (s *stage) startPool(name string, n int) ([]*enforcer, error) {
+func (s *stage) startPool(name string, n int) (program.Pool, error) {
 	policies := filepath.Join(s.Dir, "limits.yaml")
 	text := limits + "---\n" + toDescriptors.Replace(limits)
 	for _, sample := range []string{"budget.yaml", "in-flight.yaml"} {
@@ -54,43 +48,16 @@ func (s *stage) startPool(name string, n int) ([]*enforcer, error) {
 	if err := os.WriteFile(policies, []byte(text), 0o644); err != nil {
 		return nil, err
 	}
-	pool, peers := make([]*enforcer, n), make([]string, n)
-	for i := range pool {
-		pool[i] = &enforcer{}
-		for _, address := range []*string{&pool[i].http, &pool[i].rls, &pool[i].admin, &pool[i].gossip} {
-			var err error
-			if *address, err = s.Ports.Free(s.Context); err != nil {
-				return nil, err
-			}
-		}
-		peers[i] = pool[i].gossip
-	}
-	for i, e := range pool {
-		name := fmt.Sprintf("%s-%d", name, i+1)
-		p, err := s.Start(name, nil, filepath.Join(s.opts.bin, "enforcer"),
-			"--policies", policies, "--trusted-hops", "1", "--node-name", name, "--peers", strings.Join(peers, ","),
-			"--http-listen", e.http, "--rls-listen", e.rls, "--admin-listen", e.admin, "--gossip-listen", e.gossip)
-		if err != nil {
-			return nil, err
-		}
-		e.Program = p
-	}
-	for _, e := range pool {
-		if err := s.Eventually(e.Name+" to be ready", e.ready); err != nil {
-			return nil, err
-		}
-	}
-	return pool, nil
+	return s.StartPool(program.PoolOptions{
+		Name: name, Size: n, Binary: filepath.Join(s.opts.bin, "enforcer"), Flags: []string{"--policies", policies, "--trusted-hops", "1"},
+	})
 }
-
-// ready returns nil if the enforcer reports that it is ready.
-func (e *enforcer) ready() error { return e.Ready("http://" + e.admin + "/readyz") }
 
 // hangs returns nil if the enforcer does not answer. It may still answer for a moment after the
 // signal.
-func (e *enforcer) hangs() error {
+func hangs(e *program.Enforcer) error {
 	client := http.Client{Timeout: 200 * time.Millisecond}
-	resp, err := client.Get("http://" + e.admin + "/healthz")
+	resp, err := client.Get("http://" + e.Admin + "/healthz")
 	if err != nil {
 		return nil //nolint:nilerr // this is what the caller waits for
 	}
@@ -99,7 +66,7 @@ func (e *enforcer) hangs() error {
 }
 
 // signalAll sends a signal to every enforcer.
-func signalAll(pool []*enforcer, signal syscall.Signal) {
+func signalAll(pool program.Pool, signal syscall.Signal) {
 	for _, e := range pool {
 		e.Signal(signal)
 	}

@@ -46,7 +46,7 @@ type site struct {
 	h2        string // address for HTTP/2 without TLS
 	inner     string // address at which the proxy asks itself
 	app       string
-	enforcers []*enforcer
+	enforcers program.Pool
 }
 
 // port returns the port of v4 and v6.
@@ -65,7 +65,7 @@ func split(address string) (host, port string) {
 func (at site) enforcerHTTP() []string {
 	var pairs []string
 	for i, e := range at.enforcers {
-		pairs = append(pairs, fmt.Sprintf("enforcer-%d:8080", i+1), e.http)
+		pairs = append(pairs, fmt.Sprintf("enforcer-%d:8080", i+1), e.HTTP)
 	}
 	return pairs
 }
@@ -92,7 +92,7 @@ type instance struct {
 }
 
 // startProxies starts the chosen proxies, and returns when all of them answer.
-func (s *stage) startProxies(pool []*enforcer, alone *enforcer) ([]*lane, error) {
+func (s *stage) startProxies(pool program.Pool, alone *program.Enforcer) ([]*lane, error) {
 	programs, err := readPrograms(s.opts.programs)
 	if err != nil {
 		return nil, err
@@ -111,9 +111,9 @@ func (s *stage) startProxies(pool []*enforcer, alone *enforcer) ([]*lane, error)
 			instance  *instance
 			name      string
 			closed    bool
-			enforcers []*enforcer
+			enforcers program.Pool
 		}{
-			{&l.open, "open", false, pool}, {&l.closed, "closed", true, pool}, {&l.exact, "exact", true, slices.Repeat([]*enforcer{alone}, poolSize)},
+			{&l.open, "open", false, pool}, {&l.closed, "closed", true, pool}, {&l.exact, "exact", true, slices.Repeat(program.Pool{alone}, poolSize)},
 		} {
 			if *start.instance, err = s.startProxy(p, programs[p.program], p.name+"-"+start.name, start.closed, start.enforcers); err != nil {
 				return nil, err
@@ -133,7 +133,7 @@ func (s *stage) startProxies(pool []*enforcer, alone *enforcer) ([]*lane, error)
 }
 
 // startProxy starts one process with free ports and files of its own.
-func (s *stage) startProxy(p proxy, path, name string, closed bool, enforcers []*enforcer) (instance, error) {
+func (s *stage) startProxy(p proxy, path, name string, closed bool, enforcers program.Pool) (instance, error) {
 	i := instance{site: site{dir: filepath.Join(s.Dir, name), app: s.app.address, enforcers: enforcers}}
 	for _, address := range []*string{&i.v4, &i.h2, &i.inner} {
 		var err error

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 const config = "../../config/proxies"
@@ -12,7 +14,7 @@ const config = "../../config/proxies"
 // TestEveryReplacementIsInTheFiles finds names that the program replaces, but no file
 // contains. The proxy would then ask a wrong address.
 func TestEveryReplacementIsInTheFiles(t *testing.T) {
-	at := site{v4: "127.0.0.1:1", h2: "127.0.0.1:2", inner: "127.0.0.1:3", app: "127.0.0.1:4", enforcers: []*enforcer{{}, {}, {}}}
+	at := site{v4: "127.0.0.1:1", h2: "127.0.0.1:2", inner: "127.0.0.1:3", app: "127.0.0.1:4", enforcers: program.Pool{{}, {}, {}}}
 	for _, p := range proxies {
 		var all strings.Builder
 		for _, file := range p.files {

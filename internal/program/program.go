@@ -1,4 +1,6 @@
-// Package program starts and stops the programs that a test or a benchmark needs.
+// Package program starts and stops the programs that a test or a benchmark needs, including pools of
+// enforcers. It depends only on the standard library and on enforcer/report, so the other modules of
+// this repository can use it.
 package program
 
 import (
@@ -23,18 +25,27 @@ type Program struct {
 	Name string
 	Log  string // path of its output
 
-	env  []string
-	args []string // the first one is its path
-	cmd  *exec.Cmd
-	done chan struct{} // closed when it has ended
+	command func() *exec.Cmd // called for each start
+	cmd     *exec.Cmd
+	done    chan struct{} // closed when it has ended
 }
 
 // Start runs a program with its output in DIR/NAME.log, and with env in its environment beside
 // that of this process. It gets a process group of its own, so that Ctrl-C reaches only this
 // process, which then stops it.
 func Start(name, dir string, env []string, path string, args ...string) (*Program, error) {
-	p := &Program{Name: name, Log: filepath.Join(dir, name+".log"), env: env, args: append([]string{path}, args...)}
+	p := newProgram(name, dir, func() *exec.Cmd { return command(env, path, args) })
 	return p, p.Restart()
+}
+
+func newProgram(name, dir string, command func() *exec.Cmd) *Program {
+	return &Program{Name: name, Log: filepath.Join(dir, name+".log"), command: command}
+}
+
+func command(env []string, path string, args []string) *exec.Cmd {
+	cmd := exec.Command(path, args...)
+	cmd.Env = append(os.Environ(), env...)
+	return cmd
 }
 
 // Restart starts the program again after it has ended.
@@ -44,15 +55,15 @@ func (p *Program) Restart() error {
 		return err
 	}
 	defer func() { _ = out.Close() }() // the program has its own
-	cmd, done := exec.Command(p.args[0], p.args[1:]...), make(chan struct{})
-	cmd.Stdout, cmd.Stderr, cmd.Env = out, out, append(os.Environ(), p.env...)
+	cmd, done := p.command(), make(chan struct{})
+	cmd.Stdout, cmd.Stderr = out, out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start %s (make build builds it): %w", p.Name, err)
 	}
 	go func() {
 		defer close(done)
-		_ = cmd.Wait() // State has the result
+		_ = cmd.Wait() // Exit has the result
 	}()
 	p.cmd, p.done = cmd, done
 	return nil
@@ -64,8 +75,8 @@ func (p *Program) PID() int { return p.cmd.Process.Pid }
 // Done returns a channel that is closed when the program has ended.
 func (p *Program) Done() <-chan struct{} { return p.done }
 
-// State returns how the program ended, once Done is closed.
-func (p *Program) State() *os.ProcessState { return p.cmd.ProcessState }
+// Exit returns how the program ended, once Done is closed.
+func (p *Program) Exit() *os.ProcessState { return p.cmd.ProcessState }
 
 // Signal sends a signal to the program, unless it has ended.
 func (p *Program) Signal(s os.Signal) { _ = p.cmd.Process.Signal(s) }
@@ -99,7 +110,7 @@ func (p *Program) Failed() error {
 	select {
 	case <-p.done:
 		text, _ := os.ReadFile(p.Log)
-		return fmt.Errorf("%s %w (%v); the end of %s:\n%s", p.Name, ErrEnded, p.State(), p.Log, text[max(0, len(text)-2000):])
+		return fmt.Errorf("%s %w (%v); the end of %s:\n%s", p.Name, ErrEnded, p.Exit(), p.Log, text[max(0, len(text)-2000):])
 	default:
 		return nil
 	}

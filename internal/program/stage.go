@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/loopback"
@@ -44,6 +46,13 @@ func NewStageIn(ctx context.Context, dir string, out io.Writer) (*Stage, error) 
 // Close stops all programs.
 func (s *Stage) Close() { Stop(s.started...) }
 
+// Kill ends all programs at once, for tests that need no graceful shutdown.
+func (s *Stage) Kill() {
+	for _, p := range s.started {
+		p.Kill()
+	}
+}
+
 // Say prints a line of progress with the time since the start.
 func (s *Stage) Say(format string, args ...any) {
 	fmt.Fprintf(s.out, "%6.1fs  %s\n", time.Since(s.began).Seconds(), fmt.Sprintf(format, args...))
@@ -77,10 +86,20 @@ func (s *Stage) Within(what string, timeout time.Duration, ok func() error) (tim
 
 // Start runs a program with its output in NAME.log.
 func (s *Stage) Start(name string, env []string, path string, args ...string) (*Program, error) {
-	p, err := Start(name, s.Dir, env, path, args...)
-	if err != nil {
+	p := newProgram(name, s.Dir, func() *exec.Cmd { return command(env, path, args) })
+	if err := s.start(p); err != nil {
 		return nil, err
 	}
-	s.started = append(s.started, p)
 	return p, nil
+}
+
+// start runs a program, and registers it for Close.
+func (s *Stage) start(p *Program) error {
+	if err := p.Restart(); err != nil {
+		return err
+	}
+	if !slices.Contains(s.started, p) {
+		s.started = append(s.started, p)
+	}
+	return nil
 }

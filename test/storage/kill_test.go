@@ -9,7 +9,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -42,20 +41,8 @@ spec:
 
 // pool is a pool of enforcers in their own processes.
 type pool struct {
-	t        *testing.T
-	stage    *program.Stage
-	programs []*program.Program
-	http     []string
-	admin    []string
-}
-
-// build returns the path of an enforcer of this source.
-func build(t *testing.T) string {
-	path := filepath.Join(t.TempDir(), "enforcer")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", path, "../../cmd/enforcer").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
-	return path
+	t         *testing.T
+	enforcers program.Pool
 }
 
 func start(t *testing.T, quota int) *pool {
@@ -64,61 +51,43 @@ func start(t *testing.T, quota int) *pool {
 		t.Fatal(err)
 	}
 	t.Cleanup(stage.Close)
-	p, path, policyFile := &pool{t: t, stage: stage}, build(t), filepath.Join(stage.Dir, "web.yaml")
+	binary, err := program.BuildEnforcer(t.Context(), "../..", stage.Dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	policyFile := filepath.Join(stage.Dir, "web.yaml")
 	if err := os.WriteFile(policyFile, fmt.Appendf(nil, policies, quota), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	free := func() string {
-		address, err := stage.Ports.Free(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return address
+	enforcers, err := stage.StartPool(program.PoolOptions{
+		Size: poolSize, Binary: binary, Flags: []string{"--policies", policyFile},
+		Configure: func(e *program.Enforcer) { e.Flags = append(e.Flags, "--storage", filepath.Join(stage.Dir, e.Name)) },
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
-	var gossip []string
-	for range poolSize {
-		gossip, p.http, p.admin = append(gossip, free()), append(p.http, free()), append(p.admin, free())
-	}
-	for i := range poolSize {
-		name := fmt.Sprint("enforcer-", i)
-		one, err := stage.Start(name, nil, path, "--node-name", name, "--policies", policyFile,
-			"--peers", strings.Join(gossip, ","), "--gossip-listen", gossip[i], "--http-listen", p.http[i], "--admin-listen", p.admin[i],
-			"--rls-listen", "off", "--storage", filepath.Join(stage.Dir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		p.programs = append(p.programs, one)
-	}
-	p.awaitReady()
-	return p
-}
-
-func (p *pool) awaitReady() {
-	for i, one := range p.programs {
-		ready := func() error { return one.Ready("http://" + p.admin[i] + "/readyz") }
-		if err := p.stage.Eventually(one.Name+" to be ready", ready); err != nil {
-			p.t.Fatal(err)
-		}
-	}
+	return &pool{t, enforcers}
 }
 
 // restart kills all enforcers at once, and starts them again.
 func (p *pool) restart() {
-	for _, one := range p.programs {
+	for _, one := range p.enforcers {
 		one.Signal(os.Kill)
 	}
-	for _, one := range p.programs {
+	for _, one := range p.enforcers {
 		one.Kill()
 		if err := one.Restart(); err != nil {
 			p.t.Fatal(err)
 		}
 	}
-	p.awaitReady()
+	if err := p.enforcers.AwaitConnected(); err != nil {
+		p.t.Fatal(err)
+	}
 }
 
 // ask sends a request of a client to any enforcer, and reports whether it was admitted.
 func (p *pool) ask(client string) bool {
-	url := "http://" + p.http[rand.IntN(poolSize)] + "/v1/check/web"
+	url := "http://" + p.enforcers[rand.IntN(poolSize)].HTTP + "/v1/check/web"
 	resp, err := http.Post(url, "application/json", strings.NewReader(fmt.Sprintf(`{"headers":{"x-api-key":%q}}`, client)))
 	if err != nil {
 		return false
