@@ -136,16 +136,18 @@ shop/storefront/plan applies (descriptor 0)
 				{Entries: []requestjson.Entry{{Key: "customer", Value: "acme"}}},
 			}}), `
 shop/exports/parallel applies (descriptor 0)
-  key   descriptor['customer']  "acme"
-  slot  descriptor['id']        "r1"
-  cost  1
-  rate  20 in flight, for at most 10m
+  key            descriptor['customer']  "acme"
+  slot           descriptor['id']        "r1"
+  cost           1
+  rate           20 in flight, for at most 10m
+  onUnreachable  Deny
 
 shop/exports/parallel applies (descriptor 1)
-  key   descriptor['customer']  "acme"
-  slot  descriptor['id']        no value, so the request takes no slot, unless it is a reservation
-  cost  1
-  rate  20 in flight, for at most 10m
+  key            descriptor['customer']  "acme"
+  slot           descriptor['id']        no value, so the request takes no slot, unless it is a reservation
+  cost           1
+  rate           20 in flight, for at most 10m
+  onUnreachable  Deny
 
 2 of 2 limits of domain exports apply.
 `,

@@ -1,7 +1,7 @@
 package v1alpha1
 
 // InFlight limits how many requests a client has at the same time, over all
-// enforcers. It is never exceeded.
+// enforcers. It is never exceeded, unless onUnreachable of the limit allows that.
 type InFlight struct {
 	// Requests is the highest number of requests in flight. Each takes a slot.
 	//
@@ -30,4 +30,16 @@ type InFlight struct {
 	//
 	// +optional
 	Slot *Expression `json:"slot,omitempty"`
+}
+
+// InFlightOverride is another number of requests in flight for some clients.
+// The timeout and the slot expression are those of the limit.
+type InFlightOverride struct {
+	// Requests is the highest number of requests in flight of each such client.
+	//
+	// +required
+	// +kubebuilder:validation:Format=int64
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=1000000
+	Requests int64 `json:"requests"`
 }

@@ -20,7 +20,7 @@ type LimitDefaults struct {
 	Sharing Sharing `json:"sharing,omitempty"`
 
 	// OnUnreachable of limits with sharing Exact and without onUnreachable. The
-	// default is LocalShare.
+	// default is LocalShare. It does not apply to limits with inFlight.
 	//
 	// +optional
 	OnUnreachable OnUnreachable `json:"onUnreachable,omitempty"`
@@ -50,8 +50,12 @@ func (d *LimitDefaults) SharingOf(l *Limit) Sharing {
 }
 
 // OnUnreachableOf returns the onUnreachable of a limit: its own or the default.
-// It is empty if the limit's sharing is not Exact. D may be nil.
+// It is empty if the limit's sharing is not Exact. A limit with inFlight has only
+// its own value. D may be nil.
 func (d *LimitDefaults) OnUnreachableOf(l *Limit) OnUnreachable {
+	if l.InFlight != nil {
+		return l.OnUnreachable
+	}
 	if d == nil {
 		d = &LimitDefaults{}
 	}

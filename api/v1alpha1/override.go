@@ -1,8 +1,9 @@
 package v1alpha1
 
-// Override is an exception to a limit: another rate or share, no limit, or a ban.
+// Override is an exception to a limit: another rate, number of slots or share,
+// no limit, or a ban.
 //
-// +kubebuilder:validation:XValidation:rule="(has(self.rate) || has(self.weight) || has(self.minimum) ? 1 : 0) + (has(self.unlimited) && self.unlimited ? 1 : 0) + (has(self.deny) && self.deny ? 1 : 0) == 1",message="an override needs exactly one of rate, unlimited: true and deny: true; with algorithm FairShare, weight and minimum replace rate"
+// +kubebuilder:validation:XValidation:rule="(has(self.rate) || has(self.weight) || has(self.minimum) ? 1 : 0) + (has(self.inFlight) ? 1 : 0) + (has(self.unlimited) && self.unlimited ? 1 : 0) + (has(self.deny) && self.deny ? 1 : 0) == 1",message="an override needs exactly one of rate, inFlight, unlimited: true and deny: true; with algorithm FairShare, weight and minimum replace rate"
 // +kubebuilder:validation:XValidation:rule="!has(self.burst) || has(self.rate)",message="the burst of an override goes with its rate: add rate, or remove burst"
 type Override struct {
 	// Key selects clients, with one pattern for each key expression of the limit.
@@ -29,6 +30,12 @@ type Override struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1000000000
 	Burst *int64 `json:"burst,omitempty"`
+
+	// InFlight replaces the number of slots of a limit with inFlight for these
+	// clients. With algorithm FairShare, use weight or minimum instead.
+	//
+	// +optional
+	InFlight *InFlightOverride `json:"inFlight,omitempty"`
 
 	// Weight is the relative size of the share of each of these clients, with
 	// algorithm FairShare. The default is 1, as for all other clients.

@@ -133,10 +133,11 @@ type Expression string
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.burst) || self.algorithm in ['TokenBucket', 'FairShare']",message="burst belongs to algorithm TokenBucket: remove it, or use TokenBucket"
 // +kubebuilder:validation:XValidation:rule="has(self.rate) != has(self.inFlight)",message="a limit needs either rate or inFlight: set one of them"
-// +kubebuilder:validation:XValidation:rule="!has(self.inFlight) || self.algorithm in ['TokenBucket', 'FairShare'] && !(has(self.burst) || has(self.cost) || has(self.charge) || has(self.sharing) || has(self.onUnreachable) || has(self.firstBurst)) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate)))",message="inFlight goes with when, key, mode, algorithm FairShare, and overrides with deny or unlimited: remove the other fields"
+// +kubebuilder:validation:XValidation:rule="!has(self.inFlight) || self.algorithm in ['TokenBucket', 'FairShare'] && !(has(self.burst) || has(self.cost) || has(self.charge) || has(self.sharing) || has(self.firstBurst)) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate)))",message="inFlight goes with when, key, mode, onUnreachable, algorithm FairShare, and overrides without a rate: remove the other fields"
+// +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.inFlight) && self.algorithm != 'FairShare' || self.overrides.all(o, !has(o.inFlight))",message="inFlight of an override needs a limit with inFlight and without algorithm FairShare: use rate, or with FairShare use weight or minimum"
 // +kubebuilder:validation:XValidation:rule="!has(self.rate) || !(self.rate.per in ['Day', 'Week', 'Month', 'Year']) || self.algorithm == 'FixedWindow'",message="a rate per Day, Week, Month or Year needs algorithm FixedWindow: use it, or a duration such as 24h",fieldPath=".rate.per"
 // +kubebuilder:validation:XValidation:rule="!has(self.firstBurst) || !has(self.sharing) || self.sharing == 'Gossip'",message="firstBurst belongs to sharing Gossip: remove it, or use Gossip"
-// +kubebuilder:validation:XValidation:rule="!has(self.onUnreachable) || has(self.sharing) && self.sharing == 'Exact'",message="onUnreachable belongs to sharing Exact: say sharing: Exact, or remove onUnreachable"
+// +kubebuilder:validation:XValidation:rule="!has(self.onUnreachable) || has(self.inFlight) || has(self.sharing) && self.sharing == 'Exact'",message="onUnreachable belongs to sharing Exact and to inFlight: set sharing: Exact, or remove onUnreachable"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.key)",message="overrides pick clients by their key: add key expressions, or remove overrides"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || !has(self.key) || self.overrides.all(o, size(o.key) == size(self.key))",message="the key of each override needs one pattern for each key expression of the limit: use '*' for a part that does not matter"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || self.algorithm == 'TokenBucket' || self.overrides.all(o, !has(o.burst))",message="burst belongs to algorithm TokenBucket: remove it from the overrides, or use TokenBucket"
@@ -278,8 +279,8 @@ type Limit struct {
 	Sharing Sharing `json:"sharing,omitempty"`
 
 	// OnUnreachable is what an enforcer does while it cannot reach the owner of a
-	// client's count. It needs sharing Exact. The owner is unreachable if the
-	// network is split, or for at most 2 s after the owner crashed.
+	// client's count. It needs sharing Exact, or inFlight. The owner is
+	// unreachable if the network is split, or for at most 2 s after it crashed.
 	//
 	// LocalShare: admit 1/N of the rate in a pool of N enforcers, in addition to
 	// what the owner grants. So a split pool can exceed the limit. This is the
@@ -290,6 +291,9 @@ type Limit struct {
 	//
 	// Admit: admit all requests. Use it if availability matters more than the
 	// limit.
+	//
+	// With inFlight the default is Deny, whatever spec.defaults of the pool says,
+	// and LocalShare grants up to 1/N of the slots, but at least one.
 	//
 	// +optional
 	OnUnreachable OnUnreachable `json:"onUnreachable,omitempty"`

@@ -354,6 +354,7 @@ spec:
   - {name: paid, rate: {requests: 1, per: 1s}, sharing: Exact, onUnreachable: Deny}
   - {name: budget, rate: {requests: 1, per: 1s}, charge: Always}
   - {name: parallel, inFlight: {requests: 3, timeout: 1m, slot: "id"}}
+  - {name: plans, key: [a], inFlight: {requests: 3, timeout: 1m}, onUnreachable: Admit, overrides: [{key: [x], inFlight: {requests: 9}}]}
 `
 	var p v1alpha1.RateLimitPolicy
 	if err := yaml.UnmarshalStrict([]byte(text), &p); err != nil {
@@ -378,6 +379,11 @@ spec:
 			{Name: "paid", Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"}, Mode: policy.Enforce, Sharing: "Exact", OnUnreachable: "Deny"},
 			{Name: "budget", Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"}, Mode: policy.Enforce, FirstBurst: policy.Full, Charge: "Always"},
 			{Name: "parallel", Algorithm: policy.TokenBucket, Mode: policy.Enforce, InFlight: &policy.InFlight{Requests: 3, Timeout: "1m", Slot: "id"}},
+			{
+				Name: "plans", Key: []string{"a"}, Algorithm: policy.TokenBucket, Mode: policy.Enforce, OnUnreachable: "Admit",
+				InFlight:  &policy.InFlight{Requests: 3, Timeout: "1m"},
+				Overrides: []policy.Override{{Key: []string{"x"}, InFlight: &policy.InFlightOverride{Requests: 9}}},
+			},
 		},
 	}
 	if diff := cmp.Diff(want, Policy(&p, nil)); diff != "" {

@@ -34,8 +34,8 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 		Algorithm: string(l.Algorithm), Rate: rateOf(l.Rate),
 		Mode: string(defaults.ModeOf(l)), OnUnreachable: string(defaults.OnUnreachableOf(l)), FirstBurst: string(defaults.FirstBurstOf(l)),
 	}
-	if f := l.InFlight; f != nil { // how enforcers count together has no options
-		out.OnUnreachable, out.FirstBurst = "", ""
+	if f := l.InFlight; f != nil { // the pool's defaults for sharing do not apply
+		out.FirstBurst = ""
 		out.InFlight = &policy.InFlight{Requests: f.Requests, Timeout: f.Timeout}
 		if f.Slot != nil {
 			out.InFlight.Slot = string(*f.Slot)
@@ -67,6 +67,9 @@ func overrideOf(o *v1alpha1.Override) policy.Override {
 	if o.Rate != nil {
 		rate := rateOf(*o.Rate)
 		out.Rate = &rate
+	}
+	if o.InFlight != nil {
+		out.InFlight = &policy.InFlightOverride{Requests: o.InFlight.Requests}
 	}
 	if o.Weight != nil {
 		out.Weight = *o.Weight

@@ -37,7 +37,7 @@ type Finding struct {
 	Shadow   bool      `json:"shadow,omitempty"` // the limit never denies
 
 	// Sharing is how the enforcers count together, or "" for Gossip. OnUnreachable is what an
-	// enforcer does while it cannot reach the owner of the count, with sharing Exact.
+	// enforcer does while it cannot reach the owner of the count, with sharing Exact or inFlight.
 	Sharing       string `json:"sharing,omitempty"`
 	OnUnreachable string `json:"onUnreachable,omitempty"`
 
@@ -109,7 +109,7 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 		if meter.Sharing != policy.Gossip {
 			out.Sharing = meter.Sharing.String()
 		}
-		if meter.Sharing == policy.Exact {
+		if meter.Sharing == policy.Exact || meter.InFlight {
 			out.OnUnreachable = meter.OnUnreachable.String()
 		}
 		if meter.Cautious {

@@ -115,7 +115,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	}
 	checkSharing(f, field, l)
 	c.compileExpressions(f, field, out, l)
-	out.Meter, out.Quota = c.meter(f, field, p, l, 0, l.Rate, l.Burst)
+	out.Meter, out.Quota = c.meter(p, l, 0, limitParams(f, field, l))
 	if l.Algorithm == FairShare {
 		divide(f, field, l, &c.snapshot.Meters[out.Meter])
 	}
@@ -176,39 +176,42 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 		if len(o.Key) != len(l.Key) || len(o.Key) == 0 {
 			f.add(at+".key", "%d patterns for a key of %d parts: use one for each, '*' for a part that does not matter", len(o.Key), len(l.Key))
 		}
-		e := Exception{Unlimited: o.Unlimited, Deny: o.Deny}
-		switch {
-		case o.hasShare() && (l.Algorithm != FairShare || o.Unlimited || o.Deny):
-			f.add(at, "weight and minimum belong to algorithm FairShare, without unlimited and deny: remove them")
-		case o.hasShare():
-			e.Meter, e.Quota = c.classMeter(out.Meter, uint16(i+1)), out.Quota
-		case o.Rate != nil && !o.Unlimited && !o.Deny:
-			e.Meter, e.Quota = c.meter(f, at, p, l, uint16(i+1), *o.Rate, o.Burst)
-		case o.Rate == nil && o.Unlimited != o.Deny:
-			e.Quota = exceptionQuota(p, l, o.Unlimited)
-		default:
-			f.add(at, "an override needs exactly one of rate, unlimited: true and deny: true")
-		}
-		if len(o.Key) <= MaxKey {
+		if e := c.override(f, at, out, p, l, i); len(o.Key) <= MaxKey {
 			out.overrides.add(o, e)
 		}
 	}
 }
 
-// meter adds the meter of a rate to the snapshot, and returns its index.
-func (c *compiler) meter(f *faults, field string, p *Policy, l *Limit, variant uint16, r Rate, burst int64) (int, *request.Quota) {
-	params := decide.Params{}
-	if l.InFlight != nil && variant == 0 {
-		params = compileInFlight(f, field+".inFlight", l.InFlight)
-	} else {
-		var err error
-		if params, err = compileRate(f, field, l.Algorithm, r, burst); l.InFlight != nil {
-			err = errors.New("a limit with inFlight has no rates: use unlimited: true or deny: true")
-		}
-		if err != nil {
-			f.addErr(field+".rate", err)
-		}
+// override compiles the effect of the override with an index.
+func (c *compiler) override(f *faults, field string, out *CompiledLimit, p *Policy, l *Limit, index int) Exception {
+	o, variant := &l.Overrides[index], uint16(index+1)
+	e := Exception{Unlimited: o.Unlimited, Deny: o.Deny}
+	switch {
+	case o.hasShare() && (l.Algorithm != FairShare || o.Unlimited || o.Deny):
+		f.add(field, "weight and minimum belong to algorithm FairShare, without unlimited and deny: remove them")
+	case o.InFlight != nil && l.Algorithm == FairShare:
+		f.add(field+".inFlight", "a client of algorithm FairShare has no slots of its own: use weight or minimum")
+	case o.InFlight != nil && l.InFlight == nil:
+		f.add(field+".inFlight", "the limit has a rate, not inFlight: use rate in the override too")
+	case o.Rate != nil && l.InFlight != nil:
+		f.add(field+".rate", "a limit with inFlight has no rates: use inFlight, unlimited: true or deny: true")
+	case o.hasShare():
+		e.Meter, e.Quota = c.classMeter(out.Meter, variant), out.Quota
+	case o.InFlight != nil && !o.Unlimited && !o.Deny:
+		timeout := c.snapshot.Meters[out.Meter].Params.Per()
+		e.Meter, e.Quota = c.meter(p, l, variant, slotParams(f, field+".inFlight", o.InFlight.Requests, timeout))
+	case o.Rate != nil && !o.Unlimited && !o.Deny:
+		e.Meter, e.Quota = c.meter(p, l, variant, rateParams(f, field, l.Algorithm, *o.Rate, o.Burst))
+	case o.Rate == nil && o.InFlight == nil && o.Unlimited != o.Deny:
+		e.Quota = exceptionQuota(p, l, o.Unlimited)
+	default:
+		f.add(field, "an override needs exactly one of rate, inFlight, unlimited: true and deny: true")
 	}
+	return e
+}
+
+// meter adds a meter to the snapshot, and returns its index.
+func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Params) (int, *request.Quota) {
 	if l.Charge == Always {
 		params = params.ChargeAlways()
 	}
@@ -216,23 +219,46 @@ func (c *compiler) meter(f *faults, field string, p *Policy, l *Limit, variant u
 	s := c.snapshot
 	sharing, _ := sharingOf(l.Sharing)
 	onUnreachable, _ := onUnreachableOf(l.OnUnreachable)
+	if l.InFlight != nil && l.OnUnreachable == "" {
+		onUnreachable = Deny
+	}
 	s.Meters = append(s.Meters, Meter{
 		Limit: LimitID(p, l), Variant: variant, Params: params,
-		Sharing: sharing, OnUnreachable: onUnreachable, Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
+		Sharing: sharing, OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
+		Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
 	})
 	return len(s.Meters) - 1, q
 }
 
-// compileInFlight returns the parameters that describe a number of requests in flight.
-func compileInFlight(f *faults, field string, l *InFlight) decide.Params {
-	timeout, calendar, err := ParsePer(l.Timeout)
+// limitParams returns the parameters of a limit's own rate or number of slots.
+func limitParams(f *faults, field string, l *Limit) decide.Params {
+	if l.InFlight == nil {
+		return rateParams(f, field, l.Algorithm, l.Rate, l.Burst)
+	}
+	timeout, calendar, err := ParsePer(l.InFlight.Timeout)
 	if err != nil || calendar != 0 {
-		f.add(field, "timeout is %q: use a duration such as 10m", l.Timeout)
+		f.add(field+".inFlight", "timeout is %q: use a duration such as 10m", l.InFlight.Timeout)
 		return decide.Params{}
 	}
-	params, err := decide.FixedWindow(limit.Amount(l.Requests), timeout)
+	return slotParams(f, field+".inFlight", l.InFlight.Requests, timeout)
+}
+
+// slotParams returns the parameters that describe a number of requests in flight.
+func slotParams(f *faults, field string, requests int64, timeout limit.Span) decide.Params {
+	if timeout == 0 {
+		return decide.Params{} // the limit is invalid, and already has an error
+	}
+	params, err := decide.FixedWindow(limit.Amount(requests), timeout)
 	if err != nil {
 		f.addErr(field, err)
+	}
+	return params
+}
+
+func rateParams(f *faults, field, algorithm string, r Rate, burst int64) decide.Params {
+	params, err := compileRate(f, field, algorithm, r, burst)
+	if err != nil {
+		f.addErr(field+".rate", err)
 	}
 	return params
 }

@@ -18,12 +18,17 @@ import (
 	"slices"
 )
 
-// Version is the highest version of the wire form. A reader ignores unknown fields, and rejects
+// MaxVersion is the highest version of the wire form. A reader ignores unknown fields, and rejects
 // documents with a higher version. So a new field needs a new version if a limit would be
 // counted wrongly without it.
 //
 // Version 2 added Limit.Sharing and Limit.OnUnreachable. Version 3 added Limit.Charge
-// and Limit.InFlight. Version 4 added algorithm FairShare.
+// and Limit.InFlight. Version 4 added algorithm FairShare. Version 5 added Override.InFlight,
+// and Limit.OnUnreachable for limits with InFlight.
+const MaxVersion = 5
+
+// Version is a version that Decode accepts. It stays at 4 for programs that depend on its value.
+// Use New to give a document the version that it needs.
 const Version = 4
 
 // MaxDocument is the highest size of a document that Decode accepts, in bytes of JSON.
@@ -67,7 +72,8 @@ type Limit struct {
 	Sharing string `json:"sharing,omitempty"`
 
 	// OnUnreachable is what an enforcer does while it cannot reach the owner of a count:
-	// LocalShare, Deny or Admit. Empty means LocalShare. It needs sharing Exact.
+	// LocalShare, Deny or Admit. It needs sharing Exact, where empty means LocalShare, or InFlight,
+	// where empty means Deny.
 	OnUnreachable string `json:"onUnreachable,omitempty"`
 
 	// FirstBurst is how much of its burst a new client gets from one enforcer: Full or Share.
@@ -90,13 +96,21 @@ type InFlight struct {
 	Slot     string `json:"slot,omitempty"` // an expression that identifies the request
 }
 
-// Override is an exception to a limit. It has exactly one of Rate, Unlimited, Deny and a share.
+// InFlightOverride is the number of requests in flight for the clients of an override.
+type InFlightOverride struct {
+	Requests int64 `json:"requests"`
+}
+
+// Override is an exception to a limit. It has exactly one of Rate, InFlight, Unlimited, Deny and a
+// share.
 type Override struct {
 	Key       []string `json:"key"`
 	Rate      *Rate    `json:"rate,omitempty"`
 	Burst     int64    `json:"burst,omitempty"`
 	Unlimited bool     `json:"unlimited,omitempty"`
 	Deny      bool     `json:"deny,omitempty"`
+
+	InFlight *InFlightOverride `json:"inFlight,omitempty"`
 
 	// Weight and Minimum are the share of a client of algorithm FairShare. A Weight of 0 means 1.
 	Weight  int64 `json:"weight,omitempty"`
@@ -149,7 +163,10 @@ func New(pool string, policies []Policy) *Document {
 
 // version returns the lowest version that supports all fields of the limit.
 func (l *Limit) version() int {
+	hasSlots := func(o Override) bool { return o.InFlight != nil }
 	switch {
+	case l.InFlight != nil && l.OnUnreachable != "", slices.ContainsFunc(l.Overrides, hasSlots):
+		return 5
 	case l.Algorithm == FairShare:
 		return 4
 	case l.Charge != "" || l.InFlight != nil:
@@ -245,8 +262,8 @@ func Decode(encoded []byte) (*Document, error) {
 	if err := json.Unmarshal(text, d); err != nil {
 		return nil, fmt.Errorf("the document is not valid JSON: %w", err)
 	}
-	if d.Version < 1 || d.Version > Version {
-		return nil, fmt.Errorf("the document has version %d, but this program reads only versions up to %d: upgrade the enforcers before the manager", d.Version, Version)
+	if d.Version < 1 || d.Version > MaxVersion {
+		return nil, fmt.Errorf("the document has version %d, but this program reads only versions up to %d: upgrade the enforcers before the manager", d.Version, MaxVersion)
 	}
 	return d, nil
 }

@@ -56,12 +56,32 @@ func TestErrorsNameTheirField(t *testing.T) {
 			},
 			[]string{"spec.limits[0].inFlight.slot: 1:1: undeclared reference to 'request.typo'"},
 		},
+		"an override of a rate with inFlight": {
+			func(p *policy.Policy) {
+				p.Limits[0].Overrides = []policy.Override{{Key: []string{"a"}, InFlight: &policy.InFlightOverride{Requests: 1}}}
+			},
+			[]string{"spec.limits[0].overrides[0].inFlight: the limit has a rate, not inFlight"},
+		},
+		"an override of FairShare with inFlight": {
+			func(p *policy.Policy) {
+				p.Limits[0].Algorithm, p.Limits[0].InFlight = policy.FairShare, &policy.InFlight{Requests: 1, Timeout: "1m"}
+				p.Limits[0].Overrides = []policy.Override{{Key: []string{"a"}, InFlight: &policy.InFlightOverride{Requests: 1}}}
+			},
+			[]string{"spec.limits[0].overrides[0].inFlight: a client of algorithm FairShare has no slots of its own"},
+		},
+		"an override without slots": {
+			func(p *policy.Policy) {
+				p.Limits[0].InFlight = &policy.InFlight{Requests: 1, Timeout: "1m"}
+				p.Limits[0].Overrides = []policy.Override{{Key: []string{"a"}, InFlight: &policy.InFlightOverride{}}}
+			},
+			[]string{"spec.limits[0].overrides[0].inFlight: "},
+		},
 		"an override of inFlight with a rate": {
 			func(p *policy.Policy) {
 				p.Limits[0].InFlight = &policy.InFlight{Requests: 1, Timeout: "1m"}
 				p.Limits[0].Overrides = []policy.Override{{Key: []string{"a"}, Rate: &policy.Rate{Requests: 1, Per: "1s"}}}
 			},
-			[]string{"spec.limits[0].overrides[0].rate: a limit with inFlight has no rates: use unlimited: true or deny: true"},
+			[]string{"spec.limits[0].overrides[0].rate: a limit with inFlight has no rates: use inFlight, unlimited: true or deny: true"},
 		},
 		"an unknown first burst": {
 			func(p *policy.Policy) { p.Limits[0].FirstBurst = "Half" }, []string{`spec.limits[0].firstBurst: "Half": use Full or Share`},
@@ -83,7 +103,7 @@ func TestErrorsNameTheirField(t *testing.T) {
 		},
 		"onUnreachable with sharing Gossip": {
 			func(p *policy.Policy) { p.Limits[0].OnUnreachable = "Deny" },
-			[]string{"spec.limits[0].onUnreachable: onUnreachable belongs to sharing Exact: say sharing: Exact, or remove onUnreachable"},
+			[]string{"spec.limits[0].onUnreachable: onUnreachable belongs to sharing Exact and to inFlight: set sharing: Exact, or remove onUnreachable"},
 		},
 		"an unknown algorithm": {
 			func(p *policy.Policy) { p.Limits[0].Algorithm = "Magic" }, []string{`spec.limits[0].algorithm: "Magic": use TokenBucket, SlidingWindow, FixedWindow or FairShare`},

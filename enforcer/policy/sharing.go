@@ -29,14 +29,14 @@ func (s Sharing) String() string {
 }
 
 // OnUnreachable is what an enforcer does while it cannot reach the owner of a counter, with
-// sharing Exact.
+// sharing Exact or a limit on requests in flight.
 type OnUnreachable uint8
 
 const (
-	// LocalShare admits 1/N of the rate in a pool of N enforcers.
+	// LocalShare admits 1/N of the rate in a pool of N enforcers, or 1/N of the slots but at least one.
 	LocalShare OnUnreachable = iota
 
-	// Deny admits only tokens that the owner lent before.
+	// Deny admits only tokens that the owner lent before, and grants no slots.
 	Deny
 
 	// Admit admits all requests.
@@ -65,8 +65,8 @@ func checkSharing(f *faults, field string, l *Limit) {
 		f.add(field+".sharing", "%q: use Gossip, Exact or Local", l.Sharing)
 	case !reacts:
 		f.add(field+".onUnreachable", "%q: use LocalShare, Deny or Admit", l.OnUnreachable)
-	case l.OnUnreachable != "" && sharing != Exact:
-		f.add(field+".onUnreachable", "onUnreachable belongs to sharing Exact: say sharing: Exact, or remove onUnreachable")
+	case l.OnUnreachable != "" && sharing != Exact && l.InFlight == nil:
+		f.add(field+".onUnreachable", "onUnreachable belongs to sharing Exact and to inFlight: set sharing: Exact, or remove onUnreachable")
 	case l.FirstBurst != "" && sharing != Gossip:
 		f.add(field+".firstBurst", "firstBurst belongs to sharing Gossip: remove it, or use Gossip")
 	case l.FirstBurst != "" && l.FirstBurst != Full && l.FirstBurst != Share:

@@ -59,8 +59,12 @@ type Meter struct {
 	Sharing Sharing
 
 	// OnUnreachable is what an enforcer does while it cannot reach the owner of a counter. It is
-	// only for Exact.
+	// only for Exact and InFlight.
 	OnUnreachable OnUnreachable
+
+	// OnUnreachableUnset means that the document has no value for OnUnreachable, so it is the
+	// default: Deny with InFlight, and otherwise LocalShare.
+	OnUnreachableUnset bool
 
 	// Cautious means that an enforcer grants a new client only its share of the burst, until the
 	// owner has answered (firstBurst: Share). It is only for Gossip.

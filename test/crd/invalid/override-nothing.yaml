@@ -1,4 +1,4 @@
-# want: an override needs exactly one of rate, unlimited: true and deny: true
+# want: an override needs exactly one of rate, inFlight, unlimited: true and deny: true
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}

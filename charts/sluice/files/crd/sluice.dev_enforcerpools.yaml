@@ -1445,7 +1445,7 @@ spec:
                   onUnreachable:
                     description: |-
                       OnUnreachable of limits with sharing Exact and without onUnreachable. The
-                      default is LocalShare.
+                      default is LocalShare. It does not apply to limits with inFlight.
                     enum:
                     - LocalShare
                     - Deny

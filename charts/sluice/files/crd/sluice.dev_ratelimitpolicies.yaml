@@ -292,8 +292,8 @@ spec:
                     onUnreachable:
                       description: |-
                         OnUnreachable is what an enforcer does while it cannot reach the owner of a
-                        client's count. It needs sharing Exact. The owner is unreachable if the
-                        network is split, or for at most 2 s after the owner crashed.
+                        client's count. It needs sharing Exact, or inFlight. The owner is
+                        unreachable if the network is split, or for at most 2 s after it crashed.
 
                         LocalShare: admit 1/N of the rate in a pool of N enforcers, in addition to
                         what the owner grants. So a split pool can exceed the limit. This is the
@@ -304,6 +304,9 @@ spec:
 
                         Admit: admit all requests. Use it if availability matters more than the
                         limit.
+
+                        With inFlight the default is Deny, whatever spec.defaults of the pool says,
+                        and LocalShare grants up to 1/N of the slots, but at least one.
                       enum:
                       - LocalShare
                       - Deny
@@ -314,8 +317,9 @@ spec:
                         Overrides are exceptions for some clients. The first override whose key
                         matches the client applies. All other clients have the limit's own rate.
                       items:
-                        description: 'Override is an exception to a limit: another
-                          rate or share, no limit, or a ban.'
+                        description: |-
+                          Override is an exception to a limit: another rate, number of slots or share,
+                          no limit, or a ban.
                         properties:
                           burst:
                             description: |-
@@ -328,6 +332,21 @@ spec:
                           deny:
                             description: Deny denies all requests of these clients.
                             type: boolean
+                          inFlight:
+                            description: |-
+                              InFlight replaces the number of slots of a limit with inFlight for these
+                              clients. With algorithm FairShare, use weight or minimum instead.
+                            properties:
+                              requests:
+                                description: Requests is the highest number of requests
+                                  in flight of each such client.
+                                format: int64
+                                maximum: 1000000
+                                minimum: 1
+                                type: integer
+                            required:
+                            - requests
+                            type: object
                           key:
                             description: |-
                               Key selects clients, with one pattern for each key expression of the limit.
@@ -410,12 +429,13 @@ spec:
                         - key
                         type: object
                         x-kubernetes-validations:
-                        - message: 'an override needs exactly one of rate, unlimited:
-                            true and deny: true; with algorithm FairShare, weight
-                            and minimum replace rate'
+                        - message: 'an override needs exactly one of rate, inFlight,
+                            unlimited: true and deny: true; with algorithm FairShare,
+                            weight and minimum replace rate'
                           rule: '(has(self.rate) || has(self.weight) || has(self.minimum)
-                            ? 1 : 0) + (has(self.unlimited) && self.unlimited ? 1
-                            : 0) + (has(self.deny) && self.deny ? 1 : 0) == 1'
+                            ? 1 : 0) + (has(self.inFlight) ? 1 : 0) + (has(self.unlimited)
+                            && self.unlimited ? 1 : 0) + (has(self.deny) && self.deny
+                            ? 1 : 0) == 1'
                         - message: 'the burst of an override goes with its rate: add
                             rate, or remove burst'
                           rule: '!has(self.burst) || has(self.rate)'
@@ -545,12 +565,17 @@ spec:
                       ''FairShare'']'
                   - message: 'a limit needs either rate or inFlight: set one of them'
                     rule: has(self.rate) != has(self.inFlight)
-                  - message: 'inFlight goes with when, key, mode, algorithm FairShare,
-                      and overrides with deny or unlimited: remove the other fields'
+                  - message: 'inFlight goes with when, key, mode, onUnreachable, algorithm
+                      FairShare, and overrides without a rate: remove the other fields'
                     rule: '!has(self.inFlight) || self.algorithm in [''TokenBucket'',
                       ''FairShare''] && !(has(self.burst) || has(self.cost) || has(self.charge)
-                      || has(self.sharing) || has(self.onUnreachable) || has(self.firstBurst))
-                      && (!has(self.overrides) || self.overrides.all(o, !has(o.rate)))'
+                      || has(self.sharing) || has(self.firstBurst)) && (!has(self.overrides)
+                      || self.overrides.all(o, !has(o.rate)))'
+                  - message: 'inFlight of an override needs a limit with inFlight
+                      and without algorithm FairShare: use rate, or with FairShare
+                      use weight or minimum'
+                    rule: '!has(self.overrides) || has(self.inFlight) && self.algorithm
+                      != ''FairShare'' || self.overrides.all(o, !has(o.inFlight))'
                   - fieldPath: .rate.per
                     message: 'a rate per Day, Week, Month or Year needs algorithm
                       FixedWindow: use it, or a duration such as 24h'
@@ -560,10 +585,10 @@ spec:
                       use Gossip'
                     rule: '!has(self.firstBurst) || !has(self.sharing) || self.sharing
                       == ''Gossip'''
-                  - message: 'onUnreachable belongs to sharing Exact: say sharing:
-                      Exact, or remove onUnreachable'
-                    rule: '!has(self.onUnreachable) || has(self.sharing) && self.sharing
-                      == ''Exact'''
+                  - message: 'onUnreachable belongs to sharing Exact and to inFlight:
+                      set sharing: Exact, or remove onUnreachable'
+                    rule: '!has(self.onUnreachable) || has(self.inFlight) || has(self.sharing)
+                      && self.sharing == ''Exact'''
                   - message: 'overrides pick clients by their key: add key expressions,
                       or remove overrides'
                     rule: '!has(self.overrides) || has(self.key)'
