@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/apiserver"
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
 	"github.com/sluice-dev/sluice/enforcer/internal/clock"
 	"github.com/sluice-dev/sluice/enforcer/internal/console"
@@ -32,6 +33,7 @@ type Enforcer struct {
 	opts      Options
 	clock     *clock.Clock
 	engine    *engine.Engine
+	runner    *call.Runner
 	transport *transport.Transport
 	keys      *seal.File            // nil: messages between enforcers are not encrypted
 	tls       *certificate.Files    // nil: the other ports use plain text
@@ -80,7 +82,7 @@ func New(ctx context.Context, o Options) (*Enforcer, error) {
 	if e.storage != nil {
 		e.clock = clock.After(e.storage.Latest())
 	}
-	e.started = e.clock.Now()
+	e.started, e.runner = e.clock.Now(), call.NewRunner(e.clock.Now)
 	if err := e.prepare(ctx); err != nil {
 		return nil, errors.Join(err, e.Close())
 	}

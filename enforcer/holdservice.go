@@ -3,7 +3,6 @@ package enforcer
 import (
 	"context"
 	"errors"
-	"net/http"
 	"time"
 
 	"google.golang.org/grpc/codes"
@@ -12,6 +11,7 @@ import (
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -24,14 +24,17 @@ func (s *limitsService) Reserve(ctx context.Context, in *limitsv1.ReserveRequest
 	c := s.checks.Get().(*check)
 	defer s.checks.Put(c)
 	if err := c.read(ctx, in.GetRequest()); err != nil {
+		s.observe("invalid", time.Since(c.began))
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	c.req.UnknownCost = in.GetRequest().Cost == nil
-	hold, err := s.holder.Reserve(&c.req, &c.ans, timeout)
-	switch {
-	case err != nil:
+	hold, err := s.frontend.Reserve(&c.req, &c.ans, timeout)
+	if err != nil {
+		s.observe("invalid", time.Since(c.began))
 		return nil, status.Error(codes.ResourceExhausted, err.Error())
-	case c.ans.Outcome == request.Abandoned:
+	}
+	s.observe(c.ans.Outcome.String(), time.Since(c.began))
+	if c.ans.Outcome == request.Abandoned {
 		return nil, status.FromContextError(ctx.Err()).Err()
 	}
 	return &limitsv1.ReserveResponse{Decision: c.decision(), Hold: hold}, nil
@@ -42,7 +45,7 @@ func (s *limitsService) Settle(ctx context.Context, in *limitsv1.SettleRequest) 
 	if in.GetCost() < 0 {
 		return nil, status.Error(codes.InvalidArgument, "cost is negative: send the real cost, or 0 to cancel the hold")
 	}
-	return &limitsv1.SettleResponse{}, statusOf(s.holder.Settle(ctx, in.GetHold(), in.GetCost()))
+	return &limitsv1.SettleResponse{}, statusOf(ctx, s.frontend.Settle(ctx, in.GetHold(), in.GetCost()))
 }
 
 // Renew implements limitsv1.LimitsServer.
@@ -51,7 +54,7 @@ func (s *limitsService) Renew(ctx context.Context, in *limitsv1.RenewRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	return &limitsv1.RenewResponse{}, statusOf(s.holder.Renew(ctx, in.GetHold(), timeout))
+	return &limitsv1.RenewResponse{}, statusOf(ctx, s.frontend.Renew(ctx, in.GetHold(), timeout))
 }
 
 // timeoutOf returns the timeout of a hold.
@@ -66,18 +69,18 @@ func timeoutOf(d *durationpb.Duration) (time.Duration, error) {
 	return timeout, nil
 }
 
-// statusOf returns the gRPC status for the error of a holder.
-func statusOf(err error) error {
-	var refused *httpcheck.HoldError
-	if !errors.As(err, &refused) {
-		return err
-	}
+// statusOf returns the gRPC status for an error of Settle or Renew.
+func statusOf(ctx context.Context, err error) error {
 	code := codes.Unavailable
-	switch refused.Code {
-	case http.StatusNotFound:
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, call.ErrCallerLeft):
+		return status.FromContextError(ctx.Err()).Err()
+	case errors.Is(err, call.ErrHoldUnknown):
 		code = codes.NotFound
-	case http.StatusGone:
+	case errors.Is(err, call.ErrHoldSettled), errors.Is(err, call.ErrHoldExpired):
 		code = codes.FailedPrecondition
 	}
-	return status.Error(code, refused.Message)
+	return status.Error(code, err.Error())
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
@@ -25,13 +26,13 @@ const maxRequests = 1000
 // limitsService answers the gRPC service Limits. holdservice.go has its calls about holds.
 type limitsService struct {
 	limitsv1.UnimplementedLimitsServer
-	holder  holder
-	observe func(outcome string, took time.Duration)
-	checks  sync.Pool // of *check
+	frontend *call.Frontend
+	observe  func(outcome string, took time.Duration)
+	checks   sync.Pool // of *check
 }
 
-func newLimitsService(h holder, observe func(string, time.Duration)) *limitsService {
-	return &limitsService{holder: h, observe: observe, checks: sync.Pool{New: func() any { return new(check) }}}
+func newLimitsService(f *call.Frontend, observe func(string, time.Duration)) *limitsService {
+	return &limitsService{frontend: f, observe: observe, checks: sync.Pool{New: func() any { return new(check) }}}
 }
 
 // check is the working memory of one request.
@@ -54,8 +55,8 @@ func (s *limitsService) Check(in *limitsv1.CheckRequest, stream grpc.ServerStrea
 	ctx := stream.Context()
 	out, late, waiting := &limitsv1.CheckResponse{}, (chan *limitsv1.Decision)(nil), 0
 	for i, r := range in.GetRequests() {
-		c, w := s.begin(ctx, r)
-		if w == nil {
+		c, pending := s.begin(ctx, r)
+		if pending == nil {
 			out.Decisions = append(out.Decisions, s.end(c, i))
 			continue
 		}
@@ -65,7 +66,7 @@ func (s *limitsService) Check(in *limitsv1.CheckRequest, stream grpc.ServerStrea
 		waiting++
 		go func() {
 			defer guard.Recover()
-			s.holder.finish(&c.req, &c.ans, w)
+			s.frontend.Finish(pending)
 			late <- s.end(c, i)
 		}()
 	}
@@ -87,21 +88,21 @@ func (s *limitsService) Check(in *limitsv1.CheckRequest, stream grpc.ServerStrea
 
 // checkOne decides one request.
 func (s *limitsService) checkOne(ctx context.Context, in *limitsv1.Request) *limitsv1.Decision {
-	c, w := s.begin(ctx, in)
-	if w != nil {
-		s.holder.finish(&c.req, &c.ans, w)
+	c, pending := s.begin(ctx, in)
+	if pending != nil {
+		s.frontend.Finish(pending)
 	}
 	return s.end(c, 0)
 }
 
-// begin decides a request. If another enforcer owns a count, it returns a waiter: the caller must
-// finish the decision before end.
-func (s *limitsService) begin(ctx context.Context, in *limitsv1.Request) (*check, *waiter) {
+// begin decides a request. If another enforcer owns a count, the request is pending: the
+// caller must finish it before end.
+func (s *limitsService) begin(ctx context.Context, in *limitsv1.Request) (*check, *call.Pending) {
 	c := s.checks.Get().(*check)
 	if c.invalid = c.read(ctx, in); c.invalid != nil {
 		return c, nil
 	}
-	return c, s.holder.begin(&c.req, &c.ans)
+	return c, s.frontend.Begin(&c.req, &c.ans)
 }
 
 // end returns the decision for the request at a position in the call.
@@ -111,7 +112,6 @@ func (s *limitsService) end(c *check, position int) *limitsv1.Decision {
 		s.observe("invalid", time.Since(c.began))
 		return &limitsv1.Decision{Request: uint32(position), Error: c.invalid.Error()}
 	}
-	s.holder.record(&c.req, &c.ans)
 	s.observe(c.ans.Outcome.String(), time.Since(c.began))
 	d := c.decision()
 	d.Request = uint32(position)

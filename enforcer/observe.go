@@ -54,25 +54,19 @@ func newObserver(e *Enforcer, registry prometheus.Registerer) (*observer, error)
 	))
 }
 
-// observed is the Decider of one front end. It also records each request.
-type observed struct {
-	*decider
-	observer *observer
-	frontend string
-}
-
-// Decide implements the Decider of the front ends.
-func (o observed) Decide(req *request.Request, ans *request.Answer) {
-	o.decider.Decide(req, ans)
-	o.record(req, ans)
-}
-
-// record records a decided request.
-func (o observed) record(req *request.Request, ans *request.Answer) {
-	kept := o.observer.requests.Add(o.frontend, req, ans)
-	o.observer.clients.Add(req, ans, o.observer.clock.Now, o.observer.engine.Snapshot)
-	if !ans.KnownDomain {
-		o.observer.unknownDomain(req.Domain, kept)
+// recorder returns the function that records the requests of a front end. It counts abandoned requests
+// in left.
+func (o *observer) recorder(frontend string, left prometheus.Counter) func(*request.Request, *request.Answer) {
+	now, snapshot := o.clock.Now, o.engine.Snapshot
+	return func(req *request.Request, ans *request.Answer) {
+		if ans.Outcome == request.Abandoned {
+			left.Inc()
+		}
+		kept := o.requests.Add(frontend, req, ans)
+		o.clients.Add(req, ans, now, snapshot)
+		if !ans.KnownDomain {
+			o.unknownDomain(req.Domain, kept)
+		}
 	}
 }
 

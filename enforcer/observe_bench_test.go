@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -26,8 +27,8 @@ spec: {domain: storefront, limits: [{name: l, when: ["request.path != '/free'"],
 	if err != nil {
 		b.Fatal(err)
 	}
-	alone := newDecider(e.engine, e.clock, prometheus.NewCounter(prometheus.CounterOpts{}))
-	seen := observed{newDecider(e.engine, e.clock, prometheus.NewCounter(prometheus.CounterOpts{})), watch, "http"}
+	alone := &call.Frontend{Engine: e.engine, Runner: e.runner, Record: func(*request.Request, *request.Answer) {}}
+	seen := &call.Frontend{Engine: e.engine, Runner: e.runner, Record: watch.recorder("http", nil)}
 	for _, c := range []struct{ name, domain, path string }{
 		{"Admitted", "storefront", "/"}, {"NotLimited", "storefront", "/free"}, {"UnknownDomain", "storefornt", "/"},
 	} {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/enforcer/rls"
 )
@@ -33,7 +34,7 @@ spec: {domain: storefront, limits: [{name: l, key: ["request.headers['x-api-key'
 	if err != nil {
 		t.Fatal(err)
 	}
-	front := observed{newDecider(e.engine, e.clock, prometheus.NewCounter(prometheus.CounterOpts{})), watch, "http"}
+	front := &call.Frontend{Engine: e.engine, Runner: e.runner, Record: watch.recorder("http", nil)}
 	ask := func(domain string) {
 		front.Decide(&request.Request{Domain: domain, Cost: 1, HTTP: &request.HTTP{Method: "GET", Path: "/", Headers: request.Values{"x-api-key": "alice"}}}, new(request.Answer))
 	}

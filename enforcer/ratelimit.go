@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/dropin"
 	"github.com/sluice-dev/sluice/enforcer/internal/source"
 	"github.com/sluice-dev/sluice/enforcer/internal/xds"
@@ -92,12 +93,12 @@ func (e *Enforcer) newDropIn() (*dropIn, error) {
 }
 
 // serve creates the service.
-func (d *dropIn) serve(front observed, observe func(outcome string, took time.Duration)) *dropin.Service {
+func (d *dropIn) serve(front *call.Frontend, observe func(outcome string, took time.Duration)) *dropin.Service {
 	e := d.enforcer
 	d.Service = dropin.New(dropin.Options{
-		Node: e.opts.Node, Tallies: e.engine.Tallies(), Now: e.clock.Now, Shadow: e.opts.Ratelimit.Shadow,
+		Node: e.opts.Node, Tallies: e.engine.Tallies(), Now: e.clock.Now, Runner: e.runner, Shadow: e.opts.Ratelimit.Shadow,
 		Record: func(req *request.Request, ans *request.Answer, took time.Duration) {
-			front.record(req, ans)
+			front.Record(req, ans)
 			observe(ans.Outcome.String(), took)
 		},
 	})

@@ -12,6 +12,7 @@ import (
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
 	"github.com/sluice-dev/sluice/enforcer/rls"
 )
@@ -39,9 +40,9 @@ func (e *Enforcer) newInstruments() (*instruments, error) {
 	)
 }
 
-// decider returns the decider of a front end.
-func (i *instruments) decider(frontend string) observed {
-	return observed{newDecider(i.watch.engine, i.watch.clock, i.refused.Counter(frontend, admin.CallerGone)), i.watch, frontend}
+// frontend returns the call path of a front end.
+func (e *Enforcer) frontend(i *instruments, name string) *call.Frontend {
+	return &call.Frontend{Engine: e.engine, Runner: e.runner, Record: i.watch.recorder(name, i.refused.Counter(name, admin.CallerGone))}
 }
 
 // serve creates the servers of all ports except gossip.
@@ -51,13 +52,13 @@ func (e *Enforcer) serve() error {
 		return err
 	}
 	e.newInline = func() *Inline {
-		p := &Inline{observed: i.decider("envoy"), opened: &e.opened}
+		p := &Inline{frontend: e.frontend(i, "envoy"), clock: e.clock, opened: &e.opened}
 		if e.listeners.admin != nil {
 			p.observe = i.latency.Observer("envoy")
 		}
 		return p
 	}
-	e.limits = newLimitsService(holder{i.decider("client")}, i.latency.Observer("client"))
+	e.limits = newLimitsService(e.frontend(i, "client"), i.latency.Observer("client"))
 	e.rls = e.newRLS(i)
 	e.grpc = e.rls.GRPC()
 	if d := e.dropIn; d != nil {
@@ -74,7 +75,7 @@ func (e *Enforcer) serve() error {
 }
 
 func (e *Enforcer) newRLS(i *instruments) *rls.Server {
-	front := i.decider("rls")
+	front := e.frontend(i, "rls")
 	o := rls.Options{
 		Decider: front, TLS: e.tls.Config(mutual, "h2"), OmitXRateLimit: e.opts.OmitXRateLimit, Observe: i.latency.Observer("rls"),
 		Report:        func(p rls.Problem, proxy netip.Addr) { i.watch.problem(httpcheck.Problem(p), proxy) },
@@ -94,9 +95,9 @@ func (e *Enforcer) newHTTP(i *instruments) *http.Server {
 	if e.opts.TLSPermissive && e.listeners.http != nil {
 		e.listeners.http, config = certificate.Either(e.listeners.http, e.tls.Config(mutual, "http/1.1")), nil
 	}
-	front := i.decider("http")
+	front := e.frontend(i, "http")
 	checks := httpcheck.New(httpcheck.Options{
-		Decider: front, Holder: holder{front}, Node: e.opts.Node,
+		Decider: front, Holder: httpHolder{front}, Node: e.opts.Node,
 		TrustedProxies: e.opts.TrustedProxies, TrustedHops: e.opts.TrustedHops, Headers: httpcheck.Headers(e.opts.AuthHeaders),
 		Report: i.watch.problem, Observe: i.latency.Observer("http"),
 	})

@@ -132,7 +132,7 @@ const (
 	failed // the enforcer cannot decide, so settings.OnFailure does
 )
 
-// decide asks the enforcer. W is nil after the patience of a request.
+// decide asks the enforcer.
 func (c *call) decide(p *enforcer.Inline, w lease.Waiter) decision {
 	waiting, err := p.Decide(&c.InlineCall, w)
 	switch {

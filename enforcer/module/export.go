@@ -122,7 +122,7 @@ func sluiceDecide(r *C.received, s *C.stream) (result C.int) {
 	c.waiter.prepare()
 	d := c.decide(p, &c.waiter)
 	if d == waits {
-		s.waiting = C.uintptr_t(cgo.NewHandle(&paused{call: c, by: p, config: config, scheduler: pause(c, r.filter)}))
+		s.waiting = C.uintptr_t(cgo.NewHandle(&paused{call: c, by: p, config: config, scheduler: pause(c, p, r.filter)}))
 		return C.waits
 	}
 	return finish(c, p, config, d, s)
@@ -137,9 +137,9 @@ type paused struct {
 }
 
 // pause lets the waiter of a call resume it. Envoy then calls sluiceResume in the thread of the request.
-func pause(c *call, filter unsafe.Pointer) unsafe.Pointer {
+func pause(c *call, p *enforcer.Inline, filter unsafe.Pointer) unsafe.Pointer {
 	scheduler := C.scheduler(filter)
-	c.waiter.pause(func(late bool) {
+	c.waiter.pause(p.Timeout(&c.InlineCall), func(late bool) {
 		event := C.uint64_t(C.answered)
 		if late {
 			event = C.too_late
@@ -164,12 +164,11 @@ func sluiceResume(s *C.stream, event C.uint64_t) (result C.int) {
 	w := cgo.Handle(s.waiting).Value().(*paused)
 	defer recoverTo(&result, w.config, s)
 	d := waits
-	if event == C.too_late {
-		d = w.decide(w.by, nil)
-	} else {
+	if event != C.too_late || w.by.Timeout(&w.InlineCall) == 0 {
 		d = w.decide(w.by, &w.waiter)
 	}
 	if d == waits {
+		w.waiter.extend(w.by.Timeout(&w.InlineCall))
 		return C.waits
 	}
 	unpause(s)
@@ -182,11 +181,7 @@ func sluiceResume(s *C.stream, event C.uint64_t) (result C.int) {
 func sluiceAbandon(s *C.stream) {
 	defer guard.Recover()
 	w := unpause(s)
-	// The owner may have given a slot to the request. Only a decision finds it.
-	w.decide(w.by, nil)
-	if h := w.Held(); h != nil {
-		w.by.End(h, 0)
-	}
+	w.by.Cancel(&w.InlineCall)
 	calls.Put(w.call)
 }
 

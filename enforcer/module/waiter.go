@@ -5,16 +5,15 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
-	"github.com/sluice-dev/sluice/enforcer/lease"
 )
 
-// waiter resumes a request when another enforcer has answered, or after lease.Patience. Additional
+// waiter resumes a request when another enforcer has answered, or when a timeout has passed. Additional
 // wake-ups do no harm: the request then asks the enforcer once more.
 type waiter struct {
-	mu       sync.Mutex
-	resume   func(late bool) // nil: the request does not wait. It must not block.
-	woken    bool            // Wake was called before pause
-	patience *time.Timer
+	mu     sync.Mutex
+	resume func(late bool) // nil: the request does not wait. It must not block.
+	woken  bool            // Wake was called before pause
+	timer  *time.Timer
 }
 
 // Wake implements lease.Waiter.
@@ -37,20 +36,23 @@ func (w *waiter) prepare() {
 	w.woken = false
 }
 
-// pause lets the waiter resume a request from now on.
-func (w *waiter) pause(resume func(late bool)) {
+// pause lets the waiter resume a request from now on, and at the latest after a timeout.
+func (w *waiter) pause(timeout time.Duration, resume func(late bool)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.resume = resume
-	w.patience = time.AfterFunc(lease.Patience.Duration(), guard.Func(func() { w.wake(true) }))
+	w.timer = time.AfterFunc(timeout, guard.Func(func() { w.wake(true) }))
 	if w.woken {
 		resume(false)
 	}
 }
 
+// extend restarts the timer of a paused request.
+func (w *waiter) extend(timeout time.Duration) { w.timer.Reset(timeout) }
+
 // end runs f when no wake-up can call resume any more.
 func (w *waiter) end(f func()) {
-	w.patience.Stop()
+	w.timer.Stop()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.resume = nil

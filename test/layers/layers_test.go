@@ -44,6 +44,7 @@ var rows = []row{
 	{[]string{"enforcer/gossip", "enforcer/lease"}, "sharing uses counters, not requests"},
 	{[]string{"enforcer/hold", "enforcer/internal/tally"}, "holds and tallies see the pool as exact sharing does"},
 	{[]string{"enforcer/engine"}, "one node, without I/O"},
+	{[]string{"enforcer/internal/call"}, "all front ends reach the engine in one way"},
 	{[]string{"enforcer/internal/canonical"}, "limits read one description of a request, whichever front end received it"},
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
 	{[]string{"enforcer/internal/guard"}, "all code that starts goroutines uses it"},

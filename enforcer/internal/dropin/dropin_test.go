@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/dropin"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -52,7 +53,8 @@ func newService(t *testing.T, now *limit.Instant) *dropin.Service {
 		t.Fatal(err)
 	}
 	e, _ := engine.New(engine.Options{Node: "a", Tallies: true, MaxKeys: 1000})
-	s := dropin.New(dropin.Options{Tallies: e.Tallies(), Now: func() limit.Instant { return *now }, Record: func(*request.Request, *request.Answer, time.Duration) {}})
+	s := dropin.New(dropin.Options{
+		Runner: call.NewRunner(func() limit.Instant { return *now }), Tallies: e.Tallies(), Now: func() limit.Instant { return *now }, Record: func(*request.Request, *request.Answer, time.Duration) {}})
 	s.SetTree(tree)
 	return s
 }

@@ -31,7 +31,7 @@ func (s *Service) Explain(question *inspect.Request) (*inspect.Explanation, erro
 	return out, nil
 }
 
-func (c *call) finding(i int) inspect.Finding {
+func (c *decision) finding(i int) inspect.Finding {
 	r := c.rules[i]
 	if r == nil || r.Unlimited {
 		return inspect.Finding{Name: nameOf(c.Domain, "*"), Descriptor: &i}

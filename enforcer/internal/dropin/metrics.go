@@ -40,7 +40,7 @@ func metric(name, help string) *prometheus.Desc {
 }
 
 // addHits adds a call to the figures of its rules. One of them counts the call: a denying one, if any.
-func (c *call) addHits() {
+func (c *decision) addHits() {
 	var calls *atomic.Uint64
 	for i, h := range c.counted {
 		r := c.rules[i]

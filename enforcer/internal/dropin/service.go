@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/tally"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -26,10 +27,11 @@ import (
 type Options struct {
 	Node    string
 	Tallies engine.Tallies
+	Runner  *call.Runner
 	Now     func() limit.Instant
 	Shadow  bool // no call is denied, but the status of each descriptor stays
 
-	// Record is called for each decided call.
+	// Record is called for each valid call.
 	Record func(req *request.Request, ans *request.Answer, took time.Duration)
 }
 
@@ -47,13 +49,13 @@ func New(o Options) *Service {
 	return s
 }
 
-// call is a request with the rules of its descriptors.
-type call struct {
+// decision is a request with the rules of its descriptors.
+type decision struct {
 	*request.Request
-	now     limit.Instant
-	known   bool    // the configuration has the domain
-	rules   []*rule // by descriptor; nil without a limit
-	tallies tally.Call
+	now   limit.Instant
+	known bool    // the configuration has the domain
+	rules []*rule // by descriptor; nil without a limit
+	tally call.Tally
 }
 
 // ShouldRateLimit implements the RateLimitService.
@@ -62,9 +64,6 @@ func (s *Service) ShouldRateLimit(ctx context.Context, in *rlsv3.RateLimitReques
 	if in.GetDomain() == "" || len(in.GetDescriptors()) == 0 {
 		return nil, status.Error(codes.InvalidArgument, "a call needs a domain and a descriptor: send both")
 	}
-	if err := ctx.Err(); err != nil {
-		return nil, status.FromContextError(err).Err()
-	}
 	c := s.match(translate(in))
 	for i, d := range in.GetDescriptors() {
 		if d.GetLimit() != nil && c.known {
@@ -72,8 +71,13 @@ func (s *Service) ShouldRateLimit(ctx context.Context, in *rlsv3.RateLimitReques
 		}
 	}
 	s.prepare(c)
-	s.count(c)
 	var ans request.Answer
+	c.tally.Tallies = s.options.Tallies
+	if err := s.options.Runner.Run(ctx, &c.tally); err != nil { // the caller has left
+		ans.Outcome, ans.KnownDomain = request.Abandoned, true
+		s.options.Record(c.Request, &ans, time.Since(began))
+		return nil, status.FromContextError(ctx.Err()).Err()
+	}
 	s.answer(c, &ans)
 	c.addHits()
 	s.options.Record(c.Request, &ans, time.Since(began))
@@ -93,10 +97,10 @@ func translate(in *rlsv3.RateLimitRequest) *request.Request {
 	return req
 }
 
-func (s *Service) match(req *request.Request) *call {
+func (s *Service) match(req *request.Request) *decision {
 	config := s.rules.Load()
 	domain := config.tree.Domains[req.Domain]
-	c := &call{Request: req, now: s.options.Now(), known: domain != nil, rules: make([]*rule, len(req.Descriptors))}
+	c := &decision{Request: req, now: s.options.Now(), known: domain != nil, rules: make([]*rule, len(req.Descriptors))}
 	for i := 0; c.known && i < len(c.rules); i++ {
 		if r := domain.Match(req.Descriptors[i].Entries); r != nil {
 			c.rules[i] = config.all[r.Index]
@@ -106,7 +110,7 @@ func (s *Service) match(req *request.Request) *call {
 }
 
 // override replaces the rule of a descriptor by the limit that it brings, unless its unit is unknown.
-func (c *call) override(i int, o *ratelimitv3.RateLimitDescriptor_RateLimitOverride) {
+func (c *decision) override(i int, o *ratelimitv3.RateLimitDescriptor_RateLimitOverride) {
 	source := &ratelimit.Rule{RateLimit: ratelimit.RateLimit{RequestsPerUnit: o.GetRequestsPerUnit(), Unit: o.GetUnit().String()}}
 	if r := newRule(source, nameOf(c.Domain, "override")); r.quota.Per != 0 {
 		if c.rules[i] != nil {
@@ -117,7 +121,7 @@ func (c *call) override(i int, o *ratelimitv3.RateLimitDescriptor_RateLimitOverr
 }
 
 // prepare removes the rules that others replace, and lists the hits.
-func (s *Service) prepare(c *call) {
+func (s *Service) prepare(c *decision) {
 	var replaced []ratelimit.Replaced
 	for _, r := range c.rules {
 		if r != nil {
@@ -131,12 +135,12 @@ func (s *Service) prepare(c *call) {
 			c.rules[i] = nil
 		default:
 			id := s.idOf(c.now, c.Domain, c.Descriptors[i].Entries, r)
-			c.tallies.Hits = append(c.tallies.Hits, tally.Hit{ID: id, Hits: uint64(c.cost(i)), Limit: uint64(r.RequestsPerUnit)})
+			c.tally.Call.Hits = append(c.tally.Call.Hits, tally.Hit{ID: id, Hits: uint64(c.cost(i)), Limit: uint64(r.RequestsPerUnit)})
 		}
 	}
 }
 
-func (c *call) cost(i int) limit.Amount {
+func (c *decision) cost(i int) limit.Amount {
 	if d := &c.Descriptors[i]; d.HasCost {
 		return max(0, d.Cost)
 	}
@@ -160,35 +164,14 @@ func (r *rule) resetAfter(now limit.Instant) limit.Span {
 	return r.quota.Per - limit.Span(now)%r.quota.Per
 }
 
-// answered is closed when the owners have answered.
-type answered chan struct{}
-
-// Wake implements lease.Waiter.
-func (a answered) Wake() { close(a) }
-
-func (s *Service) count(c *call) {
-	done := make(answered)
-	c.tallies.Waiter = done
-	if !s.options.Tallies.Begin(c.now, &c.tallies) {
-		return
-	}
-	patience := time.NewTimer(tally.Patience.Duration())
-	defer patience.Stop()
-	select {
-	case <-done:
-	case <-patience.C:
-		s.options.Tallies.Finish(&c.tallies)
-	}
-}
-
 // counted yields the index and the hit of each descriptor that has one.
-func (c *call) counted(yield func(int, *tally.Hit) bool) {
+func (c *decision) counted(yield func(int, *tally.Hit) bool) {
 	next := 0
 	for i, r := range c.rules {
 		if r == nil || r.Unlimited {
 			continue
 		}
-		if !yield(i, &c.tallies.Hits[next]) {
+		if !yield(i, &c.tally.Call.Hits[next]) {
 			return
 		}
 		next++
@@ -196,7 +179,7 @@ func (c *call) counted(yield func(int, *tally.Hit) bool) {
 }
 
 // answer decides a call by its totals.
-func (s *Service) answer(c *call, ans *request.Answer) {
+func (s *Service) answer(c *decision, ans *request.Answer) {
 	ans.Reset(len(c.rules))
 	ans.KnownDomain = c.known
 	for i, h := range c.counted {
@@ -216,7 +199,7 @@ func (s *Service) answer(c *call, ans *request.Answer) {
 	}
 }
 
-func (c *call) response(ans *request.Answer) *rlsv3.RateLimitResponse {
+func (c *decision) response(ans *request.Answer) *rlsv3.RateLimitResponse {
 	out := &rlsv3.RateLimitResponse{OverallCode: codeOf(ans.Outcome == request.Denied)}
 	for i, r := range c.rules {
 		v := &ans.Descriptors[i]

@@ -1,4 +1,4 @@
-package enforcer
+package call
 
 import (
 	"context"
@@ -16,20 +16,15 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// count is a counter for tests.
-type count int
-
-func (c *count) Inc() { *c++ }
-
 // outbox collects the frames that one of two engines sends to the other.
 type outbox [][]byte
 
 func (o *outbox) Send(_ string, frame []byte) { *o = append(*o, append([]byte(nil), frame...)) }
 
-// silentOwner returns the decider of an engine, and a request whose count belongs to another
+// silentOwner returns a front end of an engine, and a request whose count belongs to another
 // engine. The two joined one pool, but the other engine no longer answers. Run it in a synctest
 // bubble: it sleeps in virtual time.
-func silentOwner(t *testing.T, unreachable string) (*decider, *request.Request) {
+func silentOwner(t *testing.T, unreachable string) (*Frontend, *request.Request) {
 	t.Helper()
 	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "web", Generation: 1, Limits: []policy.Limit{{
@@ -70,7 +65,7 @@ func silentOwner(t *testing.T, unreachable string) (*decider, *request.Request) 
 	for i := range 100 {
 		req := &request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{Headers: request.Values{"x-api-key": fmt.Sprint(i)}}}
 		if nodes[0].DecideOrWait(now.Now(), req, &ans, &waiter{woken: make(chan struct{}, 1)}) {
-			return newDecider(nodes[0], now, new(count)), req
+			return &Frontend{Engine: nodes[0], Runner: NewRunner(now.Now), Record: func(*request.Request, *request.Answer) {}}, req
 		}
 	}
 	t.Fatal("the other engine owns no count")
@@ -79,9 +74,9 @@ func silentOwner(t *testing.T, unreachable string) (*decider, *request.Request) 
 
 // A caller gets an answer before its timeout, even if the owner of the count does not
 // answer.
-func TestAnAnswerComesWithinTheCallersPatience(t *testing.T) {
+func TestAnAnswerComesWithinTheCallersTimeout(t *testing.T) {
 	for _, c := range []struct {
-		patience    limit.Span
+		timeout     limit.Span
 		unreachable string
 		took        time.Duration
 		want        request.Outcome
@@ -96,12 +91,12 @@ func TestAnAnswerComesWithinTheCallersPatience(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			d, req := silentOwner(t, c.unreachable)
-			req.Patience = c.patience
+			req.Patience = c.timeout
 			began := time.Now()
 			var ans request.Answer
 			d.Decide(req, &ans)
 			if took := time.Since(began); took != c.took || ans.Outcome != c.want {
-				t.Errorf("patience %v, %v: %v after %v, want %v after %v", c.patience.Duration(), c.unreachable, ans.Outcome, took, c.want, c.took)
+				t.Errorf("timeout %v, %v: %v after %v, want %v after %v", c.timeout.Duration(), c.unreachable, ans.Outcome, took, c.want, c.took)
 			}
 		})
 	}
@@ -115,13 +110,19 @@ func TestACallerThatLeavesIsNotCharged(t *testing.T) {
 		defer cancel()
 		req.Caller, req.Patience = ctx, 20*limit.Millisecond
 		var ans request.Answer
+		left := 0
+		d.Record = func(_ *request.Request, ans *request.Answer) {
+			if ans.Outcome == request.Abandoned {
+				left++
+			}
+		}
 		d.Decide(req, &ans)
-		for _, u := range d.engine.Report().Usage {
+		for _, u := range d.Engine.Report().Usage {
 			if u.Admitted+u.Limited != 0 {
 				t.Errorf("%d tokens admitted and %d limited", u.Admitted, u.Limited)
 			}
 		}
-		if left := *d.left.(*count); left != 1 || ans.Outcome != request.Abandoned {
+		if left != 1 || ans.Outcome != request.Abandoned {
 			t.Errorf("%d callers left, outcome %v", left, ans.Outcome)
 		}
 	})
@@ -131,13 +132,13 @@ func TestACallerThatLeavesIsNotCharged(t *testing.T) {
 func TestTheNumberOfWaitingCallsIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, req := silentOwner(t, "Admit")
-		d.waiting.Store(maxWaiting)
+		d.Runner.waiting.Store(maxWaiting)
 		began := time.Now()
 		var ans request.Answer
 		if d.Decide(req, &ans); time.Since(began) != 0 || ans.Outcome != request.Admitted {
 			t.Errorf("%v after %v, want admitted immediately", ans.Outcome, time.Since(began))
 		}
-		if got := d.waiting.Load(); got != maxWaiting {
+		if got := d.Runner.waiting.Load(); got != maxWaiting {
 			t.Errorf("%d calls wait, want %d", got, maxWaiting)
 		}
 	})

@@ -1,4 +1,4 @@
-package enforcer
+package call
 
 import "testing"
 
@@ -14,11 +14,11 @@ func TestAWaiterForgetsEarlierWakeUps(t *testing.T) {
 			return false
 		}
 	}
-	w.forget()
+	w.clear()
 	for range 2 {
 		w.Wake()
 		w.Wake() // the earlier request waited for the same counter twice
-		w.forget()
+		w.clear()
 		if woken() {
 			t.Error("woken by an earlier request")
 		}

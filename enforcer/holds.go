@@ -1,0 +1,37 @@
+package enforcer
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/httpcheck"
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
+)
+
+// httpHolder adapts a call.Frontend to httpcheck.Holder, whose errors carry an HTTP status.
+type httpHolder struct{ *call.Frontend }
+
+// Settle implements httpcheck.Holder.
+func (h httpHolder) Settle(ctx context.Context, hold string, cost int64) error {
+	return withHTTPStatus(h.Frontend.Settle(ctx, hold, cost))
+}
+
+// Renew implements httpcheck.Holder.
+func (h httpHolder) Renew(ctx context.Context, hold string, timeout time.Duration) error {
+	return withHTTPStatus(h.Frontend.Renew(ctx, hold, timeout))
+}
+
+func withHTTPStatus(err error) error {
+	code := http.StatusServiceUnavailable
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, call.ErrHoldUnknown):
+		code = http.StatusNotFound
+	case errors.Is(err, call.ErrHoldSettled), errors.Is(err, call.ErrHoldExpired):
+		code = http.StatusGone
+	}
+	return &httpcheck.HoldError{Code: code, Message: err.Error()}
+}

@@ -1,0 +1,69 @@
+package call
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// A request is decided returnTime before its caller's deadline, so that the answer arrives in time.
+// For timeouts below 20 ms, the margin is the timeout / returnDivisor.
+const (
+	returnTime    = 5 * limit.Millisecond
+	returnDivisor = 4
+)
+
+// Check is the Operation that decides a request and charges its limits. It never returns an error.
+type Check struct {
+	Engine  *engine.Engine
+	Request *request.Request
+	Answer  *request.Answer
+
+	watch stopwatch
+}
+
+// Step implements Operation.
+func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
+	c.watch.start(now)
+	return c.Engine.DecideOrWait(now, c.Request, c.Answer, w), nil
+}
+
+// Timeout implements Operation. A request waits for lease.Patience, or less if its caller's deadline
+// is earlier.
+func (c *Check) Timeout(now limit.Instant) limit.Span {
+	return c.watch.remaining(now, min(lease.Patience, c.callerTimeout()))
+}
+
+// Expire implements Operation.
+func (c *Check) Expire(now limit.Instant) error {
+	c.Engine.DecideOrWait(now, c.Request, c.Answer, c.lastWaiter(now))
+	return nil
+}
+
+// Cancel implements Operation. The outcome is request.Abandoned.
+func (c *Check) Cancel(limit.Instant) { abandon(c.Request, c.Answer) }
+
+// callerTimeout returns the longest wait that the caller's deadline allows.
+func (c *Check) callerTimeout() limit.Span {
+	timeout := c.Request.Patience
+	if timeout <= 0 {
+		return limit.Forever
+	}
+	return timeout - min(returnTime, timeout/returnDivisor)
+}
+
+// lastWaiter tells the engine how to decide without the owner. A request that has waited for all of
+// lease.Patience is denied. If it could not wait that long, the limit's onUnreachable decides.
+func (c *Check) lastWaiter(now limit.Instant) Waiter {
+	if c.callerTimeout() < lease.Patience || c.watch.remaining(now, lease.Patience) > 0 {
+		return lease.GivesUp{}
+	}
+	return nil
+}
+
+// abandon sets the answer to a request whose caller has left.
+func abandon(req *request.Request, ans *request.Answer) {
+	ans.Reset(len(req.Descriptors))
+	ans.Outcome, ans.KnownDomain = request.Abandoned, true
+}

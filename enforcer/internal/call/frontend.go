@@ -1,0 +1,139 @@
+package call
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// Frontend runs and records the calls of one front end. It is safe for concurrent use.
+type Frontend struct {
+	Engine *engine.Engine
+	Runner *Runner
+
+	// Record is called once for each request that has ended, even if its caller has left.
+	Record func(*request.Request, *request.Answer)
+}
+
+// Pending is a request that waits for another enforcer. Pass it to Frontend.Finish.
+type Pending struct {
+	call  Call
+	check Check
+}
+
+var pendingPool = sync.Pool{New: func() any { return new(Pending) }}
+
+// Decide decides a request. If another enforcer owns a counter, Decide waits for its answer, see
+// Check. It does not allocate memory.
+func (f *Frontend) Decide(req *request.Request, ans *request.Answer) {
+	if p := f.Begin(req, ans); p != nil {
+		f.Finish(p)
+	}
+}
+
+// Begin is the part of Decide that does not block. It returns nil if the request is decided.
+func (f *Frontend) Begin(req *request.Request, ans *request.Answer) *Pending {
+	if f.decideDirectly(req, ans) {
+		return nil
+	}
+	p := pendingPool.Get().(*Pending)
+	p.check = Check{Engine: f.Engine, Request: req, Answer: ans}
+	p.call = Call{Operation: &p.check, Caller: req.Caller}
+	if pending, _ := f.Runner.Start(&p.call); pending {
+		return p
+	}
+	f.end(p)
+	return nil
+}
+
+// Finish blocks until a pending request is decided.
+func (f *Frontend) Finish(p *Pending) {
+	_ = f.Runner.Wait(&p.call) // the answer says whether the caller has left
+	f.end(p)
+}
+
+func (f *Frontend) end(p *Pending) {
+	f.Record(p.check.Request, p.check.Answer)
+	pendingPool.Put(p)
+}
+
+// decideDirectly decides a request without an Operation, unless some limit may have to wait.
+func (f *Frontend) decideDirectly(req *request.Request, ans *request.Answer) (decided bool) {
+	if f.Engine.MayWait() || hasLeft(req.Caller) {
+		return false
+	}
+	f.Engine.Decide(f.Runner.now(), req, ans)
+	f.Record(req, ans)
+	return true
+}
+
+// Reserve decides a request, and keeps its charges for a timeout. It returns the handle of the hold,
+// or "" if the request is denied or abandoned.
+func (f *Frontend) Reserve(req *request.Request, ans *request.Answer, timeout time.Duration) (handle string, err error) {
+	op := &Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newReservation(timeout)}
+	err = f.Runner.Run(req.Caller, op)
+	f.Record(req, ans)
+	if h, granted := op.Handle(); granted {
+		return h.String(), nil
+	}
+	return "", unlessCallerLeft(err)
+}
+
+// Settle replaces the charges of a hold by the real cost. It returns the errors of an Update, or
+// ErrCallerLeft.
+func (f *Frontend) Settle(ctx context.Context, handle string, cost int64) error {
+	holds, err := parseHandle(handle)
+	if err != nil {
+		return err
+	}
+	return f.Runner.Run(ctx, NewSettle(f.Engine, holds, limit.Amount(cost), random()))
+}
+
+// Renew makes a hold last for a timeout from now. Its errors are those of Settle.
+func (f *Frontend) Renew(ctx context.Context, handle string, timeout time.Duration) error {
+	holds, err := parseHandle(handle)
+	if err != nil {
+		return err
+	}
+	return f.Runner.Run(ctx, NewRenew(f.Engine, holds, limit.Span(timeout), random()))
+}
+
+// malformedHandle is an ErrHoldUnknown that explains what a handle looks like.
+type malformedHandle struct{ error }
+
+func (malformedHandle) Unwrap() error { return ErrHoldUnknown }
+
+func parseHandle(text string) ([]hold.ID, error) {
+	handle, err := hold.ParseHandle(text)
+	if err != nil {
+		return nil, malformedHandle{err}
+	}
+	return handle.IDs(), nil
+}
+
+// unlessCallerLeft drops ErrCallerLeft, which the outcome of a request already expresses.
+func unlessCallerLeft(err error) error {
+	if errors.Is(err, ErrCallerLeft) {
+		return nil
+	}
+	return err
+}
+
+// newReservation returns a reservation with a random ID. With a timeout of 0 it keeps only slots.
+func newReservation(timeout time.Duration) engine.Reservation {
+	return engine.Reservation{Hold: hold.ID{Hi: random(), Lo: random()}, Timeout: limit.Span(timeout), SlotsOnly: timeout == 0}
+}
+
+func random() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return binary.BigEndian.Uint64(b[:])
+}

@@ -1,0 +1,56 @@
+// Package call is the path from every front end to the engine. It waits for other enforcers, bounds
+// the number of waiting calls, notices callers that have left, and records decisions.
+//
+// It has three layers:
+//
+//   - An Operation is one check, reservation, settlement, renewal or tally. It has no clock, goroutine
+//     or randomness, so a simulation can drive it in virtual time.
+//   - A Runner drives Operations in real time: Run blocks, and Step does not.
+//   - A Frontend builds the Operations for one front end, and records their results.
+package call
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Waiter is woken when a pending Operation should be stepped again.
+type Waiter = lease.Waiter
+
+// Operation is a call to the engine that may have to wait for another enforcer. A driver calls Step
+// first. While the operation is pending, the driver calls Step after each wake-up, and sets a timer
+// for Timeout. When the timer fires, it asks for the Timeout again, and calls Expire if that is 0.
+//
+// An Operation is used once, and is not safe for concurrent use.
+type Operation interface {
+	// Step tries to complete the operation. If it is pending, w is woken later.
+	Step(now limit.Instant, w Waiter) (pending bool, err error)
+
+	// Timeout returns how much longer a pending operation may wait.
+	Timeout(now limit.Instant) limit.Span
+
+	// Expire completes a pending operation without waiting any longer. A driver that cannot afford
+	// the wait may call it early.
+	Expire(now limit.Instant) error
+
+	// Cancel ends an operation whose caller has left. It may be called before the first Step.
+	Cancel(now limit.Instant)
+}
+
+// stopwatch measures the time since the first step of an operation.
+type stopwatch struct {
+	began   limit.Instant
+	running bool
+}
+
+// start does nothing if the stopwatch is already running.
+func (s *stopwatch) start(now limit.Instant) {
+	if !s.running {
+		s.began, s.running = now, true
+	}
+}
+
+// remaining returns how much is left of a timeout. It is never negative.
+func (s *stopwatch) remaining(now limit.Instant, timeout limit.Span) limit.Span {
+	return max(0, timeout-now.Sub(s.began))
+}

@@ -1,0 +1,59 @@
+package call
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// Reserve is the Operation that decides a request, and keeps its charges and slots until they are
+// settled. It waits as long as a Check. Its errors are those of engine.Engine.Reserve; nothing is
+// charged then.
+type Reserve struct {
+	Check
+	Reservation engine.Reservation // its Hold must be random
+
+	granted bool
+}
+
+// Step implements Operation.
+func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
+	r.watch.start(now)
+	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)
+	r.granted = !pending && err == nil && r.Answer.Outcome != request.Denied
+	return pending, err
+}
+
+// Expire implements Operation.
+func (r *Reserve) Expire(now limit.Instant) error {
+	_, err := r.Step(now, r.lastWaiter(now))
+	return err
+}
+
+// Cancel implements Operation. An owner may already have granted a slot or tokens, and only a
+// decision finds them. So Cancel decides a pending request, and returns whatever it got.
+func (r *Reserve) Cancel(now limit.Instant) {
+	if r.watch.running {
+		_, _ = r.Step(now, nil) // after an error, there is nothing to return
+		// The reservation's own request has the number Hold.Lo|2, so the settlement needs another.
+		NewSettle(r.Engine, r.Holds(), 0, ^r.Reservation.Hold.Lo).Send(now)
+		r.granted = false
+	}
+	r.Check.Cancel(now)
+}
+
+// Handle returns the handle for the caller, and whether the request was admitted.
+func (r *Reserve) Handle() (h hold.Handle, granted bool) { return r.Reservation.Handle(), r.granted }
+
+// Holds returns the holds to settle when the request ends. It is empty if there are none.
+func (r *Reserve) Holds() []hold.ID {
+	handle, granted := r.Handle()
+	switch {
+	case !granted, r.Reservation.SlotsOnly && len(handle.Slots) == 0:
+		return nil
+	case r.Reservation.SlotsOnly:
+		return handle.IDs()[1:]
+	}
+	return handle.IDs()
+}
