@@ -20,6 +20,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/console"
 	"github.com/sluice-dev/sluice/enforcer/internal/gate"
 	"github.com/sluice-dev/sluice/enforcer/internal/guest"
+	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
 	"github.com/sluice-dev/sluice/enforcer/internal/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/transport"
@@ -42,7 +43,6 @@ type Enforcer struct {
 	dropIn    *dropIn  // nil: the limits are policies
 	storage   *storage // nil: the counts are not stored
 	peers     *peers
-	views     views
 	guest     *guest.Guest             // nil: the policies do not come from other enforcers
 	host      *guest.Host              // nil: the enforcer has no peers
 	enforcers atomic.Pointer[[]string] // names of the other enforcers that answer
@@ -64,7 +64,7 @@ type Enforcer struct {
 
 	incomplete atomic.Bool // the front ends opened without the counts of some peers
 
-	notice func() <-chan time.Time // fires after noticeTime; tests replace it
+	notice func() <-chan time.Time // fires after lifecycle.NoticeTime; tests replace it
 }
 
 type listeners struct{ rls, http, admin net.Listener }
@@ -78,10 +78,8 @@ func New(ctx context.Context, o Options) (*Enforcer, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	e := &Enforcer{opts: o, clock: clock.New(), storage: openStorage(&o), notice: func() <-chan time.Time { return time.After(noticeTime) }}
-	if e.storage != nil {
-		e.clock = clock.After(e.storage.Latest())
-	}
+	e := &Enforcer{opts: o, storage: openStorage(&o), notice: func() <-chan time.Time { return time.After(lifecycle.NoticeTime) }}
+	e.clock = e.storage.newClock()
 	e.started, e.runner = e.clock.Now(), call.NewRunner(e.clock.Now)
 	if err := e.prepare(ctx); err != nil {
 		return nil, errors.Join(err, e.Close())
@@ -112,6 +110,7 @@ func (e *Enforcer) prepare(ctx context.Context) (err error) {
 	if e.policies, e.peers, err = newInputs(ctx, e); err != nil {
 		return err
 	}
+	e.storage.attach(e.engine, e.peers.source != nil)
 	if err = e.listen(ctx); err != nil {
 		return err
 	}
@@ -188,9 +187,9 @@ func (e *Enforcer) join() (err error) {
 	if e.peers.source == nil {
 		return nil
 	}
-	e.views.set, e.host = e.setView, e.newHost()
+	e.peers.views.Forward, e.host = e.setView, e.newHost()
 	e.membership, err = membership.New(e.transport.Membership(), membership.Options{
-		Name: e.opts.Node, Listen: e.transport.Addr(), Source: e.peers, Port: gossipPort, Changed: e.views.changed,
+		Name: e.opts.Node, Listen: e.transport.Addr(), Source: e.peers, Port: gossipPort, Changed: e.peers.views.Changed,
 		Message: e.receive,
 		Report:  func(err error) { e.opts.Log.Error("the pool has a problem that you must fix", "error", err) }, Log: e.opts.Log,
 	})
@@ -223,5 +222,5 @@ func (e *Enforcer) Close() error {
 	if e.transport != nil {
 		errs = append(errs, e.transport.Close())
 	}
-	return errors.Join(append(errs, e.storage.Close())...)
+	return errors.Join(append(errs, e.storage.close())...)
 }

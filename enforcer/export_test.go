@@ -6,7 +6,7 @@ import (
 )
 
 // AnswerUntil makes a stopping enforcer answer until ctx ends, instead of for
-// noticeTime.
+// lifecycle.NoticeTime.
 func (e *Enforcer) AnswerUntil(ctx context.Context) {
 	e.notice = func() <-chan time.Time {
 		ended := make(chan time.Time)

@@ -22,7 +22,7 @@ import (
 func newInputs(ctx context.Context, e *Enforcer) (*policies, *peers, error) {
 	o := &e.opts
 	policies := &policies{engine: e.engine, clock: e.clock, log: o.Log}
-	peers := newPeers(o.Log)
+	peers := &peers{log: o.Log}
 	service, inKubernetes := cutKubernetes(o.Peers)
 	if e.dropIn != nil && e.dropIn.peers != nil {
 		peers.source = e.dropIn.peers

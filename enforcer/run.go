@@ -16,27 +16,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/apiserver"
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
-)
-
-const (
-	// noticeTime is how long a stopping enforcer answers calls after it has reported that it is
-	// not ready. In this time callers can choose another enforcer.
-	noticeTime = time.Second
-
-	// joinTime is how long an enforcer with policies waits for its peers' counts before it
-	// answers calls without them.
-	joinTime = 3 * time.Second
-
-	// drainTime is the longest wait for calls in progress, at the end.
-	drainTime = 5 * time.Second
-
-	// leaveTime is the longest wait until a stopping enforcer has reported all its usage to the
-	// other enforcers.
-	leaveTime = 2 * time.Second
-
-	// pollInterval is how often an enforcer checks whether it is ready, or may leave the
-	// pool.
-	pollInterval = 20 * time.Millisecond
+	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
 )
 
 // Run answers calls until ctx ends or a server fails. When ctx ends, it reports that the
@@ -66,8 +46,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	start(func() error { e.policies.run(background); return nil })
 	start(func() error { e.policies.journal.Run(background); return nil })
 	start(func() error { e.keys.Run(background); return nil })
-	start(func() error { e.storage.list(background, e); return nil })
-	start(func() error { e.storage.write(background, e); return nil })
+	start(func() error { e.storage.run(background, e.clock); return nil })
 	start(func() error { e.tls.Run(background); return nil })
 	start(func() error { e.announce(background); return nil })
 	start(func() error { return served("admin", serve(e.admin, e.listeners.admin)) })
@@ -82,7 +61,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	e.drain(background)
 	e.leave(background)
 	stop()
-	err := errors.Join(e.admin.Close(), g.Wait(), e.storage.end(e))
+	err := errors.Join(e.admin.Close(), g.Wait(), e.storage.stop(e.clock.Now()))
 	e.opts.Log.Info("stopped")
 	return err
 }
@@ -116,10 +95,10 @@ func served(name string, err error) error {
 // announce opens the front ends when the enforcer is ready, and reports that to gRPC
 // health probes.
 func (e *Enforcer) announce(ctx context.Context) {
-	poll := time.NewTicker(pollInterval)
+	poll := time.NewTicker(lifecycle.PollInterval)
 	defer poll.Stop()
 	var loaded time.Time // when the enforcer got its first policies
-	for !e.open(!loaded.IsZero() && time.Since(loaded) >= joinTime) {
+	for !e.open(!loaded.IsZero() && time.Since(loaded) >= lifecycle.JoinTime) {
 		if loaded.IsZero() && e.engine.Snapshot() != nil {
 			loaded = time.Now()
 		}
@@ -150,7 +129,7 @@ func (e *Enforcer) drain(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), drainTime)
+	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.DrainTime)
 	defer cancel()
 	forced := context.AfterFunc(limit, guard.Func(e.grpc.Stop))
 	defer forced()
@@ -167,7 +146,7 @@ func (e *Enforcer) announceLeave(ctx context.Context) {
 	if e.membership == nil {
 		return
 	}
-	limit, cancel := context.WithTimeout(ctx, noticeTime)
+	limit, cancel := context.WithTimeout(ctx, lifecycle.NoticeTime)
 	defer cancel()
 	if err := e.membership.Leave(limit); err != nil {
 		e.opts.Log.Warn("the other enforcers may not know yet that this one stops", "error", err)
@@ -180,9 +159,9 @@ func (e *Enforcer) leave(ctx context.Context) {
 	if e.membership == nil {
 		return
 	}
-	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTime)
+	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.LeaveTime)
 	defer cancel()
-	poll := time.NewTicker(pollInterval)
+	poll := time.NewTicker(lifecycle.PollInterval)
 	defer poll.Stop()
 	for ctx.Err() == nil && limit.Err() == nil && !e.engine.Left() {
 		select {
@@ -204,11 +183,10 @@ func (e *Enforcer) open(waited bool) bool {
 	switch {
 	case e.opened.Load():
 		return true
-	case e.engine.Snapshot() == nil, !waited && !joined, !e.storage.mayCharge(e):
+	case e.engine.Snapshot() == nil, !waited && !joined, !e.storage.restore(e.clock.Now()):
 		return false
 	}
 	e.incomplete.Store(!joined || e.engine.Report().Gossip.Incomplete)
-	e.storage.charge(e)
 	e.opened.Store(true)
 	return true
 }

@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/counts"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -31,9 +32,7 @@ func BenchmarkStartWithStoredCounts(b *testing.B) {
 	store.SetSeed(gossip.Seed{Value: [16]byte{1}, Born: month})
 	for i := range counters {
 		key := limit.Key{Hi: uint64(i+1) * 0x9e3779b97f4a7c15, Lo: uint64(i+1) * 0xbf58476d1ce4e5b9}
-		store.Add(month, func(f func(*account.Own)) {
-			f(&account.Own{Key: key, Limit: id, Params: &params, Tokens: 50, Used: 50})
-		})
+		store.Consume(month, []usage.Change{{Counter: estimate.ID{Key: key, Limit: id}, Params: &params, Price: 50, Used: 50}})
 		if i%(counters/20) == 0 {
 			store.Write(month)
 		}

@@ -20,7 +20,7 @@ func (s *storage) stored(e *Enforcer) iter.Seq[*inspect.Stored] {
 	}
 	return func(yield func(*inspect.Stored) bool) {
 		now, known := e.clock.Now(), metersOf(e.engine.Snapshot())
-		for k, c := range s.All() {
+		for k, c := range s.store.All() {
 			if c.Ends > now && !yield(known.describe(e.opts.Node, now, k, &c)) {
 				return
 			}

@@ -7,8 +7,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -29,9 +30,7 @@ spec: {domain: web, limits: [{name: l, key: ["request.headers['x-api-key']"], ra
 	const sentLimit, sentVariant = 100, 1<<15 | uint16(decide.Year)<<1 // 100 per Year, see package engine
 	now := e.clock.Now()
 	add := func(at limit.Instant, key, id uint64, variant uint16) {
-		e.storage.Add(at, func(f func(*account.Own)) {
-			f(&account.Own{Key: limit.Key{Hi: key << 56, Lo: key}, Limit: id, Variant: variant, Params: &year, Tokens: 7, Used: 7})
-		})
+		e.storage.store.Consume(at, []usage.Change{{Counter: estimate.ID{Key: limit.Key{Hi: key << 56, Lo: key}, Limit: id, Variant: variant}, Params: &year, Price: 7, Used: 7}})
 	}
 	add(now, 1, known, 0)
 	add(now, 2, known, 3)

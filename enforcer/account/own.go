@@ -19,12 +19,17 @@ type Own struct {
 	Tokens  limit.Amount // negative for a refund
 	Used    limit.Amount // at all nodes, as far as this node knows; includes Tokens
 	Filled  bool         // an operator has refilled the counter
+
+	// Discount is the cost of the request minus Tokens. It is 0 unless the charge had a price, see
+	// Charge.SetPrice.
+	Discount limit.Amount
 }
 
 // ownTokens is the form in which a shard lists an Own.
 type ownTokens struct {
 	key          limit.Key
 	tokens, used limit.Amount
+	discount     limit.Amount
 	ref          Ref
 	filled       bool
 }
@@ -39,7 +44,7 @@ func isKept(p *decide.Params) bool {
 
 // keepOwn lists the tokens of a charge. The lock of the shard must be held.
 func (sh *shard) keepOwn(now limit.Instant, c *Charge) {
-	sh.own = append(sh.own, ownTokens{key: c.Key, tokens: c.Cost, used: c.params.Used(c.state, now), ref: c.Meter})
+	sh.own = append(sh.own, ownTokens{key: c.Key, tokens: c.Cost, discount: c.discount, used: c.params.Used(c.state, now), ref: c.Meter})
 }
 
 // KeepOwn lists tokens of a counter that another package stores. Used and filled are as in Own.
@@ -69,7 +74,10 @@ func (s *Store) TakeOwn(f func(*Own)) {
 				continue
 			}
 			row := &rows[o.ref]
-			f(&Own{Key: o.key, Limit: row.id.limit, Variant: row.id.variant, Params: row.params, Tokens: o.tokens, Used: o.used, Filled: o.filled})
+			f(&Own{
+				Key: o.key, Limit: row.id.limit, Variant: row.id.variant, Params: row.params,
+				Tokens: o.tokens, Discount: o.discount, Used: o.used, Filled: o.filled,
+			})
 		}
 		s.spareOwn = list
 	}

@@ -44,13 +44,15 @@ var rows = []row{
 	{[]string{"enforcer/gossip", "enforcer/lease"}, "sharing uses counters, not requests"},
 	{[]string{"enforcer/hold", "enforcer/internal/tally"}, "holds and tallies see the pool as exact sharing does"},
 	{[]string{"enforcer/engine"}, "one node, without I/O"},
-	{[]string{"enforcer/internal/call"}, "all front ends reach the engine in one way"},
+	{[]string{"enforcer/internal/call", "enforcer/internal/usage"}, "one way into the engine for calls, and one way out for usage"},
 	{[]string{"enforcer/internal/canonical"}, "limits read one description of a request, whichever front end received it"},
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
 	{[]string{"enforcer/internal/guard"}, "all code that starts goroutines uses it"},
 	{[]string{"enforcer/internal/follow"}, "watches files for changes"},
 	{[]string{"enforcer/report", "enforcer/discovery", "enforcer/assemble", "enforcer/configmap", "enforcer/quotafields", "enforcer/inspect", "enforcer/jsonhttp", "enforcer/internal/schema", "enforcer/internal/seal", "internal/heap", "internal/logging", "internal/version"}, "packages that several edges use"},
 	{[]string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "enforcer/internal/...", "controllers/..."}, "edges do I/O; no edge imports another"},
+	{[]string{"enforcer/internal/lifecycle"}, "real and simulated enforcers join their pool alike"},
+	{[]string{"enforcer/internal/sim/..."}, "simulations assemble enforcers from the real parts"},
 	{[]string{"enforcer", "enforcer/files"}, "connects the edges with one engine, or loads policies like it"},
 	{[]string{"enforcer/module"}, "a program: an enforcer inside Envoy"},
 	{[]string{"internal/importer"}, "translates the limits of other products into policies"},
@@ -91,6 +93,7 @@ var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide",
 	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/ring",
 	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/tally", "enforcer/engine", "enforcer/internal/canonical",
+	"enforcer/internal/usage",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}
@@ -282,10 +285,17 @@ func ours(p pkg) []string {
 	return names
 }
 
+// rowOf returns the row with the most specific pattern for a package, or -1.
 func rowOf(name string) int {
-	return slices.IndexFunc(rows, func(r row) bool {
-		return slices.ContainsFunc(r.packages, func(pattern string) bool { return matches(pattern, name) })
-	})
+	found, longest := -1, 0
+	for i, r := range rows {
+		for _, pattern := range r.packages {
+			if n := len(strings.TrimSuffix(pattern, "/...")); matches(pattern, name) && n > longest {
+				found, longest = i, n
+			}
+		}
+	}
+	return found
 }
 
 func matches(pattern, name string) bool {

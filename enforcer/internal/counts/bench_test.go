@@ -3,7 +3,6 @@ package counts
 import (
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -14,10 +13,8 @@ func BenchmarkStore(b *testing.B) {
 	const clients, requests = 10_000, 2000
 	p, s, now, i := must(decide.CalendarWindow(1000, decide.Year)), open(b, b.TempDir()), start, 0
 	for b.Loop() {
-		s.Add(now, func(f func(*account.Own)) {
-			i++
-			f(&account.Own{Key: key(i * 7919 % clients), Limit: 7, Params: p, Tokens: 1, Used: 1})
-		})
+		i++
+		use(s, now, p, i*7919%clients)
 		if i%requests == 0 {
 			now = now.Add(limit.Second / 2)
 			s.Write(now)

@@ -3,8 +3,8 @@ package counts
 import (
 	"math"
 
-	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -26,21 +26,21 @@ type Count struct {
 }
 
 // add applies a change of the engine.
-func (c *Count) add(now limit.Instant, o *account.Own) {
-	p := o.Params
-	if o.Filled || c.Algorithm != p.Algorithm() {
+func (c *Count) add(now limit.Instant, change *usage.Change) {
+	p, reset := change.Params, change.Cause == usage.Reset
+	if reset || c.Algorithm != p.Algorithm() {
 		c.Other = 0
 	}
-	if o.Filled {
+	if reset {
 		c.Tokens = 0
 	}
-	c.settle(p, now)
-	c.Limit, c.Variant, c.Algorithm = o.Limit, o.Variant, p.Algorithm()
-	c.Tokens += float64(o.Tokens)
+	c.advance(p, now)
+	c.Limit, c.Variant, c.Algorithm = change.Counter.Limit, change.Counter.Variant, p.Algorithm()
+	c.Tokens += float64(change.Price)
 	c.At = now
 	switch p.Algorithm() {
 	case decide.Bucket:
-		used := max(float64(o.Used), math.Abs(c.Tokens)) // the engine may have evicted the counter
+		used := max(float64(change.Used), math.Abs(c.Tokens)) // the engine may have evicted the counter
 		c.Other = float32(used)
 		c.Ends = now.Add(limit.Span(used/rate(p)) + limit.Second)
 	case decide.Sliding:
@@ -50,12 +50,12 @@ func (c *Count) add(now limit.Instant, o *account.Own) {
 	}
 }
 
-// settle subtracts what was refilled since the last change.
+// advance subtracts what was refilled since the last change.
 //
 // The refill of a bucket belongs to the tokens of all enforcers. Each subtracts its part of it, so the sum
 // over all enforcers stays right. An enforcer without requests does not know that clients go on at others.
 // It then subtracts too much, and the sum is too low, but never too high.
-func (c *Count) settle(p *decide.Params, now limit.Instant) {
+func (c *Count) advance(p *decide.Params, now limit.Instant) {
 	switch p.Algorithm() {
 	case decide.Bucket:
 		if refill := rate(p) * float64(now.Sub(c.At)); refill > 0 && c.Other > 0 {
@@ -86,7 +86,7 @@ func (c Count) Left(p *decide.Params, now limit.Instant) limit.Amount {
 		return limit.Amount(math.Round(c.Tokens))
 	}
 	now = max(now, c.At)
-	c.settle(p, now)
+	c.advance(p, now)
 	if p.Algorithm() == decide.Sliding {
 		passed := float64(limit.Span(now) % p.Per())
 		c.Tokens += float64(c.Other) * (1 - passed/float64(p.Per()))

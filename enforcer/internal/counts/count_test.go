@@ -5,8 +5,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -47,7 +47,7 @@ func TestTheSumOfAllEnforcersIsWhatThePoolHasUsed(t *testing.T) {
 					}
 					pool = next
 					i := rapid.IntRange(0, enforcers-1).Draw(t, "enforcer")
-					counts[i].add(now, &account.Own{Params: p, Tokens: cost, Used: p.Used(pool, now)})
+					counts[i].add(now, &usage.Change{Params: p, Price: cost, Used: p.Used(pool, now)})
 				}
 				sum := 0.
 				for _, c := range counts {
@@ -82,7 +82,7 @@ func TestLeftAfterAPause(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			now, c := limit.Instant(1_760_000_400*limit.Second), Count{}
-			c.add(now, &account.Own{Params: tc.counted, Tokens: 30, Used: 40})
+			c.add(now, &usage.Change{Params: tc.counted, Price: 30, Used: 40})
 			if got := c.Left(tc.now, now.Add(tc.pause)); got != tc.want {
 				t.Errorf("%d tokens, want %d", got, tc.want)
 			}

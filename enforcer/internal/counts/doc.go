@@ -5,7 +5,7 @@
 // each charges its tokens again, and the owners of the counters add them up. So no token counts twice,
 // even if the enforcers stop at different times. If other enforcers went on, they still have all counts, and
 // the restarted one charges nothing. The pool's hash seed tells both cases apart, see
-// gossip.Seed.AfterRestart.
+// gossip.Seed.AfterRestart. Recovery has these steps, and Store has the counts.
 //
 // # File
 //

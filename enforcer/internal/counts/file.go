@@ -63,51 +63,20 @@ func recoverTo(err *error) {
 	}
 }
 
-// content is what a file contains.
-type content struct {
-	seed    gossip.Seed
-	write   uint64 // number of the last write
-	holds   holds
-	damaged int // values that could not be read
-}
-
-// readFile reads the counts of a database into t. After an error, t has what could be read.
-func readFile(db *bbolt.DB, t *table) (c content, err error) {
+// readFile reads a database into c. After an error, c has what could be read.
+func readFile(db *bbolt.DB, c *content) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer recoverTo(&err)
-	c.holds = newHolds()
-	err = db.View(func(tx *bbolt.Tx) error {
-		c.seed = decodeSeed(tx.Bucket(metaBucket).Get(seedKey))
-		var parts [partCount]uint64 // last write in each
-		c.damaged = readHolds(tx.Bucket(holdsBucket), &c.holds)
-		err := tx.Bucket(partsBucket).ForEach(func(k, v []byte) error {
-			write, err := decode(v, t.set)
-			if err != nil || len(k) != 1 {
-				c.damaged++
+	return db.View(func(tx *bbolt.Tx) error {
+		each := func(bucket []byte, read func(key, value []byte)) error {
+			return tx.Bucket(bucket).ForEach(func(key, value []byte) error {
+				read(key, value)
 				return nil
-			}
-			parts[k[0]], c.write = write, max(c.write, write)
-			return nil
-		})
-		return errors.Join(err, tx.Bucket(logBucket).ForEach(func(k, v []byte) error {
-			if len(k) != 8 {
-				c.damaged++
-				return nil
-			}
-			number := binary.BigEndian.Uint64(k)
-			_, err := decode(v, func(k limit.Key, count Count) {
-				if number > parts[partOf(k)] {
-					t.set(k, count)
-				}
 			})
-			if err != nil {
-				c.damaged++
-			}
-			c.write = max(c.write, number)
-			return nil
-		}))
+		}
+		c.seed = decodeSeed(tx.Bucket(metaBucket).Get(seedKey))
+		return errors.Join(each(holdsBucket, c.readHold), each(partsBucket, c.readPart), each(logBucket, c.readLog))
 	})
-	return c, err
 }
 
 func encodeSeed(s gossip.Seed) []byte {
@@ -121,16 +90,6 @@ func decodeSeed(b []byte) (s gossip.Seed) {
 		s.Born = limit.Instant(binary.BigEndian.Uint64(b[16:]))
 	}
 	return s
-}
-
-// batch is one write.
-type batch struct {
-	number    uint64
-	seed      gossip.Seed
-	log       []byte         // nil: nothing has changed
-	parts     map[int][]byte // written anew
-	deleteLog uint64         // entries of the log below this number are in the parts
-	holds     map[limit.Key][]byte
 }
 
 func (b *batch) writeTo(db *bbolt.DB) (err error) {

@@ -1,7 +1,8 @@
 package counts
 
 import (
-	"encoding/binary"
+	"maps"
+	"slices"
 
 	"go.etcd.io/bbolt"
 
@@ -34,12 +35,12 @@ func (s *Store) AddHolds(now limit.Instant, take func(limit.Instant, func(hold.I
 	})
 }
 
-// EachHold calls f for each hold, with its time and the value of hold.Node.TakeChanges.
+// EachHold calls f for each hold in the order of their IDs, with its time and the value of hold.Node.TakeChanges.
 func (s *Store) EachHold(f func(at limit.Instant, value []byte)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, sealed := range s.holds.values {
-		if at, value, err := unseal(sealed); err == nil {
+	for _, k := range slices.SortedFunc(maps.Keys(s.holds.values), compareKeys) {
+		if at, value, err := unseal(s.holds.values[k]); err == nil {
 			f(limit.Instant(at), value)
 		}
 	}
@@ -60,18 +61,6 @@ func (h *holds) takeChanged() map[limit.Key][]byte {
 	}
 	clear(h.changed)
 	return changed
-}
-
-func readHolds(b *bbolt.Bucket, h *holds) (damaged int) {
-	_ = b.ForEach(func(k, v []byte) error {
-		if _, _, err := unseal(v); err != nil || len(k) != 16 {
-			damaged++
-			return nil
-		}
-		h.values[limit.Key{Hi: binary.BigEndian.Uint64(k), Lo: binary.BigEndian.Uint64(k[8:])}] = append([]byte(nil), v...)
-		return nil
-	})
-	return damaged
 }
 
 func writeHolds(b *bbolt.Bucket, changed map[limit.Key][]byte) error {

@@ -3,6 +3,7 @@ package counts
 import (
 	"errors"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,67 +12,84 @@ import (
 	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
 
-	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 )
 
-// open opens the file and reads it. If the file is damaged, it keeps what is readable, and begins a new
-// file with that.
-func (s *Store) open() {
-	db, err := openFile(s.dir)
-	read := newTable(s.table.most)
-	var c content
+// file is the disk of a real enforcer: a bbolt database in a folder.
+type file struct {
+	dir string
+	log *slog.Logger
+	db  *bbolt.DB
+}
+
+func (f *file) path() string { return filepath.Join(f.dir, fileName) }
+
+// open implements disk. If the file is damaged, it returns what is readable, and starts a new file.
+func (f *file) open(maxCounts int) (*content, error) {
+	c := newContent(maxCounts)
+	db, err := openFile(f.dir)
 	if err == nil {
-		c, err = readFile(db, read)
+		err = readFile(db, c)
 	}
-	if err == nil && c.damaged == 0 {
-		s.begin(db, c, read)
-		return
-	}
-	if !isDamage(err) && c.damaged == 0 {
-		if s.table.len == 0 && (errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS)) {
-			s.readOnly()
+	switch {
+	case isDamage(err) || c.damaged > 0:
+		f.log.Warn("the file with the counts is damaged; the enforcer keeps what is readable, and begins a new file",
+			"file", f.path(), "moved_to", f.path()+".damaged", "counters", c.table.len, "error", err)
+		if db, err = f.replace(db); err != nil {
+			return nil, err
 		}
-		s.fail(err)
-		return
+		c.rescued = true
+	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
+		return f.readOnly(maxCounts), err
+	case err != nil:
+		return nil, err
 	}
-	path := filepath.Join(s.dir, fileName)
-	s.log.Warn("the file with the counts is damaged; the enforcer keeps what is readable, and begins a new file", "file", path, "moved_to", path+".damaged", "counters", read.len, "error", err)
-	if db != nil {
-		damaged := db
-		go guard.Func(func() { _ = damaged.Close() })() // it may wait for ever after a panic
-	}
-	if err := os.Rename(path, path+".damaged"); err != nil {
-		s.fail(err)
-		return
-	}
-	if db, err = openFile(s.dir); err != nil {
-		s.fail(err)
-		return
-	}
-	s.begin(db, c, read)
-	s.debt = allParts
-	s.holds.change(s.holds.values)
+	f.db = db
+	return c, nil
 }
 
-// readOnly reads the counts of a disk that cannot be written. They are charged again after a restart. Without
-// a readable file, there are no counts.
-func (s *Store) readOnly() {
-	db, err := bbolt.Open(filepath.Join(s.dir, fileName), 0, &bbolt.Options{ReadOnly: true, Timeout: lockTime})
+// replace moves a damaged file aside, and opens a new one.
+func (f *file) replace(damaged *bbolt.DB) (*bbolt.DB, error) {
+	if damaged != nil {
+		go guard.Func(func() { _ = damaged.Close() })() // it may block forever after a panic
+	}
+	if err := os.Rename(f.path(), f.path()+".damaged"); err != nil {
+		return nil, err
+	}
+	return openFile(f.dir)
+}
+
+// readOnly reads the counts of a disk that cannot be written, so that they can be charged again. It
+// returns nil without a readable file.
+func (f *file) readOnly(maxCounts int) *content {
+	db, err := bbolt.Open(f.path(), 0, &bbolt.Options{ReadOnly: true, Timeout: lockTime})
 	if err != nil {
-		return
+		return nil
 	}
-	c, _ := readFile(db, s.table) // after an error, it has read a part
-	s.holds, s.seed = c.holds, c.seed
+	c := newContent(maxCounts)
+	_ = readFile(db, c) // after an error, c has a part of the counts
 	_ = db.Close()
+	return c
 }
 
-// warnOfOtherVersions logs which files in the folder belong to another release. It stays as it is.
-func (s *Store) warnOfOtherVersions() {
-	files, _ := filepath.Glob(filepath.Join(s.dir, "counts-*.db")) // the pattern is valid
+func (f *file) write(b *batch) error { return b.writeTo(f.db) }
+
+func (f *file) size() int64 {
+	info, err := os.Stat(f.path())
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
+
+func (f *file) close() error { return f.db.Close() }
+
+// warnOfOtherVersions logs the files in the folder that belong to another release. They are left alone.
+func (f *file) warnOfOtherVersions() {
+	files, _ := filepath.Glob(filepath.Join(f.dir, "counts-*.db")) // the pattern is valid
 	for _, path := range files {
 		if filepath.Base(path) != fileName {
-			s.log.Warn("the folder has the counts of another release, which this one does not read", "file", path)
+			f.log.Warn("the folder has the counts of another release, which this one does not read", "file", path)
 		}
 	}
 }
@@ -84,26 +102,4 @@ func isDamage(err error) bool {
 		}
 	}
 	return err != nil && strings.HasPrefix(err.Error(), "file size too small")
-}
-
-// begin uses an open file. Counts in memory are newer than those in the file.
-func (s *Store) begin(db *bbolt.DB, c content, read *table) {
-	s.debt, s.next, s.from = 0, 0, 0
-	for _, part := range s.table.parts {
-		for k, count := range part {
-			count.changed = false // the next write contains all parts
-			read.set(k, count)
-			s.debt = allParts
-		}
-	}
-	if len(s.holds.values)+len(s.holds.changed) == 0 {
-		s.holds = c.holds
-	} else {
-		s.holds.change(s.holds.values)
-		s.holds.change(c.holds.values)
-	}
-	s.db, s.table, s.write, s.written = db, read, c.write, c.seed
-	if s.seed == (gossip.Seed{}) {
-		s.seed = c.seed
-	}
 }

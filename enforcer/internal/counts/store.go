@@ -1,17 +1,15 @@
 package counts
 
 import (
+	"cmp"
 	"iter"
 	"log/slog"
 	"maps"
-	"os"
+	"slices"
 	"sync"
-	"time"
 
-	"go.etcd.io/bbolt"
-
-	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -28,21 +26,21 @@ const (
 	// allParts is a debt for which a write contains all parts.
 	allParts = 1 << 40
 
-	// retryTime is how long a store waits after an error before it opens the file again.
-	retryTime = 5 * time.Second
+	// retryDelay is how long a store waits after an error before it opens the disk again.
+	retryDelay = 5 * limit.Second
 )
 
-// Store keeps the counts of one enforcer. An enforcer works without the file too, so errors are no
-// errors for the caller: the log has them, and Report. It is safe for concurrent use. Make one with Open.
+// Store keeps the counts of one enforcer. An enforcer also works without its disk, so errors are logged
+// and reported, not returned. It is safe for concurrent use. Create one with Open or OpenMemory.
 type Store struct {
-	dir string
-	log *slog.Logger
+	disk disk
+	log  *slog.Logger
 
-	disk sync.Mutex // held during a write
+	diskMu sync.Mutex // held while the disk is in use
 
 	mu       sync.Mutex
-	db       *bbolt.DB // nil while the file cannot be used
-	retryAt  time.Time
+	writable bool          // the disk is open
+	retryAt  limit.Instant // when to open it again; 0: not scheduled yet
 	table    *table
 	holds    holds
 	seed     gossip.Seed
@@ -55,20 +53,79 @@ type Store struct {
 	fileSize int64
 }
 
-// Open reads the counts in a folder. At most so many are kept.
-func Open(dir string, most int, log *slog.Logger) *Store {
-	s := &Store{dir: dir, log: log, table: newTable(most), holds: newHolds()}
-	s.warnOfOtherVersions()
+// Open reads the counts in a folder. The Store keeps at most maxCounts.
+func Open(dir string, maxCounts int, log *slog.Logger) *Store {
+	f := &file{dir: dir, log: log}
+	f.warnOfOtherVersions()
+	return newStore(f, maxCounts, log.With("storage", dir))
+}
+
+// OpenMemory is Open for a simulated volume.
+func OpenMemory(d *MemoryDisk, maxCounts int, log *slog.Logger) *Store {
+	return newStore(d, maxCounts, log)
+}
+
+func newStore(d disk, maxCounts int, log *slog.Logger) *Store {
+	s := &Store{disk: d, log: log, table: newTable(maxCounts), holds: newHolds()}
 	s.open()
 	return s
 }
 
-// fail notes why the file cannot be used. The log has each new reason once.
+// open opens the disk and reads it.
+func (s *Store) open() {
+	c, err := s.disk.open(s.table.max)
+	if err != nil {
+		if c != nil && s.table.len == 0 { // a read-only disk
+			s.table, s.holds, s.seed = c.table, c.holds, c.seed
+		}
+		s.fail(err)
+		return
+	}
+	s.merge(c)
+	if c.rescued {
+		s.debt = allParts
+		s.holds.change(s.holds.values)
+	}
+}
+
+// merge adds the content of a disk that has just been opened. Counts in memory are newer, and win.
+func (s *Store) merge(c *content) {
+	s.debt, s.next, s.from = 0, 0, 0
+	for _, part := range s.table.parts {
+		for k, count := range part {
+			count.changed = false // the next write contains all parts
+			c.table.set(k, count)
+			s.debt = allParts
+		}
+	}
+	if len(s.holds.values)+len(s.holds.changed) == 0 {
+		s.holds = c.holds
+	} else {
+		s.holds.change(s.holds.values)
+		s.holds.change(c.holds.values)
+	}
+	s.writable, s.table, s.write, s.written = true, c.table, c.write, c.seed
+	if s.seed == (gossip.Seed{}) {
+		s.seed = c.seed
+	}
+}
+
+// reopen tries to open a disk that has failed, once every retryDelay.
+func (s *Store) reopen(now limit.Instant) {
+	if s.retryAt != 0 && now >= s.retryAt {
+		s.open()
+	}
+	if s.retryAt == 0 {
+		s.retryAt = now.Add(retryDelay)
+	}
+}
+
+// fail records why the disk cannot be used, and logs each new reason once.
 func (s *Store) fail(err error) {
 	if err.Error() != s.problem {
-		s.log.Warn("cannot store the counts; if all enforcers stop, clients start with full quotas", "storage", s.dir, "error", err)
+		s.log.Warn("cannot store the counts; if all enforcers stop, clients start with full quotas", "error", err)
 	}
-	s.problem, s.retryAt = err.Error(), time.Now().Add(retryTime)
+	s.problem, s.retryAt = err.Error(), 0
 }
 
 // Seed returns the hash seed of the stored counts, or the zero one.
@@ -85,7 +142,7 @@ func (s *Store) SetSeed(seed gossip.Seed) (removed int) {
 	defer s.mu.Unlock()
 	if seed.Value != s.seed.Value && s.table.len > 0 {
 		removed = s.table.len
-		s.table = newTable(s.table.most)
+		s.table = newTable(s.table.max)
 		s.debt = allParts
 		s.holds.change(s.holds.values)
 		clear(s.holds.values)
@@ -101,13 +158,20 @@ func (s *Store) Latest() limit.Instant {
 	return s.table.latest
 }
 
-// All returns all counts. It copies one part at a time, so the store stays usable however long the caller
-// takes. Changes in the meantime may be missing.
+// keyedCount is a count and the key of its counter.
+type keyedCount struct {
+	key limit.Key
+	Count
+}
+
+// All returns all counts in the order of their keys. It copies one part at a time, so the store stays usable
+// however long the caller takes. Changes in the meantime may be missing.
 func (s *Store) All() iter.Seq2[limit.Key, Count] {
 	return func(yield func(limit.Key, Count) bool) {
 		for part := range partCount {
-			for k, c := range s.copyPart(part) {
-				if !yield(k, c) {
+			counts := s.copyPart(part)
+			for _, k := range slices.SortedFunc(maps.Keys(counts), compareKeys) {
+				if !yield(k, counts[k]) {
 					return
 				}
 			}
@@ -115,44 +179,40 @@ func (s *Store) All() iter.Seq2[limit.Key, Count] {
 	}
 }
 
+func compareKeys(a, b limit.Key) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
+
 func (s *Store) copyPart(part int) map[limit.Key]Count {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.table.parts[part])
 }
 
-// Add notes what the engine has listed since the last call.
-func (s *Store) Add(now limit.Instant, take func(func(*account.Own))) {
+// Consume implements usage.Consumer.
+func (s *Store) Consume(now limit.Instant, changes []usage.Change) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	take(func(o *account.Own) { s.table.add(now, o) })
+	for i := range changes {
+		s.table.add(now, &changes[i])
+	}
 }
 
 // Write writes all changes to the file. It waits for the disk, so the caller must not hold up decisions.
 func (s *Store) Write(now limit.Instant) {
-	s.disk.Lock()
-	defer s.disk.Unlock()
+	s.diskMu.Lock()
+	defer s.diskMu.Unlock()
 	s.mu.Lock()
-	if s.db == nil && time.Now().After(s.retryAt) {
-		s.open()
+	if !s.writable {
+		s.reopen(now)
 	}
-	db := s.db
-	if db == nil {
-		s.mu.Unlock()
-		return
-	}
-	if len(s.table.changed)+len(s.holds.changed) == 0 && s.debt <= 0 && s.seed == s.written && s.problem == "" {
+	if !s.writable || len(s.table.changed)+len(s.holds.changed) == 0 && s.debt <= 0 && s.seed == s.written && s.problem == "" {
 		s.mu.Unlock()
 		return
 	}
 	b, changed := s.newBatch(now)
 	s.mu.Unlock()
 
-	err := b.writeTo(db)
-	size := int64(0)
-	if info, statErr := os.Stat(db.Path()); statErr == nil {
-		size = info.Size()
-	}
+	err := s.disk.write(b)
+	size := s.disk.size()
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -166,13 +226,13 @@ func (s *Store) Write(now limit.Instant) {
 		s.debt = allParts // the file lacks the parts of this batch too
 		s.holds.change(b.holds)
 		if isDamage(err) {
-			s.db = nil // open begins a new file
+			s.writable = false // open begins a new file
 		}
 		s.fail(err)
 		return
 	}
 	if s.problem != "" {
-		s.log.Info("the counts are stored again", "storage", s.dir)
+		s.log.Info("the counts are stored again")
 	}
 	s.problem, s.written = "", b.seed
 }
@@ -215,14 +275,13 @@ func (s *Store) Report() *report.Storage {
 
 // Close closes the file. Write the last changes first.
 func (s *Store) Close() error {
-	s.disk.Lock()
-	defer s.disk.Unlock()
+	s.diskMu.Lock()
+	defer s.diskMu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.db == nil {
+	if !s.writable {
 		return nil
 	}
-	db := s.db
-	s.db = nil
-	return db.Close()
+	s.writable = false
+	return s.disk.close()
 }

@@ -9,9 +9,10 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -29,11 +30,9 @@ func key(i int) limit.Key {
 
 // use adds one token to each of some counters.
 func use(s *Store, now limit.Instant, p *decide.Params, keys ...int) {
-	s.Add(now, func(f func(*account.Own)) {
-		for _, k := range keys {
-			f(&account.Own{Key: key(k), Limit: 7, Variant: 1, Params: p, Tokens: 1, Used: 1})
-		}
-	})
+	for _, k := range keys {
+		s.Consume(now, []usage.Change{{Counter: estimate.ID{Key: key(k), Limit: 7, Variant: 1}, Params: p, Price: 1, Used: 1}})
+	}
 }
 
 func all(s *Store) map[limit.Key]Count {
@@ -176,8 +175,7 @@ func TestADiskThatCannotBeWritten(t *testing.T) {
 	if err := os.Remove(dir); err != nil {
 		t.Fatal(err)
 	}
-	s.retryAt = s.retryAt.Add(-retryTime)
-	s.Write(start)
+	s.Write(start.Add(retryDelay))
 	if r := s.Report(); r.Problem != "" {
 		t.Errorf("the problem stays: %s", r.Problem)
 	}
@@ -205,7 +203,13 @@ func TestTheStoreIsUsableWhileItsCountsAreListed(t *testing.T) {
 	}
 }
 
-// A test as root can write anywhere, so this calls what open uses for such a disk.
+// readOnlyFile stands for a disk that cannot be written, because a test as root can write anywhere.
+type readOnlyFile struct{ *file }
+
+func (f readOnlyFile) open(maxCounts int) (*content, error) {
+	return f.readOnly(maxCounts), os.ErrPermission
+}
+
 func TestADiskThatCanOnlyBeRead(t *testing.T) {
 	p, dir := must(decide.CalendarWindow(1000, decide.Year)), t.TempDir()
 	s := open(t, dir)
@@ -216,8 +220,7 @@ func TestADiskThatCanOnlyBeRead(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	s = &Store{dir: dir, table: newTable(10), holds: newHolds()}
-	s.readOnly()
+	s = newStore(readOnlyFile{&file{dir: dir}}, 10, slog.New(slog.DiscardHandler))
 	if got := all(s); !maps.Equal(got, want) || s.Seed() != seed {
 		t.Errorf("%d counters and the seed %v, want 2 and %v", len(got), s.Seed(), seed)
 	}

@@ -1,7 +1,7 @@
 package counts
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -13,13 +13,13 @@ const partCount = 256
 type table struct {
 	parts   [partCount]map[limit.Key]Count
 	len     int
-	most    int
+	max     int
 	latest  limit.Instant // of the last change
 	changed []limit.Key   // not in the file yet
 }
 
-func newTable(most int) *table {
-	t := &table{most: most}
+func newTable(maxCounts int) *table {
+	t := &table{max: maxCounts}
 	for i := range t.parts {
 		t.parts[i] = map[limit.Key]Count{}
 	}
@@ -29,13 +29,14 @@ func newTable(most int) *table {
 func partOf(k limit.Key) int { return int(k.Hi >> 56) }
 
 // add applies a change. A new counter has no place in a full table.
-func (t *table) add(now limit.Instant, o *account.Own) {
-	c, known := t.parts[partOf(o.Key)][o.Key]
-	if !known && (t.len >= t.most || o.Filled) {
+func (t *table) add(now limit.Instant, change *usage.Change) {
+	key := change.Counter.Key
+	c, known := t.parts[partOf(key)][key]
+	if !known && (t.len >= t.max || change.Cause == usage.Reset) {
 		return
 	}
-	c.add(now, o)
-	t.setChanged(o.Key, c)
+	c.add(now, change)
+	t.setChanged(key, c)
 }
 
 // setChanged sets a count that the next write has to contain.

@@ -1,0 +1,203 @@
+package counts
+
+import (
+	"sync"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/usage"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+const (
+	// writeInterval is the time between two writes of the counts. Larger: a crash loses more of them.
+	// Smaller: more writes.
+	writeInterval = 500 * limit.Millisecond
+
+	// refundDelay is how long refunds wait after a restart. They only have an effect once the other
+	// enforcers have charged the tokens that they belong to.
+	refundDelay = 3 * limit.Second
+
+	// After a restart, the enforcers of a pool find each other within moments. The stored counts wait until
+	// the pool has not changed for stableTime, but at most for maxWait. Larger: enforcers become ready
+	// later. Smaller: counts that are in transit during a change may count twice.
+	stableTime = 500 * limit.Millisecond
+	maxWait    = 3 * limit.Second
+)
+
+// Phase is the state of a Recovery.
+//
+//	Starting   → Steady      Start: the pool kept the counts
+//	Starting   → Refunding   Start: the pool has a new hash seed, so the counts were charged again
+//	Refunding  → Steady      refundDelay has passed
+//	Steady,
+//	Refunding  → Reseeding   the pool has agreed on another seed, which empties the engine's counters
+//	Reseeding  → Refunding   the pool is stable, and the counts were charged again
+type Phase uint8
+
+// The phases.
+const (
+	Starting  Phase = iota // the enforcer does not answer calls yet
+	Reseeding              // the counts wait for a stable pool
+	Refunding              // the negative counts wait for refundDelay
+	Steady                 // the engine has all stored counts
+)
+
+// String returns the name of the phase.
+func (p Phase) String() string { return [...]string{"Starting", "Reseeding", "Refunding", "Steady"}[p] }
+
+// Configure makes an engine list its usage, and propose the stored hash seed, so that the stored counts
+// keep their keys. Random must differ for each start.
+func (s *Store) Configure(o *engine.Options, random uint64) {
+	o.KeepOwn, o.Incarnation = true, random
+	if stored := s.Seed(); stored != (gossip.Seed{}) {
+		next := stored.AfterRestart(uint16(random >> 48))
+		o.Seed, o.Born = next.Value, next.Born
+	}
+}
+
+// RecoveryOptions configure a Recovery.
+type RecoveryOptions struct {
+	Store    *Store
+	Engine   *engine.Engine // created with options from Store.Configure
+	Feed     *usage.Feed    // drains Engine, and has Store among its consumers
+	HasPeers bool           // false: the enforcer is the whole pool
+}
+
+// Recovery moves counts between an engine and a Store: it records new usage, and charges the stored counts
+// again when the pool has lost them. It has no clock and no goroutine. A driver calls Start until it
+// returns true, Step every few milliseconds from the beginning, and Stop at the end. It is safe for
+// concurrent use.
+type Recovery struct {
+	RecoveryOptions
+
+	mu           sync.Mutex
+	phase        Phase
+	drainedAt    limit.Instant
+	waitingSince limit.Instant // for a stable pool; 0: not waiting
+	refundAt     limit.Instant
+
+	// The counts as of the moment when the engine started over with empty counters. The engine already
+	// has any later usage.
+	charges, refunds []keyedCount
+}
+
+// NewRecovery returns a Recovery in the phase Starting.
+func NewRecovery(o RecoveryOptions) *Recovery { return &Recovery{RecoveryOptions: o} }
+
+// Phase returns the current phase.
+func (r *Recovery) Phase() Phase {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.phase
+}
+
+// Start charges the stored counts, unless it must wait for a stable pool. Call it once the engine has its
+// policies and has joined its pool. The enforcer may answer calls when Start has returned true.
+func (r *Recovery) Start(now limit.Instant) (done bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.phase == Starting && r.poolIsStable(now) {
+		r.snapshot()
+		r.restore(now)
+	}
+	return r.phase != Starting
+}
+
+// Step does whatever is due. If it returns true, call Store.Write. A driver may do that in the
+// background, so that a slow disk does not delay the next Step.
+func (r *Recovery) Step(now limit.Instant) (write bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	newSeed := r.phase != Starting && r.Engine.Seed() != r.Store.Seed()
+	reseeds := newSeed && r.phase != Reseeding
+	if write = reseeds || now.Sub(r.drainedAt) >= writeInterval; write {
+		r.drain(now)
+	}
+	if reseeds {
+		r.snapshot()
+		r.phase = Reseeding
+	}
+	switch {
+	case newSeed && r.poolIsStable(now):
+		r.restore(now)
+	case r.phase == Refunding && now >= r.refundAt:
+		r.charge(now, r.refunds, false)
+		r.phase, r.refunds = Steady, nil
+	}
+	return write
+}
+
+// Stop writes the last counts, and closes the Store.
+func (r *Recovery) Stop(now limit.Instant) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.drain(now)
+	r.Store.Write(now)
+	return r.Store.Close()
+}
+
+// drain copies the engine's changes to the store.
+func (r *Recovery) drain(now limit.Instant) {
+	r.Feed.Drain(now)
+	r.Store.AddHolds(now, r.Engine.TakeHolds)
+	r.drainedAt = now
+}
+
+// poolIsStable reports whether the counts may be charged now.
+func (r *Recovery) poolIsStable(now limit.Instant) bool {
+	if !r.HasPeers || r.Engine.Seed() == r.Store.Seed() {
+		return true
+	}
+	if r.waitingSince == 0 {
+		r.waitingSince = now
+	}
+	return now.Sub(r.Engine.PoolSince()) >= stableTime || now.Sub(r.waitingSince) >= maxWait
+}
+
+// snapshot sets the counts to charge again.
+func (r *Recovery) snapshot() {
+	r.charges, r.refunds = nil, nil
+	for k, c := range r.Store.All() {
+		if c.Tokens < 0 {
+			r.refunds = append(r.refunds, keyedCount{k, c})
+		} else {
+			r.charges = append(r.charges, keyedCount{k, c})
+		}
+	}
+}
+
+// restore charges the snapshot if the pool does not have it: all enforcers had stopped, or the pool has
+// agreed on another hash seed. Limits that are not shared are charged in any case.
+func (r *Recovery) restore(now limit.Instant) {
+	s, seed := r.Store, r.Engine.Seed()
+	keptByPool := seed == s.Seed()
+	if removed := s.SetSeed(seed); removed > 0 {
+		r.charges, r.refunds = nil, nil
+		s.log.Warn("the stored counts belong to another pool, or the pool started without them; they are removed", "counters", removed)
+	}
+	s.Write(now) // before charging, so that a crash in between does not charge them twice
+	r.charge(now, r.charges, keptByPool)
+	r.charges, r.waitingSince = nil, 0
+	if keptByPool {
+		r.phase, r.refunds = Steady, nil
+	} else {
+		r.phase, r.refundAt = Refunding, now.Add(refundDelay)
+		s.EachHold(func(at limit.Instant, value []byte) {
+			if err := r.Engine.RestoreHold(now, value, now.Sub(at)); err != nil {
+				s.log.Warn("a stored hold is lost", "error", err)
+			}
+		})
+	}
+	s.log.Info("read the stored counts", "counters", s.Report().Counters, "kept_by_the_pool", keptByPool)
+}
+
+func (r *Recovery) charge(now limit.Instant, counts []keyedCount, onlyLocal bool) {
+	for i := range counts {
+		c := &counts[i]
+		left := func(p *decide.Params) limit.Amount { return c.Left(p, now) }
+		r.Engine.ChargeAgain(now, estimate.ID{Key: c.key, Limit: c.Limit, Variant: c.Variant}, left, onlyLocal)
+	}
+}
