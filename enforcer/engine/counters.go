@@ -56,7 +56,6 @@ func (c counters) Reset(limit.Instant) {
 	next.seed = c.gossip.Seed().Value
 	c.rules.Store(&next)
 	c.store.Reset()
-	c.poolVersion = 0 // so that updatePoolLocked passes the new seed to the lease protocol
 }
 
 // ref returns the meter of a counter that a peer has sent a message about. It creates the meter

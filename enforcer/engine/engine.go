@@ -5,7 +5,6 @@
 package engine
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -84,22 +83,19 @@ type Engine struct {
 	gossip   *gossip.Node  // guarded by mu
 	expireAt limit.Instant // guarded by mu
 
-	lease       *lease.Node           // Take, Undo and Look do not need mu
-	uncounted   map[uint64]*uncounted // by limit; guarded by mu
-	asked       atomic.Bool           // uncounted.asked of any limit
-	holds       *hold.Node            // guarded by mu
-	usesHolds   bool                  // this node has had a hold; guarded by mu
-	fair        *fair.Node            // guarded by mu
-	sharesAt    limit.Instant         // when fair is due; guarded by mu
-	usesShares  bool                  // clients share a rate; guarded by mu
-	tallies     *tally.Node           // nil without Options.Tallies; guarded by mu
-	joined      bool                  // guarded by mu
-	costs       costs
-	wake, hurry func()
+	uncounted map[uint64]*uncounted // by limit; guarded by mu
+	joined    bool                  // guarded by mu
 
-	usesLeases  bool          // some policy has had a limit with exact sharing; guarded by mu
-	poolVersion uint32        // last version of the pool that lease received; guarded by mu
-	poolSince   limit.Instant // when that was; guarded by mu
+	// The protocols beside gossip, see protocols.go. All are guarded by mu.
+	protocols protocols
+	lease     *lease.Node // Take, Undo and Look do not need mu
+	holds     *hold.Node
+	fair      *fair.Node
+	tallies   *tally.Node
+
+	asked                     atomic.Bool // uncounted.asked of any limit
+	costs                     costs
+	requestTick, requestFlush func() // Options.Wake and Options.Hurry; never nil
 }
 
 // ruleset is what Decide reads at once: the policies, their meters in the store, and the seed of
@@ -143,11 +139,21 @@ func New(o Options) (*Engine, error) {
 	}
 	e.holds = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), KeepChanges: o.KeepOwn})
 	e.fair = fair.NewNode(e.gossip.Life())
+	e.tallies = tally.New(store.Stats().MaxKeys)
+	e.requestTick, e.requestFlush = orNothing(o.Wake), orNothing(o.Hurry)
+	e.registerProtocols()
 	if o.Tallies {
-		e.tallies = tally.New(store.Stats().MaxKeys)
+		e.protocols.start(o.Born, tally.Version)
 	}
-	e.wake, e.hurry = o.Wake, o.Hurry
 	return e, nil
+}
+
+// orNothing returns f, or for nil a function that does nothing.
+func orNothing(f func()) func() {
+	if f == nil {
+		return func() {}
+	}
+	return f
 }
 
 // exactKeys returns the maximum number of counters with exact sharing.
@@ -167,9 +173,6 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 		}
 	}
 	kinds := kindsOf(snapshot)
-	if kinds != nil && !e.usesLeases {
-		e.usesLeases, e.poolVersion = true, 0
-	}
 	rules := &ruleset{
 		snapshot: snapshot, kinds: kinds, meters: meters, refs: e.setMetersLocked(now, meters),
 		uncounted: e.uncountedOf(snapshot), capacities: e.setCapacitiesLocked(snapshot),
@@ -179,10 +182,8 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	rules.exact = rules.exactMeters()
 	e.rules.Store(rules)
 	e.gossip.Start(now)
-	if rules.slots {
-		e.useHoldsLocked(now)
-	}
-	e.updatePoolLocked(now)
+	e.protocols.setView(now, e.gossip.PoolView())
+	e.startProtocolsLocked(now, rules)
 }
 
 // SetView replaces the view of the pool: the other nodes, their addresses, and which of them are
@@ -191,105 +192,7 @@ func (e *Engine) SetView(now limit.Instant, v gossip.View) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.SetView(now, v)
-	e.updatePoolLocked(now)
-}
-
-// Tick does the periodic work: it sends reports and updates, and removes idle counters. It
-// returns the longest time until the next call.
-func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	next = e.gossip.Tick(now, out)
-	if e.usesLeases {
-		e.updatePoolLocked(now)
-		next = min(next, e.lease.Tick(now, out))
-	}
-	if e.usesHolds {
-		e.updatePoolLocked(now)
-		next = min(next, e.holds.Tick(now, out))
-		e.correctAllLocked(now)
-	}
-	if e.usesShares {
-		next = min(next, e.tickSharesLocked(now, out))
-	}
-	if e.tallies != nil {
-		e.updatePoolLocked(now)
-		next = min(next, e.tallies.Tick(now, out))
-	}
-	if now >= e.expireAt {
-		e.expireAt = now.Add(expireEvery)
-		e.store.Expire(now, expireBudget)
-	}
-	return next
-}
-
-// Receive processes a frame from a peer. It returns the errors of gossip.Node.Receive, and
-// lease.ErrMalformed.
-func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossip.Outbox) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if len(frame) > 0 && frame[0] == lease.Version {
-		if !e.usesLeases {
-			return nil // other nodes received a policy with exact sharing earlier
-		}
-		// A node that has just joined may send frames before this node's view contains it.
-		// Lease counts and drops them, and the node sends them again.
-		if err := e.lease.Receive(now, from, frame, out); !errors.Is(err, lease.ErrStranger) {
-			return err
-		}
-		return nil
-	}
-	if len(frame) > 0 && frame[0] == hold.Version {
-		e.useHoldsLocked(now)
-		err := e.holds.Receive(now, from, frame, out)
-		e.correctAllLocked(now)
-		e.sendHoldsLocked()
-		if errors.Is(err, hold.ErrStranger) {
-			err = nil // as for lease
-		}
-		return err
-	}
-	if len(frame) > 0 && frame[0] == fair.Version {
-		return e.fair.Receive(now, from, frame)
-	}
-	if len(frame) > 0 && frame[0] == tally.Version {
-		return e.receiveTalliesLocked(now, from, frame)
-	}
-	err := e.gossip.Receive(now, from, frame, out)
-	e.updatePoolLocked(now)
-	return err
-}
-
-// Flush sends the messages that requests wait for. A driver calls it after Receive, when there is
-// no other frame, and after Hurry. Tick sends them too.
-func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.usesLeases {
-		e.lease.Flush(now, out)
-	}
-	if e.usesHolds {
-		e.holds.Flush(now, out)
-	}
-	if e.tallies != nil {
-		e.tallies.Flush(now, out)
-	}
-}
-
-// Joined reports whether the node has policies and the counts of its peers, or has waited long
-// enough for them. It stays true.
-func (e *Engine) Joined() bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.joined = e.joined || e.gossip.Joined() && (e.tallies == nil || e.tallies.Fetched())
-	return e.joined
-}
-
-// Left reports whether a leaving node has reported all its usage.
-func (e *Engine) Left() bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.gossip.Left() && (!e.usesLeases || e.lease.Left()) && (!e.usesHolds || e.holds.Left()) && (e.tallies == nil || e.tallies.Left())
+	e.protocols.setView(now, e.gossip.PoolView())
 }
 
 // MayWait reports whether a limit needs the owner of its counters, so that DecideOrWait may return
@@ -299,14 +202,6 @@ func (e *Engine) MayWait() bool { return e.rules.Load().kinds != nil }
 // HasSlots reports whether a policy limits requests in flight. Then a caller that sees the end of a
 // request should take its slots with Reserve.
 func (e *Engine) HasSlots() bool { return e.rules.Load().slots }
-
-// Prompt reports whether a request waits for an answer that is on its way, here or on another
-// node. Then the driver should not delay Tick and Receive.
-func (e *Engine) Prompt(now limit.Instant) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.usesLeases && e.lease.Prompt(now) || e.usesHolds && e.holds.Prompt(now) || e.tallies != nil && e.tallies.Prompt(now)
-}
 
 // Decide decides a request, charges its limits, and fills in ans. It does not allocate memory if
 // ans was used before for as many limits and descriptors. If another node must decide first, Decide

@@ -148,33 +148,3 @@ func (c counters) params(now limit.Instant, id uint64, variant uint16) *decide.P
 	params, _, _ := c.Rule(now, id, variant)
 	return params
 }
-
-// updatePoolLocked passes changes of the pool to the protocols beside gossip.
-func (e *Engine) updatePoolLocked(now limit.Instant) {
-	if !e.usesLeases && !e.usesHolds && !e.usesShares && e.tallies == nil {
-		return
-	}
-	s, changed := e.gossip.Standing(&e.poolVersion)
-	if !changed {
-		return
-	}
-	e.poolSince = now
-	pool := lease.Pool{Zone: s.Zone, Owns: s.Keeps, Tag: s.SeedTag, Away: s.Holding, Parts: s.Expected}
-	for _, n := range s.Nodes {
-		pool.Peers = append(pool.Peers, lease.Peer{
-			Name: n.Name, Number: n.Number, Address: n.Address, Zone: n.Zone, Life: n.Life, Owns: n.Keeps, Reachable: n.Reachable,
-		})
-	}
-	if e.usesLeases {
-		e.lease.SetPool(now, pool)
-	}
-	if e.usesHolds {
-		e.holds.SetPool(now, e.name, pool)
-	}
-	if e.tallies != nil {
-		e.tallies.SetPool(e.name, pool)
-	}
-	if e.usesShares {
-		e.fair.SetPool(fairPool(e.name, pool))
-	}
-}

@@ -2,14 +2,11 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
-	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
 // pricedCharge is a charge to the bucket of a client that shares a rate, see package fair.
@@ -37,23 +34,9 @@ func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capaci
 	e.holds.SetCapacities(slots)
 	capacities := e.fair.SetRules(rates)
 	if len(capacities) == 0 {
-		e.usesShares = false
 		return nil
 	}
-	if !e.usesShares {
-		e.usesShares, e.poolVersion = true, 0
-	}
 	return capacities
-}
-
-// tickSharesLocked updates the water levels if that is due. It returns the time until the next update.
-func (e *Engine) tickSharesLocked(now limit.Instant, out fair.Outbox) limit.Span {
-	if now >= e.sharesAt {
-		e.updatePoolLocked(now)
-		e.sharesAt = now.Add(e.fair.Tick(now, out))
-		e.store.SetPrices(e.rules.Load().prices)
-	}
-	return e.sharesAt.Sub(now)
 }
 
 // prices yields the price of a token for each meter of a rate that clients share.
@@ -64,32 +47,6 @@ func (rules *ruleset) prices(yield func(account.Ref, float64) bool) {
 			return
 		}
 	}
-}
-
-// fairPool returns the view of the pool for package fair.
-func fairPool(name limit.NodeID, pool lease.Pool) (out fair.Pool) {
-	addresses, nodes := map[int32]string{0: fair.Self}, []ring.Node(nil)
-	if pool.Owns || len(pool.Peers) == 0 {
-		nodes = append(nodes, ring.Node{Name: name})
-	}
-	for _, p := range pool.Peers {
-		if !p.Reachable {
-			continue
-		}
-		addresses[p.Number], out.Peers = p.Address, append(out.Peers, p.Address)
-		if p.Owns {
-			nodes = append(nodes, ring.Node{Name: p.Name, Number: p.Number})
-		}
-	}
-	if pool.Away {
-		nodes = nil
-	}
-	owners := ring.New(nodes)
-	out.Owner = func(id uint64) string {
-		owner, _ := owners.Owner(hold.Capacity(id))
-		return addresses[owner]
-	}
-	return out
 }
 
 // setPrices replaces the costs of clients that share a rate by their prices.

@@ -134,7 +134,7 @@ func (s *scratch) isCharged(r result) bool {
 func (e *Engine) AskHold(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.useHoldsLocked(now)
+	e.protocols.start(now, hold.Version)
 	result := e.holds.Do(now, a, w)
 	e.correctAllLocked(now)
 	e.sendHoldsLocked()
@@ -143,19 +143,9 @@ func (e *Engine) AskHold(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Resu
 
 // sendHoldsLocked makes the driver send messages about holds.
 func (e *Engine) sendHoldsLocked() {
-	if e.hurry != nil {
-		e.hurry()
-	}
-	if e.wake != nil && e.holds.NeedsTick() {
-		e.wake()
-	}
-}
-
-// useHoldsLocked tells package hold about the pool when the first hold appears.
-func (e *Engine) useHoldsLocked(now limit.Instant) {
-	if !e.usesHolds {
-		e.usesHolds, e.poolVersion = true, 0
-		e.updatePoolLocked(now)
+	e.requestFlush()
+	if e.holds.NeedsTick() {
+		e.requestTick()
 	}
 }
 

@@ -26,7 +26,7 @@ func (e *Engine) Seed() gossip.Seed {
 func (e *Engine) PoolSince() limit.Instant {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.poolSince
+	return e.protocols.since
 }
 
 // ChargeAgain charges tokens that clients used at this node before a restart. The function tokens returns
@@ -65,7 +65,7 @@ func (e *Engine) TakeHolds(now limit.Instant, f func(id hold.ID, value []byte)) 
 func (e *Engine) RestoreHold(now limit.Instant, value []byte, age limit.Span) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.useHoldsLocked(now)
+	e.protocols.start(now, hold.Version)
 	defer e.sendHoldsLocked()
 	return e.holds.Restore(now, value, age)
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/tally"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -21,7 +22,7 @@ type Report struct {
 	Usage map[uint64]account.Usage
 
 	Store  account.Stats // Evicted includes counters with exact sharing
-	Gossip gossip.Stats
+	Gossip gossip.Stats  // Malformed and Strange include the frames of all protocols but lease
 	Lease  lease.Stats
 	Joined bool
 	Peers  []gossip.Peer // ordered by address
@@ -73,10 +74,12 @@ func (e *Engine) Report() Report {
 	e.holds.Statuses(addShares)
 	r.Lease = e.lease.Stats()
 	r.Store.Evicted += r.Lease.Evicted
-	if e.tallies != nil {
+	if e.protocols.running(tally.Version) {
 		r.Store.Keys, r.Store.Evicted, r.Lease.Late = e.tallies.Stats()
 	}
 	r.Gossip, r.Joined, r.Peers = e.gossip.Stats(), e.gossip.Joined(), e.gossip.Peers(nil)
+	r.Gossip.Malformed += e.protocols.malformed - r.Lease.Malformed
+	r.Gossip.Strange += e.protocols.strange - r.Lease.Strange
 	for id := range rules.capacities {
 		delete(r.Gossip.Over, id) // prices, not tokens
 	}

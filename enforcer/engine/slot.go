@@ -67,7 +67,7 @@ func (e *Engine) takeSlots(now limit.Instant, s *scratch, allowed bool, w lease.
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.useHoldsLocked(now)
+	e.protocols.start(now, hold.Version)
 	admitted = allowed
 	for i := range s.slots {
 		c := &s.slots[i]

@@ -22,10 +22,10 @@ func (t Tallies) Begin(now limit.Instant, c *tally.Call) (waits bool) {
 	e := t.e
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	defer e.wakeForTalliesLocked(now, e.tallies.Prompt(now))
+	defer e.wakeForTalliesLocked(now, e.tallies.HasWaiters(now))
 	waits = e.tallies.Begin(now, c)
-	if waits && e.hurry != nil {
-		e.hurry()
+	if waits {
+		e.requestFlush()
 	}
 	return waits
 }
@@ -44,17 +44,9 @@ func (t Tallies) Total(id tally.ID) uint64 {
 	return t.e.tallies.Total(id)
 }
 
-func (e *Engine) receiveTalliesLocked(now limit.Instant, from string, frame []byte) error {
-	if e.tallies == nil {
-		return nil
-	}
-	defer e.wakeForTalliesLocked(now, e.tallies.Prompt(now))
-	return e.tallies.Receive(now, from, frame)
-}
-
 // wakeForTalliesLocked asks for a Tick when the first call arrives after an idle time.
-func (e *Engine) wakeForTalliesLocked(now limit.Instant, wasPrompt bool) {
-	if !wasPrompt && e.tallies.Prompt(now) && e.wake != nil {
-		e.wake()
+func (e *Engine) wakeForTalliesLocked(now limit.Instant, hadWaiters bool) {
+	if !hadWaiters && e.tallies.HasWaiters(now) {
+		e.requestTick()
 	}
 }

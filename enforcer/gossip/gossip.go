@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -105,11 +106,12 @@ type Node struct {
 	peers         []*peer // by number - 1; nil after a peer has gone
 	byAddr        map[string]*peer
 	ring          ring.Ring
-	epoch         uint32 // counts the rings
-	expected      int    // nodes that the pool should have, this one included
-	reachable     int    // nodes that answer, this one included
-	otherOwners   int    // other nodes in the ring
-	single        bool   // there are no peers
+	poolView      *pool.View // nil: PoolView makes a new one
+	epoch         uint32     // counts the rings
+	expected      int        // nodes that the pool should have, this one included
+	reachable     int        // nodes that answer, this one included
+	otherOwners   int        // other nodes in the ring
+	single        bool       // there are no peers
 	leaving       bool
 	maybeMinority bool // at most half of the pool is reachable
 	minoritySince limit.Instant

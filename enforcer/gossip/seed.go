@@ -62,7 +62,7 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 		n.hello(now, p, out)
 		return false
 	}
-	n.seed = f.seed
+	n.seed, n.poolView = f.seed, nil
 	n.stats.Reseeded++
 	n.ledgers = newLedgers(n.ledgers.max)
 	for _, q := range n.peers {

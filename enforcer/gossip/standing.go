@@ -1,8 +1,36 @@
 package gossip
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import (
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
 
-// Standing is this node's view of the pool, for exact sharing (package lease).
+// PoolView returns the view of the pool for the other protocols. It is the same pointer until the pool
+// changes.
+func (n *Node) PoolView() *pool.View {
+	if n.poolView != nil {
+		return n.poolView
+	}
+	v := &pool.View{
+		Self: pool.Member{
+			Name: n.name, Zone: n.zone, Incarnation: n.incarnation, Reachable: true,
+			Owns: n.join.joined && (!n.leaving || n.otherOwners == 0),
+		},
+		SeedTag: n.seed.tag(), Expected: n.expected, Minority: n.maybeMinority,
+	}
+	for _, p := range n.peers {
+		if p != nil {
+			v.Peers = append(v.Peers, pool.Member{
+				Name: p.Name, Number: p.number, Address: p.Address, Zone: p.Zone, Incarnation: p.incarnation,
+				Owns: p.State != Leaving && p.joined, Reachable: p.State != Unreachable,
+			})
+		}
+	}
+	n.poolView = v
+	return v
+}
+
+// Standing is this node's view of the pool, for programs that drive package lease themselves.
 type Standing struct {
 	Nodes []NodeStanding // the others, by number
 
@@ -37,14 +65,12 @@ func (n *Node) Standing(version *uint32) (s Standing, changed bool) {
 		return s, false
 	}
 	*version = n.epoch
-	s = Standing{Keeps: n.join.joined && (!n.leaving || n.otherOwners == 0), Holding: n.maybeMinority, Zone: n.zone, Expected: n.expected, SeedTag: n.seed.tag()}
-	for _, p := range n.peers {
-		if p != nil {
-			s.Nodes = append(s.Nodes, NodeStanding{
-				Name: p.Name, Number: p.number, Address: p.Address, Zone: p.Zone, Life: p.incarnation,
-				Keeps: p.State != Leaving && p.joined, Reachable: p.State != Unreachable,
-			})
-		}
+	v := n.PoolView()
+	s = Standing{Keeps: v.Self.Owns, Holding: v.Minority, Zone: v.Self.Zone, Expected: v.Expected, SeedTag: v.SeedTag}
+	for _, p := range v.Peers {
+		s.Nodes = append(s.Nodes, NodeStanding{
+			Name: p.Name, Number: p.Number, Address: p.Address, Zone: p.Zone, Life: p.Incarnation, Keeps: p.Owns, Reachable: p.Reachable,
+		})
 	}
 	return s, true
 }

@@ -227,7 +227,7 @@ func (n *Node) sendAsks(now limit.Instant, out Outbox) {
 			}
 		case p != nil && now.Sub(a.sentAt) >= resendAfter:
 			a.sentAt = now
-			p.add(out, n.header, appendAsk(nil, &a.Ask))
+			p.Add(n.header, appendAsk(nil, &a.Ask))
 		}
 	}
 }

@@ -126,24 +126,6 @@ func newHeader(life uint64, seedTag uint32) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64([]byte{Version}, life), seedTag)
 }
 
-// add appends an entry to the frame for a node. It first sends a full frame.
-func (p *peer) add(out Outbox, header, entry []byte) {
-	if len(p.frame)+len(entry) > wire.MaxFrame {
-		p.send(out)
-	}
-	if len(p.frame) == 0 {
-		p.frame = append(p.frame, header...)
-	}
-	p.frame = append(p.frame, entry...)
-}
-
-func (p *peer) send(out Outbox) {
-	if len(p.frame) > 0 {
-		out.Send(p.Address, p.frame)
-		p.frame = p.frame[:0]
-	}
-}
-
 func appendPut(b []byte, now limit.Instant, r *record) []byte {
 	b = wire.AppendKey(append(b, byte(kindPut)), limit.Key(r.id))
 	b = binary.AppendUvarint(b, uint64(r.revision))

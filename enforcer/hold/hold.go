@@ -1,18 +1,18 @@
 package hold
 
 import (
-	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-// self is the number of this node in ring tables.
-const self = 0
+const self = pool.Self
 
 // ID identifies a hold.
 type ID limit.Key
@@ -52,7 +52,7 @@ type Outbox interface {
 
 // ErrStranger means that a frame came from a node that is not in the pool, or from an earlier
 // start of it. Such a frame has no effect.
-var ErrStranger = errors.New("hold frame from a node that is not in the pool")
+var ErrStranger = fmt.Errorf("hold %w", pool.ErrStranger)
 
 // Options configure a Node.
 type Options struct {
@@ -102,13 +102,13 @@ type Node struct {
 
 // peer is another node, and the unfinished frame for it.
 type peer struct {
-	lease.Peer
-	frame []byte
+	pool.Member
+	pool.Packer
 }
 
 // New returns a Node without peers.
 func New(o Options) *Node {
-	n := &Node{life: o.Life, maxHolds: o.MaxHolds, keepsChanges: o.KeepChanges, changes: map[ID]struct{}{}, table: ring.NewTable([]ring.Member{{Number: self}}), asks: newAsks()}
+	n := &Node{life: o.Life, maxHolds: o.MaxHolds, keepsChanges: o.KeepChanges, changes: map[ID]struct{}{}, table: pool.Alone().Table(), asks: newAsks()}
 	n.forget()
 	return n
 }
@@ -121,31 +121,32 @@ func (n *Node) forget() {
 }
 
 // SetPool replaces the view of the pool. Name is that of this node.
-func (n *Node) SetPool(now limit.Instant, name limit.NodeID, pool lease.Pool) {
-	if pool.Tag != n.seedTag { // all counters start from zero, so no hold can be corrected
-		n.seedTag = pool.Tag
+func (n *Node) SetPool(now limit.Instant, name limit.NodeID, p lease.Pool) {
+	n.SetView(now, p.View(name))
+}
+
+// SetView is SetPool for the view that all protocols of an engine share.
+func (n *Node) SetView(now limit.Instant, v *pool.View) {
+	if v.SeedTag != n.seedTag { // all counters start from zero, so no hold can be corrected
+		n.seedTag = v.SeedTag
 		n.forget()
 	}
-	var members []ring.Member
-	if pool.Owns || len(pool.Peers) == 0 {
-		members = append(members, ring.Member{Name: name, Number: self, Zone: pool.Zone})
+	table := v.Table()
+	if len(v.Peers) == 0 && !v.Self.Owns {
+		table = pool.Alone().Table()
 	}
 	old := n.peers
 	n.peers, n.byAddr, n.sorted = map[int32]*peer{}, map[string]*peer{}, nil
-	for _, p := range pool.Peers {
+	for _, p := range v.Peers {
 		known := old[p.Number]
 		if known == nil {
 			known = &peer{}
 		}
-		known.Peer = p
+		known.Member = p
 		n.peers[p.Number], n.byAddr[p.Address] = known, known
 		n.sorted = append(n.sorted, known)
-		if p.Owns {
-			members = append(members, ring.Member{Name: p.Name, Number: p.Number, Zone: p.Zone, Down: !p.Reachable})
-		}
 	}
-	slices.SortFunc(n.sorted, func(a, b *peer) int { return int(a.Number - b.Number) })
-	n.setTable(now, ring.NewTable(members), pool.Away)
+	n.setTable(now, table, v.Minority)
 	for _, r := range n.records {
 		n.queue(r)
 	}
@@ -218,6 +219,6 @@ func (n *Node) Flush(now limit.Instant, out Outbox) {
 	n.sendAsks(now, out)
 	n.sync(now, out)
 	for _, p := range n.sorted {
-		p.send(out)
+		p.Flush(p.Address, out)
 	}
 }

@@ -41,7 +41,7 @@ func (n *Node) sync(now limit.Instant, out Outbox) {
 		if p != nil && r.confirmed < r.revision {
 			if now.Sub(r.sentAt) >= resendAfter {
 				r.sentAt = now
-				p.add(out, n.header, appendPut(nil, now, r))
+				p.Add(n.header, appendPut(nil, now, r))
 			}
 			return false
 		}
@@ -67,7 +67,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 	switch {
 	case err != nil:
 		return err
-	case f.life != p.Life || f.seedTag != n.seedTag:
+	case f.life != p.Incarnation || f.seedTag != n.seedTag:
 		return ErrStranger
 	}
 	for i := range f.entries {
@@ -80,7 +80,7 @@ func (n *Node) receive(now limit.Instant, p *peer, e *entry, out Outbox) {
 	switch e.kind {
 	case kindPut:
 		if revision := n.receivePut(now, p, e); revision > 0 {
-			p.add(out, n.header, appendAck(nil, e.id, revision))
+			p.Add(n.header, appendAck(nil, e.id, revision))
 		}
 	case kindAck:
 		if r := n.records[e.id]; r != nil && r.sentTo == p.Number {
@@ -94,7 +94,7 @@ func (n *Node) receive(now limit.Instant, p *peer, e *entry, out Outbox) {
 		}
 		n.lastAsk = now
 		if result := n.apply(now, e.ask, p.Number); result != Waiting {
-			p.add(out, n.header, appendAnswer(nil, e.ask.Number, result, n.unavailable(e.ask.Hold, e.ask.Parts)))
+			p.Add(n.header, appendAnswer(nil, e.ask.Number, result, n.unavailable(e.ask.Hold, e.ask.Parts)))
 		}
 	case kindAnswer:
 		if a := n.asks.byNumber[e.ask.Number]; a != nil && a.result == Waiting {
@@ -112,7 +112,7 @@ func (n *Node) answerAsker(now limit.Instant, r *record, out Outbox) {
 	if a := n.asks.byNumber[r.number]; r.asker == self && a != nil {
 		a.finish(now, Done)
 	} else if p := n.peers[r.asker]; p != nil {
-		p.add(out, n.header, appendAnswer(nil, r.number, Done, n.unavailable(r.id, r.parts)))
+		p.Add(n.header, appendAnswer(nil, r.number, Done, n.unavailable(r.id, r.parts)))
 	}
 	r.number = 0
 }

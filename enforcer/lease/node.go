@@ -1,20 +1,20 @@
 package lease
 
 import (
-	"errors"
 	"fmt"
 	"math/bits"
 	"slices"
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
 // ErrStranger means that a frame came from a node that is not in the pool, or from an earlier
 // start of it. Such a frame has no effect.
-var ErrStranger = errors.New("lease frame from a node that is not in the pool")
+var ErrStranger = fmt.Errorf("lease %w", pool.ErrStranger)
 
 // Outbox sends the frames of a Node.
 type Outbox interface {
@@ -225,7 +225,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 		n.stats.Malformed++
 		return fmt.Errorf("from %s: %w", from, err)
 	}
-	if f.incarnation != p.Life || f.seedTag != n.seedTag {
+	if f.incarnation != p.Incarnation || f.seedTag != n.seedTag {
 		n.stats.Strange++
 		return fmt.Errorf("%w: %s", ErrStranger, from)
 	}

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-// self is the number of this node in ring tables.
-const self = 0
+const self = pool.Self
 
 // Peer is another node of the pool.
 type Peer struct {
@@ -39,6 +39,18 @@ type Pool struct {
 	Parts int
 }
 
+// View returns the view of the node with a name.
+func (p *Pool) View(name limit.NodeID) *pool.View {
+	v := &pool.View{Self: pool.Member{Name: name, Zone: p.Zone, Owns: p.Owns, Reachable: true}, SeedTag: p.Tag, Expected: p.Parts, Minority: p.Away}
+	for _, o := range p.Peers {
+		v.Peers = append(v.Peers, pool.Member{
+			Name: o.Name, Number: o.Number, Address: o.Address, Zone: o.Zone, Incarnation: o.Life, Owns: o.Owns, Reachable: o.Reachable,
+		})
+	}
+	slices.SortFunc(v.Peers, func(a, b pool.Member) int { return cmp.Compare(a.Number, b.Number) })
+	return v
+}
+
 // ownership is the state of a partition at this node. The package comment has a table of the
 // states.
 type ownership uint8
@@ -65,8 +77,8 @@ type view struct {
 	names    map[int32]limit.NodeID // not in peers, because the driver changes those
 	peers    map[int32]*peer
 	sorted   []*peer      // by number, so that simulations are repeatable
-	minority bool         // Pool.Away
-	poolSize limit.Amount // Pool.Parts, at least 1
+	minority bool         // as in pool.View
+	poolSize limit.Amount // pool.View.Expected, at least 1
 }
 
 // ownership returns the state of a partition.
@@ -100,7 +112,7 @@ func (v *view) reaches(node int32) bool {
 
 // peer is the state of the protocol with one other node.
 type peer struct {
-	Peer
+	pool.Member
 	frame   writer   // the unfinished frame
 	pending delivery // the ledgers in it
 
@@ -123,31 +135,32 @@ type peer struct {
 }
 
 // SetPool replaces the view of the pool, and starts to take over and to hand over partitions.
-func (n *Node) SetPool(now limit.Instant, pool Pool) {
+func (n *Node) SetPool(now limit.Instant, p Pool) { n.SetView(now, p.View(n.name)) }
+
+// SetView is SetPool for the view that all protocols of an engine share.
+func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	old := n.view.Load()
 	next := &view{
 		owned: new(partitionSet), names: map[int32]limit.NodeID{self: n.name}, peers: map[int32]*peer{},
-		minority: pool.Away, poolSize: limit.Amount(max(1, pool.Parts)),
+		table: v.Table(), minority: v.Minority, poolSize: limit.Amount(max(1, v.Expected)),
 	}
 	clear(n.byAddr)
-	for _, p := range pool.Peers {
+	for _, p := range v.Peers {
 		known := old.peers[p.Number]
 		if known == nil {
 			known = &peer{}
 		}
-		known.Peer = p
+		known.Member = p
 		next.names[p.Number] = p.Name
 		next.peers[p.Number] = known
 		next.sorted = append(next.sorted, known)
 		n.byAddr[p.Address] = known
 	}
-	slices.SortFunc(next.sorted, func(a, b *peer) int { return cmp.Compare(a.Number, b.Number) })
-	next.table = ring.NewTable(n.ringMembers(&pool))
 	// With another seed all nodes start from zero, so there is nothing to take over. The first
 	// peers of a new node have counts, though.
-	fromZero := pool.Tag != n.seedTag && len(old.sorted) > 0
-	if pool.Tag != n.seedTag {
-		n.seedTag = pool.Tag
+	fromZero := v.SeedTag != n.seedTag && len(old.sorted) > 0
+	if v.SeedTag != n.seedTag {
+		n.seedTag = v.SeedTag
 		n.forgetCounters()
 	}
 	n.startTakeover(now, next, n.assignPartitions(old, next, fromZero))
@@ -157,21 +170,6 @@ func (n *Node) SetPool(now limit.Instant, pool Pool) {
 	if len(next.sorted) > 0 {
 		n.wakeDriver()
 	}
-}
-
-// ringMembers returns the nodes that can own counters. An unreachable node keeps its place, and
-// the backups own its keys until it is back.
-func (n *Node) ringMembers(pool *Pool) []ring.Member {
-	var members []ring.Member
-	for _, p := range pool.Peers {
-		if p.Owns {
-			members = append(members, ring.Member{Name: p.Name, Number: p.Number, Zone: p.Zone, Down: !p.Reachable})
-		}
-	}
-	if pool.Owns {
-		members = append(members, ring.Member{Name: n.name, Number: self, Zone: pool.Zone})
-	}
-	return members
 }
 
 // assignPartitions determines the state of each partition in the next view, and which ledgers

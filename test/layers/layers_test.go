@@ -35,8 +35,9 @@ var rows = []row{
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
 	{[]string{"enforcer/limit", "enforcer/gossipkey"}, "basic types that all other packages use"},
 	{[]string{"enforcer/request", "enforcer/decide"}, "arithmetic does not depend on requests, nor requests on arithmetic"},
-	{[]string{"enforcer/internal/sharing/wire"}, "all protocols read frames alike"},
-	{[]string{"enforcer/internal/sharing/...", "enforcer/ring"}, "the state of a shared counter, and the choice of its owner, are arithmetic too"},
+	{[]string{"enforcer/internal/sharing/wire", "enforcer/ring"}, "all protocols read frames and choose owners alike"},
+	{[]string{"enforcer/internal/sharing/pool"}, "all protocols share one view of the pool"},
+	{[]string{"enforcer/internal/sharing/..."}, "the state of a shared counter is arithmetic too"},
 	{[]string{"internal/ratelimit"}, "enforcers and the plugin read the configuration of envoyproxy/ratelimit alike"},
 	{[]string{"enforcer/expression"}, "expressions read only requests"},
 	{[]string{"enforcer/policy"}, "a document compiles in the manager and in an enforcer"},
@@ -91,7 +92,7 @@ var only = []struct {
 // one process with virtual time, and a seed determines the result.
 var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide",
-	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/ring",
+	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/internal/sharing/pool", "enforcer/ring",
 	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/tally", "enforcer/engine", "enforcer/internal/canonical",
 	"enforcer/internal/usage",
 }

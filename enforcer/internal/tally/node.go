@@ -3,10 +3,8 @@ package tally
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
-	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
 const (
@@ -32,10 +30,12 @@ const (
 type Node struct {
 	table   table
 	changed []ID // the peers need a Copy
-	seedTag uint32
 
-	peers  []*peer   // the reachable ones
-	owners ring.Ring // a number is an index in peers plus 1, or 0 for this node
+	peers    []*peer // the reachable ones
+	byNumber map[int32]*peer
+	view     *pool.View
+	header   []byte // of each frame
+	message  []byte // reused for encoding
 
 	waiting map[uint64]*Hit // by the number of the Add
 	number  uint64
@@ -44,8 +44,8 @@ type Node struct {
 }
 
 type peer struct {
-	lease.Peer
-	frames            [][]byte // for the next Flush
+	pool.Member
+	pool.Packer       // for the next Flush
 	heardAt, missedAt limit.Instant
 
 	// This node copies all tallies of a new peer.
@@ -59,53 +59,47 @@ func (p *peer) silent(now limit.Instant) bool {
 }
 
 // New returns a Node without peers that keeps at most so many tallies.
-func New(most int) *Node { return &Node{table: table{most: most}, waiting: map[uint64]*Hit{}} }
+func New(maxTallies int) *Node {
+	return &Node{table: table{max: maxTallies}, waiting: map[uint64]*Hit{}, view: pool.Alone(), header: appendHeader(nil, 0)}
+}
 
-// SetPool replaces the view of the pool. Name is that of this node.
-func (n *Node) SetPool(name limit.NodeID, pool lease.Pool) {
-	old := n.peers
-	if pool.Tag != n.seedTag { // all clients have other keys
-		n.seedTag, n.table.windows, n.table.size, n.changed, old = pool.Tag, nil, 0, nil, nil
+// SetView implements pool.Protocol.
+func (n *Node) SetView(_ limit.Instant, v *pool.View) {
+	old := n.byNumber
+	if v.SeedTag != n.view.SeedTag { // all clients have other keys
+		n.header, n.table.windows, n.table.size, n.changed, old = appendHeader(nil, v.SeedTag), nil, 0, nil, nil
 	}
-	var owners []ring.Node
-	if pool.Owns {
-		owners = append(owners, ring.Node{Name: name})
-	}
-	n.peers = nil
-	for _, p := range pool.Peers {
-		if !p.Reachable {
+	n.view, n.peers, n.byNumber = v, nil, map[int32]*peer{}
+	for _, m := range v.Peers {
+		if !m.Reachable {
 			continue
 		}
-		known := &peer{}
-		if i := slices.IndexFunc(old, func(o *peer) bool { return o.Number == p.Number }); i >= 0 {
-			known = old[i]
+		p := old[m.Number]
+		if p == nil {
+			p = &peer{}
 		}
-		known.Peer, n.peers = p, append(n.peers, known)
-		if p.Owns {
-			owners = append(owners, ring.Node{Name: p.Name, Number: int32(len(n.peers))})
-		}
+		p.Member, n.peers, n.byNumber[m.Number] = m, append(n.peers, p), p
 	}
-	n.owners = ring.New(owners)
 }
 
 // owner returns the owner of a tally, or nil for this node.
 func (n *Node) owner(k limit.Key) *peer {
-	if number, _ := n.owners.Owner(k); number > 0 {
-		return n.peers[number-1]
-	}
-	return nil
+	number, _ := n.view.Ring().Owner(k)
+	return n.byNumber[number]
 }
 
-// Fetched reports whether the node has the tallies of all reachable peers.
-func (n *Node) Fetched() bool {
+// fetched reports whether the node has the tallies of all reachable peers.
+func (n *Node) fetched() bool {
 	return !slices.ContainsFunc(n.peers, func(p *peer) bool { return !p.fetched })
 }
 
-// Left reports whether the node has sent all changes.
-func (n *Node) Left() bool { return len(n.changed) == 0 }
+// Status implements pool.Protocol.
+func (n *Node) Status() pool.Status {
+	return pool.Status{Joined: n.fetched(), Drained: len(n.changed) == 0}
+}
 
-// Prompt reports whether calls may be waiting, so that the driver should handle each frame at once.
-func (n *Node) Prompt(now limit.Instant) bool {
+// HasWaiters reports whether calls may be waiting, so that the driver should handle each frame at once.
+func (n *Node) HasWaiters(now limit.Instant) bool {
 	return len(n.peers) > 0 && now.Sub(n.usedAt) < idleTime
 }
 
@@ -115,7 +109,7 @@ func (n *Node) Stats() (size int, evicted, late uint64) {
 }
 
 // Tick does the periodic work. It returns the longest time until the next call.
-func (n *Node) Tick(now limit.Instant, out lease.Outbox) (next limit.Span) {
+func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
 	for _, id := range n.changed {
 		if e := n.table.find(id); e != nil {
 			e.changed = false
@@ -127,47 +121,43 @@ func (n *Node) Tick(now limit.Instant, out lease.Outbox) (next limit.Span) {
 	n.changed = n.changed[:0]
 	n.table.expire(now)
 	n.Flush(now, out)
-	if n.Prompt(now) || !n.Fetched() {
+	if n.HasWaiters(now) || !n.fetched() {
 		return interval
 	}
 	return idleTime
 }
 
 // Flush sends the messages that calls and starting nodes wait for.
-func (n *Node) Flush(now limit.Instant, out lease.Outbox) {
+func (n *Node) Flush(now limit.Instant, out pool.Outbox) {
 	for _, p := range n.peers {
 		if !p.fetched && now >= p.fetchAt {
 			p.fetchAt = now.Add(resendAfter)
 			n.add(p, message{kind: kindFetch, from: p.next})
 		}
-		for _, frame := range p.frames {
-			out.Send(p.Address, frame)
-		}
-		p.frames = p.frames[:0]
+		p.Flush(p.Address, out)
 	}
 }
 
 // add appends messages to one frame for a peer.
 func (n *Node) add(p *peer, messages ...message) {
-	last := len(p.frames) - 1
-	if last < 0 || len(p.frames[last])+len(messages)*maxMessage > wire.MaxFrame {
-		last++
-		p.frames = slices.Grow(p.frames, 1)[:last+1]
-		p.frames[last] = appendHeader(p.frames[last][:0], n.seedTag)
-	}
+	n.message = n.message[:0]
 	for i := range messages {
-		p.frames[last] = messages[i].appendTo(p.frames[last])
+		n.message = messages[i].appendTo(n.message)
 	}
+	p.Add(n.header, n.message)
 }
 
-// Receive handles a frame. It ignores nodes outside its view, and those with another hash seed.
-func (n *Node) Receive(now limit.Instant, from string, frame []byte) error {
+// Receive implements pool.Protocol.
+func (n *Node) Receive(now limit.Instant, from string, frame []byte, _ pool.Outbox) error {
 	seedTag, messages, err := decode(frame)
-	i := slices.IndexFunc(n.peers, func(p *peer) bool { return p.Address == from })
-	if err != nil || i < 0 || seedTag != n.seedTag {
+	if err != nil {
 		return err
 	}
-	p := n.peers[i]
+	sender := n.view.Sender(from)
+	if sender == nil || !sender.Reachable || seedTag != n.view.SeedTag {
+		return pool.ErrStranger
+	}
+	p := n.byNumber[sender.Number]
 	p.heardAt, n.usedAt = now, now
 	for _, m := range messages {
 		switch m.kind {

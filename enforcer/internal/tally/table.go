@@ -15,9 +15,9 @@ type ID struct {
 
 // table has the tallies by window, so that all of a window expire at once.
 type table struct {
-	windows    []*window // ordered by their ends
-	size, most int
-	evicted    uint64
+	windows   []*window // ordered by their ends
+	size, max int
+	evicted   uint64
 }
 
 type window struct {
@@ -67,7 +67,7 @@ func (t *table) raise(id ID, total uint64) *entry {
 }
 
 func (t *table) insert(id ID) *entry {
-	if t.size >= t.most {
+	if t.size >= t.max {
 		t.evict(id.Key)
 	}
 	i, found := t.search(id.Ends)
@@ -114,13 +114,13 @@ type position struct{ ends, index uint64 }
 
 // page returns the next tallies of one window from a position, and the position after them. At the end
 // of the table, it returns none, and the zero position.
-func (t *table) page(from position, most uint64) ([]entry, position) {
+func (t *table) page(from position, max uint64) ([]entry, position) {
 	first, _ := t.search(from.ends)
 	for _, w := range t.windows[first:] {
 		if w.ends != from.ends {
 			from = position{ends: w.ends}
 		}
-		if end := min(uint64(len(w.entries)), from.index+most); end > from.index {
+		if end := min(uint64(len(w.entries)), from.index+max); end > from.index {
 			return w.entries[from.index:end], position{w.ends, end}
 		}
 	}

@@ -28,7 +28,7 @@ func newPool(seed uint64) *pool {
 		out := p.Outbox(fmt.Sprint(i))
 		p.Every(p.Now(), 5*limit.Millisecond, func() bool { p.nodes[i].Tick(p.Now(), out); return true })
 		p.Attach(fmt.Sprint(i), func(from string, frame []byte) {
-			p.nodes[i].Receive(p.Now(), from, frame)
+			p.nodes[i].Receive(p.Now(), from, frame, out)
 			p.nodes[i].Flush(p.Now(), out)
 		})
 	}
@@ -48,7 +48,7 @@ func (p *pool) boot(nodes ...int) {
 		for _, j := range []int{(i + 1) % 3, (i + 2) % 3} {
 			view.Peers = append(view.Peers, lease.Peer{Name: limit.NodeID(fmt.Sprint(j)), Number: p.numbers[j], Address: fmt.Sprint(j), Owns: true, Reachable: true})
 		}
-		n.SetPool(limit.NodeID(fmt.Sprint(i)), view)
+		n.SetView(p.Now(), view.View(limit.NodeID(fmt.Sprint(i))))
 	}
 }
 
@@ -74,7 +74,7 @@ func (p *pool) call(node, client int, hits uint64) {
 func (p *pool) allHave(t *testing.T, client int, want uint64) {
 	t.Helper()
 	for i, n := range p.nodes {
-		if got := n.Total(idOf(client)); got != want || !n.Fetched() {
+		if got := n.Total(idOf(client)); got != want || !n.Status().Joined {
 			t.Fatalf("node %d has %d for client %d, want %d", i, got, client, want)
 		}
 	}
@@ -155,7 +155,7 @@ const (
 func TestTheBytesOnTheWire(t *testing.T) {
 	frame, _ := hex.DecodeString(question)
 	n, out := newPool(1).nodes[0], &recorder{}
-	err := n.Receive(0, "1", frame)
+	err := n.Receive(0, "1", frame, nil)
 	if n.Flush(0, out); out.frame != answer || err != nil {
 		t.Errorf("the answer is %s (%v)", out.frame, err)
 	}
@@ -170,7 +170,7 @@ func FuzzReceive(f *testing.F) {
 		p := newPool(1)
 		p.call(0, 0, 3)
 		p.Run(20 * limit.Millisecond)
-		p.nodes[0].Receive(p.Now(), "1", frame[:min(len(frame), 1200)])
+		p.nodes[0].Receive(p.Now(), "1", frame[:min(len(frame), 1200)], nil)
 		if p.Run(20 * limit.Millisecond); p.nodes[0].Total(idOf(0)) < 3 {
 			t.Error("a frame has lowered a tally")
 		}

@@ -19,8 +19,6 @@ import (
 const (
 	// Version is the first byte of a frame. Nodes that do not know it drop the frame.
 	Version = 131
-
-	maxMessage = 1 + 8 + 2 + 1 + 4*sampleSize
 )
 
 type kind uint8

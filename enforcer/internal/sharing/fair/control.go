@@ -23,7 +23,7 @@ type control struct {
 }
 
 type report struct {
-	from string
+	from int32
 	at   limit.Instant
 	usage
 }
@@ -33,7 +33,7 @@ func newControl(r *Rule) control {
 }
 
 // receive stores a Usage or a Sample.
-func (c *control) receive(now limit.Instant, from string, m *message) {
+func (c *control) receive(now limit.Instant, from int32, m *message) {
 	switch {
 	case m.kind == kindUsage:
 		c.reports = append(slices.DeleteFunc(c.reports, func(r report) bool { return r.from == from }), report{from, now, m.usage})

@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -68,14 +69,14 @@ type discard struct{}
 
 func (discard) Send(string, []byte) {}
 
-func nodeWithOwner(owner string) (*Node, *Capacity) {
+func nodeWithOwner(owns bool) (*Node, *Capacity) {
 	n := NewNode(1)
-	n.SetPool(Pool{Peers: []string{"peer"}, Owner: func(uint64) string { return owner }})
+	n.SetView(0, &pool.View{Self: pool.Member{Owns: owns, Reachable: true}, Peers: []pool.Member{{Number: 1, Address: "peer", Reachable: true}}})
 	return n, n.SetRules(map[uint64]*Rule{7: {Total: 100, BurstTime: limit.Second, Classes: []Class{{Weight: 1}}}})[7]
 }
 
 func TestANodeWithoutAnOwnerLendsNothing(t *testing.T) {
-	n, c := nodeWithOwner("")
+	n, c := nodeWithOwner(false)
 	for client := range uint64(4) {
 		c.Count(Decision{Client: limit.Key{Lo: client}, Tokens: 1})
 	}
@@ -88,9 +89,9 @@ func FuzzReceive(f *testing.F) {
 	frame, _ := hex.DecodeString(released)
 	f.Add(frame)
 	f.Fuzz(func(t *testing.T, frame []byte) {
-		n, c := nodeWithOwner(Self)
+		n, c := nodeWithOwner(true)
 		for now := limit.Instant(0); now < limit.Instant(limit.Second); now = now.Add(n.Tick(now, discard{})) {
-			_ = n.Receive(now, "peer", frame)
+			_ = n.Receive(now, "peer", frame, discard{})
 		}
 		if level := c.Level(); math.IsNaN(level) || level <= 0 || level > 100 {
 			t.Errorf("the water level is %v", level)

@@ -4,46 +4,41 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Outbox sends the frames of a Node, like gossip.Outbox.
-type Outbox interface{ Send(to string, frame []byte) }
-
-// Self is the address by which Pool.Owner names this node.
-const Self = "self"
-
-// Pool describes the nodes that share capacities.
-type Pool struct {
-	Peers []string // addresses of the other reachable nodes
-
-	// Owner returns the address of a capacity's owner, or "" if this node cannot reach one.
-	Owner func(limit uint64) string
-}
-
-// Node agrees on water levels with the other nodes of a pool. It is not safe for concurrent use.
-// Make one with NewNode.
+// Node agrees on water levels with the other nodes of a pool. It implements pool.Protocol. Make one with
+// NewNode.
 type Node struct {
 	seed       uint64
-	pool       Pool
+	view       *pool.View
 	capacities map[uint64]*Capacity
-	sorted     []*Capacity       // by limit, so that simulations are repeatable
-	frames     map[string][]byte // unfinished, by the address of each peer
+	sorted     []*Capacity            // by limit, so that simulations are repeatable
+	packers    map[int32]*pool.Packer // of the reachable peers, by number
 	tickedAt   limit.Instant
 }
 
 // NewNode returns a Node without peers. The seed determines its pseudo-random numbers.
-func NewNode(seed uint64) *Node {
-	return &Node{seed: seed, pool: Pool{Owner: func(uint64) string { return Self }}}
+func NewNode(seed uint64) *Node { return &Node{seed: seed, view: pool.Alone()} }
+
+// SetView implements pool.Protocol.
+func (n *Node) SetView(_ limit.Instant, v *pool.View) {
+	n.view, n.packers = v, make(map[int32]*pool.Packer, len(v.Peers))
+	for _, p := range v.Peers {
+		if p.Reachable {
+			n.packers[p.Number] = &pool.Packer{}
+		}
+	}
 }
 
-// SetPool replaces the view of the pool.
-func (n *Node) SetPool(p Pool) {
-	n.pool, n.frames = p, make(map[string][]byte, len(p.Peers))
-	for _, address := range p.Peers {
-		n.frames[address] = nil
+// owner returns the number of a capacity's owner, or -1 if this node cannot reach one.
+func (n *Node) owner(c *Capacity) int32 {
+	if n.view.Minority {
+		return -1
 	}
+	owner, _ := n.view.Ring().Owner(limit.Key{Hi: c.id, Lo: c.id})
+	return owner
 }
 
 // SetRules replaces the capacities, and returns them by limit. Don't change the result.
@@ -65,28 +60,27 @@ func (n *Node) SetRules(rules map[uint64]*Rule) map[uint64]*Capacity {
 }
 
 // Tick sends the reports and water levels that are due. It returns the time until the next ones.
-func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
+func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
 	passed := now.Sub(n.tickedAt)
 	if passed < interval {
 		return interval - passed
 	}
 	n.tickedAt = now
 	for _, c := range n.sorted {
-		owner := n.pool.Owner(c.id)
+		owner := n.owner(c)
 		for _, m := range c.report(passed) {
-			c.control.receive(now, Self, &m)
-			n.add(owner, &m, out)
+			c.control.receive(now, pool.Self, &m)
+			n.add(owner, &m)
 		}
-		if c.adjust(now, passed, owner == Self) {
-			for _, address := range n.pool.Peers {
-				n.add(address, &message{kind: kindLevel, limit: c.id, level: c.Level()}, out)
+		if c.adjust(now, passed, owner == pool.Self) {
+			for _, p := range n.view.Peers {
+				n.add(p.Number, &message{kind: kindLevel, limit: c.id, level: c.Level()})
 			}
 		}
 	}
-	for _, address := range n.pool.Peers {
-		if frame := n.frames[address]; len(frame) > 0 {
-			out.Send(address, frame)
-			n.frames[address] = frame[:0]
+	for _, p := range n.view.Peers {
+		if packer := n.packers[p.Number]; packer != nil {
+			packer.Flush(p.Address, out)
 		}
 	}
 	return interval
@@ -112,35 +106,39 @@ func (c *Capacity) adjust(now limit.Instant, passed limit.Span, owns bool) (publ
 	return false
 }
 
-// add appends a message to the frame for a peer. It does nothing for other addresses.
-func (n *Node) add(to string, m *message, out Outbox) {
-	frame, isPeer := n.frames[to]
-	if !isPeer {
-		return
+// add appends a message to the frames for a reachable peer. It does nothing for other numbers.
+func (n *Node) add(to int32, m *message) {
+	if packer := n.packers[to]; packer != nil {
+		packer.Add([]byte{Version}, m.appendTo(nil))
 	}
-	if len(frame)+maxMessage > wire.MaxFrame {
-		out.Send(to, frame)
-		frame = frame[:0]
-	}
-	if len(frame) == 0 {
-		frame = append(frame, Version)
-	}
-	n.frames[to] = m.appendTo(frame)
 }
 
-// Receive handles a frame. It ignores unknown senders and limits: the views and the policies of two
-// nodes may differ for a moment.
-func (n *Node) Receive(now limit.Instant, from string, frame []byte) error {
+// Flush implements pool.Protocol. No request waits for a water level.
+func (*Node) Flush(limit.Instant, pool.Outbox) {}
+
+// HasWaiters implements pool.Protocol.
+func (*Node) HasWaiters(limit.Instant) bool { return false }
+
+// Status implements pool.Protocol. The next messages replace all state, so there is nothing to wait for.
+func (*Node) Status() pool.Status { return pool.Status{Joined: true, Drained: true} }
+
+// Receive implements pool.Protocol. It ignores unknown limits: the policies of two nodes may differ for a
+// moment.
+func (n *Node) Receive(now limit.Instant, from string, frame []byte, _ pool.Outbox) error {
 	messages, err := decode(frame)
-	if _, isPeer := n.frames[from]; err != nil || !isPeer {
+	if err != nil {
 		return err
+	}
+	sender := n.view.Sender(from)
+	if sender == nil || !sender.Reachable {
+		return pool.ErrStranger
 	}
 	for _, m := range messages {
 		switch c := n.capacities[m.limit]; {
 		case c == nil:
 		case m.kind != kindLevel:
-			c.control.receive(now, from, &m)
-		case n.pool.Owner(c.id) == from:
+			c.control.receive(now, sender.Number, &m)
+		case n.owner(c) == sender.Number:
 			c.setLevel(m.level)
 			c.levelAt = now
 		}

@@ -1,6 +1,5 @@
-// Package wire has what the frames of both sharing protocols have in common: their size, and how
-// to read numbers and keys from untrusted bytes. Packages gossip and lease define their frames
-// with it.
+// Package wire has what the frames of all protocols have in common: their size, and how to read
+// numbers and keys from untrusted bytes.
 package wire
 
 import (

@@ -1,0 +1,75 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/tally"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file adapts the protocols to pool.Protocol, and connects them with the counters of the engine.
+// Engine.mu is held during all calls.
+
+type leaseProtocol struct{ *lease.Node }
+
+func (p leaseProtocol) Receive(now limit.Instant, from string, frame []byte, out pool.Outbox) error {
+	return p.Node.Receive(now, from, frame, out)
+}
+
+func (p leaseProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
+	return p.Node.Tick(now, out)
+}
+func (p leaseProtocol) Flush(now limit.Instant, out pool.Outbox) { p.Node.Flush(now, out) }
+func (p leaseProtocol) HasWaiters(now limit.Instant) bool        { return p.Prompt(now) }
+func (p leaseProtocol) Status() pool.Status                      { return pool.Status{Joined: true, Drained: p.Left()} }
+
+// holdProtocol also corrects the counters of holds that have ended.
+type holdProtocol struct {
+	*hold.Node
+	engine *Engine
+}
+
+func (p holdProtocol) Receive(now limit.Instant, from string, frame []byte, out pool.Outbox) error {
+	err := p.Node.Receive(now, from, frame, out)
+	p.engine.correctAllLocked(now)
+	p.engine.sendHoldsLocked()
+	return err
+}
+
+func (p holdProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
+	next := p.Node.Tick(now, out)
+	p.engine.correctAllLocked(now)
+	return next
+}
+
+func (p holdProtocol) Flush(now limit.Instant, out pool.Outbox) { p.Node.Flush(now, out) }
+func (p holdProtocol) HasWaiters(now limit.Instant) bool        { return p.Prompt(now) }
+func (p holdProtocol) Status() pool.Status                      { return pool.Status{Joined: true, Drained: p.Left()} }
+
+// fairProtocol also passes new water levels to the store.
+type fairProtocol struct {
+	*fair.Node
+	engine *Engine
+	due    limit.Instant // of the next water levels
+}
+
+func (p *fairProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
+	if now >= p.due {
+		p.due = now.Add(p.Node.Tick(now, out))
+		p.engine.store.SetPrices(p.engine.rules.Load().prices)
+	}
+	return p.due.Sub(now)
+}
+
+// tallyProtocol also requests a Tick for the first call after an idle time.
+type tallyProtocol struct {
+	*tally.Node
+	engine *Engine
+}
+
+func (p tallyProtocol) Receive(now limit.Instant, from string, frame []byte, out pool.Outbox) error {
+	defer p.engine.wakeForTalliesLocked(now, p.HasWaiters(now))
+	return p.Node.Receive(now, from, frame, out)
+}

@@ -1,0 +1,183 @@
+package engine
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/tally"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// protocol is one entry in the list of protocols.
+type protocol struct {
+	pool.Protocol
+	version byte // first byte of its frames
+
+	// onDemand starts it with its first frame. Other protocols need a policy, and ignore frames until then.
+	onDemand bool
+	running  bool
+}
+
+// protocols are all protocols beside gossip, which provides their view of the pool. A protocol costs nothing
+// until it is started.
+type protocols struct {
+	all     []protocol
+	started []pool.Protocol // in the order of all
+	view    *pool.View
+	since   limit.Instant // last time at which a protocol got a view
+
+	malformed, strange uint64 // dropped frames
+}
+
+// registerProtocols lists the protocols. Released versions never change their meaning: append new ones.
+func (e *Engine) registerProtocols() {
+	e.protocols = protocols{view: e.gossip.PoolView(), all: []protocol{
+		{version: lease.Version, Protocol: leaseProtocol{e.lease}},
+		{version: hold.Version, Protocol: holdProtocol{e.holds, e}, onDemand: true},
+		{version: fair.Version, Protocol: &fairProtocol{Node: e.fair, engine: e}},
+		{version: tally.Version, Protocol: tallyProtocol{e.tallies, e}},
+	}}
+}
+
+// startProtocolsLocked starts the protocols that some policies need. They never stop: peers may still have
+// the earlier policies.
+func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset) {
+	if rules.kinds != nil {
+		e.protocols.start(now, lease.Version)
+	}
+	if rules.slots {
+		e.protocols.start(now, hold.Version)
+	}
+	if rules.capacities != nil {
+		e.protocols.start(now, fair.Version)
+	}
+}
+
+// find returns the protocol whose frames begin with a byte. It returns nil for gossip and unknown versions.
+func (ps *protocols) find(version byte) *protocol {
+	for i := range ps.all {
+		if ps.all[i].version == version {
+			return &ps.all[i]
+		}
+	}
+	return nil
+}
+
+func (ps *protocols) running(version byte) bool { return ps.find(version).running }
+
+// start starts a protocol, unless it is running.
+func (ps *protocols) start(now limit.Instant, version byte) {
+	p := ps.find(version)
+	if p.running {
+		return
+	}
+	p.running, ps.started, ps.since = true, nil, now
+	p.SetView(now, ps.view)
+	for _, p := range ps.all {
+		if p.running {
+			ps.started = append(ps.started, p.Protocol)
+		}
+	}
+}
+
+// setView passes a view to the running protocols, unless they have it.
+func (ps *protocols) setView(now limit.Instant, v *pool.View) {
+	if v == ps.view {
+		return
+	}
+	ps.view = v
+	for _, p := range ps.started {
+		p.SetView(now, v)
+		ps.since = now
+	}
+}
+
+// receive passes a frame to its protocol, and counts dropped ones.
+func (ps *protocols) receive(now limit.Instant, p *protocol, from string, frame []byte, out pool.Outbox) error {
+	if p.onDemand {
+		ps.start(now, p.version)
+	}
+	if !p.running {
+		return nil // the sender has received the policy earlier
+	}
+	err := p.Receive(now, from, frame, out)
+	switch {
+	case errors.Is(err, pool.ErrStranger):
+		ps.strange++
+		return nil
+	case err != nil:
+		ps.malformed++
+	}
+	return err
+}
+
+// Tick does the periodic work: it sends reports and updates, and removes idle counters. It
+// returns the longest time until the next call.
+func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	next = e.gossip.Tick(now, out)
+	e.protocols.setView(now, e.gossip.PoolView())
+	for _, p := range e.protocols.started {
+		next = min(next, p.Tick(now, out))
+	}
+	if now >= e.expireAt {
+		e.expireAt = now.Add(expireEvery)
+		e.store.Expire(now, expireBudget)
+	}
+	return next
+}
+
+// Receive processes a frame from a peer. It returns the errors of gossip.Node.Receive, and those of other
+// protocols for a malformed frame.
+func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossip.Outbox) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if len(frame) > 0 {
+		if p := e.protocols.find(frame[0]); p != nil {
+			return e.protocols.receive(now, p, from, frame, out)
+		}
+	}
+	err := e.gossip.Receive(now, from, frame, out)
+	e.protocols.setView(now, e.gossip.PoolView())
+	return err
+}
+
+// Flush sends the messages that requests wait for. A driver calls it after Receive, when there is
+// no other frame, and after Hurry. Tick sends them too.
+func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, p := range e.protocols.started {
+		p.Flush(now, out)
+	}
+}
+
+// Prompt reports whether a request waits for an answer that is on its way, here or on another
+// node. Then the driver should not delay Tick and Receive.
+func (e *Engine) Prompt(now limit.Instant) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return p.HasWaiters(now) })
+}
+
+// Joined reports whether the node has policies and the counts of its peers, or has waited long
+// enough for them. It stays true.
+func (e *Engine) Joined() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.joined = e.joined || e.gossip.Joined() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Joined })
+	return e.joined
+}
+
+// Left reports whether a leaving node has reported all its usage.
+func (e *Engine) Left() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.gossip.Left() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Drained })
+}
