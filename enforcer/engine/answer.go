@@ -4,23 +4,35 @@ import (
 	"math/bits"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/lease"
-	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// answer fills in ans from the results of the request's limits.
+// answer fills in ans from the results.
 func (s *scratch) answer(admitted bool, ans *request.Answer) {
+	applied := s.applied(ans)
+	for i := range applied {
+		r := &s.results[s.results[i].first]
+		setVerdict(&applied[i], s.matched[i].Quota, &r.reading, r.admits)
+	}
+	s.summarize(admitted, ans)
+}
+
+// applied gives ans a verdict for each match, and returns them.
+func (s *scratch) applied(ans *request.Answer) []request.Verdict {
 	if n := len(s.matched); cap(ans.Applied) < n {
 		ans.Applied = make([]request.Verdict, n, max(n, typicalLimits)) // a multiple of cache lines
 	} else {
 		ans.Applied = ans.Applied[:n]
 	}
+	return ans.Applied
+}
+
+// summarize sets the outcome and the deciding verdicts from ans.Applied.
+func (s *scratch) summarize(admitted bool, ans *request.Answer) {
 	strictest := (*request.Verdict)(nil)
 	for i := range s.matched {
 		v := &ans.Applied[i]
-		s.verdict(i, v)
 		if s.matched[i].Quota.Shadow {
 			continue
 		}
@@ -61,32 +73,13 @@ func copyVerdict(to, v *request.Verdict) {
 	to.NextAfter, to.RetryAfter = v.NextAfter, v.RetryAfter
 }
 
-// verdict fills in the verdict of the i-th limit.
-func (s *scratch) verdict(i int, v *request.Verdict) {
-	v.Quota, v.NextAfter = s.matched[i].Quota, 0
-	switch r := s.results[i]; r.kind {
-	case banned:
-		v.Denied, v.Remaining, v.ResetAfter, v.RetryAfter = true, 0, 0, limit.Forever
-	case unlimited:
-		v.Denied, v.Remaining, v.ResetAfter, v.RetryAfter = false, limit.MaxAmount, 0, 0
-	case inFlight:
-		c := &s.slots[r.index]
-		reading := c.reading()
-		setVerdict(&reading, !c.free, v)
-	case chargedExactly:
-		x := &s.exact[r.index]
-		setVerdict(&x.Reading, x.Outcome != lease.Admitted, v)
-	default:
-		c := &s.charges[r.index]
-		setVerdict(&c.Reading, !c.Admitted, v)
-	}
-}
-
 // setVerdict fills in v from the reading of a counter.
-func setVerdict(r *decide.Reading, denied bool, v *request.Verdict) {
-	v.Denied, v.Remaining, v.ResetAfter, v.RetryAfter = denied, r.Remaining, r.ResetAfter, r.RetryAfter
-	if !denied {
+func setVerdict(v *request.Verdict, q *request.Quota, r *decide.Reading, admits bool) {
+	v.Quota, v.Denied, v.Remaining, v.ResetAfter = q, !admits, r.Remaining, r.ResetAfter
+	if admits {
 		v.NextAfter, v.RetryAfter = r.RetryAfter, 0
+	} else {
+		v.NextAfter, v.RetryAfter = 0, r.RetryAfter
 	}
 }
 

@@ -6,6 +6,24 @@ package engine
 // maxGroups is the number of groups for which a request counts. More are extremely rare.
 const maxGroups = 64
 
+// countUsage adds the decisions that the store has not counted to the usage.
+func (e *Engine) countUsage(s *scratch, admitted bool) {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if r.kind == inStore || r.kind == exact {
+			s.rules.countUncounted(m, r.admits, admitted)
+		}
+		if r.kind == inStore || r.ref == noRef || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
+			continue
+		}
+		takes := r.admits || r.incurred
+		e.store.TallyCall(r.ref, takes, r.tokens, m.Group != 0)
+		if r.kind == exact && takes {
+			e.keepExact(r.ref, &s.exact[r.index].Charge)
+		}
+	}
+}
+
 // numberOf returns the number of a group in this request, for account.Charge.Group. It returns 0 for
 // group 0.
 func (s *scratch) numberOf(group int32) uint8 {
@@ -32,40 +50,32 @@ func (s *scratch) numberOf(group int32) uint8 {
 // admitted. The store selects one of its own charges.
 func (s *scratch) countCallsOnce() {
 	counted := s.countElsewhere(false, 0)
-	inStore := uint64(0)
+	byStore := uint64(0)
 	for i := range s.charges {
 		c := &s.charges[i]
 		if bitOf(c.Group)&counted != 0 {
 			c.Group = 0
 		} else if c.Cost > 0 {
-			inStore |= bitOf(c.Group)
+			byStore |= bitOf(c.Group)
 		}
 	}
-	s.countElsewhere(true, counted|inStore)
+	s.countElsewhere(true, counted|byStore)
 }
 
 // countElsewhere selects among the decisions that the store does not make, and that admitted or
 // denied as given. It clears the group of the others. Counted has the bits of groups that have
 // counted the call. The result includes the new ones.
 func (s *scratch) countElsewhere(admitted bool, counted uint64) uint64 {
-	for i, r := range s.results {
-		m, admits, takes := &s.matched[i], r.kind == unlimited, s.matched[i].Cost > 0
-		switch r.kind {
-		case charged:
-			continue
-		case chargedExactly:
-			admits = s.exact[r.index].takes()
-		case inFlight:
-			admits, takes = s.slots[r.index].free, true
-		}
-		if admits != admitted {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if r.kind == inStore || (r.admits || r.incurred) != admitted {
 			continue
 		}
 		bit := bitOf(s.numberOf(m.Group))
 		switch {
 		case bit&^counted == 0:
 			m.Group = 0
-		case !admitted || takes:
+		case !admitted || r.tokens > 0:
 			counted |= bit
 		}
 	}

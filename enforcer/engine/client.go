@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -18,22 +17,10 @@ func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.
 	if !ok || c.Deny || c.Unlimited {
 		return c, decide.Reading{}, ok
 	}
-	if rules.isInFlight(&c) {
-		return c, e.lookAtSlots(rules, &c), true
-	}
-	if rules.isExact(&c) {
-		x := rules.newExactCharge(&c, rules.refs[c.Meter], false)
-		x.Cost = 0
-		e.lease.Look(now, &x.Charge)
-		return c, x.Reading, true
-	}
-	asked := []account.Charge{{Key: c.Key, Meter: rules.refs[c.Meter]}}
-	e.store.Ask(now, asked)
-	if capacity := rules.capacities[c.Limit]; capacity != nil {
-		r := &asked[0].Reading
-		r.Remaining = capacity.Tokens(rules.snapshot.Meters[c.Meter].Variant, r.Remaining)
-	}
-	return c, asked[0].Reading, true
+	s := newScratch()
+	s.rules, s.matched = rules, append(s.matched, c)
+	e.peek(now, s)
+	return c, s.results[0].reading, true
 }
 
 // Keeping is the owner of a client's counter, for limits with exact sharing. Only the owner knows
@@ -56,34 +43,23 @@ func (e *Engine) Kept(now limit.Instant, name policy.Name, key []string) (k Keep
 	return k
 }
 
-func (e *Engine) owner(rules *ruleset, c *match.Charge) limit.NodeID {
-	if c.Deny || c.Unlimited || !rules.isExact(c) && !rules.isInFlight(c) {
+// owner returns the owner of a match's counter, as in Keeping.By.
+func (e *Engine) owner(rules *ruleset, m *match.Charge) limit.NodeID {
+	if m.Deny || m.Unlimited || m.Meter == match.OwnMeter {
 		return ""
 	}
-	if rules.isInFlight(c) {
-		return e.lease.Owner(limit.Key(rules.countAsk(c).Hold))
-	}
-	return e.lease.Owner(c.Key)
+	return e.backends[rules.kinds[m.Meter]].owner(rules, m)
 }
 
 // Fill refills the counter of a client, see account.Store.Fill. Its results are those of Look. In
 // a pool, all nodes have to do this. Tokens that the client uses meanwhile may be refunded too.
 func (e *Engine) Fill(now limit.Instant, name policy.Name, key []string) (match.Charge, bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
 	rules := e.rules.Load()
 	c, ok := rules.client(name, key)
-	switch {
-	case !ok || c.Deny || c.Unlimited:
-	case rules.isInFlight(&c):
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		e.holds.ReturnSlots(now, c.Key)
-	case rules.isExact(&c):
-		x := rules.newExactCharge(&c, rules.refs[c.Meter], false)
-		x.Cost = -decide.MaxRequests // also repays an overdraft, and tokens that a lower limit has set aside
-		e.lease.Take(now, &x.Charge, nil)
-		e.store.KeepOwn(c.Key, x.ref, 0, 0, true)
-	default:
-		ok = e.store.Fill(now, c.Key, rules.refs[c.Meter])
+	if ok && !c.Deny && !c.Unlimited {
+		e.adjustLocked(now, idOf(c.Key, &rules.snapshot.Meters[c.Meter]), rules.refs[c.Meter], 0, reset)
 	}
 	return c, ok
 }

@@ -66,7 +66,14 @@ func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref
 		return ref, !c.store.Local(ref)
 	}
 	if r, ok := rateByID(id, variant); ok {
-		return c.addOwnLocked(now, r)
+		return c.addCallerMeterLocked(now, r)
 	}
 	return 0, false
+}
+
+// params returns the parameters of a meter, or nil if this node does not share it. mu must be
+// held.
+func (c counters) params(now limit.Instant, id uint64, variant uint16) *decide.Params {
+	params, _, _ := c.Rule(now, id, variant)
+	return params
 }

@@ -6,7 +6,6 @@ package engine
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -19,7 +18,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 const (
@@ -73,7 +71,8 @@ type Engine struct {
 	name      limit.NodeID
 	store     *account.Store
 	rules     atomic.Pointer[ruleset]
-	own       ownMeters
+	backends  [backendCount]backend
+	callers   callerMeters
 	scratches sync.Pool     // of *scratch, see scratchFor
 	failed    atomic.Uint64 // expressions that failed on a request
 
@@ -93,7 +92,6 @@ type Engine struct {
 	fair      *fair.Node
 	tallies   *tally.Node
 
-	asked                     atomic.Bool // uncounted.asked of any limit
 	costs                     costs
 	requestTick, requestFlush func() // Options.Wake and Options.Hurry; never nil
 }
@@ -101,13 +99,15 @@ type Engine struct {
 // ruleset is what Decide reads at once: the policies, their meters in the store, and the seed of
 // the key hashes.
 type ruleset struct {
-	snapshot  *policy.Snapshot    // nil until the first SetPolicy
-	refs      []account.Ref       // by position in snapshot.Meters
-	meters    []account.Meter     // of the snapshot, in the form for the store
-	kinds     []resultKind        // by position in snapshot.Meters; nil if the store decides them all
-	exact     map[account.Ref]int // see exactMeters
-	slots     bool                // some limit is on requests in flight
-	uncounted []*uncounted        // by position in snapshot.Meters, see uncountedOf
+	snapshot  *policy.Snapshot // nil until the first SetPolicy
+	refs      []account.Ref    // by position in snapshot.Meters
+	meters    []account.Meter  // of the snapshot, in the form for the store
+	kinds     []kind           // by position in snapshot.Meters
+	plain     []bool           // the same: the store decides alone, see decideInStore
+	byRef     map[account.Ref]*policy.Meter
+	mayWait   bool         // some limit needs the owner of its counters
+	slots     bool         // some limit is on requests in flight
+	uncounted []*uncounted // by position in snapshot.Meters, see uncountedOf
 	seed      match.Seed
 	since     limit.Instant
 
@@ -141,6 +141,7 @@ func New(o Options) (*Engine, error) {
 	e.fair = fair.NewNode(e.gossip.Life())
 	e.tallies = tally.New(store.Stats().MaxKeys)
 	e.requestTick, e.requestFlush = orNothing(o.Wake), orNothing(o.Hurry)
+	e.backends = [...]backend{inFlight: slotBackend{e}, exact: exactBackend{e}, inStore: fairBackend{storeBackend{store}, e}}
 	e.registerProtocols()
 	if o.Tallies {
 		e.protocols.start(o.Born, tally.Version)
@@ -165,21 +166,23 @@ func exactKeys(all int) int { return min(all, max(minExact, all/exactPart)) }
 func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	meters := make([]account.Meter, len(snapshot.Meters))
-	for i, m := range snapshot.Meters {
-		meters[i] = account.Meter{
-			Limit: m.Limit, Variant: m.Variant, Params: m.Params,
-			Local: m.Sharing == policy.Local, Cautious: m.Cautious,
-		}
-	}
-	kinds := kindsOf(snapshot)
 	rules := &ruleset{
-		snapshot: snapshot, kinds: kinds, meters: meters, refs: e.setMetersLocked(now, meters),
+		snapshot: snapshot, byRef: map[account.Ref]*policy.Meter{}, seed: e.gossip.Seed().Value, since: now,
 		uncounted: e.uncountedOf(snapshot), capacities: e.setCapacitiesLocked(snapshot),
-		seed: e.gossip.Seed().Value, since: now,
-		slots: slices.Contains(kinds, inFlight),
 	}
-	rules.exact = rules.exactMeters()
+	for i := range snapshot.Meters {
+		m := &snapshot.Meters[i]
+		k := kindOf(m)
+		rules.kinds, rules.plain = append(rules.kinds, k), append(rules.plain, k == inStore && m.Fair == nil)
+		rules.mayWait, rules.slots = rules.mayWait || k != inStore, rules.slots || k == inFlight
+		rules.meters = append(rules.meters, account.Meter{
+			Limit: m.Limit, Variant: m.Variant, Params: m.Params, Local: m.Sharing == policy.Local, Cautious: m.Cautious,
+		})
+	}
+	rules.refs = e.setMetersLocked(now, rules.meters)
+	for i, ref := range rules.refs {
+		rules.byRef[ref] = &snapshot.Meters[i]
+	}
 	e.rules.Store(rules)
 	e.gossip.Start(now)
 	e.protocols.setView(now, e.gossip.PoolView())
@@ -197,55 +200,8 @@ func (e *Engine) SetView(now limit.Instant, v gossip.View) {
 
 // MayWait reports whether a limit needs the owner of its counters, so that DecideOrWait may return
 // true.
-func (e *Engine) MayWait() bool { return e.rules.Load().kinds != nil }
+func (e *Engine) MayWait() bool { return e.rules.Load().mayWait }
 
 // HasSlots reports whether a policy limits requests in flight. Then a caller that sees the end of a
 // request should take its slots with Reserve.
 func (e *Engine) HasSlots() bool { return e.rules.Load().slots }
-
-// Decide decides a request, charges its limits, and fills in ans. It does not allocate memory if
-// ans was used before for as many limits and descriptors. If another node must decide first, Decide
-// sends it a question, and denies the request.
-func (e *Engine) Decide(now limit.Instant, req *request.Request, ans *request.Answer) {
-	e.DecideOrWait(now, req, ans, nil)
-}
-
-// DecideOrWait is like Decide, but returns true if another node must decide first. Then nothing
-// is decided or charged. The engine wakes w when the caller should try again.
-func (e *Engine) DecideOrWait(now limit.Instant, req *request.Request, ans *request.Answer, w lease.Waiter) (waits bool) {
-	ans.Reset(len(req.Descriptors))
-	if s, ok := ans.Work.(*scratch); ok {
-		return e.decide(now, req, ans, s, w)
-	}
-	s := e.scratchFor(ans)
-	waits = e.decide(now, req, ans, s, w)
-	if ans.Work != any(s) {
-		e.scratches.Put(s)
-	}
-	return waits
-}
-
-func (e *Engine) decide(now limit.Instant, req *request.Request, ans *request.Answer, s *scratch, w lease.Waiter) (waits bool) {
-	rules := e.rules.Load()
-	domain := s.domain(rules, req.Domain)
-	if domain == nil {
-		return false
-	}
-	ans.KnownDomain = true
-	failed := 0
-	s.matched, failed = s.matcher.Match(domain, rules.seed, req, s.matched[:0])
-	if failed > 0 {
-		e.failed.Add(uint64(failed))
-	}
-	if req.UnknownCost {
-		e.costs.expect(rules, s.matched)
-	}
-	if len(s.matched) > 0 {
-		admitted, waits := e.charge(now, rules, s, w)
-		if waits {
-			return true
-		}
-		s.answer(admitted, ans)
-	}
-	return false
-}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -66,9 +65,9 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	s := newScratch()
 	s.hold = r.Hold
 	if !r.SlotsOnly {
-		s.work = account.ToDo
+		s.work = account.Reserved
 	}
-	if e.decide(now, req, ans, s, w) {
+	if e.match(req, ans, s) && e.decide(now, s, ans, w) {
 		return true, nil
 	}
 	if ans.Outcome == request.Denied {
@@ -79,7 +78,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		parts = s.heldParts()
 	}
 	for i := range s.slots {
-		if c := &s.slots[i]; c.free {
+		if c := &s.slots[i]; s.results[c.match].admits {
 			r.slots = append(r.slots, c.ask.Hold.Hi)
 		}
 	}
@@ -105,29 +104,17 @@ func (e *Engine) undoReservation(now limit.Instant, parts []hold.Part, h hold.Ha
 
 // heldParts returns the charges that depend on the cost in the request.
 func (s *scratch) heldParts() []hold.Part {
-	rules, parts := s.last.rules, []hold.Part{}
-	for i, r := range s.results {
+	parts := []hold.Part{}
+	for i, r := range s.counters {
 		m := &s.matched[i]
-		if m.Cost <= 0 || m.Meter == match.OwnMeter || !s.isCharged(r) {
+		if m.Cost <= 0 || m.Meter == match.OwnMeter || r.kind != inStore && r.kind != exact || !r.admits { // a shadow limit may have denied
 			continue
 		}
-		if meter := &rules.snapshot.Meters[m.Meter]; !meter.OwnCost && meter.Sharing != policy.Local {
-			parts = append(parts, hold.Part{Counter: estimate.ID{Key: m.Key, Limit: meter.Limit, Variant: meter.Variant}, Tokens: m.Cost})
+		if meter := &s.rules.snapshot.Meters[m.Meter]; !meter.OwnCost && meter.Sharing != policy.Local {
+			parts = append(parts, hold.Part{Counter: idOf(m.Key, meter), Tokens: m.Cost})
 		}
 	}
 	return parts
-}
-
-// isCharged reports whether a counter has taken the cost of an admitted request. A limit in mode
-// Shadow may have denied it, and a slot has no cost.
-func (s *scratch) isCharged(r result) bool {
-	switch r.kind {
-	case charged:
-		return s.charges[r.index].Admitted
-	case chargedExactly:
-		return s.exact[r.index].Outcome == lease.Admitted
-	}
-	return false
 }
 
 // AskHold settles or renews a hold, see hold.Node.Do.
@@ -165,27 +152,7 @@ func (e *Engine) correctLocked(now limit.Instant, c hold.Correction) {
 	if !ok || c.Tokens == 0 {
 		return // the limit is gone
 	}
-	if capacity := e.rules.Load().capacities[c.Counter.Limit]; capacity != nil {
-		e.correctPrice(now, capacity, ref, c.Counter, c.Tokens)
-		return
-	}
-	e.chargeDone(now, ref, c.Counter, c.Tokens, account.Done)
-}
-
-// chargeDone charges a cost that counts in any case. Work is account.Done or account.Again.
-func (e *Engine) chargeDone(now limit.Instant, ref account.Ref, id estimate.ID, cost limit.Amount, work account.Work) {
-	rules := e.rules.Load()
-	i, exact := rules.exact[ref]
-	if !exact {
-		e.store.Charge(now, []account.Charge{{Key: id.Key, Meter: ref, Cost: cost, Work: work}})
-		return
-	}
-	m := &rules.snapshot.Meters[i]
-	charge := lease.Charge{ID: id, Params: &m.Params, OnUnreachable: onUnreachable(m.OnUnreachable), Cost: cost, Done: true}
-	e.lease.Take(now, &charge, nil)
-	if work == account.Done {
-		e.keepExact(ref, &charge)
-	}
+	e.adjustLocked(now, c.Counter, ref, c.Tokens, settled)
 }
 
 // costs has the average cost of the recent holds of each limit.

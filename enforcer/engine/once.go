@@ -43,20 +43,10 @@ func (f *firsts) of(matched []match.Charge, i int) int {
 	return f.byKey[key]
 }
 
-// join makes a match share the charge of the first match on the same counter, and returns the
-// result of that one.
-func (s *scratch) join(first int, m *match.Charge) result {
+// join makes a match share the charge of the first match on the same counter.
+func (s *scratch) join(first int, m *match.Charge) {
 	f := &s.matched[first]
-	f.Cost, m.Cost = jointCost(f.Cost, m.Cost), 0 // reports count the cost of f only
-	m.Group = 0                                   // and the call
-	r := s.results[first]
-	switch r.kind {
-	case charged:
-		s.charges[r.index].Cost = f.Cost
-	case chargedExactly:
-		s.exact[r.index].Cost = f.Cost
-	}
-	return r
+	f.Cost, m.Cost = jointCost(f.Cost, m.Cost), 0
 }
 
 // jointCost returns the cost of two descriptors that have the same counter: the higher one. Of

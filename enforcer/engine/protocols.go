@@ -47,7 +47,7 @@ func (e *Engine) registerProtocols() {
 // startProtocolsLocked starts the protocols that some policies need. They never stop: peers may still have
 // the earlier policies.
 func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset) {
-	if rules.kinds != nil {
+	if rules.mayWait {
 		e.protocols.start(now, lease.Version)
 	}
 	if rules.slots {

@@ -18,11 +18,11 @@ type rate struct {
 
 // The identity of a rate's meter has the requests in the low 30 bits of Limit, and the
 // milliseconds in the other bits and the low bit of Variant. The next bits of Variant are the
-// calendar period. ownFlag is never set in the Variant of a policy's meter.
+// calendar period. callerFlag is never set in the Variant of a policy's meter.
 const (
 	requestBits  = 30
 	requestsMask = 1<<requestBits - 1
-	ownFlag      = 1 << 15
+	callerFlag   = 1 << 15
 )
 
 // rateOf returns the rate of a quota. It limits the values to the bounds of package decide, and
@@ -49,13 +49,13 @@ func rateByID(id uint64, variant uint16) (rate, bool) {
 		calendar: decide.Calendar(variant >> 1 & 7),
 	}
 	named, rest := r.id()
-	return r, variant&ownFlag != 0 && named == id && rest == variant && r.requests > 0
+	return r, variant&callerFlag != 0 && named == id && rest == variant && r.requests > 0
 }
 
 // id returns the identity of the rate's meter.
 func (r rate) id() (id uint64, variant uint16) {
 	return uint64(r.requests) | r.millis<<requestBits,
-		ownFlag | uint16(r.calendar)<<1 | uint16(r.millis>>(64-requestBits))&1
+		callerFlag | uint16(r.calendar)<<1 | uint16(r.millis>>(64-requestBits))&1
 }
 
 // RateNamed returns the quota of a limit that a caller sent, by the identity of its meter. It returns false

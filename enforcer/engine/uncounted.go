@@ -3,7 +3,6 @@ package engine
 import (
 	"sync/atomic"
 
-	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -37,31 +36,16 @@ func (e *Engine) uncountedOf(s *policy.Snapshot) []*uncounted {
 	return all
 }
 
-// countUncounted looks for costs of 0, and for later costs that are denied.
-func (e *Engine) countUncounted(rules *ruleset, s *scratch, admitted bool) {
-	charges, exact := int32(0), int32(0) // of the matches before
-	for i := range s.matched {
-		m, denied := &s.matched[i], false
-		switch r := s.results[i]; {
-		case r.kind == charged && r.index == charges:
-			denied = !s.charges[charges].Admitted
-			charges++
-		case r.kind == chargedExactly && r.index == exact:
-			denied = s.exact[exact].Outcome != lease.Admitted
-			exact++
-		default:
-			continue // without a counter, or with that of an earlier match
-		}
-		if m.Meter == match.OwnMeter || rules.uncounted[m.Meter] == nil {
-			continue
-		}
-		u := rules.uncounted[m.Meter]
-		switch {
-		case m.Cost == 0 && !u.asked.Load():
-			u.asked.Store(true)
-			e.asked.Store(true)
-		case m.Cost > 0 && (denied || !admitted && !m.Quota.Shadow) && u.asked.Load():
-			u.tokens.Add(uint64(m.Cost))
-		}
+// countUncounted looks for a cost of 0, and for later costs that are denied. Admits is the decision of
+// the limit, and admitted that of the whole request.
+func (rules *ruleset) countUncounted(m *match.Charge, admits, admitted bool) {
+	if m.Meter == match.OwnMeter || rules.uncounted[m.Meter] == nil {
+		return
+	}
+	switch u := rules.uncounted[m.Meter]; {
+	case m.Cost == 0 && !u.asked.Load():
+		u.asked.Store(true)
+	case m.Cost > 0 && (!admits || !admitted && !m.Quota.Shadow) && u.asked.Load():
+		u.tokens.Add(uint64(m.Cost))
 	}
 }

@@ -36,15 +36,15 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	ref, ok := e.store.Ref(id.Limit, id.Variant)
-	if r, own := rateByID(id.Limit, id.Variant); !ok && own {
-		ref, ok = e.addOwnLocked(now, r)
+	if r, sent := rateByID(id.Limit, id.Variant); !ok && sent {
+		ref, ok = e.addCallerMeterLocked(now, r)
 	}
 	if !ok || onlyLocal && !e.store.Local(ref) {
 		return
 	}
 	params, _ := e.store.Rule(ref)
 	if cost := tokens(params); cost != 0 {
-		e.chargeDone(now, ref, id, cost, account.Again)
+		e.adjustLocked(now, id, ref, cost, restored)
 	}
 }
 

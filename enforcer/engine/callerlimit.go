@@ -9,18 +9,18 @@ import (
 )
 
 const (
-	// maxOwn is the maximum number of different limits that callers have sent and the engine
+	// maxCallerMeters is the maximum number of different limits that callers have sent and the engine
 	// remembers. A new one above this is denied.
-	maxOwn = 4096
+	maxCallerMeters = 4096
 
-	// ownResetTime is the minimum time after which a full list is cleared.
-	ownResetTime = 2 * limit.Minute
+	// callerResetTime is the minimum time after which a full list is cleared.
+	callerResetTime = 2 * limit.Minute
 )
 
-// ownMeters has the meters of limits that callers sent in their requests. A meter is created at
+// callerMeters has the meters of limits that callers sent in their requests. A meter is created at
 // its first use. A full list is cleared. Meters that are still in use are then created again,
 // with the same counters.
-type ownMeters struct {
+type callerMeters struct {
 	meters    []account.Meter // guarded by Engine.mu
 	startedAt limit.Instant   // when the first meter was added; guarded by Engine.mu
 
@@ -28,14 +28,14 @@ type ownMeters struct {
 	refs map[rate]account.Ref
 }
 
-func (o *ownMeters) get(r rate) (account.Ref, bool) {
+func (o *callerMeters) get(r rate) (account.Ref, bool) {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
 	ref, ok := o.refs[r]
 	return ref, ok
 }
 
-func (o *ownMeters) set(r rate, ref account.Ref) {
+func (o *callerMeters) set(r rate, ref account.Ref) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.refs == nil {
@@ -44,30 +44,30 @@ func (o *ownMeters) set(r rate, ref account.Ref) {
 	o.refs[r] = ref
 }
 
-func (o *ownMeters) clear() {
+func (o *callerMeters) clear() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.refs = nil
 }
 
-// ownMeter returns the meter of a limit that a caller sent. It returns false if the limit admits
+// callerMeter returns the meter of a limit that a caller sent. It returns false if the limit admits
 // no request, or if there are too many different limits.
-func (e *Engine) ownMeter(now limit.Instant, q *request.Quota) (account.Ref, bool) {
+func (e *Engine) callerMeter(now limit.Instant, q *request.Quota) (account.Ref, bool) {
 	r, ok := rateOf(q)
 	if !ok {
 		return 0, false
 	}
-	if ref, ok := e.own.get(r); ok {
+	if ref, ok := e.callers.get(r); ok {
 		return ref, true
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.addOwnLocked(now, r)
+	return e.addCallerMeterLocked(now, r)
 }
 
-// addOwnLocked returns the meter of a rate, and creates it if necessary.
-func (e *Engine) addOwnLocked(now limit.Instant, r rate) (account.Ref, bool) {
-	o := &e.own
+// addCallerMeterLocked returns the meter of a rate, and creates it if necessary.
+func (e *Engine) addCallerMeterLocked(now limit.Instant, r rate) (account.Ref, bool) {
+	o := &e.callers
 	if ref, ok := o.get(r); ok {
 		return ref, true
 	}
@@ -75,8 +75,8 @@ func (e *Engine) addOwnLocked(now limit.Instant, r rate) (account.Ref, bool) {
 	if err != nil {
 		return 0, false
 	}
-	if len(o.meters) >= maxOwn {
-		if now.Sub(o.startedAt) < ownResetTime {
+	if len(o.meters) >= maxCallerMeters {
+		if now.Sub(o.startedAt) < callerResetTime {
 			return 0, false
 		}
 		o.meters = nil
@@ -97,6 +97,6 @@ func (e *Engine) addOwnLocked(now limit.Instant, r rate) (account.Ref, bool) {
 // setMetersLocked gives the store the meters of the policies and those of callers. It returns the
 // Refs of the former.
 func (e *Engine) setMetersLocked(now limit.Instant, policies []account.Meter) []account.Ref {
-	all := append(policies[:len(policies):len(policies)], e.own.meters...)
+	all := append(policies[:len(policies):len(policies)], e.callers.meters...)
 	return e.store.SetMeters(now, all)[:len(policies)]
 }

@@ -2,20 +2,60 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
+// fairBackend wraps the store for rates with algorithm FairShare: their buckets count prices, not tokens.
+type fairBackend struct {
+	storeBackend
+	engine *Engine
+}
+
+func (b fairBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
+	if s.rules.capacities == nil {
+		return b.storeBackend.take(now, s, allowed, w)
+	}
+	s.prepareCharges(allowed)
+	s.setPrices()
+	admits := b.charge(now, s)
+	b.countPrices(now, s, admits && allowed)
+	s.describePrices()
+	return outcomeOf(admits)
+}
+
+func (b fairBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
+	s.prepareCharges(allowed)
+	s.setPrices()
+	admits := b.ask(now, s)
+	s.describePrices()
+	return admits
+}
+
+// adjust implements backend. Stored counts are prices already.
+func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
+	capacity := b.engine.rules.Load().capacities[c.Limit]
+	if capacity == nil || why != settled {
+		b.storeBackend.adjust(now, c, tokens, why)
+		return
+	}
+	charge := []account.Charge{{Key: c.Key, Meter: c.ref, Cost: tokens, Work: account.Done}}
+	charge[0].SetPrice(capacity.Price(c.Variant, tokens))
+	b.store.Charge(now, charge)
+	capacity.Count(fair.Decision{Client: c.Key, Variant: c.Variant, Tokens: tokens, Left: charge[0].Reading.Remaining})
+}
+
 // pricedCharge is a charge to the bucket of a client that shares a rate, see package fair.
 type pricedCharge struct {
 	charge   *account.Charge
+	result   *result
 	capacity *fair.Capacity
 	variant  uint16
 	always   bool // the bucket takes the price even if the request is denied
-	lost     bool // the request has lost its lot, see fair.Capacity.Wins
+	lost     bool // the request has lost the random draw, see fair.Capacity.Wins
 }
 
 // setCapacitiesLocked passes the limits with algorithm FairShare to their protocols. It returns those
@@ -50,20 +90,16 @@ func (rules *ruleset) prices(yield func(account.Ref, float64) bool) {
 }
 
 // setPrices replaces the costs of clients that share a rate by their prices.
-func (s *scratch) setPrices(rules *ruleset) {
+func (s *scratch) setPrices() {
 	s.priced = s.priced[:0]
-	next := int32(0)
-	for i, r := range s.results {
-		if r.kind != charged || r.index != next {
-			continue // without a charge, or with that of an earlier match
-		}
-		next++
+	rules := s.rules
+	for i, r := range s.counters {
 		m := &s.matched[i]
-		if m.Meter == match.OwnMeter || rules.snapshot.Meters[m.Meter].Fair == nil {
+		if r.kind != inStore || m.Meter == match.OwnMeter || rules.snapshot.Meters[m.Meter].Fair == nil {
 			continue
 		}
 		meter, c := &rules.snapshot.Meters[m.Meter], &s.charges[r.index]
-		p := pricedCharge{charge: c, capacity: rules.capacities[m.Limit], variant: meter.Variant, always: meter.Params.ChargesAlways() && !s.reserves()}
+		p := pricedCharge{charge: c, result: r, capacity: rules.capacities[m.Limit], variant: meter.Variant, always: meter.Params.ChargesAlways() && !s.reserves()}
 		price := p.capacity.Price(p.variant, c.Cost)
 		switch {
 		case p.always:
@@ -80,8 +116,8 @@ func (s *scratch) setPrices(rules *ruleset) {
 	}
 }
 
-// countPrices reports the decisions to their capacities, and charges the lots that were lost.
-func (e *Engine) countPrices(now limit.Instant, s *scratch, admitted bool) {
+// countPrices reports the decisions to their capacities, and charges requests that lost the random draw.
+func (b fairBackend) countPrices(now limit.Instant, s *scratch, admitted bool) {
 	for _, p := range s.priced {
 		c := p.charge
 		d := fair.Decision{Client: c.Key, Variant: p.variant, Left: c.Reading.Remaining, Denied: !c.Admitted}
@@ -90,10 +126,10 @@ func (e *Engine) countPrices(now limit.Instant, s *scratch, admitted bool) {
 		}
 		p.capacity.Count(d)
 		if p.lost {
-			lot := []account.Charge{{Key: c.Key, Meter: c.Meter, Work: account.ToDo}}
+			lot := []account.Charge{{Key: c.Key, Meter: c.Meter, Work: account.Reserved}}
 			lot[0].SetPrice(fair.BucketSize)
-			e.store.Charge(now, lot)
-			c.Reading = lot[0].Reading
+			b.store.Charge(now, lot)
+			p.result.reading = lot[0].Reading
 		}
 	}
 }
@@ -101,18 +137,10 @@ func (e *Engine) countPrices(now limit.Instant, s *scratch, admitted bool) {
 // describePrices converts the readings of the buckets to tokens.
 func (s *scratch) describePrices() {
 	for _, p := range s.priced {
-		r := &p.charge.Reading
+		r := &p.result.reading
 		r.Remaining = p.capacity.Tokens(p.variant, r.Remaining)
 		if p.lost {
 			r.RetryAfter = max(limit.Millisecond, r.ResetAfter)
 		}
 	}
-}
-
-// correctPrice charges the difference between the real cost of a hold and the reserved one.
-func (e *Engine) correctPrice(now limit.Instant, capacity *fair.Capacity, ref account.Ref, id estimate.ID, tokens limit.Amount) {
-	c := []account.Charge{{Key: id.Key, Meter: ref, Cost: tokens, Work: account.Done}}
-	c[0].SetPrice(capacity.Price(id.Variant, tokens))
-	e.store.Charge(now, c)
-	capacity.Count(fair.Decision{Client: id.Key, Variant: id.Variant, Tokens: tokens, Left: c[0].Reading.Remaining})
 }

@@ -1,0 +1,127 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// exactBackend decides limits with sharing Exact, see package lease.
+type exactBackend struct{ *Engine }
+
+// exactCharge is the charge of a counter with exact sharing.
+type exactCharge struct {
+	lease.Charge
+	match  int // in scratch.matched
+	shadow bool
+	exempt bool // its cost was 0, because another limit denies
+}
+
+// incurred reports whether the cost is already incurred. It counts in any case, and cannot be undone.
+func (x *exactCharge) incurred() bool { return x.Cost > 0 && !x.Reserve && x.Params.ChargesAlways() }
+
+// leaseCharge returns the charge of a counter.
+func leaseCharge(key limit.Key, meter *policy.Meter, cost limit.Amount) lease.Charge {
+	return lease.Charge{ID: idOf(key, meter), Params: &meter.Params, OnUnreachable: onUnreachable(meter.OnUnreachable), Cost: cost}
+}
+
+func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
+	switch u {
+	case policy.Deny:
+		return lease.Deny
+	case policy.Admit:
+		return lease.Admit
+	}
+	return lease.LocalShare
+}
+
+func (exactBackend) add(s *scratch, i int) int32 {
+	m := &s.matched[i]
+	x := exactCharge{Charge: leaseCharge(m.Key, &s.rules.snapshot.Meters[m.Meter], m.Cost), match: i, shadow: m.Quota.Shadow}
+	x.Reserve = s.reserves()
+	s.exact = append(s.exact, x)
+	return int32(len(s.exact) - 1)
+}
+
+func (b exactBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
+	admits, waits := allowed, false
+	for i := range s.exact {
+		x := &s.exact[i]
+		if x.incurred() {
+			continue
+		}
+		cost, waiter := x.Cost, w
+		if x.exempt = !admits && !x.shadow; x.exempt {
+			x.Cost, waiter = 0, nil
+		}
+		b.lease.Take(now, &x.Charge, waiter)
+		x.Cost = cost
+		waits = waits || x.Outcome == lease.Pending
+		admits = admits && (x.shadow || x.Outcome != lease.Denied)
+	}
+	if waits && admits {
+		b.refund(now, s, true)
+		return pending
+	}
+	for i := range s.exact {
+		x := &s.exact[i]
+		if x.incurred() {
+			b.lease.Take(now, &x.Charge, nil)
+			admits = admits && (x.shadow || x.Outcome == lease.Admitted)
+		}
+		x.write(s)
+	}
+	if !admits {
+		b.undo(now, s)
+	}
+	return outcomeOf(admits)
+}
+
+// write writes the result of the charge.
+func (x *exactCharge) write(s *scratch) {
+	r := &s.results[x.match]
+	r.admits, r.incurred, r.reading = x.Outcome == lease.Admitted, x.incurred(), x.Reading
+}
+
+func (b exactBackend) undo(now limit.Instant, s *scratch) { b.refund(now, s, false) }
+
+// refund refunds the admitted charges of the enforced limits, and with shadow also those of the others.
+func (b exactBackend) refund(now limit.Instant, s *scratch, shadow bool) {
+	for i := range s.exact {
+		if x := &s.exact[i]; x.Outcome == lease.Admitted && !x.exempt && !x.incurred() && (shadow || !x.shadow) {
+			b.lease.Undo(now, &x.Charge)
+		}
+	}
+}
+
+func (b exactBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
+	for i := range s.exact {
+		x := &s.exact[i]
+		if !allowed && !x.shadow && !x.incurred() { // take would exempt it too
+			x.Cost = 0
+		}
+		b.lease.Look(now, &x.Charge)
+		x.write(s)
+		allowed = allowed && (x.shadow || x.Outcome == lease.Admitted)
+	}
+	return allowed
+}
+
+func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
+	charge := leaseCharge(c.Key, c.meter, tokens)
+	charge.Done = true
+	if why == reset {
+		charge.Cost = -decide.MaxRequests // also repays an overdraft, and tokens that a lower limit has set aside
+	}
+	b.lease.Take(now, &charge, nil)
+	switch why {
+	case settled:
+		b.keepExact(c.ref, &charge)
+	case reset:
+		b.store.KeepOwn(c.Key, c.ref, 0, 0, true)
+	}
+}
+
+func (b exactBackend) owner(_ *ruleset, m *match.Charge) limit.NodeID { return b.lease.Owner(m.Key) }

@@ -1,0 +1,147 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// retryWhenFull is when a client should try again while all slots are in use. Only their callers
+// know when they return.
+const retryWhenFull = limit.Second
+
+// slotBackend decides limits on requests in flight, see package hold.
+type slotBackend struct{ *Engine }
+
+// slotCharge is what a request needs from a limit on requests in flight.
+type slotCharge struct {
+	ask    hold.Ask
+	match  int // in scratch.matched
+	shadow bool
+}
+
+// add implements backend. A request takes a slot only if it can return it: it reserves, or the limit
+// identifies it. Others only ask whether a slot is free.
+func (slotBackend) add(s *scratch, i int) int32 {
+	m := &s.matched[i]
+	a, tokens := countAsk(m.Key, &s.rules.snapshot.Meters[m.Meter]), limit.Amount(1)
+	switch {
+	case s.hold != hold.ID{}:
+		a.Op, a.Hold.Lo = hold.Take, s.hold.Lo
+	case m.Slot != 0 && m.Cost > 0:
+		a.Op, a.Hold.Lo = hold.Take, a.Hold.Lo^m.Slot
+	case m.Slot != 0 && m.Cost < 0:
+		a.Op, a.Hold.Lo, tokens = hold.Settle, a.Hold.Lo^m.Slot, 0
+	}
+	a.Number, s.results[i].tokens = askNumber(a.Op, a.Hold), tokens
+	s.slots = append(s.slots, slotCharge{ask: a, match: i, shadow: m.Quota.Shadow})
+	return int32(len(s.slots) - 1)
+}
+
+// countAsk returns the Ask whether a client has a free slot. Clients that share a capacity have one
+// counter, so the second half of the ID tells them apart.
+func countAsk(client limit.Key, meter *policy.Meter) hold.Ask {
+	a := hold.Ask{
+		Op: hold.Count, Hold: hold.Slot(client, 0), Most: meter.Params.Burst(), Timeout: meter.Params.Per(),
+		Parts: []hold.Part{{Counter: idOf(client, meter)}},
+	}
+	if meter.Fair != nil {
+		a.Hold = hold.Slot(hold.Capacity(meter.Limit), client.Lo)
+	}
+	return a
+}
+
+// askNumber returns the number of an Ask. A repeated request has the same one, at each node.
+func askNumber(op hold.Op, id hold.ID) uint64 {
+	x := (id.Hi ^ id.Lo<<1 ^ uint64(op)<<56) * 0x9e3779b97f4a7c15
+	return (x ^ x>>32) | 2
+}
+
+// take implements backend. A pending request keeps the slots that it has: its next attempt repeats the same Asks.
+func (b slotBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
+	if len(s.slots) == 0 {
+		return admitted
+	}
+	if w == lease.Waiter(lease.GivesUp{}) {
+		w = nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	defer b.sendHoldsLocked()
+	b.protocols.start(now, hold.Version)
+	admits, waits := allowed, false
+	for i := range s.slots {
+		c, free := &s.slots[i], true
+		if allowed || c.shadow { // otherwise another limit denies, so this one is not asked
+			result := b.holds.Do(now, c.ask, w)
+			waits, free = waits || result == hold.Waiting, result == hold.Done || c.ask.Op == hold.Settle
+		}
+		c.write(s, free, b.holds.InUse(c.ask))
+		admits = admits && (free || c.shadow)
+	}
+	if waits {
+		return pending
+	}
+	if !admits {
+		b.undoLocked(now, s)
+	}
+	return outcomeOf(admits)
+}
+
+// write writes the result of the charge. Free is also true if the request has returned its slot.
+func (c *slotCharge) write(s *scratch, free bool, inUse limit.Amount) {
+	r := &s.results[c.match]
+	r.admits, r.reading = free, decide.Reading{Remaining: max(0, c.ask.Most-inUse)}
+	if !free {
+		r.reading = decide.Reading{RetryAfter: retryWhenFull}
+	}
+}
+
+func (b slotBackend) undo(now limit.Instant, s *scratch) {
+	if len(s.slots) == 0 {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.undoLocked(now, s)
+	b.sendHoldsLocked()
+}
+
+func (b slotBackend) undoLocked(now limit.Instant, s *scratch) {
+	for i := range s.slots {
+		if c := &s.slots[i]; c.ask.Op == hold.Take && !c.shadow {
+			b.holds.Drop(c.ask.Number)
+			b.holds.Do(now, hold.Ask{Op: hold.Settle, Hold: c.ask.Hold, Number: askNumber(hold.Settle, c.ask.Hold)}, nil)
+		}
+	}
+}
+
+func (b slotBackend) peek(_ limit.Instant, s *scratch, _ bool) bool {
+	if len(s.slots) == 0 {
+		return true
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	admits := true
+	for i := range s.slots {
+		c := &s.slots[i]
+		inUse := b.holds.InUse(c.ask)
+		c.write(s, inUse < c.ask.Most, inUse)
+		admits = admits && (inUse < c.ask.Most || c.shadow)
+	}
+	return admits
+}
+
+// adjust implements backend. Slots have no tokens, so only a reset has an effect. Engine.mu must be held.
+func (b slotBackend) adjust(now limit.Instant, c counter, _ limit.Amount, why cause) {
+	if why == reset {
+		b.holds.ReturnSlots(now, c.Key)
+	}
+}
+
+func (b slotBackend) owner(rules *ruleset, m *match.Charge) limit.NodeID {
+	return b.lease.Owner(limit.Key(countAsk(m.Key, &rules.snapshot.Meters[m.Meter]).Hold))
+}

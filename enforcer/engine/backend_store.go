@@ -1,0 +1,128 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// storeBackend decides by the counters in the store: sharing Gossip and Local, and limits that callers send.
+// It is the last backend, because the store charges all its counters or none. The store counts their usage.
+type storeBackend struct{ store *account.Store }
+
+func (storeBackend) add(s *scratch, i int) int32 {
+	s.addCharge(&s.matched[i], s.results[i].ref)
+	return int32(len(s.charges) - 1)
+}
+
+func (b storeBackend) take(now limit.Instant, s *scratch, allowed bool, _ lease.Waiter) outcome {
+	s.prepareCharges(allowed)
+	return outcomeOf(b.charge(now, s))
+}
+
+// charge charges the prepared charges.
+func (b storeBackend) charge(now limit.Instant, s *scratch) bool {
+	admits := len(s.charges) == 0 || b.store.Charge(now, s.charges)
+	s.readCharges()
+	return admits
+}
+
+func (storeBackend) undo(limit.Instant, *scratch) {}
+
+func (b storeBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
+	s.prepareCharges(allowed)
+	return b.ask(now, s)
+}
+
+// ask is charge without an effect.
+func (b storeBackend) ask(now limit.Instant, s *scratch) bool {
+	admits := b.store.Ask(now, s.charges)
+	s.readCharges()
+	return admits
+}
+
+func (b storeBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
+	switch why {
+	case settled:
+		b.store.Charge(now, []account.Charge{{Key: c.Key, Meter: c.ref, Cost: tokens, Work: account.Done}})
+	case restored:
+		b.store.Charge(now, []account.Charge{{Key: c.Key, Meter: c.ref, Cost: tokens, Work: account.Again}})
+	case reset:
+		b.store.Fill(now, c.Key, c.ref)
+	}
+}
+
+func (storeBackend) owner(*ruleset, *match.Charge) limit.NodeID { return "" }
+
+// addCharge appends the charge of a match. It leaves the results of an earlier request in the other
+// fields: the store overwrites them.
+func (s *scratch) addCharge(m *match.Charge, ref account.Ref) {
+	if len(s.charges) == cap(s.charges) {
+		s.charges = append(s.charges, account.Charge{})
+	} else {
+		s.charges = s.charges[:len(s.charges)+1]
+	}
+	c := &s.charges[len(s.charges)-1]
+	c.Key, c.Meter, c.Shadow, c.Work, c.Group = m.Key, ref, m.Quota.Shadow, s.work, s.numberOf(m.Group)
+	c.SetCost(m.Cost)
+}
+
+// prepareCharges adapts the charges to the decisions of the other backends. If one has denied, enforced
+// limits get a cost of 0, except those with charge: Always for a cost that is already incurred.
+func (s *scratch) prepareCharges(allowed bool) {
+	for i, r := range s.counters {
+		if allowed || r.kind != inStore {
+			continue
+		}
+		if m := &s.matched[i]; !m.Quota.Shadow && (m.Meter == match.OwnMeter || s.reserves() || !s.rules.meters[m.Meter].Params.ChargesAlways()) {
+			s.charges[r.index].Cost = 0
+		}
+	}
+	if len(s.charges) < len(s.matched) {
+		s.countCallsOnce()
+	}
+}
+
+// readCharges copies the decisions of the store to the results.
+func (s *scratch) readCharges() {
+	for _, r := range s.counters {
+		if r.kind == inStore {
+			c := &s.charges[r.index]
+			r.admits, r.reading = c.Admitted, c.Reading
+		}
+	}
+}
+
+// decideInStore is the fast path of decide, for a request whose matches are all different counters in the
+// store. For other requests it does nothing, and returns false.
+func (e *Engine) decideInStore(now limit.Instant, s *scratch, ans *request.Answer) (decided bool) {
+	rules := s.rules
+	s.charges, s.groups, s.firsts.indexed = s.charges[:0], s.groups[:0], 0
+	for i := range s.matched {
+		m, ref, plain := &s.matched[i], account.Ref(0), false
+		switch {
+		case m.Deny || m.Unlimited || m.Descriptor > 0 && s.firsts.of(s.matched, i) < i:
+		case m.Meter == match.OwnMeter:
+			ref, plain = e.callerMeter(now, &m.Own.Quota)
+		default:
+			ref, plain = rules.refs[m.Meter], rules.plain[m.Meter] && m.Cost != 0
+		}
+		if !plain {
+			return false
+		}
+		s.addCharge(m, ref)
+	}
+	allowed := e.store.Charge(now, s.charges)
+	applied := s.applied(ans)
+	for i := range applied {
+		c, m := &s.charges[i], &s.matched[i]
+		setVerdict(&applied[i], m.Quota, &c.Reading, c.Admitted)
+		if !allowed || !c.Admitted {
+			rules.countUncounted(m, c.Admitted, allowed)
+		}
+	}
+	s.summarize(allowed, ans)
+	return true
+}

@@ -1,0 +1,162 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// Decide decides a request, charges its limits, and fills in ans. It does not allocate memory if
+// ans was used before for as many limits and descriptors. If another node must decide first, Decide
+// sends it a question, and denies the request.
+func (e *Engine) Decide(now limit.Instant, req *request.Request, ans *request.Answer) {
+	e.DecideOrWait(now, req, ans, nil)
+}
+
+// DecideOrWait is like Decide, but returns true if another node must decide first. Then nothing
+// is decided or charged. The engine wakes w when the caller should try again.
+func (e *Engine) DecideOrWait(now limit.Instant, req *request.Request, ans *request.Answer, w lease.Waiter) (waits bool) {
+	ans.Reset(len(req.Descriptors))
+	s, kept := ans.Work.(*scratch)
+	if !kept {
+		s, kept = e.scratchFor(ans)
+	}
+	if e.match(req, ans, s) && !e.decideInStore(now, s, ans) {
+		waits = e.decide(now, s, ans, w)
+	}
+	if !kept {
+		e.scratches.Put(s)
+	}
+	return waits
+}
+
+// match finds the limits of a request, and reports whether there are any.
+func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bool {
+	domain := s.domainOf(e.rules.Load(), req.Domain)
+	if domain == nil {
+		return false
+	}
+	ans.KnownDomain = true
+	failed := 0
+	s.matched, failed = s.matcher.Match(domain, s.rules.seed, req, s.matched[:0])
+	if failed > 0 {
+		e.failed.Add(uint64(failed))
+	}
+	if req.UnknownCost {
+		e.costs.expect(s.rules, s.matched)
+	}
+	return len(s.matched) > 0
+}
+
+// decide asks the backends, and fills in ans. If an enforced limit denies, no enforced limit is charged.
+// Shadow limits are charged in any case, and so are limits with charge: Always. If another node must
+// decide first, decide returns waits.
+func (e *Engine) decide(now limit.Instant, s *scratch, ans *request.Answer, w lease.Waiter) (waits bool) {
+	allowed := e.gather(now, s)
+	for k, b := range e.backends {
+		switch outcome := b.take(now, s, allowed, w); {
+		case outcome == pending:
+			return true
+		case outcome == denied && allowed:
+			allowed = false
+			for _, earlier := range slices.Backward(e.backends[:k]) {
+				earlier.undo(now, s)
+			}
+		}
+	}
+	e.countUsage(s, allowed)
+	s.answer(allowed, ans)
+	return false
+}
+
+// Try fills in ans as Decide does, but charges and counts nothing. For each of ans.Applied, it
+// returns the owner of the counter as in Keeping.By.
+func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answer) (owners []limit.NodeID) {
+	ans.Reset(len(req.Descriptors))
+	s := newScratch()
+	domain := s.domainOf(e.rules.Load(), req.Domain)
+	if domain == nil {
+		return nil
+	}
+	ans.KnownDomain = true
+	if s.matched, _ = s.matcher.Match(domain, s.rules.seed, req, s.matched); len(s.matched) > 0 {
+		s.answer(e.peek(now, s), ans)
+	}
+	for i := range s.matched {
+		owners = append(owners, e.owner(s.rules, &s.matched[i]))
+	}
+	return owners
+}
+
+// peek writes the results of the matches without charging, and reports whether the request would be admitted.
+func (e *Engine) peek(now limit.Instant, s *scratch) bool {
+	allowed := e.gather(now, s)
+	for _, b := range e.backends {
+		allowed = b.peek(now, s, allowed) && allowed
+	}
+	return allowed
+}
+
+// gather gives each match to its backend. It returns false if an enforced limit denies the client without
+// a counter.
+func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
+	s.charges, s.exact, s.slots, s.results, s.groups = s.charges[:0], s.exact[:0], s.slots[:0], s.results[:0], s.groups[:0]
+	s.firsts.indexed = 0
+	for i := range s.matched {
+		m, r := &s.matched[i], result{first: int32(i)}
+		if m.Descriptor > 0 {
+			r.first = int32(s.firsts.of(s.matched, i))
+		}
+		if int(r.first) < i {
+			s.join(int(r.first), m)
+		} else {
+			r.ref, r.kind = e.meter(now, s.rules, m)
+		}
+		s.results = append(s.results, r)
+	}
+	allowed = true
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		r.tokens = m.Cost
+		switch r.kind {
+		case banned:
+			r.reading.RetryAfter, allowed = limit.Forever, allowed && m.Quota.Shadow
+		case unlimited:
+			r.reading.Remaining, r.admits = limit.MaxAmount, true
+		default:
+			r.index = e.backends[r.kind].add(s, i)
+		}
+	}
+	return allowed
+}
+
+// meter returns how a match is decided, and the meter that counts its usage.
+func (e *Engine) meter(now limit.Instant, rules *ruleset, m *match.Charge) (account.Ref, kind) {
+	switch {
+	case m.Deny:
+		return e.limitRef(m), banned
+	case m.Unlimited:
+		return e.limitRef(m), unlimited
+	case m.Meter != match.OwnMeter:
+		return rules.refs[m.Meter], rules.kinds[m.Meter]
+	}
+	if ref, ok := e.callerMeter(now, &m.Own.Quota); ok {
+		return ref, inStore
+	}
+	return noRef, banned
+}
+
+// noRef is the meter of a match whose usage is not counted.
+const noRef = ^account.Ref(0)
+
+// limitRef returns the meter of the limit to which an override without a rate belongs.
+func (e *Engine) limitRef(m *match.Charge) account.Ref {
+	if ref, ok := e.store.Ref(m.Limit, 0); ok && m.Own == nil {
+		return ref
+	}
+	return noRef
+}

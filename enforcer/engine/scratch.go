@@ -1,0 +1,102 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// scratch is the working memory of one Decide. It is kept in Answer.Work, so a caller that uses
+// an Answer again finds it without a lock. Its slices begin in room, so that two callers do not
+// write to the same cache line.
+type scratch struct {
+	// The policies of the request, and its domain. The next request probably has the same ones.
+	rules  *ruleset
+	domain *policy.Domain
+
+	matcher match.Matcher
+	matched []match.Charge
+	charges []account.Charge
+
+	// exact has the charges of counters with exact sharing.
+	exact []exactCharge
+
+	// results has one entry for each of matched.
+	results []result
+
+	firsts firsts
+
+	// groups lists those that the request matched, see numberOf.
+	groups []int32
+
+	room struct {
+		_       [64]byte
+		matched [typicalLimits]match.Charge
+		charges [typicalLimits]account.Charge
+		groups  [typicalLimits]int32
+		results [typicalLimits]result
+		_       [64]byte
+	}
+
+	// slots has the charges of limits on requests in flight.
+	slots []slotCharge
+
+	// priced has the charges of clients that share a rate.
+	priced []pricedCharge
+
+	// work is account.Reserved if the request reserves tokens. Hold is the new hold of Engine.Reserve.
+	work account.Work
+	hold hold.ID
+}
+
+// typicalLimits is the number of limits for which Decide does not allocate memory.
+const typicalLimits = 8
+
+func newScratch() *scratch {
+	s := &scratch{}
+	s.matched, s.charges, s.results = s.room.matched[:0], s.room.charges[:0], s.room.results[:0]
+	s.groups = s.room.groups[:0]
+	return s
+}
+
+// usedOnce is the Work of an Answer that has been used for one request.
+type usedOnce struct{}
+
+// scratchFor returns the scratch for an Answer without one. At the first use of the Answer, it is
+// a pooled one. At the second use, the Answer keeps its own.
+func (e *Engine) scratchFor(ans *request.Answer) (s *scratch, kept bool) {
+	if ans.Work != nil {
+		s = newScratch()
+		ans.Work = s
+		return s, true
+	}
+	ans.Work = usedOnce{}
+	return e.scratches.Get().(*scratch), false
+}
+
+// domainOf selects the policies of a request. It returns the limits of a domain, or nil if no policy has
+// this domain.
+func (s *scratch) domainOf(rules *ruleset, name string) *policy.Domain {
+	if s.rules == rules && s.domain != nil && s.domain.Name == name {
+		return s.domain
+	}
+	if rules.snapshot == nil {
+		return nil
+	}
+	s.rules, s.domain = rules, rules.snapshot.Domain(name)
+	return s.domain
+}
+
+// reserves reports whether the request reserves tokens.
+func (s *scratch) reserves() bool { return s.work == account.Reserved }
+
+// counters yields the position and the result of the first match of each counter.
+func (s *scratch) counters(yield func(int, *result) bool) {
+	for i := range s.results {
+		if r := &s.results[i]; int(r.first) == i && !yield(i, r) {
+			return
+		}
+	}
+}
