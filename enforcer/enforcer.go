@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
@@ -18,11 +19,14 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
 	"github.com/sluice-dev/sluice/enforcer/internal/clock"
 	"github.com/sluice-dev/sluice/enforcer/internal/console"
-	"github.com/sluice-dev/sluice/enforcer/internal/gate"
 	"github.com/sluice-dev/sluice/enforcer/internal/guest"
+	"github.com/sluice-dev/sluice/enforcer/internal/journal"
 	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/limitsgrpc"
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/observe"
 	"github.com/sluice-dev/sluice/enforcer/internal/seal"
+	"github.com/sluice-dev/sluice/enforcer/internal/state"
 	"github.com/sluice-dev/sluice/enforcer/internal/transport"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -31,32 +35,40 @@ import (
 
 // Enforcer is one enforcer. Create it with New. One process can run several.
 type Enforcer struct {
-	opts      Options
-	clock     *clock.Clock
-	engine    *engine.Engine
-	runner    *call.Runner
-	transport *transport.Transport
-	keys      *seal.File            // nil: messages between enforcers are not encrypted
-	tls       *certificate.Files    // nil: the other ports use plain text
-	apiServer *apiserver.Connection // nil: standalone mode
-	policies  *policies
-	dropIn    *dropIn  // nil: the limits are policies
-	storage   *storage // nil: the counts are not stored
-	peers     *peers
-	guest     *guest.Guest             // nil: the policies do not come from other enforcers
-	host      *guest.Host              // nil: the enforcer has no peers
-	enforcers atomic.Pointer[[]string] // names of the other enforcers that answer
+	opts    Options
+	mode    mode
+	clock   *clock.Clock
+	engine  *engine.Engine
+	runner  *call.Runner
+	storage *storage // nil: the counts are not stored
 
-	membership *membership.Membership // nil: the enforcer has no peers
+	// The sources of limits.
+	limitsLoader limitsLoader
+	cache        *journal.Journal      // nil: policies and peers are not cached
+	apiServer    *apiserver.Connection // nil: standalone mode
+	guest        *guest.Guest          // nil: the policies do not come from other enforcers
 
+	// The pool.
+	transport   *transport.Transport
+	keys        *seal.File // nil: messages between enforcers are not encrypted
+	peers       lifecycle.Peers
+	membership  *membership.Membership   // nil: the enforcer has no peers
+	host        *guest.Host              // nil: the enforcer has no peers
+	hostsGuests bool                     // it has policies that guests can use
+	enforcers   atomic.Pointer[[]string] // names of the other enforcers that answer
+
+	// The servers, and what they show to operators.
+	listeners listeners
+	tls       *certificate.Files // nil: the servers use plain text
 	rls       *rls.Server
-	limits    *limitsService
+	limits    *limitsgrpc.Service
 	grpc      *grpc.Server
 	http      *http.Server
 	admin     *http.Server
+	registry  *prometheus.Registry
+	observer  *observe.Observer
+	reporter  *state.Reporter
 	console   *console.Console
-	listeners listeners
-	newInline func() *Inline
 
 	started  limit.Instant
 	opened   atomic.Bool // the front ends answer calls, see open
@@ -65,6 +77,21 @@ type Enforcer struct {
 	incomplete atomic.Bool // the front ends opened without the counts of some peers
 
 	notice func() <-chan time.Time // fires after lifecycle.NoticeTime; tests replace it
+}
+
+// mode is what differs between an enforcer of policies and one that takes the place of
+// envoyproxy/ratelimit. New calls the methods in this order.
+type mode interface {
+	configure(*engine.Options)
+	openKeys() (*seal.File, error)     // nil without gossip keys
+	openSources(context.Context) error // sets limitsLoader, and the source of peers
+	newServers() error                 // sets the servers of all ports except gossip
+}
+
+// limitsLoader puts limits in force.
+type limitsLoader interface {
+	Run(context.Context) // follows their source until the context ends
+	Rejected() string    // returns why the newest limits are not in force, or ""
 }
 
 type listeners struct{ rls, http, admin net.Listener }
@@ -79,7 +106,11 @@ func New(ctx context.Context, o Options) (*Enforcer, error) {
 		return nil, err
 	}
 	e := &Enforcer{opts: o, storage: openStorage(&o), notice: func() <-chan time.Time { return time.After(lifecycle.NoticeTime) }}
-	e.clock = e.storage.newClock()
+	e.mode = policyMode{e}
+	if o.Ratelimit.on() {
+		e.mode = &dropInMode{Enforcer: e}
+	}
+	e.clock, e.peers.Log = e.storage.newClock(), o.Log
 	e.started, e.runner = e.clock.Now(), call.NewRunner(e.clock.Now)
 	if err := e.prepare(ctx); err != nil {
 		return nil, errors.Join(err, e.Close())
@@ -93,7 +124,7 @@ func (e *Enforcer) prepare(ctx context.Context) (err error) {
 	if err = e.newEngine(); err != nil {
 		return err
 	}
-	if e.keys, err = newKeys(o); err != nil {
+	if e.keys, err = e.mode.openKeys(); err != nil {
 		return err
 	}
 	if o.TLSCertFile != "" {
@@ -102,19 +133,14 @@ func (e *Enforcer) prepare(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if o.Ratelimit.on() {
-		if e.dropIn, err = e.newDropIn(); err != nil {
-			return err
-		}
-	}
-	if e.policies, e.peers, err = newInputs(ctx, e); err != nil {
+	if err = e.mode.openSources(ctx); err != nil {
 		return err
 	}
-	e.storage.attach(e.engine, e.peers.source != nil)
+	e.storage.attach(e.engine, e.peers.Source != nil)
 	if err = e.listen(ctx); err != nil {
 		return err
 	}
-	return e.serve()
+	return e.newServers()
 }
 
 func (e *Enforcer) newEngine() (err error) {
@@ -123,19 +149,17 @@ func (e *Enforcer) newEngine() (err error) {
 		return fmt.Errorf("no randomness for the hash seed: %w", err)
 	}
 	o := engine.Options{
-		Node: limit.NodeID(e.opts.Node), MaxKeys: e.opts.MaxKeys, Seed: seed, Born: e.started, Tallies: e.opts.Ratelimit.on(),
+		Node: limit.NodeID(e.opts.Node), MaxKeys: e.opts.MaxKeys, Seed: seed, Born: e.started,
 		Wake: func() { e.transport.RequestTick() }, Hurry: func() { e.transport.RequestFlush() },
 	}
+	e.mode.configure(&o)
 	e.storage.configure(&o)
 	e.engine, err = engine.New(o)
 	return err
 }
 
-// newKeys reads the gossip keys. It returns nil if the enforcer has none.
-func newKeys(o *Options) (*seal.File, error) {
-	if o.GossipKeyFile == "" && o.Ratelimit.on() && o.TLSPrivateKeyFile != "" {
-		return seal.OpenDerived(o.TLSPrivateKeyFile, o.Log)
-	}
+// openKeyFile reads the gossip keys. It returns nil if the enforcer has none.
+func openKeyFile(o *Options) (*seal.File, error) {
 	if o.GossipKeyFile == "" {
 		return nil, nil
 	}
@@ -165,13 +189,6 @@ func (e *Enforcer) listen(ctx context.Context) error {
 			return fmt.Errorf("--%s-listen %s: %w", l.flag, l.address, err)
 		}
 	}
-	// The gate limits the calls of proxies. Probes and operators always get an answer.
-	calls := gate.New()
-	for _, l := range []*net.Listener{&e.listeners.rls, &e.listeners.http} {
-		if hasProbes := e.dropIn != nil && l == &e.listeners.http; *l != nil && !hasProbes {
-			*l = calls.Listen(*l)
-		}
-	}
 	e.transport, err = transport.Listen(transport.Options{
 		Listen: e.opts.GossipListen, Node: e.engine, Now: e.clock.Now, Log: e.opts.Log, Keys: e.keys.Ring(),
 		Awaited: func() bool { return e.engine.Prompt(e.clock.Now()) },
@@ -180,20 +197,6 @@ func (e *Enforcer) listen(ctx context.Context) error {
 		return fmt.Errorf("--gossip-listen %s: %w", e.opts.GossipListen, err)
 	}
 	return e.join()
-}
-
-// join prepares the enforcer to join its pool.
-func (e *Enforcer) join() (err error) {
-	if e.peers.source == nil {
-		return nil
-	}
-	e.peers.views.Forward, e.host = e.setView, e.newHost()
-	e.membership, err = membership.New(e.transport.Membership(), membership.Options{
-		Name: e.opts.Node, Listen: e.transport.Addr(), Source: e.peers, Port: gossipPort, Changed: e.peers.views.Changed,
-		Message: e.receive,
-		Report:  func(err error) { e.opts.Log.Error("the pool has a problem that you must fix", "error", err) }, Log: e.opts.Log,
-	})
-	return err
 }
 
 // Addresses returns the addresses at which the enforcer listens, with the actual ports. That of a

@@ -38,7 +38,13 @@ type InlineCall struct {
 type Held struct{ holds []hold.ID }
 
 // Inline returns the front end for a proxy in this process.
-func (e *Enforcer) Inline() *Inline { return e.newInline() }
+func (e *Enforcer) Inline() *Inline {
+	p := &Inline{frontend: e.frontend("envoy"), clock: e.clock, opened: &e.opened}
+	if e.listeners.admin != nil {
+		p.observe = e.observer.Latency.Observer("envoy")
+	}
+	return p
+}
 
 // Ready reports whether the enforcer has its policies and the counts of its pool. Before that, do not
 // call Decide.

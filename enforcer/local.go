@@ -4,6 +4,7 @@ import (
 	"context"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/enforcer/internal/admission"
 )
 
 // Check decides a request of this process, as the gRPC service Limits does. It returns UNAVAILABLE
@@ -11,15 +12,15 @@ import (
 // in client.Options.
 func (e *Enforcer) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Decision, error) {
 	if !e.opened.Load() {
-		return nil, errStarting
+		return nil, admission.ErrStarting
 	}
-	return e.limits.checkOne(ctx, r), ctx.Err()
+	return e.limits.CheckOne(ctx, r), ctx.Err()
 }
 
 // Reserve decides a request, and keeps its charges until Settle.
 func (e *Enforcer) Reserve(ctx context.Context, r *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
 	if !e.opened.Load() {
-		return nil, errStarting
+		return nil, admission.ErrStarting
 	}
 	return e.limits.Reserve(ctx, r)
 }

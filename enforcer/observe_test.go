@@ -6,45 +6,36 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
-	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/enforcer/rls"
 )
 
 // The log, the metrics and the admin port show operators which requests arrived, and which
 // proxies need a correction.
 func TestOperatorsSeeRequestsAndProblems(t *testing.T) {
+	var log bytes.Buffer
 	e := unserved(t, `apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: web, namespace: shop}
 spec: {domain: storefront, limits: [{name: l, key: ["request.headers['x-api-key']"], rate: {requests: 2, per: 1h}}]}
-`)
-	var log bytes.Buffer
-	e.opts.Log = slog.New(slog.NewTextHandler(&log, nil))
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(admin.NewCollector(e.counts))
-	watch, err := newObserver(e, registry)
-	if err != nil {
-		t.Fatal(err)
-	}
-	front := &call.Frontend{Engine: e.engine, Runner: e.runner, Record: watch.recorder("http", nil)}
+`, slog.New(slog.NewTextHandler(&log, nil)))
+	log.Reset()
+	front := e.frontend("http")
 	ask := func(domain string) {
 		front.Decide(&request.Request{Domain: domain, Cost: 1, HTTP: &request.HTTP{Method: "GET", Path: "/", Headers: request.Values{"x-api-key": "alice"}}}, new(request.Answer))
 	}
 	for range 3 {
 		ask("storefront")
 		ask("storefornt")
-		watch.problem(httpcheck.NoPath, netip.MustParseAddr("10.0.0.7"))
+		e.observer.Problem(httpcheck.NoPath, netip.MustParseAddr("10.0.0.7"))
 	}
 
-	handler := e.newAdmin(registry, watch, inspector{e})
+	handler := e.admin.Handler
 	get := func(path string) string {
 		w := httptest.NewRecorder()
 		handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))
@@ -69,7 +60,7 @@ spec: {domain: storefront, limits: [{name: l, key: ["request.headers['x-api-key'
 			}
 		}
 	}
-	e.policies.setRejected("a.yaml: a mistake")
+	e.reporter.Rejected = func() string { return "a.yaml: a mistake" }
 	if text := get("/metrics"); !strings.Contains(text, "\nsluice_policies_last_reload_successful 0\n") {
 		t.Error("no metric shows that the newest policies were rejected")
 	}
@@ -78,10 +69,20 @@ spec: {domain: storefront, limits: [{name: l, key: ["request.headers['x-api-key'
 	}
 }
 
-func TestEachProblemOfAProxyHasACorrection(t *testing.T) {
-	for _, p := range []httpcheck.Problem{httpcheck.UntrustedProxy, httpcheck.NoPath, httpcheck.NoClient, httpcheck.HeadersDisagree, httpcheck.Problem(rls.UnreadableDescriptor)} {
-		if text := correction(p); !strings.Contains(text, ": ") {
-			t.Errorf("%s: %q does not say what to change", p, text)
-		}
+// unserved returns an enforcer that does not listen for calls.
+func unserved(t *testing.T, policies string, log *slog.Logger) *Enforcer {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "policies.yaml")
+	if err := os.WriteFile(path, []byte(policies), 0o600); err != nil {
+		t.Fatal(err)
 	}
+	e, err := New(t.Context(), Options{
+		Node: "a", Policies: path, MaxKeys: 1000, Log: log,
+		HTTPListen: Off, RLSListen: Off, AdminListen: Off, GossipListen: "127.0.0.1:0",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = e.Close() })
+	return e
 }

@@ -89,8 +89,8 @@ type Options struct {
 	// changes within seconds. Without them, these ports use plain text.
 	TLSCertFile, TLSPrivateKeyFile string
 
-	// TLSClientCAFiles are PEM files with certificates of authorities. The ports rls and http
-	// then accept only clients with a certificate of one of them. The port admin accepts all
+	// TLSClientCAFiles are PEM files with CA certificates. The ports rls and http
+	// then accept only clients with a certificate from one of these CAs. The port admin accepts all
 	// clients, because probes have no certificate. It needs TLSCertFile. By default, clients
 	// need no certificate.
 	TLSClientCAFiles []string

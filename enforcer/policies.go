@@ -3,141 +3,103 @@ package enforcer
 import (
 	"context"
 	"fmt"
-	"log/slog"
-	"sync"
 
-	"github.com/sluice-dev/sluice/config/crd"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+
+	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/clock"
+	"github.com/sluice-dev/sluice/enforcer/internal/apiserver"
+	"github.com/sluice-dev/sluice/enforcer/internal/gate"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspector"
 	"github.com/sluice-dev/sluice/enforcer/internal/journal"
+	"github.com/sluice-dev/sluice/enforcer/internal/loader"
+	"github.com/sluice-dev/sluice/enforcer/internal/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/source"
-	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// documents is a source of documents. Run calls update for each one until ctx ends.
-type documents interface {
-	Run(ctx context.Context, update func(source.Update))
+// policyMode makes an enforcer enforce RateLimitPolicies.
+type policyMode struct{ *Enforcer }
+
+func (m policyMode) configure(*engine.Options) {}
+
+func (m policyMode) openKeys() (*seal.File, error) { return openKeyFile(&m.opts) }
+
+// openSources also loads the first policies: in standalone mode from their files, otherwise from the
+// cache.
+func (m policyMode) openSources(ctx context.Context) (err error) {
+	o := &m.opts
+	if _, inKubernetes := cutKubernetes(o.Peers); o.Peers != "" && !inKubernetes {
+		if m.peers.Source, err = listedPeers(o.Peers, o.Log); err != nil {
+			return err
+		}
+	}
+	if o.Journal != "" {
+		m.cache = journal.Open(o.Journal, o.Log)
+	}
+	l := &loader.Loader{Engine: m.engine, Now: m.clock.Now, Cache: m.cache, Log: o.Log}
+	m.limitsLoader, m.hostsGuests = l, !o.PoliciesFromPeers
+	switch {
+	case o.PoliciesFromPeers:
+		l.FromSource(fromHost{m.Enforcer})
+		m.guest = m.newGuest()
+		return nil
+	case o.PoolNamespace == "":
+		return l.FromFiles(ctx, o.Policies, o.PoolName)
+	}
+	return m.watchAPIServer(l)
 }
 
-// policies loads documents into the engine. It keeps the last good document when a new one is
-// invalid.
-type policies struct {
-	source   documents
-	engine   *engine.Engine
-	clock    *clock.Clock
-	journal  *journal.Journal // nil: documents are not saved
-	log      *slog.Logger
-	compiler policy.Compiler
-	path     string // the files of standalone mode; "" in Kubernetes mode
-
-	mu       sync.Mutex
-	rejected string // why the newest document was rejected; "" if it is in force
-}
-
-// loadFiles loads the files of standalone mode. An invalid file is an error, because there are
-// no earlier policies to keep.
-func (p *policies) loadFiles(ctx context.Context, o *Options) error {
-	files, err := source.NewFiles(o.Policies, o.PoolName, crd.RateLimitPolicies, o.Log)
+// watchAPIServer makes the API server the source of the policies, and by default of the peers.
+func (m policyMode) watchAPIServer(l *loader.Loader) error {
+	o := &m.opts
+	m.apiServer = apiserver.New(o.Log)
+	client, err := newClient(o, m.apiServer)
 	if err != nil {
 		return err
 	}
-	document, err := files.Load(ctx)
-	if err != nil {
-		return fmt.Errorf("--policies %s:\n%w", o.Policies, err)
+	if service, ok := cutKubernetes(o.Peers); ok {
+		pool := v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceName: service}}
+		pool.Name = o.PoolName
+		m.peers.Source, m.peers.Cache = discovery.EndpointSlices(client, o.PoolNamespace, pool.Service()), m.cache
 	}
-	p.source, p.path = files, o.Policies
-	if err := p.apply(document); err != nil {
-		return err
-	}
-	p.announce(document)
+	l.FromSource(source.NewConfigMaps(client, o.PoolNamespace, o.PoolName, o.Log))
 	return nil
 }
 
-// announce logs the number of policies in force. In standalone mode it warns if that is zero,
-// because the enforcer then looks healthy and admits everything. In a cluster, a new pool may
-// have no policies.
-func (p *policies) announce(d *policy.Document) {
-	if len(d.Policies) == 0 && p.path != "" {
-		p.log.Warn("no policy is in force, so all requests are admitted: add a file with a RateLimitPolicy", "policies", p.path)
-		return
-	}
-	p.log.Info("policies are in force", "digest", d.Digest(), "policies", len(d.Policies))
-}
-
-// loadJournal loads the document of the last run, if there is one. If the journal is
-// unreadable, the enforcer waits for the API server.
-func (p *policies) loadJournal() {
-	encoded, err := p.journal.Load(journal.Document)
-	if err == nil && encoded == nil {
-		return
-	}
-	var document *policy.Document
-	if err == nil {
-		document, err = policy.Decode(encoded)
-	}
-	if err == nil {
-		err = p.apply(document)
-	}
-	if err != nil {
-		p.log.Error("the document in the journal is unusable; waiting for the API server", "error", err)
-		return
-	}
-	p.log.Info("started with the document in the journal", "digest", document.Digest())
-}
-
-// run follows the source until ctx ends.
-func (p *policies) run(ctx context.Context) {
-	p.source.Run(ctx, p.update)
-}
-
-// update loads the source's new document.
-func (p *policies) update(u source.Update) {
-	err := u.Err
-	if err == nil {
-		err = p.apply(u.Document)
-	}
-	if err != nil {
-		p.setRejected(err.Error())
-		p.log.Error("the new policies were rejected; the last good ones stay in force", "error", err)
-		return
-	}
-	p.setRejected("")
-	p.announce(u.Document)
-	p.save(u.Document)
-}
-
-// apply compiles a document and gives it to the engine.
-func (p *policies) apply(d *policy.Document) error {
-	snapshot, err := p.compiler.Compile(d)
-	if err != nil {
-		return err
-	}
-	p.engine.SetPolicy(p.clock.Now(), snapshot)
+func (m policyMode) newServers() error {
+	calls := gate.New()
+	m.newRLS(calls, nil)
+	limitsv1.RegisterLimitsServer(m.grpc, m.limits)
+	m.http = m.newHTTP(calls)
+	// The admin port requires no client certificate, because probes and the API server's proxy
+	// have none.
+	i := &inspector.Inspector{Node: m.opts.Node, Engine: m.engine, Now: m.clock.Now, Log: m.opts.Log}
+	m.admin = m.newHTTPServer(m.tls.Config(oneWay, "h2", "http/1.1"), m.newAdmin(i, m.storage.list(i)))
 	return nil
 }
 
-// save writes the document to the journal.
-func (p *policies) save(d *policy.Document) {
-	if p.journal == nil {
-		return
+// newClient returns a client for the API server, whose calls connection observes. It does not
+// call the server yet.
+func newClient(o *Options, connection *apiserver.Connection) (kubernetes.Interface, error) {
+	var config *rest.Config
+	var err error
+	if o.Kubeconfig != "" {
+		config, err = clientcmd.BuildConfigFromFlags("", o.Kubeconfig)
+		if err != nil {
+			return nil, fmt.Errorf("--kubeconfig %s: %w", o.Kubeconfig, err)
+		}
+	} else if config, err = rest.InClusterConfig(); err != nil {
+		return nil, fmt.Errorf("this enforcer is not in a pod (%w): name a file that says how to reach the API server, with --kubeconfig FILE", err)
 	}
-	encoded, err := policy.Encode(d)
+	config.UserAgent = "sluice-enforcer/" + o.Version
+	config.Wrap(connection.Wrap)
+	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		p.log.Error("the document could not be encoded for the journal", "error", err)
-		return
+		return nil, fmt.Errorf("--kubeconfig %s: %w", o.Kubeconfig, err)
 	}
-	p.journal.Save(journal.Document, encoded)
-}
-
-func (p *policies) setRejected(reason string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.rejected = reason
-}
-
-// lastRejection returns why the newest document was rejected, or "" if it is in force.
-func (p *policies) lastRejection() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.rejected
+	return client, nil
 }

@@ -2,10 +2,8 @@ package enforcer
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"time"
@@ -43,8 +41,8 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	}
 	start(func() error { return e.transport.Run(background) })
 	start(func() error { return e.meet(background) })
-	start(func() error { e.policies.run(background); return nil })
-	start(func() error { e.policies.journal.Run(background); return nil })
+	start(func() error { e.limitsLoader.Run(background); return nil })
+	start(func() error { e.cache.Run(background); return nil })
 	start(func() error { e.keys.Run(background); return nil })
 	start(func() error { e.storage.run(background, e.clock); return nil })
 	start(func() error { e.tls.Run(background); return nil })
@@ -203,23 +201,4 @@ func (e *Enforcer) ready() error {
 		return errors.New("this enforcer has no policy document yet")
 	}
 	return errors.New("waiting for the counts of the peers")
-}
-
-// notices returns a problem of an enforcer that is ready all the same, or "".
-func (e *Enforcer) notices() string {
-	if problem := e.apiServer.Problem(); problem != "" {
-		return "cannot watch the API server: " + problem
-	}
-	return ""
-}
-
-// newHTTPServer returns a server that limits how long and how much a client can send. With nil
-// for c it uses plain text. Errors of clients, such as an aborted handshake, are logged at
-// level debug.
-func (e *Enforcer) newHTTPServer(c *tls.Config, h http.Handler) *http.Server {
-	return &http.Server{
-		Handler: h, TLSConfig: c, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
-		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
-		ErrorLog: slog.NewLogLogger(e.opts.Log.Handler(), slog.LevelDebug),
-	}
 }

@@ -1,105 +1,105 @@
 package enforcer
 
 import (
+	"crypto/tls"
 	"errors"
+	"iter"
+	"log/slog"
 	"net/http"
 	"net/netip"
+	"time"
 
+	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"google.golang.org/grpc"
 
-	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/admission"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
+	"github.com/sluice-dev/sluice/enforcer/internal/gate"
+	"github.com/sluice-dev/sluice/enforcer/internal/limitsgrpc"
+	"github.com/sluice-dev/sluice/enforcer/internal/observe"
+	"github.com/sluice-dev/sluice/enforcer/internal/state"
 	"github.com/sluice-dev/sluice/enforcer/rls"
 )
 
 // These say whether a port with TLS asks clients for a certificate.
 const mutual, oneWay = true, false
 
-// instruments record the calls of all front ends.
-type instruments struct {
-	registry *prometheus.Registry
-	latency  *admin.Latency
-	refused  *admin.Refused
-	watch    *observer
-}
-
-func (e *Enforcer) newInstruments() (*instruments, error) {
-	registry := prometheus.NewRegistry()
-	latency, latencyErr := admin.NewLatency(registry)
-	refused, refusedErr := admin.NewRefused(registry)
-	watch, watchErr := newObserver(e, registry)
-	return &instruments{registry, latency, refused, watch}, errors.Join(
-		latencyErr, refusedErr, watchErr, registry.Register(admin.NewCollector(e.counts)),
-		registry.Register(collectors.NewGoCollector()),
-		registry.Register(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})),
+// newServers creates the servers of all ports except gossip.
+func (e *Enforcer) newServers() (err error) {
+	e.registry = prometheus.NewRegistry()
+	if e.observer, err = observe.New(e.engine, e.clock.Now, e.registry, e.opts.Log); err != nil {
+		return err
+	}
+	e.reporter = e.newReporter()
+	e.console = e.reporter.NewConsole()
+	e.limits = limitsgrpc.New(e.frontend("client"), e.observer.Latency.Observer("client"))
+	return errors.Join(
+		e.mode.newServers(), e.reporter.Register(e.registry),
+		e.registry.Register(collectors.NewGoCollector()),
+		e.registry.Register(collectors.NewProcessCollector(collectors.ProcessCollectorOpts{})),
 	)
 }
 
-// frontend returns the call path of a front end.
-func (e *Enforcer) frontend(i *instruments, name string) *call.Frontend {
-	return &call.Frontend{Engine: e.engine, Runner: e.runner, Record: i.watch.recorder(name, i.refused.Counter(name, admin.CallerGone))}
+func (e *Enforcer) newReporter() *state.Reporter {
+	r := &state.Reporter{
+		Node: e.opts.Node, Version: e.opts.Version, Revision: e.opts.Revision, Started: e.started, Now: e.clock.Now,
+		Engine: e.engine, Transport: e.transport, Observer: e.observer, Membership: e.membership, Host: e.host,
+		Keys: e.keys, TLS: e.tls, APIServer: e.apiServer, Cache: e.cache,
+		Ready: e.ready, Rejected: e.limitsLoader.Rejected, Incomplete: e.incomplete.Load,
+	}
+	if e.storage != nil {
+		r.Store = e.storage.store
+	}
+	return r
 }
 
-// serve creates the servers of all ports except gossip.
-func (e *Enforcer) serve() error {
-	i, err := e.newInstruments()
-	if err != nil {
-		return err
-	}
-	e.newInline = func() *Inline {
-		p := &Inline{frontend: e.frontend(i, "envoy"), clock: e.clock, opened: &e.opened}
-		if e.listeners.admin != nil {
-			p.observe = i.latency.Observer("envoy")
-		}
-		return p
-	}
-	e.limits = newLimitsService(e.frontend(i, "client"), i.latency.Observer("client"))
-	e.rls = e.newRLS(i)
-	e.grpc = e.rls.GRPC()
-	if d := e.dropIn; d != nil {
-		e.http = e.newHTTPServer(nil, d.handler(e.newAdmission(i.refused, "http").handler(e.rls)))
-		e.admin = e.newHTTPServer(nil, e.newAdmin(i.registry, i.watch, d))
-		return i.registry.Register(d.Service)
-	}
-	limitsv1.RegisterLimitsServer(e.grpc, e.limits)
-	e.http = e.newHTTP(i)
-	// The admin port requires no client certificate, because probes and the API server's proxy
-	// have none.
-	e.admin = e.newHTTPServer(e.tls.Config(oneWay, "h2", "http/1.1"), e.newAdmin(i.registry, i.watch, inspector{e}))
-	return nil
+// frontend returns the call path of a front end. Metrics have its name as a label.
+func (e *Enforcer) frontend(name string) *call.Frontend {
+	return &call.Frontend{Engine: e.engine, Runner: e.runner, Record: e.observer.Recorder(name)}
 }
 
-func (e *Enforcer) newRLS(i *instruments) *rls.Server {
-	front := e.frontend(i, "rls")
+func (e *Enforcer) admission(frontend string) *admission.Filter {
+	return admission.New(&e.opened, e.observer.Refused, frontend)
+}
+
+// newRLS creates the gRPC server behind a gate. A non-nil service answers Envoy in place of the policies.
+func (e *Enforcer) newRLS(calls *gate.Gate, service rlsv3.RateLimitServiceServer) {
 	o := rls.Options{
-		Decider: front, TLS: e.tls.Config(mutual, "h2"), OmitXRateLimit: e.opts.OmitXRateLimit, Observe: i.latency.Observer("rls"),
-		Report:        func(p rls.Problem, proxy netip.Addr) { i.watch.problem(httpcheck.Problem(p), proxy) },
-		ServerOptions: []grpc.ServerOption{grpc.InTapHandle(e.newAdmission(i.refused, "rls").tap)},
+		Decider: e.frontend("rls"), Service: service, TLS: e.tls.Config(mutual, "h2"), OmitXRateLimit: e.opts.OmitXRateLimit,
+		Observe:       e.observer.Latency.Observer("rls"),
+		Report:        func(p rls.Problem, proxy netip.Addr) { e.observer.Problem(httpcheck.Problem(p), proxy) },
+		ServerOptions: []grpc.ServerOption{grpc.InTapHandle(e.admission("rls").Tap)},
 	}
-	if e.opts.TLSPermissive && e.listeners.rls != nil {
-		e.listeners.rls, o.TLS = certificate.Either(e.listeners.rls, o.TLS), nil
+	if e.listeners.rls != nil {
+		e.listeners.rls = calls.Listen(e.listeners.rls)
+		if e.opts.TLSPermissive {
+			e.listeners.rls, o.TLS = certificate.Either(e.listeners.rls, o.TLS), nil
+		}
 	}
-	if e.dropIn != nil {
-		o.Service = e.dropIn.serve(front, o.Observe)
-	}
-	return rls.New(o)
+	e.rls = rls.New(o)
+	e.grpc = e.rls.GRPC()
 }
 
-func (e *Enforcer) newHTTP(i *instruments) *http.Server {
+// newHTTP returns the server of the HTTP port, behind a gate.
+func (e *Enforcer) newHTTP(calls *gate.Gate) *http.Server {
 	config := e.tls.Config(mutual, "h2", "http/1.1")
-	if e.opts.TLSPermissive && e.listeners.http != nil {
-		e.listeners.http, config = certificate.Either(e.listeners.http, e.tls.Config(mutual, "http/1.1")), nil
+	if e.listeners.http != nil {
+		e.listeners.http = calls.Listen(e.listeners.http)
+		if e.opts.TLSPermissive {
+			e.listeners.http, config = certificate.Either(e.listeners.http, e.tls.Config(mutual, "http/1.1")), nil
+		}
 	}
-	front := e.frontend(i, "http")
+	front := e.frontend("http")
 	checks := httpcheck.New(httpcheck.Options{
 		Decider: front, Holder: httpHolder{front}, Node: e.opts.Node,
 		TrustedProxies: e.opts.TrustedProxies, TrustedHops: e.opts.TrustedHops, Headers: httpcheck.Headers(e.opts.AuthHeaders),
-		Report: i.watch.problem, Observe: i.latency.Observer("http"),
+		Report: e.observer.Problem, Observe: e.observer.Latency.Observer("http"),
 	})
 	routes := func(w http.ResponseWriter, r *http.Request) { // a ServeMux would redirect the paths of forward auth
 		if r.URL.Path == "/json" {
@@ -108,5 +108,28 @@ func (e *Enforcer) newHTTP(i *instruments) *http.Server {
 		}
 		checks.ServeHTTP(w, r)
 	}
-	return e.newHTTPServer(config, e.newAdmission(i.refused, "http").handler(http.HandlerFunc(routes)))
+	return e.newHTTPServer(config, e.admission("http").Handler(http.HandlerFunc(routes)))
+}
+
+// newAdmin returns the handler of the admin port. No gate limits it, so probes and operators always get an
+// answer.
+func (e *Enforcer) newAdmin(i admin.Inspector, stored iter.Seq[*inspect.Stored]) http.Handler {
+	return admin.New(admin.Options{
+		Registry: e.registry, Ready: e.ready, Notice: e.reporter.Notice, State: e.reporter.State,
+		Inspect: i, Stored: stored, Shares: e.observer.Shares, Console: e.console,
+		Requests: func(domain string, limit int) *inspect.Requests {
+			return &inspect.Requests{Node: e.opts.Node, Requests: e.observer.Requests(domain, limit)}
+		},
+	})
+}
+
+// newHTTPServer returns a server that limits how long and how much a client can send. With nil
+// for c it uses plain text. Errors of clients, such as an aborted handshake, are logged at
+// level debug.
+func (e *Enforcer) newHTTPServer(c *tls.Config, h http.Handler) *http.Server {
+	return &http.Server{
+		Handler: h, TLSConfig: c, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
+		IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
+		ErrorLog: slog.NewLogLogger(e.opts.Log.Handler(), slog.LevelDebug),
+	}
 }

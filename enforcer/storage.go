@@ -4,14 +4,16 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"iter"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/clock"
 	"github.com/sluice-dev/sluice/enforcer/internal/counts"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspector"
 	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
 // storage keeps what clients use at this enforcer, and charges it again after a restart of the pool. A nil
@@ -78,10 +80,10 @@ func (s *storage) close() error {
 	return s.store.Close()
 }
 
-// report describes the stored counts.
-func (s *storage) report() *report.Storage {
+// list returns the stored counts for operators.
+func (s *storage) list(i *inspector.Inspector) iter.Seq[*inspect.Stored] {
 	if s == nil {
 		return nil
 	}
-	return s.store.Report()
+	return i.Stored(s.store)
 }

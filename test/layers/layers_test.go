@@ -52,7 +52,14 @@ var rows = []row{
 	{[]string{"enforcer/internal/follow"}, "watches files for changes"},
 	{[]string{"enforcer/report", "enforcer/discovery", "enforcer/assemble", "enforcer/configmap", "enforcer/quotafields", "enforcer/inspect", "enforcer/jsonhttp", "enforcer/internal/schema", "enforcer/internal/seal", "internal/heap", "internal/logging", "internal/version"}, "packages that several edges use"},
 	{[]string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "enforcer/internal/...", "controllers/..."}, "edges do I/O; no edge imports another"},
-	{[]string{"enforcer/internal/lifecycle"}, "real and simulated enforcers join their pool alike"},
+	{
+		[]string{
+			"enforcer/internal/admission", "enforcer/internal/dropin", "enforcer/internal/inspector", "enforcer/internal/lifecycle",
+			"enforcer/internal/limitsgrpc", "enforcer/internal/loader", "enforcer/internal/observe",
+		},
+		"parts of an enforcer combine edges; no part imports another",
+	},
+	{[]string{"enforcer/internal/state"}, "describes all parts to operators"},
 	{[]string{"enforcer/internal/sim/..."}, "simulations assemble enforcers from the real parts"},
 	{[]string{"enforcer", "enforcer/files"}, "connects the edges with one engine, or loads policies like it"},
 	{[]string{"enforcer/module"}, "a program: an enforcer inside Envoy"},

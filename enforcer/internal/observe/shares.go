@@ -1,31 +1,17 @@
-package enforcer
+package observe
 
 import (
 	"math"
 
-	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/recent"
 	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
-// sharesOf describes a capacity. It returns nil for other limits, and if another enforcer owns it.
-func sharesOf(r *engine.Report, id uint64, l *policy.Limit) *report.Shares {
-	s, owned := r.Shares[id]
-	if !owned {
-		return nil
-	}
-	return &report.Shares{
-		InFlight: l.InFlight != nil, Capacity: s.Total, Used: s.Used,
-		Share: s.Level, Guaranteed: s.Guaranteed, Active: s.Active, HeldBack: s.HeldBack,
-	}
-}
-
-// shares returns the sampled clients of all capacities.
-func (o *observer) shares() *inspect.Shares {
+// Shares returns the sampled clients of all capacities.
+func (o *Observer) Shares() *inspect.Shares {
 	out, snapshot := &inspect.Shares{Clients: []inspect.Share{}}, o.engine.Snapshot()
-	for _, b := range o.clients.Busiest(o.clock.Now(), math.MaxInt) {
+	for _, b := range o.Busiest(math.MaxInt) {
 		l := snapshot.Limit(policy.Name(b.Name))
 		if l == nil || !l.Quota.FairShare {
 			continue

@@ -1,4 +1,7 @@
-package enforcer
+// Package admission refuses calls while an enforcer can't decide them well: all calls until it is
+// ready for the first time, and calls that waited too long under overload. A refused call is neither
+// decoded nor charged, and the proxy can try another enforcer.
+package admission
 
 import (
 	"context"
@@ -19,41 +22,40 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 )
 
-// admission refuses calls to one front end while the enforcer can't decide them well: all calls
-// until it is ready for the first time, and calls that waited too long under overload. A
-// refused call is neither decoded nor charged, and the proxy can try another enforcer.
-type admission struct {
+// Filter guards one front end. Create one with New.
+type Filter struct {
 	opened             *atomic.Bool
 	starting, overload prometheus.Counter
 }
 
-func (e *Enforcer) newAdmission(refused *admin.Refused, frontend string) *admission {
-	return &admission{&e.opened, refused.Counter(frontend, admin.Starting), refused.Counter(frontend, admin.Overload)}
+// New returns the Filter of a front end. It refuses all calls until opened is true.
+func New(opened *atomic.Bool, refused *admin.Refused, frontend string) *Filter {
+	return &Filter{opened, refused.Counter(frontend, admin.Starting), refused.Counter(frontend, admin.Overload)}
 }
 
 // The errors are allocated once, because an overloaded enforcer refuses many calls.
 var (
-	errStarting = status.Error(codes.Unavailable, "this enforcer is starting: ask another one")
+	ErrStarting = status.Error(codes.Unavailable, "this enforcer is starting: ask another one")
 	errOverload = status.Error(codes.Unavailable, "this enforcer is overloaded: ask another one")
 )
 
 // refusal returns the reason to refuse a call that arrived at a local address, and counts it.
 // It returns nil if the call is allowed.
-func (a *admission) refusal(local net.Addr) error {
+func (f *Filter) refusal(local net.Addr) error {
 	switch {
-	case !a.opened.Load():
-		a.starting.Inc()
-		return errStarting
+	case !f.opened.Load():
+		f.starting.Inc()
+		return ErrStarting
 	case gate.Late(local):
-		a.overload.Inc()
+		f.overload.Inc()
 		return errOverload
 	}
 	return nil
 }
 
-// tap is a tap.ServerInHandle. It runs before a gRPC call's message is decoded and before the
+// Tap is a tap.ServerInHandle. It runs before a gRPC call's message is decoded and before the
 // call gets a goroutine. Health checks always pass, and so do callers that settle a hold.
-func (a *admission) tap(ctx context.Context, call *tap.Info) (context.Context, error) {
+func (f *Filter) Tap(ctx context.Context, call *tap.Info) (context.Context, error) {
 	switch call.FullMethodName {
 	case rlsv3.RateLimitService_ShouldRateLimit_FullMethodName, limitsv1.Limits_Check_FullMethodName, limitsv1.Limits_Reserve_FullMethodName:
 	default:
@@ -63,14 +65,14 @@ func (a *admission) tap(ctx context.Context, call *tap.Info) (context.Context, e
 	if !ok {
 		return ctx, nil
 	}
-	return ctx, a.refusal(p.LocalAddr)
+	return ctx, f.refusal(p.LocalAddr)
 }
 
-// handler refuses HTTP calls before next reads their bodies.
-func (a *admission) handler(next http.Handler) http.Handler {
+// Handler refuses HTTP calls before next reads their bodies.
+func (f *Filter) Handler(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
-		if err := a.refusal(local); err != nil {
+		if err := f.refusal(local); err != nil {
 			w.Header().Set("Retry-After", "1")
 			jsonhttp.Problem(w, http.StatusServiceUnavailable, status.Convert(err).Message())
 			return

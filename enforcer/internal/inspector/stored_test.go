@@ -1,13 +1,17 @@
-package enforcer
+package inspector
 
 import (
 	"encoding/json"
+	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/counts"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -16,21 +20,28 @@ import (
 
 // Operators see which limit each count belongs to, also after a change of the policies.
 func TestStoredCountsNameTheirLimits(t *testing.T) {
-	e := unserved(t, `apiVersion: sluice.dev/v1alpha1
-kind: RateLimitPolicy
-metadata: {name: web, namespace: shop}
-spec: {domain: web, limits: [{name: l, key: ["request.headers['x-api-key']"], rate: {requests: 100, per: Year}, algorithm: FixedWindow}]}
-`)
-	e.storage = openStorage(&Options{Storage: t.TempDir(), MaxKeys: 100, Log: e.opts.Log})
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+		Namespace: "shop", Name: "web", Domain: "web",
+		Limits: []policy.Limit{{Name: "l", Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 100, Per: "Year"}}},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := limit.InstantOf(time.Now())
+	i := &Inspector{Node: "a", Now: func() limit.Instant { return now }}
+	if i.Engine, err = engine.New(engine.Options{Node: "a", MaxKeys: 1000}); err != nil {
+		t.Fatal(err)
+	}
+	i.Engine.SetPolicy(now, snapshot)
+	store := counts.OpenMemory(&counts.MemoryDisk{}, 100, slog.New(slog.DiscardHandler))
 	year, err := decide.CalendarWindow(100, decide.Year)
 	if err != nil {
 		t.Fatal(err)
 	}
 	known := policy.LimitID(&policy.Policy{Namespace: "shop", Name: "web"}, &policy.Limit{Name: "l"})
 	const sentLimit, sentVariant = 100, 1<<15 | uint16(decide.Year)<<1 // 100 per Year, see package engine
-	now := e.clock.Now()
 	add := func(at limit.Instant, key, id uint64, variant uint16) {
-		e.storage.store.Consume(at, []usage.Change{{Counter: estimate.ID{Key: limit.Key{Hi: key << 56, Lo: key}, Limit: id, Variant: variant}, Params: &year, Price: 7, Used: 7}})
+		store.Consume(at, []usage.Change{{Counter: estimate.ID{Key: limit.Key{Hi: key << 56, Lo: key}, Limit: id, Variant: variant}, Params: &year, Price: 7, Used: 7}})
 	}
 	add(now, 1, known, 0)
 	add(now, 2, known, 3)
@@ -39,7 +50,7 @@ spec: {domain: web, limits: [{name: l, key: ["request.headers['x-api-key']"], ra
 	add(now.Add(-400*limit.Day), 5, known, 0) // has ended
 
 	var got []string
-	for s := range e.storage.stored(e) {
+	for s := range i.Stored(store) {
 		if s.Changed != now.Time() || s.Ends != year.WindowEnd(now).Time() {
 			t.Errorf("counter %s changed at %v and ends at %v", s.Counter, s.Changed, s.Ends)
 		}

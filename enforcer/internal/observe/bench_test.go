@@ -1,16 +1,17 @@
-package enforcer
+package observe
 
 import (
 	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/clock"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -18,17 +19,27 @@ import (
 // Both run in turn, in short batches. The fastest batch of each counts, because other work on
 // the machine only adds time.
 func BenchmarkObserved(b *testing.B) {
-	e := unserved(b, `apiVersion: sluice.dev/v1alpha1
-kind: RateLimitPolicy
-metadata: {name: web, namespace: shop}
-spec: {domain: storefront, limits: [{name: l, when: ["request.path != '/free'"], key: ["request.headers['x-api-key']"], rate: {requests: 1000000000, per: 1s}}]}
-`)
-	watch, err := newObserver(e, prometheus.NewRegistry())
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+		Namespace: "shop", Name: "web", Domain: "storefront", Limits: []policy.Limit{{
+			Name: "l", When: []string{"request.path != '/free'"}, Key: []string{"request.headers['x-api-key']"},
+			Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1_000_000_000, Per: "1s"},
+		}},
+	}}})
 	if err != nil {
 		b.Fatal(err)
 	}
-	alone := &call.Frontend{Engine: e.engine, Runner: e.runner, Record: func(*request.Request, *request.Answer) {}}
-	seen := &call.Frontend{Engine: e.engine, Runner: e.runner, Record: watch.recorder("http", nil)}
+	now := clock.New().Now
+	e, err := engine.New(engine.Options{Node: "a", MaxKeys: 1000})
+	if err != nil {
+		b.Fatal(err)
+	}
+	e.SetPolicy(now(), snapshot)
+	o, err := New(e, now, prometheus.NewRegistry(), slog.New(slog.DiscardHandler))
+	if err != nil {
+		b.Fatal(err)
+	}
+	alone := &call.Frontend{Engine: e, Runner: call.NewRunner(now), Record: func(*request.Request, *request.Answer) {}}
+	seen := &call.Frontend{Engine: e, Runner: alone.Runner, Record: o.Recorder("http")}
 	for _, c := range []struct{ name, domain, path string }{
 		{"Admitted", "storefront", "/"}, {"NotLimited", "storefront", "/free"}, {"UnknownDomain", "storefornt", "/"},
 	} {
@@ -58,23 +69,4 @@ spec: {domain: storefront, limits: [{name: l, when: ["request.path != '/free'"],
 			b.ReportMetric(0, "ns/op")
 		})
 	}
-}
-
-// unserved returns an enforcer with policies that does not answer calls.
-func unserved(tb testing.TB, policies string) *Enforcer {
-	tb.Helper()
-	path := filepath.Join(tb.TempDir(), "policies.yaml")
-	if err := os.WriteFile(path, []byte(policies), 0o600); err != nil {
-		tb.Fatal(err)
-	}
-	const free = "127.0.0.1:0"
-	e, err := New(tb.Context(), Options{
-		Node: "a", Policies: path, MaxKeys: 1000, Log: slog.New(slog.DiscardHandler),
-		HTTPListen: free, RLSListen: free, GossipListen: free, AdminListen: free,
-	})
-	if err != nil {
-		tb.Fatal(err)
-	}
-	tb.Cleanup(func() { _ = e.Close() })
-	return e
 }

@@ -1,4 +1,4 @@
-package enforcer
+package loader
 
 import (
 	"bytes"
@@ -23,11 +23,11 @@ func TestTheLogHasTheNumberOfPolicies(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := &policies{engine: e, clock: clock.New(), log: slog.New(slog.NewTextHandler(&log, nil))}
+	p := &Loader{Engine: e, Now: clock.New().Now, Log: slog.New(slog.NewTextHandler(&log, nil))}
 	load := func(want ...string) {
 		t.Helper()
 		log.Reset()
-		if err := p.loadFiles(t.Context(), &Options{Policies: dir, PoolName: "default", Log: p.log}); err != nil {
+		if err := p.FromFiles(t.Context(), dir, "default"); err != nil {
 			t.Fatal(err)
 		}
 		for _, w := range want {

@@ -1,4 +1,4 @@
-package enforcer
+package inspector
 
 import (
 	"iter"
@@ -12,16 +12,12 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// stored lists the stored counts for operators. It omits those that have ended: they wait only for their
-// removal. Without a storage it returns nil.
-func (s *storage) stored(e *Enforcer) iter.Seq[*inspect.Stored] {
-	if s == nil {
-		return nil
-	}
+// Stored lists the counts in a store. It omits those that have ended and only wait for their removal.
+func (i *Inspector) Stored(store *counts.Store) iter.Seq[*inspect.Stored] {
 	return func(yield func(*inspect.Stored) bool) {
-		now, known := e.clock.Now(), metersOf(e.engine.Snapshot())
-		for k, c := range s.store.All() {
-			if c.Ends > now && !yield(known.describe(e.opts.Node, now, k, &c)) {
+		now, known := i.Now(), metersOf(i.Engine.Snapshot())
+		for k, c := range store.All() {
+			if c.Ends > now && !yield(known.describe(i.Node, now, k, &c)) {
 				return
 			}
 		}

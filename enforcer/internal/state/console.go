@@ -1,4 +1,4 @@
-package enforcer
+package state
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/inspect"
@@ -11,15 +11,15 @@ import (
 // sharedClients is the number of the busiest clients that an enforcer reports to the console.
 const sharedClients = 100
 
-// newConsole returns the console, which shows the figures of the whole pool.
-func (e *Enforcer) newConsole(o *observer, state func(known []string) report.State) *console.Console {
+// NewConsole returns the console, which shows the figures of the whole pool.
+func (e *Reporter) NewConsole() *console.Console {
 	return console.New(console.Options{
-		State:    func() report.State { return state(nil) },
+		State:    func() report.State { return e.State(nil) },
 		Document: e.document,
 		Peers:    e.consolePeers,
 		Clients: func() []console.Client {
 			var out []console.Client
-			for _, b := range o.clients.Busiest(e.clock.Now(), sharedClients) {
+			for _, b := range e.Observer.Busiest(sharedClients) {
 				c := console.Client{Client: b.Client, PerSecond: b.PerSecond, Use: e.used(b.Client)}
 				c.Key = recent.Shown(b.Key)
 				out = append(out, c)
@@ -27,22 +27,22 @@ func (e *Enforcer) newConsole(o *observer, state func(known []string) report.Sta
 			return out
 		},
 		Used: func(limit inspect.Name) console.Use { return e.used(inspect.Client{Name: limit}) },
-		Send: func(node string, message []byte) error { return e.membership.Send(node, message) },
+		Send: func(node string, message []byte) error { return e.Membership.Send(node, message) },
 	})
 }
 
 // document returns the policies in force, or nil before the first ones.
-func (e *Enforcer) document() *policy.Document {
-	if s := e.engine.Snapshot(); s != nil {
+func (e *Reporter) document() *policy.Document {
+	if s := e.Engine.Snapshot(); s != nil {
 		return s.Document
 	}
 	return nil
 }
 
 // consolePeers lists the other enforcers.
-func (e *Enforcer) consolePeers() []console.Peer {
-	now, out := e.clock.Now(), []console.Peer{}
-	for _, p := range e.engine.Report().Peers {
+func (e *Reporter) consolePeers() []console.Peer {
+	now, out := e.Now(), []console.Peer{}
+	for _, p := range e.Engine.Report().Peers {
 		out = append(out, console.Peer{Node: string(p.Name), Zone: p.Zone, Connected: p.Heard && now.Sub(p.LastHeard) <= recentPeer})
 	}
 	return out
@@ -50,8 +50,8 @@ func (e *Enforcer) consolePeers() []console.Peer {
 
 // used returns how much a client has used of a limit. It returns zero if the client has no
 // quota of its own.
-func (e *Enforcer) used(c inspect.Client) console.Use {
-	charge, reading, ok := e.engine.Look(e.clock.Now(), policy.Name(c.Name), c.Key)
+func (e *Reporter) used(c inspect.Client) console.Use {
+	charge, reading, ok := e.Engine.Look(e.Now(), policy.Name(c.Name), c.Key)
 	if !ok || charge.Deny || charge.Unlimited || charge.Quota.FairShare {
 		return console.Use{}
 	}

@@ -1,4 +1,5 @@
-package enforcer
+// Package limitsgrpc serves the gRPC service Limits, which the Go client calls.
+package limitsgrpc
 
 import (
 	"context"
@@ -23,16 +24,17 @@ import (
 // maxRequests is the highest number of requests in one call of Check.
 const maxRequests = 1000
 
-// limitsService answers the gRPC service Limits. holdservice.go has its calls about holds.
-type limitsService struct {
+// Service implements limitsv1.LimitsServer. Create one with New.
+type Service struct {
 	limitsv1.UnimplementedLimitsServer
 	frontend *call.Frontend
 	observe  func(outcome string, took time.Duration)
 	checks   sync.Pool // of *check
 }
 
-func newLimitsService(f *call.Frontend, observe func(string, time.Duration)) *limitsService {
-	return &limitsService{frontend: f, observe: observe, checks: sync.Pool{New: func() any { return new(check) }}}
+// New returns a Service. It calls observe with the outcome and the latency of each request.
+func New(f *call.Frontend, observe func(string, time.Duration)) *Service {
+	return &Service{frontend: f, observe: observe, checks: sync.Pool{New: func() any { return new(check) }}}
 }
 
 // check is the working memory of one request.
@@ -42,13 +44,13 @@ type check struct {
 	req     request.Request
 	http    request.HTTP
 	ans     request.Answer
-	fields  quotafields.Writer
+	headers quotafields.Writer
 	names   request.PerQuota[string]
 	began   time.Time
 }
 
 // Check implements limitsv1.LimitsServer.
-func (s *limitsService) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingServer[limitsv1.CheckResponse]) error {
+func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingServer[limitsv1.CheckResponse]) error {
 	if n := len(in.GetRequests()); n > maxRequests {
 		return status.Errorf(codes.InvalidArgument, "the call has %d requests: send at most %d", n, maxRequests)
 	}
@@ -86,8 +88,8 @@ func (s *limitsService) Check(in *limitsv1.CheckRequest, stream grpc.ServerStrea
 	}
 }
 
-// checkOne decides one request.
-func (s *limitsService) checkOne(ctx context.Context, in *limitsv1.Request) *limitsv1.Decision {
+// CheckOne decides one request.
+func (s *Service) CheckOne(ctx context.Context, in *limitsv1.Request) *limitsv1.Decision {
 	c, pending := s.begin(ctx, in)
 	if pending != nil {
 		s.frontend.Finish(pending)
@@ -97,7 +99,7 @@ func (s *limitsService) checkOne(ctx context.Context, in *limitsv1.Request) *lim
 
 // begin decides a request. If another enforcer owns a count, the request is pending: the
 // caller must finish it before end.
-func (s *limitsService) begin(ctx context.Context, in *limitsv1.Request) (*check, *call.Pending) {
+func (s *Service) begin(ctx context.Context, in *limitsv1.Request) (*check, *call.Pending) {
 	c := s.checks.Get().(*check)
 	if c.invalid = c.read(ctx, in); c.invalid != nil {
 		return c, nil
@@ -106,7 +108,7 @@ func (s *limitsService) begin(ctx context.Context, in *limitsv1.Request) (*check
 }
 
 // end returns the decision for the request at a position in the call.
-func (s *limitsService) end(c *check, position int) *limitsv1.Decision {
+func (s *Service) end(c *check, position int) *limitsv1.Decision {
 	defer s.checks.Put(c)
 	if c.invalid != nil {
 		s.observe("invalid", time.Since(c.began))
@@ -174,7 +176,7 @@ func (c *check) decision() *limitsv1.Decision {
 // httpAnswer returns what an enforcer would answer to a call over HTTP.
 func (c *check) httpAnswer() *limitsv1.HTTPAnswer {
 	out := &limitsv1.HTTPAnswer{Fields: map[string]string{}}
-	for _, f := range c.fields.Of(&c.ans) {
+	for _, f := range c.headers.Of(&c.ans) {
 		out.Fields[f.Name] = f.Value
 	}
 	if after, ok := quotafields.RetryAfter(&c.ans.Verdict); ok && c.ans.Outcome == request.Denied {

@@ -1,4 +1,4 @@
-package enforcer
+package limitsgrpc
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 )
 
 // Reserve implements limitsv1.LimitsServer.
-func (s *limitsService) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
+func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
 	timeout, err := timeoutOf(in.GetTimeout())
 	if err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func (s *limitsService) Reserve(ctx context.Context, in *limitsv1.ReserveRequest
 }
 
 // Settle implements limitsv1.LimitsServer.
-func (s *limitsService) Settle(ctx context.Context, in *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
+func (s *Service) Settle(ctx context.Context, in *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
 	if in.GetCost() < 0 {
 		return nil, status.Error(codes.InvalidArgument, "cost is negative: send the real cost, or 0 to cancel the hold")
 	}
@@ -49,7 +49,7 @@ func (s *limitsService) Settle(ctx context.Context, in *limitsv1.SettleRequest) 
 }
 
 // Renew implements limitsv1.LimitsServer.
-func (s *limitsService) Renew(ctx context.Context, in *limitsv1.RenewRequest) (*limitsv1.RenewResponse, error) {
+func (s *Service) Renew(ctx context.Context, in *limitsv1.RenewRequest) (*limitsv1.RenewResponse, error) {
 	timeout, err := timeoutOf(in.GetTimeout())
 	if err != nil {
 		return nil, err

@@ -1,0 +1,72 @@
+// Package inspector answers operators' questions about policies, counters and stored counts.
+package inspector
+
+import (
+	"errors"
+	"log/slog"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// Inspector implements admin.Inspector for an engine with policies.
+type Inspector struct {
+	Node   string
+	Engine *engine.Engine
+	Now    func() limit.Instant
+	Log    *slog.Logger
+}
+
+// Explain implements admin.Inspector.
+func (i *Inspector) Explain(r *inspect.Request) (*inspect.Explanation, error) {
+	return inspect.Explain(i.Engine.Snapshot(), r)
+}
+
+// Try implements admin.Inspector.
+func (i *Inspector) Try(r *inspect.Request) (*inspect.Answer, error) {
+	now := i.Now()
+	answer, err := inspect.Try(func(req *request.Request, ans *request.Answer) []limit.NodeID { return i.Engine.Try(now, req, ans) }, r)
+	if err == nil {
+		answer.Node = i.Node
+	}
+	return answer, err
+}
+
+// errChanged means that a limit was removed between two reads. That is rare.
+var errChanged = errors.New("the policies have just changed: try again")
+
+// Look implements admin.Inspector.
+func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
+	if err := c.Check(i.Engine.Snapshot()); err != nil {
+		return nil, err
+	}
+	now, name := i.Now(), policy.Name(c.Name)
+	charge, reading, ok := i.Engine.Look(now, name, c.Key)
+	if !ok {
+		return nil, errChanged
+	}
+	out := c.Counter(&charge, reading)
+	kept := i.Engine.Kept(now, name, c.Key)
+	out.Node, out.KeptBy, out.Lent = i.Node, string(kept.By), int64(kept.Lent)
+	return out, nil
+}
+
+// Reset implements admin.Inspector. It logs the limit but not the client, because keys are
+// often credentials.
+func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
+	if err := c.Check(i.Engine.Snapshot()); err != nil {
+		return nil, err
+	}
+	charge, ok := i.Engine.Fill(i.Now(), policy.Name(c.Name), c.Key)
+	switch {
+	case !ok:
+		return nil, errChanged
+	case charge.Deny || charge.Unlimited:
+		return nil, inspect.ErrNoCounter
+	}
+	i.Log.Info("an operator reset a client's counter", "limit", c.Name)
+	return i.Look(c)
+}

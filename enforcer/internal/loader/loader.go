@@ -1,0 +1,151 @@
+// Package loader puts policy documents in force. It keeps the last good document when a new one is
+// invalid, and caches it for the next start.
+package loader
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+
+	"github.com/sluice-dev/sluice/config/crd"
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/journal"
+	"github.com/sluice-dev/sluice/enforcer/internal/source"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// Source delivers documents. Run calls update for each one until ctx ends.
+type Source interface {
+	Run(ctx context.Context, update func(source.Update))
+}
+
+// Loader loads documents into an engine. Call FromFiles or FromSource before Run.
+type Loader struct {
+	Engine *engine.Engine
+	Now    func() limit.Instant
+	Cache  *journal.Journal // nil: documents are not saved
+	Log    *slog.Logger
+
+	source   Source
+	compiler policy.Compiler
+	path     string // the files of standalone mode; "" otherwise
+
+	mu       sync.Mutex
+	rejected string // why the newest document was rejected; "" if it is in force
+}
+
+// FromSource makes Run follow a source. Until the source delivers, the cached document is in force.
+func (l *Loader) FromSource(s Source) {
+	l.source = s
+	l.loadCache()
+}
+
+// FromFiles loads the files of standalone mode, and makes Run follow them. An invalid file is an error,
+// because there are no earlier policies to keep.
+func (l *Loader) FromFiles(ctx context.Context, path, pool string) error {
+	files, err := source.NewFiles(path, pool, crd.RateLimitPolicies, l.Log)
+	if err != nil {
+		return err
+	}
+	document, err := files.Load(ctx)
+	if err != nil {
+		return fmt.Errorf("--policies %s:\n%w", path, err)
+	}
+	l.source, l.path = files, path
+	if err := l.apply(document); err != nil {
+		return err
+	}
+	l.announce(document)
+	return nil
+}
+
+// announce logs the number of policies in force. In standalone mode it warns if that is zero,
+// because the enforcer then looks healthy and admits everything. In a cluster, a new pool may
+// have no policies.
+func (l *Loader) announce(d *policy.Document) {
+	if len(d.Policies) == 0 && l.path != "" {
+		l.Log.Warn("no policy is in force, so all requests are admitted: add a file with a RateLimitPolicy", "policies", l.path)
+		return
+	}
+	l.Log.Info("policies are in force", "digest", d.Digest(), "policies", len(d.Policies))
+}
+
+// loadCache loads the document of the last run, if there is one. If the cache is
+// unreadable, the enforcer waits for the API server.
+func (l *Loader) loadCache() {
+	encoded, err := l.Cache.Load(journal.Document)
+	if err == nil && encoded == nil {
+		return
+	}
+	var document *policy.Document
+	if err == nil {
+		document, err = policy.Decode(encoded)
+	}
+	if err == nil {
+		err = l.apply(document)
+	}
+	if err != nil {
+		l.Log.Error("the document in the journal is unusable; waiting for the API server", "error", err)
+		return
+	}
+	l.Log.Info("started with the document in the journal", "digest", document.Digest())
+}
+
+// Run follows the source until ctx ends.
+func (l *Loader) Run(ctx context.Context) {
+	l.source.Run(ctx, l.update)
+}
+
+// update loads the source's new document.
+func (l *Loader) update(u source.Update) {
+	err := u.Err
+	if err == nil {
+		err = l.apply(u.Document)
+	}
+	if err != nil {
+		l.setRejected(err.Error())
+		l.Log.Error("the new policies were rejected; the last good ones stay in force", "error", err)
+		return
+	}
+	l.setRejected("")
+	l.announce(u.Document)
+	l.save(u.Document)
+}
+
+// apply compiles a document and gives it to the engine.
+func (l *Loader) apply(d *policy.Document) error {
+	snapshot, err := l.compiler.Compile(d)
+	if err != nil {
+		return err
+	}
+	l.Engine.SetPolicy(l.Now(), snapshot)
+	return nil
+}
+
+// save writes the document to the cache.
+func (l *Loader) save(d *policy.Document) {
+	if l.Cache == nil {
+		return
+	}
+	encoded, err := policy.Encode(d)
+	if err != nil {
+		l.Log.Error("the document could not be encoded for the journal", "error", err)
+		return
+	}
+	l.Cache.Save(journal.Document, encoded)
+}
+
+func (l *Loader) setRejected(reason string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rejected = reason
+}
+
+// Rejected returns why the newest document was rejected, or "" if it is in force.
+func (l *Loader) Rejected() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.rejected
+}

@@ -1,0 +1,90 @@
+package state
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/sluice-dev/sluice/enforcer/admin"
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// Register registers the metrics of the enforcer's state.
+func (e *Reporter) Register(registry prometheus.Registerer) error {
+	policies := func() int {
+		if d := e.document(); d != nil {
+			return len(d.Policies)
+		}
+		return 0
+	}
+	return errors.Join(
+		registry.Register(admin.NewCollector(e.counts)),
+		admin.RegisterPolicies(registry, policies, func() bool { return e.Rejected() == "" }),
+	)
+}
+
+// counts returns the values of the enforcer's metrics.
+func (e *Reporter) counts() admin.Counts {
+	now := e.Now()
+	r, t := e.report(), e.Transport.Stats()
+	dropped := t.Dropped
+	for reason, n := range map[string]uint64{
+		"malformed": r.Gossip.Malformed + r.Lease.Malformed, "stranger": r.Gossip.Strange + r.Lease.Strange,
+		"name_taken": r.Gossip.Clashing + e.Membership.Conflicts(), "other_seed": r.Gossip.Foreign,
+	} {
+		dropped[reason] = n
+	}
+	c := admin.Counts{
+		Keys: r.Store.Keys, MaxKeys: r.Store.MaxKeys, Evicted: r.Store.Evicted, Expired: r.Store.Expired, StoreBytes: r.Store.Bytes,
+		Frames: []admin.Traffic{
+			{Direction: "sent", Protocol: "udp", Frames: t.SentUDP.Frames, Bytes: t.SentUDP.Bytes},
+			{Direction: "sent", Protocol: "tcp", Frames: t.SentTCP.Frames, Bytes: t.SentTCP.Bytes},
+			{Direction: "received", Protocol: "udp", Frames: t.ReceivedUDP.Frames, Bytes: t.ReceivedUDP.Bytes},
+			{Direction: "received", Protocol: "tcp", Frames: t.ReceivedTCP.Frames, Bytes: t.ReceivedTCP.Bytes},
+		},
+		Exact: admin.Exact{
+			Counters: r.Lease.Books, Leases: r.Lease.Leases, Silent: r.Lease.Silent, Waits: r.Lease.Asked,
+			Decided: map[string]uint64{"owner": r.Lease.Here, "lease": r.Lease.Leased, "late": r.Lease.Late, "unreachable": r.Lease.Alone, "full": r.Lease.Full},
+		},
+		PacketsSent: t.MembershipSent.Frames, PacketsReceived: t.MembershipReceived.Frames,
+		FramesDropped: dropped, FramesPassedOn: r.Gossip.Passed, GossipKeys: len(e.Keys.Ring().Keys()),
+		APIServerLost:    e.APIServer.Problem() != "",
+		JournalFailed:    e.Cache.Failed(),
+		Incomplete:       e.Incomplete(),
+		ExpressionErrors: r.Failed, Version: e.Version, Revision: e.Revision,
+	}
+	if e.Store != nil {
+		s := e.Store.Report()
+		c.Stored, c.StorageFailed = s.Counters, s.Problem != ""
+	}
+	if e.TLS != nil {
+		c.TLS = &admin.TLS{Expires: e.TLS.Expires(), Stale: e.TLS.Stale()}
+	}
+	if r.Snapshot != nil {
+		c.Digest = r.Snapshot.Digest
+	}
+	for _, p := range r.Peers {
+		if p.Heard && now.Sub(p.LastHeard) <= recentPeer {
+			c.Peers++
+		}
+	}
+	c.Limits = limitsOf(&r)
+	return c
+}
+
+// limitsOf returns the usage of each limit in force.
+func limitsOf(r *engine.Report) (all []admin.Usage) {
+	for i, p := range policiesOf(r) {
+		for j, l := range p.Limits {
+			all = append(all, admin.Usage{
+				Namespace: p.Namespace, Policy: p.Name, Limit: l.Name,
+				ActiveKeys: l.ActiveKeys, Admitted: l.Admitted, Limited: l.Limited, OverAdmitted: float64(l.OverAdmitted) / 1000, Uncounted: l.Uncounted,
+				Mode:          cmp.Or(r.Snapshot.Document.Policies[i].Limits[j].Mode, policy.Enforce),
+				AdmittedCalls: l.Calls.Admitted, LimitedCalls: l.Calls.Limited,
+			})
+		}
+	}
+	return all
+}

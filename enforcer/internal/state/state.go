@@ -1,0 +1,172 @@
+// Package state describes a running enforcer to the manager, to Prometheus and to the console.
+package state
+
+import (
+	"slices"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/apiserver"
+	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
+	"github.com/sluice-dev/sluice/enforcer/internal/counts"
+	"github.com/sluice-dev/sluice/enforcer/internal/guest"
+	"github.com/sluice-dev/sluice/enforcer/internal/journal"
+	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/observe"
+	"github.com/sluice-dev/sluice/enforcer/internal/seal"
+	"github.com/sluice-dev/sluice/enforcer/internal/transport"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+// recentPeer is how recent the last message of a peer must be to count it as connected.
+const recentPeer = 2 * limit.Second
+
+// Reporter collects the state of an enforcer's parts. A nil pointer means that the enforcer lacks that
+// part.
+type Reporter struct {
+	Node, Version, Revision string
+	Started                 limit.Instant
+	Now                     func() limit.Instant
+
+	Engine    *engine.Engine
+	Transport *transport.Transport
+	Observer  *observe.Observer
+
+	Membership *membership.Membership
+	Host       *guest.Host
+	Store      *counts.Store
+	Keys       *seal.File
+	TLS        *certificate.Files
+	APIServer  *apiserver.Connection
+	Cache      *journal.Journal
+
+	Ready      func() error  // returns why the enforcer is not ready
+	Rejected   func() string // returns why the newest limits are not in force, or ""
+	Incomplete func() bool   // reports whether the enforcer started without the counts of some peers
+
+	// Usage replaces the engine's usage if the limits are not policies. It may be nil.
+	Usage func() map[uint64]account.Usage
+}
+
+// State describes the enforcer. It omits the policies if the caller already knows the current
+// document, whose digest is then in known.
+func (e *Reporter) State(known []string) report.State {
+	now, r := e.Now(), e.report()
+	s := report.State{
+		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(),
+		Ready: e.Ready() == nil, Refused: e.Rejected(), APIServer: e.APIServer.Problem(),
+		Warnings: e.Observer.Warnings(), Peers: []report.Peer{},
+	}
+	if r.Snapshot == nil || !slices.Contains(known, r.Snapshot.Digest) {
+		s.Policies = policiesOf(&r)
+	}
+	s.GossipKeys = e.keyNames()
+	if e.Host != nil {
+		s.Guests = e.Host.Guests()
+	}
+	if e.Store != nil {
+		s.Storage = e.Store.Report()
+	}
+	if r.Snapshot != nil {
+		s.Document = &report.Document{Digest: r.Snapshot.Digest, Since: r.Since.Time()}
+	}
+	for _, p := range r.Peers {
+		peer := report.Peer{Address: p.Address, Zone: p.Zone}
+		if p.Heard {
+			peer.Node, peer.LastHeard = string(p.Name), new(time.Time)
+			*peer.LastHeard = p.LastHeard.Time()
+		}
+		s.Peers = append(s.Peers, peer)
+	}
+	return s
+}
+
+// Guest describes the enforcer to its host.
+func (e *Reporter) Guest() report.Guest {
+	g := report.Guest{Node: e.Node, Version: e.Version, Refused: e.Rejected(), GossipKeys: e.keyNames()}
+	if s := e.Engine.Snapshot(); s != nil {
+		g.Document = s.Digest
+	}
+	return g
+}
+
+// Notice returns a problem that does not affect readiness, or "".
+func (e *Reporter) Notice() string {
+	if problem := e.APIServer.Problem(); problem != "" {
+		return "cannot watch the API server: " + problem
+	}
+	return ""
+}
+
+// keyNames returns the fingerprints of the gossip keys.
+func (e *Reporter) keyNames() (all []string) {
+	for _, k := range e.Keys.Ring().Keys() {
+		all = append(all, k.String())
+	}
+	return all
+}
+
+// report returns the state of the engine, with the usage of all limits.
+func (e *Reporter) report() engine.Report {
+	r := e.Engine.Report()
+	if e.Usage != nil {
+		r.Usage = e.Usage()
+	}
+	return r
+}
+
+// policiesOf lists the policies in force, with the usage of each limit.
+func policiesOf(r *engine.Report) []report.Policy {
+	all := []report.Policy{}
+	if r.Snapshot == nil {
+		return all
+	}
+	for i := range r.Snapshot.Document.Policies {
+		p := &r.Snapshot.Document.Policies[i]
+		entry := report.Policy{
+			Namespace: p.Namespace, Name: p.Name, UID: p.UID, Generation: p.Generation,
+			Digest: report.Digest(r.Snapshot.PolicyDigests[i]), Domain: p.Domain,
+			Limits: make([]report.Usage, 0, len(p.Limits)),
+		}
+		for j := range p.Limits {
+			id := policy.LimitID(p, &p.Limits[j])
+			u := r.Usage[id]
+			entry.Limits = append(entry.Limits, report.Usage{
+				Name: p.Limits[j].Name, ActiveKeys: u.Active, Apart: p.Limits[j].Sharing == policy.Exact.String() || p.Limits[j].InFlight != nil, Admitted: u.Admitted, Limited: u.Limited,
+				Calls:        &report.Calls{Admitted: u.AdmittedCalls, Limited: u.LimitedCalls},
+				OverAdmitted: int64(1000 * r.Gossip.Over[id]), Uncounted: int64(r.Uncounted[id]), Capacity: capacityOf(&p.Limits[j]),
+				Shares: sharesOf(r, id, &p.Limits[j]),
+			})
+		}
+		all = append(all, entry)
+	}
+	return all
+}
+
+// capacityOf returns the rate of a limit whose clients all share it, in thousandths of
+// a token per second. It returns 0 for other limits.
+func capacityOf(l *policy.Limit) int64 {
+	per, calendar, err := policy.ParsePer(l.Rate.Per)
+	if len(l.Key) > 0 && l.Algorithm != policy.FairShare || err != nil {
+		return 0
+	}
+	if calendar != 0 {
+		per = calendar.Nominal()
+	}
+	return int64(1000 * float64(l.Rate.Requests) / per.Duration().Seconds())
+}
+
+// sharesOf describes a capacity. It returns nil for other limits, and if another enforcer owns it.
+func sharesOf(r *engine.Report, id uint64, l *policy.Limit) *report.Shares {
+	s, owned := r.Shares[id]
+	if !owned {
+		return nil
+	}
+	return &report.Shares{
+		InFlight: l.InFlight != nil, Capacity: s.Total, Used: s.Used,
+		Share: s.Level, Guaranteed: s.Guaranteed, Active: s.Active, HeldBack: s.HeldBack,
+	}
+}

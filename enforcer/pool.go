@@ -1,0 +1,72 @@
+package enforcer
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+)
+
+// listedPeers returns the source for a value of --peers: dns:NAME:PORT, or a list of addresses.
+func listedPeers(peers string, log *slog.Logger) (source discovery.Source, err error) {
+	if name, ok := strings.CutPrefix(peers, "dns:"); ok {
+		source, err = discovery.DNS(lifecycle.GossipPort, name, nil, func(err error) {
+			log.Warn("DNS lookup of the peers failed; keeping the last answer and trying again", "error", err)
+		})
+	} else {
+		source, err = discovery.Static(lifecycle.GossipPort, strings.Split(peers, ","))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--peers: %w", err)
+	}
+	return source, nil
+}
+
+// join prepares the enforcer to join its pool.
+func (e *Enforcer) join() (err error) {
+	if e.peers.Source == nil {
+		return nil
+	}
+	e.peers.Views.Forward, e.host = e.setView, e.newHost()
+	e.membership, err = membership.New(e.transport.Membership(), membership.Options{
+		Name: e.opts.Node, Listen: e.transport.Addr(), Source: &e.peers, Port: lifecycle.GossipPort,
+		Changed: e.peers.Views.Changed, Message: e.receive, Log: e.opts.Log,
+		Report: func(err error) { e.opts.Log.Error("the pool has a problem that you must fix", "error", err) },
+	})
+	return err
+}
+
+// meet takes part in the pool until ctx ends. An enforcer without peers has no pool.
+func (e *Enforcer) meet(ctx context.Context) error {
+	if e.membership == nil {
+		return nil
+	}
+	return e.membership.Run(ctx)
+}
+
+// setView gives a new view of the pool to the transport and the engine.
+func (e *Enforcer) setView(v membership.View) {
+	var addresses, alive []string
+	for _, m := range v.Members {
+		addresses = append(addresses, m.Address)
+		if m.State == membership.Alive {
+			alive = append(alive, m.Name)
+		}
+	}
+	e.opts.Log.Info("pool changed", "self", v.Self.Address, "members", v.Members, "expected", v.Expected)
+	e.enforcers.Store(&alive)
+	e.transport.SetPeers(addresses)
+	e.engine.SetView(e.clock.Now(), lifecycle.EngineView(v))
+}
+
+// receive handles a message of another enforcer.
+func (e *Enforcer) receive(text []byte) {
+	if e.host.Receive(text) || e.guest != nil && e.guest.Receive(text) {
+		return
+	}
+	e.console.Receive(text)
+}
