@@ -22,7 +22,7 @@ type Fallback interface {
 	learn(r *Request, d *limitsv1.Decision)
 }
 
-// Admit admits all requests, and Deny none.
+// Admit admits all requests, and Deny none. The decisions of Deny are Unavailable.
 const (
 	Admit always = true
 	Deny  always = false
@@ -33,7 +33,7 @@ type always bool
 func (a always) decide(*Request, int64) Decision {
 	d := Decision{Admitted: bool(a), Alone: true}
 	if !a {
-		d.RetryAfter = time.Second
+		d.Unavailable, d.RetryAfter = true, time.Second
 	}
 	return d
 }

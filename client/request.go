@@ -44,6 +44,10 @@ type Decision struct {
 	// requests, and it may be Never.
 	RetryAfter time.Duration
 
+	// Unavailable means that the request is not admitted because a limit could not be checked. The
+	// client may well have quota left, and Remaining and ResetAfter are unknown.
+	Unavailable bool
+
 	// Alone means that no enforcer answered in time, and that Options.Fallback decided.
 	Alone bool
 
@@ -57,7 +61,12 @@ type DeniedError struct{ Decision }
 // Error names the limit, and says when to try again.
 func (e *DeniedError) Error() string {
 	text := "the limit " + e.Limit + " denies the request"
-	if e.Limit == "" {
+	switch {
+	case e.Limit != "" && e.Unavailable:
+		text = "the limit " + e.Limit + " cannot be checked now"
+	case e.Unavailable && !e.Alone:
+		text = "the rate limit cannot be checked now"
+	case e.Limit == "":
 		text = "the request is denied, because no enforcer answers"
 	}
 	switch e.RetryAfter {
@@ -96,7 +105,7 @@ func valid(text string) string { return strings.ToValidUTF8(text, "\uFFFD") }
 // decisionOf returns the decision in a message.
 func decisionOf(m *limitsv1.Decision) Decision {
 	d := Decision{
-		Admitted: m.GetAdmitted(), Limit: m.GetLimit(), Remaining: m.GetRemaining(),
+		Admitted: m.GetAdmitted(), Unavailable: m.GetUnavailable(), Limit: m.GetLimit(), Remaining: m.GetRemaining(),
 		ResetAfter: time.Duration(m.GetResetAfterUs()) * time.Microsecond, slots: m.GetInFlight(), answer: m.GetHttp(),
 	}
 	if !d.Admitted {

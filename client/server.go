@@ -14,7 +14,8 @@ import (
 )
 
 // Handler limits the requests to next by the policies of a domain. A denied request gets status 429
-// with Retry-After, and all answers have the RateLimit fields.
+// with Retry-After, and all answers have the RateLimit headers. If a limit cannot be checked, the
+// status is 503.
 //
 // The limits see http.Request.RemoteAddr as source.address. Behind a proxy, set it from
 // X-Forwarded-For first.
@@ -36,20 +37,31 @@ func (c *Client) Handler(domain string, next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		body := d.answer.GetProblem()
-		if body == nil { // Options.Fallback denied
-			w.Header().Set("Retry-After", "1")
-			body = []byte(`{"title":"Too many requests","status":429}`)
-		}
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusTooManyRequests)
-		_, _ = w.Write(body)
+		writeDenial(w, &d)
 	})
 }
 
+func writeDenial(w http.ResponseWriter, d *Decision) {
+	code, fallback := http.StatusTooManyRequests, `{"title":"Too many requests","status":429}`
+	if d.Unavailable {
+		code, fallback = http.StatusServiceUnavailable, unavailableProblem
+	}
+	body := d.answer.GetProblem()
+	if body == nil { // Options.Fallback denied
+		w.Header().Set("Retry-After", "1")
+		body = []byte(fallback)
+	}
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(code)
+	_, _ = w.Write(body)
+}
+
+const unavailableProblem = `{"type":"https://iana.org/assignments/http-problem-types#temporary-reduced-capacity",` +
+	`"title":"Temporary reduced capacity","status":503,"detail":"the rate limit cannot be checked now: retry after 1 second"}`
+
 // UnaryServerInterceptor limits the calls of a gRPC server by the policies of a domain. Limits see
 // the method as request.path, such as /shop.v1.Orders/List, and the metadata as request.headers. A
-// denied call gets RESOURCE_EXHAUSTED, with RetryInfo.
+// denied call gets RESOURCE_EXHAUSTED, with RetryInfo, or UNAVAILABLE if a limit cannot be checked.
 func (c *Client) UnaryServerInterceptor(domain string) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 		if err := c.admit(ctx, domain, info.FullMethod); err != nil {
@@ -89,7 +101,11 @@ func (c *Client) admit(ctx context.Context, domain, method string) error {
 	if err != nil || d.Admitted {
 		return nil //nolint:nilerr // an invalid request has no limits
 	}
-	denied := status.New(codes.ResourceExhausted, (&DeniedError{d}).Error())
+	code := codes.ResourceExhausted
+	if d.Unavailable {
+		code = codes.Unavailable
+	}
+	denied := status.New(code, (&DeniedError{d}).Error())
 	if d.RetryAfter != Never {
 		if detailed, err := denied.WithDetails(&errdetails.RetryInfo{RetryDelay: durationpb.New(d.RetryAfter)}); err == nil {
 			denied = detailed

@@ -179,6 +179,14 @@ spec:
         summary: An enforcer of pool {{ $labels.pool }} does not answer for the counters that it owns
         description: For their clients, onUnreachable of Exact limits decides.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluiceownersilent
+    - alert: SluiceLimitUnavailable
+      expr: sum by (pool) (rate(sluice_requests_refused_total{reason="unavailable"}[5m])) > 0
+      for: 10m
+      labels: {severity: warning}
+      annotations:
+        summary: Pool {{ $labels.pool }} denies requests because it cannot check their limits
+        description: "{{ $value | humanize }} requests a second are denied, although their clients may have quota left."
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluicelimitunavailable
 
     # Are the certificates valid?
     - alert: SluiceCertificateExpires

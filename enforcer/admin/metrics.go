@@ -221,9 +221,10 @@ type Refusal string
 
 // The reasons of refusals.
 const (
-	Starting   Refusal = "starting"    // the enforcer does not have its policies and its peers' counts yet
-	Overload   Refusal = "overload"    // more calls wait than the enforcer can answer in time
-	CallerGone Refusal = "caller_gone" // the caller left before the decision
+	Starting    Refusal = "starting"    // the enforcer does not have its policies and its peers' counts yet
+	Overload    Refusal = "overload"    // more calls wait than the enforcer can answer in time
+	CallerGone  Refusal = "caller_gone" // the caller left before the decision
+	Unavailable Refusal = "unavailable" // a limit could not be checked, see request.Verdict
 )
 
 // Refused counts calls that front ends did not decide.
@@ -233,7 +234,7 @@ type Refused struct{ calls *prometheus.CounterVec }
 func NewRefused(r prometheus.Registerer) (*Refused, error) {
 	c := &Refused{prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "sluice_requests_refused_total",
-		Help: "Calls that were not decided and not charged, by front end and reason: starting, overload or caller_gone (the caller left first).",
+		Help: "Calls that were not decided and not charged, by front end and reason: starting, overload, caller_gone (the caller left first) or unavailable (a limit could not be checked, because its owner did not answer or a table was full).",
 	}, []string{"frontend", "reason"})}
 	return c, r.Register(c.calls)
 }

@@ -76,7 +76,8 @@ func (s *scratch) describe(received *canonical.Received, r *http.Request) (err e
 	return nil
 }
 
-// writeAuth writes an empty 200, or a denial with the status that the proxy expects.
+// writeAuth writes an empty 200, or a denial with the status that the proxy expects. A limit that
+// could not be checked gets that status too, because proxies fail open on 5xx.
 func writeAuth(w http.ResponseWriter, s *scratch) {
 	if s.ans.Outcome != request.Denied {
 		w.WriteHeader(http.StatusOK)

@@ -22,7 +22,7 @@ func readCheck(r *http.Request, s *scratch) error {
 	return c.Fill(&s.req, &s.http)
 }
 
-// writeCheck writes 200 with the answer, or 429 with the answer as a problem.
+// writeCheck writes 200 with the answer, or 429 or 503 with the answer as a problem.
 func writeCheck(w http.ResponseWriter, s *scratch) {
 	writeAnswer(w, s, func(body []byte) []byte { return body })
 }
@@ -31,7 +31,7 @@ func writeCheck(w http.ResponseWriter, s *scratch) {
 func writeAnswer(w http.ResponseWriter, s *scratch, extend func(body []byte) []byte) {
 	code, mediaType := http.StatusOK, jsonhttp.Type
 	if s.ans.Outcome == request.Denied {
-		code, mediaType = http.StatusTooManyRequests, jsonhttp.ProblemType
+		code, mediaType = quotafields.Status(&s.ans), jsonhttp.ProblemType
 		s.body = quotafields.AppendProblem(s.body[:0], &s.ans, code)
 	} else {
 		s.body = quotafields.AppendAnswer(s.body[:0], &s.ans)

@@ -111,6 +111,9 @@ type Verdict struct {
 	Shadow    bool `json:"shadow,omitempty"` // the limit never denies the request
 	Unlimited bool `json:"unlimited,omitempty"`
 
+	// Unavailable goes with Denied: the limit could not be checked.
+	Unavailable bool `json:"unavailable,omitempty"`
+
 	KeptBy string `json:"keptBy,omitempty"` // owner of the count, as in Counter
 
 	// Remaining is how many tokens would be left after the request. ResetAfter is the time until
@@ -157,7 +160,7 @@ func resetAfter(q *request.Quota, remaining limit.Amount, after limit.Span) stri
 }
 
 func verdictOf(v *request.Verdict) Verdict {
-	out := Verdict{Name: nameOf(v.Quota), Denied: v.Denied, Shadow: v.Quota.Shadow}
+	out := Verdict{Name: nameOf(v.Quota), Denied: v.Denied, Unavailable: v.Unavailable, Shadow: v.Quota.Shadow}
 	if v.Quota.Requests == limit.MaxAmount {
 		out.Unlimited = true
 		return out

@@ -2,7 +2,6 @@ package main
 
 import (
 	"iter"
-	"net/http"
 	"runtime/cgo"
 	"strings"
 	"unsafe"
@@ -153,12 +152,13 @@ func (c *call) answer(d decision) (fields []quotafields.Field, body []byte) {
 	if d != denied {
 		return fields, nil
 	}
-	c.body = quotafields.AppendProblem(c.body[:0], &c.Answer, http.StatusTooManyRequests)
+	c.body = quotafields.AppendProblem(c.body[:0], &c.Answer, quotafields.Status(&c.Answer))
 	return append(fields, quotafields.Field{Name: "Content-Type", Value: jsonhttp.ProblemType}), c.body
 }
 
 // The answer to a request that cannot be decided, with onFailure: Deny.
-const failureBody = `{"title":"Service Unavailable","status":503,"detail":"the rate limit cannot be checked now: retry after 1 second"}` + "\n"
+const failureBody = `{"type":"https://iana.org/assignments/http-problem-types#temporary-reduced-capacity",` +
+	`"title":"Temporary reduced capacity","status":503,"detail":"the rate limit cannot be checked now: retry after 1 second"}` + "\n"
 
 func failureFields() []quotafields.Field {
 	return []quotafields.Field{{Name: "Retry-After", Value: "1"}, {Name: "Content-Type", Value: jsonhttp.ProblemType}}

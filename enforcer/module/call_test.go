@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // asked returns the call for a request of the user ann.
@@ -106,5 +107,13 @@ func TestACallFollowsTheSettingsOfEachRequest(t *testing.T) {
 		if got := c.route.of(handles[want]); got != want {
 			t.Errorf("request %d has the settings %v, want %v", i+1, got, want)
 		}
+	}
+}
+
+func TestALimitThatCannotBeChecked(t *testing.T) {
+	c := &call{}
+	c.Answer = request.Answer{Outcome: request.Denied, Verdict: request.Verdict{Denied: true, Unavailable: true}}
+	if _, body := c.answer(denied); !strings.HasPrefix(string(body), strings.TrimSuffix(failureBody, "}\n")) {
+		t.Errorf("the body is %s, want one like that of onFailure: Deny, %s", body, failureBody)
 	}
 }

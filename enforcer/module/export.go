@@ -192,7 +192,7 @@ func finish(c *call, p *enforcer.Inline, config *settings, d decision, s *C.stre
 		return undecided(config, s)
 	}
 	fields, body := c.answer(d)
-	write(s, http.StatusTooManyRequests, fields, body)
+	write(s, quotafields.Status(&c.Answer), fields, body)
 	if h := c.Held(); h != nil {
 		s.held = C.uintptr_t(cgo.NewHandle(&held{h, p, c.cost}))
 	}

@@ -1,6 +1,7 @@
 package quotafields
 
 import (
+	"net/http"
 	"encoding/json"
 	"strconv"
 
@@ -8,14 +9,20 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// quotaExceeded is the beginning of the problem of a denial. The draft of the RateLimit fields
-// registers its type.
-const quotaExceeded = `{"type":"https://iana.org/assignments/http-problem-types#quota-exceeded","title":"Quota exceeded","status":`
+// The beginnings of the problem of a denial. The draft of the RateLimit headers registers both types.
+const (
+	quotaExceeded   = `{"type":"https://iana.org/assignments/http-problem-types#quota-exceeded","title":"Quota exceeded","status":`
+	reducedCapacity = `{"type":"https://iana.org/assignments/http-problem-types#temporary-reduced-capacity","title":"Temporary reduced capacity","status":`
+)
 
 // AppendProblem appends the JSON body of a denial to b, a problem of RFC 9457. Status is the
 // HTTP status that the client receives.
 func AppendProblem(b []byte, ans *request.Answer, status int) []byte {
-	b = strconv.AppendInt(append(b, quotaExceeded...), int64(status), 10)
+	head := quotaExceeded
+	if ans.Unavailable() {
+		head = reducedCapacity
+	}
+	b = strconv.AppendInt(append(b, head...), int64(status), 10)
 	b = appendDetail(append(b, `,"detail":"`...), &ans.Verdict)
 	b = appendViolated(append(b, '"'), ans.Applied)
 	return append(appendAnswer(append(b, ','), ans), '}')
@@ -44,7 +51,14 @@ func AppendLimits(b []byte, ans *request.Answer) []byte {
 
 // appendDetail appends the explanation of a denial.
 func appendDetail(b []byte, v *request.Verdict) []byte {
-	b = appendName(append(b, "limit "...), v.Quota)
+	if v.Quota == nil {
+		b = append(b, "the rate limit"...)
+	} else {
+		b = appendName(append(b, "limit "...), v.Quota)
+	}
+	if v.Unavailable {
+		return appendWait(append(b, " cannot be checked now: retry after "...), WaitSeconds(v))
+	}
 	b = append(b, " has no room for this request"...)
 	if v.RetryAfter == limit.Forever {
 		return append(b, ", and never will have"...)
@@ -88,11 +102,11 @@ func appendViolated(b []byte, applied []request.Verdict) []byte {
 	return b
 }
 
-// denies reports whether one of the verdicts is an enforced denial by the limit of q.
+// denies reports whether one of the verdicts says that the enforced limit of q is used up.
 func denies(verdicts []request.Verdict, q *request.Quota) bool {
 	for i := range verdicts {
 		v := &verdicts[i]
-		if v.Denied && !v.Quota.Shadow && v.Quota.Policy == q.Policy && v.Quota.Limit == q.Limit {
+		if v.Denied && !v.Unavailable && !v.Quota.Shadow && v.Quota.Policy == q.Policy && v.Quota.Limit == q.Limit {
 			return true
 		}
 	}
@@ -116,6 +130,9 @@ func appendVerdict(b []byte, v *request.Verdict) []byte {
 	}
 	if v.Quota.Shadow {
 		b = append(b, `,"shadow":true`...)
+	}
+	if v.Unavailable {
+		return append(b, `,"unavailable":true`...)
 	}
 	if v.Quota.Requests == limit.MaxAmount {
 		return append(b, `,"unlimited":true`...)
@@ -142,4 +159,13 @@ func appendText(b []byte, s string) []byte {
 		}
 	}
 	return append(b, s...)
+}
+
+// Status returns the HTTP status of a denial: 429, or 503 if a limit could not be checked. Don't send 503
+// to a proxy that fails open, because it would admit the request.
+func Status(ans *request.Answer) int {
+	if ans.Unavailable() {
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusTooManyRequests
 }

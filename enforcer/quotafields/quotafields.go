@@ -41,8 +41,8 @@ const maxInteger = 999_999_999_999_999
 const neverWait = limit.Day
 
 // Of returns the fields for an answer. They describe the limit that decided it. If there is no
-// such limit, or the client is unlimited, Of returns no fields. The result is valid until the
-// next call.
+// such limit, or the client is unlimited, Of returns no fields. If the limit could not be checked,
+// it returns only Retry-After. The result is valid until the next call.
 func (w *Writer) Of(ans *request.Answer) []Field { return w.write(&ans.Verdict, false) }
 
 // Borrow is like Of, but allocates no memory. The next call also overwrites the bytes of the
@@ -50,6 +50,11 @@ func (w *Writer) Of(ans *request.Answer) []Field { return w.write(&ans.Verdict, 
 func (w *Writer) Borrow(ans *request.Answer) []Field { return w.write(&ans.Verdict, true) }
 
 func (w *Writer) write(v *request.Verdict, borrow bool) []Field {
+	if v.Unavailable { // the state of the quota is unknown
+		wait, _ := RetryAfter(v)
+		w.fields = append(w.fields[:0], Field{"Retry-After", wait})
+		return w.fields
+	}
 	if v.Quota == nil || v.Quota.Requests == limit.MaxAmount {
 		return nil
 	}
@@ -102,9 +107,12 @@ func describe(q *request.Quota) quota {
 
 // WaitSeconds returns the time until the client has more quota, in whole seconds. After a denial,
 // this is the time until the same request would be admitted. If no token is left, it is the time
-// until the next token. Otherwise it is the time until the quota is complete.
+// until the next token. Otherwise it is the time until the quota is complete. If the limit could not
+// be checked, it is one second.
 func WaitSeconds(v *request.Verdict) int64 {
 	switch {
+	case v.Unavailable:
+		return 1
 	case v.Denied && v.RetryAfter == limit.Forever:
 		return neverWait.CeilSeconds()
 	case v.Denied:

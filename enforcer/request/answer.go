@@ -77,6 +77,10 @@ func (a *Answer) Reset(n int) {
 	}
 }
 
+// Unavailable reports whether the request is denied only because a limit could not be checked. The
+// Quota of the Verdict is nil if no single limit is at fault.
+func (a *Answer) Unavailable() bool { return a.Outcome == Denied && a.Verdict.Unavailable }
+
 // Verdict is the decision of one limit about a request.
 type Verdict struct {
 	// Quota describes the limit. It is immutable and shared between answers.

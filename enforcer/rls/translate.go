@@ -138,7 +138,8 @@ func multiply(q *request.Quota, n limit.Amount) {
 }
 
 // response translates an answer. It has one status for each descriptor. If the call is denied, it
-// has the header fields and the body for the client.
+// has the headers and the body for the client. A limit that could not be checked is OVER_LIMIT too,
+// because Envoy fails open on a gRPC error.
 func (w *scratch) response() *rlsv3.RateLimitResponse {
 	ans := &w.ans
 	out := &rlsv3.RateLimitResponse{OverallCode: rlsv3.RateLimitResponse_OK, Statuses: w.statuses()}
@@ -203,9 +204,11 @@ func (w *scratch) describe(v *request.Verdict, out *statusRoom) {
 	if v.Quota.Requests == limit.MaxAmount {
 		return
 	}
-	if w.multiplies {
+	switch {
+	case v.Unavailable: // with a CurrentLimit, Envoy's headers would claim that no quota is left
+	case w.multiplies:
 		out.CurrentLimit = w.multiplied.Of(v.Quota, multipliedLimit) // shared by all answers, which only read it
-	} else {
+	default:
 		out.CurrentLimit = w.current.Of(v.Quota, currentLimit)
 	}
 	out.reset.Seconds = quotafields.WaitSeconds(v) // whole seconds, because Envoy drops fractions in its header fields

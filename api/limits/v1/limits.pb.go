@@ -256,10 +256,13 @@ type Decision struct {
 	ResetAfterUs int64  `protobuf:"varint,6,opt,name=reset_after_us,json=resetAfterUs,proto3" json:"reset_after_us,omitempty"` // microseconds until the client has its whole quota again
 	// When to try again after a denial, in microseconds. It is absent if the request would never be
 	// admitted.
-	RetryAfterUs  *int64      `protobuf:"varint,7,opt,name=retry_after_us,json=retryAfterUs,proto3,oneof" json:"retry_after_us,omitempty"`
-	InFlight      bool        `protobuf:"varint,8,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"` // the limit is on requests in flight
-	Rate          *Rate       `protobuf:"bytes,9,opt,name=rate,proto3" json:"rate,omitempty"`                          // of the client; absent if the client is unlimited or denied by an override
-	Http          *HTTPAnswer `protobuf:"bytes,10,opt,name=http,proto3" json:"http,omitempty"`
+	RetryAfterUs *int64      `protobuf:"varint,7,opt,name=retry_after_us,json=retryAfterUs,proto3,oneof" json:"retry_after_us,omitempty"`
+	InFlight     bool        `protobuf:"varint,8,opt,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"` // the limit is on requests in flight
+	Rate         *Rate       `protobuf:"bytes,9,opt,name=rate,proto3" json:"rate,omitempty"`                          // of the client; absent if the client is unlimited or denied by an override
+	Http         *HTTPAnswer `protobuf:"bytes,10,opt,name=http,proto3" json:"http,omitempty"`
+	// The request is not admitted because a limit could not be checked, not because the client has
+	// used up its quota. Then remaining, reset_after_us and rate are empty.
+	Unavailable   bool `protobuf:"varint,11,opt,name=unavailable,proto3" json:"unavailable,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -364,6 +367,13 @@ func (x *Decision) GetHttp() *HTTPAnswer {
 	return nil
 }
 
+func (x *Decision) GetUnavailable() bool {
+	if x != nil {
+		return x.Unavailable
+	}
+	return false
+}
+
 // Rate is the quota of a client.
 type Rate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -429,7 +439,7 @@ func (x *Rate) GetBurst() int64 {
 type HTTPAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Fields        map[string]string      `protobuf:"bytes,1,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // RateLimit, Retry-After and others
-	Problem       []byte                 `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`                                                                         // body of a denial with status 429, as application/problem+json
+	Problem       []byte                 `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`                                                                         // body of a denial as application/problem+json: status 429, or 503 if unavailable
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -881,7 +891,7 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\aentries\x18\x01 \x03(\v2\x17.sluice.limits.v1.EntryR\aentries\"/\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xe9\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x8b\x03\n" +
 	"\bDecision\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\rR\arequest\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1a\n" +
@@ -893,7 +903,8 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\tin_flight\x18\b \x01(\bR\binFlight\x12*\n" +
 	"\x04rate\x18\t \x01(\v2\x16.sluice.limits.v1.RateR\x04rate\x120\n" +
 	"\x04http\x18\n" +
-	" \x01(\v2\x1c.sluice.limits.v1.HTTPAnswerR\x04httpB\x11\n" +
+	" \x01(\v2\x1c.sluice.limits.v1.HTTPAnswerR\x04http\x12 \n" +
+	"\vunavailable\x18\v \x01(\bR\vunavailableB\x11\n" +
 	"\x0f_retry_after_us\"e\n" +
 	"\x04Rate\x12\x1a\n" +
 	"\brequests\x18\x01 \x01(\x03R\brequests\x12+\n" +

@@ -84,6 +84,9 @@ func (f *Frontend) Reserve(req *request.Request, ans *request.Answer, timeout ti
 	if h, granted := op.Handle(); granted {
 		return h.String(), nil
 	}
+	if ans.Unavailable() {
+		return "", nil // an error would make callers fail open
+	}
 	return "", unlessCallerLeft(err)
 }
 

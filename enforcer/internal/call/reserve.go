@@ -1,6 +1,7 @@
 package call
 
 import (
+	"errors"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -9,7 +10,7 @@ import (
 
 // Reserve is the Operation that decides a request, and keeps its charges and slots until they are
 // settled. It waits as long as a Check. Its errors are those of engine.Engine.Reserve; nothing is
-// charged then.
+// charged then. With engine.ErrTooManyHolds, the answer is also set to unavailable.
 type Reserve struct {
 	Check
 	Reservation engine.Reservation // its Hold must be random
@@ -21,6 +22,11 @@ type Reserve struct {
 func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	r.watch.start(now)
 	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)
+	if errors.Is(err, engine.ErrTooManyHolds) {
+		r.Answer.Reset(len(r.Request.Descriptors))
+		r.Answer.Outcome, r.Answer.KnownDomain = request.Denied, true
+		r.Answer.Verdict = request.Verdict{Denied: true, Unavailable: true, RetryAfter: limit.Second}
+	}
 	r.granted = !pending && err == nil && r.Answer.Outcome != request.Denied
 	return pending, err
 }

@@ -156,10 +156,16 @@ func (c *check) decision() *limitsv1.Decision {
 	if c.in.GetWithHttp() {
 		d.Http = c.httpAnswer()
 	}
+	if v.Quota != nil {
+		d.Limit, d.InFlight = c.names.Of(v.Quota, quotafields.Name), v.Quota.InFlight
+	}
+	if c.ans.Unavailable() {
+		d.Unavailable, d.RetryAfterUs = true, new(min(v.RetryAfter, limit.Second).Duration().Microseconds())
+		return d
+	}
 	if v.Quota == nil {
 		return d
 	}
-	d.Limit, d.InFlight = c.names.Of(v.Quota, quotafields.Name), v.Quota.InFlight
 	if q := v.Quota; q.Per > 0 {
 		d.Remaining, d.ResetAfterUs = int64(v.Remaining), v.ResetAfter.Duration().Microseconds()
 		if c.in.GetWithRate() {
@@ -181,7 +187,7 @@ func (c *check) httpAnswer() *limitsv1.HTTPAnswer {
 	}
 	if after, ok := quotafields.RetryAfter(&c.ans.Verdict); ok && c.ans.Outcome == request.Denied {
 		out.Fields["Retry-After"] = after
-		out.Problem = quotafields.AppendProblem(nil, &c.ans, 429)
+		out.Problem = quotafields.AppendProblem(nil, &c.ans, quotafields.Status(&c.ans))
 	}
 	return out
 }

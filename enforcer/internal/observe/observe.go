@@ -58,9 +58,12 @@ func New(e *engine.Engine, now func() limit.Instant, registry prometheus.Registe
 // Recorder returns the function that records the requests of a front end.
 func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Answer) {
 	left, snapshot := o.Refused.Counter(frontend, admin.CallerGone), o.engine.Snapshot
+	unavailable := o.Refused.Counter(frontend, admin.Unavailable)
 	return func(req *request.Request, ans *request.Answer) {
 		if ans.Outcome == request.Abandoned {
 			left.Inc()
+		} else if ans.Unavailable() {
+			unavailable.Inc()
 		}
 		kept := o.requests.Add(frontend, req, ans)
 		o.clients.Add(req, ans, o.now, snapshot)

@@ -195,6 +195,14 @@ tests:
   - {series: 'sluice_exact_silent_peers{pool="good"}', values: 0x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceOwnerSilent"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceOwnerSilent", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
+- name: SluiceLimitUnavailable
+  interval: 1m
+  input_series:
+  - {series: 'sluice_requests_refused_total{pool="bad", reason="unavailable"}', values: 0+1x20}
+  - {series: 'sluice_requests_refused_total{pool="good", reason="unavailable"}', values: 0x10 5x10}
+  - {series: 'sluice_requests_refused_total{pool="good", reason="caller_gone"}', values: 0+1x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceLimitUnavailable"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceLimitUnavailable", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
 - name: SluiceCertificateExpires, in 13 days and not in 15
   interval: 1m
   input_series:
