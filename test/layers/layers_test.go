@@ -29,7 +29,7 @@ type row struct {
 
 // rows are the layers, lowest first.
 var rows = []row{
-	{[]string{"internal/certtest", "internal/loopback"}, "certificates and ports for tests do not depend on Sluice"},
+	{[]string{"internal/certtest", "internal/loopback", "enforcer/internal/sim/memnet"}, "certificates, ports and networks for tests do not depend on Sluice"},
 	{[]string{"internal/textfile"}, "all readers of files accept the same encodings"},
 	{[]string{"api/v1alpha1", "api/limits/v1", "config/crd"}, "clients of the API must not need the dependencies of the operator"},
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
@@ -66,7 +66,7 @@ var rows = []row{
 	{[]string{"internal/importer"}, "translates the limits of other products into policies"},
 	{[]string{"plugin"}, "a client of enforcers"},
 	{[]string{"internal/load", "internal/program"}, "load generator and process starter for programs and tests"},
-	{[]string{"cmd/...", "hack/...", "test/..."}, "programs and tests"},
+	{[]string{"cmd/...", "hack/...", "test/...", "enforcer/internal/sim/robustness/processes"}, "programs and tests"},
 	{[]string{"enforcer/share"}, "deprecated names are only for other modules"},
 }
 

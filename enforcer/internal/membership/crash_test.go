@@ -10,11 +10,12 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
 )
 
 func TestThreeEnforcersJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peers, _ := form(t, newNetwork(t, 1), 3)
+		peers, _ := form(t, memnet.New(t, 1), 3)
 		awaitOthers(t, time.Second, map[*peer]string{peers[0]: "p02 p03 of 3", peers[1]: "p01 p03 of 3", peers[2]: "p01 p02 of 3"})
 		v := peers[0].view()
 		if want := (membership.Member{Name: "p01", Address: "10.0.0.1:7946"}); v.Self != want {
@@ -31,7 +32,7 @@ func TestACrashIsSeenWithinTwoSeconds(t *testing.T) {
 	for _, size := range []int{2, 3, 10, 30} {
 		t.Run(fmt.Sprintf("%d enforcers", size), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				peers, list := form(t, newNetwork(t, uint64(size)), size)
+				peers, list := form(t, memnet.New(t, uint64(size)), size)
 				dead := peers[1]
 				peers = slices.Delete(peers, 1, 2)
 				dead.crash(t)
@@ -59,7 +60,7 @@ func TestACrashIsSeenWithinTwoSeconds(t *testing.T) {
 
 func TestHalfOfAPoolDiesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peers, _ := form(t, newNetwork(t, 1), 10)
+		peers, _ := form(t, memnet.New(t, 1), 10)
 		for _, p := range peers[5:] {
 			p.crash(t)
 		}
@@ -75,10 +76,10 @@ func TestAPausedEnforcerStaysAlive(t *testing.T) {
 	for _, size := range []int{2, 3, 10} {
 		t.Run(fmt.Sprintf("%d enforcers", size), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				peers, _ := form(t, newNetwork(t, uint64(size)), size)
+				peers, _ := form(t, memnet.New(t, uint64(size)), size)
 				unchanged := expectNoChanges(t, peers)
 				for i := range 30 {
-					peers[i%size].side.stall(300 * time.Millisecond)
+					peers[i%size].side.Stall(300 * time.Millisecond)
 					time.Sleep(2*time.Second + time.Duration(i)*11*time.Millisecond)
 				}
 				unchanged("pauses of 300 ms")
@@ -89,10 +90,10 @@ func TestAPausedEnforcerStaysAlive(t *testing.T) {
 
 func TestPacketLossDoesNotChangeTheView(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		peers, _ := form(t, n, 10)
 		unchanged := expectNoChanges(t, peers)
-		n.lose(0.1)
+		n.Lose(0.1)
 		time.Sleep(time.Minute)
 		unchanged("10 % packet loss")
 	})
@@ -122,7 +123,7 @@ func expectNoChanges(t *testing.T, peers []*peer) (unchanged func(while string))
 
 func TestAPlannedLeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peers, _ := form(t, newNetwork(t, 1), 3)
+		peers, _ := form(t, memnet.New(t, 1), 3)
 		leaving := peers[1]
 		if err := leaving.Leave(t.Context()); err != nil {
 			t.Fatal(err)
@@ -146,7 +147,7 @@ func TestAPlannedLeave(t *testing.T) {
 
 func TestStopAnnouncesLeaving(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peers, list := form(t, newNetwork(t, 1), 10)
+		peers, list := form(t, memnet.New(t, 1), 10)
 		if err := peers[9].Stop(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -162,7 +163,7 @@ func TestStopAnnouncesLeaving(t *testing.T) {
 
 func TestStopBeforeRunAndTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		list := &listed{}
 		list.set("10.0.0.1:7946")
 		p := join(t, n, list, "a", "10.0.0.1:7946")
@@ -171,7 +172,7 @@ func TestStopBeforeRunAndTwice(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		m, err := membership.New(n.listen("10.0.0.2:7946"), optionsFor("b", "10.0.0.2:7946"))
+		m, err := membership.New(n.Listen("10.0.0.2:7946"), optionsFor("b", "10.0.0.2:7946"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -186,7 +187,7 @@ func TestStopBeforeRunAndTwice(t *testing.T) {
 
 func TestLeaveReturnsWhenTheContextEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peers, _ := form(t, newNetwork(t, 1), 3)
+		peers, _ := form(t, memnet.New(t, 1), 3)
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		start := time.Now()
@@ -220,7 +221,7 @@ func addressesOf(peers []*peer) []string {
 
 func TestMembersAreOrderedByName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		peers, _ := form(t, newNetwork(t, 1), 30)
+		peers, _ := form(t, memnet.New(t, 1), 30)
 		for _, p := range peers {
 			if !slices.IsSortedFunc(p.view().Members, func(a, b membership.Member) int { return cmp.Compare(a.Name, b.Name) }) {
 				t.Errorf("%s: Members are not ordered: %v", p.name, p.view().Members)

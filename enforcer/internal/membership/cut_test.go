@@ -5,6 +5,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
 )
 
 // Two enforcers that cannot reach each other still see each other as alive if a third one
@@ -14,11 +16,11 @@ func TestABrokenLinkDoesNotChangeTheView(t *testing.T) {
 		for name, bothWays := range map[string]bool{"both ways": true, "one way": false} {
 			t.Run(fmt.Sprintf("%s of %d enforcers", name, size), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
-					n := newNetwork(t, uint64(size))
+					n := memnet.New(t, uint64(size))
 					peers, _ := form(t, n, size)
 					unchanged := expectNoChanges(t, peers)
 					a, b := peers[0].address, peers[1].address
-					n.sever(func(from, to string) bool { return from == a && to == b || bothWays && from == b && to == a })
+					n.Sever(func(from, to string) bool { return from == a && to == b || bothWays && from == b && to == a })
 					time.Sleep(time.Minute) // virtual time
 					unchanged("a link is broken")
 				})

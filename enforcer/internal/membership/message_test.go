@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
 )
 
 func TestMessagesReachOneMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, list := newNetwork(t, 1), &listed{}
+		n, list := memnet.New(t, 1), &listed{}
 		list.set("10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946")
 		received := make(chan string, 3)
 		receive := func(name string) func(*membership.Options) {

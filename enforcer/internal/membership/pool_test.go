@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
 )
 
 // listed is a discovery.Source that a test changes.
@@ -68,7 +69,7 @@ func (l *listed) set(addresses ...string) {
 type peer struct {
 	*membership.Membership
 	name, address string
-	side          *side
+	side          *memnet.Link
 	kill          context.CancelFunc
 	done          chan error
 
@@ -85,9 +86,9 @@ func optionsFor(name, address string) membership.Options {
 }
 
 // join starts an enforcer.
-func join(t *testing.T, n *network, source discovery.Source, name, address string, set ...func(*membership.Options)) *peer {
+func join(t *testing.T, n *memnet.Network, source discovery.Source, name, address string, set ...func(*membership.Options)) *peer {
 	t.Helper()
-	p := &peer{name: name, address: address, side: n.listen(address), done: make(chan error, 1)}
+	p := &peer{name: name, address: address, side: n.Listen(address), done: make(chan error, 1)}
 	o := optionsFor(name, address)
 	o.Source = source
 	o.Changed = func(v membership.View) {
@@ -118,7 +119,7 @@ func join(t *testing.T, n *network, source discovery.Source, name, address strin
 // crash ends p without notifying the others.
 func (p *peer) crash(t *testing.T) {
 	t.Helper()
-	p.side.close()
+	p.side.Close()
 	p.kill()
 	if err := <-p.done; err != nil {
 		t.Errorf("%s: %v", p.name, err)
@@ -186,7 +187,7 @@ func awaitOthers(t *testing.T, limit time.Duration, want map[*peer]string) {
 }
 
 // form starts a pool whose list has all enforcers, and waits until all are connected.
-func form(t *testing.T, n *network, size int) (peers []*peer, list *listed) {
+func form(t *testing.T, n *memnet.Network, size int) (peers []*peer, list *listed) {
 	t.Helper()
 	list = &listed{}
 	var addresses []string

@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
 )
 
 // These tests run in the virtual time of synctest, so Sleep takes no real time.
@@ -23,9 +24,9 @@ func TestASplitHeals(t *testing.T) {
 	for name, long := range map[string]time.Duration{"ten seconds": 10 * time.Second, "ten minutes": 10 * time.Minute} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := newNetwork(t, 1)
+				n := memnet.New(t, 1)
 				peers, _ := form(t, n, 6)
-				n.split(func(address string) bool { return slices.Contains(addressesOf(peers[:2]), address) })
+				n.Split(func(address string) bool { return slices.Contains(addressesOf(peers[:2]), address) })
 				await(t, 2*time.Second, "each side sees the other as unreachable", func() bool {
 					return !slices.ContainsFunc(peers[:2], func(p *peer) bool { return countReachable(p) != 1 || p.view().Expected != 6 }) &&
 						!slices.ContainsFunc(peers[2:], func(p *peer) bool { return countReachable(p) != 3 || p.view().Expected != 6 })
@@ -34,7 +35,7 @@ func TestASplitHeals(t *testing.T) {
 				if got, want := peers[0].others(), "p02 p03(Unreachable) p04(Unreachable) p05(Unreachable) p06(Unreachable) of 6"; got != want {
 					t.Errorf("p01 sees %s, want %s", got, want)
 				}
-				n.split(nil)
+				n.Split(nil)
 				took := await(t, 5*time.Second, "all are connected again", func() bool {
 					return !slices.ContainsFunc(peers, func(p *peer) bool { return countReachable(p) != 5 })
 				})
@@ -48,7 +49,7 @@ func TestASplitHeals(t *testing.T) {
 // that leaves the seed on one side.
 func TestOneSeedIsEnough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		seed, alone := &listed{}, &listed{}
 		seed.set("10.0.0.1:7946")
 		alone.set()
@@ -59,14 +60,14 @@ func TestOneSeedIsEnough(t *testing.T) {
 		awaitOthers(t, 5*time.Second, map[*peer]string{
 			peers[0]: "b c d of 4", peers[1]: "a c d of 4", peers[2]: "a b d of 4", peers[3]: "a b c of 4",
 		})
-		n.split(func(address string) bool { return address == "10.0.0.1:7946" || address == "10.0.0.2:7946" })
+		n.Split(func(address string) bool { return address == "10.0.0.1:7946" || address == "10.0.0.2:7946" })
 		awaitOthers(t, 3*time.Second, map[*peer]string{
 			peers[0]: "b c(Unreachable) d(Unreachable) of 4", peers[2]: "a(Unreachable) b(Unreachable) d of 4",
 		})
 		// A member that was never listed is removed after a minute. The seed stays.
 		time.Sleep(2 * time.Minute)
 		awaitOthers(t, time.Second, map[*peer]string{peers[0]: "b of 2", peers[2]: "a(Unreachable) d of 3"})
-		n.split(nil)
+		n.Split(nil)
 		awaitOthers(t, 5*time.Second, map[*peer]string{peers[0]: "b c d of 4", peers[2]: "a b d of 4"})
 	})
 }
@@ -88,7 +89,7 @@ func TestARestartIsAcceptedAtOnce(t *testing.T) {
 	for name, tc := range tests {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := newNetwork(t, 1)
+				n := memnet.New(t, 1)
 				peers, list := form(t, n, 4)
 				peers[1].crash(t)
 				time.Sleep(tc.after)
@@ -117,7 +118,7 @@ func TestARestartIsAcceptedAtOnce(t *testing.T) {
 
 func TestTwoEnforcersWithOneNameAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		peers, list := form(t, n, 3)
 		list.set(append(addressesOf(peers), "10.0.0.9:7946")...)
 		second := join(t, n, list, "p02", "10.0.0.9:7946")
@@ -157,7 +158,7 @@ func TestTwoEnforcersWithOneNameAreReported(t *testing.T) {
 // is removed from the list.
 func TestChangesOfTheList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		list := &listed{}
 		list.set("10.0.0.1:7946", "10.0.0.2:7946", "!10.0.0.3:7946")
 		a := join(t, n, list, "a", "10.0.0.1:7946")
@@ -176,7 +177,7 @@ func TestChangesOfTheList(t *testing.T) {
 
 func TestSeedsWithNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		source, err := discovery.Static("gossip", []string{"a.example.com:7946", "b.example.com:7946", "c.example.com:7946"})
 		if err != nil {
 			t.Fatal(err)
@@ -200,7 +201,7 @@ func TestSeedsWithNames(t *testing.T) {
 // An enforcer that listens on all addresses advertises the one that is listed.
 func TestOwnAddressComesFromTheList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		list := &listed{}
 		everywhere := func(o *membership.Options) { o.Listen = netip.AddrPortFrom(netip.IPv4Unspecified(), o.Listen.Port()) }
 		list.set("127.0.0.1:7946", "127.0.0.1:7947")
@@ -215,7 +216,7 @@ func TestOwnAddressComesFromTheList(t *testing.T) {
 
 func TestAdvertise(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		list := &listed{}
 		list.set("10.0.0.1:7946", "10.0.0.2:7946")
 		a := join(t, n, list, "a", "10.0.0.1:7946", func(o *membership.Options) {
@@ -229,7 +230,7 @@ func TestAdvertise(t *testing.T) {
 // Without an answer from discovery, an enforcer starts alone after two seconds.
 func TestDiscoveryWithoutAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		silent := source(func(ctx context.Context, _ func([]discovery.Endpoint)) error {
 			<-ctx.Done()
 			return nil
@@ -243,11 +244,11 @@ func TestDiscoveryWithoutAnswer(t *testing.T) {
 
 func TestDiscoveryError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		broken := errors.New("no such resource")
 		o := optionsFor("a", "10.0.0.1:7946")
 		o.Source = source(func(context.Context, func([]discovery.Endpoint)) error { return broken })
-		m, err := membership.New(n.listen("10.0.0.1:7946"), o)
+		m, err := membership.New(n.Listen("10.0.0.1:7946"), o)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -264,7 +265,7 @@ func (s source) Watch(ctx context.Context, changed func([]discovery.Endpoint)) e
 }
 
 func TestOptionsAreChecked(t *testing.T) {
-	_, err := membership.New(&side{}, membership.Options{Advertise: netip.MustParseAddrPort("0.0.0.0:1")})
+	_, err := membership.New(&memnet.Link{}, membership.Options{Advertise: netip.MustParseAddrPort("0.0.0.0:1")})
 	for _, want := range []string{"Options.Name", "Options.Listen", "Options.Advertise", "Options.Changed"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: want %s in it", err, want)

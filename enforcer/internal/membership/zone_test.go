@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
 )
 
 // zones describes the zones in the view of p, with p itself: "p01@a p02@".
@@ -31,7 +32,7 @@ func awaitZones(t *testing.T, limit time.Duration, peers []*peer, want string) {
 
 func TestZonesAreKnownToAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		peers, list := form(t, n, 3)
 		awaitZones(t, time.Second, peers, "p01@ p02@ p03@")
 		for _, step := range []struct {
@@ -58,7 +59,7 @@ func TestZonesAreKnownToAll(t *testing.T) {
 // journal. All others then see it without a zone, even if their own discovery returns one.
 func TestAllAgreeOnZonesIfDiscoveryDiffers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNetwork(t, 1)
+		n := memnet.New(t, 1)
 		withZones, withoutZones := &listed{}, &listed{}
 		withZones.set("10.0.0.1:7946@a", "10.0.0.2:7946@b", "10.0.0.3:7946@c")
 		withoutZones.set("10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946")

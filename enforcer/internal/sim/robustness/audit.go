@@ -1,0 +1,95 @@
+package robustness
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// crowdCost is what each client of the crowd uses of a quota. Enforcers report that much at once.
+	crowdCost = quota / 4
+
+	// crowdParallel is the number of the crowd's calls that are open at a time.
+	crowdParallel = 50
+
+	// auditGap is the time between two calls of the audit for one client. It is longer than a report takes.
+	auditGap = 20 * time.Millisecond
+
+	// auditDenials is the number of denials in a row after which a quota counts as used up. They take longer
+	// than a lease lasts.
+	auditDenials = 60
+)
+
+// crowdMember is a client with one admitted call.
+type crowdMember struct {
+	limit         int
+	name          string
+	used, counted int // by its call, and by the pool at the end
+}
+
+// sendCrowd lets each client of the crowd use every quota once, or keep one slot.
+func (r *runner) sendCrowd() {
+	for i, l := range r.Script.Limits {
+		template, size := Call{Limits: []int{i}, Cost: crowdCost}, r.Script.Crowd
+		if l.Kind == Slots {
+			template.Op, template.Cost, size = Reserve, 1, r.Script.CrowdSlots
+		} else if l.Kind != Quota {
+			continue
+		}
+		for n := range size {
+			r.await("the crowd", func() bool { return r.open < crowdParallel })
+			call, ready := template, r.ready()
+			if len(ready) == 0 {
+				return
+			}
+			call.Client, call.Node = fmt.Sprint("crowd-", n), pick(r.rand, ready...)
+			r.send(&call, func() {
+				if call.Outcome == Admitted {
+					r.crowd = append(r.crowd, crowdMember{limit: i, name: call.Client, used: call.Cost})
+				}
+			})
+		}
+	}
+	r.await("the crowd", func() bool { return r.open == 0 })
+}
+
+// audit finds out what the pool has counted. It asks for the crowd's counts, and lets the other clients use
+// all tokens and slots that they have left.
+func (r *runner) audit() {
+	for i := range r.crowd {
+		m := &r.crowd[i]
+		m.counted = r.cluster.Used(m.limit, m.name)
+	}
+	type drain struct {
+		client                *client
+		limit, calls, denials int
+		open                  bool
+	}
+	var drains []*drain
+	for _, c := range r.clients {
+		for _, i := range c.limits {
+			if l := r.Script.Limits[i]; l.isLong() || l.Kind == Slots {
+				drains = append(drains, &drain{client: c, limit: i})
+			}
+		}
+	}
+	for ready := r.ready(); len(drains) > 0 && len(ready) > 0; r.wait(auditGap) {
+		drains = slices.DeleteFunc(drains, func(d *drain) bool { return !d.open && (d.denials >= auditDenials || d.calls > 4*quota) })
+		for _, d := range drains {
+			if d.open {
+				continue
+			}
+			call := &Call{Node: ready[d.calls%len(ready)], Client: d.client.name, Limits: []int{d.limit}, Cost: 1, client: d.client, audit: true}
+			if r.Script.Limits[d.limit].Kind == Slots {
+				call.Op = Reserve
+			}
+			d.calls, d.open = d.calls+1, true
+			r.send(call, func() {
+				if d.open, d.denials = false, d.denials+1; call.Outcome == Admitted {
+					d.denials = 0
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,158 @@
+package robustness
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// client sends calls to some limits. A client of a limit with slots, or of a Budget, reserves and settles.
+type client struct {
+	name   string
+	limits []int
+	behaviour
+
+	routing  routing
+	deadline time.Duration
+	node     int // of its last call
+
+	next  time.Duration // time of its next call
+	sent  int
+	open  int // calls without an answer, and reservations without a settlement
+	calls []*Call
+}
+
+// behaviour is how a client uses its limits.
+type behaviour struct {
+	honest bool          // it stays within its limits
+	begins time.Duration // after the start of the load
+	every  time.Duration // between two calls; 0: it is idle after its burst
+	burst  int           // calls at the beginning, one in each burstGap
+	cost   int           // of those calls; later ones cost 1
+
+	parallel int           // reservations at a time; 0: it only checks
+	keeps    time.Duration // time from a reservation to its settlement
+}
+
+const (
+	burstGap = 50 * time.Millisecond
+	forever  = time.Hour
+
+	// estimated is what the clients of a Budget reserve.
+	estimated = 8
+
+	// envoyDeadline is the default timeout of Envoy's rate limit filter.
+	envoyDeadline = 20 * time.Millisecond
+)
+
+// routing is how a load balancer selects the node for the next call of a client.
+type routing uint8
+
+const (
+	random routing = iota
+	roundRobin
+	sticky // the same node, as long as it is ready
+)
+
+// behaviours returns the clients of a limit by name.
+func behaviours(l Limit) map[string]behaviour {
+	const ms = time.Millisecond
+	newcomer := warmUp + 1500*ms // during the first fault
+	switch l.Kind {
+	case Rate:
+		return map[string]behaviour{"greedy": {every: 20 * ms}, "greedier": {every: 10 * ms}, "honest": {honest: true, every: 500 * ms}}
+	case FairRate:
+		return map[string]behaviour{
+			"greedy": {every: 10 * ms}, "second": {every: 10 * ms, begins: 500 * ms}, "third": {every: 20 * ms, begins: time.Second},
+			"honest": {honest: true, every: 500 * ms, begins: 1500 * ms}, "newcomer": {honest: true, every: 500 * ms, begins: newcomer},
+		}
+	case Slots:
+		return map[string]behaviour{
+			"greedy": {every: 30 * ms, parallel: 4 * slots, keeps: 400 * ms}, "honest": {honest: true, every: 200 * ms, parallel: 1, keeps: 100 * ms},
+			"full": {every: 200 * ms, parallel: 4 * slots, keeps: forever}, "also-full": {every: 200 * ms, parallel: 4 * slots, keeps: forever},
+		}
+	case FairSlots:
+		all := map[string]behaviour{starving: {every: time.Second, parallel: 1, keeps: 200 * ms, begins: time.Second}}
+		for i := range slots {
+			all[fmt.Sprint("busy-", i)] = behaviour{every: 10 * ms, parallel: 1, keeps: 300 * ms}
+		}
+		return all
+	}
+	all := map[string]behaviour{
+		"small": {honest: true, burst: 6, cost: 2}, "large": {honest: true, burst: 16, cost: 5}, "also-large": {honest: true, burst: 16, cost: 5},
+		"used-up": {burst: quota/5 + 2, cost: 5, every: 500 * ms}, "busy": {every: 100 * ms},
+		"honest": {honest: true, every: time.Second}, "newcomer": {honest: true, every: time.Second, begins: newcomer},
+	}
+	for name, b := range all {
+		if l.Kind == Budget {
+			b.parallel, b.keeps = 4, 100*ms
+		}
+		all[name] = b
+	}
+	return all
+}
+
+// starving is the client of FairSlots that arrives when all slots are in use, and obeys Retry-After.
+const starving = "patient"
+
+// clientsOf returns the clients of each limit, and two that use several limits in each call.
+func clientsOf(s *Script, r *rand.Rand) (all []*client) {
+	var combined []int
+	reserves := 0
+	for i, l := range s.Limits {
+		byName := behaviours(l)
+		for _, name := range slices.Sorted(maps.Keys(byName)) {
+			all = append(all, &client{name: name, limits: []int{i}, behaviour: byName[name]})
+		}
+		if l.Kind == Rate || l.Kind == Quota || l.Kind == Slots {
+			combined = append(combined, i)
+		}
+		if l.Kind == Slots {
+			reserves = 1
+		}
+	}
+	if len(combined) > 1 {
+		all = append(all,
+			&client{name: "combined-greedy", limits: combined, behaviour: behaviour{every: 30 * time.Millisecond, parallel: reserves * 2 * slots, keeps: 300 * time.Millisecond}},
+			&client{name: "combined-honest", limits: combined, behaviour: behaviour{honest: true, every: time.Second, parallel: reserves, keeps: 100 * time.Millisecond}})
+	}
+	for _, c := range all {
+		c.routing, c.node = pick(r, random, random, roundRobin, sticky), -1
+		if r.IntN(5) == 0 {
+			c.deadline = envoyDeadline
+		}
+	}
+	return all
+}
+
+// route selects the node for the next call.
+func (c *client) route(ready []int, r *rand.Rand) int {
+	switch at := slices.Index(ready, c.node); {
+	case c.routing == sticky && at >= 0:
+	case c.routing == roundRobin:
+		c.node = ready[(at+1)%len(ready)]
+	default:
+		c.node = pick(r, ready...)
+	}
+	return c.node
+}
+
+// due returns the cost of the client's next call, or 0 if none is due. The time is that since the load began.
+func (c *client) due(now time.Duration) (cost int) {
+	if now < max(c.next, c.begins) || c.parallel > 0 && c.open >= c.parallel {
+		return 0
+	}
+	c.sent++
+	switch {
+	case c.sent <= c.burst:
+		c.next = now + burstGap
+		return c.cost
+	case c.every == 0:
+		c.next = forever
+		return 0
+	}
+	c.next = now + c.every
+	return 1
+}

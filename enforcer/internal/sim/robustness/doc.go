@@ -1,0 +1,21 @@
+// Package robustness checks the promises of docs/guarantees.md for every kind of limit. It follows the
+// robustness tests of etcd:
+//
+//  1. A seed generates a Script: a pool, some limits, and a sequence of faults.
+//  2. Run plays the script on a Cluster, and records every call and fault in a History.
+//  3. Check compares the history with the laws.
+//  4. Shrink removes the parts of a failing script that the failure does not need.
+//
+// There are two clusters. Package simulated runs engines and membership in virtual time, and package
+// processes runs real enforcers in network namespaces. CONTRIBUTING.md has the commands.
+//
+// # Laws
+//
+//	bound      no limit admits more than its bound
+//	lost       no usage, slot or hold is lost
+//	doubled    no usage is counted twice, and no returned slot stays in use
+//	denied     no client within its limit is denied
+//	quiet      an idle pool sends only its heartbeats
+//
+// To add a kind of limit, give it a Kind, clients in clients.go, and bounds in bounds.go.
+package robustness

@@ -1,0 +1,138 @@
+package robustness
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// inject plays a fault, and adds it to the history. It skips one that the pool is too small for.
+func (r *runner) inject(f Fault) {
+	size := len(r.enforcers)
+	if f.Kind == Split && size < 2 || f.Kind == Link && size < 3 || f.Kind == KillGuests && len(r.guests) == 0 || f.Kind == Policy && r.factor > 1 {
+		return
+	}
+	e := Event{Fault: f, Before: size, Fewest: size}
+	e.From = r.cluster.Now()
+	lasts := time.Duration(f.Millis) * time.Millisecond
+	switch f.Kind {
+	case Rollout:
+		r.rollout(&e)
+	case Scale:
+		r.scale(&e)
+	case Policy:
+		r.factor = 2
+		r.cluster.SetPolicy(policyOf(&r.Script, r.factor))
+		r.wait(2 * time.Second) // enforcers read their files once a second
+	case Kill:
+		e.Nodes = r.selected(f.Node, f.Count)
+		r.crash(&e, e.Nodes, nil)
+	case Restart:
+		e.Nodes = slices.Concat(r.selected(f.Node, size), r.guests)
+		r.crash(&e, e.Nodes[:size], r.guests)
+	case KillGuests:
+		e.Nodes = slices.Clone(r.guests[min(1, len(r.guests)-1):])
+		r.crash(&e, nil, e.Nodes)
+	case Pause:
+		e.Nodes = r.selected(f.Node, 1)
+		r.cluster.Pause(e.Nodes[0], lasts)
+		r.wait(lasts)
+	case Split:
+		e.Nodes = r.selected(f.Node, min(f.Count, size/2))
+		r.cut(lasts, func(a, b int) bool { return slices.Contains(e.Nodes, a) != slices.Contains(e.Nodes, b) })
+	case Link:
+		e.Nodes = r.selected(f.Node, 2)
+		r.cut(lasts, func(a, b int) bool { return slices.Contains(e.Nodes, a) && slices.Contains(e.Nodes, b) })
+	}
+	e.To = r.cluster.Now()
+	r.Events = append(r.Events, e)
+}
+
+// selected returns some enforcers, beginning with the one at a position.
+func (r *runner) selected(first, count int) (nodes []int) {
+	for i := range min(count, len(r.enforcers)) {
+		nodes = append(nodes, r.enforcers[(first+i)%len(r.enforcers)])
+	}
+	return nodes
+}
+
+// rollout replaces the enforcers as a Deployment does. With storage or fixed peers, each enforcer keeps its
+// name, so it has to stop before its successor starts.
+func (r *runner) rollout(e *Event) {
+	for i, old := range r.enforcers {
+		if r.Script.Storage || r.Script.Static {
+			e.Fewest = e.Before - 1
+			r.stop(old)
+			r.start(Enforcer, old)
+			continue
+		}
+		r.enforcers[i] = r.newNumber()
+		r.start(Enforcer, r.enforcers[i])
+		r.stop(old)
+	}
+}
+
+// scale stops or starts enforcers. A fixed list of peers has no room for more than the first ones.
+func (r *runner) scale(e *Event) {
+	if len(r.enforcers) > e.Count {
+		leaving := r.selected(e.Node, len(r.enforcers)-e.Count)
+		r.enforcers = slices.DeleteFunc(r.enforcers, func(node int) bool { return slices.Contains(leaving, node) })
+		r.stop(leaving...)
+		e.Fewest = e.Count
+	}
+	var joining []int
+	for node := 0; len(r.enforcers) < e.Count && !(r.Script.Static && node == r.Script.Enforcers); node++ {
+		switch {
+		case !r.Script.Static:
+			joining = append(joining, r.newNumber())
+		case slices.Contains(r.enforcers, node):
+			continue
+		default:
+			joining = append(joining, node)
+		}
+		r.enforcers = append(r.enforcers, joining[len(joining)-1])
+	}
+	r.start(Enforcer, joining...)
+}
+
+// crash kills nodes, and starts them again when the event has lasted long enough.
+func (r *runner) crash(e *Event, enforcers, guests []int) {
+	for _, node := range slices.Concat(enforcers, guests) {
+		r.cluster.Kill(node)
+	}
+	e.Fewest = e.Before - len(enforcers)
+	r.wait(time.Duration(e.Millis) * time.Millisecond)
+	if e.Volume != "" {
+		r.cluster.SetVolume(enforcers[0], e.Volume)
+	}
+	r.start(Enforcer, enforcers...)
+	r.start(Guest, guests...)
+}
+
+func (r *runner) cut(lasts time.Duration, between func(a, b int) bool) {
+	r.cluster.Cut(between)
+	r.wait(lasts)
+	r.cluster.Cut(nil)
+}
+
+// start starts nodes together, and waits until they are ready.
+func (r *runner) start(role Role, nodes ...int) {
+	for _, node := range nodes {
+		r.cluster.Start(node, role)
+	}
+	r.awaitState(Ready, "to be ready", nodes)
+}
+
+// stop stops nodes together, and waits until they have ended.
+func (r *runner) stop(nodes ...int) {
+	for _, node := range nodes {
+		r.cluster.Stop(node)
+	}
+	r.awaitState(Down, "to stop", nodes)
+}
+
+func (r *runner) awaitState(want State, what string, nodes []int) {
+	r.await(fmt.Sprintf("nodes %v %s", nodes, what), func() bool {
+		return !slices.ContainsFunc(nodes, func(node int) bool { return r.cluster.State(node) != want })
+	})
+}

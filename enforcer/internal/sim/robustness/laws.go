@@ -1,0 +1,262 @@
+package robustness
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// Law is one of the promises in the package comment.
+type Law string
+
+// The laws.
+const (
+	Bound     Law = "bound"
+	Lost      Law = "lost"
+	Doubled   Law = "doubled"
+	Denial    Law = "denied"
+	Quiet     Law = "quiet"
+	Completes Law = "completes" // nodes start and stop, and calls end
+)
+
+// Violation is a broken law.
+type Violation struct {
+	Law    Law
+	Limit  Limit // zero for the laws of the whole pool
+	Detail string
+}
+
+// String describes the violation.
+func (v Violation) String() string {
+	if v.Limit == (Limit{}) {
+		return fmt.Sprintf("%s: %s", v.Law, v.Detail)
+	}
+	limit, _ := json.Marshal(v.Limit) // never fails for this type
+	return fmt.Sprintf("%s: %s: %s", v.Law, limit, v.Detail)
+}
+
+// Violations compares the history with the laws.
+func (h *History) Violations() (all []Violation) {
+	for _, problem := range h.problems {
+		all = append(all, Violation{Law: Completes, Detail: problem})
+	}
+	if heartbeats := float64(h.Nodes * (h.Nodes - 1)); h.IdleFrames > 1.5*heartbeats+float64(h.Script.Guests*h.Nodes) {
+		all = append(all, Violation{Law: Quiet, Detail: fmt.Sprintf("%d idle nodes send %.0f frames a second", h.Nodes, h.IdleFrames)})
+	}
+	for a := range h.accounts {
+		for law, check := range a.laws {
+			if detail := check(); detail != "" {
+				all = append(all, Violation{law, a.Limit, a.name() + " " + detail})
+			}
+		}
+	}
+	return slices.Concat(all, h.checkHonestClients(), h.checkCrowd())
+}
+
+// accounts yields an account for each client of each limit, and one for each capacity.
+func (h *History) accounts(yield func(*account) bool) {
+	for i, l := range h.Script.Limits {
+		shared := &account{History: h, Limit: l, position: i}
+		for _, c := range h.clients {
+			if !slices.Contains(c.limits, i) {
+				continue
+			}
+			a := &account{History: h, Limit: l, position: i}
+			if l.isFair() {
+				a = shared
+			}
+			a.clients = append(a.clients, c)
+			for _, call := range c.calls {
+				if slices.Contains(call.Limits, i) {
+					a.calls = append(a.calls, call)
+				}
+			}
+			if !l.isFair() && !yield(a) {
+				return
+			}
+		}
+		if l.isFair() && !yield(shared) {
+			return
+		}
+	}
+}
+
+func (a *account) name() string {
+	if a.isFair() {
+		return "the capacity"
+	}
+	return "client " + a.clients[0].name
+}
+
+// laws yields the checks for the kind of the limit. Each returns what is wrong, or "".
+func (a *account) laws(yield func(Law, func() string) bool) {
+	switch {
+	case a.Kind == FairSlots:
+		_ = yield(Bound, a.checkSlotsInUse) && yield(Lost, a.checkSettlements) && yield(Denial, a.checkStarvation)
+	case a.hasSlots():
+		_ = yield(Bound, a.checkSlotsInUse) && yield(Lost, a.checkSettlements) && yield(Doubled, a.checkFreeSlots)
+	case a.isLong():
+		_ = yield(Bound, a.checkQuota) && yield(Lost, a.checkLost) && yield(Doubled, a.checkDoubled)
+	default:
+		yield(Bound, a.checkRate)
+	}
+}
+
+// always is an interval that contains the whole run.
+var always = Interval{0, forever}
+
+// checkRate compares the admitted tokens of every interval on a grid with the bound.
+func (a *account) checkRate() string {
+	const grid = 250 * time.Millisecond
+	cells := int((a.Load.To-a.Load.From)/grid) + 1
+	began, ended := make([]float64, cells+1), make([]float64, cells+1) // tokens of calls before each point
+	for _, c := range a.calls {
+		for at, sums := range map[time.Duration][]float64{c.From: began, c.To + 1: ended} {
+			if cell := int((at-a.Load.From)/grid) + 1; cell <= cells {
+				sums[cell] += float64(a.tokens(c))
+			}
+		}
+	}
+	for i := 1; i <= cells; i++ {
+		began[i], ended[i] = began[i]+began[i-1], ended[i]+ended[i-1]
+	}
+	excesses := map[*Event]float64{}
+	for i := range a.Events {
+		excesses[&a.Events[i]] = a.excess(&a.Events[i])
+	}
+	for i := range cells {
+		for j := i + 1; j <= cells; j++ {
+			in := Interval{a.Load.From + time.Duration(i)*grid, a.Load.From + time.Duration(j)*grid}
+			bound := a.rateBound(in) + a.total(in, func(e *Event) float64 { return excesses[e] })
+			if got := ended[j] - began[i]; got > bound { // only calls that lie within the interval
+				return fmt.Sprintf("got %.0f tokens from %v to %v; the bound is %.0f", got, in.From, in.To, bound)
+			}
+		}
+	}
+	return ""
+}
+
+// rateBound returns what a rate admits in an interval without faults.
+func (a *account) rateBound(in Interval) float64 {
+	size, seconds := a.sizeAt(in.To), in.seconds()
+	for _, s := range a.Stalls { // late reports
+		if s.overlaps(in) && !a.isExact() {
+			seconds += s.seconds() * a.maxNodes()
+		}
+	}
+	if a.Algorithm == policy.FixedWindow || a.Algorithm == policy.SlidingWindow {
+		seconds++ // the interval may touch one more window
+	}
+	switch {
+	case a.Sharing == "Local":
+		return size * (1 + seconds) * a.maxNodes()
+	case a.isExact():
+		return size * (1 + seconds)
+	case a.Kind == FairRate:
+		seconds = max(seconds, 10)
+	case a.Algorithm != policy.TokenBucket: // no refill repays the error of a window
+		return size*(1+1.1*seconds) + a.tolerance()
+	}
+	return size*(1+1.02*seconds) + a.tolerance()
+}
+
+func isAudit(c *Call) bool { return c.audit }
+func isLoad(c *Call) bool  { return !c.audit }
+
+func (a *account) checkQuota() string {
+	bound := a.sizeAt(forever) + a.tolerance() + a.total(always, a.excess)
+	if a.Kind == Always { // costs that are already incurred count in any case
+		bound += 5 * a.total(always, func(e *Event) float64 { return a.withoutOwner(e, quota, 0) })
+	}
+	if got := a.sum(always, isLoad); got > bound {
+		return fmt.Sprintf("got %.0f tokens; the bound is %.0f", got, bound)
+	}
+	return ""
+}
+
+func (a *account) checkLost() string {
+	used, rest := a.sum(always, isLoad), a.sum(always, isAudit)
+	if bound := max(0, a.sizeAt(forever)-used+a.total(always, a.forgotten)) + a.tolerance(); rest > bound {
+		return fmt.Sprintf("had used %.0f tokens, and got %.0f more; the bound is %.0f", used, rest, bound)
+	}
+	return ""
+}
+
+func (a *account) checkDoubled() string {
+	used, rest := a.sum(always, isLoad), a.sum(always, isAudit)
+	uncertain := 0.0
+	for _, c := range a.calls {
+		if c.Outcome == NoAnswer {
+			uncertain += float64(c.Cost)
+		}
+	}
+	if bound := a.sizeAt(forever) - used - uncertain - a.tolerance() - a.total(always, a.overcharge); rest < bound {
+		return fmt.Sprintf("had used %.0f tokens, and got only %.0f more; the bound is %.0f", used, rest, bound)
+	}
+	return ""
+}
+
+// checkHonestClients looks for denials of clients within their limits. Such a client may be told that the
+// limit is unavailable, while an event hides the owner.
+func (h *History) checkHonestClients() (all []Violation) {
+	for _, c := range h.clients {
+		refused := func(call *Call) bool { return call.Op != Settle && !call.audit && h.isFalseDenial(call) }
+		if i := slices.IndexFunc(c.calls, refused); c.honest && i >= 0 {
+			call := c.calls[i]
+			all = append(all, Violation{Denial, h.Script.Limits[c.limits[0]], fmt.Sprintf("client %s: %v by node %d at %v", c.name, call.Outcome, call.Node, call.To)})
+		}
+	}
+	return all
+}
+
+func (h *History) isFalseDenial(c *Call) bool {
+	stalled := slices.ContainsFunc(h.Stalls, func(s Interval) bool { return s.widen(0, time.Second).overlaps(c.Interval) })
+	hidden := slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(c.client) && e.effect().overlaps(c.Interval) })
+	return c.Outcome == Denied || c.Outcome == Unavailable && !stalled && !hidden
+}
+
+// checkCrowd compares what the crowd has used with what the pool has counted.
+func (h *History) checkCrowd() (all []Violation) {
+	for i, l := range h.Script.Limits {
+		a, wrong := &account{History: h, Limit: l}, map[Law]int{}
+		if slices.ContainsFunc(h.Events, func(e Event) bool { return e.losesBoth() }) {
+			continue
+		}
+		forgotten := int(a.total(always, a.forgotten))
+		if l.hasSlots() {
+			forgotten = 0
+		}
+		for _, m := range h.crowd {
+			switch {
+			case m.limit != i:
+			case m.counted < m.used-forgotten:
+				wrong[Lost]++
+			case m.counted > m.used:
+				wrong[Doubled]++
+			}
+		}
+		for _, law := range slices.Sorted(maps.Keys(wrong)) {
+			all = append(all, Violation{law, l, fmt.Sprintf("%d clients of the crowd have a wrong count", wrong[law])})
+		}
+	}
+	return all
+}
+
+// FalseDenials returns how many calls honest clients made, and how many of them were not admitted.
+func (h *History) FalseDenials() (refused, calls int) {
+	for _, c := range h.clients {
+		for _, call := range c.calls {
+			if c.honest && !call.audit && call.Op != Settle {
+				calls++
+				if call.Outcome != Admitted {
+					refused++
+				}
+			}
+		}
+	}
+	return refused, calls
+}

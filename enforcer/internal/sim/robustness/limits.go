@@ -1,0 +1,116 @@
+package robustness
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// Limit is one limit of a script.
+type Limit struct {
+	Kind          Kind   `json:"kind"`
+	Sharing       string `json:"sharing,omitempty"` // as in a policy
+	Algorithm     string `json:"algorithm,omitempty"`
+	OnUnreachable string `json:"onUnreachable,omitempty"`
+}
+
+// Kind is a kind of limit, together with the way in which clients use it.
+type Kind string
+
+// The kinds of limit.
+const (
+	Rate      Kind = "rate"      // perSecond tokens a second
+	Quota     Kind = "quota"     // quota tokens, which do not refill during a run
+	Always    Kind = "always"    // a Quota with charge: Always; clients peek first, and send the cost afterwards
+	Budget    Kind = "budget"    // a Quota whose clients reserve an estimate, and settle the real cost
+	Slots     Kind = "slots"     // requests in flight
+	FairRate  Kind = "fairRate"  // capacity tokens a second for all clients together
+	FairSlots Kind = "fairSlots" // requests in flight for all clients together
+)
+
+// The sizes of the limits, before a fault of the kind Policy doubles them.
+const (
+	perSecond = 20
+	quota     = 200
+	slots     = 6
+	capacity  = 60
+)
+
+// Domain is the domain of all limits.
+const Domain = "robustness"
+
+func generateLimit(r *rand.Rand) Limit {
+	l := Limit{Kind: pick(r, Rate, Rate, Rate, Quota, Quota, Quota, Quota, Always, Budget, Slots, Slots, Slots, FairRate, FairSlots)}
+	switch {
+	case l.Kind == Rate:
+		l.Sharing = pick(r, "", "", "Exact", "Exact", "Local")
+	case l.isLong():
+		l.Sharing = pick(r, "", "Exact")
+	}
+	if l.Kind == Rate || l.Kind == Quota {
+		l.Algorithm = pick(r, policy.TokenBucket, policy.SlidingWindow, policy.FixedWindow)
+	}
+	if l.isExact() || l.hasSlots() {
+		l.OnUnreachable = pick(r, "", "", "Deny", "LocalShare", "Admit")
+	}
+	return l
+}
+
+func (l Limit) isLong() bool   { return l.Kind == Quota || l.Kind == Always || l.Kind == Budget }
+func (l Limit) hasSlots() bool { return l.Kind == Slots || l.Kind == FairSlots }
+func (l Limit) isFair() bool   { return l.Kind == FairRate || l.Kind == FairSlots }
+func (l Limit) isExact() bool  { return l.Sharing == "Exact" }
+
+// onUnreachable returns the value in force.
+func (l Limit) onUnreachable() string {
+	if l.hasSlots() {
+		return cmp.Or(l.OnUnreachable, "Deny")
+	}
+	return cmp.Or(l.OnUnreachable, "LocalShare")
+}
+
+// size returns the tokens or slots of the limit.
+func (l Limit) size() int {
+	switch {
+	case l.isLong():
+		return quota
+	case l.hasSlots():
+		return slots
+	case l.Kind == FairRate:
+		return capacity
+	}
+	return perSecond
+}
+
+// LimitName returns the name of the limit at a position in the script. It is also the key of the descriptor
+// entry that selects the limit, and whose value is the client.
+func LimitName(position int) string { return fmt.Sprint("l", position) }
+
+// policyOf returns the limits of a script, with their sizes multiplied by a factor.
+func policyOf(s *Script, factor int) (all []policy.Limit) {
+	for i, l := range s.Limits {
+		size := int64(l.size() * factor)
+		out := policy.Limit{
+			Name: LimitName(i), Key: []string{fmt.Sprintf("descriptor[%q]", LimitName(i))},
+			Algorithm: cmp.Or(l.Algorithm, policy.TokenBucket), Sharing: l.Sharing, OnUnreachable: l.OnUnreachable,
+		}
+		switch {
+		case l.hasSlots():
+			out.InFlight = &policy.InFlight{Requests: size, Timeout: "10m"}
+		case l.isLong():
+			out.Rate = policy.Rate{Requests: size, Per: "8760h"}
+		default:
+			out.Rate = policy.Rate{Requests: size, Per: "1s"}
+		}
+		if l.isFair() {
+			out.Algorithm = policy.FairShare
+		}
+		if l.Kind == Always {
+			out.Charge = policy.Always
+		}
+		all = append(all, out)
+	}
+	return all
+}

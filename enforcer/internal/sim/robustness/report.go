@@ -1,0 +1,61 @@
+package robustness
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Describe returns the report of a failed run: its seed, some violations, its events and its script.
+func (h *History) Describe(violations []Violation) string {
+	const maxShown = 6
+	lines := []string{fmt.Sprintf("seed %d breaks %d laws:", h.Script.Seed, len(violations))}
+	for _, v := range violations[:min(len(violations), maxShown)] {
+		lines = append(lines, "  "+v.String())
+	}
+	for _, e := range h.Events {
+		lines = append(lines, fmt.Sprintf("from %v to %v: %s %v", e.From.Round(time.Millisecond), e.To.Round(time.Millisecond), e.Kind, e.Nodes))
+	}
+	return strings.Join(append(lines, fmt.Sprintf("run it again: -script '%s'", h.Script)), "\n")
+}
+
+// Progress prints how many runs are done, and which expected failures they showed. It is safe for concurrent use.
+type Progress struct {
+	out   io.Writer
+	total int
+	began time.Time
+
+	mu        sync.Mutex
+	done      int
+	printedAt time.Time
+	expected  map[string]int // runs, by name
+}
+
+// NewProgress returns the Progress of some runs.
+func NewProgress(total int, out io.Writer) *Progress {
+	return &Progress{out: out, total: total, began: time.Now(), printedAt: time.Now(), expected: map[string]int{}}
+}
+
+// Done counts a run with its expected failures.
+func (p *Progress) Done(expected []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.done++
+	for _, name := range expected {
+		p.expected[name]++
+	}
+	if time.Since(p.printedAt) > 20*time.Second {
+		p.printedAt = time.Now()
+		fmt.Fprintf(p.out, "%d of %d runs after %v\n", p.done, p.total, time.Since(p.began).Round(time.Second))
+	}
+}
+
+// Summarize prints the totals.
+func (p *Progress) Summarize() {
+	fmt.Fprintf(p.out, "%d runs in %v\n", p.done, time.Since(p.began).Round(time.Second))
+	for _, f := range ExpectedFailures {
+		fmt.Fprintf(p.out, "%5d with an expected failure: %s\n", p.expected[f.Name], f.Name)
+	}
+}

@@ -1,0 +1,228 @@
+package robustness
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+)
+
+// The phases of a run.
+const (
+	warmUp   = 4 * time.Second // of load before the first fault
+	recovery = 4 * time.Second // of load after each fault
+	idleTime = 5 * time.Second // without calls, until the pool must be quiet
+	listen   = 2 * time.Second // in which its frames are counted
+
+	// maxWait bounds the wait for a node that starts or stops, and for open calls.
+	maxWait = 30 * time.Second
+)
+
+// History is what happened in a run.
+type History struct {
+	Script Script
+	Events []Event
+	Stalls []Interval
+	Load   Interval // from the first call of the clients to their last one
+
+	// IdleFrames is what the Nodes sent per second when the pool was idle.
+	IdleFrames float64
+	Nodes      int
+
+	clients  []*client
+	crowd    []crowdMember
+	problems []string // of the run itself, such as a node that does not become ready
+}
+
+// Event is a fault as it happened. It lasts until the pool is whole again.
+type Event struct {
+	Fault
+	Interval
+	Nodes []int // that crashed, paused or were cut off
+
+	// Before is the number of enforcers at its beginning. Fewest is the lowest number that ran during it.
+	Before, Fewest int
+}
+
+// runner plays one script.
+type runner struct {
+	*History
+	cluster Cluster
+	rand    *rand.Rand
+
+	enforcers, guests []int // numbers of the nodes that the pool should have
+	numbers           int   // of nodes so far
+	factor            int   // by which the policy multiplies the limits
+	loading           bool  // the clients send calls
+	open              int   // calls without an answer
+	releases          []release
+}
+
+// release is a reservation that its client will settle.
+type release struct {
+	reserve *Call
+	cost    int
+	at      time.Duration
+}
+
+// Run plays a script.
+func Run(s Script, c Cluster) *History {
+	r := &runner{History: &History{Script: s}, cluster: c, rand: rand.New(rand.NewPCG(s.Seed, 1)), factor: 1}
+	r.clients = clientsOf(&s, r.rand)
+	c.SetPolicy(policyOf(&s, 1))
+	r.startPool()
+	r.sendCrowd()
+	r.Load.From, r.loading = c.Now(), true
+	r.wait(warmUp)
+	for _, node := range r.enforcers {
+		c.SaveVolume(node)
+	}
+	for _, f := range s.Faults {
+		r.inject(f)
+		r.wait(recovery)
+	}
+	r.Load.To, r.loading = c.Now(), false
+	r.await("the last calls", func() bool {
+		return r.open == 0 && !slices.ContainsFunc(r.releases, func(x release) bool { return x.at < forever })
+	})
+	r.measureIdleTraffic()
+	r.audit()
+	r.Stalls = c.Stalls()
+	return r.History
+}
+
+func (r *runner) startPool() {
+	role := Enforcer
+	if r.Script.Previous {
+		role = PreviousRelease
+	}
+	for range r.Script.Enforcers {
+		r.enforcers = append(r.enforcers, r.newNumber())
+	}
+	r.start(role, r.enforcers...)
+	for range r.Script.Guests {
+		r.guests = append(r.guests, r.newNumber())
+	}
+	r.start(Guest, r.guests...)
+	r.wait(2 * time.Second) // nodes that start together may still agree on the hash seed
+}
+
+func (r *runner) newNumber() int {
+	r.numbers++
+	return r.numbers - 1
+}
+
+func (r *runner) measureIdleTraffic() {
+	r.wait(idleTime)
+	began, before := r.cluster.Now(), r.cluster.Frames()
+	r.wait(listen)
+	r.IdleFrames = float64(r.cluster.Frames()-before) / (r.cluster.Now() - began).Seconds()
+	r.Nodes = len(r.enforcers) + len(r.guests)
+}
+
+// wait lets time pass.
+func (r *runner) wait(d time.Duration) {
+	for until := r.cluster.Now() + d; r.cluster.Now() < until; {
+		r.step()
+	}
+}
+
+// await lets time pass until a condition holds.
+func (r *runner) await(what string, done func() bool) {
+	for until := r.cluster.Now() + maxWait; !done(); r.step() {
+		if r.cluster.Now() > until {
+			r.problems = append(r.problems, fmt.Sprintf("waited %v for %s", maxWait, what))
+			return
+		}
+	}
+}
+
+// step sends the calls that are due, and lets some milliseconds pass.
+func (r *runner) step() {
+	if ready, now := r.ready(), r.cluster.Now(); len(ready) > 0 {
+		r.releases = slices.DeleteFunc(r.releases, func(x release) bool {
+			if x.at <= now {
+				r.settle(x, pick(r.rand, ready...))
+			}
+			return x.at <= now
+		})
+		if r.loading {
+			r.sendRequests(now-r.Load.From, ready)
+		}
+	}
+	r.cluster.Advance()
+}
+
+// sendRequests sends the requests that are due, at a time since the load began.
+func (r *runner) sendRequests(now time.Duration, ready []int) {
+	for _, c := range r.clients {
+		if cost := c.due(now); cost > 0 {
+			r.request(c, c.route(ready, r.rand), cost)
+		}
+	}
+}
+
+// ready returns the nodes that get calls.
+func (r *runner) ready() (nodes []int) {
+	for node := range r.numbers {
+		if r.cluster.State(node) == Ready {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// request sends one request of a client, in the way that its limits need.
+func (r *runner) request(c *client, node, cost int) {
+	call := &Call{Node: node, Client: c.name, Limits: c.limits, Cost: cost, Deadline: c.deadline, client: c}
+	switch kind := r.Script.Limits[c.limits[0]].Kind; {
+	case kind == Always:
+		call.Cost = 0
+		r.send(call, func() {
+			if call.Outcome == Admitted {
+				r.send(&Call{Node: node, Client: c.name, Limits: c.limits, Cost: cost, client: c}, func() {})
+			}
+		})
+	case c.parallel == 0:
+		r.send(call, func() {})
+	default:
+		call.Op = Reserve
+		if kind == Budget {
+			call.Cost = estimated
+		}
+		c.open++
+		r.send(call, func() {
+			if call.Outcome == Admitted {
+				r.releases = append(r.releases, release{call, cost, call.To + c.keeps})
+			} else {
+				c.open--
+			}
+		})
+	}
+}
+
+// settle sends a settlement, and repeats it until it has an answer.
+func (r *runner) settle(x release, node int) {
+	c := x.reserve.client
+	call := &Call{Node: node, Op: Settle, Client: c.name, Limits: x.reserve.Limits, Cost: x.cost, Hold: x.reserve.Hold, client: c, releases: x.reserve}
+	r.send(call, func() {
+		if call.Outcome == Admitted || call.Outcome == Unknown {
+			c.open--
+			return
+		}
+		x.at = call.To + 200*time.Millisecond
+		r.releases = append(r.releases, x)
+	})
+}
+
+// send sends a call, and adds it to the history of its client.
+func (r *runner) send(call *Call, done func()) {
+	if call.client != nil {
+		call.client.calls = append(call.client.calls, call)
+	}
+	r.open++
+	r.cluster.Send(call, func() {
+		r.open--
+		done()
+	})
+}

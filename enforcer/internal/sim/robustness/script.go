@@ -1,0 +1,163 @@
+package robustness
+
+import (
+	"encoding/json"
+	"math/rand/v2"
+	"slices"
+)
+
+// Script describes one run. Its JSON is what a failure prints, and what the flag -script reads.
+type Script struct {
+	Seed      uint64 `json:"seed"` // for routing, the network and the enforcers
+	Enforcers int    `json:"enforcers"`
+	Guests    int    `json:"guests,omitempty"`
+	Storage   bool   `json:"storage,omitempty"`
+
+	// Static gives the enforcers a fixed list of peers. Otherwise discovery follows them, as in Kubernetes.
+	Static bool `json:"static,omitempty"`
+
+	// Previous starts the enforcers with the previous release. Those that start later run this one.
+	Previous bool `json:"previous,omitempty"`
+
+	// Crowd is the number of further clients that use each quota once, and CrowdSlots the number that keep a
+	// slot. They make hand-overs large.
+	Crowd      int `json:"crowd,omitempty"`
+	CrowdSlots int `json:"crowdSlots,omitempty"`
+
+	// Slowdown multiplies the CPU time of each simulated frame, so that a small crowd can cause a storm.
+	Slowdown int `json:"slowdown,omitempty"`
+
+	Limits []Limit `json:"limits"`
+	Faults []Fault `json:"faults"`
+}
+
+// String returns the script as JSON.
+func (s Script) String() string {
+	text, _ := json.Marshal(s) // never fails for these types
+	return string(text)
+}
+
+// Fault is one event in a script. The pool is whole again before the next one begins.
+type Fault struct {
+	Kind FaultKind `json:"kind"`
+
+	// Node selects the first enforcer that it affects, and Count their number. For Scale, Count is the new size.
+	Node  int `json:"node,omitempty"`
+	Count int `json:"count,omitempty"`
+
+	Millis int    `json:"millis,omitempty"` // how long it lasts
+	Volume Volume `json:"volume,omitempty"` // of the first enforcer, when it starts again
+}
+
+// FaultKind is what happens in a Fault.
+type FaultKind string
+
+// The kinds of fault.
+const (
+	Rollout    FaultKind = "rollout"    // the enforcers are replaced one by one
+	Scale      FaultKind = "scale"      // enforcers stop or start together
+	Policy     FaultKind = "policy"     // all limits double
+	Kill       FaultKind = "kill"       // enforcers crash, and start again
+	KillGuests FaultKind = "killGuests" // all guests but one crash, and others replace them
+	Pause      FaultKind = "pause"      // an enforcer gets no CPU time
+	Split      FaultKind = "split"      // some enforcers cannot reach the others
+	Link       FaultKind = "link"       // two enforcers cannot reach each other
+	Restart    FaultKind = "restart"    // all enforcers and guests crash, and start again
+)
+
+// Volume is the state of an enforcer's storage after a crash. The zero value is an intact one.
+type Volume string
+
+// The damaged volumes.
+const (
+	EmptyVolume Volume = "empty"
+	OldVolume   Volume = "old" // as it was before the first fault
+)
+
+// Generate returns the script of a seed.
+func Generate(seed uint64) Script {
+	r := rand.New(rand.NewPCG(seed, 0))
+	s := Script{Seed: seed, Enforcers: pick(r, 1, 2, 2, 3, 3, 3, 3, 4, 5, 5, 6, 7), Storage: r.IntN(4) == 0, Static: r.IntN(3) == 0}
+	if r.IntN(4) == 0 {
+		s.Guests = pick(r, 1, 2, 4)
+	}
+	if r.IntN(10) == 0 {
+		s.Crowd, s.CrowdSlots, s.Slowdown = 4000, 2000, 10
+	}
+	for range pick(r, 1, 2, 3, 4) {
+		s.Limits = append(s.Limits, generateLimit(r))
+	}
+	for range pick(r, 1, 2, 2, 3) {
+		s.Faults = append(s.Faults, generateFault(r, &s))
+	}
+	return s
+}
+
+func generateFault(r *rand.Rand, s *Script) Fault {
+	f := Fault{Kind: pick(r, Rollout, Rollout, Scale, Scale, Policy, Kill, Kill, Pause, Split, Split, Link, Restart), Node: r.IntN(s.Enforcers), Count: 1}
+	if s.Guests > 0 && r.IntN(3) == 0 {
+		f.Kind = KillGuests
+	}
+	switch f.Kind {
+	case Rollout, Policy:
+		return Fault{Kind: f.Kind}
+	case Scale:
+		return Fault{Kind: Scale, Node: f.Node, Count: 1 + r.IntN(maxEnforcers)}
+	case Pause:
+		f.Millis = pick(r, 250, 700, 3000)
+	case Split, Link:
+		f.Millis = pick(r, 400, 3000, 6000, 13_000)
+	default:
+		f.Millis = pick(r, 100, 2000, 5000)
+	}
+	if (f.Kind == Kill || f.Kind == Split) && r.IntN(5) == 0 {
+		f.Count = 2
+	}
+	if (f.Kind == Kill || f.Kind == Restart) && s.Storage {
+		f.Volume = pick(r, "", "", EmptyVolume, OldVolume)
+	}
+	return f
+}
+
+const maxEnforcers = 7
+
+func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
+
+// Shrink returns a smaller script for which fails still returns true. It calls fails at most maxRuns times.
+func Shrink(s Script, maxRuns int, fails func(Script) bool) Script {
+	for shrunk := true; shrunk; {
+		shrunk = false
+		for _, smaller := range simplifications(s) {
+			if maxRuns--; maxRuns < 0 {
+				return s
+			}
+			if shrunk = fails(smaller); shrunk {
+				s = smaller
+				break
+			}
+		}
+	}
+	return s
+}
+
+// simplifications returns the scripts that lack one part of s.
+func simplifications(s Script) (all []Script) {
+	with := func(applies bool, change func(*Script)) {
+		if applies {
+			smaller := s
+			change(&smaller)
+			all = append(all, smaller)
+		}
+	}
+	with(s.Crowd+s.CrowdSlots > 0, func(s *Script) { s.Crowd, s.CrowdSlots, s.Slowdown = 0, 0, 0 })
+	for i := range s.Limits {
+		with(len(s.Limits) > 1, func(s *Script) { s.Limits = slices.Delete(slices.Clone(s.Limits), i, i+1) })
+	}
+	for i := range s.Faults {
+		with(true, func(s *Script) { s.Faults = slices.Delete(slices.Clone(s.Faults), i, i+1) })
+	}
+	with(s.Guests > 0, func(s *Script) { s.Guests = 0 })
+	with(s.Storage, func(s *Script) { s.Storage = false })
+	with(s.Enforcers > 3, func(s *Script) { s.Enforcers = 3 })
+	return all
+}

@@ -1,0 +1,114 @@
+package simulated
+
+import (
+	"errors"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// holdTimeout is the timeout of reservations. None expires during a run.
+const holdTimeout = 10 * limit.Minute
+
+// openCall drives the operation of one robustness.Call, as call.Runner does in real time.
+type openCall struct {
+	*robustness.Call
+	process *process
+	done    func() // nil after the end
+
+	operation call.Operation
+	reserve   *call.Reserve
+	answer    request.Answer
+	woken     bool
+}
+
+// Send implements robustness.Cluster. The call arrives at some time in the next step.
+func (c *Cluster) Send(in *robustness.Call, done func()) {
+	p, delay := c.node(in.Node).process, c.upTo(limit.Span(step))
+	out := &openCall{Call: in, process: p, done: done}
+	in.From, p.calls = c.Now()+delay.Duration(), append(p.calls, out)
+	out.prepare(c.random)
+	p.machine.After(delay, func() {
+		if out.step(); out.done != nil {
+			out.wait()
+		}
+	})
+}
+
+func (c *openCall) prepare(random *rand.Rand) {
+	e := c.process.engine
+	req := &request.Request{Domain: robustness.Domain, Cost: limit.Amount(c.Cost), Patience: limit.Span(c.Deadline), Descriptors: make([]request.Descriptor, 1)}
+	for _, position := range c.Limits {
+		req.Descriptors[0].Entries = append(req.Descriptors[0].Entries, request.Entry{Key: robustness.LimitName(position), Value: c.Client})
+	}
+	check := call.Check{Engine: e, Request: req, Answer: &c.answer}
+	switch c.Op {
+	case robustness.Check:
+		c.operation = &check
+	case robustness.Reserve:
+		c.reserve = &call.Reserve{Check: check, Reservation: engine.Reservation{Hold: hold.ID{Hi: random.Uint64(), Lo: random.Uint64()}, Timeout: holdTimeout}}
+		c.operation = c.reserve
+	case robustness.Settle:
+		handle, _ := hold.ParseHandle(c.Hold) // it comes from Handle.String
+		c.operation = call.NewSettle(e, handle.IDs(), req.Cost, random.Uint64())
+	}
+}
+
+// Wake implements call.Waiter.
+func (c *openCall) Wake() {
+	if !c.woken {
+		c.woken = true
+		c.process.machine.After(frameCost, c.step)
+	}
+}
+
+func (c *openCall) step() {
+	if c.woken = false; c.done == nil {
+		return
+	}
+	if pending, err := c.operation.Step(c.process.now(), c); !pending {
+		c.end(err)
+	}
+}
+
+// wait expires the operation when its timeout is over.
+func (c *openCall) wait() {
+	switch timeout := c.operation.Timeout(c.process.now()); {
+	case c.done == nil:
+	case timeout > 0:
+		c.process.machine.After(timeout, c.wait)
+	default:
+		c.end(c.operation.Expire(c.process.now()))
+	}
+}
+
+// end translates the result of the operation, as a front end does.
+func (c *openCall) end(err error) {
+	switch {
+	case errors.Is(err, call.ErrHoldUnknown), errors.Is(err, call.ErrHoldExpired):
+		c.finish(robustness.Unknown)
+	case err != nil, c.answer.Verdict.Unavailable:
+		c.finish(robustness.Unavailable)
+	case c.answer.Outcome == request.Denied:
+		c.finish(robustness.Denied)
+	default:
+		if c.reserve != nil {
+			c.Hold = c.reserve.Reservation.Handle().String()
+		}
+		c.finish(robustness.Admitted)
+	}
+}
+
+func (c *openCall) finish(outcome robustness.Outcome) {
+	p, done := c.process, c.done
+	c.Outcome, c.To, c.done = outcome, max(c.From, p.cluster.Now()), nil
+	p.calls = slices.DeleteFunc(p.calls, func(open *openCall) bool { return open == c })
+	p.cluster.world.Note(uint64(outcome))
+	done()
+}

@@ -1,0 +1,179 @@
+// Package simulated is a robustness.Cluster in virtual time. Its nodes have the real engine, call path,
+// recovery from storage and membership. The network, the disks and the CPU are simulated.
+//
+// The engines run in a sim.World, so they are deterministic. Membership runs beside it in a
+// testing/synctest bubble, and memberlist has random numbers that no seed controls. So a run records
+// the views that its nodes got, and a replay of these views repeats the run exactly.
+package simulated
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/counts"
+	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+const (
+	// step is the time in which membership runs ahead of the engines. Larger: a kill or a cut reaches
+	// membership later. Smaller: more CPU.
+	step = 10 * time.Millisecond
+
+	// epoch is the time at which a run begins.
+	epoch = limit.Instant(1_700_000_000 * limit.Second)
+
+	maxKeys = 1_000_000
+)
+
+// Cluster implements robustness.Cluster. Make one with New or Replay.
+type Cluster struct {
+	t      testing.TB
+	script robustness.Script
+	world  *sim.World
+	random *rand.Rand
+	policy *policy.Snapshot
+	nodes  []*node
+	pool   pool
+
+	// Views are all views of the run so far, for Replay.
+	Views []View
+}
+
+// New returns a Cluster with real membership. Call it in a synctest bubble.
+func New(t testing.TB, s robustness.Script) *Cluster {
+	c := newCluster(t, s)
+	c.pool = newMemberlistPool(t, c)
+	return c
+}
+
+// Replay returns a Cluster whose nodes get the views of an earlier run of the script.
+func Replay(t testing.TB, s robustness.Script, views []View) *Cluster {
+	c := newCluster(t, s)
+	c.pool = &recordedPool{views}
+	return c
+}
+
+func newCluster(t testing.TB, s robustness.Script) *Cluster {
+	c := &Cluster{t: t, script: s, world: sim.New(s.Seed, epoch), random: rand.New(rand.NewPCG(s.Seed, 2))}
+	lan := sim.Link{Loss: .002, Repeat: .002, Min: limit.Millisecond / 10, Max: limit.Millisecond}
+	c.world.Link = func(string, string) sim.Link { return lan }
+	return c
+}
+
+// Trace returns a hash of the run so far.
+func (c *Cluster) Trace() uint64 { return c.world.Trace() }
+
+// Now implements robustness.Cluster.
+func (c *Cluster) Now() time.Duration { return c.world.Now().Sub(epoch).Duration() }
+
+// Advance implements robustness.Cluster.
+func (c *Cluster) Advance() {
+	for _, v := range c.pool.advance(c.Now() + step) {
+		c.Views = append(c.Views, v)
+		if n := c.nodes[v.Node]; n.process != nil && n.starts == v.Start {
+			p := n.process
+			n.machine.After(limit.Span(v.At-c.Now()), func() { p.engine.SetView(p.now(), lifecycle.EngineView(v.View)) })
+		}
+	}
+	c.world.Run(limit.Span(step))
+}
+
+// SetPolicy implements robustness.Cluster. The nodes get it within half a second.
+func (c *Cluster) SetPolicy(limits []policy.Limit) {
+	snapshot, err := policy.Compile(policy.New("default", []policy.Policy{{Namespace: "test", Name: robustness.Domain, Domain: robustness.Domain, Limits: limits}}))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.policy = snapshot
+	for _, n := range c.nodes {
+		if p := n.process; p != nil {
+			n.machine.After(c.upTo(limit.Second/2), func() { p.engine.SetPolicy(p.now(), snapshot) })
+		}
+	}
+}
+
+func (c *Cluster) upTo(d limit.Span) limit.Span { return limit.Span(c.random.Int64N(int64(d))) }
+
+// addressOf returns the gossip address of a node.
+func addressOf(number int) string { return fmt.Sprintf("10.0.0.%d:7946", number+1) }
+
+// node returns a node, and creates missing ones.
+func (c *Cluster) node(number int) *node {
+	for len(c.nodes) <= number {
+		n := &node{cluster: c, number: len(c.nodes), machine: c.world.Node(addressOf(len(c.nodes))), disk: &counts.MemoryDisk{}}
+		n.machine.SetClock(c.upTo(5*limit.Millisecond), 0)
+		c.nodes = append(c.nodes, n)
+	}
+	return c.nodes[number]
+}
+
+// Start implements robustness.Cluster.
+func (c *Cluster) Start(number int, role robustness.Role) { c.node(number).start(role) }
+
+// Stop implements robustness.Cluster.
+func (c *Cluster) Stop(number int) { c.node(number).stop() }
+
+// Kill implements robustness.Cluster.
+func (c *Cluster) Kill(number int) { c.node(number).exit() }
+
+// State implements robustness.Cluster.
+func (c *Cluster) State(number int) robustness.State { return c.node(number).state }
+
+// Pause implements robustness.Cluster.
+func (c *Cluster) Pause(number int, d time.Duration) {
+	c.node(number).machine.Pause(limit.Span(d))
+	c.pool.pause(number, d)
+}
+
+// Cut implements robustness.Cluster.
+func (c *Cluster) Cut(between func(a, b int) bool) {
+	c.world.Heal()
+	cut := map[[2]string]bool{}
+	for a := range c.nodes {
+		for b := range c.nodes {
+			if between != nil && a != b && between(a, b) {
+				c.world.Break(addressOf(a), addressOf(b))
+				cut[[2]string{addressOf(a), addressOf(b)}] = true
+			}
+		}
+	}
+	c.pool.cut(func(from, to string) bool { return cut[[2]string{from, to}] })
+}
+
+// SaveVolume implements robustness.Cluster.
+func (c *Cluster) SaveVolume(number int) { c.node(number).saved = c.node(number).disk.Clone() }
+
+// SetVolume implements robustness.Cluster.
+func (c *Cluster) SetVolume(number int, v robustness.Volume) {
+	n := c.node(number)
+	n.disk = &counts.MemoryDisk{}
+	if v == robustness.OldVolume && n.saved != nil {
+		n.disk = n.saved.Clone()
+	}
+}
+
+// Used implements robustness.Cluster. It is the owner's count, or the highest estimate.
+func (c *Cluster) Used(position int, client string) (used int) {
+	name, key := policy.Name{Namespace: "test", Policy: robustness.Domain, Limit: robustness.LimitName(position)}, []string{client}
+	for _, n := range c.nodes {
+		if p := n.process; p != nil {
+			charge, reading, _ := p.engine.Look(p.now(), name, key)
+			if kept := p.engine.Kept(p.now(), name, key); kept.By == "" || kept.By == n.name() {
+				used = max(used, int(charge.Quota.Burst-reading.Remaining-kept.Lent))
+			}
+		}
+	}
+	return used
+}
+
+// Frames implements robustness.Cluster.
+func (c *Cluster) Frames() uint64 { return c.world.Frames }
+
+// Stalls implements robustness.Cluster.
+func (*Cluster) Stalls() []robustness.Interval { return nil }

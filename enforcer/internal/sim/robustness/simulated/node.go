@@ -1,0 +1,115 @@
+package simulated
+
+import (
+	"encoding/binary"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/counts"
+	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/enforcer/internal/usage"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// node is a machine with a disk, and the enforcer on it. Its lifecycle follows Enforcer.Run.
+type node struct {
+	cluster *Cluster
+	number  int
+	machine *sim.Node
+
+	disk, saved *counts.MemoryDisk
+
+	role    robustness.Role
+	state   robustness.State
+	starts  int
+	process *process // nil while Down
+
+	recovery *counts.Recovery // nil without storage
+}
+
+func (n *node) name() limit.NodeID {
+	if n.role == robustness.Guest { // each Envoy has a new name
+		return limit.NodeID(fmt.Sprintf("guest-%d-%d", n.number, n.starts))
+	}
+	return limit.NodeID(fmt.Sprint("enforcer-", n.number))
+}
+
+const poll = limit.Span(lifecycle.PollInterval)
+
+func (n *node) start(role robustness.Role) {
+	c := n.cluster
+	n.role, n.state, n.recovery = role, robustness.Starting, nil
+	n.starts++
+	o := engine.Options{Node: n.name(), MaxKeys: maxKeys, Born: n.machine.Now()}
+	binary.BigEndian.PutUint64(o.Seed[:], c.random.Uint64())
+	binary.BigEndian.PutUint64(o.Seed[8:], c.random.Uint64())
+	var store *counts.Store
+	if c.script.Storage && role != robustness.Guest {
+		store = counts.OpenMemory(n.disk, maxKeys, slog.New(slog.DiscardHandler))
+		store.Configure(&o, c.random.Uint64())
+	}
+	p := newProcess(n, o)
+	n.process = p
+	if store != nil {
+		n.recovery = counts.NewRecovery(counts.RecoveryOptions{Store: store, Engine: p.engine, Feed: usage.NewFeed(p.engine, store), HasPeers: true})
+		n.machine.Every(poll, poll, func() bool {
+			if n.recovery.Step(p.now()) {
+				store.Write(p.now())
+			}
+			return true
+		})
+	}
+	p.engine.SetPolicy(p.now(), c.policy)
+	c.pool.join(n)
+	began := p.now()
+	n.machine.Every(poll, poll, func() bool {
+		waited := p.now().Sub(began) >= limit.Span(lifecycle.JoinTime)
+		if n.state == robustness.Starting && (p.engine.Joined() || waited) && (n.recovery == nil || n.recovery.Start(p.now())) {
+			n.setState(robustness.Ready)
+		}
+		return n.state == robustness.Starting
+	})
+}
+
+func (n *node) setState(s robustness.State) {
+	n.state = s
+	n.cluster.pool.changed(n)
+}
+
+// farewell is how long membership takes to tell the pool that a node has stopped.
+const farewell = 300 * limit.Millisecond
+
+func (n *node) stop() {
+	p := n.process
+	n.setState(robustness.Stopping)
+	n.cluster.pool.announceLeave(n)
+	drained := p.now().Add(limit.Span(lifecycle.NoticeTime))
+	n.machine.Every(limit.Span(lifecycle.NoticeTime), poll, func() bool {
+		if p.now().Sub(drained) < limit.Span(lifecycle.LeaveTime) && (len(p.calls) > 0 || !p.engine.Left()) {
+			return true
+		}
+		n.cluster.pool.leave(n)
+		n.machine.After(farewell, func() {
+			if n.recovery != nil {
+				_ = n.recovery.Stop(p.now()) // a MemoryDisk has no errors
+			}
+			n.exit()
+		})
+		return false
+	})
+}
+
+// exit ends the process. Its open calls get no answer.
+func (n *node) exit() {
+	for _, c := range slices.Clone(n.process.calls) {
+		c.finish(robustness.NoAnswer)
+	}
+	n.cluster.world.Attach(addressOf(n.number), nil)
+	n.cluster.pool.exit(n)
+	n.process = nil
+	n.setState(robustness.Down)
+}

@@ -1,0 +1,112 @@
+package simulated
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// The costs of frames, about those of a real enforcer on one core. Without them, a node could answer any
+// number of retransmissions, and no storm would appear.
+const (
+	frameCost = limit.Millisecond / 100 // to send or receive one
+	byteCost  = frameCost / 250         // to handle what it contains
+
+	// inboxSize is the number of frames in the socket's buffer. Linux allows 208 kB by default.
+	inboxSize = 180
+)
+
+// process is an engine with a driver like that of package transport: it does one thing at a time, and frames
+// wait meanwhile.
+type process struct {
+	*node
+	engine *engine.Engine
+	out    sim.Outbox
+	calls  []*openCall // that are open
+
+	inbox     []frame
+	busyUntil limit.Instant
+	tickAt    limit.Instant
+	runAt     limit.Instant // of the next call of run; Never if there is none
+	flushDue  bool
+}
+
+type frame struct {
+	from string
+	data []byte
+}
+
+func newProcess(n *node, o engine.Options) *process {
+	c := n.cluster
+	p := &process{node: n, out: c.world.Outbox(addressOf(n.number)), runAt: limit.Never}
+	o.Wake = func() {
+		p.tickAt = min(p.tickAt, p.now())
+		p.schedule(p.now())
+	}
+	o.Hurry = func() {
+		p.flushDue = true
+		p.schedule(p.now())
+	}
+	var err error
+	if p.engine, err = engine.New(o); err != nil {
+		c.t.Fatal(err)
+	}
+	c.world.Attach(addressOf(n.number), func(from string, data []byte) {
+		if len(p.inbox) < inboxSize {
+			p.inbox = append(p.inbox, frame{from, slices.Clone(data)})
+			p.schedule(p.now())
+		}
+	})
+	p.schedule(p.now())
+	return p
+}
+
+func (p *process) now() limit.Instant { return p.machine.Now() }
+
+// schedule makes the driver run at some time, or when it is free.
+func (p *process) schedule(at limit.Instant) {
+	if at = max(at, p.busyUntil); at < p.runAt {
+		p.runAt = at
+		p.machine.After(at.Sub(p.now()), func() {
+			if p.runAt == at {
+				p.run()
+			}
+		})
+	}
+}
+
+// run handles the frames that have arrived, and then calls Tick or Flush.
+func (p *process) run() {
+	now, received := p.now(), len(p.inbox) > 0
+	p.runAt, p.busyUntil = 0, now // calls of schedule have no effect until the end
+	for _, f := range p.inbox {
+		p.spend(len(f.data))
+		if err := p.engine.Receive(now, f.from, f.data, p); err != nil && !errors.Is(err, gossip.ErrStranger) {
+			p.cluster.t.Errorf("%s: %v", p.name(), err)
+		}
+	}
+	p.inbox = p.inbox[:0]
+	if now >= p.tickAt || received && p.tickAt.Sub(now) > gossip.Interval {
+		p.tickAt = limit.Never
+		p.tickAt = min(now.Add(p.engine.Tick(now, p)), p.tickAt)
+	} else if received || p.flushDue {
+		p.engine.Flush(now, p)
+	}
+	p.flushDue, p.runAt = false, limit.Never
+	p.schedule(max(p.tickAt, now.Add(gossip.Urgent/4)))
+}
+
+// Send implements gossip.Outbox.
+func (p *process) Send(to string, data []byte) {
+	p.spend(0)
+	p.out.Send(to, data)
+}
+
+// spend makes the driver busy with one frame.
+func (p *process) spend(bytes int) {
+	p.busyUntil = p.busyUntil.Add((frameCost + limit.Span(bytes)*byteCost) * limit.Span(max(1, p.cluster.script.Slowdown)))
+}

@@ -1,0 +1,137 @@
+package robustness
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// slotUse is the time in which a client was sure to have a slot.
+type slotUse struct {
+	reserve *Call
+	Interval
+}
+
+// slotUses returns the admitted reservations, ordered by their beginning.
+func (a *account) slotUses() (uses []slotUse) {
+	released := map[*Call]time.Duration{}
+	for _, c := range slices.Backward(a.calls) {
+		if c.Op == Settle {
+			released[c.releases] = c.From
+		}
+	}
+	for _, c := range a.calls {
+		if c.Op == Reserve && c.Outcome == Admitted {
+			uses = append(uses, slotUse{c, Interval{c.To, cmp.Or(released[c], forever)}})
+		}
+	}
+	slices.SortStableFunc(uses, func(a, b slotUse) int { return cmp.Compare(a.From, b.From) })
+	return uses
+}
+
+// mayBeLost reports whether the pool may have forgotten a reservation by some time.
+func (h *History) mayBeLost(reserve *Call, by time.Duration) bool {
+	return slices.ContainsFunc(h.Events, func(e Event) bool {
+		switch {
+		case e.effect().From > by || reserve.From > e.effect().To:
+			return false
+		case e.stopsAll() && h.Script.Storage && e.Volume == "":
+			return e.widen(stored, aftermath).overlaps(reserve.Interval)
+		}
+		return e.losesBoth() || e.crashes() && e.effect().overlaps(reserve.Interval) && slices.Contains(e.Nodes, reserve.Node)
+	})
+}
+
+// checkSlotsInUse counts the slots in use whenever another one was granted.
+func (a *account) checkSlotsInUse() string {
+	var open []slotUse
+	for _, u := range a.slotUses() {
+		open = append(slices.DeleteFunc(open, func(o slotUse) bool { return o.To <= u.From }), u)
+		size := a.sizeAt(u.From)
+		counted, withoutOwner := 0.0, 0.0
+		for _, o := range open {
+			hidden := slices.ContainsFunc(a.Events, func(e Event) bool { return e.hidesOwner(o.reserve.client) && e.effect().overlaps(o.reserve.Interval) })
+			stalled := slices.ContainsFunc(a.Stalls, func(s Interval) bool { return s.widen(0, time.Second).overlaps(o.reserve.Interval) })
+			switch {
+			case a.mayBeLost(o.reserve, u.From):
+			case a.onUnreachable() != "Deny" && (hidden || stalled):
+				withoutOwner++
+			default:
+				counted++
+			}
+		}
+		if a.onUnreachable() == "LocalShare" { // in each event, each node may grant its share, or one slot
+			counted += max(0, withoutOwner-(size+a.maxNodes())*float64(len(a.Events)+len(a.Stalls)))
+		}
+		if counted > size {
+			return fmt.Sprintf("had %d slots of %.0f at %v", len(open), size, u.From)
+		}
+	}
+	return ""
+}
+
+// checkSettlements looks for holds that the pool did not know.
+func (a *account) checkSettlements() string {
+	for _, c := range a.calls {
+		if c.Outcome == Unknown && !a.mayBeLost(c.releases, c.To) && !a.grantedWithoutOwner(c.releases, c.From) {
+			return fmt.Sprintf("could not settle at node %d at %v: the hold of node %d from %v is unknown", c.Node, c.To, c.releases.Node, c.releases.To)
+		}
+	}
+	return ""
+}
+
+// grantedWithoutOwner reports whether the owner of a hold may not have heard of it by some time.
+func (h *History) grantedWithoutOwner(reserve *Call, by time.Duration) bool {
+	return slices.ContainsFunc(h.Events, func(e Event) bool {
+		return !e.planned() && e.effect().overlaps(reserve.Interval) && e.effect().contains(by)
+	})
+}
+
+// checkFreeSlots checks that the audit got all slots that were not in use.
+func (a *account) checkFreeSlots() string {
+	free, got := a.sizeAt(forever)-a.leaked(), 0.0
+	for _, u := range a.slotUses() {
+		if u.reserve.audit {
+			got++
+		} else if u.To == forever {
+			free--
+		}
+	}
+	if got < free {
+		return fmt.Sprintf("got %.0f of its %.0f free slots", got, free)
+	}
+	return ""
+}
+
+// leaked returns how many slots may be in use without a client that knows them: the answer was lost, or the
+// node that should return the slot of a refused request has crashed.
+func (a *account) leaked() (n float64) {
+	for _, c := range a.calls {
+		crashed := slices.ContainsFunc(a.Events, func(e Event) bool {
+			return e.crashes() && slices.Contains(e.Nodes, c.Node) && Interval{e.From, e.From}.widen(unreplicated, 0).overlaps(c.Interval)
+		})
+		if c.Op == Reserve && (c.Outcome == NoAnswer || crashed) || c.Op == Settle && a.mayBeLost(c.releases, c.To) && a.Script.Storage {
+			n++
+		}
+	}
+	return n
+}
+
+// checkStarvation checks that a client who obeys Retry-After gets a slot of a busy capacity.
+func (a *account) checkStarvation() string {
+	const maxDenials = 10
+	denials := 0
+	for _, c := range a.calls {
+		switch {
+		case c.Client != starving || c.Op != Reserve:
+		case c.Outcome != Denied || slices.ContainsFunc(a.Events, func(e Event) bool { return !e.planned() && e.From < c.To }):
+			denials = 0
+		case denials == maxDenials:
+			return fmt.Sprintf("denied client %s more than %d times in a row, until %v", starving, maxDenials, c.To)
+		default:
+			denials++
+		}
+	}
+	return ""
+}
