@@ -3,6 +3,8 @@ package enforcer
 import (
 	"context"
 
+	"github.com/sluice-dev/sluice/enforcer/admin"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/guest"
 	"github.com/sluice-dev/sluice/enforcer/internal/source"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -30,6 +32,8 @@ func (e *Enforcer) newGuest() *guest.Guest {
 	}
 	return guest.NewGuest(guest.Options{
 		State: func() report.Guest { return e.reporter.Guest() }, Log: e.opts.Log,
+		Usage:   func() guest.Usage { return e.reporter.GuestUsage() },
+		Clients: func() []inspect.Share { return e.observer.Shares().Clients },
 		Enforcers: func() []string {
 			if names := e.enforcers.Load(); names != nil {
 				return *names
@@ -44,6 +48,7 @@ func (e *Enforcer) newGuest() *guest.Guest {
 func (e *Enforcer) newHost() *guest.Host {
 	return guest.NewHost(guest.HostOptions{
 		Node: e.opts.Node, Log: e.opts.Log,
+		Unavailable: func(calls int64) { e.observer.Refused.Counter("guest", admin.Unavailable).Add(float64(calls)) },
 		Document: func() (*policy.Document, string) {
 			s := e.engine.Snapshot()
 			if s == nil || !e.hostsGuests {

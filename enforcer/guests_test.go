@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/console"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
@@ -48,4 +50,73 @@ func TestPoliciesFromPeers(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+const sharedCapacity = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: web, namespace: shop}
+spec:
+  domain: web
+  limits:
+  - {name: all, algorithm: FairShare, key: ["request.headers['x-api-key']"], rate: {requests: 10000, per: 1s}}
+`
+
+// What clients use at a guest appears once in the figures of the pool, even if the guest stops.
+func TestThePoolShowsTheUsageOfGuests(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "web.yaml")
+	writePolicy(t, path, sharedCapacity)
+	host := startPool(t, 2, enforcer.Options{Policies: path})
+	guest := start(t, enforcer.Options{Node: "envoy", PoliciesFromPeers: true, Peers: host[0].Gossip + "," + host[1].Gossip})
+	calls := int64(0)
+	call := func() {
+		if code, _ := guest.check("web", "alice", 2); code != http.StatusOK {
+			t.Fatalf("the guest answers %d", code)
+		}
+		calls++
+	}
+	poolShowsAllCalls := func() error {
+		var tokens, admitted int64
+		for _, e := range host {
+			var state report.State
+			if err := e.get("/v1/state", &state); err != nil {
+				return err
+			}
+			u := state.Policies[0].Limits[0]
+			tokens, admitted = tokens+u.Admitted, admitted+u.Calls.Admitted
+		}
+		if tokens != 2*calls || admitted != calls {
+			return fmt.Errorf("%d tokens in %d calls, want %d calls of 2", tokens, admitted, calls)
+		}
+		return nil
+	}
+	call()
+	guest.eventually("the state has the guest's usage", poolShowsAllCalls)
+	var figures console.Figures
+	guest.eventually("the console counts it once", func() error {
+		if err := host[0].get("/v1/figures", &figures); err != nil {
+			return err
+		}
+		if got := figures.Limits[0].AdmittedTotal; got != 2 {
+			return fmt.Errorf("%d tokens", got)
+		}
+		return nil
+	})
+	var reporting *running
+	guest.eventually("one enforcer lists the guest's client", func() error {
+		call()
+		for _, e := range host {
+			var shares inspect.Shares
+			if err := e.get("/v1/shares", &shares); err == nil && len(shares.Clients) == 1 && shares.Clients[0].Asked > 0 {
+				reporting = e
+				return nil
+			}
+		}
+		return errors.New("none does")
+	})
+	call()
+	if err := guest.stop(); err != nil {
+		t.Fatal(err)
+	}
+	reporting.eventually("the last calls of the guest count", poolShowsAllCalls)
+	reporting.hasMetric(fmt.Sprintf(`sluice_policy_calls_total{limit="all",mode="Enforce",namespace="shop",outcome="admitted",policy="web"} %d`, calls))
 }

@@ -57,6 +57,9 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	case <-background.Done(): // a server failed
 	}
 	e.drain(background)
+	if e.guest != nil {
+		e.guest.Flush()
+	}
 	e.leave(background)
 	stop()
 	err := errors.Join(e.admin.Close(), g.Wait(), e.storage.stop(e.clock.Now()))

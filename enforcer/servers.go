@@ -116,7 +116,7 @@ func (e *Enforcer) newHTTP(calls *gate.Gate) *http.Server {
 func (e *Enforcer) newAdmin(i admin.Inspector, stored iter.Seq[*inspect.Stored]) http.Handler {
 	return admin.New(admin.Options{
 		Registry: e.registry, Ready: e.ready, Notice: e.reporter.Notice, State: e.reporter.State,
-		Inspect: i, Stored: stored, Shares: e.observer.Shares, Console: e.console,
+		Inspect: i, Stored: stored, Shares: e.reporter.Shares, Console: e.console,
 		Requests: func(domain string, limit int) *inspect.Requests {
 			return &inspect.Requests{Node: e.opts.Node, Requests: e.observer.Requests(domain, limit)}
 		},

@@ -1,7 +1,8 @@
 package inspect
 
 // Shares is the answer to GET /v1/shares: the busiest clients of limits with algorithm FairShare, by a
-// sample of one enforcer's requests. The first question starts the sample, so its answer is empty.
+// sample of one enforcer's requests and those of its guests. A client may appear several times: add up its
+// rates. The first question starts the sample, so its answer is empty.
 type Shares struct {
 	Clients []Share `json:"clients"`
 }

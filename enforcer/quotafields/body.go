@@ -1,8 +1,8 @@
 package quotafields
 
 import (
-	"net/http"
 	"encoding/json"
+	"net/http"
 	"strconv"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"

@@ -99,7 +99,7 @@ func (d *Digest) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Usage is how much clients used one limit on this enforcer.
+// Usage is how much clients used one limit on this enforcer, and on the guests that report to it.
 type Usage struct {
 	Name string `json:"name"`
 

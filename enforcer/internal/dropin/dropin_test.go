@@ -54,7 +54,9 @@ func newService(t *testing.T, now *limit.Instant) *dropin.Service {
 	}
 	e, _ := engine.New(engine.Options{Node: "a", Tallies: true, MaxKeys: 1000})
 	s := dropin.New(dropin.Options{
-		Runner: call.NewRunner(func() limit.Instant { return *now }), Tallies: e.Tallies(), Now: func() limit.Instant { return *now }, Record: func(*request.Request, *request.Answer, time.Duration) {}})
+		Runner: call.NewRunner(func() limit.Instant { return *now }), Tallies: e.Tallies(), Now: func() limit.Instant { return *now },
+		Record: func(*request.Request, *request.Answer, time.Duration) {},
+	})
 	s.SetTree(tree)
 	return s
 }

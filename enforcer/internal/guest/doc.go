@@ -5,5 +5,10 @@
 // state of the guest, which the host reports to the manager. The host answers with the policies if the
 // guest does not have them yet. An enforcer that is a guest itself refers the guest to another one.
 //
+// The Question also has the guest's usage since the previous one, which the host adds to its own figures.
+// Usage is sent at most once: a guest repeats it only if it is sure that no host has counted it. So
+// it never counts twice, and a host that crashes loses it along with its own figures. On the host's
+// request, the Question also has a sample of the guest's busiest clients.
+//
 // The messages use the port for gossip. So they are encrypted with the pool's keys.
 package guest

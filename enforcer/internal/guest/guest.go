@@ -5,8 +5,11 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -22,12 +25,22 @@ const (
 	// answerTimeout is how long a guest waits for its host, before it asks another one. Larger: a guest
 	// starts later if its first host does not know it yet. Smaller: more questions on a slow network.
 	answerTimeout = 300 * time.Millisecond
+
+	// flushTimeout is how long a stopping guest tries to send its last usage. Larger: it stops later if
+	// its host is gone.
+	flushTimeout = 300 * time.Millisecond
 )
 
 // Options configure a Guest. All fields are required.
 type Options struct {
 	// State describes this enforcer.
 	State func() report.Guest
+
+	// Usage returns the totals since this enforcer started.
+	Usage func() Usage
+
+	// Clients returns the sampled clients of capacities, busiest first. The first call starts the sample.
+	Clients func() []inspect.Share
 
 	// Enforcers returns the names of the other enforcers that answer.
 	Enforcers func() []string
@@ -47,6 +60,10 @@ type Guest struct {
 
 	// referred are the enforcers that have no policies for guests.
 	referred map[string]bool
+
+	backlog   backlog
+	confirmed atomic.Value // string: the enforcer that last answered as a host; only it gets usage
+	sampling  bool         // that host has asked for clients
 }
 
 // NewGuest returns a Guest that has received the policies with a digest before, or "".
@@ -98,8 +115,15 @@ func (g *Guest) ask(ctx context.Context, update func(*policy.Document, error)) b
 		return false
 	}
 	asked := g.host
-	q := question{g.opts.State(), g.received}
+	q := question{Guest: g.opts.State(), Received: g.received}
+	if g.confirmed.Load() == asked {
+		q.Usage = g.backlog.take(g.opts.Usage)
+		if g.sampling {
+			q.Clients = busiest(g.opts.Clients())
+		}
+	}
 	if err := g.opts.Send(asked, q.encode()); err != nil {
+		g.backlog.putBack(q.Usage)
 		g.host = ""
 		return false
 	}
@@ -119,10 +143,44 @@ func (g *Guest) ask(ctx context.Context, update func(*policy.Document, error)) b
 				continue
 			}
 			if a.Refers {
+				g.backlog.putBack(q.Usage)
 				g.host, g.referred[asked] = "", true
+				return false
 			}
-			return !a.Refers
+			g.confirm(a)
+			return true
 		}
+	}
+}
+
+// confirm records that an enforcer acts as this guest's host.
+func (g *Guest) confirm(a *answer) {
+	g.confirmed.Store(a.Host)
+	if a.Sample && !g.sampling {
+		g.opts.Clients() // starts the sample, so that the next question has a result
+	}
+	g.sampling = a.Sample
+}
+
+// Flush sends the usage that is not reported yet. Call it after the last decision. It may run at the
+// same time as Run.
+func (g *Guest) Flush() {
+	host, _ := g.confirmed.Load().(string)
+	if host == "" {
+		return
+	}
+	q := question{Guest: g.opts.State(), Usage: g.backlog.take(g.opts.Usage)}
+	q.Received = q.Document
+	sent := make(chan error, 1)
+	go guard.Func(func() { sent <- g.opts.Send(host, q.encode()) })()
+	var err error
+	select {
+	case err = <-sent:
+	case <-time.After(flushTimeout):
+		err = context.DeadlineExceeded
+	}
+	if err != nil {
+		g.opts.Log.Info("the last usage is missing from the pool's metrics; limits are not affected", "enforcer", host, "error", err)
 	}
 }
 

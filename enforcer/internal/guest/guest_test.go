@@ -35,6 +35,7 @@ func newPool(names ...string) *pool {
 	p.names.Store(&names)
 	p.guest = NewGuest(Options{
 		State:     func() report.Guest { return report.Guest{Node: "envoy", Version: "1"} },
+		Usage:     func() Usage { return Usage{} },
 		Enforcers: func() []string { return *p.names.Load() },
 		Send: func(node string, message []byte) error {
 			p.mu.Lock()
@@ -166,7 +167,7 @@ func TestAGuestTakesALateAnswer(t *testing.T) {
 
 // An enforcer must ignore what it cannot read: a later release may send it.
 func FuzzDecode(f *testing.F) {
-	q := question{report.Guest{Node: "envoy", GossipKeys: []string{"a"}}, "digest"}
+	q := question{Guest: report.Guest{Node: "envoy", GossipKeys: []string{"a"}}, Received: "digest"}
 	a := answer{Host: "a", Digest: "digest", policies: []byte("policies\n")}
 	for _, seed := range [][]byte{nil, q.encode(), a.encode(), []byte("A{}"), []byte("Q"), []byte(`Q{"lastHeard": "0000-01-01T00:00:00+23:59"}`), {0x1f, 0x8b}} {
 		f.Add(seed)

@@ -1,19 +1,24 @@
 package guest
 
 import (
-	"cmp"
 	"log/slog"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
-// guestLife is how long after its last question a guest counts as running.
-const guestLife = 5 * time.Second
+const (
+	// guestLife is how long after its last question a guest counts as running.
+	guestLife = 5 * time.Second
+
+	// sampleTime is how long guests sample their clients after a call of Clients.
+	sampleTime = 30 * time.Second
+)
 
 // HostOptions configure a Host. All fields are required.
 type HostOptions struct {
@@ -22,6 +27,9 @@ type HostOptions struct {
 	// Document returns the policies in force with their digest. It returns nil if this enforcer has
 	// none yet, or is a guest itself.
 	Document func() (*policy.Document, string)
+
+	// Unavailable counts calls whose limits a guest could not check.
+	Unavailable func(calls int64)
 
 	// Send sends a message to a guest.
 	Send func(node string, message []byte) error
@@ -33,13 +41,21 @@ type HostOptions struct {
 type Host struct {
 	opts HostOptions
 
-	mu      sync.Mutex
-	guests  map[string]report.Guest // by name
-	encoded encodedDocument
+	mu          sync.Mutex
+	guests      map[string]hosted // by name
+	usage       hostedUsage
+	sampleUntil time.Time
+	encoded     encodedDocument
+}
+
+// hosted is what a guest said in its last question.
+type hosted struct {
+	report.Guest
+	clients []inspect.Share
 }
 
 // NewHost returns a Host.
-func NewHost(o HostOptions) *Host { return &Host{opts: o, guests: map[string]report.Guest{}} }
+func NewHost(o HostOptions) *Host { return &Host{opts: o, guests: map[string]hosted{}} }
 
 // Receive handles a message of another enforcer. It returns false if the message is no question of a
 // guest.
@@ -55,7 +71,8 @@ func (h *Host) Receive(message []byte) bool {
 	return true
 }
 
-// answer returns the answer to a question, and remembers the state of the guest.
+// answer returns the answer to a question, and records the state and the usage of the guest. If the
+// answer has Refers, nothing is recorded.
 func (h *Host) answer(q *question) *answer {
 	a := &answer{Host: h.opts.Node}
 	document, digest := h.opts.Document()
@@ -65,25 +82,59 @@ func (h *Host) answer(q *question) *answer {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if q.Received != digest {
+		var err error
+		if a.policies, err = h.encoded.of(document, digest); err != nil {
+			h.opts.Log.Error("the policies could not be encoded for a guest", "error", err)
+			a.Refers = true
+			return a
+		}
+	}
+	if _, known := h.guests[q.Node]; !known {
+		h.pruneLocked()
+	}
 	q.LastHeard = time.Now()
-	h.guests[q.Node] = q.Guest
-	a.Digest = digest
-	if q.Received == digest {
-		return a
+	h.guests[q.Node] = hosted{q.Guest, slices.Clone(busiest(q.Clients))}
+	h.usage.add(document, digest, q.Usage.Limits)
+	if q.Usage.Unavailable > 0 {
+		h.opts.Unavailable(q.Usage.Unavailable)
 	}
-	text, err := h.encoded.of(document, digest)
-	if err != nil {
-		h.opts.Log.Error("the policies could not be encoded for a guest", "error", err)
-		a.Refers = true
-	}
-	a.policies = text
+	a.Digest, a.Sample = digest, q.LastHeard.Before(h.sampleUntil)
 	return a
 }
 
+// pruneLocked forgets the guests that no longer ask.
+func (h *Host) pruneLocked() {
+	maps.DeleteFunc(h.guests, func(_ string, g hosted) bool { return time.Since(g.LastHeard) > guestLife })
+}
+
 // Guests returns the guests that ask this enforcer, ordered by name.
-func (h *Host) Guests() []report.Guest {
+func (h *Host) Guests() (all []report.Guest) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	maps.DeleteFunc(h.guests, func(_ string, g report.Guest) bool { return time.Since(g.LastHeard) > guestLife })
-	return slices.SortedFunc(maps.Values(h.guests), func(a, b report.Guest) int { return cmp.Compare(a.Node, b.Node) })
+	h.pruneLocked()
+	for _, name := range slices.Sorted(maps.Keys(h.guests)) {
+		all = append(all, h.guests[name].Guest)
+	}
+	return all
+}
+
+// Usage returns the sum of what guests have reported to this enforcer, by policy.LimitID.
+func (h *Host) Usage() map[uint64]LimitUsage {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return maps.Clone(h.usage.limits)
+}
+
+// Clients returns the sampled clients of all guests. A client may appear once for each guest. Clients also
+// asks the guests to sample, so the results begin about two seconds after the first call.
+func (h *Host) Clients() (all []inspect.Share) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.pruneLocked()
+	h.sampleUntil = time.Now().Add(sampleTime)
+	for _, g := range h.guests {
+		all = append(all, g.clients...)
+	}
+	return all
 }

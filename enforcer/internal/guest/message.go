@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -27,6 +28,9 @@ type question struct {
 	// Received is the digest of the last policies that the guest has received. They may not be in
 	// force, because it may have rejected them.
 	Received string `json:"received,omitempty"`
+
+	Usage   Usage           `json:"usage,omitzero"`    // since the last question
+	Clients []inspect.Share `json:"clients,omitempty"` // if the last answer had Sample
 }
 
 // answer is what a host returns: a line of JSON, and then the encoded policies if there are any.
@@ -35,6 +39,9 @@ type answer struct {
 
 	// Refers means that this enforcer is a guest too, or has no policies yet.
 	Refers bool `json:"refers,omitempty"`
+
+	// Sample asks the guest to sample its clients.
+	Sample bool `json:"sample,omitempty"`
 
 	Digest   string `json:"digest,omitempty"` // of the policies in force
 	policies []byte // nil: the guest has received them

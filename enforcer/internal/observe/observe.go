@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -36,6 +37,8 @@ type Observer struct {
 	clients  recent.Clients
 	domains  recent.Warnings[string]
 	proxies  recent.Warnings[proxyProblem]
+
+	unavailable atomic.Int64
 }
 
 // proxyProblem identifies a warning about a proxy.
@@ -64,6 +67,7 @@ func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Ans
 			left.Inc()
 		} else if ans.Unavailable() {
 			unavailable.Inc()
+			o.unavailable.Add(1)
 		}
 		kept := o.requests.Add(frontend, req, ans)
 		o.clients.Add(req, ans, o.now, snapshot)
@@ -72,6 +76,9 @@ func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Ans
 		}
 	}
 }
+
+// Unavailable returns the number of calls so far whose limits could not be checked.
+func (o *Observer) Unavailable() int64 { return o.unavailable.Load() }
 
 // unknownDomain counts a request whose domain has no policy. Warn is set for a sample
 // of them.

@@ -11,10 +11,11 @@ import (
 // sharedClients is the number of the busiest clients that an enforcer reports to the console.
 const sharedClients = 100
 
-// NewConsole returns the console, which shows the figures of the whole pool.
+// NewConsole returns the console, which shows the figures of the whole pool. It asks guests
+// directly, so each enforcer contributes only its own usage.
 func (e *Reporter) NewConsole() *console.Console {
 	return console.New(console.Options{
-		State:    func() report.State { return e.State(nil) },
+		State:    func() report.State { return e.stateOf(e.report(), nil) },
 		Document: e.document,
 		Peers:    e.consolePeers,
 		Clients: func() []console.Client {

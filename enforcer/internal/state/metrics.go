@@ -28,7 +28,7 @@ func (e *Reporter) Register(registry prometheus.Registerer) error {
 // counts returns the values of the enforcer's metrics.
 func (e *Reporter) counts() admin.Counts {
 	now := e.Now()
-	r, t := e.report(), e.Transport.Stats()
+	r, t := e.reportWithGuests(), e.Transport.Stats()
 	dropped := t.Dropped
 	for reason, n := range map[string]uint64{
 		"malformed": r.Gossip.Malformed + r.Lease.Malformed, "stranger": r.Gossip.Strange + r.Lease.Strange,

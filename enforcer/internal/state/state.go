@@ -51,10 +51,12 @@ type Reporter struct {
 	Usage func() map[uint64]account.Usage
 }
 
-// State describes the enforcer. It omits the policies if the caller already knows the current
-// document, whose digest is then in known.
-func (e *Reporter) State(known []string) report.State {
-	now, r := e.Now(), e.report()
+// State describes the enforcer. Its usage includes that of its guests. It omits the policies if the
+// caller already knows the current document, whose digest is then in known.
+func (e *Reporter) State(known []string) report.State { return e.stateOf(e.reportWithGuests(), known) }
+
+func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
+	now := e.Now()
 	s := report.State{
 		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(),
 		Ready: e.Ready() == nil, Refused: e.Rejected(), APIServer: e.APIServer.Problem(),

@@ -1,0 +1,47 @@
+package state
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/guest"
+)
+
+// GuestUsage returns what the enforcer has decided since its start, for its host.
+func (e *Reporter) GuestUsage() guest.Usage {
+	r := e.Engine.Report()
+	out := guest.Usage{Limits: make(map[uint64]guest.LimitUsage, len(r.Usage)), Unavailable: e.Observer.Unavailable()}
+	for id, u := range r.Usage {
+		out.Limits[id] = guest.LimitUsage{
+			Admitted: u.Admitted, Limited: u.Limited, AdmittedCalls: u.AdmittedCalls, LimitedCalls: u.LimitedCalls,
+			Uncounted: int64(r.Uncounted[id]),
+		}
+	}
+	return out
+}
+
+// Shares returns the sampled clients of all capacities, at this enforcer and at its guests.
+func (e *Reporter) Shares() *inspect.Shares {
+	shares := e.Observer.Shares()
+	if e.Host != nil {
+		shares.Clients = append(shares.Clients, e.Host.Clients()...)
+	}
+	return shares
+}
+
+// reportWithGuests is report, plus the usage of this enforcer's guests.
+func (e *Reporter) reportWithGuests() engine.Report {
+	r := e.report()
+	if e.Host == nil {
+		return r
+	}
+	for id, hosted := range e.Host.Usage() {
+		u := r.Usage[id]
+		u.Admitted += hosted.Admitted
+		u.Limited += hosted.Limited
+		u.AdmittedCalls += hosted.AdmittedCalls
+		u.LimitedCalls += hosted.LimitedCalls
+		r.Usage[id] = u
+		r.Uncounted[id] += uint64(hosted.Uncounted)
+	}
+	return r
+}
