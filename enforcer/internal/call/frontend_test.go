@@ -1,0 +1,128 @@
+package call
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/clock"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// alone returns a front end of an engine without peers, which has one limit, and a request for that limit.
+func alone(t *testing.T, l policy.Limit) (*Frontend, *request.Request) {
+	t.Helper()
+	l.Name = "all"
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+		Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{l},
+	}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	now := clock.New().Now
+	e, err := engine.New(engine.Options{Node: "a", MaxKeys: 1000, Born: now()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	e.SetView(now(), gossip.View{Expected: 1})
+	e.SetPolicy(now(), snapshot)
+	return &Frontend{Engine: e, Runner: NewRunner(now), Record: func(*request.Request, *request.Answer) {}},
+		&request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{}}
+}
+
+func perHour(requests int64) policy.Limit {
+	return policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: requests, Per: "1h"}}
+}
+
+func TestARequestThatNeverWaitsAllocatesNothing(t *testing.T) {
+	f, req := alone(t, perHour(1_000_000))
+	var ans request.Answer
+	f.Decide(req, &ans)
+	inline := new(Inline)
+	if n := testing.AllocsPerRun(100, func() {
+		f.Decide(req, &ans)
+		_, _ = f.Step(inline, req, &ans, 0, nil)
+	}); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
+
+// The owner may have granted a reservation just when its caller leaves.
+func TestACanceledReservationReturnsItsTokens(t *testing.T) {
+	f, req := alone(t, perHour(100))
+	var ans request.Answer
+	req.Cost = 60
+	op := &Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: &ans}, Reservation: newReservation(time.Hour)}
+	if _, err := op.Step(f.Runner.now(), nil); err != nil || len(op.Holds()) != 1 {
+		t.Fatalf("reserved %v, %v", op.Holds(), err)
+	}
+	if op.Cancel(f.Runner.now()); ans.Outcome != request.Abandoned || op.Holds() != nil {
+		t.Errorf("the outcome is %v, with the holds %v", ans.Outcome, op.Holds())
+	}
+	if f.Decide(req, &ans); ans.Outcome != request.Admitted {
+		t.Errorf("the next request is %v with %d tokens left", ans.Outcome, ans.Verdict.Remaining)
+	}
+}
+
+func TestASettlementCountsAlthoughItsCallerHasLeft(t *testing.T) {
+	f, req := alone(t, perHour(100))
+	var ans request.Answer
+	handle, err := f.Reserve(req, &ans, time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	left, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := f.Settle(left, handle, 50); !errors.Is(err, ErrCallerLeft) {
+		t.Errorf("Settle returns %v", err)
+	}
+	if f.Decide(req, &ans); ans.Verdict.Remaining != 49 {
+		t.Errorf("%d tokens are left, want 100 - 50 - 1", ans.Verdict.Remaining)
+	}
+}
+
+func TestEveryKindOfCallSharesTheBound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, req := silentOwner(t, "Admit")
+		f.Runner.waiting.Store(maxWaiting - 1)
+		var first, second Inline
+		var ans request.Answer
+		w := &waiter{woken: make(chan struct{}, 1)}
+		if pending, _ := f.Step(&first, req, new(request.Answer), 0, w); !pending {
+			t.Fatal("the last free place is not used")
+		}
+		began := time.Now()
+		if pending, _ := f.Step(&second, req, &ans, 0, w); pending {
+			t.Error("an inline call waits")
+		}
+		_, _ = f.Reserve(req, &ans, time.Hour)
+		_ = f.Settle(t.Context(), hold.Handle{ID: hold.ID{Hi: 1, Lo: 1}}.String(), 1)
+		if waited := time.Since(began); waited != 0 {
+			t.Errorf("a reservation and a settlement waited for %v", waited)
+		}
+		if f.Cancel(&first); f.Runner.waiting.Load() != maxWaiting-1 {
+			t.Errorf("%d calls wait, want %d", f.Runner.waiting.Load(), maxWaiting-1)
+		}
+	})
+}
+
+func TestAnUpdateWaitsOnceForAllItsHolds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _ := silentOwner(t, "Admit")
+		handle := hold.Handle{ID: hold.ID{Hi: 1, Lo: 1}}
+		for i := range uint64(hold.MaxSlots) {
+			handle.Slots = append(handle.Slots, i*0x9e3779b97f4a7c15)
+		}
+		began := time.Now()
+		if err := f.Renew(t.Context(), handle.String(), time.Hour); err == nil || limit.Span(time.Since(began)) != updateTimeout {
+			t.Errorf("%v after %v", err, time.Since(began))
+		}
+	})
+}
