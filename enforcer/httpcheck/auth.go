@@ -1,6 +1,7 @@
 package httpcheck
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"net/http"
@@ -9,15 +10,22 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
+
+// proxyTimeout is assumed for forward auth, because proxies do not send their timeout. The shortest one in
+// config/proxies is 150 ms. Larger: a proxy may give up first, and admit the request unchecked. Smaller:
+// more requests are denied while the pool hands over counters.
+const proxyTimeout = 100 * limit.Millisecond
 
 // readAuth reads the request that a proxy asks about. Most proxies report it in header fields.
 // Envoy and Istio instead use the client's method and host for the call, and append the client's
 // path to its path. If the peer is not a trusted proxy, its fields are ignored, and the call
 // itself is the request.
 func (h *handler) readAuth(r *http.Request, s *scratch) error {
+	s.req.Patience = min(cmp.Or(s.req.Patience, proxyTimeout), proxyTimeout)
 	peer, _ := canonical.Address(r.RemoteAddr)
 	trusted := h.trusted(peer)
 	if !trusted && reports(r.Header) {

@@ -29,8 +29,9 @@ type asked struct {
 
 // decider gives the same answer each time, and keeps the last request.
 type decider struct {
-	asked  asked
-	answer request.Answer
+	asked   asked
+	timeout limit.Span
+	answer  request.Answer
 }
 
 func (d *decider) Decide(req *request.Request, ans *request.Answer) {
@@ -41,6 +42,7 @@ func (d *decider) Decide(req *request.Request, ans *request.Answer) {
 		d.asked.APIKey, d.asked.HostHeader = request.Find(h.Headers, "x-api-key"), request.Find(h.Headers, "host")
 		d.asked.Page = request.Find(h.Query, "page")
 	}
+	d.timeout = req.Patience
 	*ans = d.answer
 }
 
