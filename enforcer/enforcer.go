@@ -149,7 +149,7 @@ func (e *Enforcer) newEngine() (err error) {
 		return fmt.Errorf("no randomness for the hash seed: %w", err)
 	}
 	o := engine.Options{
-		Node: limit.NodeID(e.opts.Node), MaxKeys: e.opts.MaxKeys, Seed: seed, Born: e.started,
+		Node: limit.NodeID(e.opts.Node), MaxKeys: e.opts.MaxKeys, Seed: seed, Born: e.started, Guest: e.opts.PoliciesFromPeers,
 		Wake: func() { e.transport.RequestTick() }, Hurry: func() { e.transport.RequestFlush() },
 	}
 	e.mode.configure(&o)

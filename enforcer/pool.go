@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
 )
@@ -34,6 +35,7 @@ func (e *Enforcer) join() (err error) {
 	e.peers.Views.Forward, e.host = e.setView, e.newHost()
 	e.membership, err = membership.New(e.transport.Membership(), membership.Options{
 		Name: e.opts.Node, Listen: e.transport.Addr(), Source: &e.peers, Port: lifecycle.GossipPort,
+		Revision: gossip.Revision, Guest: e.opts.PoliciesFromPeers,
 		Changed: e.peers.Views.Changed, Message: e.receive, Log: e.opts.Log,
 		Report: func(err error) { e.opts.Log.Error("the pool has a problem that you must fix", "error", err) },
 	})

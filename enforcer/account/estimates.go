@@ -136,7 +136,7 @@ func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 		l = s.startSharing(sh, now, c.slot, e, c.rule)
 		l.Count(c.params, c.rule, now, refund, true)
 		l.ReportAgain()
-	case !c.takes() || !e.addUnreported(c.rule, now, c.Cost) && c.Work == 0 || s.shared.Load() >= s.maxShared:
+	case !c.takes() || !e.addUnreported(c.rule, now, c.Cost) && c.Work == 0 && !c.rule.IsLow(c.params, e.state, now) || s.shared.Load() >= s.maxShared:
 		return
 	default:
 		l = s.startSharing(sh, now, c.slot, e, c.rule)

@@ -200,14 +200,25 @@ func TestEstimatesAreRemovedAndReused(t *testing.T) {
 	if got := left(s, start, key(3), ref); got != 1000-50*11 {
 		t.Errorf("%d left, want %d", got, 1000-50*11)
 	}
-	// All tokens were reported, so the next report is due after ten more.
-	takeN(s, start, key(3), ref, 9)
-	if got := s.Shared(); got != 0 {
-		t.Errorf("%d counters are shared after 9 tokens, want none", got)
-	}
-	take(s, start, key(3), ref)
-	if got := s.Shared(); got != 1 {
-		t.Errorf("%d counters are shared after 10 tokens, want 1", got)
+}
+
+// After a report, the next one is due when the allowance is used up again. Near the limit it is due at
+// once, because the owner of an idle counter no longer asks for it.
+func TestWhenTheNextReportIsDue(t *testing.T) {
+	for used, want := range map[int]int{11: 10, 550: 1} {
+		s, ref := pooled(t, account.Options{})
+		takeN(s, start, key(3), ref, used)
+		s.Changed(start, 1000, func(c *estimate.Counter) bool {
+			c.Report(start)
+			return false
+		})
+		got := 0
+		for ; s.Shared() == 0 && got < 100; got++ {
+			take(s, start, key(3), ref)
+		}
+		if got != want {
+			t.Errorf("with %d tokens used, the counter is shared after %d more, want %d", used, got, want)
+		}
 	}
 }
 

@@ -53,6 +53,13 @@ type Options struct {
 	// KeepOwn lists the tokens that clients use at this node, for TakeOwn, and holds, for TakeHolds.
 	KeepOwn bool
 
+	// Guest makes this node use the counters of the pool without owning any, see gossip.Options.
+	Guest bool
+
+	// FailOpen makes limits on requests in flight admit while this node is in a minority, unless their
+	// policy sets onUnreachable.
+	FailOpen bool
+
 	// Tallies adds the counts of Engine.Tallies.
 	Tallies bool
 
@@ -68,7 +75,7 @@ type Options struct {
 // Engine is one node. It is safe for concurrent use. Front ends call Decide, and drivers call the
 // methods that take the time or an Outbox. Create one with New.
 type Engine struct {
-	name      limit.NodeID
+	failOpen  bool
 	store     *account.Store
 	rules     atomic.Pointer[ruleset]
 	backends  [backendCount]backend
@@ -79,8 +86,9 @@ type Engine struct {
 	// mu serializes the calls of drivers. Decide needs it only for a limit that a caller sends
 	// for the first time.
 	mu       sync.Mutex
-	gossip   *gossip.Node  // guarded by mu
-	expireAt limit.Instant // guarded by mu
+	gossip   *gossip.Node   // guarded by mu
+	expireAt limit.Instant  // guarded by mu
+	carrier  gossip.Carrier // see carry; guarded by mu
 
 	uncounted map[uint64]*uncounted // by limit; guarded by mu
 	joined    bool                  // guarded by mu
@@ -120,11 +128,11 @@ func New(o Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e := &Engine{store: store, name: o.Node}
+	e := &Engine{store: store, failOpen: o.FailOpen}
 	e.scratches.New = func() any { return newScratch() }
 	e.rules.Store(&ruleset{seed: o.Seed})
 	e.gossip, err = gossip.New(gossip.Options{
-		Name: o.Node, Seed: gossip.Seed{Value: o.Seed, Born: o.Born}, Incarnation: o.Incarnation,
+		Name: o.Node, Seed: gossip.Seed{Value: o.Seed, Born: o.Born}, Incarnation: o.Incarnation, Guest: o.Guest,
 		Counters: counters{e}, MaxHomes: max(minLedgers, store.Stats().MaxKeys/ledgerPart),
 	})
 	if err != nil {

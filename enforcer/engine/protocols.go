@@ -26,10 +26,11 @@ type protocol struct {
 // protocols are all protocols beside gossip, which provides their view of the pool. A protocol costs nothing
 // until it is started.
 type protocols struct {
-	all     []protocol
-	started []pool.Protocol // in the order of all
-	view    *pool.View
-	since   limit.Instant // last time at which a protocol got a view
+	all       []protocol
+	started   []pool.Protocol // in the order of all
+	view      *pool.View
+	since     limit.Instant // last time at which a protocol got a view
+	changedAt limit.Instant // last change of the owners
 
 	malformed, strange uint64 // dropped frames
 }
@@ -68,6 +69,14 @@ func (ps *protocols) find(version byte) *protocol {
 	return nil
 }
 
+// of returns the protocol of a frame, as find does.
+func (ps *protocols) of(frame []byte) *protocol {
+	if len(frame) == 0 {
+		return nil
+	}
+	return ps.find(frame[0])
+}
+
 func (ps *protocols) running(version byte) bool { return ps.find(version).running }
 
 // start starts a protocol, unless it is running.
@@ -89,6 +98,9 @@ func (ps *protocols) start(now limit.Instant, version byte) {
 func (ps *protocols) setView(now limit.Instant, v *pool.View) {
 	if v == ps.view {
 		return
+	}
+	if v.Minority != ps.view.Minority || v.Digest() != ps.view.Digest() {
+		ps.changedAt = now
 	}
 	ps.view = v
 	for _, p := range ps.started {
@@ -124,7 +136,7 @@ func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	next = e.gossip.Tick(now, out)
 	e.protocols.setView(now, e.gossip.PoolView())
 	for _, p := range e.protocols.started {
-		next = min(next, p.Tick(now, out))
+		next = min(next, p.Tick(now, e.carry(now, out)))
 	}
 	if now >= e.expireAt {
 		e.expireAt = now.Add(expireEvery)
@@ -138,14 +150,37 @@ func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossip.Outbox) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(frame) > 0 {
-		if p := e.protocols.find(frame[0]); p != nil {
-			return e.protocols.receive(now, p, from, frame, out)
+	p := e.protocols.of(frame)
+	if p == nil {
+		err := e.gossip.Receive(now, from, frame, out)
+		e.protocols.setView(now, e.gossip.PoolView())
+		if from, frame = e.gossip.Tunneled(); frame == nil {
+			return err
+		}
+		if p = e.protocols.of(frame); p == nil {
+			return nil // of a later release
 		}
 	}
-	err := e.gossip.Receive(now, from, frame, out)
-	e.protocols.setView(now, e.gossip.PoolView())
-	return err
+	e.gossip.Heard(now, from)
+	return e.protocols.receive(now, p, from, frame, e.carry(now, out))
+}
+
+// carry returns the Outbox for the protocols, which finds a way around broken links.
+func (e *Engine) carry(now limit.Instant, out gossip.Outbox) pool.Outbox {
+	e.carrier = gossip.Carrier{Node: e.gossip, Now: now, Out: out}
+	return &e.carrier
+}
+
+// handOverTime is how long after a change of the pool owners may answer late. Larger: requests wait longer
+// for an owner that crashes just then. Smaller: requests are refused during large hand-overs.
+const handOverTime = 3 * limit.Second
+
+// HandingOver reports whether the pool has just changed, so that keys are on their way to new owners. A
+// request should then wait longer than lease.Patience.
+func (e *Engine) HandingOver(now limit.Instant) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return !e.protocols.view.Minority && now.Sub(e.protocols.changedAt) < handOverTime
 }
 
 // Flush sends the messages that requests wait for. A driver calls it after Receive, when there is
@@ -154,7 +189,7 @@ func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, p := range e.protocols.started {
-		p.Flush(now, out)
+		p.Flush(now, e.carry(now, out))
 	}
 }
 

@@ -25,7 +25,12 @@ type Report struct {
 	Gossip gossip.Stats  // Malformed and Strange include the frames of all protocols but lease
 	Lease  lease.Stats
 	Joined bool
-	Peers  []gossip.Peer // ordered by address
+
+	// Minority means that this node reaches at most half of the enforcers. It then owns nothing, and
+	// onUnreachable decides.
+	Minority bool
+
+	Peers []gossip.Peer // ordered by address
 
 	// Uncounted has the tokens that limits did not count although the work was done, by
 	// policy.Meter.Limit. Such a limit needs charge: Always.
@@ -78,6 +83,7 @@ func (e *Engine) Report() Report {
 		r.Store.Keys, r.Store.Evicted, r.Lease.Late = e.tallies.Stats()
 	}
 	r.Gossip, r.Joined, r.Peers = e.gossip.Stats(), e.gossip.Joined(), e.gossip.Peers(nil)
+	r.Minority = e.protocols.view.Minority
 	r.Gossip.Malformed += e.protocols.malformed - r.Lease.Malformed
 	r.Gossip.Strange += e.protocols.strange - r.Lease.Strange
 	for id := range rules.capacities {

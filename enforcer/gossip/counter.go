@@ -15,13 +15,23 @@ func (n *Node) checkCounter(now limit.Instant, c *estimate.Counter, requested bo
 		return false
 	}
 	c.Settle(now)
-	defer c.ScheduleCheck(now)
 	l := c.Estimate
+	owner := l.Owner.Node
+	if l.Owner.Epoch != n.epoch {
+		owner, _ = n.ring.Owner(c.Key)
+	}
+	if !n.hasRoom(n.byNumber(owner), requested) {
+		c.NextCheck = now
+		return true
+	}
+	defer c.ScheduleCheck(now)
+	if n.leaving && l.EndForecast(now) {
+		n.postpone()
+	}
 	if l.Backup && c.Params.IdleAt(*c.State) <= now {
 		l.Backup = false // the counter is full again, so the copy has no use
 	}
 	if was := l.Owner; was.Epoch != n.epoch {
-		owner, _ := n.ring.Owner(c.Key)
 		l.Owner = estimate.OwnerRef{Node: owner, Epoch: n.epoch}
 		if was.Epoch != 0 && was.Node != owner && !l.Idle(now) {
 			l.Seq = 0

@@ -7,6 +7,7 @@ import (
 
 // This file notices lost frames. Each frame with entries has a number, and the receiver
 // acknowledges it. A lost frame is not repeated: its entries are sent again with current values.
+// Only a window of frames may be unacknowledged. What does not fit waits for a later sweep.
 
 // receivedFrames are the numbers of the frames that arrived from a peer: the last one, and a bit
 // for each of the 32 before it. The lowest bit is the nearest frame.
@@ -43,8 +44,28 @@ type sentFrame struct {
 // sentEntry identifies an entry of a frame.
 type sentEntry struct {
 	estimate.ID
-	isUpdate bool
+	isUpdate, isHandOver bool
 }
+
+// hasRoom reports whether the window to a peer has room for another entry. Urgent means that a request has
+// just caused it. Otherwise the caller has to try again later.
+func (n *Node) hasRoom(p *peer, urgent bool) bool {
+	size := backgroundWindow
+	if urgent {
+		size = window
+	}
+	// The entry may complete one frame and begin another. Neither may replace one that is not acknowledged.
+	if p == nil || p.unacknowledged == nil || p.inFlight < size && p.isFree(p.seq+1) && p.isFree(p.seq+2) {
+		return true
+	}
+	n.postpone()
+	return false
+}
+
+// postpone notes that a later sweep has something to send. A leaving node waits for it.
+func (n *Node) postpone() { n.backlog = 2 * ledgerSweepTicks }
+
+func (p *peer) isFree(seq uint32) bool { return len(p.unacknowledged[seq%window].entries) == 0 }
 
 // recordSent notes the pending entries as sent now.
 func (p *peer) recordSent(now limit.Instant) {
@@ -53,11 +74,14 @@ func (p *peer) recordSent(now limit.Instant) {
 	}
 	f := &p.unacknowledged[p.seq%window]
 	f.seq, f.at = p.seq, now
+	p.inFlight++
+	p.backoff.Sent(now)
 	f.entries, p.pending = p.pending, f.entries[:0]
 }
 
-// acknowledged applies an acknowledgement. It calls lost for each entry of a frame that is lost.
-func (p *peer) acknowledged(now limit.Instant, r receivedFrames, lost func(sentEntry)) {
+// acknowledged applies an acknowledgement. It calls done for each entry of a frame that has arrived
+// or is lost.
+func (p *peer) acknowledged(now limit.Instant, r receivedFrames, done func(e sentEntry, arrived bool)) {
 	if p.unacknowledged == nil {
 		return
 	}
@@ -66,30 +90,33 @@ func (p *peer) acknowledged(now limit.Instant, r receivedFrames, lost func(sentE
 		switch age := now.Sub(f.at); {
 		case len(f.entries) == 0:
 		case r.has(f.seq):
-			f.entries, p.link.losingSince = f.entries[:0], 0
+			p.end(f, true, done)
+			p.backoff.Answered(now, f.at)
+			p.link.losingSince = 0
 			if p.bestRoundTrip == 0 || age < p.bestRoundTrip {
 				p.bestRoundTrip = age
 			}
 		case age < lateAfter:
 		case age >= 2*p.bestRoundTrip, int32(r.last-f.seq) >= overtakenBy:
-			f.lose(lost)
+			p.end(f, false, done)
 		}
 	}
 }
 
-// dropOverdue calls lost for each entry that was not acknowledged within lostAfter. It reports
+// dropOverdue calls done for each entry that was not acknowledged in time. It reports
 // whether other frames still wait.
-func (p *peer) dropOverdue(now limit.Instant, lost func(sentEntry)) (waiting bool) {
+func (p *peer) dropOverdue(now limit.Instant, done func(e sentEntry, arrived bool)) (waiting bool) {
 	if p.unacknowledged == nil {
 		return false
 	}
+	timeout := p.backoff.Timeout(now, lostAfter)
 	for i := range p.unacknowledged {
 		f := &p.unacknowledged[i]
 		switch {
 		case len(f.entries) == 0:
-		case now.Sub(f.at) >= lostAfter:
+		case now.Sub(f.at) >= timeout:
 			p.link.noteLoss(now, f.at)
-			f.lose(lost)
+			p.end(f, false, done)
 		default:
 			waiting = true
 		}
@@ -97,16 +124,33 @@ func (p *peer) dropOverdue(now limit.Instant, lost func(sentEntry)) (waiting boo
 	return waiting
 }
 
-func (f *sentFrame) lose(lost func(sentEntry)) {
+// end removes a frame from the window.
+func (p *peer) end(f *sentFrame, arrived bool, done func(e sentEntry, arrived bool)) {
 	for _, e := range f.entries {
-		lost(e)
+		done(e, arrived)
 	}
 	f.entries = f.entries[:0]
+	p.inFlight--
+}
+
+// delivered handles an entry that has arrived or is lost.
+func (n *Node) delivered(now limit.Instant, p *peer, e sentEntry, arrived bool) {
+	if !arrived {
+		n.stats.Lost++
+		n.postpone()
+	}
+	switch {
+	case e.isHandOver:
+		if l := n.ledgers.byKey[e.Key]; l != nil && l.moving.to == p.number {
+			l.moving.inFlight, l.moving.arrived = false, arrived
+		}
+	case !arrived:
+		n.sendAgain(now, p, e)
+	}
 }
 
 // sendAgain schedules a lost entry. It is sent with its value at that time.
 func (n *Node) sendAgain(now limit.Instant, p *peer, e sentEntry) {
-	n.stats.Lost++
 	if !e.isUpdate {
 		n.counters.With(now, e.ID, false, func(c *estimate.Counter) { c.Estimate.ReportAgain() })
 	} else if l := n.ledgers.byKey[e.Key]; l != nil {
@@ -122,7 +166,7 @@ func (n *Node) watchFrames(now limit.Instant, out Outbox) {
 		if p == nil {
 			return false
 		}
-		waiting := p.dropOverdue(now, func(e sentEntry) { n.sendAgain(now, p, e) })
+		waiting := p.dropOverdue(now, func(e sentEntry, arrived bool) { n.delivered(now, p, e, arrived) })
 		if p.ackAt != 0 && now >= p.ackAt {
 			n.acknowledge(now, p, out)
 		}
@@ -134,7 +178,7 @@ func (n *Node) watchFrames(now limit.Instant, out Outbox) {
 // new entries.
 func (n *Node) noteArrival(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 	if f.acks {
-		p.acknowledged(now, f.ack, func(e sentEntry) { n.sendAgain(now, p, e) })
+		p.acknowledged(now, f.ack, func(e sentEntry, arrived bool) { n.delivered(now, p, e, arrived) })
 	}
 	if len(f.entries) == 0 {
 		return false

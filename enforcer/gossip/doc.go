@@ -15,6 +15,9 @@
 //	counts   reports from nodes to owners, and updates from owners to nodes
 //	pull     a joining node requests the counters that its peers know
 //	page     part of the answer to a pull
+//	leave    the sender hands its counters over; faster than membership
+//	probe    whether a silent peer answers, see probe.go
+//	tunnel   a frame of another protocol, on its way around a broken link
 //
 // For example, node b admits 40 requests of a client whose counter node a owns. Its 41st
 // makes a's forecast of b wrong by more than the margin, so b reports 41. Node a charges them,
@@ -35,8 +38,9 @@
 //
 // A node joins when it has the counters of all peers, or after joinWait. Only then may it own
 // counters. A leaving node owns nothing, hands its ledgers over and reports everything it has
-// admitted. When at most half of the pool is reachable, the node may be in a minority
-// partition. It then reserves part of each limit for the nodes it cannot reach.
+// admitted. When at most half of the enforcers are reachable, the node may be in a minority
+// partition. It then reserves part of each limit for the nodes it cannot reach. A guest never
+// owns counters, and does not count for the majority.
 //
 // A Node is a state machine without I/O. Time and frames come in through Tick and Receive, and
 // frames leave through an Outbox.

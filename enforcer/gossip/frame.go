@@ -17,6 +17,9 @@ import (
 //	  counts: entries
 //	  pull:   number 4
 //	  page:   number 4 | index 4 | pages 4 | entries
+//	  fetch:  number 4 | index 4
+//	  tunnel: a frame of another protocol
+//	  probe, probe acknowledgement, leave: nothing
 //	| from 8, to 8
 //
 // The rest of a counts or page frame are entries:
@@ -29,7 +32,8 @@ import (
 // Numbers are varints, and levels have units of 1/64 token. Rates are the upper 24 bits of a
 // float32. Ages are milliseconds and always take three bytes, because they grow while the entry
 // waits. Flags mark the optional fields. From and to are in relayed frames: the hashes of both
-// names (ring.Hash). A decoder rejects a frame that deviates from this form.
+// names (ring.Hash). A decoder rejects a frame that deviates from this form. So the kinds after page
+// go only to nodes of revision 1 or later, see Member.Revision.
 const (
 	// MaxFrame is the size of the largest frame in bytes.
 	MaxFrame = wire.MaxFrame
@@ -41,16 +45,17 @@ const (
 	flagRouted     = 1 << 2 // the frame has from and to
 	flagSilentLink = 1 << 3 // the receiver's direct frames do not reach the sender
 
-	headerSize   = 3 + 8 + 4 + 4
-	ackSize      = 8
-	routeSize    = 16
-	pageSize     = 12
-	helloSize    = 24 // without the name
-	maxEntrySize = 1 + 8 + 3 + wire.KeySize + 4*binary.MaxVarintLen64 + 3 + 4*3 + 5
-	levelUnit    = 64
-	maxLevel     = 1 << 52 // in levelUnit
-	maxUsed      = 1 << 53 // tokens; a float64 holds these numbers exactly
-	maxRate      = 1e15
+	headerSize    = 3 + 8 + 4 + 4
+	ackSize       = 8
+	routeSize     = 16
+	pageSize      = 12
+	helloSize     = 24 // without the name
+	maxEntrySize  = 1 + 8 + 3 + wire.KeySize + 4*binary.MaxVarintLen64 + 3 + 4*3 + 5
+	maxUpdateSize = 1 + 8 + 3 + wire.KeySize + 2*binary.MaxVarintLen32 + 2*3 + 3 // in a page, which has no generation
+	levelUnit     = 64
+	maxLevel      = 1 << 52 // in levelUnit
+	maxUsed       = 1 << 53 // tokens; a float64 holds these numbers exactly
+	maxRate       = 1e15
 )
 
 // The flags of an entry. Reports and updates use the last three for different fields.
@@ -76,6 +81,11 @@ const (
 	kindCounts
 	kindPull
 	kindPage
+	kindFetch
+	kindTunnel
+	kindProbe
+	kindProbeAck
+	kindLeave
 )
 
 // frame is a decoded frame. Its name and entries are valid until the next decode.
@@ -94,7 +104,9 @@ type frame struct {
 	name []byte // hello
 	seed Seed
 
-	number, index, pages uint32 // pull, page
+	number, index, pages uint32 // pull, fetch, page
+
+	payload []byte // tunnel; a part of the argument of decode
 
 	entries []entry // counts, page
 }
@@ -161,6 +173,15 @@ func (f *frame) decodeBody(b []byte) error {
 		return f.decodeEntries(b)
 	case f.kind == kindPull && len(b) == 4:
 		f.number = binary.BigEndian.Uint32(b)
+		return nil
+	case f.kind == kindFetch && len(b) == 8:
+		if f.number, f.index = binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:]); f.index < maxPages {
+			return nil
+		}
+	case f.kind == kindTunnel && len(b) > 0:
+		f.payload = b
+		return nil
+	case f.kind >= kindProbe && f.kind <= kindLeave && len(b) == 0:
 		return nil
 	case f.kind == kindPage && len(b) >= pageSize:
 		f.number, f.index, f.pages = binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:]), binary.BigEndian.Uint32(b[8:])

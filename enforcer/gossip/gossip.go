@@ -90,6 +90,10 @@ type Options struct {
 
 	// MaxHomes limits the counters that this node owns. At least 1.
 	MaxHomes int
+
+	// Guest makes this node use the counters of the pool without owning any. It does not count for the
+	// majority either, so it may stop at any time.
+	Guest bool
 }
 
 // Node is one enforcer's side of the protocol. It is not safe for concurrent use: its driver
@@ -100,6 +104,7 @@ type Node struct {
 	incarnation uint64
 	seed        Seed
 	zone        string
+	guest       bool
 	counters    Counters
 
 	// The pool, as of the last SetView.
@@ -110,10 +115,12 @@ type Node struct {
 	epoch         uint32     // counts the rings
 	expected      int        // nodes that the pool should have, this one included
 	reachable     int        // nodes that answer, this one included
-	otherOwners   int        // other nodes in the ring
-	single        bool       // there are no peers
+	voters        quorum
+	otherOwners   int  // other nodes in the ring
+	single        bool // there are no peers
 	leaving       bool
-	maybeMinority bool // at most half of the pool is reachable
+	maybeMinority bool // at most half of the enforcers are reachable
+	cutOff        bool // most enforcers answer no probe
 	minoritySince limit.Instant
 	lastDown      downtime // of the peer that went down last
 
@@ -122,11 +129,19 @@ type Node struct {
 
 	unchanged  bool // no request was decided on a shared counter since the last Tick
 	fullSweeps int  // Intervals left in which every counter is checked, after a new epoch
+	backlog    int  // Intervals left until the sweeps have retried all postponed and lost entries
 	routineAt  limit.Instant
 	join       join
 
 	filling numbers // peers that may have a frame with entries that is not sent yet
 	watched numbers // peers that owe an acknowledgement, or wait for one
+	awaited numbers // peers that may owe an answer to another protocol
+	probes  int     // those that did at the last Tick
+
+	tunneled struct { // see Tunneled
+		from  string
+		frame []byte
+	}
 
 	// Reused between calls, to save allocations.
 	in         frame
@@ -148,7 +163,7 @@ func New(o Options) (*Node, error) {
 		o.Incarnation = binary.BigEndian.Uint64(o.Seed.Value[8:])
 	}
 	return &Node{
-		name: o.Name, hash: ring.Hash(o.Name), incarnation: max(1, o.Incarnation), seed: o.Seed, counters: o.Counters,
+		name: o.Name, hash: ring.Hash(o.Name), incarnation: max(1, o.Incarnation), seed: o.Seed, counters: o.Counters, guest: o.Guest,
 		byAddr: map[string]*peer{}, ledgers: newLedgers(o.MaxHomes), epoch: 1, expected: 1,
 	}, nil
 }
@@ -176,11 +191,11 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 
 // nextTick returns the time until the next Tick if no request comes.
 func (n *Node) nextTick() limit.Span {
-	if n.leaving || !n.join.joined || len(n.ledgers.list) > 0 || n.counters.Shared() > 0 {
+	if n.leaving || !n.join.joined || n.probes > 0 || len(n.ledgers.list) > 0 || n.counters.Shared() > 0 {
 		return Interval
 	}
 	for _, p := range n.peers {
-		if p != nil && (p.ackAt != 0 || p.out.entries > 0 || p.serving.requested || p.serving.page < p.serving.pages) {
+		if p != nil && (p.ackAt != 0 || p.out.entries > 0 || p.serving.hasPages()) {
 			return Interval
 		}
 	}
@@ -191,6 +206,7 @@ func (n *Node) nextTick() limit.Span {
 func (n *Node) routine(now limit.Instant, out Outbox) {
 	n.greet(now, out)
 	n.watchFrames(now, out)
+	n.probe(now, out)
 	n.tickJoin(now, out)
 	n.sweepLedgers(now, out)
 	some := n.counters.Shared()/sweepTicks + 1
@@ -200,13 +216,14 @@ func (n *Node) routine(now limit.Instant, out Outbox) {
 	n.counters.Sweep(now, some, n.fullSweeps > 0 || n.leaving, func(c *estimate.Counter) bool {
 		return n.checkCounter(now, c, false, out)
 	})
-	n.fullSweeps = max(0, n.fullSweeps-1)
+	n.fullSweeps, n.backlog = max(0, n.fullSweeps-1), max(0, n.backlog-1)
 }
 
 // Receive applies one frame from a peer. It returns ErrStranger, ErrMalformed or ErrNameTaken,
 // possibly wrapped, for a frame that it rejects.
 func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) error {
 	n.stats.Frames++
+	n.tunneled.frame = nil
 	p := n.byAddr[from]
 	if p == nil {
 		n.stats.Strange++
@@ -230,7 +247,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 	}
 	switch f.kind {
 	case kindHello: // noteSender has applied it
-	case kindPull:
+	case kindPull, kindFetch:
 		n.startServing(p, f)
 	case kindPage:
 		n.applyPage(now, p, f)
@@ -238,6 +255,8 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 		if n.noteArrival(now, p, f, out) {
 			n.applyEntries(now, p, f)
 		}
+	default:
+		n.receiveSignal(now, p, f, out)
 	}
 	n.checkUrgent(now, out)
 	n.flush(now, out)

@@ -23,10 +23,17 @@ type ledger struct {
 
 	reportedAt limit.Instant // last report to this node
 
-	// While another node is the owner.
-	movedAt      limit.Instant // first hand-over
-	nextHandOver limit.Instant
-	handOvers    int
+	moving moving // while another node is the owner
+}
+
+// moving is the progress of a hand-over.
+type moving struct {
+	to       int32         // number of the new owner
+	began    limit.Instant // 0: there is no hand-over
+	sentAt   limit.Instant
+	late     int64 // estimate.Ledger.ReportedLate of the last message
+	inFlight bool  // that message is neither acknowledged nor lost
+	arrived  bool
 }
 
 // ledgers are the counters that this node owns.

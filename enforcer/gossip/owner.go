@@ -24,7 +24,7 @@ func (n *Node) applyReport(now limit.Instant, p *peer, seq uint32, e *entry) {
 	l, isNew := n.ledgers.open(now, e.ID, &e.report, rule)
 	l.ID = e.ID // requests can change the variant of the same counter
 	l.reportedAt = now
-	if isNew && owner != self {
+	if isNew && owner != self && !n.leaving && !n.guest {
 		l.ownerUntil = now.Add(viewSpreadTime)
 	}
 	if isNew && !e.report.HandOver {
@@ -34,7 +34,11 @@ func (n *Node) applyReport(now limit.Instant, p *peer, seq uint32, e *entry) {
 			l.SeedExcept(c.Params, c.Rule, c.Estimate, *c.State, now, unreported)
 		})
 	}
-	n.applyToLedger(now, l, params, rule, estimate.Sender{Node: p.number, Incarnation: uint32(p.incarnation), Seq: seq}, &e.report)
+	from := estimate.Sender{Node: p.number, Incarnation: uint32(p.incarnation), Seq: seq}
+	n.applyToLedger(now, l, params, rule, from, &e.report)
+	if e.report.HandOver && !p.Guest && now.Sub(p.reachableAt) > reunionTime {
+		l.Lower(from, &e.report)
+	}
 }
 
 func (n *Node) applyToLedger(now limit.Instant, l *ledger, p *decide.Params, r *estimate.Rule, from estimate.Sender, rep *estimate.Report) {
@@ -113,8 +117,8 @@ func (n *Node) checkOrHandOver(now limit.Instant, l *ledger, out Outbox) (keep b
 	if owner, _ := n.ownerAndBackup(l); owner != self && now >= l.ownerUntil {
 		return n.handOver(now, l, owner, out)
 	}
-	if l.handOvers > 0 {
-		l.handOvers = 0
+	if l.moving.began != 0 {
+		l.moving = moving{}
 		l.CancelHandOver()
 	}
 	n.checkLedger(now, l, false, out)
@@ -124,21 +128,20 @@ func (n *Node) checkOrHandOver(now limit.Instant, l *ledger, out Outbox) (keep b
 // handOver sends a ledger to its new owner, and reports whether to keep it. Other nodes, or the
 // new owner itself, may not know the new ring yet. So this node passes on what it still receives.
 func (n *Node) handOver(now limit.Instant, l *ledger, owner int32, out Outbox) (keep bool) {
-	if l.handOvers == 0 {
-		l.movedAt, l.nextHandOver = now, now
+	m, to := &l.moving, n.byNumber(owner)
+	if m.began == 0 || m.to != owner {
+		*m = moving{to: owner, began: now}
 	}
-	if now >= l.nextHandOver {
-		l.nextHandOver = now.Add(handOverEvery)
-		l.handOvers++
-		if to := n.byNumber(owner); to != nil {
-			p, r, _ := n.counters.Rule(now, l.Limit, l.Variant)
-			rep := l.HandOver(p, r, now)
-			n.addEntry(now, to, out, sentEntry{ID: l.ID}, 0)
-			to.out.report(&l.ID, &rep, now)
-		}
+	complete := m.arrived && m.late == l.ReportedLate()
+	if !complete && !m.inFlight && (!m.arrived || now.Sub(m.sentAt) >= handOverEvery) && n.hasRoom(to, false) {
+		p, r, _ := n.counters.Rule(now, l.Limit, l.Variant)
+		rep := l.HandOver(p, r, now)
+		m.sentAt, m.late, m.inFlight, m.arrived = now, rep.Used, true, false
+		n.addEntry(now, to, out, sentEntry{ID: l.ID, isHandOver: true}, 0)
+		to.out.report(&l.ID, &rep, now)
 	}
-	receivesReports := now.Sub(l.reportedAt) < lateReportWait && now.Sub(l.movedAt) < viewSpreadTime
-	return l.dirty || l.handOvers < minHandOvers || receivesReports
+	receivesReports := now.Sub(max(l.reportedAt, m.began)) < lateReportWait && now.Sub(m.began) < viewSpreadTime
+	return l.dirty || !complete || receivesReports
 }
 
 // checkLedger sends updates to the nodes whose estimate is too wrong. Fell means that the level
@@ -149,10 +152,12 @@ func (n *Node) checkLedger(now limit.Instant, l *ledger, fell bool, out Outbox) 
 		return
 	}
 	owner, backup := n.ownerAndBackup(l)
-	n.recipients = recipients{n, l, r, now, fell, out}
+	n.recipients = recipients{Node: n, ledger: l, rule: r, now: now, fell: fell, out: out}
 	l.Check(p, r, now, n.pool(now, l), self, backup, &n.recipients)
-	if wait := l.CheckAfter(now); owner == self && !n.maybeMinority {
-		n.ledgers.nextChecks[l.index] = now.Add(wait)
+	if n.recipients.postponed {
+		n.ledgers.nextChecks[l.index] = now
+	} else if owner == self && !n.maybeMinority {
+		n.ledgers.nextChecks[l.index] = now.Add(l.CheckAfter(now))
 	}
 	l.levelFraction = l.LevelFraction(p, r, now)
 	n.stats.over(l.ID, l.TakeOverAdmitted())
@@ -195,6 +200,8 @@ type recipients struct {
 	now    limit.Instant
 	fell   bool // the level just fell by urgentTokens or more
 	out    Outbox
+
+	postponed bool // an update did not fit into the window
 }
 
 // Send implements estimate.Recipients.
@@ -208,6 +215,9 @@ func (rs *recipients) Send(node int32, u *estimate.Update) {
 	case p == nil: // it has gone
 	case p.State == Unreachable:
 		rs.ledger.SendAgain(node) // when it is reachable again
+	case !rs.hasRoom(p, rs.ledger.InDemand(rs.now)):
+		rs.ledger.SendAgain(node)
+		rs.postponed = true
 	default:
 		wait := rs.ledger.BatchingDelay(rs.rule)
 		if rs.fell && wait < estimate.RoutineDelay {

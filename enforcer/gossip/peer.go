@@ -3,6 +3,7 @@ package gossip
 import (
 	"encoding/binary"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -20,8 +21,11 @@ type peer struct {
 	lastHeard       limit.Instant
 	unansweredSince limit.Instant // first frame with entries since lastHeard; 0: none
 	joined          bool          // before that it owns no counters
+	leaving         bool          // it has said so; membership knows it up to 100 ms later
+	reachableAt     limit.Instant // when it entered the view, or became reachable again
 	treatedAs       treatment
 	link            link
+	probing         probing
 
 	greetAt   limit.Instant // when to send the next hello frame
 	greetings int           // hello frames left at greetAgain
@@ -34,11 +38,24 @@ type peer struct {
 
 	seq            uint32             // of the last frame with entries
 	unacknowledged *[window]sentFrame // by seq; nil before the first one
-	bestRoundTrip  limit.Span         // shortest time to an acknowledgement; 0: none yet
+	inFlight       int                // frames in unacknowledged
+	backoff        pool.Backoff
+	bestRoundTrip  limit.Span // shortest time to an acknowledgement; 0: none yet
 
 	received receivedFrames
 	ackAt    limit.Instant // when to acknowledge; 0: nothing new
 	unacked  int           // frames received since the last acknowledgement
+}
+
+func (p *peer) isLeaving() bool { return p.State == Leaving || p.leaving }
+
+// greetAll tells all peers at once that this node has joined, or is leaving.
+func (n *Node) greetAll(now limit.Instant) {
+	for _, p := range n.peers {
+		if p != nil {
+			p.greetAt, p.greetings = now, joinGreetings
+		}
+	}
 }
 
 // greet sends the hello frames that are due. They carry the name and the seed of this node.
@@ -64,6 +81,10 @@ func (n *Node) hello(now limit.Instant, p *peer, out Outbox) {
 	w.buf = binary.BigEndian.AppendUint64(w.buf, uint64(n.seed.Born))
 	w.buf = append(w.buf, n.name...)
 	n.send(now, p, w, out)
+	if n.leaving && p.Revision > 0 {
+		n.begin(w, kindLeave)
+		n.send(now, p, w, out)
+	}
 }
 
 // noteSender notes what a frame's header says about its sender. It reports whether to use the
@@ -74,7 +95,7 @@ func (n *Node) noteSender(now limit.Instant, p *peer, f *frame, out Outbox) bool
 	case f.incarnation == p.formerIncarnation:
 		return false
 	case p.incarnation == 0:
-		p.incarnation = f.incarnation
+		p.incarnation, n.poolView = f.incarnation, nil
 	default: // the peer has restarted, and has lost its ledgers
 		p.formerIncarnation, p.incarnation = p.incarnation, f.incarnation
 		p.greetAt, p.serving = now, serving{}
@@ -91,7 +112,7 @@ func (n *Node) noteSender(now limit.Instant, p *peer, f *frame, out Outbox) bool
 		n.stats.Foreign++
 		p.greetAt = min(p.greetAt, now.Add(greetAgain))
 	}
-	if joined := f.joined && sameSeed; joined != p.joined {
+	if joined := (f.joined || p.joined) && sameSeed; joined != p.joined { // a frame from before the join may be late
 		p.joined, p.greetAt = joined, now // the peer may not know yet that this node has joined
 		n.rebuildRing(now)
 	}
@@ -109,7 +130,7 @@ func (p *peer) silentSince(now limit.Instant) limit.Instant {
 
 // begin starts a frame of this node.
 func (n *Node) begin(w *writer, k kind) {
-	w.begin(k, n.join.joined, n.incarnation, n.seed.tag())
+	w.begin(k, n.mayOwn(), n.incarnation, n.seed.tag())
 }
 
 // addEntry makes room for one more entry in the next frame to a peer. Wait is how long the entry

@@ -58,9 +58,9 @@ func (n *Node) relay(now limit.Instant, p *peer) *peer {
 	if p.State == Unreachable || !p.link.isBroken(now) {
 		return nil
 	}
-	for range n.peers {
+	for range n.peers { // a relay rejects frames that it does not understand
 		q := n.peers[(int(p.number)+p.link.relayIndex)%len(n.peers)]
-		if q != nil && q != p && q.State == Alive && q.heard && !q.link.isBroken(now) {
+		if q != nil && q != p && q.State == Alive && q.heard && !q.link.isBroken(now) && q.Revision >= min(1, p.Revision) {
 			return q
 		}
 		p.link.relayIndex++

@@ -54,7 +54,7 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 		return true
 	}
 	wins := f.seed.before(n.seed)
-	if f.joined != n.join.joined {
+	if f.joined != n.mayOwn() {
 		wins = f.joined
 	}
 	if !wins {
@@ -67,7 +67,7 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 	n.ledgers = newLedgers(n.ledgers.max)
 	for _, q := range n.peers {
 		if q != nil {
-			q.out.entries, q.pending, q.unacknowledged = 0, nil, nil
+			q.out.entries, q.pending, q.unacknowledged, q.inFlight = 0, nil, nil, 0
 			q.serving = serving{number: q.serving.number}
 			q.pull = pull{number: q.pull.number}
 			q.greetAt, q.joined = now, false

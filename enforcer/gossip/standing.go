@@ -11,18 +11,20 @@ func (n *Node) PoolView() *pool.View {
 	if n.poolView != nil {
 		return n.poolView
 	}
+	// If all nodes are leaving, they keep their counters: there is nowhere to hand them over to.
+	allLeave := n.otherOwners == 0 && (n.leaving || !n.mayOwn())
 	v := &pool.View{
 		Self: pool.Member{
-			Name: n.name, Zone: n.zone, Incarnation: n.incarnation, Reachable: true,
-			Owns: n.join.joined && (!n.leaving || n.otherOwners == 0),
+			Name: n.name, Zone: n.zone, Incarnation: n.incarnation, Revision: Revision, Guest: n.guest, Reachable: true,
+			Owns: n.mayOwn() && (!n.leaving || allLeave),
 		},
-		SeedTag: n.seed.tag(), Expected: n.expected, Minority: n.maybeMinority,
+		SeedTag: n.seed.tag(), Expected: n.expected, Minority: n.maybeMinority || n.cutOff,
 	}
 	for _, p := range n.peers {
 		if p != nil {
 			v.Peers = append(v.Peers, pool.Member{
-				Name: p.Name, Number: p.number, Address: p.Address, Zone: p.Zone, Incarnation: p.incarnation,
-				Owns: p.State != Leaving && p.joined, Reachable: p.State != Unreachable,
+				Name: p.Name, Number: p.number, Address: p.Address, Zone: p.Zone, Incarnation: p.incarnation, Revision: p.Revision, Guest: p.Guest,
+				Owns: p.joined && (!p.isLeaving() || allLeave), Reachable: p.State != Unreachable,
 			})
 		}
 	}

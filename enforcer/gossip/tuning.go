@@ -37,8 +37,13 @@ const (
 	// The node treats all others as full: a larger part costs traffic, a smaller one accuracy.
 	maxPulledLevel = .75
 
-	// pagesPerTick limits the frames sent to one joining node in one Tick: 64 of 1.2 kB.
-	pagesPerTick = 64
+	// pageWindow limits the pages that a joining node asks one peer for, and that a peer sends in one Tick.
+	// Larger: the pages of several peers overflow its socket. Smaller: joining takes longer.
+	pageWindow = 24
+
+	// fetchAgain is the shortest time after which a joining node asks again for missing pages. Larger: a
+	// lost page delays the start more. Smaller: pages are sent twice.
+	fetchAgain = 30 * limit.Millisecond
 
 	// maxPages limits the frames of one answer to a pull: 20 million counters.
 	maxPages = 1 << 20
@@ -86,15 +91,16 @@ const (
 	// viewSpreadTime is the longest time until all nodes know that the pool has changed.
 	viewSpreadTime = limit.Second
 
+	// reunionTime is how long after a peer has returned its hand-overs may come from the other side of a
+	// split. Larger: more late hand-overs are ignored. Smaller: predictions of that side count as usage.
+	reunionTime = 2 * viewSpreadTime
+
 	// lateNodeTime is how long a new owner predicts usage of nodes that have not registered.
 	// They notice the loss of the old owner at different times.
 	lateNodeTime = 300 * limit.Millisecond
 
-	// minHandOvers is the lowest number of times that a former owner hands a counter over,
-	// since frames get lost.
-	minHandOvers = 3
-
-	// handOverEvery is the time between two hand-overs of the same counter.
+	// handOverEvery is the shortest time between two hand-overs of the same counter. The later ones pass on
+	// usage that was reported since the first.
 	handOverEvery = 50 * limit.Millisecond
 
 	// lateReportWait is how long a former owner keeps a ledger after the last report to it. It
@@ -116,7 +122,8 @@ const (
 	// acknowledgement covers 32 frames, so half of them may get lost.
 	ackEvery = 16
 
-	// lostAfter is the time after which an unacknowledged frame counts as lost.
+	// lostAfter is the time after which an unacknowledged frame counts as lost. It grows while
+	// the peer is silent, see pool.Backoff.
 	lostAfter = 100 * limit.Millisecond
 
 	// lateAfter is the same if the peer has acknowledged other frames, and either overtakenBy
@@ -127,8 +134,14 @@ const (
 	// overtakenBy is the number of later frames after which one counts as lost.
 	overtakenBy = 3
 
-	// window is the number of frames to one peer that wait for acknowledgement.
+	// window is the number of frames to one peer that may wait for acknowledgement. Larger: a slow peer is
+	// flooded. Smaller: reports wait on a slow network.
 	window = 64
+
+	// backgroundWindow is the part of the window for entries that no request has just caused, such as
+	// hand-overs. It is above ackEvery. Larger: reports of busy counters wait behind them. Smaller: hand-overs
+	// take longer.
+	backgroundWindow = 24
 )
 
 // Relays around a broken link.
@@ -144,4 +157,23 @@ const (
 	// relayTime is how long frames take the relay before the link is tried again. Until then
 	// the peer would have reported a silent link.
 	relayTime = silentAfter + greetEvery/2
+)
+
+// Probes, see probe.go. A node knows that it is cut off 350 ms after its first unanswered frame. Membership
+// needs at least 600 ms to declare it dead.
+const (
+	// probeAfter is how long a peer may leave frames unanswered before it gets probes. Larger: a node that is
+	// cut off grants for longer. Smaller: more probes for peers that only receive.
+	probeAfter = 100 * limit.Millisecond
+
+	// probeEvery is the time between the first probes to a peer. It grows up to relayAfter.
+	probeEvery = 50 * limit.Millisecond
+
+	// silentProbes is the number of lost probes after which a peer counts as silent. Larger: a node that is
+	// cut off grants for longer. Smaller: a short pause of its peers makes a node stop granting.
+	silentProbes = 4
+
+	// answerTime is the time after a peer's frame in which a frame to it counts as the answer. Larger: a broken
+	// link is noticed later. Smaller: each acknowledgement causes a probe.
+	answerTime = 20 * limit.Millisecond
 )

@@ -205,7 +205,7 @@ func (w *writer) finish(seq uint32) []byte {
 }
 
 // full reports whether the largest possible entry no longer fits.
-func (w *writer) full() bool { return len(w.buf)+maxEntrySize > wire.MaxFrame }
+func (w *writer) full() bool { return len(w.buf)+maxEntrySize > wire.MaxPayload }
 
 // beginEntry writes the fields that all entries about one counter begin with.
 func (w *writer) beginEntry(k kind, key limit.Key) {

@@ -141,7 +141,7 @@ func TestAPlannedLeave(t *testing.T) {
 			t.Fatal(err)
 		}
 		// It is known to be dead although discovery still lists it.
-		awaitOthers(t, 500*time.Millisecond, map[*peer]string{peers[0]: "p03 of 3", peers[2]: "p01 of 3"})
+		awaitOthers(t, 500*time.Millisecond, map[*peer]string{peers[0]: "p03 of 2", peers[2]: "p01 of 2"})
 	})
 }
 

@@ -10,12 +10,14 @@ import (
 )
 
 // meta is the metadata that an enforcer announces to all others. The first byte is set if it
-// will stop, the second is the length of the zone's name, which follows. The rest is padding,
-// see maxPad. Readers ignore it, so a later release can add fields there. Metadata of releases
-// without zones reads as no zone.
+// will stop, the second is the length of the zone's name, which follows. Then come the revision, and
+// a byte that is 1 for a guest. The rest is padding with zeros, see maxPad. Readers ignore it, so a
+// later release can add fields there. Fields that a release does not have read as zero.
 type meta struct {
-	leaving bool
-	zone    string // up to maxZone bytes, empty if unknown
+	leaving  bool
+	zone     string // up to maxZone bytes, empty if unknown
+	revision uint8
+	guest    bool
 }
 
 const (
@@ -31,7 +33,11 @@ func (m meta) encode(pad int) []byte {
 	if m.leaving {
 		b[0] = metaLeaving
 	}
-	return append(b, make([]byte, pad)...)
+	guest := byte(0)
+	if m.guest {
+		guest = 1
+	}
+	return append(append(b, m.revision, guest), make([]byte, pad)...)
 }
 
 // decodeMeta reads metadata. Anything missing or malformed gets its zero value.
@@ -40,6 +46,9 @@ func decodeMeta(b []byte) (m meta) {
 	if len(b) > 1 {
 		if n := int(b[1]); n <= min(maxZone, len(b)-2) {
 			m.zone = string(b[2 : 2+n])
+			if rest := b[2+n:]; len(rest) >= 2 {
+				m.revision, m.guest = rest[0], rest[1] == 1
+			}
 		}
 	}
 	return m

@@ -41,6 +41,12 @@ type Options struct {
 	// Name is this enforcer's name. It is required, and must be unique in the pool.
 	Name string
 
+	// Revision is the revision of the protocols that this enforcer understands. The others see it.
+	Revision uint8
+
+	// Guest means that this enforcer is not one of the pool's pods, and may end without notice.
+	Guest bool
+
 	// Listen is where the Link listens. It is required. An unspecified IP address means every
 	// address of this machine.
 	Listen netip.AddrPort
@@ -157,7 +163,7 @@ func New[P Packet](link Link[P], o Options) (*Membership, error) {
 		listToken:   make(chan struct{}, 1),
 	}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.roster.self = node{name: o.Name, alive: true}
+	m.roster.self = node{name: o.Name, alive: true, meta: meta{revision: o.Revision, guest: o.Guest}}
 	m.selfUnknown = true
 	signal(m.listToken)
 	return m, nil

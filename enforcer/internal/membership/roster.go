@@ -18,6 +18,10 @@ type roster struct {
 	nodes map[string]*node // the others, by name
 	seeds []seed           // the latest list from discovery
 
+	// left has the addresses of enforcers that have left while discovery still lists them as serving. A
+	// fixed list always does.
+	left map[netip.AddrPort]bool
+
 	// isSelf reports whether an address leads to this enforcer, besides the advertised one. Nil
 	// means that no other address does.
 	isSelf func(netip.AddrPort) bool
@@ -91,6 +95,9 @@ func (r *roster) view(now time.Time) (v View, nextChange time.Time) {
 		expires, dead := r.expiry(n, met[n.address], now)
 		if dead {
 			delete(r.nodes, name)
+			if n.leaving && !n.guest {
+				r.noteLeft(n.address)
+			}
 			continue
 		}
 		if n.alive && holders[n.address] != n {
@@ -105,6 +112,7 @@ func (r *roster) view(now time.Time) (v View, nextChange time.Time) {
 	for _, n := range r.nodes {
 		met[n.address] = true
 	}
+	r.addLeft(met)
 	v.Expected = 1 + len(v.Members)
 	for _, s := range r.seeds {
 		if s.serving && !r.isMet(s, met) {
@@ -115,6 +123,25 @@ func (r *roster) view(now time.Time) (v View, nextChange time.Time) {
 		}
 	}
 	return v, nextChange
+}
+
+func (r *roster) noteLeft(address netip.AddrPort) {
+	if r.left == nil {
+		r.left = map[netip.AddrPort]bool{}
+	}
+	r.left[address] = true
+}
+
+// addLeft adds the enforcers that have left to those that were met. It forgets an address when another
+// enforcer has it, or when discovery has noticed the end.
+func (r *roster) addLeft(met map[netip.AddrPort]bool) {
+	for address := range r.left {
+		if met[address] || !slices.ContainsFunc(r.seeds, func(s seed) bool { return s.serving && s.is(address) }) {
+			delete(r.left, address)
+		} else {
+			met[address] = true
+		}
+	}
 }
 
 // holders returns the newest node at each address.
@@ -136,7 +163,7 @@ func (r *roster) expiry(n *node, addressTaken bool, now time.Time) (expires time
 	switch {
 	case n.alive:
 		return time.Time{}, false
-	case n.leaving, addressTaken:
+	case n.leaving, addressTaken, n.guest: // a guest that was only cut off finds the pool again by itself
 		return time.Time{}, true
 	case i >= 0:
 		return time.Time{}, !r.seeds[i].serving
@@ -149,7 +176,7 @@ func (r *roster) expiry(n *node, addressTaken bool, now time.Time) (expires time
 }
 
 func (n *node) member() Member {
-	m := Member{Name: n.name, Address: n.address.String(), Zone: n.zone}
+	m := Member{Name: n.name, Address: n.address.String(), Zone: n.zone, Revision: n.revision, Guest: n.guest}
 	switch {
 	case !n.alive:
 		m.State = Unreachable

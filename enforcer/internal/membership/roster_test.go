@@ -115,8 +115,8 @@ func TestView(t *testing.T) {
 		"a member that was never listed and dies is removed after a minute": {
 			events: []func(*roster){alive("b", 2), dies("b", 2)}, after: time.Minute, wantExpected: 1,
 		},
-		"a leaving member that dies is removed": {
-			events: []func(*roster){lists(listing(true, at(2))), leaves("b", 2), diesLeaving("b", 2)}, wantExpected: 2,
+		"a leaving member that dies is removed, and no longer expected although it is listed": {
+			events: []func(*roster){lists(listing(true, at(2))), leaves("b", 2), diesLeaving("b", 2)}, wantExpected: 1,
 		},
 		"a dead member is removed when a new one has its address": {
 			events:       []func(*roster){lists(listing(true, at(2))), alive("b", 2), dies("b", 2), alive("new", 2)},

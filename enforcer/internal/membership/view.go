@@ -48,6 +48,10 @@ type Member struct {
 	// from discovery. The others use the announced zone, so all agree even when their discovery
 	// differs.
 	Zone string
+
+	// Revision and Guest are those of its Options.
+	Revision uint8
+	Guest    bool
 }
 
 // View lists who belongs to the pool, as one enforcer sees it. The views of all enforcers agree
@@ -57,11 +61,13 @@ type View struct {
 	Self Member
 
 	// Members are the other enforcers, ordered by name. Dead ones are not included. An enforcer is
-	// dead if it has left, or if it does not answer and discovery no longer lists it.
+	// dead if it has left, or if it does not answer and discovery no longer lists it. A guest is dead
+	// as soon as it does not answer.
 	Members []Member
 
 	// Expected is the number of enforcers that the pool should have. It includes this one, the
 	// Members, and enforcers that discovery lists as serving although this one never met them.
+	// Those that have left do not count, even if a fixed list still has them.
 	Expected int
 
 	// Listed reports whether discovery has listed any node. Expected is complete only then.

@@ -24,7 +24,7 @@ const (
 
 	maxMessage = 1 + wire.KeySize + 3*5 + binary.MaxVarintLen64
 	maxCopy    = 1 + wire.KeySize + 2*5 + 2
-	pageSize   = (wire.MaxFrame - 5 - maxMessage) / maxCopy
+	pageSize   = (wire.MaxPayload - 5 - maxMessage) / maxCopy
 )
 
 type kind uint8

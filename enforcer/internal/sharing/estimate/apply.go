@@ -67,6 +67,9 @@ func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now 
 	if !known || rep.Rate > 0 || rep.Demand > 0 || rep.Used != rec.Used { // the owner's own node reports without a change too
 		l.reportedAt = now
 	}
+	if rep.Used != rec.Used && (known || !rep.Register) {
+		l.usedAt = now
+	}
 	continues := sameIncarnation && rec.generation == rep.Generation
 	if !continues {
 		l.restart(rec, from.Incarnation, rep.Generation)

@@ -136,8 +136,7 @@ func (c *check) setUrgency(active int) {
 	r := c.rule
 	allowances := r.allowanceRate * (r.nodes - float64(active))
 	c.crowded = r.allowanceRate > 0 && max(c.rate, c.totalDemand)+allowances > crowdedPart*r.rate
-	precisePart := min(max(minPrecisePart, 1-c.rule.tokens(preciseTokens)/r.full), maxPrecisePart)
-	c.precise = c.nearLimit || c.effectiveLevel < r.full*precisePart || c.crowded
+	c.precise = c.nearLimit || c.effectiveLevel < r.preciseBelow() || c.crowded
 	c.urgent = c.precise || r.withheld > 0 || c.totalDemand > c.effectiveLevel
 }
 
@@ -154,7 +153,7 @@ func (c *check) needsUpdate(rec *record) bool {
 		return c.isSelfWrong(rec)
 	case c.isActive(rec):
 		return !rec.sent.valid || c.isWrong(rec)
-	case c.precise && c.now.Sub(rec.preciseSentAt) > preciseRepeat:
+	case c.precise && c.now.Sub(rec.preciseSentAt) > preciseRepeat && (c.InDemand(c.now) || rec.preciseSentAt == 0):
 		return true
 	}
 	return !rec.sent.valid && c.rule.withheld > 0 // the node withholds tokens until it knows the level
@@ -170,7 +169,7 @@ func (c *check) isSelfWrong(rec *record) bool {
 		math.Abs(sent.levelError(c.Ledger, rec.usedAt(c.now, c.integral))) >= c.rule.tokens(selfMargin),
 		math.Abs(rate-sent.rate) > selfTolerance*(rate+sent.rate)+minRate,
 		math.Abs(demand-sent.demand) > selfTolerance*(demand+sent.demand)+minRate,
-		c.precise && c.now.Sub(rec.preciseSentAt) > heartbeat:
+		c.precise && c.now.Sub(rec.preciseSentAt) > heartbeat && c.InDemand(c.now):
 		return true
 	}
 	return c.now.Sub(sent.at) > selfRepeat && (rate > 0 || demand > 0)
@@ -255,7 +254,9 @@ func (l *Ledger) SendAgain(node int32) {
 	if i, known := l.find(node); known {
 		l.records[i].sent.valid = false
 	}
-	l.sentBackup.valid = false // the node may be the backup
+	if node == l.backup {
+		l.sentBackup.valid = false
+	}
 	if !slices.Contains(l.unconfirmed, node) {
 		l.unconfirmed = append(l.unconfirmed, node)
 	}
@@ -294,6 +295,6 @@ func (c *check) updateBackup(backup int32) {
 	}
 	u := c.newUpdate(0, 0)
 	u.Backup = true
-	*sent = c.newSent(&u, 0)
+	*sent, c.backup = c.newSent(&u, 0), backup
 	c.to.Send(backup, &u)
 }

@@ -63,12 +63,13 @@ func TestWhichNodesGetUpdates(t *testing.T) {
 			{at: 3 * ms, node: 1, rep: usage(511, 489, 0), others: true}, // each token counts for a low-rate limit
 			{at: 4 * ms},
 		}},
-		{"near the limit, the request for precise reports is repeated every 2.5 s", hourly, []step{
+		{"near the limit, the request for precise reports is repeated only while clients use the counter", hourly, []step{
 			{node: 1, rep: usage(600, 400, 0), want: []int32{1}, others: true},
-			{at: 2 * s},
-			{at: 3 * s, want: []int32{1}},
-			{at: 4 * s},
-			{at: 6 * s, want: []int32{1}},
+			{at: 2 * s, node: 2, rep: usage(1, 399, 0), want: []int32{1, 2}, others: true},
+			{at: 4 * s, node: 2, rep: usage(2, 398, 0), want: []int32{1}, others: true},
+			{at: 5 * s, want: []int32{2}},
+			{at: 8 * s},
+			{at: 60 * s},
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -15,7 +15,7 @@ func (c *Counter) Due(now limit.Instant) bool {
 	}
 	e.decayUnreported(r, now)
 	silent := e.isSilent(now)
-	due := e.mustReport || silent && e.unreported >= r.allowance
+	due := e.mustReport || silent && (e.unreported >= r.allowance || e.unreported >= halfToken && r.IsLow(c.Params, *c.State, now))
 	if silent && !due {
 		return false
 	}
@@ -135,4 +135,14 @@ func (v *view) forecastEndsAfter() limit.Span {
 // spanUpToMax converts seconds, and returns at most maxCheckInterval.
 func spanUpToMax(seconds float64) limit.Span {
 	return limit.Span(min(seconds*float64(limit.Second), float64(maxCheckInterval)))
+}
+
+// EndForecast is for a node that is about to stop. Once requests have paused, it makes a report due that
+// ends the owner's prediction. It reports whether the owner still predicts usage of this node.
+func (e *Estimate) EndForecast(now limit.Instant) (predicted bool) {
+	if e.reported.active() && now.Sub(e.requested.last) > minCheckInterval {
+		e.endsForecast, e.mustReport = true, true
+		e.requested, e.admittedRate = demandMeter{price: e.requested.price}, 0
+	}
+	return e.reported.active()
 }

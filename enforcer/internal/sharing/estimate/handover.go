@@ -85,8 +85,8 @@ func (rec *record) usedSince(handOver limit.Instant) int64 {
 func (l *Ledger) ReceivedHandOver() bool { return l.former.handedOver }
 
 // applyHandOver uses a message of the former owner: the first one has the level, and the others
-// have late usage. It ignores a former owner that hands over after acceptHandOverTime: the pool
-// was split, and both sides had a ledger.
+// have late usage. It ignores a second former owner, and one that hands over after
+// acceptHandOverTime: the pool may have been split, and both sides had a ledger. But see Lower.
 func (l *Ledger) applyHandOver(from Sender, rep *Report) {
 	former := &l.former
 	switch {
@@ -97,6 +97,15 @@ func (l *Ledger) applyHandOver(from Sender, rep *Report) {
 		tokens := l.unreported.chargeable(float64(rep.Used - former.lateApplied))
 		former.lateApplied = rep.Used
 		l.charge(tokens)
+	}
+}
+
+// Lower uses a hand-over that Apply has ignored, if the pool was not split: it came late, or several nodes
+// had a ledger while their views differed. The lower level of a low-rate limit counts, because no refill
+// makes up for forgotten usage. Call it after Apply.
+func (l *Ledger) Lower(from Sender, rep *Report) {
+	if ignored := !l.former.handedOver || l.former.sender.Node != from.Node; ignored && l.rule.lowRate && rep.Level < l.level() {
+		l.charge(l.level() - rep.Level)
 	}
 }
 

@@ -66,12 +66,14 @@ type Ledger struct {
 
 	sentOthers  sentUpdate // last update to all nodes that do not use the counter
 	sentBackup  sentUpdate
+	backup      int32   // node that got it
 	unconfirmed []int32 // nodes whose last update may be lost
 
 	precise    bool          // all nodes should report every token
 	urgent     bool          // updates change decisions
 	crowded    bool          // allowances together could exceed the refill
-	reportedAt limit.Instant // last report with usage or demand
+	reportedAt limit.Instant // last report with usage or demand, or hand-over
+	usedAt     limit.Instant // last report with new usage
 
 	overAdmitted     float64 // tokens admitted below level 0, until TakeOverAdmitted
 	deepestOverdraft float64 // tokens, since the level was last above 0
@@ -234,6 +236,12 @@ func (l *Ledger) IsBelow(p *decide.Params, r *Rule, fraction float64, now limit.
 // BatchingDelay returns how long an update may wait for others in the same frame.
 func (l *Ledger) BatchingDelay(r *Rule) limit.Span { return r.batchingDelay(l.urgent, l.totalDemand) }
 
+// InDemand reports whether clients use the counter. Otherwise the owner repeats no update: a node whose
+// estimate is low reports its next request by itself, see Rule.IsLow.
+func (l *Ledger) InDemand(now limit.Instant) bool {
+	return l.totalDemand > 0 || l.constantRate > 0 || l.usedAt != 0 && now.Sub(l.usedAt) <= preciseRepeat
+}
+
 // Precise reports whether all nodes should report every token.
 func (l *Ledger) Precise() bool { return l.precise }
 
@@ -242,7 +250,7 @@ func (l *Ledger) CheckAfter(now limit.Instant) limit.Span {
 	switch {
 	case l.phase == collecting || now < l.readyAt || l.unreported.reason != none:
 		return 0
-	case !l.precise:
+	case !l.precise || !l.InDemand(now):
 		return limit.Second
 	case l.rule.rarelyRequested(l.totalDemand):
 		return maxCheckInterval

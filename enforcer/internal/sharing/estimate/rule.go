@@ -175,6 +175,16 @@ func (r *Rule) tokensToReport(used int64, unreported float64) (tokens int64, age
 	return int64(math.Ceil(unreported + decayed)), limit.Span(decayed / r.allowanceRate * float64(limit.Second))
 }
 
+// preciseBelow returns the level below which all nodes report every token.
+func (r *Rule) preciseBelow() float64 {
+	return r.full * min(max(minPrecisePart, 1-r.tokens(preciseTokens)/r.full), maxPrecisePart)
+}
+
+// IsLow reports whether a counter is so near its limit that the node may not use its allowance.
+func (r *Rule) IsLow(p *decide.Params, s decide.State, now limit.Instant) bool {
+	return r.level(p, s, now) < r.preciseBelow()
+}
+
 // MustReport reports whether a node has to report, with so many unreported tokens.
 func (r *Rule) MustReport(unreported float32) bool { return float64(unreported) >= r.allowance }
 

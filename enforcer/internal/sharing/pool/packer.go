@@ -13,7 +13,7 @@ type Packer struct{ frames [][]byte }
 // Add appends a message. A new frame begins with the header.
 func (p *Packer) Add(header, message []byte) {
 	last := len(p.frames) - 1
-	if last < 0 || len(p.frames[last])+len(message) > wire.MaxFrame {
+	if last < 0 || len(p.frames[last])+len(message) > wire.MaxPayload {
 		last++
 		p.frames = slices.Grow(p.frames, 1)[:last+1]
 		p.frames[last] = append(p.frames[last][:0], header...)

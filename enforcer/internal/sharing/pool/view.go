@@ -4,6 +4,7 @@ package pool
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -20,7 +21,9 @@ type Member struct {
 	Address     string // for Outbox.Send and Receive; empty for this node
 	Zone        string // empty if unknown
 	Incarnation uint64 // as in the node's frames; 0 before its first frame
-	Owns        bool   // it can own counters: it has joined, and is not leaving
+	Revision    uint8  // of the protocols that it understands
+	Guest       bool
+	Owns        bool // it can own counters: it has joined, is not leaving, and is no guest
 	Reachable   bool
 }
 
@@ -32,7 +35,7 @@ type View struct {
 	SeedTag  uint32   // identifies the seed of the key hashes; all counters reset when it changes
 	Expected int      // nodes that the pool should have, this one included
 
-	// Minority means that this node may be in a minority partition: it reaches at most half of the pool.
+	// Minority means that this node may be in a minority partition: it reaches at most half of the enforcers.
 	Minority bool
 
 	table     *ring.Table
@@ -51,6 +54,14 @@ func (v *View) Table() *ring.Table {
 		v.table = ring.NewTable(members)
 	}
 	return v.table
+}
+
+// Digest identifies the Table. Nodes with the same digest agree on all owners and backups.
+func (v *View) Digest() (sum uint64) {
+	for m := range v.owners {
+		sum += ring.Hash(limit.NodeID(fmt.Sprint(m.Name, "/", m.Zone, "/", m.Reachable)))
+	}
+	return sum
 }
 
 // Ring returns the owners of capacities and tallies. It has only reachable nodes.

@@ -12,6 +12,10 @@ import (
 // every common tunnel, it fits into one Ethernet packet.
 const MaxFrame = 1200
 
+// MaxPayload is the size of the largest frame of the protocols beside gossip, which adds 35 bytes to
+// relay one.
+const MaxPayload = MaxFrame - 35
+
 // KeySize is the size of a key in a frame.
 const KeySize = 16
 

@@ -72,8 +72,12 @@ func (r *runner) rollout(e *Event) {
 	}
 }
 
-// scale stops or starts enforcers. A fixed list of peers has no room for more than the first ones.
+// scale stops or starts enforcers. A fixed list of peers has no room for more than the first ones, and
+// an enforcer that starts expects most of them to run.
 func (r *runner) scale(e *Event) {
+	if r.Script.Static {
+		e.Count = max(e.Count, r.Script.Enforcers/2+1)
+	}
 	if len(r.enforcers) > e.Count {
 		leaving := r.selected(e.Node, len(r.enforcers)-e.Count)
 		r.enforcers = slices.DeleteFunc(r.enforcers, func(node int) bool { return slices.Contains(leaving, node) })

@@ -44,7 +44,7 @@ func (n *node) start(role robustness.Role) {
 	c := n.cluster
 	n.role, n.state, n.recovery = role, robustness.Starting, nil
 	n.starts++
-	o := engine.Options{Node: n.name(), MaxKeys: maxKeys, Born: n.machine.Now()}
+	o := engine.Options{Node: n.name(), MaxKeys: maxKeys, Born: n.machine.Now(), Guest: role == robustness.Guest}
 	binary.BigEndian.PutUint64(o.Seed[:], c.random.Uint64())
 	binary.BigEndian.PutUint64(o.Seed[8:], c.random.Uint64())
 	var store *counts.Store

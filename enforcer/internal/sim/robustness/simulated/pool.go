@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
@@ -122,6 +123,7 @@ func (p *memberlistPool) join(n *node) {
 	var err error
 	m.Membership, err = membership.New(m.link, membership.Options{
 		Name: string(n.name()), Listen: netip.MustParseAddrPort(addressOf(number)), Source: source{p, gate}, Port: "gossip", Changed: gate.Changed,
+		Revision: gossip.Revision, Guest: n.role == robustness.Guest,
 	})
 	if err != nil {
 		p.cluster.t.Fatal(err)
