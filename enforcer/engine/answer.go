@@ -14,6 +14,7 @@ func (s *scratch) answer(admitted bool, ans *request.Answer) {
 	for i := range applied {
 		r := &s.results[s.results[i].first]
 		setVerdict(&applied[i], s.matched[i].Quota, &r.reading, r.admits)
+		applied[i].Unavailable = r.unavailable
 	}
 	s.summarize(admitted, ans)
 }
@@ -68,14 +69,14 @@ func updateStrictest(old, v *request.Verdict) {
 // copyVerdict copies v field by field. The fields of v were written just before, and a processor
 // stalls when it reads them with wider loads.
 func copyVerdict(to, v *request.Verdict) {
-	to.Quota, to.Denied = v.Quota, v.Denied
+	to.Quota, to.Denied, to.Unavailable = v.Quota, v.Denied, v.Unavailable
 	to.Remaining, to.ResetAfter = v.Remaining, v.ResetAfter
 	to.NextAfter, to.RetryAfter = v.NextAfter, v.RetryAfter
 }
 
 // setVerdict fills in v from the reading of a counter.
 func setVerdict(v *request.Verdict, q *request.Quota, r *decide.Reading, admits bool) {
-	v.Quota, v.Denied, v.Remaining, v.ResetAfter = q, !admits, r.Remaining, r.ResetAfter
+	v.Quota, v.Denied, v.Unavailable, v.Remaining, v.ResetAfter = q, !admits, false, r.Remaining, r.ResetAfter
 	if admits {
 		v.NextAfter, v.RetryAfter = r.RetryAfter, 0
 	} else {
@@ -84,12 +85,14 @@ func setVerdict(v *request.Verdict, q *request.Quota, r *decide.Reading, admits 
 }
 
 // stricter reports whether v is more important to the client than old. A verdict that denied
-// comes first. Of two that denied, the longer wait comes first. Otherwise the verdict with the
-// smaller part of its quota left does.
+// comes first, and a real denial before a limit that could not be checked. Of two equal ones, the
+// longer wait comes first. Otherwise the verdict with the smaller part of its quota left does.
 func stricter(v, old *request.Verdict) bool {
 	switch {
 	case v.Denied != old.Denied:
 		return v.Denied
+	case v.Unavailable != old.Unavailable:
+		return old.Unavailable
 	case v.Denied:
 		return v.RetryAfter > old.RetryAfter
 	}

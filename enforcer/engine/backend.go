@@ -83,10 +83,11 @@ type result struct {
 	first int32       // the first match with the same counter; only its result has the fields below
 	ref   account.Ref // meter that counts its usage
 
-	admits   bool // the limit has room for the request
-	incurred bool // the cost counts even if the request is denied
-	tokens   limit.Amount
-	reading  decide.Reading
+	admits      bool // the limit has room for the request
+	unavailable bool // it does not admit, because it could not be checked
+	incurred    bool // the cost counts even if the request is denied
+	tokens      limit.Amount
+	reading     decide.Reading
 }
 
 // counter identifies a counter for backend.adjust.

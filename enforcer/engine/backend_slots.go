@@ -19,6 +19,8 @@ type slotBackend struct{ *Engine }
 // slotCharge is what a request needs from a limit on requests in flight.
 type slotCharge struct {
 	ask    hold.Ask
+	meter  *policy.Meter
+	result hold.Result
 	match  int // in scratch.matched
 	shadow bool
 }
@@ -27,7 +29,8 @@ type slotCharge struct {
 // identifies it. Others only ask whether a slot is free.
 func (slotBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
-	a, tokens := countAsk(m.Key, &s.rules.snapshot.Meters[m.Meter]), limit.Amount(1)
+	meter := &s.rules.snapshot.Meters[m.Meter]
+	a, tokens := countAsk(m.Key, meter), limit.Amount(1)
 	switch {
 	case s.hold != hold.ID{}:
 		a.Op, a.Hold.Lo = hold.Take, s.hold.Lo
@@ -37,7 +40,7 @@ func (slotBackend) add(s *scratch, i int) int32 {
 		a.Op, a.Hold.Lo, tokens = hold.Settle, a.Hold.Lo^m.Slot, 0
 	}
 	a.Number, s.results[i].tokens = askNumber(a.Op, a.Hold), tokens
-	s.slots = append(s.slots, slotCharge{ask: a, match: i, shadow: m.Quota.Shadow})
+	s.slots = append(s.slots, slotCharge{ask: a, meter: meter, match: i, shadow: m.Quota.Shadow})
 	return int32(len(s.slots) - 1)
 }
 
@@ -65,9 +68,6 @@ func (b slotBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	if len(s.slots) == 0 {
 		return admitted
 	}
-	if w == lease.Waiter(lease.GivesUp{}) {
-		w = nil
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	defer b.sendHoldsLocked()
@@ -76,8 +76,8 @@ func (b slotBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	for i := range s.slots {
 		c, free := &s.slots[i], true
 		if allowed || c.shadow { // otherwise another limit denies, so this one is not asked
-			result := b.holds.Do(now, c.ask, w)
-			waits, free = waits || result == hold.Waiting, result == hold.Done || c.ask.Op == hold.Settle
+			c.result = b.askLocked(now, c, holdWaiter(w))
+			waits, free = waits || c.result == hold.Waiting, c.result == hold.Done || c.ask.Op == hold.Settle
 		}
 		c.write(s, free, b.holds.InUse(c.ask))
 		admits = admits && (free || c.shadow)
@@ -91,12 +91,40 @@ func (b slotBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	return outcomeOf(admits)
 }
 
+// askLocked asks the owner for a slot. Without the owner, onUnreachable decides.
+func (b slotBackend) askLocked(now limit.Instant, c *slotCharge, w hold.Waiter) hold.Result {
+	mode := c.meter.OnUnreachable
+	if b.failOpen && c.meter.OnUnreachableUnset && b.protocols.view.Minority {
+		mode = policy.Admit
+	}
+	if mode == policy.Deny || c.ask.Op == hold.Settle {
+		return b.holds.Do(now, c.ask, w)
+	}
+	if b.holds.Unreachable(now, c.ask.Hold) && (mode == policy.Admit || b.holds.HasShare(c.ask)) && b.holds.GrantAlone(now, c.ask) {
+		return hold.Done
+	}
+	result := b.holds.Do(now, c.ask, w)
+	if result == hold.NoAnswer && mode == policy.Admit && b.holds.GrantAlone(now, c.ask) {
+		return hold.Done
+	}
+	return result
+}
+
+// holdWaiter returns nil for a caller that cannot wait any longer.
+func holdWaiter(w lease.Waiter) hold.Waiter {
+	if _, givesUp := w.(lease.GivesUp); givesUp || w == nil {
+		return nil
+	}
+	return w
+}
+
 // write writes the result of the charge. Free is also true if the request has returned its slot.
 func (c *slotCharge) write(s *scratch, free bool, inUse limit.Amount) {
 	r := &s.results[c.match]
 	r.admits, r.reading = free, decide.Reading{Remaining: max(0, c.ask.Most-inUse)}
 	if !free {
 		r.reading = decide.Reading{RetryAfter: retryWhenFull}
+		r.unavailable = c.result == hold.NoAnswer || c.result == hold.Full && inUse < c.ask.Most // or the owner has no memory
 	}
 }
 
@@ -113,8 +141,10 @@ func (b slotBackend) undo(now limit.Instant, s *scratch) {
 func (b slotBackend) undoLocked(now limit.Instant, s *scratch) {
 	for i := range s.slots {
 		if c := &s.slots[i]; c.ask.Op == hold.Take && !c.shadow {
-			b.holds.Drop(c.ask.Number)
-			b.holds.Do(now, hold.Ask{Op: hold.Settle, Hold: c.ask.Hold, Number: askNumber(hold.Settle, c.ask.Hold)}, nil)
+			if s.waited && c.result != hold.Full { // an earlier attempt may have got the slot
+				c.result = hold.Done
+			}
+			b.holds.Cancel(now, c.ask, c.result, askNumber(hold.Settle, c.ask.Hold))
 		}
 	}
 }

@@ -175,14 +175,14 @@ func TestLargeCostsJustBeforeALeave(t *testing.T) {
 	for seed := range uint64(12) { // the clients have different owners
 		for _, per := range []string{"1h", "720h"} {
 			p := newPool(t, seed, 3, lan, compile(t, perClient("tokens", quota, per, quota)))
-			req := client(fmt.Sprint("client-", seed))
+			req, began := client(fmt.Sprint("client-", seed)), p.Now()
 			for _, req.Cost = range []limit.Amount{30_000, 20_000} {
 				ask(p.nodes[0], p.Now(), req)
 				p.Run(limit.Millisecond)
 			}
 			p.stopNode(0, false)
 			req.Cost = 0
-			const refill = 30 // in the second that stopNode waits
+			refill := limit.Amount(quota*p.Now().Sub(began)/limit.Hour) + 1
 			// Far from the limit, only the owner knows the exact level.
 			left := min(ask(p.nodes[1], p.Now(), req).Verdict.Remaining, ask(p.nodes[2], p.Now(), req).Verdict.Remaining)
 			if left < 50_000 || left > 50_000+refill {

@@ -13,7 +13,7 @@ func (e *Engine) countUsage(s *scratch, admitted bool) {
 		if r.kind == inStore || r.kind == exact {
 			s.rules.countUncounted(m, r.admits, admitted)
 		}
-		if r.kind == inStore || r.ref == noRef || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
+		if r.kind == inStore || r.ref == noRef || r.unavailable && !r.incurred || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
 			continue
 		}
 		takes := r.admits || r.incurred
@@ -68,7 +68,7 @@ func (s *scratch) countCallsOnce() {
 func (s *scratch) countElsewhere(admitted bool, counted uint64) uint64 {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if r.kind == inStore || (r.admits || r.incurred) != admitted {
+		if r.kind == inStore || r.unavailable || (r.admits || r.incurred) != admitted {
 			continue
 		}
 		bit := bitOf(s.numberOf(m.Group))

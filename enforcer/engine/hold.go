@@ -26,8 +26,9 @@ type Reservation struct {
 	// final.
 	SlotsOnly bool
 
-	parts []hold.Part // the charges of the request; nil before the decision
-	slots []uint64    // see hold.Handle
+	parts  []hold.Part // the charges of the request; nil before the decision
+	slots  []uint64    // see hold.Handle
+	waited bool        // an attempt to decide it was pending
 }
 
 // Handle returns what the caller needs to settle the reservation.
@@ -49,25 +50,43 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 		return false, nil
 	}
 	ask := hold.Ask{Op: hold.Reserve, Hold: r.Hold, Number: r.Hold.Lo | 2, Timeout: r.Timeout, Parts: r.parts}
-	switch e.AskHold(now, ask, w) {
+	switch e.keepReservation(now, ask, holdWaiter(w)) {
 	case hold.Waiting:
 		return true, nil
 	case hold.Full:
 		e.undoReservation(now, r.parts, r.Handle())
 		return false, ErrTooManyHolds
 	}
-	return false, nil // without an answer, the node goes on asking
+	return false, nil
+}
+
+// keepReservation gives a hold to its owner. Without an answer, this node keeps it until the owner has it.
+func (e *Engine) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	defer e.sendHoldsLocked()
+	e.protocols.start(now, hold.Version)
+	if !e.holds.Unreachable(now, a.Hold) {
+		if result := e.holds.Do(now, a, w); result != hold.NoAnswer {
+			return result
+		}
+	}
+	if !e.holds.GrantAlone(now, a) {
+		return hold.Full
+	}
+	return hold.Done
 }
 
 // decideHold decides a request, and notes what it has charged.
 func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (waits bool, err error) {
 	ans.Reset(len(req.Descriptors))
 	s := newScratch()
-	s.hold = r.Hold
+	s.hold, s.waited = r.Hold, r.waited
 	if !r.SlotsOnly {
 		s.work = account.Reserved
 	}
 	if e.match(req, ans, s) && e.decide(now, s, ans, w) {
+		r.waited = true
 		return true, nil
 	}
 	if ans.Outcome == request.Denied {
@@ -100,6 +119,7 @@ func (e *Engine) undoReservation(now limit.Instant, parts []hold.Part, h hold.Ha
 	for _, p := range parts {
 		e.correctLocked(now, hold.Correction{Part: hold.Part{Counter: p.Counter, Tokens: -p.Tokens}})
 	}
+	e.sendHoldsLocked()
 }
 
 // heldParts returns the charges that depend on the cost in the request.

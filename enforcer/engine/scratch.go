@@ -49,6 +49,8 @@ type scratch struct {
 	// work is account.Reserved if the request reserves tokens. Hold is the new hold of Engine.Reserve.
 	work account.Work
 	hold hold.ID
+
+	waited bool // an earlier attempt of Engine.Reserve was pending
 }
 
 // typicalLimits is the number of limits for which Decide does not allocate memory.

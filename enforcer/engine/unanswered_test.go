@@ -14,13 +14,13 @@ import (
 func TestWhatDecidesWithoutTheOwnersAnswer(t *testing.T) {
 	for _, c := range []struct {
 		unreachable policy.OnUnreachable
-		want        []request.Outcome // of three requests; the limit is 6 an hour for 3 nodes
+		want        []request.Outcome // of three requests; the limit is 6 a minute for 3 nodes
 	}{
 		{policy.LocalShare, []request.Outcome{request.Admitted, request.Admitted, request.Denied}},
 		{policy.Admit, []request.Outcome{request.Admitted, request.Admitted, request.Admitted}},
 		{policy.Deny, []request.Outcome{request.Denied, request.Denied, request.Denied}},
 	} {
-		snapshot := withExactSharing(compile(t, perClient("client", 6, "1h", 6)))
+		snapshot := withExactSharing(compile(t, perClient("client", 6, "1m", 6)))
 		for i := range snapshot.Meters {
 			snapshot.Meters[i].OnUnreachable = c.unreachable
 		}

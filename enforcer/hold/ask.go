@@ -44,197 +44,168 @@ const (
 	NoAnswer               // no owner can be reached
 )
 
-// waitingAsk is an Ask of this node.
-type waitingAsk struct {
+// pendingAsk is an Ask of this node.
+type pendingAsk struct {
 	Ask
 	waiters []Waiter
 	began   limit.Instant
+	sentTo  *peer // nil: it is not in the window of any peer
 	sentAt  limit.Instant
 	doneAt  limit.Instant
 	result  Result
-	inUse   uint64 // slots, according to the answer
+	inUse   int // slots, according to the answer
 }
 
 // asks are the Asks of this node, in their order.
 type asks struct {
-	list     []*waitingAsk
-	byNumber map[uint64]*waitingAsk
+	list     []*pendingAsk
+	byNumber map[uint64]*pendingAsk
+	examined int // sendAsks has seen the list up to here
+	open     int // without a result
 }
-
-func newAsks() asks { return asks{byNumber: map[uint64]*waitingAsk{}} }
 
 // Do performs an Ask. If another node has to answer first, the result is Waiting, and w is woken
 // when Do should be called again with the same Ask. With a nil w the caller gives up: the result is
 // then NoAnswer, but the node goes on asking.
 func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
 	n.lastAsk = now
-	waiting := n.asks.byNumber[a.Number]
-	if waiting == nil {
-		if n.owns(a.Hold) {
-			if result := n.apply(now, a, self); result != Waiting {
-				return result
-			}
+	pending := n.asks.byNumber[a.Number]
+	if pending == nil {
+		if result := n.doAtOnce(now, &a); result != Waiting {
+			return result
 		}
-		waiting = &waitingAsk{Ask: a, began: now, sentAt: -limit.Never}
-		n.asks.list = append(n.asks.list, waiting)
-		n.asks.byNumber[a.Number] = waiting
+		pending = &pendingAsk{Ask: a, began: now}
+		n.asks.list, n.asks.byNumber[a.Number] = append(n.asks.list, pending), pending
+		n.asks.open++
 	}
 	switch {
-	case waiting.result != Waiting:
+	case pending.result != Waiting:
 	case w == nil:
 		return NoAnswer
 	default:
-		waiting.waiters = append(waiting.waiters, w)
+		pending.waiters = append(pending.waiters, w)
 	}
-	return waiting.result
+	return pending.result
 }
 
-// Drop stops asking. Use it before the hold is settled, so that a late Ask does not make it again.
-func (n *Node) Drop(number uint64) {
-	if waiting := n.asks.byNumber[number]; waiting != nil && waiting.result == Waiting {
-		waiting.result = NoAnswer // sendAsks forgets it
-	}
-}
-
-// InUse returns how many slots of a counter were in use, according to the answer to an Ask.
-func (n *Node) InUse(a Ask) limit.Amount {
-	if waiting := n.asks.byNumber[a.Number]; waiting != nil && !n.owns(a.Hold) {
-		return limit.Amount(waiting.inUse)
-	}
-	return limit.Amount(n.unavailable(a.Hold, a.Parts))
-}
-
-// Counters calls f for each counter with slots in use whose owner is this node.
-func (n *Node) Counters(f func(limit uint64)) {
-	seen := map[uint64]bool{}
-	for id, r := range n.records {
-		if r.slot && r.endedBy == 0 && len(r.parts) > 0 && !seen[id.Hi] && n.owns(id) {
-			seen[id.Hi] = true
-			f(r.parts[0].Counter.Limit)
-		}
-	}
-}
-
-// ReturnSlots ends all slots of a client, if this node is their owner.
-func (n *Node) ReturnSlots(now limit.Instant, counter limit.Key) {
-	for id, r := range n.records {
-		client, _ := clientOf(id, r.parts)
-		if r.slot && r.endedBy == 0 && (id.Hi == counter.Hi || client.Key == counter) && n.owns(id) {
-			n.end(now, r, 0, expired)
-		}
-	}
-}
-
-// apply performs an Ask at the owner. The result is Waiting if the owner is new, or if the backup
-// has to confirm a hold first.
-func (n *Node) apply(now limit.Instant, a Ask, from int32) Result {
-	r := n.records[a.Hold]
+// doAtOnce returns the result of a new Ask, or Waiting if it has to be queued.
+func (n *Node) doAtOnce(now limit.Instant, a *Ask) Result {
+	result := Waiting
 	switch {
-	case r == nil && a.Op == Reserve:
-		return n.grant(&record{id: a.Hold, parts: a.Parts, endsAt: now.Add(a.Timeout), asker: from, number: a.Number})
-	case a.Op == Count || a.Op == Take && r == nil:
-		return n.takeSlot(now, a, from)
-	case r == nil && !n.decides(now, a.Hold):
-		return Waiting // another node may have the hold
-	case r == nil:
-		return Unknown
-	case a.Op == Take && r.endedBy != 0:
-		return n.takeAgain(now, r, a, from)
-	case r.endedBy == a.Number: // repeated
-		return Done
-	case r.endedBy == expired:
-		return Expired
-	case r.endedBy != 0:
-		return Settled
-	case a.Op == Take || a.Op == Reserve:
-		return n.granted(r)
-	case a.Op == Renew:
-		r.endsAt = max(r.endsAt, now.Add(a.Timeout))
-		r.revision++
-		n.changed(r)
-	default:
-		n.end(now, r, a.Cost, a.Number)
+	case n.owns(a.Hold):
+		result = n.apply(now, a, self)
+	case n.settleAlone(now, a):
+		result = Done
+	case n.withoutOwner(a.Hold) && a.Op != Settle && a.Op != Renew:
+		result = NoAnswer
 	}
-	return Done
-}
-
-// takeSlot counts the slots in use, and takes a free one for Take.
-func (n *Node) takeSlot(now limit.Instant, a Ask, from int32) Result {
-	switch {
-	case !n.decides(now, a.Hold):
-		return Waiting
-	case !n.admits(a):
-		return Full
-	case a.Op == Count:
-		return Done
-	}
-	return n.grant(&record{id: a.Hold, slot: true, parts: a.Parts, endsAt: now.Add(a.Timeout), asker: from, number: a.Number})
-}
-
-// takeAgain takes a slot whose number was used before: callers may repeat a request with its ID. It
-// first waits until no late frame of the last one can arrive.
-func (n *Node) takeAgain(now limit.Instant, r *record, a Ask, from int32) Result {
-	if now.Sub(r.endsAt.Add(-endedTime)) < 2*resendAfter {
-		return Waiting
-	}
-	revision := r.revision
-	n.remove(r)
-	result := n.takeSlot(now, a, from)
-	if again := n.records[a.Hold]; again != nil {
-		again.revision = revision + 1
+	if result == Waiting && len(n.asks.list) >= maxAsks {
+		return NoAnswer
 	}
 	return result
 }
 
-// grant adds a new hold, unless the node has too many.
-func (n *Node) grant(r *record) Result {
-	if len(n.records) >= n.maxHolds {
-		return Full
+// Drop stops asking. Use it before the hold is settled, so that a late Ask does not make it again.
+func (n *Node) Drop(number uint64) {
+	if a := n.asks.byNumber[number]; a != nil {
+		if a.result == Waiting {
+			n.finish(0, a, NoAnswer, 0)
+		}
+		delete(n.asks.byNumber, number)
 	}
-	r.revision = 1
-	n.records[r.id] = r
-	n.count(r, 1)
-	n.changed(r)
-	return n.granted(r)
 }
 
-// granted returns Done when the backup has a hold, or if there is no backup.
-func (n *Node) granted(r *record) Result {
-	if backup, _ := n.target(r.id); n.peers[backup] != nil && (r.sentTo != backup || r.confirmed < r.revision) {
-		return Waiting
+// Cancel undoes a Take of a request that is not admitted after all. Result is what Do has returned for it, and
+// number that of the Settle. Even after Full the owner may have granted the slot, to a repeated frame.
+// For a request that has waited, an earlier call of Do may have returned Done: pass that.
+func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64) {
+	asked := n.asks.byNumber[take.Number] != nil
+	if n.Drop(take.Number); !asked && result != Done && n.records[take.Hold] == nil {
+		return
 	}
-	return Done
+	settle := Ask{Op: Settle, Hold: take.Hold, Number: number}
+	if result == Full {
+		settle.Most = take.Most // no Take is missing, so the owner need not remember this
+	}
+	n.Do(now, settle, nil)
 }
 
-// sendAsks sends the Asks whose answer is missing, and forgets old ones. It performs an Ask for a
-// hold that this node owns now.
-func (n *Node) sendAsks(now limit.Instant, out Outbox) {
-	n.asks.list = slices.DeleteFunc(n.asks.list, func(a *waitingAsk) bool {
+// InUse returns how many slots of a counter were in use, according to the answer to an Ask.
+func (n *Node) InUse(a Ask) limit.Amount {
+	if pending := n.asks.byNumber[a.Number]; pending != nil && pending.result != Waiting {
+		return limit.Amount(pending.inUse)
+	}
+	return limit.Amount(n.unavailable(a.Hold, a.Parts))
+}
+
+// forgetAsks removes the Asks that were answered some time ago.
+func (n *Node) forgetAsks(now limit.Instant) {
+	n.asks.list = slices.DeleteFunc(n.asks.list, func(a *pendingAsk) bool {
 		over := a.result != Waiting && now.Sub(a.doneAt) > answerTime
-		if over {
+		if over && n.asks.byNumber[a.Number] == a {
 			delete(n.asks.byNumber, a.Number)
 		}
 		return over
 	})
-	for _, a := range n.asks.list {
-		switch p := n.peers[n.owner(a.Hold)]; {
-		case a.result != Waiting:
-		case now.Sub(a.began) > askTime:
-			a.finish(now, NoAnswer)
+	n.asks.examined = 0
+}
+
+// sendAsks sends the Asks whose answer is missing, as far as the windows allow. It performs those for holds that
+// this node owns now. Only after forgetAsks does it look at all of them.
+func (n *Node) sendAsks(now limit.Instant) {
+	for ; n.asks.examined < len(n.asks.list); n.asks.examined++ {
+		a := n.asks.list[n.asks.examined]
+		if a.result != Waiting {
+			continue
+		}
+		owner, _ := n.keepers(a.Hold)
+		p := n.peers[owner]
+		if a.sentTo != nil && (a.sentTo != p || now.Sub(a.sentAt) >= p.backoff.Timeout(now, resendAfter)) {
+			a.leaveWindow()
+		}
+		switch {
+		case now.Sub(a.began) > a.timeout():
+			n.finish(now, a, NoAnswer, 0)
 		case n.owns(a.Hold):
-			if result := n.apply(now, a.Ask, self); result != Waiting {
-				a.finish(now, result)
+			if result := n.apply(now, &a.Ask, self); result != Waiting {
+				n.finish(now, a, result, n.unavailable(a.Hold, a.Parts))
 			}
-		case p != nil && now.Sub(a.sentAt) >= resendAfter:
-			a.sentAt = now
-			p.Add(n.header, appendAsk(nil, &a.Ask))
+		case p != nil && !n.minority && a.sentTo == nil && p.asks < askWindow:
+			a.sentTo, a.sentAt = p, now
+			p.asks++
+			p.backoff.Sent(now)
+			n.send(p, appendAsk(n.message[:0], &a.Ask))
 		}
 	}
 }
 
+// timeout returns how long the node asks.
+func (a *pendingAsk) timeout() limit.Span {
+	if a.Op == Settle && len(a.waiters) == 0 {
+		return settleAskTime
+	}
+	return askTime
+}
+
+func (a *pendingAsk) leaveWindow() {
+	if a.sentTo != nil {
+		a.sentTo.asks--
+		a.sentTo = nil
+	}
+}
+
+func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *entry) {
+	if a := n.asks.byNumber[e.ask.Number]; a != nil && a.result == Waiting {
+		p.backoff.Answered(now, a.sentAt)
+		n.finish(now, a, e.result, int(e.inUse))
+	}
+}
+
 // finish stores the result, and wakes the callers.
-func (a *waitingAsk) finish(now limit.Instant, r Result) {
-	a.result, a.doneAt = r, now
+func (n *Node) finish(now limit.Instant, a *pendingAsk, r Result, inUse int) {
+	a.leaveWindow()
+	a.result, a.doneAt, a.inUse = r, now, inUse
+	n.asks.open--
 	for _, w := range a.waiters {
 		w.Wake()
 	}

@@ -22,11 +22,13 @@ import (
 //	Ack:     kind 1 | hold 16 | revision
 //	Ask:     kind 1 | hold 16 | number 8 | operation 1 | cost | timeout | most | parts
 //	Answer:  kind 1 | number 8 | result 1 | slots in use
+//	Claim:   kind 1 | epoch 4 | digest of the owners 8
+//	Confirm: kind 1 | epoch 4
 //
 // Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens.
 //
 // Fields without a size are varints, and times are in milliseconds. A node rejects the whole frame
-// if any part of it does not have this form.
+// if any part of it does not have this form. So Claim and Confirm go only to nodes of revision 1 or later.
 const (
 	// Version is the first byte of a frame. Nodes that do not know it drop the frame.
 	Version = 130
@@ -43,6 +45,8 @@ const (
 	kindAck
 	kindAsk
 	kindAnswer
+	kindClaim
+	kindConfirm
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -50,9 +54,9 @@ var ErrMalformed = errors.New("malformed hold frame")
 
 // frame is a decoded frame.
 type frame struct {
-	life    uint64
-	seedTag uint32
-	entries []entry
+	incarnation uint64
+	seedTag     uint32
+	entries     []entry
 }
 
 // entry is one message. The fields of other kinds are zero.
@@ -67,13 +71,15 @@ type entry struct {
 	ask      Ask // an Answer has only the Number
 	result   Result
 	inUse    uint64
+	epoch    uint32
+	digest   uint64
 }
 
 func decode(b []byte) (*frame, error) {
 	if len(b) < headerSize || b[0] != Version {
 		return nil, fmt.Errorf("%w: %d bytes", ErrMalformed, len(b))
 	}
-	f := &frame{life: binary.BigEndian.Uint64(b[1:]), seedTag: binary.BigEndian.Uint32(b[9:])}
+	f := &frame{incarnation: binary.BigEndian.Uint64(b[1:]), seedTag: binary.BigEndian.Uint32(b[9:])}
 	r := reader{wire.NewReader(b[headerSize:])}
 	for r.Len() > 0 {
 		f.entries = append(f.entries, r.entry())
@@ -115,6 +121,10 @@ func (r *reader) entry() (e entry) {
 	case kindAnswer:
 		e.ask.Number, e.result, e.inUse = r.Uint64(), Result(r.Byte()), r.Uvarint(math.MaxUint32)
 		r.Require(e.result >= Done && e.result <= Unknown)
+	case kindClaim:
+		e.epoch, e.digest = r.Uint32(), r.Uint64()
+	case kindConfirm:
+		e.epoch = r.Uint32()
 	default:
 		r.Require(false)
 	}
@@ -122,8 +132,8 @@ func (r *reader) entry() (e entry) {
 }
 
 // newHeader returns the first bytes of each frame of a node.
-func newHeader(life uint64, seedTag uint32) []byte {
-	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64([]byte{Version}, life), seedTag)
+func newHeader(incarnation uint64, seedTag uint32) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64([]byte{Version}, incarnation), seedTag)
 }
 
 func appendPut(b []byte, now limit.Instant, r *record) []byte {
@@ -165,6 +175,14 @@ func appendAsk(b []byte, a *Ask) []byte {
 func appendAnswer(b []byte, number uint64, r Result, inUse int) []byte {
 	b = binary.BigEndian.AppendUint64(append(b, byte(kindAnswer)), number)
 	return binary.AppendUvarint(append(b, byte(r)), uint64(inUse))
+}
+
+func appendClaim(b []byte, epoch uint32, digest uint64) []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(append(b, byte(kindClaim)), epoch), digest)
+}
+
+func appendConfirm(b []byte, epoch uint32) []byte {
+	return binary.BigEndian.AppendUint32(append(b, byte(kindConfirm)), epoch)
 }
 
 // millis returns a span in milliseconds, rounded up.

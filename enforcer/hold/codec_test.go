@@ -28,6 +28,8 @@ func TestTheBytesOnTheWire(t *testing.T) {
 		"a Put":     {appendPut(nil, now, &put), "01" + hold + "02" + "0102030405060708" + "01" + "ac02" + "01" + counter + "f403"},
 		"an Ack":    {appendAck(nil, id, 300), "02" + hold + "ac02"},
 		"an Ask":    {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Settle, Cost: 500, Timeout: limit.Second, Most: 3, Parts: parts}), "03" + hold + "0000000000000009" + "02" + "f403" + "e807" + "03" + "01" + counter + "f403"},
+		"a Claim":   {appendClaim(nil, 7, 9), "05" + "00000007" + "0000000000000009"},
+		"a Confirm": {appendConfirm(nil, 7), "06" + "00000007"},
 		"an Answer": {appendAnswer(nil, 9, Unknown, 300), "04" + "0000000000000009" + "05" + "ac02"},
 	} {
 		if got := hex.EncodeToString(c.got); got != c.want {

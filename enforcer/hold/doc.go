@@ -22,17 +22,24 @@
 //	Answer  owner to that node          the result
 //	Put     owner to backup, old owner  a hold in its latest revision
 //	        to new owner
-//	Ack     answer to Put               the revision that the node has
+//	Ack     answer to Put               the revision that has arrived
+//	Claim   new owner to all            "These are the owners in my view."
+//	Confirm answer to Claim             "In mine too, and you have all my holds of your keys."
 //
-// A lost message is sent again. Each has an effect once: a hold has a revision, and an ended hold
+// A lost message is sent again, within a window and with backoff. Each has an effect once: a hold has a revision, and an ended hold
 // remembers the Ask that ended it. The owner grants a hold when the backup has confirmed it. So a
 // crash neither loses a hold, nor leads to more requests in flight than a limit allows.
 //
 // # Changes of the owner
 //
-// Each node with a hold sends it to the present owner, and the owner to the present backup. Other
-// nodes then delete their copy. For settleTime, a new owner grants no slots and ends no expired
-// hold. By then it has all holds of its keys, and no other node acts as their owner.
+// Each node with a hold sends it to the present owner, and the owner to the present backup. Another
+// node deletes its copy when the owner has acknowledged it in the present view. A new owner grants no
+// slots and ends no expired hold until all other nodes have confirmed its Claim. By then it has all
+// holds of its keys, and no other node acts as their owner. After a pause, it claims its keys again.
+//
+// # Without the owner
+//
+// A node that cannot reach the owner may keep a hold itself, see GrantAlone. The owner gets it later.
 //
 // # Driver
 //

@@ -1,12 +1,14 @@
 package hold
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
@@ -59,7 +61,7 @@ type Options struct {
 	// Life is the incarnation: a number that differs for each start of the node.
 	Life uint64
 
-	// MaxHolds bounds the holds that the node remembers.
+	// MaxHolds bounds the open holds that the node remembers, and separately the ended ones.
 	MaxHolds int
 
 	// KeepChanges lists changed holds, for TakeChanges.
@@ -69,25 +71,25 @@ type Options struct {
 // Node keeps holds together with the other nodes of a pool. It is not safe for concurrent use. Make
 // one with New.
 type Node struct {
-	life     uint64
-	maxHolds int
-	seedTag  uint32
-	header   []byte // of each frame
+	incarnation uint64
+	maxHolds    int
+	seedTag     uint32
+	header      []byte // of each frame
+	message     []byte // reused for encoding
 
-	table    *ring.Table
+	// The view of the pool.
+	owners   *ring.Table
+	digest   uint64 // of owners
 	minority bool
+	poolSize limit.Amount
 	peers    map[int32]*peer
 	byAddr   map[string]*peer
 	sorted   []*peer // by number, so that simulations are repeatable
 
-	// Until stableAt, this node is a new owner of the partitions in fresh.
-	stableAt limit.Instant
-	fresh    [ring.Partitions / 64]uint64
+	takeover takeover
+	watchdog pool.Watchdog
 
-	records   map[ID]*record
-	slots     map[uint64]int // in use, by the first half of their IDs
-	unsynced  []ID           // another node may need the latest revision
-	endings   endings
+	table
 	asks      asks
 	idle      bool          // the last Tick returned idle
 	lastAsk   limit.Instant // when an Ask began here, or arrived
@@ -100,24 +102,30 @@ type Node struct {
 	changes      map[ID]struct{} // since the last TakeChanges
 }
 
-// peer is another node, and the unfinished frame for it.
+// peer is the state of the protocol with one other node.
 type peer struct {
 	pool.Member
 	pool.Packer
+	outbound
+	claims
+	asks    int // in its window
+	backoff pool.Backoff
 }
 
 // New returns a Node without peers.
 func New(o Options) *Node {
-	n := &Node{life: o.Life, maxHolds: o.MaxHolds, keepsChanges: o.KeepChanges, changes: map[ID]struct{}{}, table: pool.Alone().Table(), asks: newAsks()}
+	n := &Node{
+		incarnation: o.Life, maxHolds: o.MaxHolds, keepsChanges: o.KeepChanges, changes: map[ID]struct{}{},
+		owners: pool.Alone().Table(), poolSize: 1, asks: asks{byNumber: map[uint64]*pendingAsk{}}, message: make([]byte, 0, wire.MaxFrame),
+	}
 	n.forget()
 	return n
 }
 
 // forget removes all holds.
 func (n *Node) forget() {
-	n.records, n.slots, n.unsynced, n.endings = map[ID]*record{}, map[uint64]int{}, nil, nil
-	n.shares = map[uint64]*fair.Slots{}
-	n.header = newHeader(n.life, n.seedTag)
+	n.table, n.shares = newTable(), map[uint64]*fair.Slots{}
+	n.header = newHeader(n.incarnation, n.seedTag)
 }
 
 // SetPool replaces the view of the pool. Name is that of this node.
@@ -131,51 +139,21 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		n.seedTag = v.SeedTag
 		n.forget()
 	}
-	table := v.Table()
-	if len(v.Peers) == 0 && !v.Self.Owns {
-		table = pool.Alone().Table()
-	}
-	old := n.peers
+	old, oldPeers := n.owners, n.peers
+	wasApart := n.minority || len(oldPeers) == 0 // other nodes may have decided meanwhile
 	n.peers, n.byAddr, n.sorted = map[int32]*peer{}, map[string]*peer{}, nil
-	for _, p := range v.Peers {
-		known := old[p.Number]
-		if known == nil {
-			known = &peer{}
-		}
-		known.Member = p
-		n.peers[p.Number], n.byAddr[p.Address] = known, known
-		n.sorted = append(n.sorted, known)
+	for _, m := range v.Peers {
+		p := cmp.Or(oldPeers[m.Number], &peer{})
+		p.Member, n.peers[m.Number], n.byAddr[m.Address], n.sorted = m, p, p, append(n.sorted, p)
 	}
-	n.setTable(now, table, v.Minority)
-	for _, r := range n.records {
-		n.queue(r)
+	n.owners, n.digest, n.minority, n.poolSize = pool.Alone().Table(), v.Digest(), v.Minority, limit.Amount(max(1, v.Expected))
+	if len(v.Peers) > 0 {
+		n.owners = v.Table()
 	}
-	slices.SortFunc(n.unsynced, func(a, b ID) int { return compare(a, b) })
+	n.resync(old, wasApart)
+	n.startTakeover(now, old, wasApart)
+	n.asks.examined = 0
 }
-
-// setTable replaces the owners, and notes the partitions that are new to this node.
-func (n *Node) setTable(now limit.Instant, next *ring.Table, minority bool) {
-	if now >= n.stableAt {
-		n.fresh = [len(n.fresh)]uint64{}
-	}
-	wasMinority := n.minority
-	for i := range ring.Partitions {
-		before, _ := n.table.At(uint16(i))
-		if owner, _ := next.At(uint16(i)); owner == self && (before != self || wasMinority) {
-			n.fresh[i/64] |= 1 << (i % 64)
-		}
-	}
-	n.table, n.minority, n.stableAt = next, minority, now.Add(settleTime)
-}
-
-// decides reports whether this node is the owner of a hold, and has been for long enough.
-func (n *Node) decides(now limit.Instant, id ID) bool {
-	p := id.partition()
-	return n.owns(id) && (now >= n.stableAt || n.fresh[p/64]>>(p%64)&1 == 0)
-}
-
-// owns reports whether this node is the owner of a hold.
-func (n *Node) owns(id ID) bool { return n.owner(id) == self && !n.minority }
 
 // TakeCorrections returns the corrections since its last call. Call it after each other method.
 func (n *Node) TakeCorrections() []Correction {
@@ -191,10 +169,23 @@ func (n *Node) Prompt(now limit.Instant) bool { return now.Sub(n.lastAsk) < prom
 // Len returns the number of holds that the node knows, including those that have ended.
 func (n *Node) Len() int { return len(n.records) }
 
+// Left reports whether a node that leaves the pool has passed on all its holds and settlements. It is
+// also true if no node can take them.
+func (n *Node) Left() bool { return n.minority || n.asks.open == 0 && !n.sending() }
+
+// sending reports whether a peer still needs records.
+func (n *Node) sending() bool {
+	return slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.drained() })
+}
+
 // Tick does all work that is due. It returns the time after which the driver must call it again.
 func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
+	n.watchPauses(now)
+	n.finishTakeover(now)
 	n.expire(now)
+	n.forgetEnded(now)
 	n.expireShares(now)
+	n.forgetAsks(now)
 	n.Flush(now, out)
 	n.idle = !n.busy()
 	if n.idle {
@@ -204,7 +195,9 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 }
 
 // busy reports whether there is something to send or to repeat.
-func (n *Node) busy() bool { return len(n.unsynced)+len(n.asks.list) > 0 }
+func (n *Node) busy() bool {
+	return len(n.asks.list) > 0 || n.takeover.partitions != nil || n.sending()
+}
 
 // NeedsTick reports whether the driver has to call Tick now, although the last Tick returned a
 // longer time.
@@ -216,9 +209,57 @@ func (n *Node) NeedsTick() bool {
 
 // Flush sends the messages that callers wait for.
 func (n *Node) Flush(now limit.Instant, out Outbox) {
-	n.sendAsks(now, out)
-	n.sync(now, out)
+	n.sendAsks(now)
 	for _, p := range n.sorted {
+		if !n.minority {
+			n.sendPuts(now, p)
+			n.sendClaims(now, p)
+		}
+		if p.asks == 0 && len(p.inFlight) == 0 {
+			p.backoff.Cancel()
+		}
 		p.Flush(p.Address, out)
+	}
+}
+
+// send adds a message to the next frame for a peer.
+func (n *Node) send(p *peer, message []byte) { p.Add(n.header, message) }
+
+// Receive handles a frame from an address. Flush sends the answers.
+func (n *Node) Receive(now limit.Instant, from string, data []byte, _ Outbox) error {
+	p := n.byAddr[from]
+	if p == nil {
+		return ErrStranger
+	}
+	f, err := decode(data)
+	switch {
+	case err != nil:
+		return err
+	case f.incarnation != p.Incarnation || f.seedTag != n.seedTag:
+		return ErrStranger
+	}
+	n.watchPauses(now)
+	for i := range f.entries {
+		n.receive(now, p, &f.entries[i])
+	}
+	return nil
+}
+
+func (n *Node) receive(now limit.Instant, p *peer, e *entry) {
+	switch e.kind {
+	case kindPut:
+		n.receivePut(now, p, e)
+	case kindAck:
+		n.receiveAck(now, p, e)
+	case kindAsk:
+		n.receiveAsk(now, p, &e.ask)
+	case kindAnswer:
+		n.receiveAnswer(now, p, e)
+	case kindClaim:
+		p.claimed, p.epoch, p.digest = true, e.epoch, e.digest
+	case kindConfirm:
+		p.confirmed = p.confirmed || e.epoch == n.takeover.epoch
+		n.finishTakeover(now)
+		n.asks.examined = 0
 	}
 }

@@ -1,7 +1,6 @@
 package hold
 
 import (
-	"cmp"
 	"container/heap"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -12,116 +11,179 @@ type record struct {
 	id       ID
 	slot     bool
 	parts    []Part
-	revision uint32 // the owner raises it with each change
-	endedBy  uint64 // number of the Ask that ended the hold, or expired; 0 while it is in force
+	revision uint32 // each change raises it
+	endedBy  uint64 // number of the Ask that ended the hold, or expired or unknown; 0 while it is open
 	endsAt   limit.Instant
-	queued   bool // is in Node.unsynced
 
-	// The last Put to the node that has to have the hold.
-	sentTo    int32
-	sentAt    limit.Instant
-	confirmed uint32 // revision that this node has
+	position  int // in Node.all; -1 after its removal
+	heapIndex int // in Node.expiries, while it is open
+
+	// The node that has to have the record, see Node.target.
+	sentTo     int32
+	sentAt     limit.Instant // of the last Put
+	confirmed  uint32        // revision that this node has
+	replicated bool          // two nodes have had this revision
+	queued     bool          // is in a queue of that node
+	moving     bool          // counts in its peer.moving
+
+	// alone means that this node has granted the hold without the owner, which does not have it yet.
+	// Offered means that a Put was sent.
+	alone, offered bool
 
 	// The Ask for this hold. Its answer waits until the backup has the hold.
 	asker  int32 // self for an Ask of this node
 	number uint64
 }
 
-// expired is the endedBy of a hold that has expired.
-const expired = 1
+// The values of record.endedBy that are no number of an Ask.
+const (
+	expired = 1
+	unknown = 4 // a caller has settled the hold before the owner had it, if it ever existed
+)
 
-// count adds a slot to those in use, or subtracts it.
+func (r *record) open() bool { return r.endedBy == 0 }
+
+// table has the records of a node. Open and ended ones each have their own bound, so finished requests never
+// take the place of new ones.
+type table struct {
+	records  map[ID]*record
+	all      []*record // in an order that makes simulations repeatable
+	expiries expiryHeap
+	ended    []*record // the oldest first; some are removed or open again
+
+	slots map[uint64]int // in use, by the first half of their IDs
+	alone map[uint64]int // those of them with record.alone
+}
+
+func newTable() table {
+	return table{records: map[ID]*record{}, slots: map[uint64]int{}, alone: map[uint64]int{}}
+}
+
+// full reports whether the node has no room for another open hold.
+func (n *Node) full() bool { return len(n.expiries) >= n.maxHolds }
+
+// store adds a record, or replaces the content of the one with its ID. It sends the result to the node
+// that needs it. From is a node that has this revision, or self.
+func (n *Node) store(next *record, from int32) *record {
+	r := n.records[next.id]
+	if r == nil {
+		r = &record{id: next.id, position: len(n.all), endedBy: expired}
+		n.records[r.id], n.all = r, append(n.all, r)
+	}
+	n.close(r)
+	r.slot, r.parts, r.revision, r.endedBy, r.endsAt = next.slot, next.parts, next.revision, next.endedBy, next.endsAt
+	r.asker, r.number, r.alone = next.asker, next.number, next.alone
+	r.confirmed, r.replicated = min(r.confirmed, r.revision-1), from != self
+	if r.open() {
+		heap.Push(&n.expiries, r)
+		n.count(r, 1)
+	} else {
+		n.ended = append(n.ended, r)
+	}
+	n.noteChange(r.id)
+	if to, _ := n.target(r.id); from != self && to == from {
+		n.retarget(r, to)
+		r.confirmed = r.revision
+	}
+	n.sync(r, changes)
+	return r
+}
+
+// close undoes what an open record counts for.
+func (n *Node) close(r *record) {
+	if r.open() {
+		heap.Remove(&n.expiries, r.heapIndex)
+		n.count(r, -1)
+	}
+}
+
+// count adds an open slot to those in use, or subtracts it.
 func (n *Node) count(r *record, by int) {
-	if !r.slot || r.endedBy != 0 {
+	if !r.slot {
 		return
 	}
 	if c, ok := clientOf(r.id, r.parts); ok {
 		n.sharesOf(c.Limit).Add(c.Key, c.Variant, by)
 	}
-	if n.slots[r.id.Hi] += by; n.slots[r.id.Hi] == 0 {
-		delete(n.slots, r.id.Hi)
+	addTo(n.slots, r.id.Hi, by)
+	if r.alone {
+		addTo(n.alone, r.id.Hi, by)
+	}
+}
+
+func addTo(counts map[uint64]int, key uint64, by int) {
+	if counts[key] += by; counts[key] == 0 {
+		delete(counts, key)
 	}
 }
 
 func (n *Node) remove(r *record) {
-	n.count(r, -1)
+	n.close(r)
+	n.setMoving(r, false)
+	last := n.all[len(n.all)-1]
+	n.all[r.position], last.position = last, r.position
+	n.all, r.position = n.all[:len(n.all)-1], -1
 	delete(n.records, r.id)
 	n.noteChange(r.id)
 }
 
-// changed schedules the end of a hold, and sends it to the node that needs it.
-func (n *Node) changed(r *record) {
-	heap.Push(&n.endings, ending{r.endsAt, r.id})
-	n.queue(r)
-	n.noteChange(r.id)
-}
-
-func (n *Node) queue(r *record) {
-	if !r.queued {
-		r.queued = true
-		n.unsynced = append(n.unsynced, r.id)
-	}
-}
-
 // end ends a hold with its real cost, and corrects the counters.
 func (n *Node) end(now limit.Instant, r *record, cost limit.Amount, by uint64) {
-	for _, p := range r.parts {
-		if r.slot {
-			continue
-		}
+	for i := 0; !r.slot && i < len(r.parts); i++ {
+		p := r.parts[i]
 		n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost})
 	}
-	n.count(r, -1)
-	r.parts, r.endedBy, r.endsAt = nil, by, now.Add(endedTime)
-	r.revision++
-	n.changed(r)
+	n.store(&record{id: r.id, slot: r.slot, revision: r.revision + 1, endedBy: by, endsAt: now.Add(endedTime)}, self)
+	n.forgetEnded(now)
 }
 
-// expire ends the holds of this node whose time is over, and forgets those that ended long ago.
+// expire ends the holds of this node whose time is over.
 func (n *Node) expire(now limit.Instant) {
-	var later []*record
-	for len(n.endings) > 0 && n.endings[0].at <= now {
-		e := heap.Pop(&n.endings).(ending)
-		r := n.records[e.id]
-		switch {
-		case r == nil || r.endsAt > e.at: // it was renewed
-		case r.endedBy != 0:
-			n.remove(r)
-		case n.decides(now, r.id):
+	for len(n.expiries) > 0 && n.expiries[0].endsAt <= now {
+		switch r := n.expiries[0]; {
+		case n.decides(now, r.id), r.alone && !r.offered:
 			n.end(now, r, 0, expired)
 		default: // the owner ends it
-			later = append(later, r)
+			r.endsAt = now.Add(expiryRetry)
+			heap.Fix(&n.expiries, 0)
 		}
 	}
-	for _, r := range later {
-		r.endsAt = now.Add(idle)
-		heap.Push(&n.endings, ending{r.endsAt, r.id})
+}
+
+// forgetEnded removes the records that ended long ago, and the oldest ones above the bound.
+func (n *Node) forgetEnded(now limit.Instant) {
+	for ; len(n.ended) > 0; n.ended = n.ended[1:] {
+		switch r := n.ended[0]; {
+		case r.position < 0 || r.open():
+		case r.endsAt > now && len(n.ended) <= n.maxHolds:
+			return
+		default:
+			n.remove(r)
+		}
 	}
 }
 
-// ending is the time at which a hold ends or is forgotten.
-type ending struct {
-	at limit.Instant
-	id ID
-}
+// expiryHeap has the open records, ordered by their ends.
+type expiryHeap []*record
 
-// endings is a heap of the next endings.
-type endings []ending
+func (h expiryHeap) Len() int           { return len(h) }
+func (h expiryHeap) Less(i, j int) bool { return h[i].endsAt < h[j].endsAt }
 
-func (e endings) Len() int { return len(e) }
-func (e endings) Less(i, j int) bool {
-	return cmp.Or(cmp.Compare(e[i].at, e[j].at), compare(e[i].id, e[j].id)) < 0
+func (h expiryHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].heapIndex, h[j].heapIndex = i, j
 }
-func (e endings) Swap(i, j int) { e[i], e[j] = e[j], e[i] }
 
 // Push implements heap.Interface.
-func (e *endings) Push(x any) { *e = append(*e, x.(ending)) }
-
-// Pop implements heap.Interface.
-func (e *endings) Pop() any {
-	last := (*e)[len(*e)-1]
-	*e = (*e)[:len(*e)-1]
-	return last
+func (h *expiryHeap) Push(x any) {
+	r := x.(*record)
+	r.heapIndex, *h = len(*h), append(*h, r)
 }
 
-func compare(a, b ID) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
+// Pop implements heap.Interface.
+func (h *expiryHeap) Pop() any {
+	end := len(*h) - 1
+	last := (*h)[end]
+	(*h)[end], *h = nil, (*h)[:end]
+	return last
+}

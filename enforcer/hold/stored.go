@@ -18,7 +18,7 @@ func (n *Node) noteChange(id ID) {
 // nil if the hold has ended, or if this node no longer has it.
 func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 	for id := range n.changes {
-		if r := n.records[id]; r != nil && r.endedBy == 0 {
+		if r := n.records[id]; r != nil && r.open() {
 			f(id, appendPut(nil, now, r))
 		} else {
 			f(id, nil)
@@ -32,15 +32,12 @@ func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 func (n *Node) Restore(now limit.Instant, value []byte, age limit.Span) error {
 	r := reader{wire.NewReader(value)}
 	e := r.entry()
-	if r.Failed() || r.Len() > 0 || e.kind != kindPut {
+	if r.Failed() || r.Len() > 0 || e.kind != kindPut || e.endedBy != 0 {
 		return fmt.Errorf("%w: a stored hold of %d bytes", ErrMalformed, len(value))
 	}
-	if n.records[e.id] != nil || len(n.records) >= n.maxHolds {
+	if n.records[e.id] != nil || n.full() {
 		return nil
 	}
-	hold := &record{id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endsAt: now.Add(max(0, e.left-age))}
-	n.records[e.id] = hold
-	n.count(hold, 1)
-	n.changed(hold)
+	n.store(&record{id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endsAt: now.Add(max(0, e.left-age))}, self)
 	return nil
 }

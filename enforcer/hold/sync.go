@@ -4,137 +4,198 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-// owner returns the owner of a hold, or a negative number without an owner.
-func (n *Node) owner(id ID) int32 {
-	owner, _ := n.table.At(id.partition())
-	return owner
+// This file copies records to the nodes that have to keep them: the owner and the backup.
+
+// priority is the order in which the records for one peer are sent.
+type priority uint8
+
+const (
+	changes   priority = iota // callers may be waiting for these
+	handOvers                 // open holds, after a change of the pool
+	history                   // ended holds, after a change of the pool
+
+	priorities = history + 1
+)
+
+// priority returns the priority of a record that has not just changed.
+func (r *record) priority() priority {
+	if !r.open() && r.replicated {
+		return history
+	}
+	return handOvers
 }
 
+// outbound has the records on their way to one peer.
+type outbound struct {
+	queues   [priorities][]*record
+	inFlight []put // at most putWindow, the oldest first
+
+	// moving is the number of records that the peer needs as their new owner, and has not confirmed.
+	moving int
+}
+
+// put is a Put that may not be acknowledged yet.
+type put struct {
+	*record
+	revision uint32
+	at       limit.Instant
+}
+
+// keepers returns the owner and the backup of a hold. A number is negative if there is no such node.
+func (n *Node) keepers(id ID) (owner, backup int32) { return n.owners.At(id.partition()) }
+
 // target returns the node that has to get the hold from this one: the backup from the owner, and
-// the owner from all others. Stays says whether this node keeps the hold.
-func (n *Node) target(id ID) (to int32, stays bool) {
-	owner, backup := n.table.At(id.partition())
+// the owner from all others. Keeps says whether this node keeps the hold.
+func (n *Node) target(id ID) (to int32, keeps bool) {
+	owner, backup := n.keepers(id)
 	if owner == self {
 		return backup, true
 	}
 	return owner, backup == self
 }
 
-// sync sends holds to the nodes that do not have their latest revision. It deletes a hold that this
-// node need not keep.
-func (n *Node) sync(now limit.Instant, out Outbox) {
-	if n.minority {
-		return
-	}
-	n.unsynced = slices.DeleteFunc(n.unsynced, func(id ID) bool {
-		r := n.records[id]
-		if r == nil {
-			return true
-		}
-		to, stays := n.target(id)
-		p := n.peers[to]
-		if r.sentTo != to {
-			r.sentTo, r.sentAt, r.confirmed = to, -limit.Never, 0
-		}
-		if p != nil && r.confirmed < r.revision {
-			if now.Sub(r.sentAt) >= resendAfter {
-				r.sentAt = now
-				p.Add(n.header, appendPut(nil, now, r))
-			}
-			return false
-		}
-		r.queued = false
-		if p != nil && !stays {
-			n.remove(r)
-		}
-		return true
-	})
-}
-
-// Left reports whether a node that leaves the pool has passed on all its holds. It is also true if no
-// node can take them.
-func (n *Node) Left() bool { return len(n.unsynced) == 0 || n.minority }
-
-// Receive handles a frame from an address. Flush sends the answers.
-func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) error {
-	p := n.byAddr[from]
-	if p == nil {
-		return ErrStranger
-	}
-	f, err := decode(data)
-	switch {
-	case err != nil:
-		return err
-	case f.life != p.Incarnation || f.seedTag != n.seedTag:
-		return ErrStranger
-	}
-	for i := range f.entries {
-		n.receive(now, p, &f.entries[i], out)
-	}
-	return nil
-}
-
-func (n *Node) receive(now limit.Instant, p *peer, e *entry, out Outbox) {
-	switch e.kind {
-	case kindPut:
-		if revision := n.receivePut(now, p, e); revision > 0 {
-			p.Add(n.header, appendAck(nil, e.id, revision))
-		}
-	case kindAck:
-		if r := n.records[e.id]; r != nil && r.sentTo == p.Number {
-			r.confirmed = max(r.confirmed, e.revision)
-			n.queue(r) // sync may delete it now
-			n.answerAsker(now, r, out)
-		}
-	case kindAsk:
-		if !n.owns(e.ask.Hold) {
-			return // the sender asks again, and its view will have changed by then
-		}
-		n.lastAsk = now
-		if result := n.apply(now, e.ask, p.Number); result != Waiting {
-			p.Add(n.header, appendAnswer(nil, e.ask.Number, result, n.unavailable(e.ask.Hold, e.ask.Parts)))
-		}
-	case kindAnswer:
-		if a := n.asks.byNumber[e.ask.Number]; a != nil && a.result == Waiting {
-			a.inUse = e.inUse
-			a.finish(now, e.result)
-		}
+// retarget forgets what another node has confirmed.
+func (n *Node) retarget(r *record, to int32) {
+	if r.sentTo != to {
+		n.setMoving(r, false)
+		r.sentTo, r.confirmed = to, 0
 	}
 }
 
-// answerAsker answers the Ask for a hold that the backup has confirmed.
-func (n *Node) answerAsker(now limit.Instant, r *record, out Outbox) {
-	if r.number == 0 || r.endedBy != 0 || !n.owns(r.id) || n.granted(r) != Done {
-		return
-	}
-	if a := n.asks.byNumber[r.number]; r.asker == self && a != nil {
-		a.finish(now, Done)
-	} else if p := n.peers[r.asker]; p != nil {
-		p.Add(n.header, appendAnswer(nil, r.number, Done, n.unavailable(r.id, r.parts)))
-	}
-	r.number = 0
-}
-
-// receivePut stores a newer revision of a hold, and returns the one that this node has. It returns 0
-// if the node has too many holds.
-func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) (revision uint32) {
-	r := n.records[e.id]
-	if r == nil {
-		if len(n.records) >= n.maxHolds {
-			return 0
-		}
-		r = &record{id: e.id, slot: e.slot, endedBy: expired}
-		n.records[e.id] = r
-	}
-	if e.revision > r.revision {
+// sync queues a record for the node that does not have its latest revision. If there is none, it deletes a
+// record that this node need not keep. In a minority, records wait.
+func (n *Node) sync(r *record, prio priority) {
+	to, keeps := n.target(r.id)
+	n.retarget(r, to)
+	p, owns := n.peers[to], n.owns(r.id)
+	arrived := p != nil && r.confirmed >= r.revision
+	if r.alone && (owns || arrived) {
 		n.count(r, -1)
-		r.revision, r.endedBy, r.parts = e.revision, e.endedBy, e.parts
+		r.alone = false
 		n.count(r, 1)
-		r.endsAt = now.Add(e.left)
-		r.sentTo, r.confirmed = from.Number, e.revision
-		n.changed(r)
 	}
-	return r.revision
+	switch {
+	case n.minority || p == nil:
+	case arrived && !keeps:
+		n.remove(r)
+	case arrived:
+		n.setMoving(r, false)
+	default:
+		n.setMoving(r, r.moving || !owns && prio != history)
+		if !r.queued {
+			r.queued, p.queues[prio] = true, append(p.queues[prio], r)
+		}
+	}
+}
+
+func (n *Node) setMoving(r *record, moving bool) {
+	switch p := n.peers[r.sentTo]; {
+	case r.moving == moving:
+	case moving:
+		p.moving++
+	default:
+		p.moving--
+	}
+	r.moving = moving
+}
+
+// resync queues the records after a change of the view. An acknowledgement is valid only while the keepers stay
+// the same. Otherwise two nodes that leave together could each delete a record because the other had it.
+func (n *Node) resync(old *ring.Table, all bool) {
+	for _, p := range n.sorted {
+		p.outbound = outbound{}
+	}
+	for _, r := range n.all {
+		r.queued, r.moving = false, false
+	}
+	for _, r := range slices.Backward(n.all) { // sync may remove a record
+		owner, backup := old.At(r.id.partition())
+		if newOwner, newBackup := n.keepers(r.id); all || owner != newOwner || backup != newBackup {
+			r.confirmed = 0
+		}
+		n.sync(r, r.priority())
+	}
+}
+
+// sendPuts repeats lost Puts, and fills the window of a peer.
+func (n *Node) sendPuts(now limit.Instant, p *peer) {
+	timeout := p.backoff.Timeout(now, resendAfter)
+	for ; len(p.inFlight) > 0; p.inFlight = p.inFlight[1:] {
+		f := p.inFlight[0]
+		if f.position < 0 || f.confirmed >= f.revision {
+			continue
+		}
+		if now.Sub(f.at) < timeout {
+			break
+		}
+		if f.record.revision == f.revision { // otherwise a later one is on its way
+			n.sync(f.record, f.priority())
+		}
+	}
+	for prio := range p.queues {
+		queue := &p.queues[prio]
+		for ; len(*queue) > 0 && len(p.inFlight) < putWindow; *queue = (*queue)[1:] {
+			r := (*queue)[0]
+			if r.queued = false; r.position >= 0 && r.confirmed < r.revision {
+				r.offered, r.sentAt, p.inFlight = true, now, append(p.inFlight, put{r, r.revision, now})
+				p.backoff.Sent(now)
+				n.send(p, appendPut(n.message[:0], now, r))
+			}
+		}
+	}
+}
+
+// drained reports whether a peer has all records that it needs from this node.
+func (o *outbound) drained() bool {
+	return len(o.inFlight)+len(o.queues[changes])+len(o.queues[handOvers])+len(o.queues[history]) == 0
+}
+
+// receivePut stores a newer revision of a hold. Only a keeper acknowledges it: another node would delete it
+// again. Such a node still passes the hold on, because the sender may be about to stop.
+func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
+	r := n.records[e.id]
+	next := &record{id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endedBy: e.endedBy, endsAt: now.Add(e.left)}
+	if next.open() && (r == nil || !r.open()) && n.full() {
+		return
+	}
+	if r == nil || next.replaces(r) {
+		r = n.store(next, from.Number)
+		n.forgetEnded(now)
+	}
+	if n.owns(e.id) && n.takeover.awaits(e.id) {
+		n.takeover.handedOverAt = now
+	}
+	if _, keeps := n.target(e.id); keeps && !n.minority {
+		n.send(from, appendAck(n.message[:0], e.id, e.revision))
+	}
+}
+
+// replaces reports whether a record is newer than another one of the same hold. Two nodes may have changed
+// it while they were apart. Then an end counts.
+func (r *record) replaces(old *record) bool {
+	switch {
+	case old.endedBy == unknown && !r.slot:
+		return true // only slots are ended in advance: the cost of a reservation is missing
+	case r.endedBy == unknown && !old.slot:
+		return false
+	case r.revision == old.revision:
+		return old.open() && !r.open()
+	}
+	return r.revision > old.revision
+}
+
+func (n *Node) receiveAck(now limit.Instant, from *peer, e *entry) {
+	r := n.records[e.id]
+	if r == nil || r.sentTo != from.Number || r.confirmed >= e.revision {
+		return
+	}
+	from.backoff.Answered(now, r.sentAt)
+	if r.confirmed = min(e.revision, r.revision); r.confirmed == r.revision {
+		r.replicated = true
+		n.answerAsker(now, r)
+		n.sync(r, changes)
+	}
 }

@@ -7,13 +7,34 @@ const (
 	// a hold is on one node only for longer. Smaller: more frames.
 	interval = 5 * limit.Millisecond
 
-	// idle is the time between two calls of Tick while nothing is to send. Larger: holds end later.
+	// idle is the time between two calls of Tick while there is nothing to send. Larger: holds end later.
 	// Smaller: an idle node uses more CPU.
 	idle = 100 * limit.Millisecond
 
-	// resendAfter is the age at which a Put or Ask without an answer counts as lost. Larger: a lost
-	// frame delays callers for longer. Smaller than a round trip: everything is sent twice.
+	// resendAfter is the age at which a Put or Ask without an answer counts as lost. It grows while the
+	// peer is slow or silent, see pool.Backoff. Larger: a lost frame delays callers for longer. Smaller than
+	// a round trip: everything is sent twice.
 	resendAfter = 20 * limit.Millisecond
+
+	// putWindow and askWindow bound the messages to one peer that wait for an answer: about 25 frames each.
+	// Larger: a slow peer is flooded. Smaller: hand-overs take longer, and callers wait at lower rates.
+	putWindow, askWindow = 512, 512
+
+	// maxAsks bounds the Asks of a node. Further ones get NoAnswer. Larger: more memory and CPU while an owner
+	// is away. Smaller: more slots are not returned then, and stay in use until their timeout.
+	maxAsks = 1 << 15
+
+	// silentAfter is how long an owner may leave messages unanswered before it counts as unreachable, as in
+	// package lease.
+	silentAfter = limit.Second / 2
+
+	// settleAskTime replaces askTime for a settlement without a caller who could repeat it. Larger: more
+	// memory. Smaller: after a shorter outage, slots stay in use until their timeout.
+	settleAskTime = limit.Minute
+
+	// expiryRetry is the time after which a node looks again at an expired hold that it does not own. Larger:
+	// it ends later if this node becomes the owner. Smaller: more CPU while the owner is away.
+	expiryRetry = 250 * limit.Millisecond
 
 	// askTime is how long a node asks the owner. Larger: callers of an unreachable owner need more
 	// memory. Smaller than the time in which a pool replaces a crashed owner: they get an error.
@@ -27,8 +48,8 @@ const (
 	// wakes up more often. Smaller: callers that come less often wait up to 1 ms longer.
 	promptTime = limit.Second
 
-	// settleTime is how long a new owner waits before it grants slots, and ends holds that have
-	// expired. Larger: callers are denied for longer after a change of the pool. Smaller than the
+	// settleTime is how long a new owner waits for peers that cannot confirm it, because they are of an
+	// earlier release. Larger: callers are denied for longer after a change of the pool. Smaller than the
 	// difference between the views of two nodes: both may act as owners.
 	settleTime = limit.Second / 2
 

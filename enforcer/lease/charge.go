@@ -49,6 +49,10 @@ type Charge struct {
 	Outcome Outcome        // result of Take or Look
 	Reading decide.Reading // state of the counter after it
 
+	// Unavailable means that Take has denied without knowing the count: the owner did not answer, or a
+	// store is full.
+	Unavailable bool
+
 	chargedTo  chargedTo
 	generation uint32 // of the lease, if chargedTo is toLease
 }
@@ -77,9 +81,9 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	// Load the view under the lock. A change stores the new view before it locks the ledgers to
 	// hand them over, so a ledger that was sent is never charged.
 	v := n.view.Load()
-	c.chargedTo = notCharged
+	c.chargedTo, c.Unavailable = notCharged, false
 	p := ring.Partition(c.ID.Key)
-	if v.owned.has(p) {
+	if v.owned.has(p) && !n.watchdog.Paused(now) {
 		n.takeFromLedger(now, sh, c)
 		return
 	}
@@ -123,6 +127,7 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 		c.chargedTo, c.generation = toLease, h.generation
 	case c.Outcome == Denied && h.ownerFull:
 		d.Full++
+		c.Unavailable = true
 	case c.Outcome == Denied:
 		d.Leased++
 	case w == Waiter(GivesUp{}):
@@ -132,7 +137,7 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 		h.wait(w, c.Cost)
 	default:
 		d.Late++
-		c.Outcome = Denied
+		c.Outcome, c.Unavailable = Denied, true
 	}
 	c.Reading = h.reading(now, c.Outcome == Denied, c.Cost)
 	return true
@@ -142,11 +147,11 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 func (c *Charge) takeStandalone(now limit.Instant, sh *shard, h *holder, poolSize limit.Amount) {
 	h.usedAt = now
 	if c.OnUnreachable == Deny {
-		c.Outcome, c.Reading = Denied, decide.Reading{RetryAfter: silentAfter}
+		c.Outcome, c.Reading, c.Unavailable = Denied, decide.Reading{RetryAfter: silentAfter}, true
 		return
 	}
 	if h.standalone == nil {
-		h.standalone = newStandalone(now, c.Params, poolSize, sh.lastLeft(now, h))
+		h.standalone = newStandalone(now, c.Params, poolSize, sh.firstShare(now, h, poolSize))
 		h.generation = 0 // register again afterwards: the owner may forget the lease in the meantime
 	}
 	s := h.standalone
@@ -158,21 +163,23 @@ func (c *Charge) takeStandalone(now limit.Instant, sh *shard, h *holder, poolSiz
 	}
 	c.Reading = s.params.DescribeNext(s.state, now)
 	if c.Outcome == Denied {
-		c.Reading.RetryAfter = s.params.RetryAfter(s.state, now, c.Cost)
+		c.Reading.RetryAfter, c.Unavailable = min(s.params.RetryAfter(s.state, now, c.Cost), maxDenial), true
 	}
 }
 
 // lastLeft returns how many tokens the owner had left when this node last knew. That is the
 // whole burst if it never knew, or if the window has ended since.
-func (sh *shard) lastLeft(now limit.Instant, h *holder) limit.Amount {
+func (sh *shard) lastLeft(now limit.Instant, h *holder) (left limit.Amount, known bool) {
+	left = h.params.Burst()
 	l := sh.ledgers.find(h.id.Key)
-	if l != nil && !l.isCopy { // this node was the owner
-		return max(0, l.left(now))
+	if l != nil { // this node was the owner, or is the backup
+		l.rescale(now, h.params)
+		left, known = max(0, l.left(now)), true
 	}
-	if h.answeredAt == 0 || h.params.WindowEnd(h.answeredAt) <= now {
-		return h.params.Burst()
+	if (l == nil || l.isCopy) && h.answeredAt != 0 && h.params.WindowEnd(h.answeredAt) > now {
+		left, known = min(left, h.left), true
 	}
-	return h.left
+	return left, known
 }
 
 // takeFromLedger decides about a counter that this node owns.
@@ -235,7 +242,7 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 // denyFull denies a request because the store has no space to count it.
 func (c *Charge) denyFull(sh *shard) {
 	sh.decided.Full++
-	c.Outcome, c.Reading = Denied, decide.Reading{RetryAfter: Patience}
+	c.Outcome, c.Reading, c.Unavailable = Denied, decide.Reading{RetryAfter: Patience}, true
 }
 
 // Undo refunds an admitted charge, because another limit of the same request has denied it.

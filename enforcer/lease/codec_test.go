@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -205,8 +206,8 @@ func FuzzReceive(f *testing.F) {
 		}
 		now := limit.Instant(limit.Hour)
 		n.SetPool(now, Pool{Owns: true, Tag: 0x21222324, Peers: []Peer{{Name: "b", Number: 1, Address: "b", Life: 0x0102030405060708, Owns: true, Reachable: true}}})
-		n.Tick(now.Add(2*takeoverTimeout), void{})
-		now = now.Add(2 * takeoverTimeout)
+		n.Tick(now.Add(2*pool.TakeoverTimeout), void{})
+		now = now.Add(2 * pool.TakeoverTimeout)
 		_ = n.Receive(now, "b", data, void{}) // it may be malformed
 		n.Flush(now, void{})
 		admitted := limit.Amount(0)

@@ -33,6 +33,7 @@
 //
 // Exceptions, in which more may be admitted:
 //   - The owner crashes: the backup does not know the grants of the last few milliseconds.
+//   - The owner is cut off: it grants for up to 350 ms more, until package gossip notices it.
 //   - A node cannot reach the owner: it decides standalone, as OnUnreachable says. The owner
 //     charges these tokens later, but at most those that are left.
 //   - A client gets a refund: tokens return when the owner receives the report. A window that
@@ -50,7 +51,7 @@
 //
 // Counts in Ask and Grant are cumulative, so a repeated or late message changes nothing. A lost
 // Ask or Claim is repeated. Frames with a Copy or Handover are acknowledged, and sent again if
-// lost.
+// lost. All of them have a window and back off.
 //
 // # Changes of the owner
 //
@@ -65,7 +66,8 @@
 //
 //	from            to       when
 //	foreign         awaited  a new view of the pool makes this node the owner
-//	awaited         owned    every reachable node has confirmed, or takeoverTimeout is over
+//	awaited         owned    every reachable node has confirmed, or a second passes without a Handover
+//	owned           awaited  this node was paused, so another one may have taken over
 //	awaited, owned  leaving  a new view names another owner
 //	foreign         leaving  the old owner is gone, this node was its backup, and a third node is
 //	                         the new owner; or a Handover arrived that belongs to another node

@@ -178,15 +178,15 @@ func TestStandaloneUsageIsCharged(t *testing.T) {
 			p.split(5)
 			p.world.Run(detection)
 			use(3000)
-			if got := p.between(start, p.world.Now(), anyAdmission); got < 850 || got > 1000 {
-				t.Errorf("%d tokens were admitted by both halves, want nearly 1000", got)
+			if got := p.between(start, p.world.Now(), anyAdmission); got-before != 10 {
+				t.Errorf("%d tokens were admitted by both halves, want 10: 1 %% of a long quota", got-before)
 			}
 			p.lag = 50 * ms
 			p.heal()
 			p.world.Run(3 * sec)
 			use(3000)
-			if got := p.between(start, p.world.Now(), anyAdmission); got > 1000 {
-				t.Errorf("%d tokens were admitted, want at most 1000", got)
+			if got := p.between(start, p.world.Now(), anyAdmission); got < 850 || got > 1000 {
+				t.Errorf("%d tokens were admitted, want nearly 1000", got)
 			}
 		})
 	}

@@ -16,13 +16,16 @@ type delivery struct {
 }
 
 // acknowledge notes that a frame has arrived.
-func (p *peer) acknowledge(seq uint32) {
-	p.unacked = slices.DeleteFunc(p.unacked, func(d delivery) bool { return d.seq == seq })
+func (p *peer) acknowledge(now limit.Instant, seq uint32) {
+	if i := slices.IndexFunc(p.unacked, func(d delivery) bool { return d.seq == seq }); i >= 0 {
+		p.backoff.Answered(now, p.unacked[i].sentAt)
+		p.unacked = slices.Delete(p.unacked, i, i+1)
+	}
 }
 
 // resendLost queues the ledgers of lost frames again, with their latest content.
 func (n *Node) resendLost(now limit.Instant, p *peer) {
-	for len(p.unacked) > 0 && now.Sub(p.unacked[0].sentAt) > ackTimeout {
+	for timeout := p.backoff.Timeout(now, ackTimeout); len(p.unacked) > 0 && now.Sub(p.unacked[0].sentAt) > timeout; {
 		for _, k := range p.unacked[0].ledgers {
 			sh := n.shardOf(k)
 			sh.mu.Lock()
@@ -49,22 +52,22 @@ func (n *Node) sendLedgers(now limit.Instant, v *view, out Outbox) {
 			continue
 		}
 		sh.mu.Lock()
-		sh.copies = slices.DeleteFunc(sh.copies, func(k limit.Key) bool {
+		sh.copies = drain(sh.copies, func(k limit.Key) progress {
 			l := sh.ledgers.find(k)
 			if l == nil {
-				return true
+				return sent
 			}
-			l.queued = !n.sendLedger(now, v, l, out)
-			return !l.queued
+			result := n.sendLedger(now, v, l, out)
+			l.queued = result != sent
+			return result
 		})
 		sh.busy.Store(len(sh.copies)+len(sh.asks) > 0)
 		sh.mu.Unlock()
 	}
 }
 
-// sendLedger sends one ledger, unless no node needs it. It returns false if the ledger must
-// wait.
-func (n *Node) sendLedger(now limit.Instant, v *view, l *ledger, out Outbox) bool {
+// sendLedger sends one ledger, unless no node needs it.
+func (n *Node) sendLedger(now limit.Instant, v *view, l *ledger, out Outbox) progress {
 	partition := ring.Partition(l.id.Key)
 	owner, backup := v.table.At(partition)
 	state := n.ownership(v, partition)
@@ -75,16 +78,19 @@ func (n *Node) sendLedger(now limit.Instant, v *view, l *ledger, out Outbox) boo
 	switch {
 	case to == nil, message == kindCopy && state != owned:
 		l.changed = false
-		return true
-	case message == kindHandover && now.Sub(l.sentAt) < ackTimeout, len(to.unacked) >= maxUnacked:
-		return false
+		return sent
+	case len(to.unacked) >= maxUnacked:
+		return blocked
+	case message == kindHandover && now.Sub(l.sentAt) < ackTimeout:
+		return notDue
 	}
+	to.backoff.Sent(now)
 	n.frameFor(to, out).ledger(message, l.id, l.summary(now))
 	to.pending.sentAt = now
 	to.pending.ledgers = append(to.pending.ledgers, l.id.Key)
 	to.pending.handover = to.pending.handover || message == kindHandover
 	l.changed, l.sentAt = false, now
-	return true
+	return sent
 }
 
 // rescan is the progress of the search for ledgers whose owner or backup has changed.
@@ -143,6 +149,9 @@ func (n *Node) incompleteHandovers(v *view) map[int32]bool {
 			incomplete[p.Number] = true
 		}
 	}
+	if !slices.ContainsFunc(n.handovers, func(p uint16) bool { owner, _ := v.table.At(p); return !incomplete[owner] }) {
+		return incomplete // the queues may be long, and would add nothing
+	}
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
@@ -175,6 +184,9 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	l.copySource, l.copySeq, l.usedAt = from.Number, seq, now
 	_, backup := v.table.At(partition)
 	l.earlyCopy = e.kind == kindCopy && backup != self
+	if e.kind == kindHandover && state == awaited {
+		n.takeover.handedOverAt = now
+	}
 	switch {
 	case state == owned: // late, or repeated
 		l.chargeMissing(now, e.summary)

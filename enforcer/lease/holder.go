@@ -98,7 +98,7 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 		return Admitted
 	case h.held() >= max(1, cost):
 		h.settled += uint64(cost)
-		if cost == 0 && h.params.ChargesAlways() { // the owner granted the token only for this answer
+		if cost == 0 && (h.params.ChargesAlways() || h.demand.rate(now) == 0) { // the owner granted the token only for this answer
 			h.returned++
 			h.mustAsk = true
 		}

@@ -69,6 +69,7 @@ type Node struct {
 
 	anyStandalone atomic.Bool // some holder decides standalone
 	view          atomic.Pointer[view]
+	watchdog      pool.Watchdog
 
 	// The rest belongs to the driver.
 	byAddr  map[string]*peer
@@ -148,6 +149,7 @@ func (n *Node) forgetCounters() {
 // again. Earlier calls do no harm.
 func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 	n.tickSoon.Store(false)
+	n.watchPauses(now)
 	n.finishTakeover(now)
 	n.answerKeptAsks(now, out)
 	next = n.nextRound.Sub(now)
@@ -168,6 +170,7 @@ func (n *Node) round(now limit.Instant, v *view, out Outbox) (next limit.Span) {
 	n.findSilentOwners(now, v)
 	for _, p := range v.sorted {
 		n.resendLost(now, p)
+		p.asks.expire(now)
 	}
 	n.rescanLedgers()
 	n.sendAsks(now, v, out)
@@ -229,10 +232,11 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 		n.stats.Strange++
 		return fmt.Errorf("%w: %s", ErrStranger, from)
 	}
+	n.watchPauses(now)
 	p.waitingSince = 0
 	p.silent.Store(false)
 	for _, seq := range f.acks {
-		p.acknowledge(seq)
+		p.acknowledge(now, seq)
 	}
 	if n.receiveEntries(now, p, f, out) && len(p.acks) < maxAcks {
 		p.acks = append(p.acks, f.seq)
@@ -250,18 +254,22 @@ func (n *Node) receiveEntries(now limit.Instant, p *peer, f *frame, out Outbox) 
 		case kindAsk:
 			n.receiveAsk(now, v, p, e, out)
 		case kindGrant:
+			p.asks.answered(now, timeOf(e.grant.Stamp, now))
 			n.receiveGrant(now, e)
 		case kindCopy, kindHandover:
 			acknowledge = true
 			n.receiveLedger(now, v, p, f.seq, e)
 		case kindConfirm:
-			n.takeover.receiveConfirm(p, e)
+			n.takeover.receiveConfirm(now, p, e)
 		case kindClaim:
 			n.receiveClaim(now, v, p, e, out)
 		}
 	}
 	n.finishTakeover(now)
 	n.answerKeptAsks(now, out)
+	if p.progressed {
+		n.sendClaims(now, n.view.Load(), out)
+	}
 	return acknowledge
 }
 

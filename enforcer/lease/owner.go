@@ -1,8 +1,6 @@
 package lease
 
 import (
-	"slices"
-
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
@@ -42,7 +40,7 @@ func (n *Node) sendUrgentAsks(now limit.Instant, v *view, sh *shard, out Outbox)
 	for _, k := range sh.urgent {
 		if h := sh.holders.find(k); h != nil {
 			h.urgent = false
-			n.sendAsk(now, v, h, out)
+			n.sendAsk(now, v, h, out) // a later round repeats it, also if the window is full
 		}
 	}
 	sh.urgent = sh.urgent[:0]
@@ -56,32 +54,41 @@ func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 			continue
 		}
 		sh.mu.Lock()
-		sh.asks = slices.DeleteFunc(sh.asks, func(k limit.Key) bool {
+		sh.asks = drain(sh.asks, func(k limit.Key) progress {
 			h := sh.holders.find(k)
 			if h == nil {
-				return true
+				return sent
 			}
-			n.sendAsk(now, v, h, out)
-			h.queued = h.mustAsk || h.attempts > 0 || h.reportDue(v.poolSize)
-			return !h.queued
+			if !n.sendAsk(now, v, h, out) {
+				return blocked
+			}
+			if h.queued = h.mustAsk || h.attempts > 0 || h.reportDue(v.poolSize); h.queued {
+				return notDue
+			}
+			return sent
 		})
 		sh.busy.Store(len(sh.asks)+len(sh.copies) > 0)
 		sh.mu.Unlock()
 	}
 }
 
-// sendAsk sends an Ask for one counter, if it is time for one.
-func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) {
+// sendAsk sends an Ask for one counter, if it is time for one. It returns false if the window to
+// the owner is full.
+func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) (hadRoom bool) {
 	owner, _ := v.table.At(ring.Partition(h.id.Key))
 	p := v.peers[owner]
 	if p == nil || v.minority {
 		h.mustAsk, h.attempts, h.reported = false, 0, h.settled // the sweep retries this later
-		return
+		return true
 	}
 	h.registerWith(now, owner, &n.generations)
-	if !h.shouldAsk(now, v.poolSize) || p.silent.Load() && now < p.nextProbe {
-		return
+	switch {
+	case !h.shouldAsk(now, v.poolSize), h.attempts > 0 && p.asks.isQueued(h.askedAt):
+		return true
+	case p.asks.inFlight >= askWindow, p.silent.Load() && now < p.nextProbe:
+		return false
 	}
+	p.asks.add(now)
 	p.nextProbe = now.Add(maxAskInterval)
 	if p.waitingSince == 0 {
 		p.waitingSince = now
@@ -94,6 +101,7 @@ func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) {
 		n.lastWait = now
 	}
 	n.frameFor(p, out).ask(h.id, &a)
+	return true
 }
 
 // findSilentOwners marks owners that have not answered for silentAfter.

@@ -6,9 +6,7 @@ import (
 )
 
 // standalone is a node's own bucket for one counter while it cannot reach the owner. The bucket
-// gets 1/N of the rate in a pool of N nodes. It starts with 1/N of the tokens that the owner
-// had when this node last knew. Refill at the owner since then is not included: nodes that
-// reach the owner may have used it.
+// gets 1/N of the rate in a pool of N nodes. It starts with firstShare.
 type standalone struct {
 	params     decide.Params
 	state      decide.State
@@ -16,12 +14,25 @@ type standalone struct {
 	reported   limit.Amount // in an Ask that the owner has not answered
 }
 
-// newStandalone returns the bucket for a node in a pool of poolSize nodes. Left is the last
-// known number of tokens at the owner.
-func newStandalone(now limit.Instant, p *decide.Params, poolSize, left limit.Amount) *standalone {
+// newStandalone returns the bucket for a node in a pool of poolSize nodes, with some tokens in it.
+func newStandalone(now limit.Instant, p *decide.Params, poolSize, tokens limit.Amount) *standalone {
 	s := &standalone{params: localShare(p, poolSize)}
-	s.state = s.params.Debit(decide.State{}, now, s.params.Burst()-min(s.params.Burst(), left/poolSize))
+	s.state = s.params.Debit(decide.State{}, now, s.params.Burst()-min(s.params.Burst(), tokens))
 	return s
+}
+
+// firstShare returns the tokens with which a standalone bucket starts: 1/N of those that the owner had when
+// this node last knew. Refill at the owner since then is not included: nodes that reach the owner may have
+// used it. They may use the rest too, and this node may know nothing. So of a long quota it gets only a small
+// part, or one token if it knows that enough were left.
+func (sh *shard) firstShare(now limit.Instant, h *holder, poolSize limit.Amount) limit.Amount {
+	left, known := sh.lastLeft(now, h)
+	burst := h.params.Burst()
+	share := max(burst/maxSharePart, limit.Amount(min(tokens(refillRate(h.params), maxShareTime)+.5, float64(burst)))) / poolSize
+	if known {
+		share = max(share, 1)
+	}
+	return min(left/poolSize, share)
 }
 
 // charge charges tokens. A negative cost refunds them.

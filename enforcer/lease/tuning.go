@@ -122,21 +122,25 @@ const (
 	plentyFraction = 2
 )
 
+// Deciding without the owner. All nodes together start with at most the refill of maxShareTime, or with
+// 1/maxSharePart of the burst if that is more. Larger shares: each outage gives a client that much of a long
+// quota again. Smaller ones: more requests are refused while an owner is replaced.
+const maxShareTime, maxSharePart = limit.Minute, 100
+
 // Changes of the owner.
 const (
-	// takeoverTimeout is how long a new owner waits for the confirmations of the other nodes.
-	// Larger: new clients wait longer when one node does not answer. Smaller: two nodes may own
-	// a key for a moment, when one learns of the change later than this.
-	takeoverTimeout = limit.Second
-
 	// earlyCopyTTL is how long a node keeps a copy although its view has another backup. Larger:
 	// outdated copies take space for longer. Smaller: an idle counter has no backup if the new
 	// backup learns of a change that much later than the owner.
 	earlyCopyTTL = 2 * limit.Second
 
-	// claimInterval is how often the new owner asks for missing confirmations. Larger: a lost
-	// frame delays the takeover. Smaller: more frames.
-	claimInterval = 20 * limit.Millisecond
+	// claimInterval is how often the new owner asks for missing confirmations. It grows up to
+	// maxClaimInterval. Larger: a lost frame delays the takeover. Smaller: more frames.
+	claimInterval, maxClaimInterval = Interval, 50 * limit.Millisecond
+
+	// claimWindow is the number of Claims to a peer that has just confirmed some: about 50 frames. Other peers
+	// get one frame. Larger: a slow peer is flooded. Smaller: takeovers last longer.
+	claimWindow, firstClaims = 512, 8
 
 	// confirmDelay is how long a node reports its standalone usage before it confirms. A lost
 	// report is repeated within this time. Larger: takeovers last longer. Smaller: the new
@@ -173,13 +177,27 @@ const (
 	// Larger: frames have fewer entries. Smaller: more calls of Tick.
 	roundTolerance = Interval / 8
 
-	// ackTimeout is the age at which an unacknowledged frame with ledgers counts as lost.
-	// Larger: copies are missing for longer. Smaller than a round trip: ledgers are sent twice.
+	// ackTimeout is the age at which an unacknowledged frame with ledgers counts as lost. It grows
+	// while the peer is slow or silent, see pool.Backoff. Larger: copies are missing for longer.
+	// Smaller than a round trip: ledgers are sent twice.
 	ackTimeout = 25 * limit.Millisecond
 
 	// maxUnacked bounds the unacknowledged frames with ledgers to one node. Larger: a slow node
 	// is flooded. Smaller: hand-overs last longer on slow networks.
-	maxUnacked = 64
+	maxUnacked = 32
+
+	// askWindow bounds the unanswered Asks to one owner: about 40 frames. Larger: a slow owner is
+	// flooded. Smaller: requests wait at lower rates.
+	askWindow = 1024
+
+	// crowdedWindow is the number of unanswered Asks from which on only lost ones are repeated. Larger:
+	// a backlog at the owner causes more work. Smaller: a lost frame delays requests for longer.
+	crowdedWindow = 64
+
+	// maxBlocked is the number of counters of one shard that a round skips because of a full window,
+	// before it leaves the rest for later. Larger: a long queue takes more CPU. Smaller: the counters for
+	// other nodes wait longer.
+	maxBlocked = 16
 )
 
 // Memory.

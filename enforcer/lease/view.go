@@ -116,14 +116,18 @@ type peer struct {
 	frame   writer   // the unfinished frame
 	pending delivery // the ledgers in it
 
-	seq     uint32     // of the last frame that was sent
-	unacked []delivery // the oldest first
-	acks    []uint32   // acknowledgements to send
+	seq     uint32       // of the last frame that was sent
+	unacked []delivery   // the oldest first
+	acks    []uint32     // acknowledgements to send
+	backoff pool.Backoff // for frames with ledgers
+
+	asks askQueue
 
 	// While this node takes partitions over: the chunks of them that the peer has confirmed.
 	confirmed   []bool
 	unconfirmed int // number of missing chunks; 0 if the peer is unreachable
 	nextClaim   limit.Instant
+	progressed  bool // it has confirmed a chunk since the last Claims
 
 	// While the peer takes partitions over.
 	claimEpoch uint32        // of its latest Claim
@@ -139,6 +143,7 @@ func (n *Node) SetPool(now limit.Instant, p Pool) { n.SetView(now, p.View(n.name
 
 // SetView is SetPool for the view that all protocols of an engine share.
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
+	n.watchPauses(now)
 	old := n.view.Load()
 	next := &view{
 		owned: new(partitionSet), names: map[int32]limit.NodeID{self: n.name}, peers: map[int32]*peer{},
@@ -149,6 +154,10 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		known := old.peers[p.Number]
 		if known == nil {
 			known = &peer{}
+		}
+		if p.Reachable && !known.Reachable { // it may have missed Asks, but it is back
+			known.waitingSince = 0
+			known.silent.Store(false)
 		}
 		known.Member = p
 		next.names[p.Number] = p.Name

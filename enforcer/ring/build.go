@@ -181,7 +181,7 @@ func (b *builder) table() *Table {
 			p.backup = b.members[p.backup].Number
 		}
 	}
-	return &Table{b.places}
+	return &Table{places: b.places}
 }
 
 func newWalker(member int32, hash uint64, quota int) walker {

@@ -32,7 +32,8 @@ type Member struct {
 // An owner has at most 9/8 of the mean number of partitions. The backup is in another zone than
 // the owner, if the other zones have a fifth of all members and one that is up.
 type Table struct {
-	places *[Partitions]place // nil without members
+	places *[Partitions]place // nil with fewer than two members
+	solo   int32              // number of the only member plus 1; 0: none
 }
 
 // place has the numbers of a partition's owner and backup, or -1.
@@ -40,7 +41,12 @@ type place struct{ owner, backup int32 }
 
 // NewTable returns the Table of some members, whose names must differ. Their order does not
 // matter. It takes some milliseconds, for ten members as for thousands.
-func NewTable(members []Member) *Table { return newTable(members, maxPartitions(len(members))) }
+func NewTable(members []Member) *Table {
+	if len(members) == 1 && !members[0].Down {
+		return &Table{solo: members[0].Number + 1}
+	}
+	return newTable(members, maxPartitions(len(members)))
+}
 
 // maxPartitions returns how many partitions one of n members may own: 9/8 of the mean, rounded
 // up. With a lower bound, more partitions change their owner when a member joins or leaves.
@@ -57,7 +63,7 @@ func (t *Table) Owner(k limit.Key) (owner, backup int32) { return t.At(Partition
 // At is like Owner, for all keys of a partition.
 func (t *Table) At(partition uint16) (owner, backup int32) {
 	if t.places == nil {
-		return -1, -1
+		return t.solo - 1, -1
 	}
 	p := &t.places[partition]
 	return p.owner, p.backup

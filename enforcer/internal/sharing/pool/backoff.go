@@ -12,14 +12,19 @@ const maxTimeout = 700 * limit.Millisecond
 type Backoff struct {
 	roundTrip    limit.Span    // moving average
 	waitingSince limit.Instant // first message since the last answer; 0: none
+	sentAt       limit.Instant // of the last message
 }
 
 // Sent notes a message that needs an answer.
 func (b *Backoff) Sent(now limit.Instant) {
-	if b.waitingSince == 0 {
+	if b.waitingSince == 0 || now.Sub(b.sentAt) > 2*maxTimeout { // the earlier ones were given up
 		b.waitingSince = now
 	}
+	b.sentAt = now
 }
+
+// Cancel notes that no message needs an answer any more.
+func (b *Backoff) Cancel() { b.waitingSince = 0 }
 
 // Answered notes the answer to a message.
 func (b *Backoff) Answered(now, sentAt limit.Instant) {

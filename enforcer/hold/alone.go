@@ -1,0 +1,56 @@
+package hold
+
+import "github.com/sluice-dev/sluice/enforcer/limit"
+
+// This file has what a node does without the owner. It keeps such holds itself, and passes them on when it
+// reaches the owner again.
+
+// Unreachable reports whether it is useless to wait for the owner of a hold: there is none, this node is in
+// a minority, or the owner has been silent for silentAfter.
+func (n *Node) Unreachable(now limit.Instant, id ID) bool {
+	owner, _ := n.keepers(id)
+	p := n.peers[owner]
+	return n.withoutOwner(id) || p != nil && p.backoff.Silence(now) > silentAfter
+}
+
+// withoutOwner reports whether this node can ask no owner.
+func (n *Node) withoutOwner(id ID) bool {
+	owner, _ := n.keepers(id)
+	return n.minority || owner < 0
+}
+
+// HasShare reports whether a slot is free for a Take or Count, if this node may grant only its share: 1/N of
+// the slots in a pool of N nodes, and at least one. It also counts the slots that it has copies of.
+func (n *Node) HasShare(a Ask) bool {
+	if r := n.records[a.Hold]; a.Op == Take && r != nil && r.open() {
+		return true
+	}
+	return limit.Amount(n.alone[a.Hold.Hi]) < max(1, a.Most/n.poolSize) && n.admits(a)
+}
+
+// GrantAlone makes the hold of a Reserve or Take without the owner. It returns false if the node has too many.
+func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
+	asked := n.asks.byNumber[a.Number] != nil // so the owner may have the hold too
+	n.Drop(a.Number)
+	if r := n.records[a.Hold]; a.Op == Count || r != nil && r.open() {
+		return true
+	}
+	if n.full() {
+		return false
+	}
+	r := n.newRecord(now, &a)
+	r.alone = true
+	n.store(r, self).offered = asked
+	return true
+}
+
+// settleAlone ends a hold without the owner, and reports whether it could. Any copy of a slot may end it. A
+// reservation corrects counters, so only a node that is sure to have the only copy may.
+func (n *Node) settleAlone(now limit.Instant, a *Ask) bool {
+	r := n.records[a.Hold]
+	if a.Op != Settle || r == nil || !r.open() || !(r.slot && (r.alone || n.withoutOwner(a.Hold)) || r.alone && !r.offered) {
+		return false
+	}
+	n.end(now, r, a.Cost, a.Number)
+	return true
+}

@@ -1,0 +1,150 @@
+package hold
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file has the owner's side: it performs Asks.
+
+// apply performs an Ask at the owner. The result is Waiting if the owner is new, or if the backup
+// has to confirm a hold first.
+func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
+	r := n.records[a.Hold]
+	switch {
+	case a.Op == Reserve && (r == nil || r.endedBy == unknown):
+		return n.grant(now, a, from)
+	case a.Op == Count || a.Op == Take && r == nil:
+		return n.takeSlot(now, a, from)
+	case a.Op == Take && !r.open():
+		// Callers may repeat a request with its ID. But the Take may also be a late frame of the last one.
+		if now.Sub(r.endsAt.Add(-endedTime)) < 2*resendAfter {
+			return Waiting
+		}
+		return n.takeSlot(now, a, from)
+	case r == nil && !n.decides(now, a.Hold):
+		return Waiting // another node may have the hold
+	case r == nil:
+		n.endInAdvance(now, a)
+		return Unknown
+	case !r.open():
+		return r.resultAfterEnd(a)
+	case a.Op == Take || a.Op == Reserve:
+		return n.granted(r)
+	case a.Op == Renew:
+		next := *r
+		next.endsAt, next.revision = max(r.endsAt, now.Add(a.Timeout)), r.revision+1
+		n.store(&next, self)
+	default:
+		n.end(now, r, a.Cost, a.Number)
+	}
+	return Done
+}
+
+func (r *record) resultAfterEnd(a *Ask) Result {
+	switch r.endedBy {
+	case a.Number: // repeated
+		return Done
+	case expired:
+		return Expired
+	case unknown:
+		return Unknown
+	}
+	return Settled
+}
+
+// endInAdvance remembers the return of a slot that the owner does not have. Its Take may be late, or a node
+// that is cut off may have granted it. The slot would then stay in use until its timeout.
+func (n *Node) endInAdvance(now limit.Instant, a *Ask) {
+	if a.Op == Settle && a.Most == 0 { // see Cancel
+		n.store(&record{id: a.Hold, slot: true, revision: 2, endedBy: unknown, endsAt: now.Add(endedTime)}, self)
+		n.forgetEnded(now)
+	}
+}
+
+// takeSlot counts the slots in use, and takes a free one for Take.
+func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
+	switch {
+	case !n.decides(now, a.Hold):
+		return Waiting
+	case !n.admits(*a):
+		return Full
+	case a.Op == Count:
+		return Done
+	}
+	return n.grant(now, a, from)
+}
+
+// grant adds a new hold, unless the node has too many.
+func (n *Node) grant(now limit.Instant, a *Ask, from int32) Result {
+	if n.full() {
+		return Full
+	}
+	r := n.newRecord(now, a)
+	r.asker, r.number = from, a.Number
+	return n.granted(n.store(r, self))
+}
+
+// newRecord returns the open hold of a Reserve or Take.
+func (n *Node) newRecord(now limit.Instant, a *Ask) *record {
+	r := &record{id: a.Hold, slot: a.Op == Take, parts: a.Parts, revision: 1, endsAt: now.Add(a.Timeout)}
+	if old := n.records[a.Hold]; old != nil {
+		r.revision = old.revision + 1
+	}
+	return r
+}
+
+// granted returns Done when the backup has a hold, or if there is no backup.
+func (n *Node) granted(r *record) Result {
+	if n.peers[r.sentTo] != nil && r.confirmed < r.revision {
+		return Waiting
+	}
+	return Done
+}
+
+// receiveAsk answers the Ask of a peer. Without an answer the peer asks again, and the views will have
+// changed by then.
+func (n *Node) receiveAsk(now limit.Instant, p *peer, a *Ask) {
+	if !n.owns(a.Hold) {
+		return
+	}
+	n.lastAsk = now
+	if result := n.apply(now, a, p.Number); result != Waiting {
+		n.send(p, appendAnswer(n.message[:0], a.Number, result, n.unavailable(a.Hold, a.Parts)))
+	}
+}
+
+// answerAsker answers the Ask for a hold that the backup has confirmed.
+func (n *Node) answerAsker(now limit.Instant, r *record) {
+	if r.number == 0 || !r.open() || !n.owns(r.id) {
+		return
+	}
+	if a := n.asks.byNumber[r.number]; r.asker == self && a != nil && a.result == Waiting {
+		n.finish(now, a, Done, n.unavailable(r.id, r.parts))
+	} else if p := n.peers[r.asker]; p != nil {
+		n.send(p, appendAnswer(n.message[:0], r.number, Done, n.unavailable(r.id, r.parts)))
+	}
+	r.number = 0
+}
+
+// Counters calls f for each counter with slots in use whose owner is this node.
+func (n *Node) Counters(f func(limit uint64)) {
+	seen := map[uint64]bool{}
+	for _, r := range n.expiries {
+		if r.slot && len(r.parts) > 0 && !seen[r.id.Hi] && n.owns(r.id) {
+			seen[r.id.Hi] = true
+			f(r.parts[0].Counter.Limit)
+		}
+	}
+}
+
+// ReturnSlots ends all slots of a client, if this node is their owner.
+func (n *Node) ReturnSlots(now limit.Instant, counter limit.Key) {
+	for _, r := range slices.Clone(n.expiries) {
+		client, _ := clientOf(r.id, r.parts)
+		if r.slot && (r.id.Hi == counter.Hi || client.Key == counter) && n.owns(r.id) {
+			n.end(now, r, 0, expired)
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package hold
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// takeover is the state of a node that has become the owner of partitions. It grants none of their slots
+// until it has all their holds, and no other node acts as their owner.
+type takeover struct {
+	partitions *[ring.Partitions / 64]uint64 // nil: there is no takeover
+	epoch      uint32                        // of the view; a Confirm of an earlier one does not count
+
+	began, changedAt, handedOverAt limit.Instant
+}
+
+// claims is the progress of takeovers with one peer.
+type claims struct {
+	// While this node takes partitions over.
+	confirmed bool
+	claimAt   limit.Instant // of the next Claim
+
+	// The peer's last Claim, until this node has confirmed it.
+	claimed bool
+	epoch   uint32
+	digest  uint64
+}
+
+func (t *takeover) awaits(id ID) bool {
+	p := id.partition()
+	return t.partitions != nil && t.partitions[p/64]>>(p%64)&1 != 0
+}
+
+// startTakeover notes the partitions that are new to this node. With all, it is not sure of any.
+func (n *Node) startTakeover(now limit.Instant, old *ring.Table, all bool) {
+	t := &n.takeover
+	for i := 0; i < ring.Partitions && len(n.sorted) > 0; i++ {
+		before, _ := old.At(uint16(i))
+		if owner, _ := n.owners.At(uint16(i)); owner != self || before == self && !all {
+			continue
+		}
+		if t.partitions == nil {
+			t.partitions, t.began = new([ring.Partitions / 64]uint64), now
+		}
+		t.partitions[i/64] |= 1 << (i % 64)
+	}
+	t.epoch, t.changedAt = t.epoch+1, now
+	for _, p := range n.sorted {
+		p.confirmed, p.claimAt = false, now
+	}
+	n.finishTakeover(now)
+}
+
+// mustConfirm reports whether a new owner waits for the Confirm of a peer. Guests have never owned a hold.
+func (p *peer) mustConfirm() bool { return p.Reachable && !p.Guest && !p.confirmed }
+
+// sendClaims asks a peer for its Confirm, and sends the Confirm that it waits for.
+func (n *Node) sendClaims(now limit.Instant, p *peer) {
+	if t := &n.takeover; t.partitions != nil && p.mustConfirm() && p.Revision > 0 && now >= p.claimAt {
+		p.claimAt = now.Add(max(resendAfter, now.Sub(t.changedAt)/4))
+		n.send(p, appendClaim(n.message[:0], t.epoch, n.digest))
+	}
+	if p.claimed && p.digest == n.digest && p.moving == 0 {
+		p.claimed = false
+		n.send(p, appendConfirm(n.message[:0], p.epoch))
+	}
+}
+
+// finishTakeover ends the takeover when all peers have confirmed it, or at its deadline. Peers of revision 0
+// confirm nothing, so they get settleTime.
+func (n *Node) finishTakeover(now limit.Instant) {
+	t := &n.takeover
+	if t.partitions == nil || n.minority {
+		t.partitions = nil
+		return
+	}
+	missing := slices.ContainsFunc(n.sorted, func(p *peer) bool {
+		return p.mustConfirm() && (p.Revision > 0 || now.Sub(max(t.changedAt, t.handedOverAt)) < settleTime)
+	})
+	if !missing || now >= pool.TakeoverDeadline(t.began, max(t.changedAt, t.handedOverAt)) {
+		t.partitions = nil
+	}
+}
+
+// watchPauses claims all partitions again after a pause of this node. Call it before the node decides anything.
+func (n *Node) watchPauses(now limit.Instant) {
+	if n.watchdog.Paused(now) {
+		n.takeover.partitions = nil
+		n.startTakeover(now, n.owners, true)
+	}
+	n.watchdog.Feed(now, len(n.sorted) > 0)
+}
+
+// decides reports whether this node is the owner of a hold, and has all holds of its partition.
+func (n *Node) decides(now limit.Instant, id ID) bool {
+	return n.owns(id) && !n.takeover.awaits(id) && !n.watchdog.Paused(now)
+}
+
+// owns reports whether this node is the owner of a hold.
+func (n *Node) owns(id ID) bool {
+	owner, _ := n.keepers(id)
+	return owner == self && !n.minority
+}

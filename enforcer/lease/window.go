@@ -1,0 +1,91 @@
+package lease
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// askQueue is the window of the Asks to one owner. The owner answers in order, so a Grant shows that all
+// earlier Asks are answered or lost.
+type askQueue struct {
+	batches  []askBatch // the oldest first
+	inFlight int        // sum of the batches
+	backoff  pool.Backoff
+	heardAt  limit.Instant // of the last Grant
+}
+
+// askBatch is the number of Asks that were sent at one time.
+type askBatch struct {
+	at    limit.Instant
+	count int
+}
+
+// add notes an Ask.
+func (q *askQueue) add(now limit.Instant) {
+	if last := len(q.batches) - 1; last < 0 || q.batches[last].at != now {
+		q.batches = append(q.batches, askBatch{at: now})
+	}
+	q.batches[len(q.batches)-1].count++
+	q.inFlight++
+	q.backoff.Sent(now)
+}
+
+// answered notes the Grant for an Ask. Its time is rounded down to a microsecond.
+func (q *askQueue) answered(now, askedAt limit.Instant) {
+	q.heardAt = now
+	q.backoff.Answered(now, askedAt)
+	q.dropBefore(askedAt.Add(-microsecond))
+	if len(q.batches) > 0 && q.batches[0].at <= askedAt.Add(microsecond) {
+		q.inFlight--
+		if q.batches[0].count--; q.batches[0].count == 0 {
+			q.batches = q.batches[1:]
+		}
+	}
+}
+
+// expire gives up old Asks if the owner has stopped answering.
+func (q *askQueue) expire(now limit.Instant) {
+	if lostBefore := now.Add(-q.backoff.Timeout(now, ackTimeout)); q.heardAt < lostBefore {
+		q.dropBefore(lostBefore)
+	}
+}
+
+func (q *askQueue) dropBefore(t limit.Instant) {
+	for ; len(q.batches) > 0 && q.batches[0].at < t; q.batches = q.batches[1:] {
+		q.inFlight -= q.batches[0].count
+	}
+}
+
+// isQueued reports whether an Ask is probably waiting behind many others, so that repeating it would only add
+// to the backlog.
+func (q *askQueue) isQueued(askedAt limit.Instant) bool {
+	return q.inFlight >= crowdedWindow && askedAt >= q.batches[0].at
+}
+
+// progress is what happened to one counter of a queue.
+type progress uint8
+
+const (
+	sent    progress = iota // or there is nothing to send
+	notDue                  // it stays in the queue
+	blocked                 // the same, because a window is full
+)
+
+// drain calls send for the counters of a queue, and returns those that stay. After maxBlocked it stops, and
+// the next call begins with the rest.
+func drain(queue []limit.Key, send func(limit.Key) progress) []limit.Key {
+	kept, skipped := 0, 0
+	for i, k := range queue {
+		if skipped == maxBlocked {
+			return append(queue[i:], queue[:kept]...)
+		}
+		result := send(k)
+		if result != sent {
+			queue[kept], kept = k, kept+1
+		}
+		if result == blocked {
+			skipped++
+		}
+	}
+	return queue[:kept]
+}
