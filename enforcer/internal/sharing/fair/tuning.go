@@ -54,4 +54,25 @@ const (
 	// slotMemory is the shortest time for which Slots remembers a demand; the longest is twice that.
 	// Larger: unused slots are lent later. Smaller than Retry-After: a denied client finds no slot again.
 	slotMemory = 1200 * limit.Millisecond
+
+	// minimumPeriods is slotMemory for clients with a minimum, in periods of slotMemory: one minute.
+	// Larger: the slots of a client that has left stay idle for longer. Smaller: rare callers are denied.
+	minimumPeriods = 50
+
+	// starvingPeriods is the number of periods for which a denied client keeps its place in the queue,
+	// including the period of the denial: 2.4 to 3.6 s. Larger: the slot of a client that gave up stays idle
+	// for longer. Smaller: a client that adds jitter to Retry-After loses its place.
+	starvingPeriods = 3
+
+	// pausePeriods is the number of periods without reservations after one has lapsed. Larger: queued
+	// clients wait longer. Smaller: clients that give up keep the reserved slots idle more of the time.
+	pausePeriods = 8
+
+	// The head of the queue gets reservedPart of the slots, at least one and at most maxReserved.
+	// Larger: more slots are idle. Smaller: the queue moves more slowly.
+	reservedPart, maxReserved = 0.05, 64
+
+	// maxQueue is the highest number of queued clients of one capacity. Further clients get a place when
+	// one is free. Larger: admitting a queued client takes longer.
+	maxQueue = 1024
 )
