@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -23,5 +24,26 @@ func TestDecideDoesNotAllocate(t *testing.T) {
 				t.Errorf("%v allocations, want none", n)
 			}
 		})
+	}
+}
+
+// One client is admitted, one unserved, and one denied by its own bucket.
+func TestFairShareDoesNotAllocate(t *testing.T) {
+	for _, charge := range []string{"", policy.Always} {
+		l := hourly()
+		l.Charge = charge
+		e := newEngine(t, compile(t, l))
+		drain(e, "a")
+		requests := []*request.Request{requestOf("modest", 0), requestOf("modest", 1), requestOf("large", 500), requestOf("a0", 5000)}
+		var ans request.Answer
+		now := start
+		if n := testing.AllocsPerRun(10, func() {
+			now = now.Add(limit.Second)
+			for _, req := range requests {
+				e.Decide(now, req, &ans)
+			}
+		}); n != 0 {
+			t.Errorf("charge %q: %v allocations, want none", charge, n)
+		}
 	}
 }

@@ -5,11 +5,15 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// fairBackend wraps the store for rates with algorithm FairShare: their buckets count prices, not tokens.
+// fairBackend wraps the store for rates with algorithm FairShare. A request must pass the bucket of its
+// client, which counts prices, and then the total bucket of the capacity, which counts tokens.
+//
+// A request that passes only the first one is unserved: it is denied, but its client pays. So greedy clients
+// empty their buckets even if the water level is too high, and then leave the reserve of the total bucket
+// to the others, see fair.Room.
 type fairBackend struct {
 	storeBackend
 	engine *Engine
@@ -19,25 +23,106 @@ func (b fairBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	if s.rules.capacities == nil {
 		return b.storeBackend.take(now, s, allowed, w)
 	}
-	s.prepareCharges(allowed)
-	s.setPrices()
-	admits := b.charge(now, s)
-	b.countPrices(now, s, admits && allowed)
-	s.describePrices()
+	defer s.releaseClaims()
+	blocked := b.prepare(now, s, allowed)
+	admits := b.charge(now, s) && !blocked
+	othersAdmit := allowed && s.onlyTotalsDeny()
+	for i := range s.priced {
+		p := &s.priced[i]
+		tokens, fee := p.outcome(admits && allowed, othersAdmit)
+		d := fair.Decision{Client: p.charge.Key, Variant: p.meter.Variant, Tokens: tokens, Denied: !p.result.admits}
+		if p.room.Take(tokens) {
+			p.capacity.Bypass(now, &p.room, tokens)
+		}
+		if tokens != 0 {
+			b.store.Charge(now, []account.Charge{s.rules.totalCharge(p.meter, tokens)})
+		}
+		if fee > 0 {
+			charge := []account.Charge{p.feeCharge(fee)}
+			b.store.Charge(now, charge)
+			p.result.reading = charge[0].Reading
+			if p.noRoom {
+				d.Tokens, d.Unserved = p.charge.Tokens(), true
+			}
+		}
+		d.Left = p.result.reading.Remaining
+		p.capacity.Count(d)
+		p.describe()
+	}
 	return outcomeOf(admits)
 }
 
 func (b fairBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
-	s.prepareCharges(allowed)
-	s.setPrices()
-	admits := b.ask(now, s)
-	s.describePrices()
+	defer s.releaseClaims()
+	blocked := b.prepare(now, s, allowed)
+	admits := b.ask(now, s) && !blocked
+	othersAdmit := allowed && s.onlyTotalsDeny()
+	for i := range s.priced {
+		p := &s.priced[i]
+		tokens, fee := p.outcome(admits && allowed, othersAdmit)
+		p.room.Take(tokens)
+		if fee > 0 {
+			charge := []account.Charge{p.feeCharge(fee)}
+			b.store.Ask(now, charge)
+			p.result.reading = charge[0].Reading
+		}
+		p.describe()
+	}
 	return admits
 }
 
-// adjust implements backend. Stored counts are prices already.
+// prepare replaces the costs of clients that share a rate by their prices, and makes the store deny those
+// for which the total bucket has no room. The store cannot deny a limit with charge: Always in this way, so
+// for such a limit prepare exempts the others, and returns blocked.
+func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (blocked bool) {
+	s.findPriced()
+	for i := range s.priced {
+		if p := &s.priced[i]; p.always {
+			b.checkRoom(now, s.rules, p)
+			blocked = blocked || p.noRoom && !p.charge.Shadow
+		}
+	}
+	s.prepareCharges(allowed && !blocked)
+	for i := range s.priced {
+		p := &s.priced[i]
+		if !p.always {
+			b.checkRoom(now, s.rules, p)
+		}
+		if p.noRoom && !p.always {
+			p.charge.SetPrice(fair.BucketSize + 1)
+		} else {
+			p.charge.SetPrice(p.price)
+		}
+	}
+	return blocked
+}
+
+// checkRoom finds the price of a charge, and looks at both buckets.
+func (b fairBackend) checkRoom(now limit.Instant, rules *ruleset, p *pricedCharge) {
+	p.setPrice()
+	c := p.charge
+	bucket := []account.Charge{{Key: c.Key, Meter: c.Meter, Cost: p.price, Work: c.Work}}
+	passes := b.store.Ask(now, bucket)
+	if passes && c.Cost > 0 && !p.always {
+		p.claimed = c.Cost
+	}
+	others := p.capacity.Claim(p.claimed)
+	total := []account.Charge{rules.totalCharge(p.meter, 0)}
+	b.store.Ask(now, total)
+
+	full := bucket[0].Reading.ResetAfter
+	if passes || p.always { // the reading includes the price
+		full -= p.refillTime(p.price)
+	}
+	p.room = p.capacity.Room(now, p.meter.Variant, max(0, full), total[0].Reading.ResetAfter, others)
+	p.noRoom = passes && c.Cost >= 0 && !p.room.Admits(p.needs())
+}
+
+// adjust implements backend. Stored counts are prices already, and the total bucket has its own. A reset
+// refills only the bucket of the client.
 func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
-	capacity := b.engine.rules.Load().capacities[c.Limit]
+	rules := b.engine.rules.Load()
+	capacity := rules.capacities[c.Limit]
 	if capacity == nil || why != settled {
 		b.storeBackend.adjust(now, c, tokens, why)
 		return
@@ -45,17 +130,16 @@ func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, w
 	charge := []account.Charge{{Key: c.Key, Meter: c.ref, Cost: tokens, Work: account.Done}}
 	charge[0].SetPrice(capacity.Price(c.Variant, tokens))
 	b.store.Charge(now, charge)
+	if c.meter != nil {
+		b.store.Charge(now, []account.Charge{rules.totalCharge(c.meter, tokens)})
+	}
 	capacity.Count(fair.Decision{Client: c.Key, Variant: c.Variant, Tokens: tokens, Left: charge[0].Reading.Remaining})
 }
 
-// pricedCharge is a charge to the bucket of a client that shares a rate, see package fair.
-type pricedCharge struct {
-	charge   *account.Charge
-	result   *result
-	capacity *fair.Capacity
-	variant  uint16
-	always   bool // the bucket takes the price even if the request is denied
-	lost     bool // the request has lost the random draw, see fair.Capacity.Wins
+// totalCharge returns a charge to the total bucket of a capacity.
+func (rules *ruleset) totalCharge(clients *policy.Meter, tokens limit.Amount) account.Charge {
+	id := rules.snapshot.Meters[clients.TotalMeter].Limit
+	return account.Charge{Key: limit.Key{Hi: id, Lo: id}, Meter: rules.refs[clients.TotalMeter], Cost: tokens, Work: account.Done}
 }
 
 // setCapacitiesLocked passes the limits with algorithm FairShare to their protocols. It returns those
@@ -85,62 +169,6 @@ func (rules *ruleset) prices(yield func(account.Ref, float64) bool) {
 		m := &rules.snapshot.Meters[i]
 		if m.Fair != nil && !m.InFlight && !yield(rules.refs[i], rules.capacities[m.Limit].TokenPrice(m.Variant)) {
 			return
-		}
-	}
-}
-
-// setPrices replaces the costs of clients that share a rate by their prices.
-func (s *scratch) setPrices() {
-	s.priced = s.priced[:0]
-	rules := s.rules
-	for i, r := range s.counters {
-		m := &s.matched[i]
-		if r.kind != inStore || m.Meter == match.OwnMeter || rules.snapshot.Meters[m.Meter].Fair == nil {
-			continue
-		}
-		meter, c := &rules.snapshot.Meters[m.Meter], &s.charges[r.index]
-		p := pricedCharge{charge: c, result: r, capacity: rules.capacities[m.Limit], variant: meter.Variant, always: meter.Params.ChargesAlways() && !s.reserves()}
-		price := p.capacity.Price(p.variant, c.Cost)
-		switch {
-		case p.always:
-		case c.Cost > m.Quota.Burst: // no share is large enough
-			price = fair.BucketSize + 1
-		case price <= fair.BucketSize:
-		case p.capacity.Wins(price):
-			price = fair.BucketSize
-		default:
-			p.lost = true
-		}
-		c.SetPrice(price)
-		s.priced = append(s.priced, p)
-	}
-}
-
-// countPrices reports the decisions to their capacities, and charges requests that lost the random draw.
-func (b fairBackend) countPrices(now limit.Instant, s *scratch, admitted bool) {
-	for _, p := range s.priced {
-		c := p.charge
-		d := fair.Decision{Client: c.Key, Variant: p.variant, Left: c.Reading.Remaining, Denied: !c.Admitted}
-		if p.always || c.Admitted && (admitted || c.Shadow) {
-			d.Tokens = c.Tokens()
-		}
-		p.capacity.Count(d)
-		if p.lost {
-			lot := []account.Charge{{Key: c.Key, Meter: c.Meter, Work: account.Reserved}}
-			lot[0].SetPrice(fair.BucketSize)
-			b.store.Charge(now, lot)
-			p.result.reading = lot[0].Reading
-		}
-	}
-}
-
-// describePrices converts the readings of the buckets to tokens.
-func (s *scratch) describePrices() {
-	for _, p := range s.priced {
-		r := &p.result.reading
-		r.Remaining = p.capacity.Tokens(p.variant, r.Remaining)
-		if p.lost {
-			r.RetryAfter = max(limit.Millisecond, r.ResetAfter)
 		}
 	}
 }

@@ -14,31 +14,22 @@ import (
 // capacity is the rate and the burst that the clients of these simulations share.
 const capacity = 2000
 
-// The goals that FairShare is known to miss, and the ceilings at which the tests fail.
-const (
-	// Admitted in the first 10 s, relative to the capacity. The bursts account for a tenth. The first
-	// clients get more while they seem to be alone. The ceiling applies only if all are greedy.
-	startGoal, startCeiling = 1.11, 1.18
-
-	// Traffic between nodes, relative to an ordinary limit. The ceiling applies only under overload.
-	trafficGoal, trafficCeiling = 1, 1.6
-)
+// The goal for the traffic between nodes, relative to an ordinary limit. FairShare is known to miss it under
+// overload, and the test then fails above the ceiling.
+const trafficGoal, trafficCeiling = 1, 1.6
 
 func TestFairShareOfTwentyClients(t *testing.T) {
 	for name, demands := range map[string][]float64{
 		"one is greedy": {1, .8, .5}, "several are greedy": {1, 3, .8, .2, 5}, "all are greedy": {2, 3, 1.5},
 	} {
 		t.Run(name, func(t *testing.T) {
-			g, ceiling := newGoals(t), startGoal
-			if slices.Min(demands) > 1 {
-				ceiling = startCeiling
-			}
+			g := newGoals(t)
 			for seed := range fairSeeds(3) {
 				p, tenants := newPool(t, seed, 10, lan, compile(t, sharedRate(capacity))), mixedTenants(capacity, demands...)
 				began := p.Now()
 				p.serve(tenants...)
 				p.Run(20 * limit.Second)
-				g.wantWithCeiling("first 10 s, with the bursts", admittedTo(tenants, began, 0, 10)/capacity, .97, startGoal, ceiling)
+				g.want("first 10 s, with the bursts", admittedTo(tenants, began, 0, 10)/capacity, .97, 1.11)
 				for from := 4.; from <= 10; from++ {
 					g.want("any later 10 s", admittedTo(tenants, began, from, from+10)/capacity, .97, 1.01)
 				}
@@ -75,7 +66,7 @@ func TestFairShareOfAClientThatComesAndGoes(t *testing.T) {
 				both[1].stopped = true
 				p.Run(2 * limit.Second)
 				g.want("its share in the first second", between(both[1].admitted, woke, 0, 1)/(capacity/2), .99, 3)
-				g.want("sum in the first second", admittedTo(both, woke, 0, 1)/capacity, 1, 2)
+				g.want("sum in the first second", admittedTo(both, woke, 0, 1)/capacity, .9, 1.1)
 				g.want("sum in the next second", admittedTo(both, woke, 1, 2)/capacity, .97, 1.03)
 				g.want("sum in the second after it left", admittedTo(both, woke, 4, 5)/capacity, .75, 1.03)
 				g.want("sum a second later", admittedTo(both, woke, 5, 6)/capacity, .97, 1.03)

@@ -12,7 +12,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// Clients and operators see tokens, not prices.
+// Clients and operators see tokens, not prices. Of the 90 and 70 that are left, a client must leave 19
+// for newcomers.
 func TestFairShareShowsTokens(t *testing.T) {
 	snapshot := compile(t, sharedRate(100))
 	e, reservation := newEngine(t, snapshot), &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 4}, Timeout: limit.Minute}
@@ -20,14 +21,14 @@ func TestFairShareShowsTokens(t *testing.T) {
 		t.Errorf("a cost above the burst: %+v", v)
 	}
 	var ans request.Answer
-	if _, err := e.Reserve(start, costing(10), &ans, reservation, nil); err != nil || ans.Verdict.Remaining != 90 {
+	if _, err := e.Reserve(start, costing(10), &ans, reservation, nil); err != nil || ans.Verdict.Remaining != 71 {
 		t.Fatalf("%d are left after 10 of 100 (%v)", ans.Verdict.Remaining, err)
 	}
 	e.AskHold(start, hold.Ask{Op: hold.Settle, Hold: reservation.Hold, Number: 9, Cost: 30}, nil)
 	_, reading, _ := e.Look(start, policy.Name{Namespace: "shop", Policy: "web", Limit: "shared"}, []string{"a"})
 	e.Try(start, costing(5), &ans)
 	usage := e.Report().Usage[snapshot.Meters[0].Limit]
-	if reading.Remaining != 70 || ans.Verdict.Remaining != 65 || usage.Admitted != 30 || usage.Limited != 101 {
+	if reading.Remaining != 51 || ans.Verdict.Remaining != 46 || usage.Admitted != 30 || usage.Limited != 101 {
 		t.Errorf("after a real cost of 30: %d left, %d after 5 more, usage %+v", reading.Remaining, ans.Verdict.Remaining, usage)
 	}
 }

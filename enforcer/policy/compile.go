@@ -117,7 +117,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	c.compileExpressions(f, field, out, l)
 	out.Meter, out.Quota = c.meter(p, l, 0, limitParams(f, field, l))
 	if l.Algorithm == FairShare {
-		divide(f, field, l, &c.snapshot.Meters[out.Meter])
+		c.divide(f, field, l, out.Meter)
 	}
 	c.overrides(f, field, out, p, l)
 	return out

@@ -17,8 +17,10 @@ const maxWeight = 1_000_000
 // hasShare reports whether the override sets the share of its clients.
 func (o *Override) hasShare() bool { return o.Weight != 0 || o.Minimum != 0 }
 
-// divide turns the meter of a limit's total into the meter of its clients.
-func divide(f *faults, field string, l *Limit, m *Meter) {
+// divide turns the meter of a limit's total into the meter of its clients. For a rate, it adds the meter of
+// the total bucket.
+func (c *compiler) divide(f *faults, field string, l *Limit, index int) {
+	m := &c.snapshot.Meters[index]
 	total := m.Params
 	if total.Requests() == 0 {
 		return // the rate is invalid
@@ -39,6 +41,21 @@ func divide(f *faults, field string, l *Limit, m *Meter) {
 	for _, o := range l.Overrides {
 		m.Fair.Classes = append(m.Fair.Classes, fair.Class{Weight: float64(max(1, o.Weight)), Minimum: float64(o.Minimum) / per})
 	}
+	if !m.InFlight {
+		bucket := totalMeter(m, &total)
+		m.Fair.Burst, m.TotalMeter = float64(bucket.Params.Burst()), len(c.snapshot.Meters)
+		c.snapshot.Meters = append(c.snapshot.Meters, bucket)
+	}
+}
+
+// totalMeter returns the meter of the bucket that bounds the sum of all clients, see fair.Room. It has an ID
+// of its own, so releases without this bucket ignore its messages and its stored count. It never has
+// ChargeAlways, so a pool forgives a deep overdraft instead of denying all clients until it is repaid.
+func totalMeter(clients *Meter, total *decide.Params) Meter {
+	const idMask = 0x746f74616c // "total"
+	minBurst := limit.Amount(min(clients.Fair.Total*fair.MinBurstTime.Duration().Seconds(), float64(decide.MaxRequests)))
+	params, _ := decide.TokenBucket(total.Requests(), total.Per(), max(total.Burst(), minBurst)) // all within their bounds
+	return Meter{Limit: clients.Limit ^ idMask, Params: params, Quota: clients.Quota}
 }
 
 // checkShares reports errors in a limit with algorithm FairShare.

@@ -81,6 +81,10 @@ type Meter struct {
 	// then count prices instead of tokens.
 	Fair *fair.Rule
 
+	// TotalMeter is the index in Snapshot.Meters of the bucket that all clients of a FairShare rate charge
+	// together. It is 0 for other limits.
+	TotalMeter int
+
 	// Quota describes the rate to clients.
 	Quota *request.Quota
 }

@@ -17,10 +17,16 @@ type Capacity struct {
 	level atomic.Uint64 // bits of the water level
 	draws atomic.Uint64 // state of the generator that rounds prices
 
-	mu             sync.Mutex
-	usage          usage    // since the last report; guarded by mu
-	active, denied []sample // the same, by variant
-	surge          float64  // tokens in usage at which the node stops lending; guarded by mu
+	claimed     atomic.Int64 // see Claim
+	peers       atomic.Int32 // other nodes of the pool
+	bypassFull  atomic.Int64 // the Instant when the bypass is full, see Room; changed only under mu
+	recoveredAt atomic.Int64 // the Instant when a deep overdraft is repaid at the latest
+
+	mu                    sync.Mutex
+	usage                 usage    // since the last report; guarded by mu
+	active, denied        []sample // the same, by variant
+	paidCalls, paidTokens float64  // the same, including unserved requests
+	surge                 float64  // paidTokens at which the node stops lending; guarded by mu
 
 	// The other fields belong to the Node.
 	levelAt    limit.Instant // when an owner last set the level
@@ -33,7 +39,10 @@ type Capacity struct {
 type usage struct {
 	calls  float64
 	tokens float64
-	free   float64 // the part of tokens that another water level would not change
+
+	// free and held divide the tokens that clients paid for, including unserved ones. Free is the part
+	// that another water level would not change.
+	free float64
 
 	// held is the other part, divided by the water level. Per second, that is the sum of the weights
 	// of the clients that are held back.
@@ -66,8 +75,8 @@ func (c *Capacity) burst(variant uint16) float64 {
 // Price returns what some tokens take from the bucket of a client. It rounds up or down at random,
 // so that the mean is exact.
 func (c *Capacity) Price(variant uint16, tokens limit.Amount) limit.Amount {
-	const most = float64(decide.MaxRequests)
-	return limit.Amount(max(-most, min(most, math.Floor(float64(tokens)*BucketSize/c.burst(variant)+c.draw()))))
+	const maxPrice = float64(decide.MaxRequests)
+	return limit.Amount(max(-maxPrice, min(maxPrice, math.Floor(float64(tokens)*BucketSize/c.burst(variant)+c.draw()))))
 }
 
 // TokenPrice returns the price of one token, at most a full bucket.
@@ -78,8 +87,8 @@ func (c *Capacity) Tokens(variant uint16, content limit.Amount) limit.Amount {
 	return limit.Amount(float64(content) * c.burst(variant) / BucketSize)
 }
 
-// Wins draws a lot for a request whose price exceeds a full bucket. The client pays a full bucket for
-// each lot, so it gets its share on average.
+// Wins decides at random on a request whose price exceeds a full bucket. The client pays a full bucket for
+// each draw, so it gets its share on average.
 func (c *Capacity) Wins(price limit.Amount) bool { return c.draw()*float64(price) < BucketSize }
 
 // draw returns a pseudo-random number from 0 to below 1 (SplitMix64).
@@ -97,6 +106,9 @@ type Decision struct {
 	Tokens  limit.Amount // that the client used; negative for a refund
 	Left    limit.Amount // content of the bucket afterwards
 	Denied  bool
+
+	// Unserved means that the client has paid for Tokens, but the total bucket had no room for them.
+	Unserved bool
 }
 
 // Count adds a decision to the next report.
@@ -110,15 +122,21 @@ func (c *Capacity) Count(d Decision) {
 		c.denied[d.Variant].add(uint32(d.Client.Lo))
 	}
 	if tokens > 0 {
-		c.usage.calls++
+		c.paidCalls++
 	}
-	c.usage.tokens += tokens
+	c.paidTokens += tokens
+	if !d.Unserved {
+		c.usage.tokens += tokens
+		if tokens > 0 {
+			c.usage.calls++
+		}
+	}
 	if d.Left < heldBelow && followsLevel {
 		c.usage.held += tokens / level
 	} else {
 		c.usage.free += tokens
 	}
-	if c.usage.tokens > c.surge && c.usage.calls >= averageRequests {
+	if c.paidTokens > c.surge && c.paidCalls >= averageRequests {
 		c.stopLendingLocked()
 	}
 }
@@ -131,7 +149,7 @@ func (c *Capacity) stopLendingLocked() {
 		clients[variant] = float64(len(s))
 	}
 	c.setLevel(min(c.Level(), c.rule.levelFor(c.rule.Total, clients)))
-	c.surge = 2 * c.usage.tokens
+	c.surge = 2 * c.paidTokens
 }
 
 // report returns the messages about the decisions since its last call, which was some time ago.
@@ -156,7 +174,8 @@ func (c *Capacity) report(ago limit.Span) (all []message) {
 }
 
 func (c *Capacity) resetLocked() {
-	c.usage, c.surge = usage{}, surgeFactor*min(c.usage.tokens, c.rule.Total*seconds(interval))
+	c.surge = surgeFactor * min(c.paidTokens, c.rule.Total*seconds(interval))
+	c.usage, c.paidCalls, c.paidTokens = usage{}, 0, 0
 	for variant := range c.active {
 		c.active[variant], c.denied[variant] = c.active[variant][:0], c.denied[variant][:0]
 	}

@@ -76,7 +76,7 @@ func (c *control) next(level, d float64) float64 {
 	}
 	averageTime := max(minAverageTime, averageRequests*c.cost/total)
 	c.mean = c.mean.plus(latest.plus(c.mean, -1), 1-math.Exp(-d/averageTime))
-	c.credit = max(-total*averageTime, min(total*averageTime, c.credit+(total-latest.tokens)*d))
+	c.credit = max(-total*averageTime, min(total*averageTime, c.credit+(total-latest.free-latest.held*level)*d))
 	if sumOf(c.denied.count(1)) == 0 {
 		c.credit = min(0, c.credit) // no client wanted the rest
 	}

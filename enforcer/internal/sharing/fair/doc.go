@@ -19,9 +19,14 @@
 // same size and refill. The share of a client determines the price of its requests: with twice the
 // share, it pays half. So a new water level changes no counter.
 //
+// These buckets do not bound the sum, because each new client gets a full one. So a request must also pass
+// the total bucket, an ordinary token bucket of the whole capacity. Clients with emptier buckets must leave
+// more of it, see [Room]. A client pays for a request that only the total bucket denies, and the water level
+// counts that as usage. So the total bucket refills until it denies no more.
+//
 // One node owns the capacity, and sets the water level ten times a second:
 //
-//	Usage    node to owner   admitted tokens per second, apart for clients that are held back
+//	Usage    node to owner   tokens per second, separately for clients that are held back
 //	Sample   node to owner   hashes of some clients, from which the owner estimates their number
 //	Level    owner to all    the water level
 //

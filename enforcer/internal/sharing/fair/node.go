@@ -49,6 +49,7 @@ func (n *Node) SetRules(rules map[uint64]*Rule) map[uint64]*Capacity {
 		c := old[id]
 		if before := c; before == nil || !before.rule.equal(rules[id]) {
 			c = newCapacity(id, rules[id], n.seed^id)
+			c.peers.Store(int32(len(n.view.Peers)))
 			if before != nil {
 				c.setLevel(before.Level() * c.rule.Total / before.rule.Total)
 				c.levelAt = before.levelAt
@@ -67,6 +68,7 @@ func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
 	}
 	n.tickedAt = now
 	for _, c := range n.sorted {
+		c.peers.Store(int32(len(n.view.Peers)))
 		owner := n.owner(c)
 		for _, m := range c.report(passed) {
 			c.control.receive(now, pool.Self, &m)

@@ -16,12 +16,13 @@ type Class struct {
 // Rule describes a capacity. It is immutable.
 type Rule struct {
 	Total     float64    // tokens per second, or slots
+	Burst     float64    // tokens of the total bucket, see Room; 0 for slots
 	BurstTime limit.Span // a client can use its share of this time at once; 0 for slots
 	Classes   []Class    // by the variant of a meter
 }
 
 func (r *Rule) equal(o *Rule) bool {
-	return r.Total == o.Total && r.BurstTime == o.BurstTime && slices.Equal(r.Classes, o.Classes)
+	return r.Total == o.Total && r.Burst == o.Burst && r.BurstTime == o.BurstTime && slices.Equal(r.Classes, o.Classes)
 }
 
 // class returns a class. Another node may name one that this node's policy does not have yet.
@@ -75,3 +76,8 @@ func sumOf(clients []float64) int64 {
 }
 
 func seconds(d limit.Span) float64 { return float64(d) / float64(limit.Second) }
+
+// spanOf converts seconds to a Span, rounded up. It leaves room for adding the result to an Instant.
+func spanOf(seconds float64) limit.Span {
+	return limit.Span(math.Ceil(min(seconds*float64(limit.Second), float64(limit.Forever/2))))
+}

@@ -11,6 +11,31 @@ const (
 	// water level settles more slowly. Smaller than the target level of gossip: it oscillates.
 	heldBelow = BucketSize / 4
 
+	// reservePart is the part of the burst that clients with empty buckets leave to the others. Larger: a
+	// single client gets less of the burst. Smaller: newcomers find fewer tokens.
+	reservePart = 0.2
+
+	// bypassUsed is the most of its bucket that a client can use through the bypass. Larger: greedy clients
+	// take the bypass from the others. Smaller: clients with uneven requests are denied during an overdraft.
+	bypassUsed = 0.5
+
+	// bypassRatePart is the refill of all bypasses together, as a part of the capacity. Larger: an overdraft is
+	// repaid more slowly. Smaller: clients within their parts are denied during it.
+	bypassRatePart = 0.5
+
+	// bypassTime is the size of all bypasses together, in seconds of the capacity. Larger: together with
+	// MinBurstTime, it exceeds 0.2 s. Smaller: the bypass of a node in a large pool holds no whole request.
+	bypassTime = 0.1
+
+	// An overdraft of deepOverdraftTime seconds of the capacity comes from a fault, or from costs that were
+	// not known in advance. The bypasses then hold recoveryBypassTime, until the reserve is back. Larger size:
+	// more excess after a fault. Smaller: clients within their parts are denied.
+	deepOverdraftTime, recoveryBypassTime = 0.1, 1
+
+	// MinBurstTime is the least time of refill that the total bucket holds. Larger than 0.2 s: the pool can
+	// exceed the rate by more than 2 % in 10 s. Smaller: the delay of messages wastes a part of a small burst.
+	MinBurstTime = 100 * limit.Millisecond
+
 	// interval is the time between two reports, and between two water levels. Larger: shares follow
 	// the demand later. Smaller: more frames, and each report has fewer requests.
 	interval = 100 * limit.Millisecond
