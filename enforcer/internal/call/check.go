@@ -14,6 +14,10 @@ const (
 	returnDivisor = 4
 )
 
+// handOverTimeout is the longest wait of a request while the pool hands over counters. Larger: requests
+// pile up behind an owner that fails just then. Smaller: large hand-overs deny requests.
+const handOverTimeout = limit.Second
+
 // Check is the Operation that decides a request and charges its limits. It never returns an error.
 type Check struct {
 	Engine  *engine.Engine
@@ -29,10 +33,18 @@ func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	return c.Engine.DecideOrWait(now, c.Request, c.Answer, w), nil
 }
 
-// Timeout implements Operation. A request waits for lease.Patience, or less if its caller's deadline
-// is earlier.
+// Timeout implements Operation. A request waits for lease.Patience. While the pool hands over counters,
+// it keeps waiting in steps of that length, up to handOverTimeout. It never waits beyond its caller's
+// deadline.
 func (c *Check) Timeout(now limit.Instant) limit.Span {
-	return c.watch.remaining(now, min(lease.Patience, c.callerTimeout()))
+	if left := c.watch.remaining(now, min(lease.Patience, c.callerTimeout())); left > 0 {
+		return left
+	}
+	left := c.watch.remaining(now, min(handOverTimeout, c.callerTimeout()))
+	if left == 0 || !c.Engine.HandingOver(now) {
+		return 0
+	}
+	return min(left, lease.Patience)
 }
 
 // Expire implements Operation.

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/clock"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -25,6 +26,12 @@ func (o *outbox) Send(_ string, frame []byte) { *o = append(*o, append([]byte(ni
 // engine. The two joined one pool, but the other engine no longer answers. Run it in a synctest
 // bubble: it sleeps in virtual time.
 func silentOwner(t *testing.T, unreachable string) (*Frontend, *request.Request) {
+	t.Helper()
+	return silentAfter(t, unreachable, func(e *engine.Engine, now limit.Instant) bool { return !e.HandingOver(now) })
+}
+
+// silentAfter is silentOwner for an owner that answers for a second, and then until a condition holds.
+func silentAfter(t *testing.T, unreachable string, done func(*engine.Engine, limit.Instant) bool) (*Frontend, *request.Request) {
 	t.Helper()
 	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "web", Generation: 1, Limits: []policy.Limit{{
@@ -46,7 +53,7 @@ func silentOwner(t *testing.T, unreachable string) (*Frontend, *request.Request)
 		}}})
 		nodes[i].SetPolicy(now.Now(), snapshot)
 	}
-	for range 200 { // a second
+	for began := time.Now(); time.Since(began) < time.Second || !done(nodes[0], now.Now()); {
 		for i, node := range nodes {
 			var out outbox
 			node.Tick(now.Now(), &out)
@@ -100,6 +107,40 @@ func TestAnAnswerComesWithinTheCallersTimeout(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Owners answer late while they hand over their counters. That is no reason to deny a request.
+func TestARequestWaitsLongerDuringAHandOver(t *testing.T) {
+	for _, c := range []struct {
+		timeout limit.Span
+		took    time.Duration
+	}{
+		{0, time.Second},
+		{limit.Minute, time.Second},
+		{200 * limit.Millisecond, 195 * time.Millisecond},
+		{20 * limit.Millisecond, 15 * time.Millisecond},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f, req := silentAfter(t, "Deny", func(*engine.Engine, limit.Instant) bool { return true })
+			req.Patience = c.timeout
+			began := time.Now()
+			if f.Decide(req, new(request.Answer)); time.Since(began) != c.took {
+				t.Errorf("with the timeout %v, a request waits for %v, want %v", c.timeout.Duration(), time.Since(began), c.took)
+			}
+		})
+	}
+}
+
+func TestTheLongerWaitEndsWithTheHandOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const left = 300 * limit.Millisecond
+		f, req := silentAfter(t, "Deny", func(e *engine.Engine, now limit.Instant) bool { return !e.HandingOver(now.Add(left)) })
+		began := time.Now()
+		f.Decide(req, new(request.Answer))
+		if took := limit.Span(time.Since(began)); took < left-lease.Patience || took > left+lease.Patience {
+			t.Errorf("a request waits for %v, want about %v", took.Duration(), left.Duration())
+		}
+	})
 }
 
 // A request whose caller leaves before the decision is not charged.
