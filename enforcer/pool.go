@@ -63,6 +63,7 @@ func (e *Enforcer) setView(v membership.View) {
 	e.enforcers.Store(&alive)
 	e.transport.SetPeers(addresses)
 	e.engine.SetView(e.clock.Now(), lifecycle.EngineView(v))
+	e.reporter.CheckPool()
 }
 
 // receive handles a message of another enforcer.

@@ -110,6 +110,7 @@ func (e *Enforcer) announce(ctx context.Context) {
 		}
 	}
 	e.opts.Log.Info("ready")
+	e.reporter.CheckPool()
 	if e.incomplete.Load() {
 		e.opts.Log.Warn("started without the counts of some peers, which did not arrive in time; clients may exceed their limits until they do")
 	}

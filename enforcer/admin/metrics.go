@@ -49,6 +49,7 @@ type Counts struct {
 	Stored        int  // counters on disk
 
 	Incomplete bool // the enforcer started without the counts of some peers
+	Minority   bool // it reaches at most half of its pool
 
 	ExpressionErrors uint64
 	Peers            int // peers that sent a message in the last seconds
@@ -111,6 +112,7 @@ var (
 	stored      = desc("stored_counters", "Counters that the enforcer has stored. 0 without --storage.")
 	journalFail = desc("journal_failed", "1 while the enforcer cannot write its --journal. If it restarts while the API server is down, it has old policies or none. 0 also without --journal.")
 	incomplete  = desc("started_without_counts", "1 if the enforcer answered its first calls without the counts of some peers, because they had not arrived after 3 s. Clients may then have exceeded their limits for a moment. 0 otherwise.")
+	minority    = desc("minority", "1 while the enforcer reaches at most half of its pool. It then owns no counters, and onUnreachable decides for Exact and inFlight limits.")
 	failures    = desc("expression_errors_total", "Expressions that failed for a request. The limit still applied.")
 	peers       = desc("peers", "Peers that sent a message in the last 2 seconds.")
 	document    = desc("document_info", "Digest of the policy document in force.", "digest")
@@ -122,7 +124,7 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		limitTokens, policyCalls, overTokens, uncounted, activeKeys, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn,
-		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, failures, peers, document, build,
+		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
 	} {
 		ch <- d
 	}
@@ -178,6 +180,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(stored, float64(n.Stored))
 	gauge(journalFail, map[bool]float64{true: 1}[n.JournalFailed])
 	gauge(incomplete, map[bool]float64{true: 1}[n.Incomplete])
+	gauge(minority, map[bool]float64{true: 1}[n.Minority])
 	counter(failures, float64(n.ExpressionErrors))
 	gauge(peers, float64(n.Peers))
 	gauge(document, 1, n.Digest)

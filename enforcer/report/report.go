@@ -34,6 +34,10 @@ type State struct {
 	// policies and peers then wait.
 	APIServer string `json:"apiServer,omitempty"`
 
+	// Minority means that the enforcer reaches at most half of its pool. It then owns no counters, and
+	// onUnreachable decides for Exact and inFlight limits.
+	Minority bool `json:"minority,omitempty"`
+
 	// Warnings name proxies whose requests may not be limited as intended, and what to correct.
 	// Enforcers of older releases have none.
 	Warnings []string `json:"warnings,omitempty"`

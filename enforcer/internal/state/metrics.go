@@ -52,6 +52,7 @@ func (e *Reporter) counts() admin.Counts {
 		FramesDropped: dropped, FramesPassedOn: r.Gossip.Passed, GossipKeys: len(e.Keys.Ring().Keys()),
 		APIServerLost:    e.APIServer.Problem() != "",
 		JournalFailed:    e.Cache.Failed(),
+		Minority:         r.Minority,
 		Incomplete:       e.Incomplete(),
 		ExpressionErrors: r.Failed, Version: e.Version, Revision: e.Revision,
 	}

@@ -2,7 +2,10 @@
 package state
 
 import (
+	"log/slog"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
@@ -30,6 +33,7 @@ type Reporter struct {
 	Node, Version, Revision string
 	Started                 limit.Instant
 	Now                     func() limit.Instant
+	Log                     *slog.Logger
 
 	Engine    *engine.Engine
 	Transport *transport.Transport
@@ -49,6 +53,8 @@ type Reporter struct {
 
 	// Usage replaces the engine's usage if the limits are not policies. It may be nil.
 	Usage func() map[uint64]account.Usage
+
+	minority atomic.Bool // as last logged
 }
 
 // State describes the enforcer. Its usage includes that of its guests. It omits the policies if the
@@ -60,7 +66,7 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	s := report.State{
 		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(),
 		Ready: e.Ready() == nil, Refused: e.Rejected(), APIServer: e.APIServer.Problem(),
-		Warnings: e.Observer.Warnings(), Peers: []report.Peer{},
+		Minority: r.Minority, Warnings: e.Observer.Warnings(), Peers: []report.Peer{},
 	}
 	if r.Snapshot == nil || !slices.Contains(known, r.Snapshot.Digest) {
 		s.Policies = policiesOf(&r)
@@ -95,12 +101,34 @@ func (e *Reporter) Guest() report.Guest {
 	return g
 }
 
-// Notice returns a problem that does not affect readiness, or "".
+// minorityProblem describes a minority to operators.
+const minorityProblem = "this enforcer reaches at most half of its pool, so onUnreachable decides for Exact and inFlight limits"
+
+// Notice returns the problems that do not affect readiness, or "".
 func (e *Reporter) Notice() string {
+	var problems []string
 	if problem := e.APIServer.Problem(); problem != "" {
-		return "cannot watch the API server: " + problem
+		problems = append(problems, "cannot watch the API server: "+problem)
 	}
-	return ""
+	if e.minority.Load() {
+		problems = append(problems, minorityProblem)
+	}
+	return strings.Join(problems, "; ")
+}
+
+// CheckPool logs the start and the end of a minority. Call it when the pool has changed, and when the
+// enforcer becomes ready.
+func (e *Reporter) CheckPool() { e.noteMinority(e.Engine.Report().Minority) }
+
+// noteMinority ignores an enforcer that is not ready, because each one is alone at its start.
+func (e *Reporter) noteMinority(minority bool) {
+	switch {
+	case e.Ready() != nil, e.minority.Swap(minority) == minority:
+	case minority:
+		e.Log.Warn(minorityProblem)
+	default:
+		e.Log.Info("this enforcer reaches most of its pool again")
+	}
 }
 
 // keyNames returns the fingerprints of the gossip keys.
@@ -114,6 +142,7 @@ func (e *Reporter) keyNames() (all []string) {
 // report returns the state of the engine, with the usage of all limits.
 func (e *Reporter) report() engine.Report {
 	r := e.Engine.Report()
+	e.noteMinority(r.Minority)
 	if e.Usage != nil {
 		r.Usage = e.Usage()
 	}

@@ -180,6 +180,13 @@ tests:
   - {series: 'sluice_peers{pool="good", pod="d"}', values: 0x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'sum by (pool) (ALERTS{alertname="SluiceEnforcersApart", alertstate="firing"})', exp_samples: [{labels: '{pool="apart"}', value: 1}, {labels: '{pool="indirect"}', value: 1}]}
+- name: SluiceMinority
+  interval: 1m
+  input_series:
+  - {series: 'sluice_minority{pool="bad"}', values: 1x20}
+  - {series: 'sluice_minority{pool="good"}', values: 0x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceMinority"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceMinority", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
 - name: SluiceMessagesRejected
   interval: 1m
   input_series:

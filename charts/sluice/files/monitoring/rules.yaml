@@ -161,6 +161,14 @@ spec:
         summary: Some enforcers of pool {{ $labels.pool }} do not reach each other
         description: Clients may get more or less than their limits.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluiceenforcersapart
+    - alert: SluiceMinority
+      expr: count by (pool) (sluice_minority == 1)
+      for: 2m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $value }} enforcers of pool {{ $labels.pool }} reach at most half of the pool"
+        description: They stay ready, but onUnreachable decides for Exact and inFlight limits.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluiceminority
     - alert: SluiceMessagesRejected
       expr: |
         sum by (pool, reason) (rate(
