@@ -51,6 +51,10 @@ type Options struct {
 	// enforcers, which are in Peers. It needs no API server and no files.
 	PoliciesFromPeers bool
 
+	// FailOpen makes limits on requests in flight admit requests while this enforcer reaches at most half
+	// of its pool, unless their policy sets onUnreachable.
+	FailOpen bool
+
 	// Ratelimit is another source of limits: the configuration of envoyproxy/ratelimit. With it, only the
 	// port rls uses TLS, and the default of the gossip key is derived from TLSPrivateKeyFile.
 	Ratelimit RatelimitOptions

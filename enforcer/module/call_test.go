@@ -48,7 +48,7 @@ func TestDescribe(t *testing.T) {
 
 func TestDecisions(t *testing.T) {
 	p, s := newTestProcess(t)
-	if err := p.add(s.processSettings); err != nil {
+	if err := p.add(s); err != nil {
 		t.Fatal(err)
 	}
 	defer p.remove()
@@ -77,7 +77,7 @@ func TestDecisions(t *testing.T) {
 // A request that reserves 60 of 100 tokens leaves room for a second one only if it costs less.
 func TestTheResponseHasTheCost(t *testing.T) {
 	p, s := newTestProcess(t)
-	if err := p.add(s.processSettings); err != nil {
+	if err := p.add(s); err != nil {
 		t.Fatal(err)
 	}
 	defer p.remove()

@@ -70,7 +70,7 @@ func sluiceConfigure(json C.text) C.uintptr_t {
 	s, err := parseSettings([]byte(stringOf(json)))
 	if err == nil && !C.validating() { // envoy --mode validate must not join the pool
 		leaveProcessors(int(C.workers()))
-		err = host.add(s.processSettings)
+		err = host.add(s)
 	}
 	return handleOf(s, err)
 }

@@ -45,6 +45,7 @@ type process struct {
 
 	mu       sync.Mutex
 	settings processSettings
+	failOpen bool // the first filter has onFailure: Admit
 	filters  int
 	stop     context.CancelFunc
 	stopped  chan struct{}
@@ -54,16 +55,21 @@ type process struct {
 
 // add starts the enforcer for the first filter, and waits until it is ready. The error says what is
 // wrong with the settings.
-func (p *process) add(s processSettings) error {
+func (p *process) add(filter *settings) error {
+	s, failOpen := filter.processSettings, filter.OnFailure == "Admit"
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.filters > 0 {
 		if s != p.settings {
 			return fmt.Errorf("another filter runs the enforcer of this Envoy with other settings: use the same ones in all filters, and restart Envoy to change them; they are %+v", p.settings)
 		}
+		if failOpen != p.failOpen {
+			p.log.Warn("filters differ in onFailure; while the pool is away, inFlight limits follow the first filter of this Envoy, so set their onUnreachable")
+		}
 		p.filters++
 		return nil
 	}
+	p.failOpen = failOpen
 	e, err := p.newEnforcer(s)
 	if err != nil {
 		return err
@@ -177,7 +183,7 @@ func (p *process) newEnforcer(s processSettings) (*enforcer.Enforcer, error) {
 	options := enforcer.Options{
 		Node: cmp.Or(s.Node, nodeName()), Version: version.String(),
 		Peers: s.Peers, Policies: s.Policies, PoliciesFromPeers: s.Policies == "",
-		GossipKeyFile: s.GossipKeyFile, Journal: s.Journal, MaxKeys: s.MaxKeys,
+		GossipKeyFile: s.GossipKeyFile, Journal: s.Journal, MaxKeys: s.MaxKeys, FailOpen: p.failOpen,
 		GossipListen: cmp.Or(s.GossipListen, enforcer.DefaultGossipListen), AdminListen: cmp.Or(s.AdminListen, enforcer.Off),
 		RLSListen: enforcer.Off, HTTPListen: enforcer.Off, Log: p.log,
 	}

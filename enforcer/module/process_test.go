@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -37,19 +38,19 @@ func newTestProcess(t *testing.T) (*process, *settings) {
 
 func TestFiltersShareOneEnforcer(t *testing.T) {
 	p, s := newTestProcess(t)
-	if err := p.add(s.processSettings); err != nil {
+	if err := p.add(s); err != nil {
 		t.Fatal(err)
 	}
 	first := p.current.Load()
 	if first == nil || !first.Ready() {
 		t.Fatal("the enforcer is not ready after the first filter")
 	}
-	if err := p.add(s.processSettings); err != nil || p.current.Load() != first {
+	if err := p.add(s); err != nil || p.current.Load() != first {
 		t.Errorf("the second filter has another enforcer, or the error %v", err)
 	}
-	other := s.processSettings
+	other := *s
 	other.MaxKeys++
-	if err := p.add(other); err == nil || !strings.Contains(err.Error(), "restart Envoy") {
+	if err := p.add(&other); err == nil || !strings.Contains(err.Error(), "restart Envoy") {
 		t.Errorf("a filter with other settings gives the error %v", err)
 	}
 	p.remove()
@@ -65,7 +66,7 @@ func TestFiltersShareOneEnforcer(t *testing.T) {
 func TestAFailedEnforcerStartsAgain(t *testing.T) {
 	p, s := newTestProcess(t)
 	guard.OnPanic(p.fail)
-	if err := p.add(s.processSettings); err != nil {
+	if err := p.add(s); err != nil {
 		t.Fatal(err)
 	}
 	defer p.remove()
@@ -88,10 +89,44 @@ func TestAFailedEnforcerStartsAgain(t *testing.T) {
 func TestWrongSettingsOfTheEnforcer(t *testing.T) {
 	p, s := newTestProcess(t)
 	s.GossipKeyFile = filepath.Join(t.TempDir(), "none")
-	if err := p.add(s.processSettings); err == nil || !strings.Contains(err.Error(), "gossipKeyFile") {
+	if err := p.add(s); err == nil || !strings.Contains(err.Error(), "gossipKeyFile") {
 		t.Errorf("error %v, want one with the name of the setting", err)
 	}
 	if p.filters != 0 {
 		t.Errorf("%d filters are counted after an error", p.filters)
+	}
+}
+
+func TestOnFailureDecidesForSlotsWhileThePoolIsAway(t *testing.T) {
+	if testing.Short() {
+		t.Skip("each enforcer waits 3 s for its pool")
+	}
+	for onFailure, want := range map[string]decision{"Admit": admitted, "Deny": denied} {
+		p, s := newTestProcess(t)
+		slots := testPolicies + "  - {name: parallel, inFlight: {requests: 5, timeout: 1m}}\n"
+		if err := os.WriteFile(s.Policies, []byte(slots), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var silent []string // sockets that never answer
+		for range 2 {
+			conn, err := net.ListenPacket("udp", "127.0.0.1:0")
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { _ = conn.Close() })
+			silent = append(silent, conn.LocalAddr().String())
+		}
+		s.OnFailure, s.Peers = onFailure, strings.Join(silent, ",")
+		if err := p.add(s); err != nil {
+			t.Fatal(err)
+		}
+		for deadline := time.Now().Add(time.Minute); !p.ready() && time.Now().Before(deadline); {
+			p.awaitReady()
+		}
+		c := asked(s, nil, "/")
+		if got := c.decide(p.current.Load(), nil); got != want || c.Answer.Unavailable() != (want == denied) {
+			t.Errorf("onFailure %s: decision %d with %+v, want %d", onFailure, got, c.Answer.Verdict, want)
+		}
+		p.remove()
 	}
 }
