@@ -87,7 +87,7 @@ func serveGRPC(s *grpc.Server, l net.Listener) error {
 
 // served ignores the errors that servers return after a normal stop.
 func served(name string, err error) error {
-	if err == nil || errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed) {
+	if err == nil || errors.Is(err, http.ErrServerClosed) || errors.Is(err, grpc.ErrServerStopped) || errors.Is(err, net.ErrClosed) {
 		return nil
 	}
 	return fmt.Errorf("%s server: %w", name, err)
