@@ -27,7 +27,7 @@ const (
 	drainSeconds = 5
 
 	// graceSeconds is the time until a deleted pod is killed. It must cover drainSeconds, and
-	// then up to 6 s for the last calls and 3 s for the hand-over of counters.
+	// then up to 6 s for the last calls and 11 s for the hand-over of counters.
 	graceSeconds = 30
 
 	// defaultMaxKeys is the number of keys that an enforcer counts by default.

@@ -47,9 +47,9 @@ func TestARolloutHasNoFewerEnforcers(t *testing.T) {
 	if u := d.Spec.Strategy.RollingUpdate.MaxUnavailable; u.IntValue() != 0 {
 		t.Errorf("maxUnavailable %v, want 0", u)
 	}
-	// 5 s to drain, 6 s for the last calls, 3 s for the hand-over: enforcer/run.go has the last
+	// 5 s to drain, 6 s for the last calls, 11 s for the hand-over: package lifecycle has the last
 	// two.
-	if drain := c.Lifecycle.PreStop.Sleep.Seconds; *pod.TerminationGracePeriodSeconds < drain+6+3 {
+	if drain := c.Lifecycle.PreStop.Sleep.Seconds; *pod.TerminationGracePeriodSeconds < drain+6+11 {
 		t.Errorf("%d s of grace with %d s to drain: the pod is killed before its hand-over", *pod.TerminationGracePeriodSeconds, drain)
 	}
 }

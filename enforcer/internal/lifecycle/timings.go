@@ -21,8 +21,8 @@ const (
 	DrainTime = 5 * time.Second
 
 	// LeaveTime is the longest wait until a stopping enforcer has reported all its usage to the other
-	// enforcers.
-	LeaveTime = 2 * time.Second
+	// enforcers. It takes that long only with very many clients, or with a peer that does not answer.
+	LeaveTime = 10 * time.Second
 
 	// PollInterval is how often an enforcer checks whether it is ready or may leave the pool, and how
 	// often it steps its recovery from storage.
