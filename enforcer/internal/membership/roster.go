@@ -100,7 +100,7 @@ func (r *roster) view(now time.Time) (v View, nextChange time.Time) {
 			}
 			continue
 		}
-		if n.alive && holders[n.address] != n {
+		if n.alive && (holders[n.address] != n || n.address == r.self.address) {
 			continue // a newer node has the address; SWIM finds out later that n is dead
 		}
 		if !expires.IsZero() && (nextChange.IsZero() || expires.Before(nextChange)) {
