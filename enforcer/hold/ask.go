@@ -80,7 +80,7 @@ func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
 	}
 	switch {
 	case pending.result != Waiting:
-	case w == nil:
+	case w == nil, now.Sub(pending.began) > askTime:
 		return NoAnswer
 	default:
 		pending.waiters = append(pending.waiters, w)
@@ -163,6 +163,9 @@ func (n *Node) sendAsks(now limit.Instant) {
 		if a.sentTo != nil && (a.sentTo != p || now.Sub(a.sentAt) >= p.backoff.Timeout(now, resendAfter)) {
 			a.leaveWindow()
 		}
+		if now.Sub(a.began) > askTime {
+			a.wake()
+		}
 		switch {
 		case now.Sub(a.began) > a.timeout():
 			n.finish(now, a, NoAnswer, 0)
@@ -181,7 +184,7 @@ func (n *Node) sendAsks(now limit.Instant) {
 
 // timeout returns how long the node asks.
 func (a *pendingAsk) timeout() limit.Span {
-	if a.Op == Settle && len(a.waiters) == 0 {
+	if a.Op == Settle {
 		return settleAskTime
 	}
 	return askTime
@@ -206,6 +209,10 @@ func (n *Node) finish(now limit.Instant, a *pendingAsk, r Result, inUse int) {
 	a.leaveWindow()
 	a.result, a.doneAt, a.inUse = r, now, inUse
 	n.asks.open--
+	a.wake()
+}
+
+func (a *pendingAsk) wake() {
 	for _, w := range a.waiters {
 		w.Wake()
 	}

@@ -19,7 +19,7 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		return n.takeSlot(now, a, from)
 	case a.Op == Take && !r.open():
 		// Callers may repeat a request with its ID. But the Take may also be a late frame of the last one.
-		if now.Sub(r.endsAt.Add(-endedTime)) < 2*resendAfter {
+		if now.Sub(r.endsAt.Add(-endedTime)) < lateTime {
 			return Waiting
 		}
 		return n.takeSlot(now, a, from)

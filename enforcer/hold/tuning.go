@@ -14,7 +14,11 @@ const (
 	// resendAfter is the age at which a Put or Ask without an answer counts as lost. It grows while the
 	// peer is slow or silent, see pool.Backoff. Larger: a lost frame delays callers for longer. Smaller than
 	// a round trip: everything is sent twice.
-	resendAfter = 20 * limit.Millisecond
+	resendAfter = interval
+
+	// lateTime is how long after the end of a slot a Take with its ID may be a late frame. Larger: a repeated
+	// request waits longer. Smaller: such a frame takes a slot that nobody returns.
+	lateTime = 40 * limit.Millisecond
 
 	// putWindow and askWindow bound the messages to one peer that wait for an answer: about 25 frames each.
 	// Larger: a slow peer is flooded. Smaller: hand-overs take longer, and callers wait at lower rates.
@@ -28,7 +32,7 @@ const (
 	// package lease.
 	silentAfter = limit.Second / 2
 
-	// settleAskTime replaces askTime for a settlement without a caller who could repeat it. Larger: more
+	// settleAskTime is how long a node goes on with a settlement, also when its caller has left. Larger: more
 	// memory. Smaller: after a shorter outage, slots stay in use until their timeout.
 	settleAskTime = limit.Minute
 
