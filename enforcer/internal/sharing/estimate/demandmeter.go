@@ -81,7 +81,10 @@ func (d *demandMeter) rate(now limit.Instant) float64 {
 		d.previous, d.previousTime = 0, 0
 		d.current, d.began = rate*fastRateTime, now.Add(-limit.Span(fastRateTime*float64(limit.Second)))
 	}
-	if pause := seconds(now.Sub(d.last) - lateRequestTime); pause*rate > d.tokens(silentTokens) {
+	switch pause := seconds(now.Sub(d.last) - lateRequestTime); {
+	case pause > endedTime && pause*rate > d.tokensOfRequests(endedRequests):
+		d.cost, rate = 0, 0
+	case pause*rate > d.tokens(silentTokens):
 		rate = d.tokens(silentTokens) / pause
 	}
 	return rate

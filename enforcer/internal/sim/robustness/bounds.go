@@ -218,3 +218,10 @@ func (a *account) total(in Interval, bound func(*Event) float64) (sum float64) {
 	}
 	return sum
 }
+
+// idleFrames returns how many frames a second an idle pool may send: a heartbeat between any two nodes, with
+// some room. The demand of a client with few requests takes longer than idleTime to fade, at about one frame
+// a second. The crowd gets no such allowance.
+func (h *History) idleFrames() float64 {
+	return 1.5*float64(h.Nodes*(h.Nodes-1)) + float64(h.Script.Guests*h.Nodes+len(h.clients)*min(1, h.Nodes-1))
+}

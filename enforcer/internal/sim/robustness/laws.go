@@ -44,7 +44,7 @@ func (h *History) Violations() (all []Violation) {
 	for _, problem := range h.problems {
 		all = append(all, Violation{Law: Completes, Detail: problem})
 	}
-	if heartbeats := float64(h.Nodes * (h.Nodes - 1)); h.IdleFrames > 1.5*heartbeats+float64(h.Script.Guests*h.Nodes) {
+	if h.IdleFrames > h.idleFrames() {
 		all = append(all, Violation{Law: Quiet, Detail: fmt.Sprintf("%d idle nodes send %.0f frames a second", h.Nodes, h.IdleFrames)})
 	}
 	for a := range h.accounts {
@@ -204,9 +204,12 @@ func (a *account) checkDoubled() string {
 // limit is unavailable, while an event hides the owner.
 func (h *History) checkHonestClients() (all []Violation) {
 	for _, c := range h.clients {
-		refused := func(call *Call) bool { return call.Op != Settle && !call.audit && h.isFalseDenial(call) }
-		if i := slices.IndexFunc(c.calls, refused); c.honest && i >= 0 {
-			call := c.calls[i]
+		refused := slices.DeleteFunc(slices.Clone(c.calls), func(call *Call) bool { return call.Op == Settle || call.audit || !h.isFalseDenial(call) })
+		if c.deadline > 0 && len(refused) == 1 && refused[0].Outcome == Unavailable {
+			continue // two lost frames in a row take longer than its deadline
+		}
+		if c.honest && len(refused) > 0 {
+			call := refused[0]
 			all = append(all, Violation{Denial, h.Script.Limits[c.limits[0]], fmt.Sprintf("client %s: %v by node %d at %v", c.name, call.Outcome, call.Node, call.To)})
 		}
 	}
