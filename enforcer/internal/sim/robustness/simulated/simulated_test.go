@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"testing/synctest"
 
@@ -16,11 +15,8 @@ import (
 )
 
 var (
-	seeds  = flag.Int("seeds", 0, "number of seeds to check")
-	first  = flag.Int("first", 1, "first seed")
-	script = flag.String("script", "", "check this script instead of seeds: the JSON that a failure printed")
+	driver = robustness.NewDriver(flag.CommandLine, 40)
 	replay = flag.String("replay", "", "repeat exactly the run in this file, which a failure wrote")
-	shrink = flag.Int("shrink", 40, "maximum number of runs to shrink a failing script")
 )
 
 // recording is what repeats a run exactly.
@@ -40,55 +36,24 @@ func run(t *testing.T, s robustness.Script) (h *robustness.History, r recording,
 }
 
 func TestSeeds(t *testing.T) {
-	var scripts []robustness.Script
-	switch {
-	case *replay != "":
+	if *replay != "" {
 		checkReplay(t)
 		return
-	case *script != "":
-		scripts = make([]robustness.Script, 1)
-		if err := json.Unmarshal([]byte(*script), &scripts[0]); err != nil {
-			t.Fatalf("-script: %v", err)
-		}
-	default:
-		for seed := range *seeds {
-			scripts = append(scripts, robustness.Generate(uint64(*first+seed)))
-		}
 	}
-	progress := robustness.NewProgress(len(scripts), os.Stdout)
-	t.Cleanup(progress.Summarize)
-	for _, s := range scripts {
-		t.Run(fmt.Sprint(s.Seed), func(t *testing.T) {
-			t.Parallel()
-			progress.Done(check(t, s))
-		})
-	}
+	driver.Run(t, robustness.Generate, play)
 }
 
-// check reports the violations of a script, with a shrunk one. It returns the expected failures that occurred.
-func check(t *testing.T, s robustness.Script) (expected []string) {
+func play(t *testing.T, s robustness.Script) robustness.Result {
 	h, recorded, _ := run(t, s)
 	violations, expected := h.Unexpected()
-	if len(violations) == 0 {
-		return expected
-	}
-	broken := violations[0]
-	robustness.Shrink(s, *shrink, func(smaller robustness.Script) bool {
-		again, r, _ := run(t, smaller)
-		found, _ := again.Unexpected()
-		fails := slices.ContainsFunc(found, broken.Resembles)
-		if fails {
-			h, recorded, violations = again, r, found
+	return robustness.Result{History: h, Violations: violations, Expected: expected, Evidence: func() string {
+		path := filepath.Join(os.TempDir(), fmt.Sprintf("robustness-%d.json", s.Seed))
+		text, err := json.Marshal(recorded)
+		if err = errors.Join(err, os.WriteFile(path, text, 0o600)); err != nil {
+			t.Error(err)
 		}
-		return fails
-	})
-	path := filepath.Join(os.TempDir(), fmt.Sprintf("robustness-%d.json", s.Seed))
-	text, err := json.Marshal(recorded)
-	if err = errors.Join(err, os.WriteFile(path, text, 0o600)); err != nil {
-		t.Error(err)
-	}
-	t.Errorf("%s\nrepeat it exactly: -replay %s", h.Describe(violations), path)
-	return expected
+		return "repeat it exactly: -replay " + path
+	}}
 }
 
 func checkReplay(t *testing.T) {

@@ -1,0 +1,89 @@
+package robustness
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+)
+
+// Driver checks the scripts that the flags of a test select. The tests of both clusters use it.
+type Driver struct {
+	seeds, first, shrink int
+	script               string
+}
+
+// NewDriver defines the flags -seeds, -first, -script and -shrink, the last with the given default.
+func NewDriver(flags *flag.FlagSet, shrink int) *Driver {
+	d := &Driver{}
+	flags.IntVar(&d.seeds, "seeds", 0, "number of seeds to check")
+	flags.IntVar(&d.first, "first", 1, "first seed")
+	flags.StringVar(&d.script, "script", "", "check this script instead of seeds: the JSON that a failure printed")
+	flags.IntVar(&d.shrink, "shrink", shrink, "maximum number of runs to shrink a failing script")
+	return d
+}
+
+// HasScripts reports whether the flags select any script.
+func (d *Driver) HasScripts() bool { return d.seeds > 0 || d.script != "" }
+
+// Result is the verdict on one run.
+type Result struct {
+	History    *History
+	Violations []Violation // that fail the test
+	Expected   []string    // names of the ExpectedFailures that occurred
+
+	// Evidence saves what helps to investigate the run, and says where it is. The driver calls it only for
+	// the run that it reports.
+	Evidence func() string
+}
+
+// Run checks each selected script in a parallel subtest. Generate makes the script of a seed, and play runs
+// a script on a new cluster.
+func (d *Driver) Run(t *testing.T, generate func(seed uint64) Script, play func(*testing.T, Script) Result) {
+	if !d.HasScripts() {
+		t.Skip("select runs with -seeds or -script")
+	}
+	scripts := d.scripts(t, generate)
+	progress := NewProgress(len(scripts), os.Stdout)
+	t.Cleanup(progress.Summarize)
+	for _, s := range scripts {
+		t.Run(fmt.Sprint(s.Seed), func(t *testing.T) {
+			t.Parallel()
+			result := play(t, s)
+			if len(result.Violations) > 0 {
+				d.report(t, result, play)
+			}
+			progress.Done(result.Expected)
+		})
+	}
+}
+
+func (d *Driver) scripts(t *testing.T, generate func(seed uint64) Script) (all []Script) {
+	if d.script != "" {
+		var s Script
+		if err := json.Unmarshal([]byte(d.script), &s); err != nil {
+			t.Fatalf("-script: %v", err)
+		}
+		return []Script{s}
+	}
+	for i := range d.seeds {
+		all = append(all, generate(uint64(d.first+i)))
+	}
+	return all
+}
+
+// report fails the test with the smallest script that still shows the first violation of a run.
+func (d *Driver) report(t *testing.T, failed Result, play func(*testing.T, Script) Result) {
+	broken := failed.Violations[0]
+	Shrink(failed.History.Script, d.shrink, func(smaller Script) bool {
+		again := play(t, smaller)
+		fails := slices.ContainsFunc(again.Violations, broken.Resembles)
+		if fails {
+			failed = again
+		}
+		return fails
+	})
+	t.Errorf("%s\n%s", failed.History.Describe(failed.Violations), failed.Evidence())
+}
