@@ -1,0 +1,177 @@
+package processes
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/enforcer/requestjson"
+)
+
+// holdTimeout is the timeout of reservations. None expires during a run.
+const holdTimeout = 10 * time.Minute
+
+// answer is the result of a call.
+type answer struct {
+	outcome robustness.Outcome
+	hold    string
+}
+
+// Send implements robustness.Cluster. A call with a deadline uses gRPC, because HTTP cannot pass one. An
+// answer that the API does not allow fails the test.
+func (c *Cluster) Send(call *robustness.Call, done func()) {
+	p := c.node(call.Node).process
+	send, timeout := p.sendHTTP, robustness.CallTimeout
+	if call.Deadline > 0 {
+		send, timeout = p.sendGRPC, call.Deadline
+	}
+	call.From = c.Now()
+	go func() {
+		ctx, cancel := context.WithTimeout(c.stage.Context, timeout)
+		defer cancel()
+		a, err := send(ctx, call)
+		ended := c.Now()
+		c.finished <- func() {
+			if err != nil {
+				c.t.Errorf("%s at %v: %v", p.Name, ended, err)
+			}
+			call.Outcome, call.Hold, call.To = a.outcome, cmp.Or(a.hold, call.Hold), ended
+			done()
+		}
+	}()
+}
+
+func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, error) {
+	var body struct {
+		requestjson.Request
+		Timeout string `json:"timeout,omitempty"`
+	}
+	body.Cost = new(int64(call.Cost))
+	path := "/v1/settle/" + call.Hold
+	if call.Op != robustness.Settle {
+		path, body.Descriptors = "/v1/check/"+robustness.Domain, make([]requestjson.Descriptor, 1)
+		for _, position := range call.Limits {
+			body.Descriptors[0].Entries = append(body.Descriptors[0].Entries, requestjson.Entry{Key: robustness.LimitName(position), Value: call.Client})
+		}
+	}
+	if call.Op == robustness.Reserve {
+		path, body.Timeout = "/v1/reserve/"+robustness.Domain, holdTimeout.String()
+	}
+	switch code, text, err := p.post(ctx, p.HTTP+path, body); {
+	case err != nil:
+		return answer{outcome: robustness.NoAnswer}, nil
+	case code == http.StatusOK:
+		var admitted struct{ Hold string }
+		err := json.Unmarshal(text, &admitted)
+		return answer{robustness.Admitted, admitted.Hold}, err
+	case code == http.StatusTooManyRequests:
+		return answer{outcome: robustness.Denied}, nil
+	case code == http.StatusServiceUnavailable:
+		return answer{outcome: robustness.Unavailable}, nil
+	case call.Op == robustness.Settle && (code == http.StatusNotFound || code == http.StatusGone):
+		return answer{outcome: robustness.Unknown}, nil
+	default:
+		return answer{}, fmt.Errorf("%s answers %d: %s", path, code, text)
+	}
+}
+
+// post sends a value as JSON, and returns the status and the body of the answer.
+func (p *process) post(ctx context.Context, target string, value any) (code int, body []byte, err error) {
+	text, err := json.Marshal(value)
+	if err != nil {
+		return 0, nil, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+target, bytes.NewReader(text))
+	if err != nil {
+		return 0, nil, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := p.http.Do(req)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer resp.Body.Close()
+	body, err = io.ReadAll(resp.Body)
+	return resp.StatusCode, body, err
+}
+
+func (p *process) sendGRPC(ctx context.Context, call *robustness.Call) (answer, error) {
+	switch decision, hold, err := p.decide(ctx, call); {
+	case status.Code(err) == codes.InvalidArgument, status.Code(err) == codes.Unimplemented:
+		return answer{}, err
+	case status.Code(err) == codes.ResourceExhausted: // 503 over HTTP
+		return answer{outcome: robustness.Unavailable}, nil
+	case err != nil: // the status does not tell whether the enforcer or the connection has failed
+		return answer{outcome: robustness.NoAnswer}, nil
+	case decision.GetError() != "":
+		return answer{}, fmt.Errorf("the request is invalid: %s", decision.GetError())
+	case decision.GetAdmitted():
+		return answer{robustness.Admitted, hold}, nil
+	case decision.GetUnavailable():
+		return answer{outcome: robustness.Unavailable}, nil
+	}
+	return answer{outcome: robustness.Denied}, nil
+}
+
+// decide makes a Check or a Reserve over gRPC. Settlements have no deadline.
+func (p *process) decide(ctx context.Context, call *robustness.Call) (d *limitsv1.Decision, hold string, err error) {
+	client, descriptor := limitsv1.NewLimitsClient(p.grpc), &limitsv1.Descriptor{}
+	for _, position := range call.Limits {
+		descriptor.Entries = append(descriptor.Entries, &limitsv1.Entry{Key: robustness.LimitName(position), Value: call.Client})
+	}
+	req := &limitsv1.Request{Domain: robustness.Domain, Cost: new(int64(call.Cost)), Descriptors: []*limitsv1.Descriptor{descriptor}}
+	if call.Op == robustness.Reserve {
+		resp, err := client.Reserve(ctx, &limitsv1.ReserveRequest{Request: req, Timeout: durationpb.New(holdTimeout)})
+		return resp.GetDecision(), resp.GetHold(), err
+	}
+	stream, err := client.Check(ctx, &limitsv1.CheckRequest{Requests: []*limitsv1.Request{req}})
+	for err == nil {
+		var resp *limitsv1.CheckResponse
+		if resp, err = stream.Recv(); len(resp.GetDecisions()) > 0 {
+			return resp.GetDecisions()[0], "", nil
+		}
+	}
+	return nil, "", err
+}
+
+// Used implements robustness.Cluster. It is the owner's count, or the highest estimate.
+func (c *Cluster) Used(position int, client string) (used int) {
+	question := inspect.Client{Name: inspect.Name{Namespace: namespace, Policy: robustness.Domain, Limit: robustness.LimitName(position)}, Key: []string{client}}
+	owner := ""
+	for _, p := range c.ready() {
+		if owner != "" && owner != p.Name {
+			continue
+		}
+		counter, err := p.look(c.stage.Context, question)
+		c.must(err)
+		if owner = counter.KeptBy; owner == "" || owner == p.Name {
+			used = max(used, int(counter.Rate.Burst-counter.Remaining-counter.Lent))
+		}
+	}
+	return used
+}
+
+// look reads the counter of a client at the admin port.
+func (p *process) look(ctx context.Context, client inspect.Client) (counter inspect.Counter, err error) {
+	code, text, err := p.post(ctx, p.Admin+"/v1/keys", client)
+	if err != nil {
+		return counter, err
+	}
+	if code != http.StatusOK {
+		return counter, fmt.Errorf("/v1/keys of %s answers %d: %s", p.Name, code, text)
+	}
+	err = json.Unmarshal(text, &counter)
+	return counter, err
+}

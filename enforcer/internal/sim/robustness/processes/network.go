@@ -1,0 +1,98 @@
+package processes
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"strings"
+	"sync/atomic"
+	"syscall"
+)
+
+// isolatedVariable is set in the environment of a process that Isolate has started.
+const isolatedVariable = "SLUICE_ROBUSTNESS_ISOLATED"
+
+// setup makes all of 10.0.0.0/8 local. Table 1 leads to a device whose other end ignores all packets. Unlike a
+// blackhole route, that returns no error to the sender. The rule for local addresses moves back, so that the
+// rules of a cut come before it.
+const setup = `link set lo mtu 1500 up
+route add local 10.0.0.0/8 dev lo
+link add name sink type veth peer name drain
+link set drain up
+link set sink arp off up
+route add default dev sink table 1
+rule add priority 100 lookup local
+rule del priority 0
+`
+
+// Isolated reports whether this process has been started by Isolate.
+func Isolated() bool { return os.Getenv(isolatedVariable) != "" }
+
+// Isolate starts this program again in new namespaces for the network and for processes. So no packet
+// leaves the test, and no enforcer outlives it. That call returns only with an error. In the new process,
+// call Isolate again to set up the network.
+func Isolate() error {
+	if Isolated() {
+		if lo, err := net.InterfaceByName("lo"); err != nil || lo.Flags&net.FlagUp != 0 {
+			return errors.Join(err, fmt.Errorf("this network namespace is already in use: unset %s", isolatedVariable))
+		}
+		return ip(setup)
+	}
+	unshare, err := exec.LookPath("unshare")
+	if err != nil {
+		return fmt.Errorf("real processes need Linux, with util-linux and iproute2: %w", err)
+	}
+	args := []string{unshare, "--net", "--pid", "--fork", "--kill-child", "--mount-proc"}
+	if os.Getuid() != 0 {
+		args = append(args, "--map-root-user")
+	}
+	return syscall.Exec(unshare, append(args, os.Args...), append(os.Environ(), isolatedVariable+"=1"))
+}
+
+// ip runs commands of the program ip, one on each line.
+func ip(commands string) error {
+	if !Isolated() {
+		return errors.New("refusing to change the network of this machine: call Isolate first")
+	}
+	cmd := exec.Command("ip", "-batch", "-")
+	cmd.Stdin = strings.NewReader(commands)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("ip, of the package iproute2: %w\n%s%s", err, commands, out)
+	}
+	return nil
+}
+
+// subnets is the number of subnets so far.
+var subnets atomic.Uint32
+
+// subnet is the block of addresses of one cluster.
+type subnet struct {
+	prefix string
+	broken [][2]int // links, from one node to another
+}
+
+func newSubnet() *subnet {
+	n := subnets.Add(1)
+	return &subnet{prefix: fmt.Sprintf("10.%d.%d.", byte(n>>8), byte(n))}
+}
+
+func (s *subnet) host(node int) string { return fmt.Sprint(s.prefix, node+1) }
+
+func (s *subnet) address(node, port int) string { return fmt.Sprintf("%s:%d", s.host(node), port) }
+
+// cut drops the packets on some links, and repairs all others. Enforcers send from their gossip address.
+// Clients are not affected, because a connection to a local address comes from that same address.
+func (s *subnet) cut(links [][2]int) error {
+	var commands strings.Builder
+	rules := func(verb string, links [][2]int) {
+		for _, l := range links {
+			fmt.Fprintf(&commands, "rule %s priority 10 from %s to %s lookup 1\n", verb, s.host(l[0]), s.host(l[1]))
+		}
+	}
+	rules("del", s.broken)
+	rules("add", links)
+	s.broken = links
+	return ip(commands.String())
+}

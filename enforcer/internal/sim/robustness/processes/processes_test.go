@@ -1,0 +1,148 @@
+package processes_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness/processes"
+	"github.com/sluice-dev/sluice/internal/program"
+)
+
+const (
+	root    = "../../../../.."
+	workDir = root + "/bin/local/robustness" // for binaries and logs
+
+	// maxBaselines is how often the previous release may run a script alone to show a violation of a mixed
+	// pool. Many of its faults are races, or depend on which node owns a counter.
+	maxBaselines = 5
+)
+
+var (
+	driver   = robustness.NewDriver(flag.CommandLine, 5)
+	enforcer = flag.String("enforcer", "", "absolute path of the enforcer to check (default: build the working tree)")
+	previous = flag.String("previous", "", "commit of the previous release (default: no mixed pools)")
+
+	binaries processes.Binaries
+	stalls   *processes.StallMonitor
+)
+
+func TestMain(m *testing.M) {
+	if flag.Parse(); driver.HasScripts() {
+		if err := prepare(context.Background()); err != nil {
+			log.Fatal(err)
+		}
+	}
+	m.Run()
+}
+
+// prepare builds the enforcers while modules can still be downloaded, and then leaves the machine's network.
+func prepare(ctx context.Context) (err error) {
+	if *previous != "" {
+		if binaries.Previous, err = program.BuildEnforcerAt(ctx, root, *previous, workDir); err != nil {
+			return err
+		}
+	}
+	if binaries.Current = *enforcer; *enforcer == "" {
+		if binaries.Current, err = program.BuildEnforcer(ctx, root, workDir); err != nil {
+			return err
+		}
+		os.Args = append(os.Args, "-enforcer", binaries.Current) // for the isolated process
+	}
+	if err := processes.Isolate(); err != nil {
+		return err
+	}
+	stalls = processes.MonitorStalls()
+	return os.MkdirAll(workDir, 0o755)
+}
+
+func TestSeeds(t *testing.T) { driver.Run(t, generate, play) }
+
+// generate starts every fourth seed with the previous release. If no fault of the seed would start an
+// enforcer of this release, a crash comes first.
+func generate(seed uint64) robustness.Script {
+	s := robustness.Generate(seed)
+	s.Previous = *previous != "" && seed%4 == 0
+	mixes := func(f robustness.Fault) bool { return f.Kind == robustness.Rollout || f.Kind == robustness.Kill }
+	if s.Previous && !slices.ContainsFunc(s.Faults, mixes) {
+		s.Faults = slices.Insert(s.Faults, 0, robustness.Fault{Kind: robustness.Kill, Count: 1, Millis: 100})
+	}
+	return s
+}
+
+// adapt removes from a script what real processes cannot do.
+func adapt(s robustness.Script) robustness.Script {
+	s.Static, s.Slowdown, s.Limits = true, 0, slices.Clone(s.Limits)
+	for i, l := range s.Limits {
+		if s.Previous && (l.Kind == robustness.Slots || l.Kind == robustness.FairSlots) {
+			s.Limits[i].OnUnreachable = "" // the previous release rejects it
+		}
+	}
+	return s
+}
+
+func play(t *testing.T, s robustness.Script) robustness.Result {
+	if s = adapt(s); s.Previous && *previous == "" {
+		t.Fatal("the script starts with the previous release: name its commit with -previous")
+	}
+	h, dir := run(t, s, binaries)
+	violations, expected := h.Unexpected()
+	refused, calls := h.FalseDenials()
+	t.Logf("%d of %d calls of honest clients were not admitted; %.0f idle frames a second; %s", refused, calls, h.IdleFrames, describeStalls(h))
+	if s.Previous {
+		violations = withoutInherited(t, s, violations)
+	}
+	return robustness.Result{History: h, Violations: violations, Expected: expected, Evidence: func() string {
+		return fmt.Sprintf("%s\nlogs and volumes: %s", describeStalls(h), dir)
+	}}
+}
+
+// withoutInherited returns the violations of a mixed pool that the previous release does not show alone.
+func withoutInherited(t *testing.T, s robustness.Script, violations []robustness.Violation) []robustness.Violation {
+	for i := 0; i < maxBaselines && len(violations) > 0; i++ {
+		h, _ := run(t, s, processes.Binaries{Current: binaries.Previous, Previous: binaries.Previous})
+		inherited := h.Violations()
+		violations = slices.DeleteFunc(violations, func(v robustness.Violation) bool {
+			excused := slices.ContainsFunc(inherited, v.Resembles)
+			if excused {
+				t.Logf("the previous release does the same: %v", v)
+			}
+			return excused
+		})
+	}
+	return violations
+}
+
+// run plays a script. The folder with its logs remains only if the test fails.
+func run(t *testing.T, s robustness.Script, b processes.Binaries) (h *robustness.History, dir string) {
+	dir, err := os.MkdirTemp(workDir, fmt.Sprintf("seed-%d-", s.Seed)) //nolint:usetesting // it may outlive the test
+	if err == nil {
+		dir, err = filepath.Abs(dir)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if !t.Failed() {
+			os.RemoveAll(dir)
+		}
+	})
+	c := processes.New(t, s, b, stalls, dir)
+	defer c.Close()
+	return robustness.Run(s, c), dir
+}
+
+func describeStalls(h *robustness.History) string {
+	var total, longest time.Duration
+	for _, s := range h.Stalls {
+		total, longest = total+s.To-s.From, max(longest, s.To-s.From)
+	}
+	return fmt.Sprintf("the machine stalled %d times, for %v in total and at most %v", len(h.Stalls), total.Round(time.Millisecond), longest.Round(time.Millisecond))
+}
