@@ -28,7 +28,7 @@ FROM ?= $(if $(filter -test.short,$(E2E)),$(firstword $(RELEASES)),$(RELEASES))
 
 .PHONY: help
 help: ## List the targets
-	@awk 'BEGIN {FS = ":.*## "} /^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk 'BEGIN {FS = ":.*## "} /^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: standalone
 standalone: ## Start three enforcers with the policies of config/samples, without Kubernetes; Ctrl-C stops them
@@ -161,6 +161,17 @@ bench: ## Run the benchmarks of the core
 .PHONY: sim
 sim: ## Simulate sharing and print the results with their goals; SIM=--short is quicker, SIM=--help lists the flags
 	go run ./enforcer/internal/sim/table $(SIM)
+
+# $(call checker,CLUSTER,SEEDS) runs the checker of histories. In its own folder, a test prints its progress at once.
+checker = go -C enforcer/internal/sim/robustness/$(1) test -run TestSeeds -timeout 0 -seeds $(or $(SEEDS),$(2)) -first $(or $(FIRST),1) -script "$$SCRIPT"
+
+.PHONY: robustness
+robustness: ## Check the guarantees under faults with real enforcers (Linux); SEEDS=20 FIRST=1 or SCRIPT=JSON select runs, ROBUSTNESS adds flags
+	$(call checker,processes,20) -v -parallel 5 -previous $(firstword $(RELEASES)) $(ROBUSTNESS)
+
+.PHONY: robustness-sim
+robustness-sim: ## Check the same in virtual time (a second of CPU for each seed); the same variables, with SEEDS=2000
+	$(call checker,simulated,2000) $(ROBUSTNESS)
 
 .PHONY: keys
 keys: ## Simulate exact limits of a million clients on a thousand enforcers (2 minutes, 4 GB)
