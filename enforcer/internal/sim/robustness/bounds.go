@@ -9,8 +9,9 @@ import (
 
 const (
 	// aftermath is how long the effects of an event last when the pool is whole again: membership looks
-	// for missing nodes every 2.5 s, and then counters return to their owners.
-	aftermath = 3500 * time.Millisecond
+	// for missing nodes every 2.5 s, an attempt that began too early takes 2 s to fail, and then counters
+	// return to their owners.
+	aftermath = 5 * time.Second
 
 	// unreplicated is how long a decision may be known to one node only.
 	unreplicated = 100 * time.Millisecond
@@ -201,8 +202,8 @@ func (a *account) overcharge(e *Event) float64 {
 	switch {
 	case e.Kind == Policy || a.isExact() && e.planned():
 		return 0
-	case a.isExact(): // leased tokens
-		return peak
+	case a.isExact(): // leased tokens; a node also leases for requests that another limit denies
+		return peak + a.maxNodes()*float64(len(a.clients[0].limits)-1)
 	case e.planned(): // predicted ones, at each hand-over
 		return peak / 2 * float64(max(e.Before, e.Count))
 	}
@@ -219,9 +220,10 @@ func (a *account) total(in Interval, bound func(*Event) float64) (sum float64) {
 	return sum
 }
 
-// idleFrames returns how many frames a second an idle pool may send: a heartbeat between any two nodes, with
-// some room. The demand of a client with few requests takes longer than idleTime to fade, at about one frame
-// a second. The crowd gets no such allowance.
-func (h *History) idleFrames() float64 {
-	return 1.5*float64(h.Nodes*(h.Nodes-1)) + float64(h.Script.Guests*h.Nodes+len(h.clients)*min(1, h.Nodes-1))
-}
+// heartbeats returns how many frames a second an idle pool may send: one between any two nodes. The count of
+// a short time may include one more round.
+func (h *History) heartbeats() float64 { return 1.5 * float64(h.Nodes*(h.Nodes-1)) }
+
+// fading returns how many more frames a second the pool may send after idleTime. The demand of a client with
+// few requests fades slowly, and each node learns of that about once a second. The crowd has no such demand.
+func (h *History) fading() float64 { return float64(len(h.clients) * (h.Nodes - 1)) }

@@ -44,8 +44,8 @@ func (h *History) Violations() (all []Violation) {
 	for _, problem := range h.problems {
 		all = append(all, Violation{Law: Completes, Detail: problem})
 	}
-	if h.IdleFrames > h.idleFrames() {
-		all = append(all, Violation{Law: Quiet, Detail: fmt.Sprintf("%d idle nodes send %.0f frames a second", h.Nodes, h.IdleFrames)})
+	if h.IdleFrames > h.heartbeats()+h.fading() || h.LastFrames > h.heartbeats() {
+		all = append(all, Violation{Law: Quiet, Detail: fmt.Sprintf("%d idle nodes send %.0f frames a second, and later %.0f", h.Nodes, h.IdleFrames, h.LastFrames)})
 	}
 	for a := range h.accounts {
 		for law, check := range a.laws {
@@ -219,6 +219,9 @@ func (h *History) checkHonestClients() (all []Violation) {
 func (h *History) isFalseDenial(c *Call) bool {
 	stalled := slices.ContainsFunc(h.Stalls, func(s Interval) bool { return s.widen(0, time.Second).overlaps(c.Interval) })
 	hidden := slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(c.client) && e.effect().overlaps(c.Interval) })
+	if c.Outcome == Denied && h.Script.Limits[c.Limits[0]].Kind == FairRate { // greedy clients get full buckets too
+		return !slices.ContainsFunc(h.Events, func(e Event) bool { return e.stopsAll() && e.widen(0, time.Second).overlaps(c.Interval) })
+	}
 	return c.Outcome == Denied || c.Outcome == Unavailable && !stalled && !hidden
 }
 

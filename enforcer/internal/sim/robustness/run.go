@@ -9,10 +9,11 @@ import (
 
 // The phases of a run.
 const (
-	warmUp   = 4 * time.Second // of load before the first fault
-	recovery = 4 * time.Second // of load after each fault
-	idleTime = 5 * time.Second // without calls, until the pool must be quiet
-	listen   = 2 * time.Second // in which its frames are counted
+	warmUp   = 4 * time.Second           // of load before the first fault
+	recovery = aftermath + time.Second/2 // of load after each fault
+	idleTime = 5 * time.Second           // without calls, until the pool must be nearly quiet
+	fadeTime = 30 * time.Second          // after that, until it may send only heartbeats
+	listen   = 2 * time.Second           // in which its frames are counted
 
 	// maxWait bounds the wait for a node that starts or stops, and for open calls.
 	maxWait = 30 * time.Second
@@ -25,9 +26,9 @@ type History struct {
 	Stalls []Interval
 	Load   Interval // from the first call of the clients to their last one
 
-	// IdleFrames is what the Nodes sent per second when the pool was idle.
-	IdleFrames float64
-	Nodes      int
+	// IdleFrames is what the Nodes sent per second after idleTime, and LastFrames after at most fadeTime more.
+	IdleFrames, LastFrames float64
+	Nodes                  int
 
 	clients  []*client
 	crowd    []crowdMember
@@ -113,11 +114,19 @@ func (r *runner) newNumber() int {
 }
 
 func (r *runner) measureIdleTraffic() {
+	r.Nodes = len(r.enforcers) + len(r.guests)
 	r.wait(idleTime)
+	r.IdleFrames = r.framesPerSecond()
+	r.LastFrames = r.IdleFrames
+	for until := r.cluster.Now() + fadeTime; r.LastFrames > r.heartbeats() && r.cluster.Now() < until; {
+		r.LastFrames = r.framesPerSecond()
+	}
+}
+
+func (r *runner) framesPerSecond() float64 {
 	began, before := r.cluster.Now(), r.cluster.Frames()
 	r.wait(listen)
-	r.IdleFrames = float64(r.cluster.Frames()-before) / (r.cluster.Now() - began).Seconds()
-	r.Nodes = len(r.enforcers) + len(r.guests)
+	return float64(r.cluster.Frames()-before) / (r.cluster.Now() - began).Seconds()
 }
 
 // wait lets time pass.
