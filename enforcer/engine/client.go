@@ -20,7 +20,13 @@ func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.
 	s := newScratch()
 	s.rules, s.matched = rules, append(s.matched, c)
 	e.peek(now, s)
-	return c, s.results[0].reading, true
+	reading := s.results[0].reading
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if owned, ok := e.gossip.Reading(now, c.Key); ok && owned.Remaining < reading.Remaining && rules.snapshot.Meters[c.Meter].Fair == nil {
+		reading = owned
+	}
+	return c, reading, true
 }
 
 // Keeping is the owner of a client's counter, for limits with exact sharing. Only the owner knows

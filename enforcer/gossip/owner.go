@@ -172,6 +172,17 @@ func (n *Node) ownerAndBackup(l *ledger) (owner, backup int32) {
 	return l.owner, l.backup
 }
 
+// Reading returns what a counter has left, if this node has its ledger. The estimates of a client that has
+// been idle since the pool changed may know less.
+func (n *Node) Reading(now limit.Instant, key limit.Key) (decide.Reading, bool) {
+	if l := n.ledgers.byKey[key]; l != nil {
+		if p, r, ok := n.counters.Rule(now, l.Limit, l.Variant); ok {
+			return l.Reading(p, r, now), true
+		}
+	}
+	return decide.Reading{}, false
+}
+
 // pool returns what a ledger needs to know about nodes that do not report.
 func (n *Node) pool(now limit.Instant, l *ledger) estimate.Pool {
 	switch {

@@ -227,6 +227,14 @@ func (l *Ledger) LevelFraction(p *decide.Params, r *Rule, now limit.Instant) flo
 	return (l.level() + r.slack) / r.full
 }
 
+// Reading returns what the counter has left.
+func (l *Ledger) Reading(p *decide.Params, r *Rule, now limit.Instant) decide.Reading {
+	l.settle(p, r, now)
+	reading := p.Describe(l.state, now)
+	reading.Remaining = limit.Amount(max(0, math.Round(l.level()+r.slack)))
+	return reading
+}
+
 // IsBelow reports whether the level is below a fraction of the burst.
 func (l *Ledger) IsBelow(p *decide.Params, r *Rule, fraction float64, now limit.Instant) bool {
 	l.settle(p, r, now)
