@@ -82,7 +82,7 @@ func (d *demandMeter) rate(now limit.Instant) float64 {
 		d.current, d.began = rate*fastRateTime, now.Add(-limit.Span(fastRateTime*float64(limit.Second)))
 	}
 	switch pause := seconds(now.Sub(d.last) - lateRequestTime); {
-	case pause > endedTime && pause*rate > d.tokensOfRequests(endedRequests):
+	case pause > endedTime && pause*rate > d.tokens(endedTokens):
 		d.cost, rate = 0, 0
 	case pause*rate > d.tokens(silentTokens):
 		rate = d.tokens(silentTokens) / pause

@@ -259,9 +259,9 @@ const (
 	// demand stays too high for longer after requests have stopped. Smaller: random pauses lower it.
 	silentTokens = 8
 
-	// The demand has ended after a pause of endedTime in which endedRequests are missing. Larger: nodes report
+	// The demand has ended after a pause of endedTime in which endedTokens are missing. Larger: nodes report
 	// a falling demand for longer. Smaller: a client that pauses by chance looks new more often.
-	endedTime, endedRequests = 2, 3
+	endedTime, endedTokens = 2, 3
 
 	// uncertainTokens is the number of tokens that a demand must be based on, to predict that a counter
 	// comes near its limit. Larger: nodes notice a sudden load later. Smaller: two requests that happen

@@ -138,7 +138,12 @@ func (a *account) forgotten(e *Event) float64 {
 	case e.Kind == KillGuests:
 		return size/10 + a.unreplicated(e)
 	}
-	return size/10 + size/8 + a.sum(e.effect(), func(c *Call) bool { return !e.crashes() && slices.Contains(e.Nodes, c.Node) }) + a.unreplicated(e)
+	apart := func(c *Call) bool { return !e.crashes() && slices.Contains(e.Nodes, c.Node) }
+	oneSide := a.sum(e.effect(), apart)
+	if e.Kind == Split && 2*len(e.Nodes) == e.Before { // of two equal sides, it may be either
+		oneSide = max(oneSide, a.sum(e.effect(), nil)-oneSide)
+	}
+	return size/10 + size/8 + oneSide + a.unreplicated(e)
 }
 
 // unreplicated returns the tokens that the nodes of an event may not have passed on.
