@@ -125,6 +125,9 @@ type pool struct {
 	// view. If nil, all nodes have the same correct view.
 	stateOf func(i, j int) gossip.MemberState
 	leaving map[int]bool // nodes that are leaving
+
+	revisions map[int]uint8 // of the protocols, by node
+	guests    map[int]bool
 }
 
 // lan is a network without loss, with a delay of at most 1 ms.
@@ -164,7 +167,7 @@ func (p *pool) boot(i int, born limit.Instant) {
 	n := &node{counters: newCounters(p.t, limits())}
 	var err error
 	n.Node, err = gossip.New(gossip.Options{
-		Name: nameOf(i), Counters: n.counters, MaxHomes: maxLedgers,
+		Name: nameOf(i), Counters: n.counters, MaxHomes: maxLedgers, Guest: p.guests[i],
 		Seed: gossip.Seed{Value: [16]byte{0: byte(i + 1), 15: p.starts}, Born: born},
 	})
 	if err != nil {
@@ -226,7 +229,9 @@ func (p *pool) view(i int) gossip.View {
 			state = gossip.Leaving
 		}
 		if j != i && state != 0 {
-			v.Members = append(v.Members, gossip.Member{Name: nameOf(j), Address: addr, State: state})
+			v.Members = append(v.Members, gossip.Member{
+				Name: nameOf(j), Address: addr, State: state, Revision: min(p.revisions[i], p.revisions[j]), Guest: p.guests[j],
+			})
 		}
 	}
 	return v
