@@ -1,0 +1,142 @@
+package robustness
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// historyOf returns the history of a pool of three without faults. It has one client, which makes the calls.
+func historyOf(l Limit, calls ...[]*Call) *History {
+	c := &client{name: "client", limits: []int{0}, calls: slices.Concat(calls...)}
+	for _, call := range c.calls {
+		call.Client, call.Limits, call.client = c.name, c.limits, c
+	}
+	return &History{
+		Script: Script{Enforcers: 3, Limits: []Limit{l}}, Load: Interval{0, 10 * time.Second},
+		Nodes: 3, IdleFrames: 6, clients: []*client{c},
+	}
+}
+
+// repeat returns n copies of a call with a cost of 1, all at the same time.
+func repeat(n int, c Call) (all []*Call) {
+	c.Cost, c.Interval = 1, Interval{time.Second, time.Second + time.Millisecond}
+	for range n {
+		all = append(all, new(c))
+	}
+	return all
+}
+
+func checks(n int) []*Call      { return repeat(n, Call{Outcome: Admitted}) }
+func auditChecks(n int) []*Call { return repeat(n, Call{Outcome: Admitted, audit: true}) }
+func reserves(n int) []*Call    { return repeat(n, Call{Op: Reserve, Outcome: Admitted}) }
+func auditReserves(n int) []*Call {
+	return repeat(n, Call{Op: Reserve, Outcome: Admitted, audit: true})
+}
+
+// settled returns a reservation and its settlement, before the calls of repeat.
+func settled(o Outcome) []*Call {
+	reserve := &Call{Op: Reserve, Outcome: Admitted}
+	return []*Call{reserve, {Op: Settle, Outcome: o, Interval: Interval{time.Millisecond, time.Millisecond}, releases: reserve}}
+}
+
+func with(h *History, change func(*History)) *History {
+	change(h)
+	return h
+}
+
+// Each broken history differs from a lawful one by a single token, slot or answer.
+func TestEachLawFindsItsViolation(t *testing.T) {
+	rate := Limit{Kind: Rate, Sharing: "Exact", Algorithm: policy.TokenBucket}
+	long, inFlight := Limit{Kind: Quota, Sharing: "Exact"}, Limit{Kind: Slots}
+	const burst = perSecond + perSecond/4 // with the refill of the shortest interval that is checked
+
+	honest := func(o Outcome, events ...Event) *History {
+		return with(historyOf(rate, repeat(1, Call{Outcome: o})), func(h *History) { h.clients[0].honest, h.Events = true, events })
+	}
+	during := func(kind FaultKind) Event {
+		return Event{Fault: Fault{Kind: kind}, Interval: Interval{0, 2 * time.Second}, Nodes: []int{1}, Before: 3, Fewest: 2}
+	}
+	crowd := func(counted int) *History {
+		return with(historyOf(long, auditChecks(quota)), func(h *History) { h.crowd = []crowdMember{{used: 50, counted: counted}} })
+	}
+	idle := func(frames float64) *History {
+		return with(historyOf(rate), func(h *History) { h.IdleFrames = frames })
+	}
+
+	for _, c := range []struct {
+		name           string
+		law            Law
+		lawful, broken *History
+	}{
+		{"a rate", Bound, historyOf(rate, checks(burst)), historyOf(rate, checks(burst+1))},
+		{"a quota", Bound, historyOf(long, checks(quota)), historyOf(long, checks(quota+1))},
+		{"slots", Bound, historyOf(inFlight, reserves(slots)), historyOf(inFlight, reserves(slots+1))},
+		{"a quota", Lost, historyOf(long, checks(50), auditChecks(quota-50)), historyOf(long, checks(50), auditChecks(quota-49))},
+		{"a hold", Lost, historyOf(inFlight, settled(Admitted), auditReserves(slots)), historyOf(inFlight, settled(Unknown), auditReserves(slots))},
+		{"the crowd", Lost, crowd(50), crowd(49)},
+		{"a quota", Doubled, historyOf(long, checks(50), auditChecks(quota-50)), historyOf(long, checks(50), auditChecks(quota-51))},
+		{"slots", Doubled, historyOf(inFlight, reserves(2), auditReserves(slots-2)), historyOf(inFlight, reserves(2), auditReserves(slots-3))},
+		{"the crowd", Doubled, crowd(50), crowd(51)},
+		{"without a fault", Denial, honest(Admitted), honest(Unavailable)},
+		{"exceeded during a crash", Denial, honest(Unavailable, during(Kill)), honest(Denied, during(Kill))},
+		{"unavailable during a rollout", Denial, honest(Admitted, during(Rollout)), honest(Unavailable, during(Rollout))},
+		{"twice the heartbeats", Quiet, idle(6), idle(12)},
+		{"a node does not start", Completes, historyOf(rate), with(historyOf(rate), func(h *History) { h.problems = []string{"waited"} })},
+	} {
+		t.Run(string(c.law)+"/"+c.name, func(t *testing.T) {
+			if got := c.lawful.Violations(); len(got) > 0 {
+				t.Errorf("the lawful history has the violations %v", got)
+			}
+			if got := c.broken.Violations(); len(got) != 1 || got[0].Law != c.law {
+				t.Errorf("the broken history has the violations %v, want one of the law %q", got, c.law)
+			}
+		})
+	}
+}
+
+func TestShrinkRemovesUnneededParts(t *testing.T) {
+	large := func() Script {
+		return Script{
+			Seed: 7, Enforcers: 7, Guests: 2, Storage: true, Crowd: 4000, CrowdSlots: 2000, Slowdown: 10,
+			Limits: []Limit{{Kind: Rate}, {Kind: Slots}, {Kind: Quota}}, Faults: []Fault{{Kind: Kill}, {Kind: Split}, {Kind: Rollout}},
+		}
+	}
+	runs := 0
+	fails := func(s Script) bool {
+		runs++
+		return s.Storage && slices.Contains(s.Limits, Limit{Kind: Slots}) && slices.Contains(s.Faults, Fault{Kind: Split})
+	}
+	original := large()
+	want := Script{Seed: 7, Enforcers: 3, Storage: true, Limits: []Limit{{Kind: Slots}}, Faults: []Fault{{Kind: Split}}}
+	if diff := cmp.Diff(want, Shrink(original, 100, fails)); diff != "" {
+		t.Errorf("shrunk script (-want +got):\n%s", diff)
+	}
+	if diff := cmp.Diff(large(), original); diff != "" {
+		t.Errorf("Shrink changed its argument (-before +after):\n%s", diff)
+	}
+	runs = 0
+	if got := Shrink(original, 3, fails); runs != 3 || !fails(got) {
+		t.Errorf("with at most 3 runs: %d runs, and the script %v", runs, got)
+	}
+}
+
+func TestASeedDeterminesItsScript(t *testing.T) {
+	const seeds = 100
+	distinct := map[string]bool{}
+	for seed := range uint64(seeds) {
+		s := Generate(seed)
+		if diff := cmp.Diff(s, Generate(seed)); diff != "" {
+			t.Fatalf("seed %d gives two scripts:\n%s", seed, diff)
+		}
+		s.Seed = 0
+		distinct[s.String()] = true
+	}
+	if len(distinct) < seeds*9/10 {
+		t.Errorf("%d seeds give only %d scripts", seeds, len(distinct))
+	}
+}
