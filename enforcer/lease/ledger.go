@@ -25,7 +25,7 @@ type ledger struct {
 	leased   limit.Amount // tokens that other nodes hold, not known to be used
 
 	localDemand demandMeter // of requests at the owner itself
-	fairShare   fairShare   // limits these requests
+	throttle    throttle    // limits these requests
 	usedAt      limit.Instant
 	startedAt   limit.Instant // when this node created the ledger or received its last copy
 

@@ -29,7 +29,7 @@ func TestTheOwnerAdmitsOnlyItsShare(t *testing.T) {
 			all := float64(p.between(since, p.world.Now(), anyAdmission))
 			for i, part := range []float64{4. / 12, 3. / 12, 2. / 12, 2. / 12, 1. / 12} {
 				got := float64(p.between(since, p.world.Now(), func(a admission) bool { return a.node == p.nodes[i].number })) / all
-				if got < part/2 || got > 1.75*part { // without fairShare, the owner admits 2 to 3 times its part
+				if got < part/2 || got > 1.75*part { // without throttle, the owner admits 2 to 3 times its part
 					t.Errorf("%s, %gx: node %d (owner: %t) admits %.3f of all tokens, and has %.3f of the demand", name, over, i, p.owner(7) == p.nodes[i], got, part)
 				}
 			}

@@ -5,13 +5,13 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// fairShare limits the requests at the owner itself while tokens are scarce. Other nodes ask
+// throttle limits the requests at the owner itself while tokens are scarce. Other nodes ask
 // only every 5 to 50 ms. Without the limit, requests at the owner would take the whole refill
 // in between.
 //
 // For example, 1000 tokens per second and a demand of 3000 at the owner and 1000 at other
 // nodes: the owner's requests get credit for 750 tokens per second.
-type fairShare struct {
+type throttle struct {
 	credit         float64 // tokens that the owner's requests may still take
 	at             limit.Instant
 	remoteDemand   float64 // of the other nodes, in tokens per second
@@ -34,7 +34,7 @@ func (l *ledger) refillShare(demand, totalDemand float64) float64 {
 
 // allowsLocal reports whether a request at the owner may take some of the tokens that are left.
 func (l *ledger) allowsLocal(now limit.Instant, left, cost limit.Amount) bool {
-	f, localDemand := &l.fairShare, l.localDemand.rate(now)
+	f, localDemand := &l.throttle, l.localDemand.rate(now)
 	if now.Sub(f.remoteDemandAt) >= limit.Millisecond { // adding up all balances for each request is slow
 		f.remoteDemand, f.remoteDemandAt = l.remoteDemand(now), now
 	}
