@@ -36,7 +36,7 @@ type Decision struct {
 	Limit string
 
 	// Remaining is how many tokens the client of the request has left. ResetAfter is the time until
-	// it has its whole quota again.
+	// its quota resets.
 	Remaining  int64
 	ResetAfter time.Duration
 

@@ -20,6 +20,7 @@
 // Counting together:
 //
 //   - ring: which node owns a key, and which is the backup?
+//   - internal/sharing/pool: what do all protocols share?
 //   - internal/sharing/estimate: how much of a counter have all nodes used together?
 //   - gossip: when do nodes report their usage, and who takes over when a node joins or leaves?
 //   - lease: how many tokens does the owner of an exactly shared counter lease to each node?

@@ -11,8 +11,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 )
 
-// Keys shows the counter of one client of a limit, on every enforcer. With Reset, it gives the
-// client its whole quota again.
+// Keys shows the counter of one client of a limit, on every enforcer. With Reset, it resets the
+// client's quota.
 type Keys struct {
 	Policy, Limit string
 	Key           []string // values of the limit's key expressions for the client

@@ -15,7 +15,7 @@ left, and when it is full again. An enforcer that the client does not use knows 
 counter only roughly, and least of all far from the limit. With sharing Exact, one
 enforcer owns the count. Only that one is shown, with the tokens that it lent to others.
 
-keys reset gives the client its whole quota again, on all enforcers, except for a fraction
+keys reset resets the client's quota on all enforcers, except for a fraction
 of a token. Requests at the same time may be refunded too, and usage that an enforcer has
 not reported yet may stay charged. Both are a small part of the quota.
 

@@ -67,8 +67,8 @@ rules:
   resources: [pods/proxy]
   verbs: [get, create]
 ---
-# This role, with the one above, also allows kubectl sluice keys reset, which gives a client
-# its whole quota again.
+# This role, with the one above, also allows kubectl sluice keys reset, which resets a client's
+# quota.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: {name: sluice-key-resetter, namespace: sluice-system}

@@ -1,6 +1,6 @@
 # A quota for each day of the UTC calendar, and a small limit that prevents bursts.
-# Enforcers keep counts in memory: if all of them restart at the same time, each client
-# has its whole quota again.
+# Enforcers keep counts in memory: if all of them restart at the same time, all quotas
+# reset.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:

@@ -29,7 +29,7 @@ type Inspector interface {
 	// Look reads the counter of a client.
 	Look(*inspect.Client) (*inspect.Counter, error)
 
-	// Reset gives a client its whole quota again, and reports that to the pool.
+	// Reset resets a client's quota, and reports that to the pool.
 	Reset(*inspect.Client) (*inspect.Counter, error)
 }
 

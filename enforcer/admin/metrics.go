@@ -92,7 +92,7 @@ var (
 	keys        = desc("keys", "Counters in memory.")
 	maxKeys     = desc("keys_max", "Highest number of counters in memory.")
 	evicted     = desc("keys_evicted_total", "Counters dropped because memory was full. If this grows, raise --max-keys.")
-	expired     = desc("keys_expired_total", "Counters dropped because the client has its whole quota again.")
+	expired     = desc("keys_expired_total", "Counters dropped because the client's quota has reset.")
 	storeBytes  = desc("store_bytes", "Memory of the counters, in bytes.")
 	frames      = desc("gossip_frames_total", "Frames with counts between enforcers, by direction (sent, received) and protocol (udp, tcp).", "direction", "protocol")
 	frameBytes  = desc("gossip_bytes_total", "Bytes of these frames with their envelopes, by direction and protocol.", "direction", "protocol")

@@ -117,7 +117,7 @@ type Verdict struct {
 	KeptBy string `json:"keptBy,omitempty"` // owner of the count, as in Counter
 
 	// Remaining is how many tokens would be left after the request. ResetAfter is the time until
-	// the client has its whole quota again. RetryAfter is the time after which a denied request
+	// the client's quota resets. RetryAfter is the time after which a denied request
 	// would be admitted, or "" if it never would. They are absent for unlimited clients.
 	Remaining  *int64 `json:"remaining,omitempty"`
 	ResetAfter string `json:"resetAfter,omitempty"`
@@ -150,7 +150,7 @@ func Try(try func(*request.Request, *request.Answer) []limit.NodeID, r *Request)
 	return out, nil
 }
 
-// resetAfter returns the time until a client has its whole quota again. It returns "" while slots
+// resetAfter returns the time until a client's quota resets. It returns "" while slots
 // are in use: only their callers know when the requests end.
 func resetAfter(q *request.Quota, remaining limit.Amount, after limit.Span) string {
 	if q.InFlight && remaining < q.Requests {

@@ -25,7 +25,7 @@ type Counter struct {
 	Client
 
 	// Rate is the client's quota. Remaining is how many tokens are left. ResetAfter is the time
-	// until the client has its whole quota again.
+	// until the client's quota resets.
 	Rate       *Rate  `json:"rate,omitempty"`
 	Remaining  int64  `json:"remaining"`
 	ResetAfter string `json:"resetAfter,omitempty"`

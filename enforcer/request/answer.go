@@ -97,7 +97,7 @@ type Verdict struct {
 	// client is unlimited.
 	Remaining limit.Amount
 
-	// ResetAfter is the time until the client has its whole quota again.
+	// ResetAfter is the time until the client's quota resets.
 	ResetAfter limit.Span
 
 	// NextAfter is the time until the next token. It is set if the limit admitted the request

@@ -2347,8 +2347,8 @@ spec:
               storage:
                 description: |-
                   Storage gives each enforcer a volume for its counts. The volume survives the
-                  pod, so the counts survive the loss of all enforcers. Without storage, every
-                  quota is whole again after such a loss.
+                  pod, so the counts survive the loss of all enforcers. Without storage, all
+                  quotas reset after such a loss.
 
                   The enforcers then run in a StatefulSet NAME-enforcers instead of a
                   Deployment. You can set or remove this field at any time: the enforcers of

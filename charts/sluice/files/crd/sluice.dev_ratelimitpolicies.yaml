@@ -296,7 +296,8 @@ spec:
                         unreachable if the network is split, or for at most 2 s after it crashed.
 
                         LocalShare: admit 1/N of the rate in a pool of N enforcers, in addition to
-                        what the owner grants. So a split pool can exceed the limit. This is the
+                        what the owner grants. So a split pool can exceed the limit. Of a long
+                        quota, the pool admits only a small part in this way. This is the
                         default, unless spec.defaults of the pool changes it.
 
                         Deny: admit only the tokens that the owner lent before. Use it if one
@@ -388,7 +389,7 @@ spec:
                                   Month or Year of the UTC calendar.
 
                                   Enforcers keep counts in memory. If all of them restart at the same time,
-                                  each client has its whole quota again, unless the pool has storage.
+                                  all quotas reset, unless the pool has storage.
                                 maxLength: 32
                                 minLength: 2
                                 type: string
@@ -456,7 +457,7 @@ spec:
                             Month or Year of the UTC calendar.
 
                             Enforcers keep counts in memory. If all of them restart at the same time,
-                            each client has its whole quota again, unless the pool has storage.
+                            all quotas reset, unless the pool has storage.
                           maxLength: 32
                           minLength: 2
                           type: string

@@ -8,7 +8,7 @@ import (
 // This file has the bounds of docs/guarantees.md. Change both together.
 
 const (
-	// aftermath is how long the effects of an event last when the pool is whole again: membership looks
+	// aftermath is how long the effects of an event last after the fault has ended: membership looks
 	// for missing nodes every 2.5 s, an attempt that began too early takes 2 s to fail, and then counters
 	// return to their owners.
 	aftermath = 5 * time.Second

@@ -3,7 +3,7 @@
 //
 //  1. A seed generates a Script: a pool, some limits, and a sequence of faults.
 //  2. Run plays the script on a Cluster, and records every call and fault in a History.
-//  3. Check compares the history with the laws.
+//  3. History.Violations compares the history with the laws.
 //  4. Shrink removes the parts of a failing script that the failure does not need.
 //
 // There are two clusters. Package simulated runs engines and membership in virtual time, and package

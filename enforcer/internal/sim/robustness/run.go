@@ -35,7 +35,7 @@ type History struct {
 	problems []string // of the run itself, such as a node that does not become ready
 }
 
-// Event is a fault as it happened. It lasts until the pool is whole again.
+// Event is a fault as it happened. It lasts until the pool has recovered.
 type Event struct {
 	Fault
 	Interval

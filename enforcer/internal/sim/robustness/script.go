@@ -37,7 +37,7 @@ func (s Script) String() string {
 	return string(text)
 }
 
-// Fault is one event in a script. The pool is whole again before the next one begins.
+// Fault is one event in a script. The pool has recovered before the next one begins.
 type Fault struct {
 	Kind FaultKind `json:"kind"`
 
