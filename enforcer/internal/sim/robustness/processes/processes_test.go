@@ -97,7 +97,7 @@ func play(t *testing.T, s robustness.Script) robustness.Result {
 	refused, calls := h.FalseDenials()
 	t.Logf("%d of %d calls of honest clients were not admitted; %.0f idle frames a second; %s", refused, calls, h.IdleFrames, describeStalls(h))
 	if s.Previous {
-		violations = withoutInherited(t, s, violations)
+		violations = withoutInherited(t, h, violations)
 	}
 	return robustness.Result{History: h, Violations: violations, Expected: expected, Evidence: func() string {
 		return fmt.Sprintf("%s\nlogs and volumes: %s", describeStalls(h), dir)
@@ -105,12 +105,16 @@ func play(t *testing.T, s robustness.Script) robustness.Result {
 }
 
 // withoutInherited returns the violations of a mixed pool that the previous release does not show alone.
-func withoutInherited(t *testing.T, s robustness.Script, violations []robustness.Violation) []robustness.Violation {
+// That release denies a few honest calls in most faults, which is no excuse for refusing many more.
+func withoutInherited(t *testing.T, mixed *robustness.History, violations []robustness.Violation) []robustness.Violation {
+	refused, _ := mixed.FalseDenials()
 	for i := 0; i < maxBaselines && len(violations) > 0; i++ {
-		h, _ := run(t, s, processes.Binaries{Current: binaries.Previous, Previous: binaries.Previous})
-		inherited := h.Violations()
+		h, _ := run(t, mixed.Script, processes.Binaries{Current: binaries.Previous, Previous: binaries.Previous})
+		refusedAlone, calls := h.FalseDenials()
+		t.Logf("the previous release alone did not admit %d of %d calls of honest clients", refusedAlone, calls)
+		inherited, refusesMore := h.Violations(), refused > 2*refusedAlone+calls/20
 		violations = slices.DeleteFunc(violations, func(v robustness.Violation) bool {
-			excused := slices.ContainsFunc(inherited, v.Resembles)
+			excused := slices.ContainsFunc(inherited, v.Resembles) && (v.Law != robustness.Denial || !refusesMore)
 			if excused {
 				t.Logf("the previous release does the same: %v", v)
 			}
