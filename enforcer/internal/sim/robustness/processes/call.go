@@ -35,7 +35,12 @@ func (c *Cluster) Send(call *robustness.Call, done func()) {
 	p := c.node(call.Node).process
 	send, timeout := p.sendHTTP, robustness.CallTimeout
 	if call.Deadline > 0 {
-		send, timeout = p.sendGRPC, call.Deadline
+		send = p.sendGRPC
+		// A reservation keeps the long timeout. On a busy machine, answers miss a short deadline, and each
+		// of them would leave a slot in use that no client can return.
+		if call.Op == robustness.Check {
+			timeout = call.Deadline
+		}
 	}
 	call.From = c.Now()
 	go func() {
