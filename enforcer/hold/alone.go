@@ -48,9 +48,12 @@ func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
 // reservation corrects counters, so only a node that is sure to have the only copy may.
 func (n *Node) settleAlone(now limit.Instant, a *Ask) bool {
 	r := n.records[a.Hold]
-	if a.Op != Settle || r == nil || !r.open() || !(r.slot && (r.alone || n.withoutOwner(a.Hold)) || r.alone && !r.offered) {
+	if a.Op != Settle || r == nil || !r.open() {
 		return false
 	}
-	n.end(now, r, a.Cost, a.Number)
-	return true
+	mayEnd := r.slot && (r.alone || n.withoutOwner(a.Hold)) || r.alone && !r.offered
+	if mayEnd {
+		n.end(now, r, a.Cost, a.Number)
+	}
+	return mayEnd
 }

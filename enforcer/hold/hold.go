@@ -150,6 +150,11 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if len(v.Peers) > 0 {
 		n.owners = v.Table()
 	}
+	if n.minority || slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.Reachable }) {
+		for _, r := range n.expiries {
+			r.stray = true
+		}
+	}
 	n.resync(old, wasApart)
 	n.startTakeover(now, old, wasApart)
 	n.asks.examined = 0

@@ -255,8 +255,8 @@ func FuzzReceive(f *testing.F) {
 		out := sim.New(1, start).Outbox("a")
 		_ = n.Receive(start, "b", frame, out)
 		n.Tick(start.Add(sec), out)
-		if n.Len() > 10 {
-			t.Errorf("%d holds, want at most 10", n.Len())
+		if n.Len() > 20 {
+			t.Errorf("%d holds, want at most 10 open and 10 ended ones", n.Len())
 		}
 	})
 }

@@ -19,7 +19,7 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		return n.takeSlot(now, a, from)
 	case a.Op == Take && !r.open():
 		// Callers may repeat a request with its ID. But the Take may also be a late frame of the last one.
-		if now.Sub(r.endsAt.Add(-endedTime)) < lateTime {
+		if ended := r.endsAt.Add(-endedTime); ended <= now && now.Sub(ended) < lateTime {
 			return Waiting
 		}
 		return n.takeSlot(now, a, from)

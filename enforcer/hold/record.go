@@ -26,6 +26,9 @@ type record struct {
 	queued     bool          // is in a queue of that node
 	moving     bool          // counts in its peer.moving
 
+	// stray means that a node that was cut off may have a copy, and bring it back at any time.
+	stray bool
+
 	// alone means that this node has granted the hold without the owner, which does not have it yet.
 	// Offered means that a Put was sent.
 	alone, offered bool
@@ -133,7 +136,11 @@ func (n *Node) end(now limit.Instant, r *record, cost limit.Amount, by uint64) {
 		p := r.parts[i]
 		n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost})
 	}
-	n.store(&record{id: r.id, slot: r.slot, revision: r.revision + 1, endedBy: by, endsAt: now.Add(endedTime)}, self)
+	forgetAt := now.Add(endedTime)
+	if r.stray && r.endsAt > now { // until that copy has expired too
+		forgetAt = r.endsAt.Add(endedTime)
+	}
+	n.store(&record{id: r.id, slot: r.slot, revision: r.revision + 1, endedBy: by, endsAt: forgetAt}, self)
 	n.forgetEnded(now)
 }
 

@@ -162,7 +162,7 @@ func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
 		return
 	}
 	if r == nil || next.replaces(r) {
-		r = n.store(next, from.Number)
+		n.store(next, from.Number)
 		n.forgetEnded(now)
 	}
 	if n.owns(e.id) && n.takeover.awaits(e.id) {

@@ -15,6 +15,7 @@ type takeover struct {
 	epoch      uint32                        // of the view; a Confirm of an earlier one does not count
 
 	began, changedAt, handedOverAt limit.Instant
+	afterPause                     limit.Instant // see pool.AfterPause; 0: the takeover has another cause
 }
 
 // claims is the progress of takeovers with one peer.
@@ -74,21 +75,21 @@ func (n *Node) sendClaims(now limit.Instant, p *peer) {
 func (n *Node) finishTakeover(now limit.Instant) {
 	t := &n.takeover
 	if t.partitions == nil || n.minority {
-		t.partitions = nil
+		t.partitions, t.afterPause = nil, 0
 		return
 	}
 	missing := slices.ContainsFunc(n.sorted, func(p *peer) bool {
 		return p.mustConfirm() && (p.Revision > 0 || now.Sub(max(t.changedAt, t.handedOverAt)) < settleTime)
 	})
-	if !missing || now >= pool.TakeoverDeadline(t.began, max(t.changedAt, t.handedOverAt)) {
-		t.partitions = nil
+	if !missing || now >= pool.TakeoverDeadline(t.began, max(t.changedAt, t.handedOverAt, t.afterPause)) {
+		t.partitions, t.afterPause = nil, 0
 	}
 }
 
 // watchPauses claims all partitions again after a pause of this node. Call it before the node decides anything.
 func (n *Node) watchPauses(now limit.Instant) {
 	if n.watchdog.Paused(now) {
-		n.takeover.partitions = nil
+		n.takeover.partitions, n.takeover.afterPause = nil, pool.AfterPause(now)
 		n.startTakeover(now, n.owners, true)
 	}
 	n.watchdog.Feed(now, len(n.sorted) > 0)

@@ -185,7 +185,7 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	_, backup := v.table.At(partition)
 	l.earlyCopy = e.kind == kindCopy && backup != self
 	if e.kind == kindHandover && state == awaited {
-		n.takeover.handedOverAt = now
+		n.takeover.handedOverAt = max(n.takeover.handedOverAt, now)
 	}
 	switch {
 	case state == owned: // late, or repeated

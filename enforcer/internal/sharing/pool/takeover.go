@@ -28,6 +28,10 @@ func TakeoverDeadline(began, handedOverAt limit.Instant) limit.Instant {
 	return min(max(began, handedOverAt).Add(TakeoverTimeout), began.Add(maxTakeover))
 }
 
+// AfterPause returns a time to use as handedOverAt after a pause, so that the owner waits as long as possible.
+// Other nodes have probably taken its keys over, and they confirm nothing until they see it again.
+func AfterPause(now limit.Instant) limit.Instant { return now.Add(maxTakeover) }
+
 // Watchdog notices that the process was paused. Other nodes may have taken over its keys then, so it has
 // to claim them again. The zero value is ready, and Paused is safe for concurrent use.
 type Watchdog struct{ expires atomic.Int64 }
