@@ -136,12 +136,14 @@ func (n *Node) applyPage(now limit.Instant, p *peer, f *frame) {
 		r.missing++
 	}
 	r.done = r.missing == f.pages
+	r.backoff.Answered(now, r.askedAt)
 	switch {
 	case p.Revision == 0:
 		r.repeatAt = now.Add(pullAgain)
 	case r.missing >= r.until:
-		r.backoff.Answered(now, r.askedAt)
 		r.repeatAt = now
+	default: // the rest of the window follows at once, unless it is lost
+		r.repeatAt = now.Add(r.backoff.Timeout(now, fetchAgain))
 	}
 	n.checkJoined(now)
 }

@@ -22,12 +22,13 @@ type link struct {
 	relayIndex  int // selects the relay among the peers
 }
 
-// noteFrame notes a frame from the peer. The peer may report that it receives nothing directly.
+// noteFrame notes a frame from the peer. The peer may report that it receives nothing directly. A relayed
+// probe means that its direct ones got no answer.
 func (l *link) noteFrame(now limit.Instant, f *frame) {
 	if !f.routed {
 		l.heardAt = now
 	}
-	if f.silentLink {
+	if f.silentLink || f.routed && f.kind == kindProbe {
 		l.relayUntil = now.Add(relayTime)
 	}
 }

@@ -81,8 +81,9 @@ func (d *demandMeter) rate(now limit.Instant) float64 {
 		d.previous, d.previousTime = 0, 0
 		d.current, d.began = rate*fastRateTime, now.Add(-limit.Span(fastRateTime*float64(limit.Second)))
 	}
+	fell := d.previousTime == 0 && d.began > d.last // the slow average has restarted during the pause
 	switch pause := seconds(now.Sub(d.last) - lateRequestTime); {
-	case pause > endedTime && pause*rate > d.tokens(endedTokens):
+	case pause > endedTime && (fell || pause*rate > d.tokens(endedTokens)):
 		d.cost, rate = 0, 0
 	case pause*rate > d.tokens(silentTokens):
 		rate = d.tokens(silentTokens) / pause

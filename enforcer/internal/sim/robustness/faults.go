@@ -85,7 +85,7 @@ func (r *runner) scale(e *Event) {
 		e.Fewest = e.Count
 	}
 	var joining []int
-	for node := 0; len(r.enforcers) < e.Count && !(r.Script.Static && node == r.Script.Enforcers); node++ {
+	for node := 0; len(r.enforcers) < e.Count && (!r.Script.Static || node < r.Script.Enforcers); node++ {
 		switch {
 		case !r.Script.Static:
 			joining = append(joining, r.newNumber())
