@@ -17,6 +17,8 @@
 //
 // Invariant: a node merges totals by taking the higher one. So copies may arrive late or twice.
 //
+// A node has one Fetch in flight for each peer, and repeats it with backoff.
+//
 // A node never repeats an Add. Without an answer in time, it adds the hits to its copy and sends that to
 // all. Hits that other nodes add at the same moment can then be lost.
 //

@@ -22,7 +22,8 @@ const (
 	// After idleTime without calls, a node no longer asks the driver for frequent ticks.
 	idleTime = limit.Second
 
-	// resendAfter is the age at which a Fetch counts as lost. Larger: a lost frame delays the start more.
+	// resendAfter is the age at which a Fetch counts as lost. It grows while the peer is slow or silent, see
+	// pool.Backoff. Larger: a lost frame delays the start more.
 	resendAfter = 20 * limit.Millisecond
 )
 
@@ -48,14 +49,21 @@ type peer struct {
 	pool.Packer       // for the next Flush
 	heardAt, missedAt limit.Instant
 
-	// This node copies all tallies of a new peer.
-	fetched bool
-	next    position
-	fetchAt limit.Instant
+	// This node copies all tallies of a new peer, with a window of one Fetch.
+	fetched  bool
+	next     position
+	fetching bool          // a Fetch waits for its Page
+	sentAt   limit.Instant // of that Fetch
+	backoff  pool.Backoff
 }
 
 func (p *peer) silent(now limit.Instant) bool {
 	return p.missedAt > p.heardAt && now.Sub(p.missedAt) < silentTime
+}
+
+// needsFetch reports whether the next Fetch is due, or the last one is lost.
+func (p *peer) needsFetch(now limit.Instant) bool {
+	return !p.fetched && (!p.fetching || now.Sub(p.sentAt) >= p.backoff.Timeout(now, resendAfter))
 }
 
 // New returns a Node without peers that keeps at most so many tallies.
@@ -130,8 +138,9 @@ func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
 // Flush sends the messages that calls and starting nodes wait for.
 func (n *Node) Flush(now limit.Instant, out pool.Outbox) {
 	for _, p := range n.peers {
-		if !p.fetched && now >= p.fetchAt {
-			p.fetchAt = now.Add(resendAfter)
+		if p.needsFetch(now) {
+			p.fetching, p.sentAt = true, now
+			p.backoff.Sent(now)
 			n.add(p, message{kind: kindFetch, from: p.next})
 		}
 		p.Flush(p.Address, out)
@@ -171,7 +180,8 @@ func (n *Node) Receive(now limit.Instant, from string, frame []byte, _ pool.Outb
 			n.sendPage(p, m.from)
 		case kindPage:
 			if m.from == p.next && !p.fetched {
-				p.next, p.fetched, p.fetchAt = m.next, m.next == position{}, now
+				p.backoff.Answered(now, p.sentAt)
+				p.next, p.fetched, p.fetching = m.next, m.next == position{}, false
 			}
 		}
 	}

@@ -137,6 +137,25 @@ func TestAFloodResetsNoClientAtItsLimit(t *testing.T) {
 	}
 }
 
+func TestFetchBacksOffFromASilentPeer(t *testing.T) {
+	p := newPool(1)
+	frames := 0
+	p.Link = func(from, to string) sim.Link {
+		if from == "1" && to == "0" {
+			frames++
+		}
+		return sim.Link{Loss: 1}
+	}
+	if p.Run(limit.Minute); frames == 0 || frames > 120 {
+		t.Errorf("a silent peer got %d frames in a minute, want 1 to 120", frames)
+	}
+	p.setLoss(0)
+	p.Run(limit.Second)
+	if !p.nodes[1].Status().Joined {
+		t.Error("a second after its peers answer again, the node has not joined")
+	}
+}
+
 type recorder struct{ frame string }
 
 func (r *recorder) Send(to string, frame []byte) {
