@@ -213,3 +213,13 @@ func (e *Engine) MayWait() bool { return e.rules.Load().mayWait }
 // HasSlots reports whether a policy limits requests in flight. Then a caller that sees the end of a
 // request should take its slots with Reserve.
 func (e *Engine) HasSlots() bool { return e.rules.Load().slots }
+
+// DomainHasSlots is HasSlots for the policies of one domain.
+func (e *Engine) DomainHasSlots(name string) bool {
+	rules := e.rules.Load()
+	if !rules.slots {
+		return false
+	}
+	domain := rules.snapshot.Domain(name)
+	return domain != nil && domain.HasSlots()
+}

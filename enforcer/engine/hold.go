@@ -26,6 +26,9 @@ type Reservation struct {
 	// final.
 	SlotsOnly bool
 
+	// SlotTimeout is when the slots return by themselves. With 0, the timeout of each limit applies.
+	SlotTimeout limit.Span
+
 	parts  []hold.Part // the charges of the request; nil before the decision
 	slots  []uint64    // see hold.Handle
 	waited bool        // an attempt to decide it was pending
@@ -81,7 +84,7 @@ func (e *Engine) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) h
 func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (waits bool, err error) {
 	ans.Reset(len(req.Descriptors))
 	s := newScratch()
-	s.hold, s.waited = r.Hold, r.waited
+	s.hold, s.slotTimeout, s.waited = r.Hold, r.SlotTimeout, r.waited
 	if !r.SlotsOnly {
 		s.work = account.Reserved
 	}

@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -50,7 +51,8 @@ type scratch struct {
 	work account.Work
 	hold hold.ID
 
-	waited bool // an earlier attempt of Engine.Reserve was pending
+	slotTimeout limit.Span // see Reservation.SlotTimeout
+	waited      bool       // an earlier attempt of Engine.Reserve was pending
 }
 
 // typicalLimits is the number of limits for which Decide does not allocate memory.

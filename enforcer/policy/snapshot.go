@@ -96,12 +96,17 @@ type Domain struct {
 	Limits []*CompiledLimit
 
 	perRequest, perDescriptor index
+	hasSlots                  bool
 }
+
+// HasSlots reports whether the domain has a limit on requests in flight.
+func (d *Domain) HasSlots() bool { return d.hasSlots }
 
 // buildIndexes creates the indexes. Call it when the domain has all its limits.
 func (d *Domain) buildIndexes() {
 	var perRequest, perDescriptor []int
 	for at, l := range d.Limits {
+		d.hasSlots = d.hasSlots || l.Quota.InFlight
 		if l.Reads.Descriptor {
 			perDescriptor = append(perDescriptor, at)
 		} else {

@@ -38,9 +38,12 @@ type Request struct {
 	Descriptors   []*Descriptor          `protobuf:"bytes,7,rep,name=descriptors,proto3" json:"descriptors,omitempty"`
 	// The number of tokens to charge. Without it, Check charges 1, and Reserve charges what the recent
 	// requests of each limit took.
-	Cost          *int64 `protobuf:"varint,8,opt,name=cost,proto3,oneof" json:"cost,omitempty"`
-	WithRate      bool   `protobuf:"varint,9,opt,name=with_rate,json=withRate,proto3" json:"with_rate,omitempty"`  // return Decision.rate too
-	WithHttp      bool   `protobuf:"varint,10,opt,name=with_http,json=withHttp,proto3" json:"with_http,omitempty"` // return Decision.http too
+	Cost     *int64 `protobuf:"varint,8,opt,name=cost,proto3,oneof" json:"cost,omitempty"`
+	WithRate bool   `protobuf:"varint,9,opt,name=with_rate,json=withRate,proto3" json:"with_rate,omitempty"`  // return Decision.rate too
+	WithHttp bool   `protobuf:"varint,10,opt,name=with_http,json=withHttp,proto3" json:"with_http,omitempty"` // return Decision.http too
+	// Makes Check take a slot of each limit on requests in flight, see Decision.hold. Without it, Check
+	// only asks whether a slot is free. Reserve always takes slots.
+	TakeSlots     bool `protobuf:"varint,11,opt,name=take_slots,json=takeSlots,proto3" json:"take_slots,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -141,6 +144,13 @@ func (x *Request) GetWithRate() bool {
 func (x *Request) GetWithHttp() bool {
 	if x != nil {
 		return x.WithHttp
+	}
+	return false
+}
+
+func (x *Request) GetTakeSlots() bool {
+	if x != nil {
+		return x.TakeSlots
 	}
 	return false
 }
@@ -262,7 +272,11 @@ type Decision struct {
 	Http         *HTTPAnswer `protobuf:"bytes,10,opt,name=http,proto3" json:"http,omitempty"`
 	// The request is not admitted because a limit could not be checked, not because the client has
 	// used up its quota. Then remaining, reset_after_us and rate are empty.
-	Unavailable   bool `protobuf:"varint,11,opt,name=unavailable,proto3" json:"unavailable,omitempty"`
+	Unavailable bool `protobuf:"varint,11,opt,name=unavailable,proto3" json:"unavailable,omitempty"`
+	// The slots that Request.take_slots took, for Settle and Renew. It is empty if there are none. The
+	// hold ends after 5 seconds unless it is renewed, because this answer may never reach the caller.
+	// It has no tokens: the cost of the request is final, and Settle only returns the slots.
+	Hold          string `protobuf:"bytes,12,opt,name=hold,proto3" json:"hold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -372,6 +386,13 @@ func (x *Decision) GetUnavailable() bool {
 		return x.Unavailable
 	}
 	return false
+}
+
+func (x *Decision) GetHold() string {
+	if x != nil {
+		return x.Hold
+	}
+	return ""
 }
 
 // Rate is the quota of a client.
@@ -869,7 +890,7 @@ var File_limits_v1_limits_proto protoreflect.FileDescriptor
 
 const file_limits_v1_limits_proto_rawDesc = "" +
 	"\n" +
-	"\x16limits/v1/limits.proto\x12\x10sluice.limits.v1\x1a\x1egoogle/protobuf/duration.proto\"\xa2\x03\n" +
+	"\x16limits/v1/limits.proto\x12\x10sluice.limits.v1\x1a\x1egoogle/protobuf/duration.proto\"\xc1\x03\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06domain\x18\x01 \x01(\tR\x06domain\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x12\n" +
@@ -881,7 +902,9 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\x04cost\x18\b \x01(\x03H\x00R\x04cost\x88\x01\x01\x12\x1b\n" +
 	"\twith_rate\x18\t \x01(\bR\bwithRate\x12\x1b\n" +
 	"\twith_http\x18\n" +
-	" \x01(\bR\bwithHttp\x1a:\n" +
+	" \x01(\bR\bwithHttp\x12\x1d\n" +
+	"\n" +
+	"take_slots\x18\v \x01(\bR\ttakeSlots\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
@@ -891,7 +914,7 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\aentries\x18\x01 \x03(\v2\x17.sluice.limits.v1.EntryR\aentries\"/\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x8b\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x9f\x03\n" +
 	"\bDecision\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\rR\arequest\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1a\n" +
@@ -904,7 +927,8 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\x04rate\x18\t \x01(\v2\x16.sluice.limits.v1.RateR\x04rate\x120\n" +
 	"\x04http\x18\n" +
 	" \x01(\v2\x1c.sluice.limits.v1.HTTPAnswerR\x04http\x12 \n" +
-	"\vunavailable\x18\v \x01(\bR\vunavailableB\x11\n" +
+	"\vunavailable\x18\v \x01(\bR\vunavailable\x12\x12\n" +
+	"\x04hold\x18\f \x01(\tR\x04holdB\x11\n" +
 	"\x0f_retry_after_us\"e\n" +
 	"\x04Rate\x12\x1a\n" +
 	"\brequests\x18\x01 \x01(\x03R\brequests\x12+\n" +

@@ -25,9 +25,14 @@ type Frontend struct {
 
 // Pending is a request that waits for another enforcer. Pass it to Frontend.Finish.
 type Pending struct {
-	call  Call
-	check Check
+	call Call
+	op   Reserve // only its Check runs if the request takes no slots
 }
+
+// slotTimeout is how long the slots of BeginWithSlots last without a renewal. Decision.hold in
+// limits.proto promises it. Larger: a slot whose answer was lost stays in use for longer. Smaller than
+// the first renewal plus the time to replace a crashed owner: running requests lose their slots.
+const slotTimeout = 5 * limit.Second
 
 var pendingPool = sync.Pool{New: func() any { return new(Pending) }}
 
@@ -45,24 +50,56 @@ func (f *Frontend) Begin(req *request.Request, ans *request.Answer) *Pending {
 		return nil
 	}
 	p := pendingPool.Get().(*Pending)
-	p.check = Check{Engine: f.Engine, Request: req, Answer: ans}
-	p.call = Call{Operation: &p.check, Caller: req.Caller}
-	if pending, _ := f.Runner.Start(&p.call); pending {
-		return p
+	p.op = Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}}
+	p, _ = f.start(p, &p.op.Check)
+	return p
+}
+
+// BeginWithSlots is Begin for a caller that sees the end of its request, and so takes slots. If the
+// request is decided, handle is as for Finish.
+func (f *Frontend) BeginWithSlots(req *request.Request, ans *request.Answer) (p *Pending, handle string) {
+	if !f.Engine.DomainHasSlots(req.Domain) {
+		return f.Begin(req, ans), ""
 	}
-	f.end(p)
-	return nil
+	p = pendingPool.Get().(*Pending)
+	p.op = Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newReservation(0)}
+	p.op.Reservation.SlotTimeout = slotTimeout
+	return f.start(p, &p.op)
 }
 
-// Finish blocks until a pending request is decided.
-func (f *Frontend) Finish(p *Pending) {
+// start runs the first step. It returns p if the request is pending, and otherwise its handle. A request
+// with more slots than a handle can have is admitted without them, so the error is not needed.
+func (f *Frontend) start(p *Pending, op Operation) (_ *Pending, handle string) {
+	p.call = Call{Operation: op, Caller: p.op.Request.Caller}
+	if pending, _ := f.Runner.Start(&p.call); pending {
+		return p, ""
+	}
+	return nil, f.end(p)
+}
+
+// Finish blocks until a pending request is decided. It returns the handle of the slots that the request
+// has taken, for Settle and Renew, or "" if there are none.
+func (f *Frontend) Finish(p *Pending) (handle string) {
 	_ = f.Runner.Wait(&p.call) // the answer says whether the caller has left
-	f.end(p)
+	return f.end(p)
 }
 
-func (f *Frontend) end(p *Pending) {
-	f.Record(p.check.Request, p.check.Answer)
+func (f *Frontend) end(p *Pending) (handle string) {
+	f.Record(p.op.Request, p.op.Answer)
+	if h, granted := p.op.Handle(); granted && len(h.Slots) > 0 {
+		// There is no hold for tokens, so the first slot takes its place in the handle.
+		handle = hold.Handle{ID: h.IDs()[1], Slots: h.Slots[1:]}.String()
+	}
 	pendingPool.Put(p)
+	return handle
+}
+
+// ReturnSlots returns the slots of a handle that has not reached its caller. It does not wait for other
+// enforcers.
+func (f *Frontend) ReturnSlots(handle string) {
+	if holds, err := parseHandle(handle); err == nil {
+		f.End(holds, 0)
+	}
 }
 
 // decideDirectly decides a request without an Operation, unless some limit may have to wait.

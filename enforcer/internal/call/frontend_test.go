@@ -48,6 +48,7 @@ func TestARequestThatNeverWaitsAllocatesNothing(t *testing.T) {
 	inline := new(Inline)
 	if n := testing.AllocsPerRun(100, func() {
 		f.Decide(req, &ans)
+		_, _ = f.BeginWithSlots(req, &ans)
 		_, _ = f.Step(inline, req, &ans, 0, nil)
 	}); n != 0 {
 		t.Errorf("%v allocations", n)
@@ -86,6 +87,35 @@ func TestASettlementCountsAlthoughItsCallerHasLeft(t *testing.T) {
 	if f.Decide(req, &ans); ans.Verdict.Remaining != 49 {
 		t.Errorf("%d tokens are left, want 100 - 50 - 1", ans.Verdict.Remaining)
 	}
+}
+
+// The answer with a slot may never reach its caller, who then neither renews nor returns the slot.
+func TestTheSlotOfACheckExpiresUnlessRenewed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, req := alone(t, policy.Limit{InFlight: &policy.InFlight{Requests: 1, Timeout: "1h"}})
+		takeAfter := func(d time.Duration) string {
+			time.Sleep(d)
+			f.Engine.Tick(f.Runner.now(), nil)
+			p, handle := f.BeginWithSlots(req, new(request.Answer))
+			if p != nil {
+				return f.Finish(p)
+			}
+			return handle
+		}
+		if takeAfter(time.Second) == "" || takeAfter(4*time.Second) != "" {
+			t.Fatal("want one slot that lasts at least 4 seconds")
+		}
+		handle := takeAfter(2 * time.Second)
+		if handle == "" {
+			t.Fatal("the slot is still in use after 6 seconds")
+		}
+		if err := f.Renew(t.Context(), handle, time.Minute); err != nil || takeAfter(30*time.Second) != "" {
+			t.Errorf("a renewed slot has expired (%v)", err)
+		}
+		if err := f.Settle(t.Context(), handle, 0); err != nil || takeAfter(0) == "" {
+			t.Errorf("a settled slot is still in use (%v)", err)
+		}
+	})
 }
 
 func TestEveryKindOfCallSharesTheBound(t *testing.T) {

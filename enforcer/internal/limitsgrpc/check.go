@@ -47,6 +47,7 @@ type check struct {
 	headers quotafields.Writer
 	names   request.PerQuota[string]
 	began   time.Time
+	hold    string // of the slots that Check took
 }
 
 // Check implements limitsv1.LimitsServer.
@@ -68,13 +69,14 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 		waiting++
 		go func() {
 			defer guard.Recover()
-			s.frontend.Finish(pending)
+			c.hold = s.frontend.Finish(pending)
 			late <- s.end(c, i)
 		}()
 	}
 	for {
 		if len(out.Decisions) > 0 {
 			if err := stream.Send(out); err != nil {
+				s.discard(out.Decisions, late, waiting)
 				return err
 			}
 		}
@@ -88,11 +90,27 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 	}
 }
 
+// discard returns the slots of a call whose caller has left: those of the decisions that were not sent,
+// and of the waiting ones, which follow in late.
+func (s *Service) discard(unsent []*limitsv1.Decision, late <-chan *limitsv1.Decision, waiting int) {
+	returnSlots := func(d *limitsv1.Decision) {
+		if d.GetHold() != "" {
+			s.frontend.ReturnSlots(d.GetHold())
+		}
+	}
+	for _, d := range unsent {
+		returnSlots(d)
+	}
+	for range waiting {
+		returnSlots(<-late)
+	}
+}
+
 // CheckOne decides one request.
 func (s *Service) CheckOne(ctx context.Context, in *limitsv1.Request) *limitsv1.Decision {
 	c, pending := s.begin(ctx, in)
 	if pending != nil {
-		s.frontend.Finish(pending)
+		c.hold = s.frontend.Finish(pending)
 	}
 	return s.end(c, 0)
 }
@@ -104,7 +122,12 @@ func (s *Service) begin(ctx context.Context, in *limitsv1.Request) (*check, *cal
 	if c.invalid = c.read(ctx, in); c.invalid != nil {
 		return c, nil
 	}
-	return c, s.frontend.Begin(&c.req, &c.ans)
+	if !in.GetTakeSlots() {
+		return c, s.frontend.Begin(&c.req, &c.ans)
+	}
+	pending, hold := s.frontend.BeginWithSlots(&c.req, &c.ans)
+	c.hold = hold
+	return c, pending
 }
 
 // end returns the decision for the request at a position in the call.
@@ -116,13 +139,13 @@ func (s *Service) end(c *check, position int) *limitsv1.Decision {
 	}
 	s.observe(c.ans.Outcome.String(), time.Since(c.began))
 	d := c.decision()
-	d.Request = uint32(position)
+	d.Request, d.Hold = uint32(position), c.hold
 	return d
 }
 
 // read fills the request.
 func (c *check) read(ctx context.Context, in *limitsv1.Request) error {
-	c.in, c.began, c.http = in, time.Now(), request.HTTP{}
+	c.in, c.began, c.http, c.hold = in, time.Now(), request.HTTP{}, ""
 	c.req = request.Request{Domain: in.GetDomain(), Cost: 1, Caller: ctx, Descriptors: c.req.Descriptors[:0]}
 	if deadline, ok := ctx.Deadline(); ok {
 		c.req.Patience = max(1, limit.Span(deadline.Sub(c.began)))
