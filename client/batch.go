@@ -29,7 +29,8 @@ const (
 // batcher sends the requests of concurrent calls together. It is the Enforcer for a pool.
 type batcher struct {
 	limitsv1.LimitsClient
-	timeout time.Duration // of a batch, and so of each request
+	timeout time.Duration            // of a batch, and so of each request
+	discard func(*limitsv1.Decision) // gets the answers to requests for slots whose callers have given up
 
 	mu      sync.Mutex
 	queue   []*question
@@ -50,8 +51,8 @@ var questions = sync.Pool{New: func() any {
 
 var errNoAnswer = errors.New("no enforcer answered")
 
-func newBatcher(conn *grpc.ClientConn, timeout time.Duration) *batcher {
-	return &batcher{LimitsClient: limitsv1.NewLimitsClient(conn), timeout: timeout}
+func newBatcher(conn *grpc.ClientConn, timeout time.Duration, discard func(*limitsv1.Decision)) *batcher {
+	return &batcher{LimitsClient: limitsv1.NewLimitsClient(conn), timeout: timeout, discard: discard}
 }
 
 // Check implements Enforcer.
@@ -75,9 +76,18 @@ func (b *batcher) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Dec
 		}
 		return d, nil
 	case <-q.timeout.C:
-		return nil, errNoAnswer // the batch still has the question
+		b.abandon(q)
+		return nil, errNoAnswer
 	case <-ctx.Done():
+		b.abandon(q)
 		return nil, ctx.Err()
+	}
+}
+
+// abandon leaves a question to its batch. The answer may still arrive, with slots that nobody uses.
+func (b *batcher) abandon(q *question) {
+	if q.request.GetTakeSlots() {
+		go func() { b.discard(<-q.answer) }()
 	}
 }
 

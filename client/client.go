@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"time"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
@@ -51,6 +52,8 @@ type Client struct {
 	options  Options
 	enforcer Enforcer
 	close    func() error
+
+	releasing sync.RWMutex // each release in the background has a read lock, so that Close can wait
 }
 
 // New returns a Client. It connects in the background.
@@ -74,7 +77,9 @@ func New(o Options) (*Client, error) {
 		return nil, fmt.Errorf("Options.Target %q: %w", o.Target, err)
 	}
 	conn.Connect() // otherwise the first request would wait for it
-	return &Client{options: o, enforcer: newBatcher(conn, o.Timeout), close: conn.Close}, nil
+	c := &Client{options: o, close: conn.Close}
+	c.enforcer = newBatcher(conn, o.Timeout, c.discard)
+	return c, nil
 }
 
 // local is an Enforcer in this process. A limit with sharing Exact may ask others, so it needs the
@@ -91,8 +96,13 @@ func (l local) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Decisi
 	return l.Enforcer.Check(limited, r)
 }
 
-// Close closes the connections.
-func (c *Client) Close() error { return c.close() }
+// Close closes the connections. It first waits up to 2 seconds until the slots of finished requests have
+// returned.
+func (c *Client) Close() error {
+	c.releasing.Lock()
+	defer c.releasing.Unlock()
+	return c.close()
+}
 
 // Ready waits until an enforcer answers, or until ctx ends. A program can call it at its start, so that
 // Options.Fallback does not decide the first requests.
@@ -116,27 +126,30 @@ func (c *Client) Allow(ctx context.Context, r Request) (Decision, error) { retur
 // AllowN is Allow for a cost of n tokens. With 0 it only asks whether any token is left. A negative
 // cost returns tokens.
 func (c *Client) AllowN(ctx context.Context, r Request, n int64) (Decision, error) {
-	return c.allow(ctx, &r, n, false)
+	d, _, err := c.check(ctx, &r, r.message(), n)
+	return d, err
 }
 
-// allow is AllowN. With http it also asks for the answer to an HTTP client.
-func (c *Client) allow(ctx context.Context, r *Request, n int64, http bool) (Decision, error) {
-	m := r.message()
-	m.WithHttp, m.WithRate = http, c.options.Fallback.learns()
+// check sends m, the message of r, with a cost of n. If m takes slots, the caller must pass the hold to
+// releaseInBackground. The hold is nil if there are no slots.
+func (c *Client) check(ctx context.Context, r *Request, m *limitsv1.Request, n int64) (Decision, *Hold, error) {
+	m.WithRate = c.options.Fallback.learns()
 	if n != 1 { // the default
 		m.Cost = &n
 	}
 	answer, err := c.enforcer.Check(ctx, m)
 	switch {
 	case ctx.Err() != nil:
-		return Decision{}, ctx.Err()
+		c.discard(answer)
+		return Decision{}, nil, ctx.Err()
 	case err != nil:
-		return c.options.Fallback.decide(r, n), nil
+		c.discard(answer) // an enforcer in this process may decide just after the timeout
+		return c.options.Fallback.decide(r, n), nil, nil
 	case answer.GetError() != "":
-		return Decision{}, fmt.Errorf("domain %q: the request is invalid: %s", r.Domain, answer.GetError())
+		return Decision{}, nil, fmt.Errorf("domain %q: the request is invalid: %s", r.Domain, answer.GetError())
 	}
 	c.options.Fallback.learn(r, answer)
-	return decisionOf(answer), nil
+	return decisionOf(answer), c.keepSlots(answer), nil
 }
 
 // Wait waits until the limits admit a request, and charges one token. It returns a *DeniedError at

@@ -30,6 +30,16 @@ spec:
 ---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
+metadata: {name: uploads, namespace: shop}
+spec:
+  domain: uploads
+  limits:
+  - {name: parallel, inFlight: {requests: 1, timeout: 1h}}
+  - {name: parallel-per-path, key: [request.path], inFlight: {requests: 5, timeout: 1h}}
+  - {name: metered, when: ["request.path == '/metered'"], rate: {requests: 2, per: 24h}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
 metadata: {name: grpc, namespace: shop}
 spec:
   domain: grpc

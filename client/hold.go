@@ -17,6 +17,10 @@ const (
 	// three times as often.
 	holdTimeout = 30 * time.Second
 
+	// firstRenewal is when the slots of a check are first renewed. They last only 5 seconds until then,
+	// so a renewal that fails is repeated at the same interval.
+	firstRenewal = time.Second
+
 	// holdPatience is how long Reserve and Release wait for an enforcer.
 	holdPatience = 2 * time.Second
 )
@@ -32,8 +36,9 @@ type Hold struct {
 	id     string
 	cost   int64
 
-	mu    sync.Mutex
-	renew *time.Timer // nil after the end
+	mu       sync.Mutex
+	renew    *time.Timer   // nil after the end
+	interval time.Duration // until the next renewal
 }
 
 // Reserve reserves an estimated cost, until Settle replaces it by the real one. It returns a
@@ -86,11 +91,46 @@ func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, De
 	d := decisionOf(answer.GetDecision())
 	hold := &Hold{client: c, id: answer.GetHold(), cost: max(cost, 0)}
 	if d.Admitted && hold.id != "" {
-		hold.mu.Lock()
-		defer hold.mu.Unlock()
-		hold.renew = time.AfterFunc(holdTimeout/3, hold.again)
+		hold.startRenewing(holdTimeout / 3)
 	}
 	return hold, d, nil
+}
+
+// keepSlots returns a hold that renews the slots of an answer, or nil if there are none.
+func (c *Client) keepSlots(answer *limitsv1.Decision) *Hold {
+	if answer.GetHold() == "" {
+		return nil
+	}
+	hold := &Hold{client: c, id: answer.GetHold()}
+	hold.startRenewing(firstRenewal)
+	return hold
+}
+
+// discard returns the slots of an answer that came too late. The answer may be nil.
+func (c *Client) discard(answer *limitsv1.Decision) {
+	if id := answer.GetHold(); id != "" {
+		c.releaseInBackground(&Hold{client: c, id: id})
+	}
+}
+
+// releaseInBackground releases a hold without delaying the caller. The hold may be nil.
+func (c *Client) releaseInBackground(h *Hold) {
+	if h == nil {
+		return
+	}
+	awaited := c.releasing.TryRLock() // fails only during Close
+	go func() {
+		if awaited {
+			defer c.releasing.RUnlock()
+		}
+		h.Release()
+	}()
+}
+
+func (h *Hold) startRenewing(interval time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.interval, h.renew = interval, time.AfterFunc(interval, h.again)
 }
 
 // again renews the hold, until it ends.
@@ -100,8 +140,11 @@ func (h *Hold) again() {
 	_, err := h.client.enforcer.Renew(ctx, &limitsv1.RenewRequest{Hold: h.id, Timeout: durationpb.New(holdTimeout)})
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if err == nil {
+		h.interval = holdTimeout / 3
+	}
 	if h.renew != nil && !gone(err) {
-		h.renew.Reset(holdTimeout / 3)
+		h.renew.Reset(h.interval)
 	}
 }
 

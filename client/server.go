@@ -15,7 +15,7 @@ import (
 
 // Handler limits the requests to next by the policies of a domain. A denied request gets status 429
 // with Retry-After, and all answers have the RateLimit headers. If a limit cannot be checked, the
-// status is 503.
+// status is 503. A request keeps the slots of limits on requests in flight until next returns.
 //
 // The limits see http.Request.RemoteAddr as source.address. Behind a proxy, set it from
 // X-Forwarded-For first.
@@ -26,7 +26,10 @@ func (c *Client) Handler(domain string, next http.Handler) http.Handler {
 			headers[name] = values[0]
 		}
 		ask := Request{Domain: domain, Method: r.Method, Path: r.URL.RequestURI(), Host: r.Host, Headers: headers, Source: r.RemoteAddr}
-		d, err := c.allow(r.Context(), &ask, 1, true)
+		m := ask.message()
+		m.TakeSlots, m.WithHttp = true, true
+		d, slots, err := c.check(r.Context(), &ask, m, 1)
+		defer c.releaseInBackground(slots)
 		if r.Context().Err() != nil {
 			return // the caller has left
 		}
@@ -62,9 +65,12 @@ const unavailableProblem = `{"type":"https://iana.org/assignments/http-problem-t
 // UnaryServerInterceptor limits the calls of a gRPC server by the policies of a domain. Limits see
 // the method as request.path, such as /shop.v1.Orders/List, and the metadata as request.headers. A
 // denied call gets RESOURCE_EXHAUSTED, with RetryInfo, or UNAVAILABLE if a limit cannot be checked.
+// A call keeps the slots of limits on requests in flight until its handler returns.
 func (c *Client) UnaryServerInterceptor(domain string) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-		if err := c.admit(ctx, domain, info.FullMethod); err != nil {
+		slots, err := c.admit(ctx, domain, info.FullMethod)
+		defer c.releaseInBackground(slots)
+		if err != nil {
 			return nil, err
 		}
 		return next(ctx, req)
@@ -74,15 +80,17 @@ func (c *Client) UnaryServerInterceptor(domain string) grpc.UnaryServerIntercept
 // StreamServerInterceptor is UnaryServerInterceptor for streams. A stream costs one token.
 func (c *Client) StreamServerInterceptor(domain string) grpc.StreamServerInterceptor {
 	return func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-		if err := c.admit(stream.Context(), domain, info.FullMethod); err != nil {
+		slots, err := c.admit(stream.Context(), domain, info.FullMethod)
+		defer c.releaseInBackground(slots)
+		if err != nil {
 			return err
 		}
 		return next(server, stream)
 	}
 }
 
-// admit returns the error for a gRPC call that the limits deny.
-func (c *Client) admit(ctx context.Context, domain, method string) error {
+// admit returns the error for a gRPC call that the limits deny. Release the slots even after an error.
+func (c *Client) admit(ctx context.Context, domain, method string) (slots *Hold, err error) {
 	ask := Request{Domain: domain, Method: http.MethodPost, Path: method}
 	if md, ok := metadata.FromIncomingContext(ctx); ok {
 		ask.Headers = make(map[string]string, len(md))
@@ -94,12 +102,14 @@ func (c *Client) admit(ctx context.Context, domain, method string) error {
 	if p, ok := peer.FromContext(ctx); ok {
 		ask.Source = p.Addr.String()
 	}
-	d, err := c.Allow(ctx, ask)
+	m := ask.message()
+	m.TakeSlots = true
+	d, slots, err := c.check(ctx, &ask, m, 1)
 	if ctx.Err() != nil {
-		return status.FromContextError(ctx.Err()).Err()
+		return slots, status.FromContextError(ctx.Err()).Err()
 	}
 	if err != nil || d.Admitted {
-		return nil //nolint:nilerr // an invalid request has no limits
+		return slots, nil //nolint:nilerr // an invalid request has no limits
 	}
 	code := codes.ResourceExhausted
 	if d.Unavailable {
@@ -111,5 +121,5 @@ func (c *Client) admit(ctx context.Context, domain, method string) error {
 			denied = detailed
 		}
 	}
-	return denied.Err()
+	return nil, denied.Err()
 }
