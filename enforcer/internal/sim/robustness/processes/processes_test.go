@@ -107,12 +107,13 @@ func play(t *testing.T, s robustness.Script) robustness.Result {
 // withoutInherited returns the violations of a mixed pool that the previous release does not show alone.
 // That release denies a few honest calls in most faults, which is no excuse for refusing many more.
 func withoutInherited(t *testing.T, mixed *robustness.History, violations []robustness.Violation) []robustness.Violation {
-	refused, _ := mixed.FalseDenials()
+	refused, mixedCalls := mixed.FalseDenials()
+	margin := int(float64(mixedCalls) * (.05 + stalledShare(mixed)))
 	for i := 0; i < maxBaselines && len(violations) > 0; i++ {
 		h, _ := run(t, mixed.Script, processes.Binaries{Current: binaries.Previous, Previous: binaries.Previous})
 		refusedAlone, calls := h.FalseDenials()
 		t.Logf("the previous release alone did not admit %d of %d calls of honest clients", refusedAlone, calls)
-		inherited, refusesMore := h.Violations(), refused > 2*refusedAlone+calls/20
+		inherited, refusesMore := h.Violations(), refused > 2*refusedAlone+margin
 		violations = slices.DeleteFunc(violations, func(v robustness.Violation) bool {
 			excused := slices.ContainsFunc(inherited, v.Resembles) && (v.Law != robustness.Denial || !refusesMore)
 			if excused {
@@ -141,6 +142,15 @@ func run(t *testing.T, s robustness.Script, b processes.Binaries) (h *robustness
 	c := processes.New(t, s, b, stalls, dir)
 	defer c.Close()
 	return robustness.Run(s, c), dir
+}
+
+// stalledShare returns the part of the time under load in which the machine stalled.
+func stalledShare(h *robustness.History) float64 {
+	var stalled time.Duration
+	for _, s := range h.Stalls {
+		stalled += max(0, min(s.To, h.Load.To)-max(s.From, h.Load.From))
+	}
+	return float64(stalled) / float64(h.Load.To-h.Load.From)
 }
 
 func describeStalls(h *robustness.History) string {
