@@ -139,6 +139,12 @@ func (s *Store) visit(sh *shard, rows []meterRow, now limit.Instant, e *entry, f
 		s.stopSharing(sh, nil, now, e)
 		return
 	}
+	if rows[ref].retired != 0 { // other nodes must get the level of the limit in force
+		if current, ok := s.Ref(rows[ref].id.limit, rows[ref].id.variant); ok && paramsOf(rows, current) != nil {
+			e.rescale(sh, rows, now, current)
+			ref = current
+		}
+	}
 	row := &rows[ref]
 	place := e.place()
 	c := &s.visited[sh.number] // reused, because a new one for each call would be garbage

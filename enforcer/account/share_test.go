@@ -396,3 +396,18 @@ func TestTheRuleFollowsThePool(t *testing.T) {
 		t.Error("a node that is alone again shares counters")
 	}
 }
+
+// Its level may go to an owner, which would read it as that of the new limit.
+func TestTheSweepConvertsAnIdleCounterToARaisedLimit(t *testing.T) {
+	s, ref := pooled(t, account.Options{})
+	takeN(s, start, key(1), ref, 400)
+	s.SetMeters(start, []account.Meter{{Limit: 1, Params: bucket(2000, limit.Hour, 2000)}})
+	var levels []float64
+	s.Sweep(start, 10, true, func(c *estimate.Counter) bool {
+		levels = append(levels, c.Params.Level(*c.State, start))
+		return true
+	})
+	if !slices.Equal(levels, []float64{1600}) {
+		t.Errorf("the sweep saw the levels %v, want [1600]", levels)
+	}
+}
