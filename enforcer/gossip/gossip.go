@@ -108,6 +108,7 @@ type Node struct {
 	counters    Counters
 
 	// The pool, as of the last SetView.
+	mixed         bool    // it has nodes of revision 0
 	peers         []*peer // by number - 1; nil after a peer has gone
 	byAddr        map[string]*peer
 	ring          ring.Ring

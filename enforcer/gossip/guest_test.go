@@ -37,6 +37,23 @@ func TestGuestsOwnNothing(t *testing.T) {
 	}
 }
 
+// A node of revision 0 learns the incarnation of a peer only when that peer can own.
+func TestGuestsOwnUntilThePoolIsUpgraded(t *testing.T) {
+	p := newRevisedPool(t, 1, 3, map[int]bool{2: true}, 0)
+	for _, mixed := range []bool{true, false} {
+		for i, n := range p.nodes[1:] {
+			v := n.PoolView()
+			for _, m := range append(slices.Clone(v.Peers), v.Self) {
+				if m.Guest && m.Owns != mixed {
+					t.Errorf("node %d sees the guest with Owns %v, want %v", i+1, m.Owns, mixed)
+				}
+			}
+		}
+		p.revisions[0] = gossip.Revision
+		p.updateViews()
+	}
+}
+
 func TestGuestsDoNotVote(t *testing.T) {
 	for _, c := range []struct {
 		name         string

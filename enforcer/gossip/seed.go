@@ -53,9 +53,9 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 	if f.seed == n.seed {
 		return true
 	}
-	if n.guest && !f.joined && n.otherOwners > 0 {
+	if n.guest && !n.mixed && !f.joined && n.otherOwners > 0 {
 		n.stats.Foreign++
-		return false // a guest's frames never say that it has joined, so the owners convince the sender
+		return false // a guest's frames do not say that it has joined, so the owners convince the sender
 	}
 	wins := f.seed.before(n.seed)
 	if f.joined != n.mayOwn() {

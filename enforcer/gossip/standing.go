@@ -24,7 +24,7 @@ func (n *Node) PoolView() *pool.View {
 		if p != nil {
 			v.Peers = append(v.Peers, pool.Member{
 				Name: p.Name, Number: p.number, Address: p.Address, Zone: p.Zone, Incarnation: p.incarnation, Revision: p.Revision, Guest: p.Guest,
-				Owns: p.joined && (!p.isLeaving() || allLeave), Reachable: p.State != Unreachable,
+				Owns: n.peerMayOwn(p) && (!p.isLeaving() || allLeave), Reachable: p.State != Unreachable,
 			})
 		}
 	}

@@ -55,8 +55,8 @@ func (n *Node) startTakeover(now limit.Instant, old *ring.Table, all bool) {
 	n.finishTakeover(now)
 }
 
-// mustConfirm reports whether a new owner waits for the Confirm of a peer. Guests have never owned a hold.
-func (p *peer) mustConfirm() bool { return p.Reachable && !p.Guest && !p.confirmed }
+// mustConfirm reports whether a new owner waits for the Confirm of a peer.
+func (p *peer) mustConfirm() bool { return p.Reachable && !p.confirmed }
 
 // sendClaims asks a peer for its Confirm, and sends the Confirm that it waits for.
 func (n *Node) sendClaims(now limit.Instant, p *peer) {
