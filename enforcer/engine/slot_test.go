@@ -243,3 +243,18 @@ func TestALimitThatIsNotAsked(t *testing.T) {
 		t.Errorf("%v by %+v", ans.Outcome, ans.Applied)
 	}
 }
+
+func TestADeniedReservationKeepsNoShadowSlot(t *testing.T) {
+	trial := exports()
+	trial.Mode = policy.Shadow
+	e := newEngine(t, compile(t, trial, perClient("hourly", 1, "1h", 1)))
+	var ans request.Answer
+	for i := range 5 {
+		if _, err := e.Reserve(start, client("a"), &ans, &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: uint64(i)}, SlotsOnly: true}, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := ask(e, start, client("a")).Applied[0].Remaining; got != slots-1 {
+		t.Errorf("%d slots are free after one admitted request, want %d", got, slots-1)
+	}
+}
