@@ -207,8 +207,8 @@ spec:
                             descriptor['request_id']. A call with a cost of 1 then takes a slot, and a
                             call with a cost of -1 and the same value returns it. Envoy can send both.
 
-                            Calls to /v1/reserve take a slot without it. All other calls take none, and
-                            are denied while all slots are in use.
+                            Reservations, the Envoy module and the middleware of the Go client take a slot
+                            without it. All other calls take none, and are denied while all slots are in use.
                           maxLength: 1024
                           minLength: 1
                           type: string
