@@ -146,6 +146,15 @@ func (a *account) forgotten(e *Event) float64 {
 	return size/10 + size/8 + oneSide + a.unreplicated(e)
 }
 
+// forgiven returns the tokens that onUnreachable admitted beyond the limit. The owner charges only those that
+// are left, which shows when the limit is raised later.
+func (a *account) forgiven(e *Event) float64 {
+	if size := a.sizeAt(e.To); a.isExact() && size < a.sizeAt(forever) {
+		return min(a.withoutOwner(e, size, 0), max(0, a.sum(Interval{0, e.effect().To}, nil)-size))
+	}
+	return 0
+}
+
 // unreplicated returns the tokens that the nodes of an event may not have passed on.
 func (a *account) unreplicated(e *Event) float64 {
 	tokens := a.sum(Interval{e.From, e.From}.widen(unreplicated, unreplicated), nil)
@@ -205,7 +214,9 @@ func (a *account) overcharge(e *Event) float64 {
 		peak = max(peak, a.sum(Interval{t, t + time.Second}, nil))
 	}
 	switch {
-	case e.Kind == Policy || a.isExact() && e.planned():
+	case a.isExact() && e.planned(): // a lease that is in transit counts as used
+		return a.maxCost()
+	case e.Kind == Policy:
 		return 0
 	case a.isExact(): // leased tokens; a node also leases for requests that another limit denies
 		return peak + a.maxNodes()*float64(len(a.clients[0].limits)-1)
@@ -213,6 +224,16 @@ func (a *account) overcharge(e *Event) float64 {
 		return peak / 2 * float64(max(e.Before, e.Count))
 	}
 	return peak * prediction.Seconds()
+}
+
+// maxCost returns the cost of the largest call after the warm-up.
+func (a *account) maxCost() (tokens float64) {
+	for _, c := range a.calls {
+		if c.From > a.Load.From+warmUp {
+			tokens = max(tokens, float64(c.Cost))
+		}
+	}
+	return tokens
 }
 
 // total adds up a bound over the events that may affect an interval.

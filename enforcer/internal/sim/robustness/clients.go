@@ -124,6 +124,13 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 			c.deadline = envoyDeadline
 		}
 	}
+	for i, l := range s.Limits {
+		b := behaviours(l)["honest"]
+		for n := 0; b.honest && n < s.Honest; n++ {
+			b.begins = b.every * time.Duration(n) / time.Duration(s.Honest)
+			all = append(all, &client{name: fmt.Sprint("honest-", n), limits: []int{i}, behaviour: b, node: -1})
+		}
+	}
 	return all
 }
 

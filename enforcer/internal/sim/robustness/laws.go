@@ -180,7 +180,7 @@ func (a *account) checkQuota() string {
 
 func (a *account) checkLost() string {
 	used, rest := a.sum(always, isLoad), a.sum(always, isAudit)
-	if bound := max(0, a.sizeAt(forever)-used+a.total(always, a.forgotten)) + a.tolerance(); rest > bound {
+	if bound := max(0, a.sizeAt(forever)-used+a.total(always, a.forgotten)+a.total(always, a.forgiven)) + a.tolerance(); rest > bound {
 		return fmt.Sprintf("had used %.0f tokens, and got %.0f more; the bound is %.0f", used, rest, bound)
 	}
 	return ""

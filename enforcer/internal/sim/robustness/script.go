@@ -24,6 +24,9 @@ type Script struct {
 	Crowd      int `json:"crowd,omitempty"`
 	CrowdSlots int `json:"crowdSlots,omitempty"`
 
+	// Honest is the number of further clients of each limit that stay within it, and wait for their answers.
+	Honest int `json:"honest,omitempty"`
+
 	// Slowdown multiplies the CPU time of each simulated frame, so that a small crowd can cause a storm.
 	Slowdown int `json:"slowdown,omitempty"`
 
