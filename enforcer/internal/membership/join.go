@@ -114,6 +114,9 @@ func (m *Membership) takeZoneChanged() (changed bool) {
 // Sometimes the others may not know this enforcer although none of them is missing. Either they
 // declared it dead before it started, or another enforcer with the same name was alive until a
 // second ago. Then members that answer can be targets too.
+//
+// An enforcer that restarts quickly answers probes as before, but it has no list of guests. So each round of a
+// guest includes one enforcer.
 func (m *Membership) targets() (targets, unknown []seed) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -121,7 +124,7 @@ func (m *Membership) targets() (targets, unknown []seed) {
 	if m.selfUnknown {
 		m.selfUnknown = false
 		for _, a := range m.roster.aliveAddresses() {
-			missing = append(missing, seed{host: a.Addr().String(), port: a.Port(), addrs: []netip.AddrPort{a}})
+			missing = append(missing, seedAt(a))
 		}
 	}
 	rand.Shuffle(len(missing), func(i, j int) { missing[i], missing[j] = missing[j], missing[i] })
@@ -131,7 +134,11 @@ func (m *Membership) targets() (targets, unknown []seed) {
 			unknown = append(unknown, s)
 		}
 	}
-	return missing[:some], unknown
+	targets = missing[:some:some]
+	if hosts := m.roster.aliveEnforcers(); m.opts.Guest && len(hosts) > 0 {
+		targets = append(targets, seedAt(hosts[rand.N(len(hosts))])) //nolint:gosec // no secret
+	}
+	return targets, unknown
 }
 
 // join exchanges the whole state of the pool with each target.

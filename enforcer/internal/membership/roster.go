@@ -50,6 +50,10 @@ type seed struct {
 	zone    string // according to discovery, empty if unknown
 }
 
+func seedAt(a netip.AddrPort) seed {
+	return seed{host: a.Addr().String(), port: a.Port(), addrs: []netip.AddrPort{a}}
+}
+
 func (s seed) is(address netip.AddrPort) bool { return slices.Contains(s.addrs, address) }
 
 // update stores what SWIM reports about a node.
@@ -198,9 +202,7 @@ func (r *roster) missing() []seed {
 	}
 	for _, n := range r.nodes {
 		if !n.alive && !slices.ContainsFunc(missing, func(s seed) bool { return s.is(n.address) }) {
-			missing = append(missing, seed{
-				host: n.address.Addr().String(), port: n.address.Port(), addrs: []netip.AddrPort{n.address},
-			})
+			missing = append(missing, seedAt(n.address))
 		}
 	}
 	return missing
@@ -229,6 +231,16 @@ func (r *roster) aliveAddresses() []netip.AddrPort {
 	var all []netip.AddrPort
 	for _, n := range r.nodes {
 		if n.alive {
+			all = append(all, n.address)
+		}
+	}
+	return all
+}
+
+// aliveEnforcers is aliveAddresses without guests.
+func (r *roster) aliveEnforcers() (all []netip.AddrPort) {
+	for _, n := range r.nodes {
+		if n.alive && !n.guest {
 			all = append(all, n.address)
 		}
 	}

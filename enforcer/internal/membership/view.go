@@ -67,7 +67,7 @@ type View struct {
 
 	// Expected is the number of enforcers that the pool should have. It includes this one, the
 	// Members, and enforcers that discovery lists as serving although this one never met them.
-	// Those that have left do not count, even if a fixed list still has them.
+	// Enforcers that have left do not count, even if a fixed list still has them.
 	Expected int
 
 	// Listed reports whether discovery has listed any node. Expected is complete only then.
