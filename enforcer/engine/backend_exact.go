@@ -83,7 +83,7 @@ func (b exactBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.
 func (x *exactCharge) write(s *scratch) {
 	r := &s.results[x.match]
 	r.admits, r.incurred, r.reading = x.Outcome == lease.Admitted, x.incurred(), x.Reading
-	r.unavailable = x.Unavailable && !r.admits
+	r.unavailable = x.Unavailable && !r.admits || x.Outcome == lease.Pending // another limit has denied first
 }
 
 func (b exactBackend) undo(now limit.Instant, s *scratch) { b.refund(now, s, false) }

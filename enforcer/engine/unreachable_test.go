@@ -112,3 +112,19 @@ func TestExactLimitsAndSlotsWorkAcrossABrokenLink(t *testing.T) {
 		})
 	}
 }
+
+// The request does not wait for the owner of the first limit, because the second one denies it.
+func TestALimitThatWasNotCheckedIsNotExceeded(t *testing.T) {
+	p := newPool(t, 1, 3, lan, withExactSharing(compile(t, perClient("large", 100, "1h", 100), perClient("small", 1, "1h", 1))))
+	p.Run(limit.Second)
+	for i := range 20 { // the clients have different owners
+		req := client(fmt.Sprint(i))
+		req.Cost = 2
+		p.askAndWait(0, req, func(ans *request.Answer, _ limit.Span) {
+			if large := ans.Applied[0]; ans.Outcome != request.Denied || large.Denied && !large.Unavailable {
+				t.Errorf("client %d: %v by %+v", i, ans.Outcome, ans.Applied)
+			}
+		})
+	}
+	p.Run(limit.Second)
+}
