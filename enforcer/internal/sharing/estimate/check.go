@@ -217,7 +217,8 @@ func (c *check) margin() (tokens float64, minInterval limit.Span) {
 // exhausted. A client whose requests move to another node is limited there at once.
 func (c *check) updateInactive() {
 	r, sent := c.rule, &c.sentOthers
-	repeatPrecise := c.crowded && c.now.Sub(sent.at) > preciseRepeat
+	endOfBurst := r.lowRate && sent.valid && c.usedAt > sent.at && c.usedAt.Sub(sent.at) < preciseRepeat // no refill corrects the nodes
+	repeatPrecise := (c.crowded || endOfBurst) && c.now.Sub(sent.at) > preciseRepeat
 	if !c.nearLimit && !sent.valid && !repeatPrecise {
 		return
 	}
