@@ -283,8 +283,8 @@ type Limit struct {
 	// unreachable if the network is split, or for at most 2 s after it crashed.
 	//
 	// LocalShare: admit 1/N of the rate in a pool of N enforcers, in addition to
-	// what the owner grants. So a split pool can exceed the limit. Of a long
-	// quota, the pool admits only a small part in this way. This is the
+	// what the owner grants. So a split pool can exceed the limit. The pool admits
+	// only a small part of a long quota in this way. This is the
 	// default, unless spec.defaults of the pool changes it.
 	//
 	// Deny: admit only the tokens that the owner lent before. Use it if one

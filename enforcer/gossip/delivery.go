@@ -7,7 +7,7 @@ import (
 
 // This file notices lost frames. Each frame with entries has a number, and the receiver
 // acknowledges it. A lost frame is not repeated: its entries are sent again with current values.
-// Only a window of frames may be unacknowledged. What does not fit waits for a later sweep.
+// Only a window of frames may be unacknowledged. Other entries wait for a later sweep.
 
 // receivedFrames are the numbers of the frames that arrived from a peer: the last one, and a bit
 // for each of the 32 before it. The lowest bit is the nearest frame.

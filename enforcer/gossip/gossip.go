@@ -137,7 +137,7 @@ type Node struct {
 	filling numbers // peers that may have a frame with entries that is not sent yet
 	watched numbers // peers that owe an acknowledgement, or wait for one
 	awaited numbers // peers that may owe an answer to another protocol
-	probes  int     // those that did at the last Tick
+	probes  int     // their number at the last Tick
 
 	tunneled struct { // see Tunneled
 		from  string

@@ -55,7 +55,7 @@ type table struct {
 	ended    []*record // the oldest first; some are removed or open again
 
 	slots map[uint64]int // in use, by the first half of their IDs
-	alone map[uint64]int // those of them with record.alone
+	alone map[uint64]int // slots with record.alone
 }
 
 func newTable() table {

@@ -33,12 +33,12 @@
 //
 // Exceptions, in which more may be admitted:
 //   - The owner crashes: the backup does not know the grants of the last few milliseconds.
-//   - The owner is cut off: it grants for up to 350 ms more, until package gossip notices it.
+//   - The owner is cut off: it grants for about 350 ms more, until package gossip notices it.
 //   - A node cannot reach the owner: it decides standalone, as OnUnreachable says. The owner
 //     charges these tokens later, but at most those that are left.
 //   - A client gets a refund: tokens return when the owner receives the report. A window that
 //     began in the meantime has that much more.
-//   - A node does not confirm a new owner within a second (see below).
+//   - A node does not confirm a new owner within a second, or a paused one within ten (see below).
 //
 // # Messages
 //

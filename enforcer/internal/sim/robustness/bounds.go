@@ -253,3 +253,30 @@ func (h *History) heartbeats() float64 { return 1.5 * float64(h.Nodes*(h.Nodes-1
 // fading returns how many more frames a second the pool may send after idleTime. The demand of a client with
 // few requests fades slowly, and each node learns of that about once a second. The crowd has no such demand.
 func (h *History) fading() float64 { return float64(len(h.clients) * (h.Nodes - 1)) }
+
+// predictsAfterLoad reports whether predictions for the other side of a split may last until the pool is idle.
+func (h *History) predictsAfterLoad() bool {
+	return slices.ContainsFunc(h.Events, func(e Event) bool { return e.Kind == Split && e.effect().To+prediction > h.Load.To+idleTime })
+}
+
+// repaysSplit reports whether a split explains the refused calls of a client. A short Gossip limit charges the usage
+// of the other side late and at once, which may deny the client for up to 2 s.
+func (h *History) repaysSplit(c *client, refused []*Call) bool {
+	short := slices.ContainsFunc(c.limits, func(i int) bool {
+		l := h.Script.Limits[i]
+		return l.Kind == FairRate || l.Kind == Rate && l.Sharing == ""
+	})
+	splits, explained := 0, 0
+	for _, e := range h.Events {
+		if e.Kind != Split {
+			continue
+		}
+		splits++
+		for _, call := range refused {
+			if call.Outcome == Denied && e.effect().overlaps(call.Interval) {
+				explained++
+			}
+		}
+	}
+	return short && explained >= len(refused) && time.Duration(len(refused))*c.every <= time.Duration(splits)*2*time.Second
+}

@@ -73,10 +73,10 @@ func (r *runner) rollout(e *Event) {
 }
 
 // scale stops or starts enforcers. A fixed list of peers has no room for more than the first ones, and
-// an enforcer that starts expects most of them to run.
+// an enforcer that starts expects most of them to run, also while a rollout stops one.
 func (r *runner) scale(e *Event) {
 	if r.Script.Static {
-		e.Count = max(e.Count, r.Script.Enforcers/2+1)
+		e.Count = max(e.Count, min(r.Script.Enforcers, r.Script.Enforcers/2+2))
 	}
 	if len(r.enforcers) > e.Count {
 		leaving := r.selected(e.Node, len(r.enforcers)-e.Count)

@@ -44,7 +44,7 @@ func (h *History) Violations() (all []Violation) {
 	for _, problem := range h.problems {
 		all = append(all, Violation{Law: Completes, Detail: problem})
 	}
-	if h.IdleFrames > h.heartbeats()+h.fading() || h.LastFrames > h.heartbeats() {
+	if h.IdleFrames > h.heartbeats()+h.fading() && !h.predictsAfterLoad() || h.LastFrames > h.heartbeats() {
 		all = append(all, Violation{Law: Quiet, Detail: fmt.Sprintf("%d idle nodes send %.0f frames a second, and later %.0f", h.Nodes, h.IdleFrames, h.LastFrames)})
 	}
 	for a := range h.accounts {
@@ -207,6 +207,9 @@ func (h *History) checkHonestClients() (all []Violation) {
 		refused := slices.DeleteFunc(slices.Clone(c.calls), func(call *Call) bool { return call.Op == Settle || call.audit || !h.isFalseDenial(call) })
 		if c.deadline > 0 && len(refused) == 1 && refused[0].Outcome == Unavailable {
 			continue // two lost frames in a row take longer than its deadline
+		}
+		if h.repaysSplit(c, refused) {
+			continue
 		}
 		if c.honest && len(refused) > 0 {
 			call := refused[0]
