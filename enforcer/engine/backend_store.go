@@ -95,7 +95,32 @@ func (s *scratch) readCharges() {
 	}
 }
 
-// decideInStore is the fast path of decide, for a request whose matches are all different counters in the
+// decideOne is the fast path of decide for the most common request, which has one enforced limit in the store.
+// For other requests it does nothing, and returns false.
+func (e *Engine) decideOne(now limit.Instant, s *scratch, ans *request.Answer) (decided bool) {
+	m := &s.matched[0]
+	if len(s.matched) > 1 || m.Meter == match.OwnMeter || m.Deny || m.Unlimited || m.Cost == 0 || m.Quota.Shadow || !s.rules.plain[m.Meter] {
+		return false
+	}
+	s.charges = s.charges[:0]
+	s.addCharge(m, s.rules.refs[m.Meter])
+	c := &s.charges[0]
+	ans.Outcome = request.Admitted
+	if !e.store.Charge(now, s.charges) {
+		ans.Outcome = request.Denied
+		s.rules.countUncounted(m, false, false)
+	}
+	setVerdict(&s.applied(ans)[0], m.Quota, &c.Reading, c.Admitted)
+	setVerdict(&ans.Verdict, m.Quota, &c.Reading, c.Admitted)
+	for d := range ans.Descriptors {
+		if m.Descriptor == d || m.Descriptor == match.AllDescriptors {
+			setVerdict(&ans.Descriptors[d], m.Quota, &c.Reading, c.Admitted)
+		}
+	}
+	return true
+}
+
+// decideInStore is the fast path of decide for a request whose matches are all different counters in the
 // store. For other requests it does nothing, and returns false.
 func (e *Engine) decideInStore(now limit.Instant, s *scratch, ans *request.Answer) (decided bool) {
 	rules := s.rules

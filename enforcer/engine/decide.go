@@ -25,7 +25,7 @@ func (e *Engine) DecideOrWait(now limit.Instant, req *request.Request, ans *requ
 	if !kept {
 		s, kept = e.scratchFor(ans)
 	}
-	if e.match(req, ans, s) && !e.decideInStore(now, s, ans) {
+	if e.match(req, ans, s) && !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) {
 		waits = e.decide(now, s, ans, w)
 	}
 	if !kept {

@@ -164,7 +164,12 @@ type Exception struct {
 }
 
 // Override returns the first override whose patterns match the key parts.
-func (l *CompiledLimit) Override(parts []string) (Exception, bool) { return l.overrides.find(parts) }
+func (l *CompiledLimit) Override(parts []string) (Exception, bool) {
+	if len(l.overrides.all) == 0 {
+		return Exception{}, false
+	}
+	return l.overrides.find(parts)
+}
 
 // OverrideAt returns the index and the patterns of the first override that matches, or -1.
 func (l *CompiledLimit) OverrideAt(parts []string) (at int, patterns []string) {
