@@ -42,7 +42,7 @@ var problems = map[string]problem{
 			same := []string{"--node-name", "same", "--peers", first + "," + second, "--gossip-listen"}
 			return [][]string{append(slices.Clone(same), first), append(slices.Clone(same), second)}
 		},
-		metric: "sluice_gossip_frames_dropped_total", alerts: []string{"SluiceMessagesRejected", "SluiceEnforcersApart"},
+		metric: "sluice_gossip_frames_dropped_total", alerts: []string{"SluiceMessagesRejected", "SluiceEnforcersApart", "SluiceMinority"},
 		cause: "two enforcers with one name",
 	},
 	"full counters": {
