@@ -97,7 +97,7 @@ func (s *stage) startGuests() (g *guests, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if g.pool, err = s.startEnforcer(path, "--gossip-key-file", g.keys, "--peers", "127.0.0.1:1"); err != nil {
+	if g.pool, err = s.startEnforcer(path, "--gossip-key-file", g.keys); err != nil {
 		return nil, err
 	}
 	for i := range g.envoys {
