@@ -171,6 +171,13 @@ func (e *Engine) carry(now limit.Instant, out gossip.Outbox) pool.Outbox {
 	return &e.carrier
 }
 
+// Minority returns Report.Minority without the cost of a Report, which visits every counter and hold.
+func (e *Engine) Minority() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.protocols.view.Minority
+}
+
 // handOverTime is how long after a change of the pool owners may answer late. Larger: requests wait longer
 // for an owner that crashes just then. Smaller: requests are refused during large hand-overs.
 const handOverTime = 3 * limit.Second

@@ -118,7 +118,7 @@ func (e *Reporter) Notice() string {
 
 // CheckPool logs the start and the end of a minority. Call it when the pool has changed, and when the
 // enforcer becomes ready.
-func (e *Reporter) CheckPool() { e.noteMinority(e.Engine.Report().Minority) }
+func (e *Reporter) CheckPool() { e.noteMinority(e.Engine.Minority()) }
 
 // noteMinority ignores an enforcer that is not ready, because each one is alone at its start.
 func (e *Reporter) noteMinority(minority bool) {
