@@ -259,24 +259,17 @@ func (h *History) predictsAfterLoad() bool {
 	return slices.ContainsFunc(h.Events, func(e Event) bool { return e.Kind == Split && e.effect().To+prediction > h.Load.To+idleTime })
 }
 
-// repaysSplit reports whether a split explains the refused calls of a client. A short Gossip limit charges the usage
-// of the other side late and at once, which may deny the client for up to 2 s.
 func (h *History) repaysSplit(c *client, refused []*Call) bool {
-	short := slices.ContainsFunc(c.limits, func(i int) bool {
-		l := h.Script.Limits[i]
+	isShortGossip := func(position int) bool {
+		l := h.Script.Limits[position]
 		return l.Kind == FairRate || l.Kind == Rate && l.Sharing == ""
-	})
-	splits, explained := 0, 0
-	for _, e := range h.Events {
-		if e.Kind != Split {
-			continue
-		}
-		splits++
-		for _, call := range refused {
-			if call.Outcome == Denied && e.effect().overlaps(call.Interval) {
-				explained++
-			}
+	}
+	splits := slices.DeleteFunc(slices.Clone(h.Events), func(e Event) bool { return e.Kind != Split })
+	for _, call := range refused {
+		if call.Outcome != Denied || !slices.ContainsFunc(splits, func(e Event) bool { return e.effect().overlaps(call.Interval) }) {
+			return false
 		}
 	}
-	return short && explained >= len(refused) && time.Duration(len(refused))*c.every <= time.Duration(splits)*2*time.Second
+	deniedFor := time.Duration(len(refused)) * c.every
+	return slices.ContainsFunc(c.limits, isShortGossip) && deniedFor <= time.Duration(len(splits))*2*time.Second
 }

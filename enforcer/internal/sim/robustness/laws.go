@@ -220,12 +220,16 @@ func (h *History) checkHonestClients() (all []Violation) {
 }
 
 func (h *History) isFalseDenial(c *Call) bool {
-	stalled := slices.ContainsFunc(h.Stalls, func(s Interval) bool { return s.widen(0, time.Second).overlaps(c.Interval) })
-	hidden := slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(c.client) && e.effect().overlaps(c.Interval) })
 	if c.Outcome == Denied && h.Script.Limits[c.Limits[0]].Kind == FairRate { // greedy clients get full buckets too
 		return !slices.ContainsFunc(h.Events, func(e Event) bool { return e.stopsAll() && e.widen(0, time.Second).overlaps(c.Interval) })
 	}
-	return c.Outcome == Denied || c.Outcome == Unavailable && !stalled && !hidden
+	return c.Outcome == Denied || c.Outcome == Unavailable && !h.mayLackOwner(c)
+}
+
+// mayLackOwner reports whether an event, or a stall of the machine, may have kept a call from the owner.
+func (h *History) mayLackOwner(c *Call) bool {
+	return slices.ContainsFunc(h.Stalls, func(s Interval) bool { return s.widen(0, time.Second).overlaps(c.Interval) }) ||
+		slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(c.client) && e.effect().overlaps(c.Interval) })
 }
 
 // checkCrowd compares what the crowd has used with what the pool has counted.

@@ -51,11 +51,9 @@ func (a *account) checkSlotsInUse() string {
 		size := a.sizeAt(u.From)
 		counted, withoutOwner := 0.0, 0.0
 		for _, o := range open {
-			hidden := slices.ContainsFunc(a.Events, func(e Event) bool { return e.hidesOwner(o.reserve.client) && e.effect().overlaps(o.reserve.Interval) })
-			stalled := slices.ContainsFunc(a.Stalls, func(s Interval) bool { return s.widen(0, time.Second).overlaps(o.reserve.Interval) })
 			switch {
 			case a.mayBeLost(o.reserve, u.From):
-			case a.onUnreachable() != "Deny" && (hidden || stalled):
+			case a.onUnreachable() != "Deny" && a.mayLackOwner(o.reserve):
 				withoutOwner++
 			default:
 				counted++
