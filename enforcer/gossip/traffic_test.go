@@ -59,7 +59,7 @@ func TestAnIdlePoolWithUsedUpQuotasSendsOnlyHeartbeats(t *testing.T) {
 	if got := p.level(0, key(0), daily); got > 0 {
 		t.Fatalf("%d tokens are left, want none", got)
 	}
-	p.Run(30 * limit.Second) // the longest time for which a node measures a demand
+	p.Run(6 * limit.Second) // the demand ends after 2 s, and precise reports 3 s later
 	p.takeTrace()
 	p.Run(20 * limit.Second)
 	kinds := map[byte]int{}

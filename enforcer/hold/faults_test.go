@@ -132,12 +132,14 @@ func TestTwoNodesThatLeaveTogetherLoseNoSlot(t *testing.T) {
 	}
 }
 
-func TestAPausedOwnerClaimsItsKeysBeforeItGrants(t *testing.T) {
-	p := newClaimingPool(t)
+// afterAPause returns a pool whose first node has just resumed. While it was paused, the others took over its
+// counter k, and granted the only slot.
+func afterAPause(t *testing.T) (p *pool, k limit.Key) {
+	t.Helper()
+	p = newClaimingPool(t)
 	owner, others := p.nodes[0], p.nodes[1:]
-	k := countersOf(owner, others[0], 1)[0]
-	p.world.Run(100 * limit.Millisecond)
-
+	k = countersOf(owner, others[0], 1)[0]
+	p.world.Run(sec)
 	p.world.Split([]string{owner.name})
 	announce(changes{cutOff: []*member{owner}}, others...)
 	owner.down = true
@@ -145,6 +147,12 @@ func TestAPausedOwnerClaimsItsKeysBeforeItGrants(t *testing.T) {
 	p.world.Run(2 * sec)
 	p.world.Heal()
 	owner.down = false
+	return p, k
+}
+
+func TestAPausedOwnerClaimsItsKeysBeforeItGrants(t *testing.T) {
+	p, k := afterAPause(t)
+	owner, others := p.nodes[0], p.nodes[1:]
 
 	// The request comes before the first Tick, and the owner's view is outdated for a while.
 	late := &caller{member: owner, ask: take(k, 2, 1)}

@@ -31,19 +31,9 @@ func TestALongSplitRevivesNoReturnedSlot(t *testing.T) {
 
 // The peers still see the owner as unreachable when an ordinary takeover would reach its deadline.
 func TestAPausedOwnerWaitsForItsPeers(t *testing.T) {
-	p := newClaimingPool(t)
-	owner, others := p.nodes[0], p.nodes[1:]
-	k := countersOf(owner, others[0], 1)[0]
-	p.world.Run(sec)
-	p.world.Split([]string{owner.name})
-	announce(changes{cutOff: []*member{owner}}, others...)
-	owner.down = true
-	others[1].mustTake(take(k, 1, 1))
-	p.world.Run(2 * sec)
-	p.world.Heal()
-	owner.down = false
+	p, k := afterAPause(t)
 	p.world.Run(1100 * limit.Millisecond)
-	if got := owner.do(take(k, 2, 1)); got == hold.Done {
+	if got := p.nodes[0].do(take(k, 2, 1)); got == hold.Done {
 		t.Error("the old owner granted a second slot of 1")
 	}
 }
