@@ -84,7 +84,7 @@ func (b *batcher) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Dec
 	}
 }
 
-// abandon leaves a question to its batch. The answer may still arrive, with slots that nobody uses.
+// abandon leaves a question to its batch. The answer may still arrive, and its slots are then returned.
 func (b *batcher) abandon(q *question) {
 	if q.request.GetTakeSlots() {
 		go func() { b.discard(<-q.answer) }()

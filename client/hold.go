@@ -96,7 +96,7 @@ func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, De
 	return hold, d, nil
 }
 
-// keepSlots returns a hold that renews the slots of an answer, or nil if there are none.
+// keepSlots returns a hold that renews the slots of an answer, or nil for an answer without slots.
 func (c *Client) keepSlots(answer *limitsv1.Decision) *Hold {
 	if answer.GetHold() == "" {
 		return nil

@@ -61,7 +61,7 @@ spec:
   - {name: all, algorithm: FairShare, key: ["request.headers['x-api-key']"], rate: {requests: 10000, per: 1s}}
 `
 
-// What clients use at a guest appears once in the figures of the pool, even if the guest stops.
+// The usage at a guest appears once in the figures of the pool, even if the guest stops.
 func TestThePoolShowsTheUsageOfGuests(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "web.yaml")
 	writePolicy(t, path, sharedCapacity)

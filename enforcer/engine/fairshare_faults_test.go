@@ -104,7 +104,7 @@ func TestFairShareOfAnHourUnderFaults(t *testing.T) {
 	}
 }
 
-// Each node admits from its own estimate, so each can admit one burst before it hears of the others. Refill
+// Each node admits from its own estimate, so each can admit one burst before the others' reports arrive. Refill
 // then repays the overdraft.
 func TestFairShareWithSimultaneousArrivals(t *testing.T) {
 	g := newGoals(t)

@@ -200,8 +200,8 @@ func TestFairShareAdmitsANewcomerAfterGreedyClients(t *testing.T) {
 	}
 }
 
-// A reserve of 20 tokens does not last for ten greedy newcomers. The next one has to wait, but for less than its
-// part takes to earn a request.
+// A reserve of 20 tokens does not last for ten greedy newcomers. The next newcomer waits, though not as long
+// as its part needs to refill one request.
 func TestFairShareOfASmallCapacityAfterGreedyClients(t *testing.T) {
 	r := newCapacityRun(t, 1, 1, capacityOf(100, "1h", 0))
 	for i := range 10 {

@@ -91,8 +91,8 @@ type Options struct {
 	// MaxHomes limits the counters that this node owns. At least 1.
 	MaxHomes int
 
-	// Guest makes this node use the counters of the pool without owning any. It does not count for the
-	// majority either, so it may stop at any time.
+	// Guest makes this node use the counters of the pool without counting for the majority, so it may stop
+	// at any time. It owns no counters, unless the pool has nodes of revision 0.
 	Guest bool
 }
 

@@ -21,7 +21,7 @@ type peer struct {
 	lastHeard       limit.Instant
 	unansweredSince limit.Instant // first frame with entries since lastHeard; 0: none
 	joined          bool          // before that it owns no counters
-	leaving         bool          // it has said so; membership knows it up to 100 ms later
+	leaving         bool          // it has sent a leave frame; membership reports that up to 100 ms later
 	reachableAt     limit.Instant // when it entered the view, or became reachable again
 	treatedAs       treatment
 	link            link

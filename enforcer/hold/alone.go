@@ -5,7 +5,7 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // This file has what a node does without the owner. It keeps such holds itself, and passes them on when it
 // reaches the owner again.
 
-// Unreachable reports whether it is useless to wait for the owner of a hold: there is none, this node is in
+// Unreachable reports whether it is useless to wait for the owner of a hold: the hold has no owner, this node is in
 // a minority, or the owner has been silent for silentAfter.
 func (n *Node) Unreachable(now limit.Instant, id ID) bool {
 	owner, _ := n.keepers(id)

@@ -65,7 +65,7 @@ func (n *Node) retarget(r *record, to int32) {
 	}
 }
 
-// sync queues a record for the node that does not have its latest revision. If there is none, it deletes a
+// sync queues a record for the node that does not have its latest revision. If no node needs it, sync deletes a
 // record that this node need not keep. In a minority, records wait.
 func (n *Node) sync(r *record, prio priority) {
 	to, keeps := n.target(r.id)

@@ -10,12 +10,13 @@
 package limitsv1
 
 import (
-	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
-	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
-	durationpb "google.golang.org/protobuf/types/known/durationpb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
+
+	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
+	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
+	durationpb "google.golang.org/protobuf/types/known/durationpb"
 )
 
 const (
@@ -273,7 +274,7 @@ type Decision struct {
 	// The request is not admitted because a limit could not be checked, not because the client has
 	// used up its quota. Then remaining, reset_after_us and rate are empty.
 	Unavailable bool `protobuf:"varint,11,opt,name=unavailable,proto3" json:"unavailable,omitempty"`
-	// The slots that Request.take_slots took, for Settle and Renew. It is empty if there are none. The
+	// The slots that Request.take_slots took, for Settle and Renew. It is empty without slots. The
 	// hold ends after 5 seconds unless it is renewed, because this answer may never reach the caller.
 	// It has no tokens: the cost of the request is final, and Settle only returns the slots.
 	Hold          string `protobuf:"bytes,12,opt,name=hold,proto3" json:"hold,omitempty"`

@@ -296,9 +296,9 @@ spec:
                         unreachable if the network is split, or for at most 2 s after it crashed.
 
                         LocalShare: admit 1/N of the rate in a pool of N enforcers, in addition to
-                        what the owner grants. So a split pool can exceed the limit. The pool admits
-                        only a small part of a long quota in this way. This is the
-                        default, unless spec.defaults of the pool changes it.
+                        the owner's grants. So a split pool can exceed the limit, but only by a small
+                        part of a long quota. This is the default,
+                        unless spec.defaults of the pool changes it.
 
                         Deny: admit only the tokens that the owner lent before. Use it if one
                         request too many is worse than one too few.

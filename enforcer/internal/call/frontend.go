@@ -78,7 +78,7 @@ func (f *Frontend) start(p *Pending, op Operation) (_ *Pending, handle string) {
 }
 
 // Finish blocks until a pending request is decided. It returns the handle of the slots that the request
-// has taken, for Settle and Renew, or "" if there are none.
+// has taken, for Settle and Renew, or "" if it has taken no slot.
 func (f *Frontend) Finish(p *Pending) (handle string) {
 	_ = f.Runner.Wait(&p.call) // the answer says whether the caller has left
 	return f.end(p)

@@ -53,7 +53,7 @@ func (r *Reserve) Cancel(now limit.Instant) {
 // Handle returns the handle for the caller, and whether the request was admitted.
 func (r *Reserve) Handle() (h hold.Handle, granted bool) { return r.Reservation.Handle(), r.granted }
 
-// Holds returns the holds to settle when the request ends. It is empty if there are none.
+// Holds returns the holds to settle when the request ends. A denied request has no holds.
 func (r *Reserve) Holds() []hold.ID {
 	handle, granted := r.Handle()
 	switch {

@@ -73,7 +73,7 @@ func TestUsageCountsOnceWhateverHappensToAQuestion(t *testing.T) {
 			}
 		}
 		if sampleCalls > 0 {
-			t.Error("the guest samples clients although nobody has asked for them")
+			t.Error("the guest samples clients although no host has asked for them")
 		}
 	})
 }

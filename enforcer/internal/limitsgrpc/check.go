@@ -90,8 +90,8 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 	}
 }
 
-// discard returns the slots of a call whose caller has left: those of the decisions that were not sent,
-// and of the waiting ones, which follow in late.
+// discard returns the slots of a call whose caller has left. The decisions in unsent are complete. The
+// waiting decisions still have to arrive in late.
 func (s *Service) discard(unsent []*limitsv1.Decision, late <-chan *limitsv1.Decision, waiting int) {
 	returnSlots := func(d *limitsv1.Decision) {
 		if d.GetHold() != "" {

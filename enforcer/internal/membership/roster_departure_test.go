@@ -29,7 +29,7 @@ func TestViewAfterDepartures(t *testing.T) {
 		wantExpected int
 	}{
 		"an enforcer that left a fixed list is not expected": {afterLeaving(fixedList), nil, 1},
-		"one that crashed is":                                {[]event{fixedList, joins("b", 2, meta{}), ends("b", 2, meta{})}, []string{"b"}, 2},
+		"a crashed enforcer is still expected":               {[]event{fixedList, joins("b", 2, meta{}), ends("b", 2, meta{})}, []string{"b"}, 2},
 		"its successor is a member":                          {afterLeaving(joins("c", 2, meta{})), []string{"c"}, 2},
 		"a successor that crashed is expected":               {afterLeaving(joins("c", 2, meta{}), ends("c", 2, meta{})), []string{"c"}, 2},
 		"an address that is listed anew is expected":         {afterLeaving(lists(listing(false, at(2))), fixedList), nil, 2},

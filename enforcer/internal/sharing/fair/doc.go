@@ -22,7 +22,7 @@
 // These buckets do not bound the sum, because each new client gets a full one. So a request must also pass
 // the total bucket, an ordinary token bucket of the whole capacity. Clients with emptier buckets must leave
 // more of it, see [Room]. A client pays for a request that only the total bucket denies, and the water level
-// counts that as usage. So the total bucket refills until it denies no more.
+// counts that as usage. So the total bucket refills until it no longer denies.
 //
 // One node owns the capacity, and sets the water level ten times a second:
 //

@@ -23,7 +23,7 @@ type Member struct {
 	Incarnation uint64 // as in the node's frames; 0 before its first frame
 	Revision    uint8  // of the protocols that it understands
 	Guest       bool
-	Owns        bool // it can own counters: it has joined, is not leaving, and is no guest
+	Owns        bool // it can own counters: it has joined and is not leaving; for guests, see gossip.Options.Guest
 	Reachable   bool
 }
 

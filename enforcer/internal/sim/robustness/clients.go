@@ -30,7 +30,7 @@ type behaviour struct {
 	begins time.Duration // after the start of the load
 	every  time.Duration // between two calls; 0: it is idle after its burst
 	burst  int           // calls at the beginning, one in each burstGap
-	cost   int           // of those calls; later ones cost 1
+	cost   int           // of each call in the burst; later calls cost 1
 
 	parallel int           // reservations at a time; 0: it only checks
 	keeps    time.Duration // time from a reservation to its settlement

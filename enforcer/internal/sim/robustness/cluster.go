@@ -54,7 +54,7 @@ type Role uint8
 const (
 	Enforcer Role = iota
 	Guest
-	PreviousRelease // an enforcer of it
+	PreviousRelease // an enforcer of the previous release
 )
 
 // State is the state of a node.

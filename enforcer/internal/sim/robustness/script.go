@@ -16,7 +16,7 @@ type Script struct {
 	// Static gives the enforcers a fixed list of peers. Otherwise discovery follows them, as in Kubernetes.
 	Static bool `json:"static,omitempty"`
 
-	// Previous starts the enforcers with the previous release. Those that start later run this one.
+	// Previous starts the enforcers with the previous release. Enforcers that start later run this release.
 	Previous bool `json:"previous,omitempty"`
 
 	// Crowd is the number of further clients that use each quota once, and CrowdSlots the number that keep a

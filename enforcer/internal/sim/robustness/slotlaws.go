@@ -79,7 +79,7 @@ func (a *account) checkSettlements() string {
 	return ""
 }
 
-// grantedWithoutOwner reports whether the owner of a hold may not have heard of it by some time.
+// grantedWithoutOwner reports whether the owner of a hold may not have received it by some time.
 func (h *History) grantedWithoutOwner(reserve *Call, by time.Duration) bool {
 	return slices.ContainsFunc(h.Events, func(e Event) bool {
 		return !e.planned() && e.effect().overlaps(reserve.Interval) && e.effect().contains(by)

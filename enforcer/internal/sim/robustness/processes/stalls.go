@@ -20,7 +20,7 @@ const (
 
 // StallMonitor records when the machine did not run a thread that was due. It has a probe on each CPU, because
 // a hypervisor or another program can take away just the one that an enforcer is on. It does not watch the
-// enforcers themselves: one that is slow through its own fault has no excuse.
+// enforcers themselves: an enforcer that is slow by itself must fail the test.
 type StallMonitor struct {
 	began time.Time
 

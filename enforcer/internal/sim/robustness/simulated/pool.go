@@ -106,7 +106,7 @@ func (p *memberlistPool) advance(until time.Duration) []View {
 	defer p.mu.Unlock()
 	views := p.views
 	p.views = nil
-	for i := range views { // those of nodes that have just started belong to this step, also in a replay
+	for i := range views { // the first view of a new node belongs to this step, also in a replay
 		views[i].At = max(views[i].At, from+1)
 	}
 	return views

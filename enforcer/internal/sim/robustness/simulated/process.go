@@ -31,7 +31,7 @@ type process struct {
 	inbox     []frame
 	busyUntil limit.Instant
 	tickAt    limit.Instant
-	runAt     limit.Instant // of the next call of run; Never if there is none
+	runAt     limit.Instant // of the next call of run; Never if no call is scheduled
 	flushDue  bool
 }
 
