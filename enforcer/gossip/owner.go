@@ -172,10 +172,11 @@ func (n *Node) ownerAndBackup(l *ledger) (owner, backup int32) {
 	return l.owner, l.backup
 }
 
-// Reading returns what a counter has left, if this node has its ledger. The estimates of a client that has
-// been idle since the pool changed may know less.
+// Reading returns what a counter has left, if this node has its ledger but has never reported to it. The
+// estimates of a client that has been idle since the pool changed may know less. A node that has reported gets
+// updates, and its estimate also has the changes that it has not reported yet, such as a reset.
 func (n *Node) Reading(now limit.Instant, key limit.Key) (decide.Reading, bool) {
-	if l := n.ledgers.byKey[key]; l != nil {
+	if l := n.ledgers.byKey[key]; l != nil && !l.Knows(self) {
 		if p, r, ok := n.counters.Rule(now, l.Limit, l.Variant); ok {
 			return l.Reading(p, r, now), true
 		}

@@ -45,6 +45,12 @@ func (l *Ledger) find(node int32) (int, bool) {
 	return slices.BinarySearchFunc(l.records, node, func(rec record, node int32) int { return int(rec.node - node) })
 }
 
+// Knows reports whether a node has reported to this ledger.
+func (l *Ledger) Knows(node int32) bool {
+	_, known := l.find(node)
+	return known
+}
+
 // Apply charges a report. It returns by how many tokens the level fell, and false if a newer
 // report has arrived before.
 func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now limit.Instant) (fell float64, ok bool) {
