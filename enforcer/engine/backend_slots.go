@@ -142,7 +142,7 @@ func (b slotBackend) undo(now limit.Instant, s *scratch) {
 
 func (b slotBackend) undoLocked(now limit.Instant, s *scratch) {
 	for i := range s.slots {
-		if c := &s.slots[i]; c.ask.Op == hold.Take && (!c.shadow || s.hold != hold.ID{}) { // a denied reservation has no handle to return it
+		if c := &s.slots[i]; c.ask.Op == hold.Take { // also of a shadow limit: a denied request is not in flight
 			if s.waited && c.result != hold.Full { // an earlier attempt may have got the slot
 				c.result = hold.Done
 			}

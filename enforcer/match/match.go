@@ -3,6 +3,8 @@
 package match
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -54,6 +56,8 @@ type Matcher struct {
 	keys      hasher
 	failed    int
 
+	returnsSlot bool // the request has a negative cost for a slot that it names
+
 	// room is the initial memory of the slices.
 	room struct {
 		positions [16]int
@@ -68,11 +72,14 @@ type Matcher struct {
 //
 // If an expression fails, the limit still applies: a condition counts as true, a part of a key
 // as "", and a cost as 1.
+//
+// In a request that returns a slot, negative costs apply only to slots, even if that slot is not held.
 func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, out []Charge) ([]Charge, int) {
 	if m.parts == nil {
 		m.positions, m.parts, m.keys.text = m.room.positions[:0], m.room.parts[:0], m.room.text[:0]
 	}
-	m.failed = 0
+	m.failed, m.returnsSlot = 0, false
+	first := len(out)
 	m.keys.begin(seed)
 	in := &m.in
 	in.HTTP, in.Descriptor = req.HTTP, nil
@@ -95,7 +102,22 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 		}
 	}
 	in.HTTP, in.Descriptor = nil, nil // the caller may reuse the request
+	if m.returnsSlot {
+		out = out[:first+len(withoutRefunds(req, out[first:]))]
+	}
 	return out, m.failed
+}
+
+// withoutRefunds removes the charges for which the caller sent a negative cost, unless they name a slot. That
+// includes limits with a cost expression, which would otherwise count the request twice.
+func withoutRefunds(req *request.Request, charges []Charge) []Charge {
+	return slices.DeleteFunc(charges, func(c Charge) bool {
+		cost := req.Cost
+		if c.Descriptor != AllDescriptors && req.Descriptors[c.Descriptor].HasCost {
+			cost = req.Descriptors[c.Descriptor].Cost
+		}
+		return cost < 0 && c.Slot == 0
+	})
 }
 
 // apply appends the charge of a limit to out, if the limit applies.
@@ -131,6 +153,7 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	c.Deny, c.Unlimited, c.Slot = false, false, 0
 	if l.Slot != nil {
 		c.Slot = m.slotOf(l)
+		m.returnsSlot = m.returnsSlot || c.Slot != 0 && cost < 0
 	}
 	if e, ok := l.Override(m.parts); ok {
 		c.Quota, c.Meter, c.Deny, c.Unlimited = e.Quota, e.Meter, e.Deny, e.Unlimited
