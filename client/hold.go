@@ -157,7 +157,8 @@ func gone(err error) bool {
 	return code == codes.NotFound || code == codes.FailedPrecondition
 }
 
-// Settle ends the hold with the real cost. 0 returns all of it. You can repeat a Settle that failed.
+// Settle ends the hold with the real cost. 0 returns all tokens, unless the hold has a slot: then it returns
+// only the slot. You can repeat a Settle that failed.
 func (h *Hold) Settle(ctx context.Context, cost int64) error {
 	h.mu.Lock()
 	if h.renew != nil {

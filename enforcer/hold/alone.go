@@ -53,7 +53,7 @@ func (n *Node) settleAlone(now limit.Instant, a *Ask) bool {
 	}
 	mayEnd := r.slot && (r.alone || n.withoutOwner(a.Hold)) || r.alone && !r.offered
 	if mayEnd {
-		n.end(now, r, a.Cost, a.Number)
+		n.settle(now, r, a)
 	}
 	return mayEnd
 }

@@ -30,6 +30,15 @@ type Ask struct {
 	Parts   []Part // at most MaxParts
 }
 
+// KeepEstimate returns a Settle that ends a hold, and leaves its reserved tokens charged. Set its Hold and Number.
+//
+// The Timeout marks it, because a Settle has no other use for that field. An owner of an earlier release ignores
+// the mark and charges Cost, which is right for a limit that counts requests.
+func KeepEstimate() Ask { return Ask{Op: Settle, Cost: 1, Timeout: limit.Millisecond} }
+
+// keepsEstimate reports whether a Settle comes from KeepEstimate.
+func (a *Ask) keepsEstimate() bool { return a.Timeout > 0 }
+
 // Result is the answer to an Ask.
 type Result uint8
 

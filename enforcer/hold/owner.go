@@ -37,7 +37,7 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		next.endsAt, next.revision = max(r.endsAt, now.Add(a.Timeout)), r.revision+1
 		n.store(&next, self)
 	default:
-		n.end(now, r, a.Cost, a.Number)
+		n.settle(now, r, a)
 	}
 	return Done
 }

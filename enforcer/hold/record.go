@@ -130,6 +130,14 @@ func (n *Node) remove(r *record) {
 	n.noteChange(r.id)
 }
 
+// settle ends a hold as a Settle says.
+func (n *Node) settle(now limit.Instant, r *record, a *Ask) {
+	if a.keepsEstimate() && !r.slot {
+		r.parts = nil // nothing to correct
+	}
+	n.end(now, r, a.Cost, a.Number)
+}
+
 // end ends a hold with its real cost, and corrects the counters.
 func (n *Node) end(now limit.Instant, r *record, cost limit.Amount, by uint64) {
 	for i := 0; !r.slot && i < len(r.parts); i++ {

@@ -127,7 +127,7 @@ func (h *handler) endOrRenew(r *http.Request) error {
 	}
 	switch {
 	case hold && (c.Cost == nil || *c.Cost < 0):
-		return errors.New(`send the real cost, such as {"cost": 123}; 0 cancels the hold`)
+		return errors.New(`send the real cost, such as {"cost": 123}; 0 returns the slots, or cancels a hold that has none`)
 	case hold:
 		return h.options.Holder.Settle(r.Context(), settle, *c.Cost)
 	}

@@ -173,8 +173,10 @@ type held struct {
 
 // end ends the request. The cost is known if Envoy has found it in the response.
 func (h *held) end(cost int64, known bool) {
-	if !known && h.cost != nil {
-		cost = h.cost.Estimate
+	const unknown = -1 // the reserved tokens stay charged
+	if !known {
+		h.by.End(h.Held, unknown)
+		return
 	}
-	h.by.End(h.Held, cost)
+	h.by.End(h.Held, max(0, cost))
 }

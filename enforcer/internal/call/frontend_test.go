@@ -3,6 +3,7 @@ package call
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,12 +17,14 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// alone returns a front end of an engine without peers, which has one limit, and a request for that limit.
-func alone(t *testing.T, l policy.Limit) (*Frontend, *request.Request) {
+// alone returns a front end of an engine without peers, and a request for its limits.
+func alone(t *testing.T, limits ...policy.Limit) (*Frontend, *request.Request) {
 	t.Helper()
-	l.Name = "all"
+	for i := range limits {
+		limits[i].Name = fmt.Sprint("limit-", i)
+	}
 	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
-		Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{l},
+		Namespace: "shop", Name: "web", Domain: "web", Limits: limits,
 	}}})
 	if err != nil {
 		t.Fatal(err)

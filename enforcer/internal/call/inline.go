@@ -44,7 +44,12 @@ func (f *Frontend) Cancel(c *Inline) {
 	f.Record(c.op.Request, c.op.Answer)
 }
 
-// End settles holds with the real cost. It does not wait for other enforcers.
+// End settles holds with the real cost, even if that is 0. A negative cost means that it is unknown: the
+// reserved tokens stay charged. End does not wait for other enforcers.
 func (f *Frontend) End(holds []hold.ID, cost int64) {
-	NewSettle(f.Engine, holds, limit.Amount(cost), random()).Send(f.Runner.now())
+	settlement := realCost(limit.Amount(cost))
+	if cost < 0 {
+		settlement = hold.KeepEstimate()
+	}
+	newUpdate(f.Engine, holds, settlement, random()).Send(f.Runner.now())
 }

@@ -44,7 +44,7 @@ func (r *Reserve) Cancel(now limit.Instant) {
 	if r.watch.running {
 		_, _ = r.Step(now, nil) // after an error, there is nothing to return
 		// The reservation's own request has the number Hold.Lo|2, so the settlement needs another.
-		NewSettle(r.Engine, r.Holds(), 0, ^r.Reservation.Hold.Lo).Send(now)
+		newUpdate(r.Engine, r.Holds(), realCost(0), ^r.Reservation.Hold.Lo).Send(now)
 		r.granted = false
 	}
 	r.Check.Cancel(now)

@@ -29,10 +29,22 @@ type Update struct {
 	watch    stopwatch
 }
 
-// NewSettle returns an Update that ends holds with their real cost. Random identifies the call, so
-// that it takes effect only once.
+// NewSettle returns the Update for a caller's settlement. Holds are the IDs of its handle. Random identifies
+// the call, so that it takes effect only once.
 func NewSettle(e *engine.Engine, holds []hold.ID, cost limit.Amount, random uint64) *Update {
-	return newUpdate(e, holds, hold.Ask{Op: hold.Settle, Cost: min(max(0, cost), decide.MaxRequests)}, random)
+	if onlyReturnsSlots(holds, cost) {
+		return newUpdate(e, holds, hold.KeepEstimate(), random)
+	}
+	return newUpdate(e, holds, realCost(cost), random)
+}
+
+// onlyReturnsSlots reports whether a caller's settlement leaves the reserved tokens charged. A cost of 0 is how
+// callers return a slot, so it cancels only a hold without one.
+func onlyReturnsSlots(holds []hold.ID, cost limit.Amount) bool { return cost == 0 && len(holds) > 1 }
+
+// realCost returns the request that replaces the reserved tokens by a cost. With 0 it refunds all of them.
+func realCost(cost limit.Amount) hold.Ask {
+	return hold.Ask{Op: hold.Settle, Cost: min(max(0, cost), decide.MaxRequests)}
 }
 
 // NewRenew returns an Update that makes holds last for a timeout from now. Random is as for NewSettle.
@@ -60,7 +72,10 @@ func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 		}
 	}
 	for i := 0; !pending && err == nil && i < len(u.requests); i++ {
-		err = errorOf(u.requests[i].Op, u.results[i])
+		// All holds after the first are slots. If one has ended early, the update still takes effect.
+		if i == 0 || u.results[i] == hold.NoAnswer {
+			err = errorOf(u.requests[i].Op, u.results[i])
+		}
 	}
 	return pending, err
 }

@@ -1,0 +1,90 @@
+package call
+
+import (
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+func oneSlot(timeout string) policy.Limit {
+	return policy.Limit{InFlight: &policy.InFlight{Requests: 1, Timeout: timeout}}
+}
+
+// perYear returns a limit that refills nothing during a test.
+func perYear(requests int64) policy.Limit {
+	return policy.Limit{Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: requests, Per: "8760h"}}
+}
+
+// left returns what each limit has left.
+func left(f *Frontend) (all [2]limit.Amount) {
+	var ans request.Answer
+	f.Engine.Tick(f.Runner.now(), nil)
+	f.Decide(&request.Request{Domain: "web", HTTP: &request.HTTP{}}, &ans)
+	for i, v := range ans.Applied {
+		all[i] = v.Remaining
+	}
+	return all
+}
+
+func reserve(t *testing.T, f *Frontend, req *request.Request, timeout time.Duration) (handle string) {
+	t.Helper()
+	handle, err := f.Reserve(req, new(request.Answer), timeout)
+	if handle == "" {
+		t.Fatalf("the reservation is not granted (%v)", err)
+	}
+	return handle
+}
+
+func TestWhatTheEndOfAHoldRefunds(t *testing.T) {
+	type ending func(*Frontend, *Reserve)
+	settle := func(cost int64) ending {
+		return func(f *Frontend, r *Reserve) { _ = f.Settle(t.Context(), r.Reservation.Handle().String(), cost) }
+	}
+	end := func(cost int64) ending { return func(f *Frontend, r *Reserve) { f.End(r.Holds(), cost) } }
+	rate, both := []policy.Limit{perYear(100)}, []policy.Limit{perYear(100), oneSlot("1h")}
+	for name, c := range map[string]struct {
+		limits []policy.Limit
+		end    ending
+		want   [2]limit.Amount
+	}{
+		"0 without a slot":       {rate, settle(0), [2]limit.Amount{100}},
+		"0 with a slot":          {both, settle(0), [2]limit.Amount{40, 1}},
+		"a cost with a slot":     {both, settle(5), [2]limit.Amount{95, 1}},
+		"the caller has left":    {both, func(f *Frontend, r *Reserve) { r.Cancel(f.Runner.now()) }, [2]limit.Amount{100, 1}},
+		"a proxy finds 0":        {both, end(0), [2]limit.Amount{100, 1}},
+		"a proxy finds no cost":  {both, end(-1), [2]limit.Amount{40, 1}},
+		"the same without slots": {rate, end(-1), [2]limit.Amount{40}},
+	} {
+		f, req := alone(t, c.limits...)
+		req.Cost = 60
+		op := &Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: new(request.Answer)}, Reservation: newReservation(time.Hour)}
+		if err := f.Runner.Run(nil, op); err != nil || !op.granted {
+			t.Fatalf("%s: the reservation is not granted (%v)", name, err)
+		}
+		if c.end(f, op); left(f) != c.want {
+			t.Errorf("%s: %v are left, want %v", name, left(f), c.want)
+		}
+	}
+}
+
+// After ErrHoldExpired, a caller sends its cost again.
+func TestAnExpiredSlotDoesNotFailItsHold(t *testing.T) {
+	for _, wait := range []time.Duration{2 * time.Second, 5 * time.Minute} { // the second is after the slot is forgotten
+		synctest.Test(t, func(t *testing.T) {
+			f, req := alone(t, perYear(100), oneSlot("1s"))
+			handle := reserve(t, f, req, time.Hour)
+			for range 2 {
+				time.Sleep(wait)
+				left(f)
+			}
+			if err := errors.Join(f.Renew(t.Context(), handle, time.Hour), f.Settle(t.Context(), handle, 30)); err != nil || left(f)[0] != 70 {
+				t.Errorf("after %v: %v are left, want 70 tokens (%v)", wait, left(f), err)
+			}
+		})
+	}
+}
