@@ -94,6 +94,8 @@ func TestInvalidCallsAboutHolds(t *testing.T) {
 		"without a cost":    {missing, `{}`, 400, "send the real cost"},
 		"a negative cost":   {missing, `{"cost":-1}`, 400, "send the real cost"},
 		"an unknown field":  {missing, `{"cots":1}`, 400, "unknown field"},
+		"a refund":          {"/v1/reserve/web", `{"cost":-5}`, 400, "cost is negative"},
+		"a partial refund":  {"/v1/reserve/web", `{"descriptors":[{"entries":[{"key":"k"}],"cost":-5}]}`, 400, "descriptors[0].cost is negative"},
 		"no duration":       {"/v1/reserve/web", `{"timeout":"soon"}`, 400, "send a duration"},
 		"a long duration":   {"/v1/renew/" + strings.Repeat("1", 32), `{"timeout":"48h"}`, 400, "send a duration"},
 		"no domain":         {"/v1/reserve/", `{}`, 404, "ask POST"},
@@ -136,6 +138,10 @@ func TestHoldsOverGRPC(t *testing.T) {
 	}
 	if _, err := client.Settle(t.Context(), &limitsv1.SettleRequest{Hold: first.GetHold(), Cost: 99}); err != nil {
 		t.Errorf("settled twice: %v", err)
+	}
+	cost = -5
+	if _, err := client.Reserve(t.Context(), ask); status.Code(err) != codes.InvalidArgument {
+		t.Errorf("a negative reservation: %v", err)
 	}
 	e.sees("web", "alice", 90)
 	for want, call := range map[codes.Code]func() error{

@@ -47,7 +47,7 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 		e.failed.Add(uint64(failed))
 	}
 	if req.UnknownCost {
-		e.costs.expect(s.rules, s.matched)
+		e.costs.expect(s.rules, req, s.matched)
 	}
 	return len(s.matched) > 0
 }

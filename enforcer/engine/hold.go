@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
@@ -29,7 +30,8 @@ type Reservation struct {
 	// SlotTimeout is when the slots return by themselves. With 0, the timeout of each limit applies.
 	SlotTimeout limit.Span
 
-	parts  []hold.Part // the charges of the request; nil before the decision
+	parts  []hold.Part // the charges that a settlement replaces; nil before the decision
+	final  []hold.Part // the other charges
 	slots  []uint64    // see hold.Handle
 	waited bool        // an attempt to decide it was pending
 }
@@ -57,7 +59,7 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 	case hold.Waiting:
 		return true, nil
 	case hold.Full:
-		e.undoReservation(now, r.parts, r.Handle())
+		e.undoReservation(now, slices.Concat(r.parts, r.final), r.Handle())
 		return false, ErrTooManyHolds
 	}
 	return false, nil
@@ -97,7 +99,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	}
 	parts := []hold.Part{}
 	if !r.SlotsOnly {
-		parts = s.heldParts()
+		parts, r.final = s.heldParts(req)
 	}
 	for i := range s.slots {
 		if c := &s.slots[i]; s.results[c.match].admits {
@@ -105,7 +107,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		}
 	}
 	if len(parts) > hold.MaxParts || len(r.slots) > hold.MaxSlots {
-		e.undoReservation(now, parts, r.Handle())
+		e.undoReservation(now, slices.Concat(parts, r.final), r.Handle())
 		return false, fmt.Errorf("%d limits apply to this request: a hold can have %d", len(parts)+len(r.slots), hold.MaxParts)
 	}
 	r.parts = parts
@@ -125,19 +127,48 @@ func (e *Engine) undoReservation(now limit.Instant, parts []hold.Part, h hold.Ha
 	e.sendHoldsLocked()
 }
 
-// heldParts returns the charges that depend on the cost in the request.
-func (s *scratch) heldParts() []hold.Part {
-	parts := []hold.Part{}
-	for i, r := range s.counters {
-		m := &s.matched[i]
-		if m.Cost <= 0 || m.Meter == match.OwnMeter || r.kind != inStore && r.kind != exact || !r.admits { // a shadow limit may have denied
-			continue
-		}
-		if meter := &s.rules.snapshot.Meters[m.Meter]; !meter.OwnCost && meter.Sharing != policy.Local {
-			parts = append(parts, hold.Part{Counter: idOf(m.Key, meter), Tokens: m.Cost})
+// RefundFinal refunds the charges of a granted reservation that no settlement changes. Call it once, if the
+// hold will never reach its caller.
+func (e *Engine) RefundFinal(now limit.Instant, r *Reservation) {
+	e.undoReservation(now, r.final, hold.Handle{})
+}
+
+// heldParts returns the charges that a settlement replaces, and those that are final.
+func (s *scratch) heldParts(req *request.Request) (held, final []hold.Part) {
+	estimated, shared := make([]bool, len(s.matched)), sharesOneCost(req)
+	for i := range s.matched {
+		if shared || !hasDescriptorCost(req, &s.matched[i]) {
+			estimated[s.results[i].first] = true
 		}
 	}
-	return parts
+	held = []hold.Part{}
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if m.Cost < 0 || m.Meter == match.OwnMeter || r.kind != inStore && r.kind != exact || !r.admits { // a shadow limit may have denied
+			continue
+		}
+		meter := &s.rules.snapshot.Meters[m.Meter]
+		part := hold.Part{Counter: idOf(m.Key, meter), Tokens: m.Cost}
+		if estimated[i] && !meter.OwnCost && meter.Sharing != policy.Local {
+			held = append(held, part)
+		} else {
+			final = append(final, part)
+		}
+	}
+	return held, final
+}
+
+// sharesOneCost reports whether all descriptors have the same cost of their own. That cost is then the estimate.
+// Otherwise such costs are final, because a settlement has only one number.
+func sharesOneCost(req *request.Request) bool {
+	return !slices.ContainsFunc(req.Descriptors, func(d request.Descriptor) bool {
+		return !d.HasCost || d.Cost != req.Descriptors[0].Cost
+	})
+}
+
+// hasDescriptorCost reports whether the descriptor of a match has its own cost.
+func hasDescriptorCost(req *request.Request, m *match.Charge) bool {
+	return m.Descriptor != match.AllDescriptors && req.Descriptors[m.Descriptor].HasCost
 }
 
 // AskHold settles or renews a hold, see hold.Node.Do.
@@ -208,11 +239,12 @@ func (c *costs) of(id uint64) limit.Amount {
 	return max(1, limit.Amount(c.mean[id]+.5))
 }
 
-// expect sets the cost of a request that does not know it.
-func (c *costs) expect(rules *ruleset, matched []match.Charge) {
+// expect sets the cost of a request that does not know it. The average is that of all clients, so it may exceed
+// the quota of this one.
+func (c *costs) expect(rules *ruleset, req *request.Request, matched []match.Charge) {
 	for i := range matched {
-		if m := &matched[i]; m.Meter != match.OwnMeter && !rules.snapshot.Meters[m.Meter].OwnCost {
-			m.Cost = c.of(m.Limit)
+		if m := &matched[i]; m.Meter != match.OwnMeter && !rules.snapshot.Meters[m.Meter].OwnCost && !hasDescriptorCost(req, m) {
+			m.Cost = min(c.of(m.Limit), max(1, m.Quota.Burst))
 		}
 	}
 }

@@ -50,6 +50,20 @@ func CheckHoldTimeout(d time.Duration) error {
 	return nil
 }
 
+// CheckEstimate returns an error if a reservation has a negative cost.
+func CheckEstimate(req *request.Request) error {
+	const advice = "reserve 0 or more, and send refunds with a check"
+	if req.Cost < 0 {
+		return errors.New("cost is negative: " + advice)
+	}
+	for i := range req.Descriptors {
+		if d := &req.Descriptors[i]; d.HasCost && d.Cost < 0 {
+			return fmt.Errorf("descriptors[%d].cost is negative: %s", i, advice)
+		}
+	}
+	return nil
+}
+
 // holdCall is the body of the calls about holds.
 type holdCall struct {
 	requestjson.Request
@@ -79,7 +93,10 @@ func readReserve(r *http.Request, s *scratch) error {
 		return err
 	}
 	s.req.UnknownCost = c.Cost == nil
-	return c.Fill(&s.req, &s.http)
+	if err := c.Fill(&s.req, &s.http); err != nil {
+		return err
+	}
+	return CheckEstimate(&s.req)
 }
 
 // writeReserve is writeCheck with the hold.

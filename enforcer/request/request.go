@@ -38,7 +38,7 @@ type Request struct {
 	Cost limit.Amount
 
 	// UnknownCost replaces Cost by what recent holds of each limit took. It is for requests that
-	// reserve tokens and settle the real cost later.
+	// reserve tokens and settle the real cost later. It does not replace the cost of a descriptor.
 	UnknownCost bool
 
 	// Patience is how long the caller waits for the answer. 0 means unknown. If a limit has to

@@ -45,6 +45,9 @@ func (r *Reserve) Cancel(now limit.Instant) {
 		_, _ = r.Step(now, nil) // after an error, there is nothing to return
 		// The reservation's own request has the number Hold.Lo|2, so the settlement needs another.
 		newUpdate(r.Engine, r.Holds(), realCost(0), ^r.Reservation.Hold.Lo).Send(now)
+		if r.granted {
+			r.Engine.RefundFinal(now, &r.Reservation)
+		}
 		r.granted = false
 	}
 	r.Check.Cancel(now)

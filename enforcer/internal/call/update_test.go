@@ -88,3 +88,19 @@ func TestAnExpiredSlotDoesNotFailItsHold(t *testing.T) {
 		})
 	}
 }
+
+func TestACanceledReservationReturnsItsFinalCosts(t *testing.T) {
+	input, requests := perYear(100), perYear(100)
+	input.Key, requests.Cost = []string{"descriptor['input']"}, "7"
+	f, req := alone(t, input, requests)
+	req.Descriptors = []request.Descriptor{{Entries: []request.Entry{{Key: "input"}}, Cost: 60, HasCost: true}, {}}
+	op := &Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: new(request.Answer)}, Reservation: newReservation(time.Hour)}
+	if err := f.Runner.Run(nil, op); err != nil || !op.granted {
+		t.Fatalf("the reservation is not granted (%v)", err)
+	}
+	op.Cancel(f.Runner.now())
+	var ans request.Answer
+	if f.Decide(req, &ans); ans.Applied[0].Remaining != 100-7 || ans.Applied[1].Remaining != 100-60 {
+		t.Errorf("the next request leaves %+v", ans.Applied)
+	}
+}

@@ -23,7 +23,10 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 	}
 	c := s.checks.Get().(*check)
 	defer s.checks.Put(c)
-	if err := c.read(ctx, in.GetRequest()); err != nil {
+	if err = c.read(ctx, in.GetRequest()); err == nil {
+		err = httpcheck.CheckEstimate(&c.req)
+	}
+	if err != nil {
 		s.observe("invalid", time.Since(c.began))
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
