@@ -181,6 +181,7 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	if l == nil || l.copySource == from.Number && int32(seq-l.copySeq) < 0 {
 		return // the store is full, or a later version has arrived already
 	}
+	supersedes := l.pureCopy && l.copySource == from.Number // even with fewer tokens: nodes return them
 	l.copySource, l.copySeq, l.usedAt = from.Number, seq, now
 	_, backup := v.table.At(partition)
 	l.earlyCopy = e.kind == kindCopy && backup != self
@@ -189,12 +190,16 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	}
 	switch {
 	case state == owned: // late, or repeated
+		l.pureCopy = false
 		l.chargeMissing(now, e.summary)
 		n.queueCopy(sh, l)
-	case state == foreign && e.kind == kindCopy:
+	case state == foreign && e.kind == kindCopy, supersedes:
 		l.restore(now, e.summary)
+		l.pureCopy = true
 	default: // several nodes may send their versions: the highest counts are the latest
-		l.restore(now, latest(e.summary, l.summary(now)))
+		known := l.summary(now)
+		l.restore(now, latest(e.summary, known))
+		l.pureCopy = known.used == 0 && known.leased == 0
 	}
 	if e.kind == kindHandover && (state == foreign || state == leaving) {
 		// The sender has another view. Forward the ledger to the owner, but only after

@@ -31,6 +31,7 @@ type ledger struct {
 
 	isCopy     bool   // another node owns the counter
 	earlyCopy  bool   // the copy arrived while the view of this node had another backup
+	pureCopy   bool   // all its counts come from copySource, so a later version from there replaces it
 	copySource int32  // node that sent the copy
 	copySeq    uint32 // number of the frame with the copy
 
@@ -105,7 +106,7 @@ func (l *ledger) take(now limit.Instant, cost limit.Amount) bool {
 func (l *ledger) charge(now limit.Instant, cost limit.Amount) {
 	if cost != 0 {
 		l.state = l.params.Move(l.state, now, cost)
-		l.changed = true
+		l.changed, l.pureCopy = true, false
 	}
 }
 
@@ -347,7 +348,7 @@ func (l *ledger) activate(now limit.Instant) {
 	if !l.isCopy {
 		return
 	}
-	l.isCopy = false
+	l.isCopy, l.pureCopy = false, false
 	if b := l.balance(unregistered); b != nil {
 		b.expiresAt = min(now.Add(Term), l.params.WindowEnd(l.startedAt))
 	}
