@@ -99,6 +99,19 @@ func (p *Params) Used(s State, now limit.Instant) limit.Amount {
 	return limit.Amount(min(used, math.MaxInt64))
 }
 
+// Refundable returns how many of n tokens that were taken at since still count at now. A larger refund would
+// erase later usage.
+//
+// A bucket does not know which tokens it has refilled. Refundable assumes the oldest ones, and that the n tokens
+// were the last of a whole burst or period. So a busy client gets all of a small estimate back.
+func (p *Params) Refundable(n limit.Amount, since, now limit.Instant) limit.Amount {
+	taken := n
+	if p.algorithm == Bucket {
+		taken = max(n, p.Burst(), p.Requests())
+	}
+	return min(n, p.Used(p.Debit(State{}, since, taken), now))
+}
+
 // Level returns the tokens left at now, including fractions. It is the burst in the initial
 // state, and negative with an overdraft. It is approximate: only Take decides exactly.
 func (p *Params) Level(s State, now limit.Instant) float64 {

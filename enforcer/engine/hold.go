@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -122,7 +123,7 @@ func (e *Engine) undoReservation(now limit.Instant, parts []hold.Part, h hold.Ha
 		e.holds.Do(now, hold.Ask{Op: hold.Settle, Hold: id, Number: askNumber(hold.Settle, id)}, nil)
 	}
 	for _, p := range parts {
-		e.correctLocked(now, hold.Correction{Part: hold.Part{Counter: p.Counter, Tokens: -p.Tokens}})
+		e.correctLocked(now, hold.Correction{Part: hold.Part{Counter: p.Counter, Tokens: -p.Tokens}, Since: now})
 	}
 	e.sendHoldsLocked()
 }
@@ -202,11 +203,27 @@ func (e *Engine) correctAllLocked(now limit.Instant) {
 
 // correctLocked charges the difference between the real cost and the reserved one.
 func (e *Engine) correctLocked(now limit.Instant, c hold.Correction) {
-	ref, ok := e.store.Ref(c.Counter.Limit, c.Counter.Variant)
-	if !ok || c.Tokens == 0 {
+	id, ref, ok := e.currentMeterLocked(c.Counter)
+	if !ok {
 		return // the limit is gone
 	}
-	e.adjustLocked(now, c.Counter, ref, c.Tokens, settled)
+	if c.Tokens < 0 {
+		c.Tokens = -e.tokenParamsLocked(ref).Refundable(-c.Tokens, c.Since, now)
+	}
+	if c.Tokens != 0 {
+		e.adjustLocked(now, id, ref, c.Tokens, settled)
+	}
+}
+
+// tokenParamsLocked returns the rate of a meter in tokens. The clients of a FairShare rate count prices, so for them it
+// returns the rate of the capacity.
+func (e *Engine) tokenParamsLocked(ref account.Ref) *decide.Params {
+	rules := e.rules.Load()
+	if m := rules.byRef[ref]; m != nil && m.Fair != nil && !m.InFlight {
+		ref = rules.refs[m.TotalMeter]
+	}
+	params, _ := e.store.Rule(ref)
+	return params
 }
 
 // costs has the average cost of the recent holds of each limit.

@@ -35,7 +35,7 @@ func (e *Engine) PoolSince() limit.Instant {
 func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*decide.Params) limit.Amount, onlyLocal bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	ref, ok := e.store.Ref(id.Limit, id.Variant)
+	id, ref, ok := e.currentMeterLocked(id)
 	if r, sent := rateByID(id.Limit, id.Variant); !ok && sent {
 		ref, ok = e.addCallerMeterLocked(now, r)
 	}
@@ -46,6 +46,34 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 	if cost := tokens(params); cost != 0 {
 		e.adjustLocked(now, id, ref, cost, restored)
 	}
+}
+
+// currentMeterLocked returns the meter for a counter that was charged under an earlier policy, and the counter's ID
+// with that meter. It returns false if the limit is gone.
+//
+// A variant is the position of an override, so it may be gone although the client's override is not. The key is a
+// hash, and does not tell which override applies. The meter with the longest period then keeps the tokens. The
+// client's next request converts them to its own rate.
+func (e *Engine) currentMeterLocked(id estimate.ID) (_ estimate.ID, ref account.Ref, ok bool) {
+	if ref, ok = e.store.Ref(id.Limit, id.Variant); ok {
+		return id, ref, true
+	}
+	rules := e.rules.Load()
+	if ref, ok = e.store.Ref(id.Limit, 0); !ok || rules.byRef[ref] == nil {
+		return id, 0, false
+	}
+	best := rules.byRef[ref]
+	for i := range rules.snapshot.Meters {
+		if m := &rules.snapshot.Meters[i]; m.Limit == id.Limit && keepsMore(&m.Params, &best.Params) {
+			best, ref = m, rules.refs[i]
+		}
+	}
+	return idOf(id.Key, best), ref, true
+}
+
+// keepsMore reports whether a has a longer period than b, or the same one with a larger burst.
+func keepsMore(a, b *decide.Params) bool {
+	return a.Per() > b.Per() || a.Per() == b.Per() && a.Burst() > b.Burst()
 }
 
 // keepExact lists the tokens of a counter with exact sharing.

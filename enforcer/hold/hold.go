@@ -37,6 +37,10 @@ type Correction struct {
 
 	// Cost is the real cost. It is 0 if the hold was cancelled or has expired.
 	Cost limit.Amount
+
+	// Since is when this node got the hold. That is just after the reservation, unless the hold has
+	// moved here in a change of the pool.
+	Since limit.Instant
 }
 
 // Waiter is a caller that waits for the owner's answer.

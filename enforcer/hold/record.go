@@ -14,6 +14,7 @@ type record struct {
 	revision uint32 // each change raises it
 	endedBy  uint64 // number of the Ask that ended the hold, or expired or unknown; 0 while it is open
 	endsAt   limit.Instant
+	since    limit.Instant // see Correction.Since
 
 	position  int // in Node.all; -1 after its removal
 	heapIndex int // in Node.expiries, while it is open
@@ -72,6 +73,9 @@ func (n *Node) store(next *record, from int32) *record {
 	if r == nil {
 		r = &record{id: next.id, position: len(n.all), endedBy: expired}
 		n.records[r.id], n.all = r, append(n.all, r)
+	}
+	if !r.open() {
+		r.since = next.since
 	}
 	n.close(r)
 	r.slot, r.parts, r.revision, r.endedBy, r.endsAt = next.slot, next.parts, next.revision, next.endedBy, next.endsAt
@@ -142,7 +146,7 @@ func (n *Node) settle(now limit.Instant, r *record, a *Ask) {
 func (n *Node) end(now limit.Instant, r *record, cost limit.Amount, by uint64) {
 	for i := 0; !r.slot && i < len(r.parts); i++ {
 		p := r.parts[i]
-		n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost})
+		n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost, r.since})
 	}
 	forgetAt := now.Add(endedTime)
 	if r.stray && r.endsAt > now { // until that copy has expired too

@@ -38,6 +38,7 @@ func (n *Node) Restore(now limit.Instant, value []byte, age limit.Span) error {
 	if n.records[e.id] != nil || n.full() {
 		return nil
 	}
-	n.store(&record{id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endsAt: now.Add(max(0, e.left-age))}, self)
+	endsAt, since := now.Add(max(0, e.left-age)), now.Add(-age)
+	n.store(&record{id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endsAt: endsAt, since: since}, self)
 	return nil
 }

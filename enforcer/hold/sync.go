@@ -157,7 +157,7 @@ func (o *outbound) drained() bool {
 // again. Such a node still passes the hold on, because the sender may be about to stop.
 func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
 	r := n.records[e.id]
-	next := &record{id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endedBy: e.endedBy, endsAt: now.Add(e.left)}
+	next := &record{id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endedBy: e.endedBy, endsAt: now.Add(e.left), since: now}
 	if next.open() && (r == nil || !r.open()) && n.full() {
 		return
 	}
