@@ -35,7 +35,7 @@ func (slotBackend) add(s *scratch, i int) int32 {
 	a, tokens := countAsk(m.Key, meter), limit.Amount(1)
 	switch {
 	case s.hold != hold.ID{}:
-		a.Op, a.Hold.Lo, a.Timeout = hold.Take, s.hold.Lo, cmp.Or(s.slotTimeout, a.Timeout)
+		a.Op, a.Hold.Lo, a.Timeout = hold.Take, s.hold.Lo, min(cmp.Or(s.slotTimeout, a.Timeout), s.maxDuration)
 	case m.Slot != 0 && m.Cost > 0:
 		a.Op, a.Hold.Lo = hold.Take, a.Hold.Lo^m.Slot
 	case m.Slot != 0 && m.Cost < 0:

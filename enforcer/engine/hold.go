@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -88,6 +89,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	ans.Reset(len(req.Descriptors))
 	s := newScratch()
 	s.hold, s.slotTimeout, s.waited = r.Hold, r.SlotTimeout, r.waited
+	s.maxDuration = cmp.Or(req.MaxDuration, limit.Forever)
 	if !r.SlotsOnly {
 		s.work = account.Reserved
 	}

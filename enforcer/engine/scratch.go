@@ -52,6 +52,7 @@ type scratch struct {
 	hold hold.ID
 
 	slotTimeout limit.Span // see Reservation.SlotTimeout
+	maxDuration limit.Span // of the request; limit.Forever if unknown
 	waited      bool       // an earlier attempt of Engine.Reserve was pending
 }
 

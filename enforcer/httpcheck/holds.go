@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
 )
@@ -91,6 +92,9 @@ func readReserve(r *http.Request, s *scratch) error {
 	var err error
 	if s.timeout, err = c.timeout(); err != nil {
 		return err
+	}
+	if c.Timeout != "" { // the default says nothing about the request
+		s.req.MaxDuration = limit.Span(s.timeout)
 	}
 	s.req.UnknownCost = c.Cost == nil
 	if err := c.Fill(&s.req, &s.http); err != nil {

@@ -45,6 +45,10 @@ type Request struct {
 	// ask another enforcer, it stops waiting before that time.
 	Patience limit.Span
 
+	// MaxDuration is the longest time that the work of a reservation takes, according to its caller.
+	// Its slots return then at the latest, unless they are renewed. 0 means unknown.
+	MaxDuration limit.Span
+
 	// Caller reports whether the caller has left, like a context.Context. Nil means that the
 	// caller stays.
 	Caller Caller

@@ -104,3 +104,22 @@ func TestACanceledReservationReturnsItsFinalCosts(t *testing.T) {
 		t.Errorf("the next request leaves %+v", ans.Applied)
 	}
 }
+
+func TestASlotEndsWithTheTimeoutOfItsCaller(t *testing.T) {
+	for _, c := range []struct {
+		caller limit.Span
+		lasts  time.Duration
+	}{{5 * limit.Second, 5 * time.Second}, {0, time.Minute}, {limit.Hour, time.Minute}} {
+		synctest.Test(t, func(t *testing.T) {
+			f, req := alone(t, oneSlot("1m"))
+			req.MaxDuration = c.caller
+			reserve(t, f, req, 5*time.Second)
+			time.Sleep(c.lasts - time.Second)
+			before := left(f)[0]
+			time.Sleep(2 * time.Second)
+			if after := left(f)[0]; before != 0 || after != 1 {
+				t.Errorf("timeout %v: %d slots are free before %v, and %d after it", c.caller.Duration(), before, c.lasts, after)
+			}
+		})
+	}
+}

@@ -12,6 +12,7 @@ import (
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -31,6 +32,7 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	c.req.UnknownCost = in.GetRequest().Cost == nil
+	c.req.MaxDuration = limit.Span(in.GetTimeout().AsDuration()) // 0 without a timeout
 	hold, err := s.frontend.Reserve(&c.req, &c.ans, timeout)
 	if err != nil {
 		s.observe("invalid", time.Since(c.began))
