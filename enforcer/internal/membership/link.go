@@ -52,7 +52,13 @@ type packet struct {
 	At   time.Time
 }
 
-// adapter implements memberlist.Transport with a Link.
+// transport is a memberlist.Transport that delivers nothing until startReading is called.
+type transport interface {
+	memberlist.Transport
+	startReading()
+}
+
+// adapter implements transport with a Link.
 type adapter[P Packet] struct {
 	link    Link[P]
 	self    netip.AddrPort
@@ -67,22 +73,26 @@ type adapter[P Packet] struct {
 
 var errStopped = errors.New("membership has stopped")
 
-// adapt starts reading from the link.
-func adapt[P Packet](link Link[P], self netip.AddrPort) memberlist.Transport {
+// adapt returns the transport for a link.
+func adapt[P Packet](link Link[P], self netip.AddrPort) transport {
 	a := &adapter[P]{link: link, self: self, packets: make(chan *memberlist.Packet), streams: make(chan net.Conn)}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
+	return a
+}
+
+// startReading passes the datagrams and streams of the link to memberlist, until Shutdown.
+func (a *adapter[P]) startReading() {
 	a.pumps.Go(func() {
 		defer guard.Recover()
-		pump(a.ctx, link.Packets(), a.packets, func(p P) *memberlist.Packet {
+		pump(a.ctx, a.link.Packets(), a.packets, func(p P) *memberlist.Packet {
 			from := packet(p)
 			return &memberlist.Packet{Buf: from.Data, From: net.UDPAddrFromAddrPort(from.From), Timestamp: from.At}
 		})
 	})
 	a.pumps.Go(func() {
 		defer guard.Recover()
-		pump(a.ctx, link.Streams(), a.streams, a.closeOnShutdown)
+		pump(a.ctx, a.link.Streams(), a.streams, a.closeOnShutdown)
 	})
-	return a
 }
 
 // pump forwards items until ctx ends or the link closes its channel.

@@ -120,7 +120,7 @@ func (o *Options) validate() error {
 type Membership struct {
 	opts  Options
 	pad   int // padding of this enforcer's metadata, in bytes
-	adapt func(self netip.AddrPort) memberlist.Transport
+	adapt func(self netip.AddrPort) transport
 	host  host
 
 	woken       chan struct{} // holds a token when the view may have changed
@@ -154,7 +154,7 @@ func New[P Packet](link Link[P], o Options) (*Membership, error) {
 	m := &Membership{
 		opts:        o,
 		pad:         rand.IntN(maxPad + 1), //nolint:gosec // no secret
-		adapt:       func(self netip.AddrPort) memberlist.Transport { return adapt(link, self) },
+		adapt:       func(self netip.AddrPort) transport { return adapt(link, self) },
 		host:        thisHost,
 		woken:       make(chan struct{}, 1),
 		listChanged: make(chan struct{}, 1),
@@ -247,6 +247,9 @@ func (m *Membership) start(self netip.AddrPort) (*memberlist.Memberlist, error) 
 	if err != nil {
 		return nil, errors.Join(err, transport.Shutdown())
 	}
+	// Create listens before it registers this enforcer. If a message with the same name and another
+	// address arrived in between, memberlist would keep that address as its own.
+	transport.startReading()
 	m.list = list
 	m.sender.Store(list)
 	return list, nil

@@ -88,6 +88,14 @@ func optionsFor(name, address string) membership.Options {
 // join starts an enforcer.
 func join(t *testing.T, n *memnet.Network, source discovery.Source, name, address string, set ...func(*membership.Options)) *peer {
 	t.Helper()
+	p := newPeer(t, n, source, name, address, set...)
+	p.run(t)
+	return p
+}
+
+// newPeer returns an enforcer that does not run yet.
+func newPeer(t *testing.T, n *memnet.Network, source discovery.Source, name, address string, set ...func(*membership.Options)) *peer {
+	t.Helper()
 	p := &peer{name: name, address: address, side: n.Listen(address), done: make(chan error, 1)}
 	o := optionsFor(name, address)
 	o.Source = source
@@ -109,11 +117,15 @@ func join(t *testing.T, n *memnet.Network, source discovery.Source, name, addres
 	if err != nil {
 		t.Fatal(err)
 	}
+	return p
+}
+
+// run runs p until it crashes or the test ends.
+func (p *peer) run(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	p.kill = cancel
 	go func() { p.done <- p.Run(ctx) }()
 	t.Cleanup(func() { p.crash(t) })
-	return p
 }
 
 // crash ends p without notifying the others.
