@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/clock"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -35,7 +34,7 @@ type InlineCall struct {
 }
 
 // Held is what a request has until it ends: slots of limits on requests in flight, and reserved tokens.
-type Held struct{ holds []hold.ID }
+type Held struct{ holds call.Holds }
 
 // Inline returns the front end for a proxy in this process.
 func (e *Enforcer) Inline() *Inline {
@@ -92,12 +91,12 @@ func (p *Inline) recordLatency(c *InlineCall) {
 // Held returns what a decided request has until it ends. Pass it to End. It returns nil if there is
 // nothing to end.
 func (c *InlineCall) Held() *Held {
-	if holds := c.state.Holds(); len(holds) > 0 {
+	if holds := c.state.Holds(); !holds.IsZero() {
 		return &Held{holds}
 	}
 	return nil
 }
 
-// End returns the slots of a request that has ended, and charges its real cost. It does not wait for
-// other enforcers.
+// End returns the slots of a request that has ended, and charges its real cost. With a negative cost, the
+// reserved tokens stay charged. End does not wait for other enforcers.
 func (p *Inline) End(h *Held, cost int64) { p.frontend.End(h.holds, cost) }

@@ -28,12 +28,17 @@ func (s *Store) evict(sh *shard, rows []meterRow, now limit.Instant, key limit.K
 	if victim == none { // all slots of the sample are free, so most others are too
 		return
 	}
-	sh.wheel.remove(sh, victim)
-	if e := sh.at(victim); e.shared() {
+	s.remove(sh, now, victim)
+	sh.evicted++
+}
+
+// remove removes a counter that is not idle.
+func (s *Store) remove(sh *shard, now limit.Instant, slot uint32) {
+	sh.wheel.remove(sh, slot)
+	if e := sh.at(slot); e.shared() {
 		s.stopSharing(sh, nil, now, e)
 	}
-	sh.remove(victim)
-	sh.evicted++
+	sh.remove(slot)
 }
 
 // evictionPriority returns used/burst, plus 1 if the last request was denied. The lowest goes

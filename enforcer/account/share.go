@@ -203,3 +203,23 @@ func (s *Store) flushSlot(sh *shard, rows []meterRow, now limit.Instant, slot ui
 	}
 	s.markChanged(sh, slot, e)
 }
+
+// Withdraw removes the counters for which leaves returns true, because another protocol counts them from now on.
+// It passes their states to f, which runs under a lock.
+func (s *Store) Withdraw(now limit.Instant, leaves func(limit uint64) bool, f func(estimate.ID, *decide.Params, decide.State)) {
+	rows := s.meters.Load().rows
+	for i := range s.shards {
+		sh := &s.shards[i]
+		sh.mu.Lock()
+		for slot := range sh.slots {
+			e := sh.at(slot)
+			if e.key.IsZero() || paramsOf(rows, e.ref()) == nil || !leaves(rows[e.ref()].id.limit) {
+				continue
+			}
+			row := &rows[e.ref()]
+			f(estimate.ID{Key: e.key, Limit: row.id.limit, Variant: row.id.variant}, row.params, e.state)
+			s.remove(sh, now, slot)
+		}
+		sh.mu.Unlock()
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/tally"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -72,4 +73,34 @@ type tallyProtocol struct {
 func (p tallyProtocol) Receive(now limit.Instant, from string, frame []byte, out pool.Outbox) error {
 	defer p.engine.wakeForTalliesLocked(now, p.HasWaiters(now))
 	return p.Node.Receive(now, from, frame, out)
+}
+
+// recordProtocol keeps the records at their writers while the pool has nodes of earlier releases. It also tells
+// package lease which records have arrived.
+type recordProtocol struct {
+	*record.Node
+	engine *Engine
+}
+
+func (p recordProtocol) SetView(now limit.Instant, v *pool.View) {
+	if p.engine.upgrade.mixed {
+		v = pool.Alone()
+	}
+	p.Node.SetView(now, v)
+}
+
+func (p recordProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
+	defer p.passKnown(now, out)
+	return p.Node.Tick(now, out)
+}
+
+func (p recordProtocol) Flush(now limit.Instant, out pool.Outbox) {
+	p.Node.Flush(now, out)
+	p.passKnown(now, out)
+}
+
+func (p recordProtocol) passKnown(now limit.Instant, out pool.Outbox) {
+	if keys := p.TakeKnown(); len(keys) > 0 {
+		p.engine.lease.Retry(now, keys, out)
+	}
 }

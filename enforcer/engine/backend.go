@@ -4,6 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -42,6 +43,7 @@ type kind uint8
 const (
 	inFlight  kind = iota // package hold
 	exact                 // package lease
+	recorded              // package record, for long limits with sharing Gossip
 	inStore               // package account, for sharing Gossip and Local, and for FairShare
 	banned                // denied without a counter
 	unlimited             // admitted without a counter
@@ -49,13 +51,17 @@ const (
 	backendCount = inStore + 1
 )
 
+func (k kind) countsTokens() bool { return k == exact || k == recorded || k == inStore }
+
 // kindOf returns the backend of a meter.
-func kindOf(m *policy.Meter) kind {
+func (rules *ruleset) kindOf(m *policy.Meter) kind {
 	switch {
 	case m.InFlight:
 		return inFlight
 	case m.Sharing == policy.Exact:
 		return exact
+	case rules.recordRule(m) != nil:
+		return recorded
 	}
 	return inStore
 }
@@ -95,6 +101,7 @@ type counter struct {
 	estimate.ID
 	ref   account.Ref
 	meter *policy.Meter // nil for a limit that a caller sent
+	rule  *record.Rule  // nil without a record
 }
 
 // cause is the reason for backend.adjust.
@@ -108,9 +115,10 @@ const (
 
 // adjustLocked changes the counter of a meter in the store.
 func (e *Engine) adjustLocked(now limit.Instant, id estimate.ID, ref account.Ref, tokens limit.Amount, why cause) {
-	c, k := counter{ID: id, ref: ref, meter: e.rules.Load().byRef[ref]}, inStore
+	rules := e.rules.Load()
+	c, k := counter{ID: id, ref: ref, meter: rules.byRef[ref]}, inStore
 	if c.meter != nil {
-		k = kindOf(c.meter)
+		k, c.rule = rules.kindOf(c.meter), rules.recordRule(c.meter)
 	}
 	e.backends[k].adjust(now, c, tokens, why)
 }

@@ -40,7 +40,7 @@ func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
 func (exactBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
 	x := exactCharge{Charge: leaseCharge(m.Key, &s.rules.snapshot.Meters[m.Meter], m.Cost), match: i, shadow: m.Quota.Shadow}
-	x.Reserve = s.reserves()
+	x.Reserve, x.Rule = s.reserves(), s.rules.recordRules[m.Meter]
 	s.exact = append(s.exact, x)
 	return int32(len(s.exact) - 1)
 }
@@ -112,16 +112,19 @@ func (b exactBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
 
 func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
 	charge := leaseCharge(c.Key, c.meter, tokens)
-	charge.Done = true
-	if why == reset {
+	charge.Done, charge.Rule = true, c.rule
+	switch {
+	case why == reset && c.rule != nil:
+		b.records.Reset(now, c.Key, c.rule)
+		b.lease.Refresh(c.Key)
+	case why == reset:
 		charge.Cost = -decide.MaxRequests // also repays an overdraft, and tokens that a lower limit has set aside
+		b.lease.Take(now, &charge, nil)
+	default:
+		b.lease.Take(now, &charge, nil)
 	}
-	b.lease.Take(now, &charge, nil)
-	switch why {
-	case settled:
-		b.keepExact(c.ref, &charge)
-	case reset:
-		b.store.KeepOwn(c.Key, c.ref, 0, 0, true)
+	if why != restored {
+		b.keepOwn(c.Key, c.ref, c.rule, tokens, c.meter.Params.Burst()-charge.Reading.Remaining, why)
 	}
 }
 

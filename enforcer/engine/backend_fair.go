@@ -26,7 +26,7 @@ func (b fairBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	defer s.releaseClaims()
 	blocked := b.prepare(now, s, allowed)
 	admits := b.charge(now, s) && !blocked
-	othersAdmit := allowed && s.onlyTotalsDeny()
+	othersAdmit := allowed && !s.recordDenies && s.onlyTotalsDeny()
 	for i := range s.priced {
 		p := &s.priced[i]
 		tokens, fee := p.outcome(admits && allowed, othersAdmit)
@@ -56,7 +56,7 @@ func (b fairBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
 	defer s.releaseClaims()
 	blocked := b.prepare(now, s, allowed)
 	admits := b.ask(now, s) && !blocked
-	othersAdmit := allowed && s.onlyTotalsDeny()
+	othersAdmit := allowed && !s.recordDenies && s.onlyTotalsDeny()
 	for i := range s.priced {
 		p := &s.priced[i]
 		tokens, fee := p.outcome(admits && allowed, othersAdmit)

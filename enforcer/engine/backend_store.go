@@ -24,7 +24,14 @@ func (b storeBackend) take(now limit.Instant, s *scratch, allowed bool, _ lease.
 
 // charge charges the prepared charges.
 func (b storeBackend) charge(now limit.Instant, s *scratch) bool {
-	admits := len(s.charges) == 0 || b.store.Charge(now, s.charges)
+	admits := !s.recordDenies
+	switch {
+	case len(s.charges) == 0:
+	case admits:
+		admits = b.store.Charge(now, s.charges)
+	default:
+		b.store.ChargeDenied(now, s.charges)
+	}
 	s.readCharges()
 	return admits
 }
@@ -38,7 +45,7 @@ func (b storeBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
 
 // ask is charge without an effect.
 func (b storeBackend) ask(now limit.Instant, s *scratch) bool {
-	admits := b.store.Ask(now, s.charges)
+	admits := b.store.Ask(now, s.charges) && !s.recordDenies
 	s.readCharges()
 	return admits
 }

@@ -10,7 +10,7 @@ const maxGroups = 64
 func (e *Engine) countUsage(s *scratch, admitted bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if r.kind == inStore || r.kind == exact {
+		if r.kind.countsTokens() {
 			s.rules.countUncounted(m, r.admits, admitted)
 		}
 		if r.kind == inStore || r.ref == noRef || r.unavailable && !r.incurred || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
@@ -18,8 +18,8 @@ func (e *Engine) countUsage(s *scratch, admitted bool) {
 		}
 		takes := r.admits || r.incurred
 		e.store.TallyCall(r.ref, takes, r.tokens, m.Group != 0)
-		if r.kind == exact && takes {
-			e.keepExact(r.ref, &s.exact[r.index].Charge)
+		if r.kind.countsTokens() && takes {
+			e.keepOwn(m.Key, r.ref, s.rules.recordRules[m.Meter], r.tokens, m.Quota.Burst-r.reading.Remaining, settled)
 		}
 	}
 }

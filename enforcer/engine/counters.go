@@ -53,6 +53,9 @@ func (c counters) Leave() { c.store.Leave() }
 // Their counters expire like any other.
 func (c counters) Reset(limit.Instant) {
 	next := *c.rules.Load()
+	if next.seed != c.gossip.Seed().Value { // otherwise the keys stay the same
+		c.records.Clear()
+	}
 	next.seed = c.gossip.Seed().Value
 	c.rules.Store(&next)
 	c.store.Reset()

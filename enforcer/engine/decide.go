@@ -105,7 +105,7 @@ func (e *Engine) peek(now limit.Instant, s *scratch) bool {
 // a counter.
 func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 	s.charges, s.exact, s.slots, s.results, s.groups = s.charges[:0], s.exact[:0], s.slots[:0], s.results[:0], s.groups[:0]
-	s.firsts.indexed = 0
+	s.recorded, s.firsts.indexed = s.recorded[:0], 0
 	for i := range s.matched {
 		m, r := &s.matched[i], result{first: int32(i)}
 		if m.Descriptor > 0 {

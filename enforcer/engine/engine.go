@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/tally"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -53,6 +54,9 @@ type Options struct {
 	// KeepOwn lists the tokens that clients use at this node, for TakeOwn, and holds, for TakeHolds.
 	KeepOwn bool
 
+	// KeepRecords lists the changes of usage records, see Engine.Records. TakeOwn then omits their counters.
+	KeepRecords bool
+
 	// Guest makes this node use the counters of the pool without owning any, see gossip.Options.
 	Guest bool
 
@@ -75,13 +79,13 @@ type Options struct {
 // Engine is one node. It is safe for concurrent use. Front ends call Decide, and drivers call the
 // methods that take the time or an Outbox. Create one with New.
 type Engine struct {
-	failOpen  bool
-	store     *account.Store
-	rules     atomic.Pointer[ruleset]
-	backends  [backendCount]backend
-	callers   callerMeters
-	scratches sync.Pool     // of *scratch, see scratchFor
-	failed    atomic.Uint64 // expressions that failed on a request
+	failOpen, savesRecords bool
+	store                  *account.Store
+	rules                  atomic.Pointer[ruleset]
+	backends               [backendCount]backend
+	callers                callerMeters
+	scratches              sync.Pool     // of *scratch, see scratchFor
+	failed                 atomic.Uint64 // expressions that failed on a request
 
 	// mu serializes the calls of drivers. Decide needs it only for a limit that a caller sends
 	// for the first time.
@@ -99,6 +103,8 @@ type Engine struct {
 	holds     *hold.Node
 	fair      *fair.Node
 	tallies   *tally.Node
+	records   *record.Node // most methods do not need mu
+	upgrade   upgrade
 
 	costs                     costs
 	requestTick, requestFlush func() // Options.Wake and Options.Hurry; never nil
@@ -119,6 +125,9 @@ type ruleset struct {
 	seed      match.Seed
 	since     limit.Instant
 
+	recordRules  []*record.Rule // by position in snapshot.Meters; nil for a meter without records
+	recordRuleOf map[meterID]*record.Rule
+
 	capacities map[uint64]*fair.Capacity // the rates that clients share, by limit; nil without any
 }
 
@@ -128,7 +137,7 @@ func New(o Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e := &Engine{store: store, failOpen: o.FailOpen}
+	e := &Engine{store: store, failOpen: o.FailOpen, savesRecords: o.KeepRecords}
 	e.scratches.New = func() any { return newScratch() }
 	e.rules.Store(&ruleset{seed: o.Seed})
 	e.gossip, err = gossip.New(gossip.Options{
@@ -138,9 +147,13 @@ func New(o Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
+	e.requestTick, e.requestFlush = orNothing(o.Wake), orNothing(o.Hurry)
+	e.records = record.New(record.Options{
+		Name: o.Node, Incarnation: e.gossip.Life(), MaxRecords: store.Stats().MaxKeys, Saves: o.KeepRecords, Wake: e.requestTick, Hurry: e.requestFlush,
+	})
 	e.lease, err = lease.New(lease.Options{
 		Name: o.Node, Life: e.gossip.Life(), Params: counters{e}.params, Wake: o.Wake, Hurry: o.Hurry,
-		MaxKeys: exactKeys(store.Stats().MaxKeys),
+		MaxKeys: exactKeys(store.Stats().MaxKeys), Rule: e.RecordRule, Records: e.records,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
@@ -148,8 +161,7 @@ func New(o Options) (*Engine, error) {
 	e.holds = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), KeepChanges: o.KeepOwn})
 	e.fair = fair.NewNode(e.gossip.Life())
 	e.tallies = tally.New(store.Stats().MaxKeys)
-	e.requestTick, e.requestFlush = orNothing(o.Wake), orNothing(o.Hurry)
-	e.backends = [...]backend{inFlight: slotBackend{e}, exact: exactBackend{e}, inStore: fairBackend{storeBackend{store}, e}}
+	e.backends = [...]backend{inFlight: slotBackend{e}, exact: exactBackend{e}, recorded: recordBackend{e}, inStore: fairBackend{storeBackend{store}, e}}
 	e.registerProtocols()
 	if o.Tallies {
 		e.protocols.start(o.Born, tally.Version)
@@ -180,9 +192,7 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	}
 	for i := range snapshot.Meters {
 		m := &snapshot.Meters[i]
-		k := kindOf(m)
-		rules.kinds, rules.plain = append(rules.kinds, k), append(rules.plain, k == inStore && m.Fair == nil)
-		rules.mayWait, rules.slots = rules.mayWait || k != inStore, rules.slots || k == inFlight
+		rules.mayWait, rules.slots = rules.mayWait || m.InFlight || m.Sharing == policy.Exact, rules.slots || m.InFlight
 		rules.meters = append(rules.meters, account.Meter{
 			Limit: m.Limit, Variant: m.Variant, Params: m.Params, Local: m.Sharing == policy.Local, Cautious: m.Cautious,
 		})
@@ -191,10 +201,10 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	for i, ref := range rules.refs {
 		rules.byRef[ref] = &snapshot.Meters[i]
 	}
-	e.rules.Store(rules)
+	e.setRulesLocked(now, rules)
 	e.gossip.Start(now)
-	e.protocols.setView(now, e.gossip.PoolView())
-	e.startProtocolsLocked(now, rules)
+	e.updateViewLocked(now)
+	e.startProtocolsLocked(now, e.rules.Load())
 }
 
 // SetView replaces the view of the pool: the other nodes, their addresses, and which of them are
@@ -203,7 +213,7 @@ func (e *Engine) SetView(now limit.Instant, v gossip.View) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.gossip.SetView(now, v)
-	e.protocols.setView(now, e.gossip.PoolView())
+	e.updateViewLocked(now)
 }
 
 // MayWait reports whether a limit needs the owner of its counters, so that DecideOrWait may return

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -32,14 +32,40 @@ type Reservation struct {
 	// SlotTimeout is when the slots return by themselves. With 0, the timeout of each limit applies.
 	SlotTimeout limit.Span
 
-	parts  []hold.Part // the charges that a settlement replaces; nil before the decision
-	final  []hold.Part // the other charges
-	slots  []uint64    // see hold.Handle
-	waited bool        // an attempt to decide it was pending
+	// WantsTickets keeps the holds of counters with a record in those records. Settle them with
+	// Engine.SettleTicket: Handle does not identify them.
+	WantsTickets bool
+
+	// KeepsEstimate leaves the reserved tokens charged if the hold expires.
+	KeepsEstimate bool
+
+	tickets  []record.Ticket
+	toRecord []recordedPart // the charges that become tickets
+	parts    []hold.Part    // the other charges that a settlement replaces; nil before the decision
+	final    []hold.Part    // the other charges
+	slots    []uint64       // see hold.Handle
+	waited   bool           // an attempt to decide it was pending
 }
 
 // Handle returns what the caller needs to settle the reservation.
 func (r *Reservation) Handle() hold.Handle { return hold.Handle{ID: r.Hold, Slots: r.slots} }
+
+// HasHold reports whether Handle.ID is a hold. Otherwise the reservation has only slots and tickets.
+func (r *Reservation) HasHold() bool {
+	return !r.SlotsOnly && (len(r.parts) > 0 || len(r.toRecord)+len(r.tickets) == 0)
+}
+
+// Tickets returns the holds of counters with a record, see WantsTickets.
+func (r *Reservation) Tickets() []record.Ticket { return r.tickets }
+
+// charges returns all that the request has charged, before it has tickets.
+func (r *Reservation) charges() []hold.Part {
+	all := slices.Concat(r.parts, r.final)
+	for _, p := range r.toRecord {
+		all = append(all, p.Part)
+	}
+	return all
+}
 
 // Reserve decides a request like DecideOrWait. If it is admitted, Reserve keeps its charges as a
 // hold. Settle replaces them by the real cost. The hold ends by itself after the timeout. While
@@ -53,7 +79,8 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 			return waits, err
 		}
 	}
-	if r.SlotsOnly {
+	if !r.HasHold() {
+		e.issueTickets(now, r)
 		return false, nil
 	}
 	ask := hold.Ask{Op: hold.Reserve, Hold: r.Hold, Number: r.Hold.Lo | 2, Timeout: r.Timeout, Parts: r.parts}
@@ -61,9 +88,10 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 	case hold.Waiting:
 		return true, nil
 	case hold.Full:
-		e.undoReservation(now, slices.Concat(r.parts, r.final), r.Handle())
+		e.undoReservation(now, r.charges(), r.Handle())
 		return false, ErrTooManyHolds
 	}
+	e.issueTickets(now, r)
 	return false, nil
 }
 
@@ -113,7 +141,13 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		e.undoReservation(now, slices.Concat(parts, r.final), r.Handle())
 		return false, fmt.Errorf("%d limits apply to this request: a hold can have %d", len(parts)+len(r.slots), hold.MaxParts)
 	}
-	r.parts = parts
+	if r.parts = parts; r.WantsTickets {
+		r.separateRecorded(s.rules)
+	}
+	if len(r.toRecord) > 0 && !e.records.HasRoomForHolds() {
+		e.undoReservation(now, r.charges(), r.Handle())
+		return false, ErrTooManyHolds
+	}
 	return false, nil
 }
 
@@ -147,7 +181,7 @@ func (s *scratch) heldParts(req *request.Request) (held, final []hold.Part) {
 	held = []hold.Part{}
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if m.Cost < 0 || m.Meter == match.OwnMeter || r.kind != inStore && r.kind != exact || !r.admits { // a shadow limit may have denied
+		if m.Cost < 0 || m.Meter == match.OwnMeter || !r.kind.countsTokens() || !r.admits { // a shadow limit may have denied
 			continue
 		}
 		meter := &s.rules.snapshot.Meters[m.Meter]
@@ -226,44 +260,4 @@ func (e *Engine) tokenParamsLocked(ref account.Ref) *decide.Params {
 	}
 	params, _ := e.store.Rule(ref)
 	return params
-}
-
-// costs has the average cost of the recent holds of each limit.
-type costs struct {
-	mu   sync.Mutex
-	mean map[uint64]float64
-}
-
-// costMemory is the number of holds in an average. Larger: it follows changes more slowly. Smaller:
-// it varies more.
-const costMemory = 32
-
-func (c *costs) observe(id uint64, cost limit.Amount) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.mean == nil {
-		c.mean = map[uint64]float64{}
-	}
-	mean, known := c.mean[id]
-	if !known {
-		mean = float64(cost)
-	}
-	c.mean[id] = mean + (float64(cost)-mean)/costMemory
-}
-
-// of returns the average of a limit, at least 1.
-func (c *costs) of(id uint64) limit.Amount {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return max(1, limit.Amount(c.mean[id]+.5))
-}
-
-// expect sets the cost of a request that does not know it. The average is that of all clients, so it may exceed
-// the quota of this one.
-func (c *costs) expect(rules *ruleset, req *request.Request, matched []match.Charge) {
-	for i := range matched {
-		if m := &matched[i]; m.Meter != match.OwnMeter && !rules.snapshot.Meters[m.Meter].OwnCost && !hasDescriptorCost(req, m) {
-			m.Cost = min(c.of(m.Limit), max(1, m.Quota.Burst))
-		}
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/tally"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -35,9 +36,11 @@ type protocols struct {
 	malformed, strange uint64 // dropped frames
 }
 
-// registerProtocols lists the protocols. Released versions never change their meaning: append new ones.
+// registerProtocols lists the protocols. Released versions never change their meaning. Records come before leases,
+// which read them.
 func (e *Engine) registerProtocols() {
 	e.protocols = protocols{view: e.gossip.PoolView(), all: []protocol{
+		{version: record.Version, Protocol: recordProtocol{e.records, e}, onDemand: true},
 		{version: lease.Version, Protocol: leaseProtocol{e.lease}},
 		{version: hold.Version, Protocol: holdProtocol{e.holds, e}, onDemand: true},
 		{version: fair.Version, Protocol: &fairProtocol{Node: e.fair, engine: e}},
@@ -48,6 +51,9 @@ func (e *Engine) registerProtocols() {
 // startProtocolsLocked starts the protocols that some policies need. They never stop: peers may still have
 // the earlier policies.
 func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset) {
+	if len(rules.recordRuleOf) > 0 || e.records.Len() > 0 {
+		e.protocols.start(now, record.Version)
+	}
 	if rules.mayWait {
 		e.protocols.start(now, lease.Version)
 	}
@@ -134,7 +140,7 @@ func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	next = e.gossip.Tick(now, out)
-	e.protocols.setView(now, e.gossip.PoolView())
+	e.updateViewLocked(now)
 	for _, p := range e.protocols.started {
 		next = min(next, p.Tick(now, e.carry(now, out)))
 	}
@@ -153,7 +159,7 @@ func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossi
 	p := e.protocols.of(frame)
 	if p == nil {
 		err := e.gossip.Receive(now, from, frame, out)
-		e.protocols.setView(now, e.gossip.PoolView())
+		e.updateViewLocked(now)
 		if from, frame = e.gossip.Tunneled(); frame == nil {
 			return err
 		}
@@ -162,6 +168,9 @@ func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossi
 		}
 	}
 	e.gossip.Heard(now, from)
+	if p.version == record.Version {
+		e.followPeerLocked(now)
+	}
 	return e.protocols.receive(now, p, from, frame, e.carry(now, out))
 }
 

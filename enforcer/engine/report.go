@@ -4,6 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/tally"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -21,10 +22,11 @@ type Report struct {
 	// that this node owns.
 	Usage map[uint64]account.Usage
 
-	Store  account.Stats // Evicted includes counters with exact sharing
-	Gossip gossip.Stats  // Malformed and Strange include the frames of all protocols but lease
-	Lease  lease.Stats
-	Joined bool
+	Store   account.Stats // Evicted includes counters with exact sharing; Keys is that of the records if they are more
+	Records record.Stats
+	Gossip  gossip.Stats // Malformed and Strange include the frames of all protocols but lease
+	Lease   lease.Stats
+	Joined  bool
 
 	// Minority means that this node reaches at most half of the enforcers. It then owns nothing, and
 	// onUnreachable decides.
@@ -61,6 +63,13 @@ func (e *Engine) Report() Report {
 		u.Active++
 		r.Usage[id] = u
 	})
+	e.records.Count(func(rule *record.Rule, owned bool) {
+		if (owned || !rule.Exact) && rules.recordRuleOf[meterID{rule.Limit, 0}] != nil {
+			u := r.Usage[rule.Limit]
+			u.Active++
+			r.Usage[rule.Limit] = u
+		}
+	})
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.holds.Counters(func(id uint64) {
@@ -83,6 +92,11 @@ func (e *Engine) Report() Report {
 		r.Store.Keys, r.Store.Evicted, r.Lease.Late = e.tallies.Stats()
 	}
 	r.Gossip, r.Joined, r.Peers = e.gossip.Stats(), e.gossip.Joined(), e.gossip.Peers(nil)
+	r.Records = e.records.Stats()
+	r.Store.Keys, r.Store.Evicted = max(r.Store.Keys, r.Records.Records), r.Store.Evicted+r.Records.Evicted
+	for id, tokens := range r.Records.Over {
+		r.Gossip.Over[id] += tokens
+	}
 	r.Minority = e.protocols.view.Minority
 	r.Gossip.Malformed += e.protocols.malformed - r.Lease.Malformed
 	r.Gossip.Strange += e.protocols.strange - r.Lease.Strange

@@ -24,6 +24,10 @@ type scratch struct {
 	// exact has the charges of counters with exact sharing.
 	exact []exactCharge
 
+	// recorded has the charges of other counters with a record.
+	recorded     []recordedCharge
+	recordDenies bool // one of them denies the request
+
 	// results has one entry for each of matched.
 	results []result
 

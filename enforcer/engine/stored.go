@@ -6,7 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
-	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -31,7 +31,8 @@ func (e *Engine) PoolSince() limit.Instant {
 
 // ChargeAgain charges tokens that clients used at this node before a restart. The function tokens returns
 // their number for the present parameters of the limit. With onlyLocal, ChargeAgain does nothing if the
-// pool shares the counter: a pool that went on has its tokens.
+// pool shares the counter: a pool that went on has its tokens. With Options.KeepRecords, it also does nothing
+// for a counter with a record.
 func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*decide.Params) limit.Amount, onlyLocal bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -40,6 +41,9 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 		ref, ok = e.addCallerMeterLocked(now, r)
 	}
 	if !ok || onlyLocal && !e.store.Local(ref) {
+		return
+	}
+	if rules := e.rules.Load(); e.savesRecords && rules.byRef[ref] != nil && rules.recordRule(rules.byRef[ref]) != nil {
 		return
 	}
 	params, _ := e.store.Rule(ref)
@@ -76,9 +80,12 @@ func keepsMore(a, b *decide.Params) bool {
 	return a.Per() > b.Per() || a.Per() == b.Per() && a.Burst() > b.Burst()
 }
 
-// keepExact lists the tokens of a counter with exact sharing.
-func (e *Engine) keepExact(ref account.Ref, c *lease.Charge) {
-	e.store.KeepOwn(c.ID.Key, ref, c.Cost, c.Params.Burst()-c.Reading.Remaining, false)
+// keepOwn lists a change of a counter that is not in the store, unless its record is stored instead. Used is as in
+// account.Own.
+func (e *Engine) keepOwn(key limit.Key, ref account.Ref, rule *record.Rule, tokens, used limit.Amount, why cause) {
+	if rule == nil || !e.savesRecords {
+		e.store.KeepOwn(key, ref, tokens, used, why == reset)
+	}
 }
 
 // TakeHolds calls f for the holds that have changed since its last call, see hold.Node.TakeChanges. It needs

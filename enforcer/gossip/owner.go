@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -261,4 +263,20 @@ func (rs *recipients) SendOthers(u *estimate.Update, skip func(int32) bool) {
 			rs.Send(p.number, u)
 		}
 	}
+}
+
+// Withdraw deletes the ledgers for which leaves returns true, because another protocol counts them from now on. It
+// passes their states to f.
+func (n *Node) Withdraw(now limit.Instant, leaves func(limit uint64) bool, f func(estimate.ID, *decide.Params, decide.State)) {
+	ls := &n.ledgers
+	for i := len(ls.list) - 1; i >= 0; i-- {
+		if l := ls.list[i]; leaves(l.Limit) {
+			if p, r, ok := n.counters.Rule(now, l.Limit, l.Variant); ok {
+				f(l.ID, p, l.State(p, r, now))
+			}
+			ls.close(l)
+		}
+	}
+	gone := func(l *ledger) bool { return ls.byKey[l.Key] != l }
+	ls.dirty, ls.urgent = slices.DeleteFunc(ls.dirty, gone), slices.DeleteFunc(ls.urgent, gone)
 }

@@ -20,7 +20,7 @@ func (c *Charge) isDone() bool {
 
 // chargeDone charges the cost of work that is done. The outcome is what the node knew before it.
 func (n *Node) chargeDone(now limit.Instant, sh *shard, h *holder, c *Charge) {
-	left, _ := sh.lastLeft(now, h)
+	left, _ := n.lastLeft(now, sh, h)
 	state := c.Params.Debit(decide.State{}, now, c.Params.Burst()-min(left, c.Params.Burst()))
 	if s := h.standalone; s != nil {
 		state = s.state

@@ -3,6 +3,7 @@ package lease
 import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -38,6 +39,9 @@ type Charge struct {
 	OnUnreachable OnUnreachable
 	Cost          limit.Amount // as in decide.Params.Take
 
+	// Rule is set if Options.Records has the used tokens of the counter.
+	Rule *record.Rule
+
 	// Reserve means that the work is still to come: Take charges the cost only if it admits it, even
 	// with decide.Params.ChargeAlways.
 	Reserve bool
@@ -54,7 +58,8 @@ type Charge struct {
 	Unavailable bool
 
 	chargedTo  chargedTo
-	generation uint32 // of the lease, if chargedTo is toLease
+	generation uint32       // of the lease, if chargedTo is toLease
+	recorded   limit.Amount // what the record has got
 }
 
 // chargedTo says where an admitted charge was counted, so that Undo refunds it there.
@@ -78,16 +83,21 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	sh := n.shardOf(c.ID.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
+	c.chargedTo, c.Unavailable, c.recorded = notCharged, false, 0
+	n.takeLocked(now, sh, c, w)
+	n.record(now, c)
+}
+
+func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	// Load the view under the lock. A change stores the new view before it locks the ledgers to
 	// hand them over, so a ledger that was sent is never charged.
 	v := n.view.Load()
-	c.chargedTo, c.Unavailable = notCharged, false
 	p := ring.Partition(c.ID.Key)
-	if v.owned.has(p) && !n.watchdog.Paused(now) {
+	if v.owned.has(p) && !n.watchdog.Paused(now) && n.knows(now, c.ID.Key, c.Rule) {
 		n.takeFromLedger(now, sh, c)
 		return
 	}
-	h := n.holder(sh, c)
+	h := n.holder(now, sh, c)
 	if h == nil {
 		c.denyFull(sh)
 		return
@@ -105,7 +115,7 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	if withoutOwner {
 		sh.decided.Alone++
 		n.anyStandalone.Store(true)
-		c.takeStandalone(now, sh, h, v.poolSize)
+		n.takeStandalone(now, sh, h, c, v.poolSize)
 		sh.trackActive(h)
 	}
 	if h.shouldAsk(now, v.poolSize) || h.reportDue(v.poolSize) {
@@ -144,14 +154,14 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 }
 
 // takeStandalone decides without the owner, as OnUnreachable says.
-func (c *Charge) takeStandalone(now limit.Instant, sh *shard, h *holder, poolSize limit.Amount) {
+func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge, poolSize limit.Amount) {
 	h.usedAt = now
 	if c.OnUnreachable == Deny {
 		c.Outcome, c.Reading, c.Unavailable = Denied, decide.Reading{RetryAfter: silentAfter}, true
 		return
 	}
 	if h.standalone == nil {
-		h.standalone = newStandalone(now, c.Params, poolSize, sh.firstShare(now, h, poolSize))
+		h.standalone = newStandalone(now, c.Params, poolSize, n.firstShare(now, sh, h, poolSize))
 		h.generation = 0 // register again afterwards: the owner may forget the lease in the meantime
 	}
 	s := h.standalone
@@ -169,10 +179,13 @@ func (c *Charge) takeStandalone(now limit.Instant, sh *shard, h *holder, poolSiz
 
 // lastLeft returns how many tokens the owner had left when this node last knew. That is the
 // whole burst if it never knew, or if the window has ended since.
-func (sh *shard) lastLeft(now limit.Instant, h *holder) (left limit.Amount, known bool) {
+func (n *Node) lastLeft(now limit.Instant, sh *shard, h *holder) (left limit.Amount, known bool) {
 	left = h.params.Burst()
 	l := sh.ledgers.find(h.id.Key)
-	if l != nil { // this node was the owner, or is the backup
+	if h.rule != nil {
+		used := h.params.Used(n.records.Look(now, h.id.Key, h.rule), now)
+		l, left, known = nil, max(0, left-used), used > 0
+	} else if l != nil { // this node was the owner, or is the backup
 		l.rescale(now, h.params)
 		left, known = max(0, l.left(now)), true
 	}
@@ -184,7 +197,7 @@ func (sh *shard) lastLeft(now limit.Instant, h *holder) (left limit.Amount, know
 
 // takeFromLedger decides about a counter that this node owns.
 func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge) {
-	l := n.ledger(now, sh, c.ID, c.Params)
+	l := n.ledger(now, sh, c.ID, c.Params, c.Rule)
 	if l == nil {
 		c.denyFull(sh)
 		return
@@ -202,7 +215,7 @@ func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge) {
 	}
 	c.Reading = c.Params.DescribeNext(l.visibleState(now), now)
 	if c.Outcome == Denied {
-		c.Reading.RetryAfter = l.retryAfter(now, c.Cost)
+		c.Reading.RetryAfter = l.retryAfter(now, c.needs())
 	}
 	n.queueCopy(sh, l)
 }
@@ -214,29 +227,37 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	left, visible := c.Params.Burst(), decide.State{}
-	l := sh.ledgers.find(c.ID.Key)
-	if l != nil {
-		l.rescale(now, c.Params)
+	l, h := sh.ledgers.find(c.ID.Key), sh.holders.find(c.ID.Key)
+	switch {
+	case l != nil && (c.Rule == nil || !l.isCopy):
+		l = n.ledger(now, sh, c.ID, c.Params, c.Rule)
 		left, visible = l.left(now), l.visibleState(now)
-	} else if h := sh.holders.find(c.ID.Key); h != nil && now < h.resetAt {
+	case c.Rule != nil:
+		l, visible = nil, n.records.Look(now, c.ID.Key, c.Rule)
+		left = left.Sub(c.Params.Used(visible, now))
+	case h != nil && now < h.resetAt:
 		h.expire(now)
 		left = h.left.Add(h.held())
 		visible = c.Params.Debit(visible, now, c.Params.Burst()-left)
 	}
-	needed := max(1, c.Cost)
-	if c.Params.ChargesAlways() {
-		needed = 1
-	}
-	if needed > left && c.Cost >= 0 {
+	if c.needs() > left && c.Cost >= 0 {
 		c.Outcome, c.Reading = Denied, c.Params.Describe(visible, now)
 		if l != nil {
-			c.Reading.RetryAfter = l.retryAfter(now, c.Cost)
+			c.Reading.RetryAfter = l.retryAfter(now, c.needs())
 		} else {
 			c.Reading.RetryAfter = c.Params.RetryAfter(visible, now, c.Cost)
 		}
 		return
 	}
 	c.Outcome, c.Reading = Admitted, c.Params.DescribeNext(c.Params.Move(visible, now, c.Cost), now)
+}
+
+// needs returns the tokens that must be left to admit the charge.
+func (c *Charge) needs() limit.Amount {
+	if c.Params.ChargesAlways() && !c.Reserve {
+		return 1
+	}
+	return max(1, c.Cost)
 }
 
 // denyFull denies a request because the store has no space to count it.
@@ -260,5 +281,8 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	case c.chargedTo == toStandalone && h != nil && h.standalone != nil:
 		h.standalone.charge(now, -c.Cost)
 	}
-	c.chargedTo = notCharged
+	if c.chargedTo != notCharged && c.recorded != 0 {
+		n.records.Revert(now, c.ID.Key, c.Rule, c.recorded)
+	}
+	c.chargedTo, c.recorded = notCharged, 0
 }

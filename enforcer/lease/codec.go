@@ -49,12 +49,13 @@ const (
 type kind uint8
 
 const (
-	kindAsk      kind = 1 + iota // see Ask
-	kindGrant                    // see Grant
-	kindCopy                     // a ledger for its backup
-	kindHandover                 // a ledger for its new owner
-	kindConfirm                  // the sender does not decide on the partitions of a Claim
-	kindClaim                    // the sender takes partitions over
+	kindAsk         kind = 1 + iota // see Ask
+	kindGrant                       // see Grant
+	kindCopy                        // a ledger for its backup
+	kindHandover                    // a ledger for its new owner
+	kindConfirm                     // the sender does not decide on the partitions of a Claim
+	kindClaim                       // the sender takes partitions over
+	kindRecordedAsk                 // an Ask, the size of some cells, and the cells; since record.Revision
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -74,6 +75,7 @@ type entry struct {
 	kind    kind
 	id      estimate.ID // a Grant has only the key
 	ask     Ask
+	rows    []byte // with an Ask; valid as long as the frame
 	grant   Grant
 	summary summary // of a Copy or Handover
 
@@ -126,6 +128,10 @@ func (r *reader) entry() (e entry) {
 	case kindAsk:
 		e.id = r.id()
 		e.ask = r.ask()
+	case kindRecordedAsk:
+		e.id = r.id()
+		e.ask = r.ask()
+		e.ask.Recorded, e.rows = true, r.Bytes(int(r.Uvarint(maxAskRows)))
 	case kindGrant:
 		e.id.Key = r.Key()
 		e.grant = r.grant()
@@ -231,6 +237,14 @@ func (w *writer) ask(id estimate.ID, a *Ask) {
 	w.uvarints(uint64(a.Life), a.Carried, a.Granted, a.Settled, a.Returned, a.Refunded, a.Owed, amount(a.Want), amount(a.Least))
 	w.buf = binary.BigEndian.AppendUint32(w.buf, math.Float32bits(float32(min(a.Demand, maxDemand))))
 	w.buf = binary.BigEndian.AppendUint32(w.buf, a.Stamp)
+}
+
+func (w *writer) recordedAsk(id estimate.ID, a *Ask, rows []byte) {
+	start := len(w.buf)
+	w.ask(id, a)
+	w.buf[start] = byte(kindRecordedAsk)
+	w.uvarints(uint64(len(rows)))
+	w.buf = append(w.buf, rows...)
 }
 
 func (w *writer) grant(key limit.Key, g *Grant) {

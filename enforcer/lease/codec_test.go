@@ -31,6 +31,8 @@ func frameOf(acks []uint32, entries ...entry) []byte {
 		switch e := &entries[i]; e.kind {
 		case kindAsk:
 			w.ask(e.id, &e.ask)
+		case kindRecordedAsk:
+			w.recordedAsk(e.id, &e.ask, e.rows)
 		case kindGrant:
 			w.grant(e.id.Key, &e.grant)
 		case kindCopy, kindHandover:
@@ -160,7 +162,7 @@ func TestMalformedFrames(t *testing.T) {
 		{"another version", "82" + good[2:], "version 130, this is version 129"},
 		{"too many acknowledgements", good[:34] + "21" + good[36:], "33 acknowledgements"},
 		{"a missing byte", good[:len(good)-2], "entry 1"},
-		{"an unknown kind", good[:36] + "07" + good[38:], "entry 1"},
+		{"an unknown kind", good[:36] + "08" + good[38:], "entry 1"},
 		{"no key", good[:38] + strings.Repeat("00", 16) + good[70:], "entry 1"},
 		{"a Claim without partitions", good[:36] + "06" + "00000001" + "0001" + "00", "entry 1"},
 	} {

@@ -177,10 +177,11 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	sh := n.shardOf(e.id.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	l := n.ledger(now, sh, e.id, params)
+	l := n.ledger(now, sh, e.id, params, n.ruleOf(e.id))
 	if l == nil || l.copySource == from.Number && int32(seq-l.copySeq) < 0 {
 		return // the store is full, or a later version has arrived already
 	}
+	n.adoptUsed(now, l, &e.summary)
 	supersedes := l.pureCopy && l.copySource == from.Number // even with fewer tokens: nodes return them
 	l.copySource, l.copySeq, l.usedAt = from.Number, seq, now
 	_, backup := v.table.At(partition)

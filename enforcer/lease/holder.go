@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -28,6 +29,7 @@ func (GivesUp) Wake() {}
 type holder struct {
 	id     estimate.ID
 	params *decide.Params
+	rule   *record.Rule // nil: the counter has no record
 
 	owner      int32  // node with which the lease is registered
 	generation uint32 // of the lease, see Ask; 0 before it is registered

@@ -244,3 +244,12 @@ func TestTheLedgerIsExactWhenAllMessagesArrive(t *testing.T) {
 		}
 	})
 }
+
+// answer applies an Ask and returns the grant, as an owner does for a counter without a record.
+func (l *ledger) answer(now limit.Instant, node int32, a *Ask) (g Grant, ok bool) {
+	b, _, _ := l.report(now, node, a)
+	if b == nil {
+		return Grant{}, false
+	}
+	return l.respond(now, b, a), true
+}

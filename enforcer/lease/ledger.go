@@ -1,10 +1,9 @@
 package lease
 
 import (
-	"math"
-
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -20,6 +19,11 @@ type ledger struct {
 	id     estimate.ID
 	params *decide.Params
 	state  decide.State // used tokens, without the leased ones
+
+	// For a counter with a record, see recorded.go. Its state is read from the record at each use.
+	rule     *record.Rule
+	lapsed   decide.State
+	lapsedAt limit.Instant
 
 	balances []balance
 	leased   limit.Amount // tokens that other nodes hold, not known to be used
@@ -106,7 +110,7 @@ func (l *ledger) take(now limit.Instant, cost limit.Amount) bool {
 func (l *ledger) charge(now limit.Instant, cost limit.Amount) {
 	if cost != 0 {
 		l.state = l.params.Move(l.state, now, cost)
-		l.changed, l.pureCopy = true, false
+		l.changed, l.pureCopy = l.changed || l.rule == nil, false
 	}
 }
 
@@ -118,17 +122,18 @@ func (l *ledger) expireLeases(now limit.Instant) {
 	}
 	for i := range l.balances {
 		if b := &l.balances[i]; b.expiresAt <= now {
-			l.settle(b.expiresAt.Add(-1), b, uint64(b.leased()))
+			l.lapse(b.expiresAt.Add(-1), l.settle(b, uint64(b.leased())))
 		}
 	}
 }
 
-// settle charges n of a node's leased tokens as used.
-func (l *ledger) settle(now limit.Instant, b *balance, n uint64) {
+// settle ends the lease of up to n tokens that a node may have used, and returns their number.
+func (l *ledger) settle(b *balance, n uint64) limit.Amount {
 	n = min(n, uint64(b.leased()))
 	b.settled += n
 	l.leased -= limit.Amount(n)
-	l.charge(now, limit.Amount(n))
+	l.changed = l.changed || n > 0
+	return limit.Amount(n)
 }
 
 // balance returns the balance of a node, or nil.
@@ -160,7 +165,7 @@ func (l *ledger) register(now limit.Instant, node int32, a *Ask) *balance {
 		b = &l.balances[len(l.balances)-1]
 	} else {
 		l.release(unregistered, carried-l.release(node, carried))
-		l.settle(now, b, uint64(b.leased()))
+		l.lapse(now, l.settle(b, uint64(b.leased())))
 	}
 	*b = balance{node: node, generation: a.Life, granted: a.Granted, settled: a.Settled, returned: a.Returned, refunded: a.Refunded, owed: a.Owed}
 	if isNew {
@@ -186,137 +191,35 @@ func (l *ledger) release(node int32, n uint64) uint64 {
 	return n
 }
 
-// answer applies the counts of an Ask and returns the grant. Ok is false for an Ask of an older
-// generation of the lease.
-func (l *ledger) answer(now limit.Instant, node int32, a *Ask) (g Grant, ok bool) {
+// report applies the counts of an Ask. It returns the node's balance, and the newly used and refunded tokens. The
+// balance is nil for an Ask of an older generation of the lease.
+func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used, refunded limit.Amount) {
 	l.expireLeases(now)
-	b := l.balance(node)
-	switch {
+	switch b = l.balance(node); {
 	case b == nil || int32(a.Life-b.generation) > 0:
 		b = l.register(now, node, a)
 	case a.Life != b.generation:
-		return Grant{}, false
+		return nil, 0, 0
 	}
-	if a.Settled > b.settled {
-		l.settle(now, b, a.Settled-b.settled)
-	}
+	used = l.settle(b, excess(a.Settled, b.settled))
+	l.charge(now, used)
 	l.release(node, excess(a.Returned, b.returned))
-	if refunded := excess(a.Refunded, b.refunded); refunded > 0 {
-		b.refunded += refunded
-		l.charge(now, -limit.Amount(min(refunded, uint64(decide.MaxRequests))))
-	}
+	refunded, b.refunded = limit.Amount(min(excess(a.Refunded, b.refunded), uint64(decide.MaxRequests))), max(b.refunded, a.Refunded)
+	l.charge(now, -refunded)
 	if owed := excess(a.Owed, b.owed); owed > 0 {
 		b.owed += owed
 		l.chargeOwed(now, owed)
+		used = used.Add(limit.Amount(owed))
 	}
+	return b, used, refunded
+}
+
+// respond returns the grant for an Ask that report has applied.
+func (l *ledger) respond(now limit.Instant, b *balance, a *Ask) Grant {
 	sinceLastAsk := now.Sub(b.askedAt)
 	b.demand, b.askedAt, l.usedAt = a.Demand, now, now
 	b.expiresAt = max(b.expiresAt, min(now.Add(Term), l.params.WindowEnd(now)))
-	return l.grant(now, sinceLastAsk, b, a), true
-}
-
-// grant leases tokens to a node: first those that its requests wait for, then tokens that it
-// will need until the next grant arrives.
-func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a *Ask) Grant {
-	inFlight := limit.Amount(excess(b.granted, a.Granted)) // in grants that have not arrived
-	needed, least := max(0, a.Want-inFlight), max(1, a.Least-inFlight)
-	left, granted := l.left(now), limit.Amount(0)
-	if needed > 0 && left >= least {
-		granted = min(needed, left-left%least) // no request can use a fraction of its cost
-	}
-	unmet := needed > 0 && granted == 0
-
-	spare, totalDemand := left-granted, l.totalDemand(now)
-	expected := tokens(b.demand, prefetchTime(l.params))
-	missing := expected - float64(l.heldAfterRequests(b, a)+granted-needed)
-	if missing > 0 && expected >= 1 && spare > 0 && !unmet {
-		ahead := l.prefetch(now, sinceLastAsk, b, missing, spare, totalDemand)
-		granted, spare = granted+ahead, spare-ahead
-	}
-	b.granted += uint64(granted)
-	l.leased += granted
-	l.changed = l.changed || granted > 0
-
-	g := l.newGrant(now, b, a.Stamp, least)
-	if unmet {
-		g.Deny = min(g.Retry, maxDenial)
-	}
-	// If the spare tokens would not last until the next Ask, a busy node gets its share of the
-	// refill with each Ask. It denies its other requests at once, because waiting would not help.
-	untilNextAsk := tokens(totalDemand, prefetchTime(l.params)) / prefetchAsks
-	if float64(spare) < untilNextAsk && !l.refillSuffices(now, totalDemand) && expected >= 1 {
-		g.Deny = scarceDenial
-	}
-	return g
-}
-
-// prefetch returns how many of the spare tokens a node gets ahead of its requests: the missing
-// ones, but at most its share by demand. While tokens are scarce, it gets its share of the
-// refill since its last Ask. After a long pause that is limited to twice the prefetchTime.
-func (l *ledger) prefetch(now limit.Instant, sinceLastAsk limit.Span, b *balance, missing float64, spare limit.Amount, totalDemand float64) limit.Amount {
-	share := float64(spare) * b.demand / totalDemand
-	if l.scarce(now, spare, totalDemand) {
-		share = tokens(l.refillShare(b.demand, totalDemand), min(sinceLastAsk, 2*prefetchTime(l.params)))
-	}
-	share = min(missing, share) + b.credit
-	whole := min(limit.Amount(share), spare)
-	b.credit = min(share-float64(whole), 1)
-	return whole
-}
-
-// newGrant describes the ledger and a node's balance. Least is the cost of the cheapest request
-// that waits at the node.
-func (l *ledger) newGrant(now limit.Instant, b *balance, stamp uint32, least limit.Amount) Grant {
-	return Grant{
-		Life: b.generation, Granted: b.granted, Gone: b.gone(), Stamp: stamp, Term: b.expiresAt.Sub(now),
-		Left: max(0, l.left(now)), Reset: l.params.Describe(l.visibleState(now), now).ResetAfter,
-		Retry: l.retryAfter(now, min(least, l.params.Burst())),
-	}
-}
-
-// retryAfter returns when a denied request should come again. If the leased tokens would
-// suffice, that is after Term at the latest: by then they may be back, even if the refill takes
-// hours.
-func (l *ledger) retryAfter(now limit.Instant, cost limit.Amount) limit.Span {
-	retry := l.params.RetryAfter(l.visibleState(now), now, cost)
-	if l.leased > 0 && max(1, cost) <= l.left(now).Add(l.leased) {
-		retry = min(retry, Term)
-	}
-	return max(retry, minDenial)
-}
-
-// heldAfterRequests returns the tokens that a node has once all grants have arrived and its
-// waiting requests have taken theirs.
-func (l *ledger) heldAfterRequests(b *balance, a *Ask) limit.Amount {
-	inFlight := limit.Amount(excess(b.granted, a.Granted))
-	if a.Want > 0 {
-		return max(0, inFlight-a.Want)
-	}
-	return limit.Amount(excess(a.Granted, a.Settled+a.Returned)) + inFlight
-}
-
-// refillSuffices reports whether the refill covers the total demand. It also returns true while
-// less than half of the burst is used: then the measured demand may include nodes that the
-// clients have left. A window has no refill before its end.
-func (l *ledger) refillSuffices(now limit.Instant, totalDemand float64) bool {
-	return l.params.Algorithm() == decide.Bucket &&
-		(totalDemand <= refillRate(l.params) || l.params.Used(l.state, now) < l.params.Burst()/plentyFraction)
-}
-
-// totalDemand returns the demand of all nodes, in tokens per second, always above 0.
-func (l *ledger) totalDemand(now limit.Instant) float64 {
-	return max(l.localDemand.rate(now)+l.remoteDemand(now), math.SmallestNonzeroFloat32)
-}
-
-// remoteDemand returns the demand of the other nodes, in tokens per second.
-func (l *ledger) remoteDemand(now limit.Instant) (sum float64) {
-	busy := prefetchTime(l.params) + 2*minAskInterval // a busy node asks more often
-	for i := range l.balances {
-		if b := &l.balances[i]; now.Sub(b.askedAt) < busy {
-			sum += b.demand
-		}
-	}
-	return sum
+	return l.grant(now, sinceLastAsk, b, a)
 }
 
 // summary is the content of a ledger that other nodes get. It has no balances: nodes register
@@ -329,6 +232,9 @@ type summary struct {
 // summary returns the content to send.
 func (l *ledger) summary(now limit.Instant) summary {
 	l.expireLeases(now)
+	if l.rule != nil {
+		return summary{leased: l.leased.Add(l.params.Used(l.lapsed, now))}
+	}
 	return summary{l.params.Used(l.state, now), l.leased, pastUsageOf(l.params, l.state, now)}
 }
 
@@ -339,7 +245,7 @@ func (l *ledger) restore(now limit.Instant, s summary) {
 	if s.leased > 0 {
 		l.balances = append(l.balances, balance{node: unregistered, granted: uint64(s.leased), expiresAt: limit.Never})
 	}
-	l.isCopy, l.startedAt = true, now
+	l.isCopy, l.startedAt, l.lapsed = true, now, decide.State{}
 }
 
 // activate turns a copy into the ledger of the owner. From now on the leases of the
@@ -358,7 +264,7 @@ func (l *ledger) activate(now limit.Instant) {
 // ledger arrived late, or a second time.
 func (l *ledger) chargeMissing(now limit.Instant, s summary) {
 	known := l.summary(now)
-	l.charge(now, max(0, s.used.Add(s.leased)-known.used.Add(known.leased)))
+	l.lapse(now, max(0, s.used.Add(s.leased)-known.used.Add(known.leased)))
 }
 
 // rescale changes the parameters of the limit. Mostly they are equal and come from a newer
@@ -366,7 +272,7 @@ func (l *ledger) chargeMissing(now limit.Instant, s summary) {
 func (l *ledger) rescale(now limit.Instant, p *decide.Params) {
 	if *l.params != *p {
 		l.expireLeases(now)
-		l.state = decide.Rescale(l.state, now, l.params, p)
+		l.state, l.lapsed = decide.Rescale(l.state, now, l.params, p), decide.Rescale(l.lapsed, now, l.params, p)
 	}
 	l.params = p
 }
@@ -375,7 +281,11 @@ func (l *ledger) rescale(now limit.Instant, p *decide.Params) {
 // ledgerTTL.
 func (l *ledger) idle(now limit.Instant) bool {
 	l.expireLeases(now)
-	return l.leased == 0 && l.params.IdleAt(l.state) <= now && now.Sub(l.usedAt) > ledgerTTL
+	state := l.state
+	if l.rule != nil {
+		state = l.lapsed
+	}
+	return l.leased == 0 && l.params.IdleAt(state) <= now && now.Sub(l.usedAt) > ledgerTTL
 }
 
 // excess returns a-b, or 0 if b is larger.

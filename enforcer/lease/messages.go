@@ -24,6 +24,8 @@ type Ask struct {
 	Least    limit.Amount // the same for the cheapest waiting request
 	Demand   float64      // tokens per second that clients request from the node
 	Stamp    uint32       // time of sending by the node's clock; the Grant returns it
+
+	Recorded bool // the node writes its usage into the counter's record
 }
 
 // Grant is the owner's answer to an Ask.

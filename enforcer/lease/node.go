@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -35,6 +36,11 @@ type Options struct {
 	// them; required. Only Receive and Tick call it.
 	Params func(now limit.Instant, id uint64, variant uint16) *decide.Params
 
+	// Rule returns the rule of a limit's variant if Records has its used tokens, and otherwise nil. Both are
+	// optional. Only the driver's methods call Rule.
+	Rule    func(id uint64, variant uint16) *record.Rule
+	Records *record.Node
+
 	// MaxKeys bounds the ledgers, and separately the leases, that the node remembers. The
 	// minimum is 64.
 	MaxKeys int
@@ -49,13 +55,15 @@ type Options struct {
 	Hurry func()
 }
 
-// Node shares counters with the other nodes of a pool. Take, Look, Undo, Owner and Leased may
+// Node shares counters with the other nodes of a pool. Take, Look, Undo, Refresh, Owner and Leased may
 // be called from any number of goroutines. All other methods belong to the driver, which calls
 // one at a time.
 type Node struct {
 	name        limit.NodeID
 	incarnation uint64
 	params      func(limit.Instant, uint64, uint16) *decide.Params
+	rule        func(uint64, uint16) *record.Rule
+	records     *record.Node
 	wake        func()
 	hurry       func()
 	maxKeys     int64
@@ -87,6 +95,7 @@ type Node struct {
 	unsent    []*peer // with an unfinished frame, or acknowledgements to send
 	sweeper   sweeper
 	received  frame
+	rows      []byte // reused for encoding
 	stats     Stats
 }
 
@@ -125,6 +134,7 @@ func New(o Options) (*Node, error) {
 		return nil, fmt.Errorf("lease needs a Name, Params, and MaxKeys of at least %d", minKeys)
 	}
 	n := &Node{name: o.Name, incarnation: o.Life, params: o.Params, wake: o.Wake, hurry: o.Hurry, maxKeys: int64(o.MaxKeys), byAddr: map[string]*peer{}}
+	n.rule, n.records = o.Rule, o.Records
 	for i := range n.shards {
 		n.shards[i].ledgers.total, n.shards[i].holders.total = &n.ledgerCount, &n.holderCount
 	}
@@ -251,7 +261,7 @@ func (n *Node) receiveEntries(now limit.Instant, p *peer, f *frame, out Outbox) 
 	for i := range f.entries {
 		e := &f.entries[i]
 		switch e.kind {
-		case kindAsk:
+		case kindAsk, kindRecordedAsk:
 			n.receiveAsk(now, v, p, e, out)
 		case kindGrant:
 			p.asks.answered(now, timeOf(e.grant.Stamp, now))

@@ -96,11 +96,9 @@ func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) (hadRo
 	if !p.silent.Load() {
 		h.reportStandalone(now)
 	}
-	a := h.newAsk(now)
-	if a.Want > 0 {
+	if a := n.writeAsk(now, p, h, out); a.Want > 0 {
 		n.lastWait = now
 	}
-	n.frameFor(p, out).ask(h.id, &a)
 	return true
 }
 
@@ -117,18 +115,25 @@ func (n *Node) findSilentOwners(now limit.Instant, v *view) {
 	}
 }
 
-// receiveAsk answers an Ask, or keeps it if this node will own the counter soon. An Ask for a
+// receiveAsk answers an Ask, or keeps it if this node will decide on the counter soon. An Ask for a
 // counter of another node gets no answer: the sender asks again, and its view will have changed
 // by then.
 func (n *Node) receiveAsk(now limit.Instant, v *view, p *peer, e *entry, out Outbox) {
-	switch n.ownership(v, ring.Partition(e.id.Key)) {
-	case awaited:
-		n.takeover.keep(p.Number, e.id, &e.ask)
-	case owned:
-		if g, ok := n.answerAsk(now, v, p.Number, e.id, &e.ask); ok {
-			n.frameFor(p, out).grant(e.id.Key, &g)
-		}
+	if len(e.rows) > 0 && (n.records == nil || n.records.Merge(now, p.Number, e.rows) != nil) {
+		n.stats.Malformed++
+		return
 	}
+	if n.mustKeep(now, v, e.id) {
+		n.takeover.keep(p.Number, e.id, &e.ask)
+	} else if g, ok := n.answerAsk(now, v, p.Number, e.id, &e.ask); ok {
+		n.frameFor(p, out).grant(e.id.Key, &g)
+	}
+}
+
+// mustKeep reports whether this node waits for confirmations, or for the record of a counter.
+func (n *Node) mustKeep(now limit.Instant, v *view, id estimate.ID) bool {
+	state := n.ownership(v, ring.Partition(id.Key))
+	return state == awaited || state == owned && !n.knows(now, id.Key, n.ruleOf(id))
 }
 
 // answerAsk applies an Ask to the ledger. Ok is false if there is no answer: this node does not
@@ -141,7 +146,7 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	l := n.ledger(now, sh, id, params)
+	l := n.ledger(now, sh, id, params, n.ruleOf(id))
 	if l == nil {
 		return fullGrant(a, params), true
 	}
@@ -149,7 +154,11 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 		n.lastWait = now
 	}
 	l.activate(now)
-	g, ok = l.answer(now, from, a)
+	b, used, refunded := l.report(now, from, a)
+	if ok = b != nil; ok {
+		n.recordReport(now, l, a, used, refunded)
+		g = l.respond(now, b, a)
+	}
 	sh.decided.Answered++
 	n.queueCopy(sh, l)
 	return g, ok
@@ -166,14 +175,14 @@ func (n *Node) receiveGrant(now limit.Instant, e *entry) {
 	}
 }
 
-// Active calls f for each counter that this node owns, with the ID of its limit.
+// Active calls f for each counter without a record that this node owns, with the ID of its limit.
 func (n *Node) Active(f func(limit uint64)) {
 	v := n.view.Load()
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
 		sh.ledgers.each(0, sh.ledgers.slots, func(l *ledger) {
-			if v.owned.has(ring.Partition(l.id.Key)) {
+			if l.rule == nil && v.owned.has(ring.Partition(l.id.Key)) {
 				f(l.id.Limit)
 			}
 		})

@@ -25,8 +25,8 @@ func newStandalone(now limit.Instant, p *decide.Params, poolSize, tokens limit.A
 // this node last knew. Refill at the owner since then is not included: nodes that reach the owner may have
 // used it. They may use the rest too, and this node may know nothing. So of a long quota it gets only a small
 // part, or one token if it knows that enough were left.
-func (sh *shard) firstShare(now limit.Instant, h *holder, poolSize limit.Amount) limit.Amount {
-	left, known := sh.lastLeft(now, h)
+func (n *Node) firstShare(now limit.Instant, sh *shard, h *holder, poolSize limit.Amount) limit.Amount {
+	left, known := n.lastLeft(now, sh, h)
 	burst := h.params.Burst()
 	share := max(burst/maxSharePart, limit.Amount(min(tokens(refillRate(h.params), maxShareTime)+.5, float64(burst)))) / poolSize
 	if known {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -37,10 +38,11 @@ func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[shardOf(k)] }
 
 // ledger returns the ledger of a counter, and creates it if necessary. It returns nil if the
 // store is full and every candidate for eviction has leased tokens.
-func (n *Node) ledger(now limit.Instant, sh *shard, id estimate.ID, p *decide.Params) *ledger {
+func (n *Node) ledger(now limit.Instant, sh *shard, id estimate.ID, p *decide.Params, rule *record.Rule) *ledger {
 	l := sh.ledgers.find(id.Key)
 	if l != nil {
 		l.rescale(now, p)
+		n.setRule(now, l, rule)
 		return l
 	}
 	if n.full(&n.ledgerCount, sh.ledgers.len()) && !sh.evict(now, id.Key) {
@@ -51,6 +53,7 @@ func (n *Node) ledger(now limit.Instant, sh *shard, id estimate.ID, p *decide.Pa
 	}
 	l = sh.ledgers.add(id.Key)
 	l.id, l.params, l.usedAt, l.startedAt = id, p, now, now
+	n.setRule(now, l, rule)
 	return l
 }
 
@@ -78,6 +81,9 @@ func (sh *shard) evict(now limit.Instant, k limit.Key) bool {
 			continue
 		}
 		used := float64(l.params.Used(l.state, now)) / float64(l.params.Burst())
+		if l.rule != nil { // nothing is lost with it
+			used = 0
+		}
 		if victim == nil || used < least || used == least && l.usedAt < victim.usedAt {
 			victim, least = l, used
 		}
@@ -89,14 +95,16 @@ func (sh *shard) evict(now limit.Instant, k limit.Key) bool {
 	if victim == nil {
 		return false
 	}
+	if victim.rule == nil {
+		sh.evicted++
+	}
 	sh.ledgers.remove(victim.id.Key)
-	sh.evicted++
 	return true
 }
 
 // holder returns the holder of a counter, and creates it if necessary. It returns nil if
 // the store is full.
-func (n *Node) holder(sh *shard, c *Charge) *holder {
+func (n *Node) holder(now limit.Instant, sh *shard, c *Charge) *holder {
 	h := sh.holders.find(c.ID.Key)
 	if h == nil {
 		if n.full(&n.holderCount, sh.holders.len()) {
@@ -106,6 +114,7 @@ func (n *Node) holder(sh *shard, c *Charge) *holder {
 		h.id = c.ID
 	}
 	h.params = c.Params
+	n.setHolderRule(now, h, c.Rule)
 	return h
 }
 

@@ -73,7 +73,7 @@ func (n *Node) sweepHolder(now limit.Instant, v *view, sh *shard, h *holder) {
 	case n.ownership(v, p) == owned:
 		h.expire(now)
 		owed := uint64(h.standalone.owed(now)) + h.unconfirmed
-		if l := n.ledger(now, sh, h.id, h.params); l != nil && uint64(h.held())+owed > 0 {
+		if l := n.ledger(now, sh, h.id, h.params, h.rule); l != nil && uint64(h.held())+owed > 0 {
 			l.release(unregistered, uint64(h.held())) // the previous owner had leased them to this node
 			l.chargeOwed(now, owed)
 			n.queueCopy(sh, l)
@@ -98,6 +98,10 @@ func (n *Node) sweepLedger(now limit.Instant, v *view, sh *shard, l *ledger) {
 	state := n.ownership(v, p)
 	if state == owned {
 		l.activate(now)
+	}
+	if state == owned && l.rule != nil {
+		n.forgiveLapsed(now, l)
+		n.queueCopy(sh, l)
 	}
 	// The owner may have a newer view, and does not repeat a copy that was acknowledged.
 	awaitsView := l.earlyCopy && now.Sub(l.usedAt) < earlyCopyTTL

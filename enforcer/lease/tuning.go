@@ -15,6 +15,11 @@ const (
 	// returned their unused tokens.
 	Term = limit.Second
 
+	// lapseTime is how long the tokens of a lease that ended without a report count beside the record.
+	// Larger: a client lacks them for longer. Smaller: the owner may not have noticed yet that the node is cut
+	// off, and grants tokens that the node has used.
+	lapseTime = 1500 * limit.Millisecond
+
 	// clockMargin ends a lease 1/100 earlier at the node that holds it, because clocks run at
 	// different speeds. Larger: less of a difference is tolerated. Smaller: leases are shorter.
 	clockMargin = 100

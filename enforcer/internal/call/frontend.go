@@ -86,7 +86,7 @@ func (f *Frontend) Finish(p *Pending) (handle string) {
 
 func (f *Frontend) end(p *Pending) (handle string) {
 	f.Record(p.op.Request, p.op.Answer)
-	if h, granted := p.op.Handle(); granted && len(h.Slots) > 0 {
+	if h := p.op.Reservation.Handle(); p.op.granted && len(h.Slots) > 0 {
 		// There is no hold for tokens, so the first slot takes its place in the handle.
 		handle = hold.Handle{ID: h.IDs()[1], Slots: h.Slots[1:]}.String()
 	}
@@ -97,7 +97,7 @@ func (f *Frontend) end(p *Pending) (handle string) {
 // ReturnSlots returns the slots of a handle that has not reached its caller. It does not wait for other
 // enforcers.
 func (f *Frontend) ReturnSlots(handle string) {
-	if holds, err := parseHandle(handle); err == nil {
+	if holds, err := ParseHandle(f.Engine, handle); err == nil {
 		f.End(holds, 0)
 	}
 }
@@ -118,8 +118,8 @@ func (f *Frontend) Reserve(req *request.Request, ans *request.Answer, timeout ti
 	op := &Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newReservation(timeout)}
 	err = f.Runner.Run(req.Caller, op)
 	f.Record(req, ans)
-	if h, granted := op.Handle(); granted {
-		return h.String(), nil
+	if op.granted {
+		return op.Handle(), nil
 	}
 	if ans.Unavailable() {
 		return "", nil // an error would make callers fail open
@@ -130,7 +130,7 @@ func (f *Frontend) Reserve(req *request.Request, ans *request.Answer, timeout ti
 // Settle replaces the charges of a hold by the real cost. It returns the errors of an Update, or
 // ErrCallerLeft.
 func (f *Frontend) Settle(ctx context.Context, handle string, cost int64) error {
-	holds, err := parseHandle(handle)
+	holds, err := ParseHandle(f.Engine, handle)
 	if err != nil {
 		return err
 	}
@@ -139,24 +139,11 @@ func (f *Frontend) Settle(ctx context.Context, handle string, cost int64) error 
 
 // Renew makes a hold last for a timeout from now. Its errors are those of Settle.
 func (f *Frontend) Renew(ctx context.Context, handle string, timeout time.Duration) error {
-	holds, err := parseHandle(handle)
+	holds, err := ParseHandle(f.Engine, handle)
 	if err != nil {
 		return err
 	}
 	return f.Runner.Run(ctx, NewRenew(f.Engine, holds, limit.Span(timeout), random()))
-}
-
-// malformedHandle is an ErrHoldUnknown that explains what a handle looks like.
-type malformedHandle struct{ error }
-
-func (malformedHandle) Unwrap() error { return ErrHoldUnknown }
-
-func parseHandle(text string) ([]hold.ID, error) {
-	handle, err := hold.ParseHandle(text)
-	if err != nil {
-		return nil, malformedHandle{err}
-	}
-	return handle.IDs(), nil
 }
 
 // unlessCallerLeft drops ErrCallerLeft, which the outcome of a request already expresses.

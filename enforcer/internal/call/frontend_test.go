@@ -64,10 +64,10 @@ func TestACanceledReservationReturnsItsTokens(t *testing.T) {
 	var ans request.Answer
 	req.Cost = 60
 	op := &Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: &ans}, Reservation: newReservation(time.Hour)}
-	if _, err := op.Step(f.Runner.now(), nil); err != nil || len(op.Holds()) != 1 {
+	if _, err := op.Step(f.Runner.now(), nil); err != nil || op.Holds().IsZero() {
 		t.Fatalf("reserved %v, %v", op.Holds(), err)
 	}
-	if op.Cancel(f.Runner.now()); ans.Outcome != request.Abandoned || op.Holds() != nil {
+	if op.Cancel(f.Runner.now()); ans.Outcome != request.Abandoned || !op.Holds().IsZero() {
 		t.Errorf("the outcome is %v, with the holds %v", ans.Outcome, op.Holds())
 	}
 	if f.Decide(req, &ans); ans.Outcome != request.Admitted {

@@ -16,7 +16,7 @@ type Inline struct {
 }
 
 // Holds returns the holds to pass to Frontend.End when a decided request ends.
-func (c *Inline) Holds() []hold.ID { return c.op.Holds() }
+func (c *Inline) Holds() Holds { return c.op.Holds() }
 
 // Step advances a request like Runner.Step. If reserveFor is above 0, the request's tokens stay
 // reserved for that long. Pass the same arguments in each step.
@@ -46,7 +46,7 @@ func (f *Frontend) Cancel(c *Inline) {
 
 // End settles holds with the real cost, even if that is 0. A negative cost means that it is unknown: the
 // reserved tokens stay charged. End does not wait for other enforcers.
-func (f *Frontend) End(holds []hold.ID, cost int64) {
+func (f *Frontend) End(holds Holds, cost int64) {
 	settlement := realCost(limit.Amount(cost))
 	if cost < 0 {
 		settlement = hold.KeepEstimate()

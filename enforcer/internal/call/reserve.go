@@ -4,7 +4,6 @@ import (
 	"errors"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -22,6 +21,7 @@ type Reserve struct {
 // Step implements Operation.
 func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	r.watch.start(now)
+	r.Reservation.WantsTickets = true
 	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)
 	if errors.Is(err, engine.ErrTooManyHolds) {
 		r.Answer.Reset(len(r.Request.Descriptors))
@@ -53,17 +53,18 @@ func (r *Reserve) Cancel(now limit.Instant) {
 	r.Check.Cancel(now)
 }
 
-// Handle returns the handle for the caller, and whether the request was admitted.
-func (r *Reserve) Handle() (h hold.Handle, granted bool) { return r.Reservation.Handle(), r.granted }
-
-// Holds returns the holds to settle when the request ends. A denied request has no holds.
-func (r *Reserve) Holds() []hold.ID {
-	handle, granted := r.Handle()
-	switch {
-	case !granted, r.Reservation.SlotsOnly && len(handle.Slots) == 0:
-		return nil
-	case r.Reservation.SlotsOnly:
-		return handle.IDs()[1:]
+// Handle returns the text by which the caller settles the reservation, or "" if the request was not admitted.
+func (r *Reserve) Handle() string {
+	if !r.granted {
+		return ""
 	}
-	return handle.IDs()
+	return handleOf(r.Engine, &r.Reservation)
+}
+
+// Holds returns what to settle when the request ends. A denied request has no holds.
+func (r *Reserve) Holds() Holds {
+	if !r.granted || r.Reservation.SlotsOnly && len(r.Reservation.Handle().Slots) == 0 {
+		return Holds{}
+	}
+	return holdsOf(r.Reservation.Handle(), r.Reservation.HasHold(), r.Reservation.Tickets())
 }

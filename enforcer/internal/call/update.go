@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -18,29 +19,39 @@ var (
 	ErrHoldExpired = errors.New("the hold has expired, and its tokens have returned: send the cost with POST /v1/check/DOMAIN, and use a longer timeout")
 	ErrHoldUnknown = errors.New("there is no such hold: it ended long ago, or never existed")
 	ErrNoAnswer    = errors.New("the enforcer that keeps the hold does not answer: try again")
+
+	errTicketExpired = expiredHold("the hold has expired: settle it anyway, and use a longer timeout")
+	errTicketLapsed  = expiredHold("the hold is more than 24 hours old: send the cost with POST /v1/check/DOMAIN")
 )
 
-// Update is the Operation that settles or renews the holds of one request. If several of them fail,
-// it returns the error of the first. Create one with NewSettle or NewRenew.
+// expiredHold is an ErrHoldExpired with other advice.
+type expiredHold string
+
+func (e expiredHold) Error() string { return string(e) }
+func (expiredHold) Unwrap() error   { return ErrHoldExpired }
+
+// Update is the Operation that settles or renews the holds of one request. Create one with NewSettle or NewRenew.
 type Update struct {
-	engine   *engine.Engine
+	engine *engine.Engine
+	holds  Holds
+	watch  stopwatch
+
+	template hold.Ask
 	requests []hold.Ask
 	results  []hold.Result // by position in requests
-	watch    stopwatch
+
+	queries  []*record.Query // by position in holds.tickets
+	renewing bool            // the tickets are open, and the queries have their new deadline
 }
 
-// NewSettle returns the Update for a caller's settlement. Holds are the IDs of its handle. Random identifies
-// the call, so that it takes effect only once.
-func NewSettle(e *engine.Engine, holds []hold.ID, cost limit.Amount, random uint64) *Update {
-	if onlyReturnsSlots(holds, cost) {
+// NewSettle returns the Update for a caller's settlement. A cost of 0 is how callers return a slot, so it cancels only
+// a hold without one. Random identifies the call, so that it takes effect only once.
+func NewSettle(e *engine.Engine, holds Holds, cost limit.Amount, random uint64) *Update {
+	if cost == 0 && holds.slots {
 		return newUpdate(e, holds, hold.KeepEstimate(), random)
 	}
 	return newUpdate(e, holds, realCost(cost), random)
 }
-
-// onlyReturnsSlots reports whether a caller's settlement leaves the reserved tokens charged. A cost of 0 is how
-// callers return a slot, so it cancels only a hold without one.
-func onlyReturnsSlots(holds []hold.ID, cost limit.Amount) bool { return cost == 0 && len(holds) > 1 }
 
 // realCost returns the request that replaces the reserved tokens by a cost. With 0 it refunds all of them.
 func realCost(cost limit.Amount) hold.Ask {
@@ -48,16 +59,16 @@ func realCost(cost limit.Amount) hold.Ask {
 }
 
 // NewRenew returns an Update that makes holds last for a timeout from now. Random is as for NewSettle.
-func NewRenew(e *engine.Engine, holds []hold.ID, timeout limit.Span, random uint64) *Update {
+func NewRenew(e *engine.Engine, holds Holds, timeout limit.Span, random uint64) *Update {
 	return newUpdate(e, holds, hold.Ask{Op: hold.Renew, Timeout: timeout}, random)
 }
 
-func newUpdate(e *engine.Engine, holds []hold.ID, template hold.Ask, random uint64) *Update {
-	u := &Update{engine: e, requests: make([]hold.Ask, len(holds)), results: make([]hold.Result, len(holds))}
-	for i, id := range holds {
+func newUpdate(e *engine.Engine, holds Holds, template hold.Ask, random uint64) *Update {
+	u := &Update{engine: e, holds: holds, template: template}
+	for i, id := range holds.ids {
 		// Each request needs its own number, and 0 and 1 are reserved.
 		template.Hold, template.Number = id, (random+uint64(i)<<2)|2
-		u.requests[i], u.results[i] = template, hold.Waiting
+		u.requests, u.results = append(u.requests, template), append(u.results, hold.Waiting)
 	}
 	return u
 }
@@ -65,19 +76,77 @@ func newUpdate(e *engine.Engine, holds []hold.ID, template hold.Ask, random uint
 // Step implements Operation.
 func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	u.watch.start(now)
+	pending, err = u.stepTickets(now, w)
 	for i, r := range u.requests {
 		if u.results[i] == hold.Waiting {
 			u.results[i] = u.engine.AskHold(now, r, w)
 			pending = pending || u.results[i] == hold.Waiting
 		}
 	}
-	for i := 0; !pending && err == nil && i < len(u.requests); i++ {
-		// All holds after the first are slots. If one has ended early, the update still takes effect.
-		if i == 0 || u.results[i] == hold.NoAnswer {
+	if pending {
+		return true, nil
+	}
+	// A slot may have ended early, and a ticket counts even after its deadline. The update takes effect then.
+	firstDecides := !u.holds.noHold && (len(u.holds.tickets) == 0 || u.template.Op == hold.Renew)
+	for i := 0; err == nil && i < len(u.requests); i++ {
+		if i == 0 && firstDecides || u.results[i] == hold.NoAnswer {
 			err = errorOf(u.requests[i].Op, u.results[i])
 		}
 	}
-	return pending, err
+	return false, err
+}
+
+// stepTickets is Step for the holds in records. A renewal first gets the records, to see that the holds are open.
+func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err error) {
+	if u.queries == nil {
+		if err := u.startTickets(now, w); err != nil {
+			return false, err
+		}
+	}
+	for _, q := range u.queries {
+		switch result := q.Result(); {
+		case result == record.Waiting && w != nil:
+			return true, nil
+		case result != record.Done:
+			return false, ErrNoAnswer
+		}
+	}
+	if u.template.Op != hold.Renew || u.renewing {
+		return false, nil
+	}
+	records := u.engine.Records()
+	for i := range u.holds.tickets {
+		switch records.StateOf(now, &u.holds.tickets[i]) {
+		case record.Settled:
+			return false, ErrHoldSettled
+		case record.Expired:
+			return false, errTicketExpired
+		case record.Open:
+		}
+	}
+	for i := range u.holds.tickets {
+		u.queries[i] = records.Renew(now, &u.holds.tickets[i], now.Add(u.template.Timeout), w)
+	}
+	u.renewing = true
+	return u.stepTickets(now, w)
+}
+
+func (u *Update) startTickets(now limit.Instant, w Waiter) error {
+	for i := range u.holds.tickets {
+		t, cost := &u.holds.tickets[i], u.template.Cost
+		if u.template.Timeout > 0 { // see hold.KeepEstimate
+			cost = t.Estimate()
+		}
+		switch {
+		case t.Lapsed(now):
+			return errTicketLapsed
+		case u.template.Op == hold.Renew:
+			u.queries = append(u.queries, u.engine.Records().Fetch(now, t.Key, w))
+		default:
+			u.queries = append(u.queries, u.engine.SettleTicket(now, t, cost, w))
+		}
+	}
+	return nil
 }
 
 // Timeout implements Operation.

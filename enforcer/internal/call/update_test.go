@@ -43,7 +43,7 @@ func reserve(t *testing.T, f *Frontend, req *request.Request, timeout time.Durat
 func TestWhatTheEndOfAHoldRefunds(t *testing.T) {
 	type ending func(*Frontend, *Reserve)
 	settle := func(cost int64) ending {
-		return func(f *Frontend, r *Reserve) { _ = f.Settle(t.Context(), r.Reservation.Handle().String(), cost) }
+		return func(f *Frontend, r *Reserve) { _ = f.Settle(t.Context(), r.Handle(), cost) }
 	}
 	end := func(cost int64) ending { return func(f *Frontend, r *Reserve) { f.End(r.Holds(), cost) } }
 	rate, both := []policy.Limit{perYear(100)}, []policy.Limit{perYear(100), oneSlot("1h")}

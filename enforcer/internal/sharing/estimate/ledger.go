@@ -235,6 +235,12 @@ func (l *Ledger) Reading(p *decide.Params, r *Rule, now limit.Instant) decide.Re
 	return reading
 }
 
+// State returns the level as the state of a counter.
+func (l *Ledger) State(p *decide.Params, r *Rule, now limit.Instant) decide.State {
+	l.settle(p, r, now)
+	return p.Move(l.state, now, limit.Amount(math.Round(p.Level(l.state, now)-l.level()-r.slack)))
+}
+
 // IsBelow reports whether the level is below a fraction of the burst.
 func (l *Ledger) IsBelow(p *decide.Params, r *Rule, fraction float64, now limit.Instant) bool {
 	l.settle(p, r, now)

@@ -55,8 +55,8 @@ func (c *openCall) prepare(random *rand.Rand) {
 		c.reserve = &call.Reserve{Check: check, Reservation: engine.Reservation{Hold: hold.ID{Hi: random.Uint64(), Lo: random.Uint64()}, Timeout: holdTimeout}}
 		c.operation = c.reserve
 	case robustness.Settle:
-		handle, _ := hold.ParseHandle(c.Hold) // it comes from Handle.String
-		c.operation = call.NewSettle(e, handle.IDs(), req.Cost, random.Uint64())
+		holds, _ := call.ParseHandle(e, c.Hold) // after a new hash seed there is nothing to settle
+		c.operation = call.NewSettle(e, holds, req.Cost, random.Uint64())
 	}
 }
 
@@ -99,7 +99,7 @@ func (c *openCall) end(err error) {
 		c.finish(robustness.Denied)
 	default:
 		if c.reserve != nil {
-			c.Hold = c.reserve.Reservation.Handle().String()
+			c.Hold = c.reserve.Handle()
 		}
 		c.finish(robustness.Admitted)
 	}

@@ -1,0 +1,41 @@
+package decide
+
+import (
+	"math"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Words returns the state as numbers for a file or a frame. Their meaning is part of those formats.
+func (s State) Words() [3]uint64 { return [3]uint64{s.first, s.second, s.third} }
+
+// StateOf reverses State.Words. It returns false if p could not have made such a state.
+func (p *Params) StateOf(words [3]uint64) (State, bool) {
+	s := State{words[0], words[1], words[2]}
+	switch p.algorithm {
+	case Bucket:
+		return s, s.first <= latest && s.second < p.requests
+	case Sliding:
+		number, _ := p.subWindowAt(limit.Never)
+		return s, s.first <= uint64(number)
+	}
+	return s, s.first <= uint64(p.windowAt(limit.Never)) && s.second <= math.MaxInt64
+}
+
+// Period returns how long an empty counter takes to refill. For a calendar window it is the usual length.
+func (p *Params) Period() limit.Span {
+	if p.algorithm == Bucket {
+		return limit.Span(p.fill.ns)
+	}
+	return p.Per()
+}
+
+// StepEnd returns until when a window treats all tokens as if they were used at now: the end of a fixed
+// window, or of the sub-window of a sliding one. For a bucket it returns limit.Never.
+func (p *Params) StepEnd(now limit.Instant) limit.Instant {
+	if p.algorithm != Sliding {
+		return p.WindowEnd(now)
+	}
+	number, _ := p.subWindowAt(now)
+	return p.subWindowTime(number+1, 0)
+}

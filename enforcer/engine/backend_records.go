@@ -1,0 +1,84 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+)
+
+// recordBackend decides long limits and budgets with sharing Gossip, see package record.
+type recordBackend struct{ *Engine }
+
+// recordedCharge is the charge of such a limit.
+type recordedCharge struct {
+	record.Charge
+	match  int // in scratch.matched
+	shadow bool
+}
+
+func (recordBackend) add(s *scratch, i int) int32 {
+	m := &s.matched[i]
+	c := record.Charge{Key: m.Key, Rule: s.rules.recordRules[m.Meter], Cost: m.Cost, Reserve: s.reserves(), Cautious: s.rules.meters[m.Meter].Cautious}
+	s.recorded = append(s.recorded, recordedCharge{c, i, m.Quota.Shadow})
+	return int32(len(s.recorded) - 1)
+}
+
+// take implements backend. It leaves a denial to the store, so that all limits with sharing Gossip decide on the
+// real cost, and each one that lacks tokens says so.
+func (b recordBackend) take(now limit.Instant, s *scratch, allowed bool, _ lease.Waiter) outcome {
+	s.decideRecorded(now, allowed, b.records.Take)
+	return admitted
+}
+
+func (b recordBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
+	s.decideRecorded(now, allowed, b.records.Peek)
+	return true
+}
+
+// decideRecorded writes the results of the charges. If another backend has denied, enforced limits get a cost
+// of 0, unless the cost is already incurred.
+func (s *scratch) decideRecorded(now limit.Instant, allowed bool, decide func(limit.Instant, *record.Charge)) {
+	s.recordDenies = false
+	for i := range s.recorded {
+		c := &s.recorded[i]
+		if !allowed && !c.shadow && !c.Incurred() {
+			c.Cost = 0
+		}
+		decide(now, &c.Charge)
+		r := &s.results[c.match]
+		r.admits, r.incurred, r.reading = c.Admitted, c.Incurred(), c.Reading
+		s.recordDenies = s.recordDenies || !c.Admitted && !c.shadow
+	}
+}
+
+func (b recordBackend) undo(now limit.Instant, s *scratch) {
+	for i := range s.recorded {
+		if c := &s.recorded[i]; !c.shadow && !c.Incurred() {
+			b.records.Undo(now, &c.Charge)
+		}
+	}
+}
+
+func (b recordBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
+	used := limit.Amount(0)
+	switch {
+	case why == reset:
+		b.records.Reset(now, c.Key, c.rule)
+	case tokens < 0: // Take also refunds what another node has just charged
+		refund := record.Charge{Key: c.Key, Rule: c.rule, Cost: tokens}
+		b.records.Take(now, &refund)
+		used = c.rule.Params.Burst() - refund.Reading.Remaining
+	default:
+		state, _ := b.records.Add(now, c.Key, c.rule, tokens)
+		used = c.rule.Params.Used(state, now)
+	}
+	if why == settled {
+		b.store.TallyCall(c.ref, true, tokens, false)
+	}
+	if why != restored {
+		b.keepOwn(c.Key, c.ref, c.rule, tokens, used, why)
+	}
+}
+
+func (recordBackend) owner(*ruleset, *match.Charge) limit.NodeID { return "" }

@@ -1,0 +1,228 @@
+package record
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Charge is the cost of one request for one counter with sharing Gossip. Take fills in the result.
+type Charge struct {
+	Key  limit.Key
+	Rule *Rule
+	Cost limit.Amount // as in decide.Params.Take
+
+	// Reserve means that the work is still to come, so even a budget charges the cost only if it admits it.
+	Reserve bool
+
+	// Cautious admits only this node's share of the burst until the owner has answered (firstBurst: Share).
+	Cautious bool
+
+	Admitted bool
+	Reading  decide.Reading
+
+	taken limit.Amount // for Undo; negative for a refund
+}
+
+// Incurred reports whether the work is done, so that the cost counts in any case.
+func (c *Charge) Incurred() bool { return c.Cost > 0 && !c.Reserve && c.Rule.Params.ChargesAlways() }
+
+// decide sets the result. It returns the state after the charge.
+func (c *Charge) decide(now limit.Instant, before decide.State, withheld float64) decide.State {
+	p := &c.Rule.Params
+	if c.Reserve && p.ChargesAlways() {
+		strict := p.ChargeWhenAdmitted()
+		p = &strict
+	}
+	after, admitted := p.Take(before, now, c.Cost)
+	if admitted && withheld > 0 && c.Cost >= 0 && !c.Incurred() && p.Level(before, now)-withheld < float64(max(1, c.Cost)) {
+		c.Admitted, c.Reading = false, decide.Reading{RetryAfter: coldTime, ResetAfter: p.Describe(before, now).ResetAfter}
+		return before
+	}
+	if c.Admitted = admitted; admitted {
+		c.Reading = p.DescribeNext(after, now)
+	} else {
+		c.Reading = p.Describe(after, now)
+		c.Reading.RetryAfter = max(1, p.RetryAfter(after, now, c.Cost))
+	}
+	return after
+}
+
+// Take decides a charge by this node's copy of the record, and charges it.
+func (n *Node) Take(now limit.Instant, c *Charge) {
+	sh := n.shardOf(c.Key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r, v := n.use(now, sh, c.Key, c.Rule), n.view.Load()
+	withheld := 0.0
+	if c.Cautious && r.cold(now, v) {
+		withheld = float64(c.Rule.Params.Burst()) * (1 - 1/float64(v.nodes))
+	}
+	c.decide(now, r.cached.state, withheld)
+	if c.taken = 0; c.Admitted || c.Incurred() {
+		c.taken = n.add(now, sh, r, c.Rule, c.Cost)
+	}
+	if c.taken != c.Cost && c.Cost < 0 && v.nodes > 1 {
+		r.deferRefund(now, c.Rule, c.taken-c.Cost)
+	}
+	if urgent := withheld > 0 || r.refund != nil; !v.owns(c.Key) && (urgent || now.Sub(r.sentAt) > refreshTime) {
+		r.asks = true
+		n.markDirty(sh, r, r.dueAt(now, c.Rule, urgent || c.taken == 0))
+	}
+}
+
+// cold reports whether other nodes may have begun to admit the client, unknown to this one.
+func (r *record) cold(now limit.Instant, v *view) bool {
+	age := now.Sub(r.firstAt)
+	return v.nodes > 1 && (age < coldTime || age < refreshTime && !r.answered && !v.owns(r.key))
+}
+
+// Peek sets the result of Take, and changes nothing.
+func (n *Node) Peek(now limit.Instant, c *Charge) { c.decide(now, n.Look(now, c.Key, c.Rule), 0) }
+
+// Undo reverts Take, because another limit has denied the request.
+func (n *Node) Undo(now limit.Instant, c *Charge) {
+	n.Revert(now, c.Key, c.Rule, c.taken)
+	if c.Cost < 0 {
+		n.with(c.Key, func(_ *shard, r *record) {
+			if r.activity != nil && r.refund != nil {
+				r.refund.tokens = max(0, r.refund.tokens-(c.taken-c.Cost))
+			}
+		})
+	}
+	c.taken = 0
+}
+
+// with calls f under the lock of a record, if there is one.
+func (n *Node) with(key limit.Key, f func(*shard, *record)) {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if r := sh.records[key]; r != nil {
+		f(sh, r)
+	}
+}
+
+// Look returns the state of a counter by this node's copy of its record.
+func (n *Node) Look(now limit.Instant, key limit.Key, rule *Rule) (s decide.State) {
+	n.with(key, func(_ *shard, r *record) { s = r.stateUnder(now, rule) })
+	return s
+}
+
+// Add charges tokens in any case, or refunds them. A refund is at most what the counter has used. Add returns
+// the state afterwards, and the tokens that it has charged.
+func (n *Node) Add(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) (decide.State, limit.Amount) {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r := n.use(now, sh, key, rule)
+	tokens = n.add(now, sh, r, rule, tokens)
+	return r.cached.state, tokens
+}
+
+// add is Add for a record that use has returned.
+func (n *Node) add(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) limit.Amount {
+	p := &rule.Params
+	if tokens < 0 {
+		tokens = max(tokens, -p.Used(r.cached.state, now).Add(p.Aside(r.cached.state, now)))
+	}
+	if tokens != 0 {
+		c := n.ownCell(now, sh, r, rule)
+		c.add(now, tokens)
+		r.cached.state = p.Move(r.cached.state, now, tokens)
+		n.changed(now, sh, r, c, tokens)
+	}
+	return tokens
+}
+
+// Revert takes back what Add has just returned, as if the request had never come.
+func (n *Node) Revert(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
+	if tokens == 0 {
+		return
+	}
+	n.with(key, func(sh *shard, r *record) {
+		if c := r.rows.takeBack(now, rule, tokens); c != nil {
+			n.changed(now, sh, r, c, -tokens)
+			r.cached.rule = nil
+		}
+	})
+}
+
+// takeBack subtracts a recent charge or refund from a cell of this process, and returns the cell. It returns nil
+// if a reset has removed the cell.
+func (rs rows) takeBack(now limit.Instant, rule *Rule, tokens limit.Amount) *row {
+	for i := len(rs) - 1; i >= 0 && rs[i].end > now; i-- {
+		c := &rs[i]
+		if !c.own || !c.rule.equal(rule) || c.charged < tokens || c.refunded < -tokens {
+			continue
+		}
+		c.version, c.charged, c.refunded = c.version+1, c.charged-max(0, tokens), c.refunded-max(0, -tokens)
+		return c
+	}
+	return nil
+}
+
+// pendingRefund is a refund of tokens that this node does not know yet: another node may have charged them.
+type pendingRefund struct {
+	rule   *Rule
+	tokens limit.Amount
+	until  limit.Instant
+}
+
+func (r *record) deferRefund(now limit.Instant, rule *Rule, tokens limit.Amount) {
+	if r.refund == nil || now >= r.refund.until {
+		r.refund = &pendingRefund{}
+	}
+	*r.refund = pendingRefund{rule, r.refund.tokens.Add(tokens), now.Add(refundTime)}
+}
+
+// applyRefund refunds at most the tokens that have just arrived from another node.
+func (n *Node) applyRefund(now limit.Instant, sh *shard, r *record, arrived limit.Amount) {
+	if p := r.refund; p != nil && now < p.until && arrived > 0 {
+		p.tokens += n.add(now, sh, n.use(now, sh, r.key, p.rule), p.rule, -min(p.tokens, arrived))
+	}
+}
+
+// Reset voids all usage and holds of a counter, at all nodes.
+func (n *Node) Reset(now limit.Instant, key limit.Key, rule *Rule) {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r, since := n.open(now, sh, key), max(now, imported+1)
+	for i := range r.rows {
+		since = max(since, r.rows[i].since+1) // the clock of its writer may be ahead
+	}
+	n.merge(now, sh, r, rows{{kind: reset, rule: rule, since: since, at: now}}, self)
+	r.refund = nil
+}
+
+// Raise notes the state that a counter had before it got a record. Several nodes may do so: the one that knows
+// most wins. All nodes must have begun to record within the last second.
+func (n *Node) Raise(now limit.Instant, key limit.Key, rule *Rule, s decide.State) {
+	if rule.Params.IdleAt(s) <= now {
+		return
+	}
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	since := max(now-now%limit.Instant(limit.Second)-limit.Instant(limit.Second), imported+1)
+	c := row{kind: checkpoint, rule: rule, since: since, time: since, at: now, details: &details{state: s}}
+	n.merge(now, sh, n.open(now, sh, key), rows{c}, self)
+}
+
+// Balance is the account of one counter.
+type Balance struct {
+	Used, Held limit.Amount // Used includes a debt, but not the open holds
+	decide.Reading
+}
+
+// Balance returns the account of a counter by this node's copy of its record. Call Fetch first.
+func (n *Node) Balance(now limit.Instant, key limit.Key, rule *Rule) Balance {
+	var l, without reading
+	n.with(key, func(_ *shard, r *record) {
+		l, without = r.rows.read(now, limit.Never), r.rows.withoutOpenHolds(now).read(now, limit.Never)
+	})
+	l.convert(rule, now)
+	without.convert(rule, now)
+	all, used := rule.Params.Used(l.state, now), rule.Params.Used(without.state, now)
+	return Balance{Used: min(used, all), Held: max(0, all-used), Reading: rule.Params.DescribeNext(l.state, now)}
+}

@@ -1,0 +1,239 @@
+package record
+
+import (
+	"encoding/binary"
+	"errors"
+	"math"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Frames, files, backups and tickets all consist of groups. A group has some rows of one record:
+//
+//	group       key (16 bytes), number of rows (1), rows
+//	row         kind, plus withRule and withHolds (1); a rule unless it is that of the row before; since (8); at
+//	checkpoint  time, three words of the state
+//	cell        writer (8), end, version, charged, refunded; with holds their number (1) and the holds
+//	hold        number × 2 + keeps, estimate, deadline
+//	receipt     writer (8), end, version, charged, number, time
+//	rule        length (1), limit (8), variant, flags (1), requests, per or calendar, burst
+//
+// Numbers without a size are varints, and times are relative to since. Fixed sizes are big-endian.
+const (
+	withRule, withHolds = 0x80, 0x40
+
+	exactFlag, alwaysFlag = 0x80, 0x40 // beside the algorithm
+
+	maxTokens = 1 << 53
+	maxTime   = 1 << 62
+
+	// maxGroup is the size of the largest group. It leaves room for the header of a frame and an entry.
+	maxGroup = wire.MaxPayload - 100
+
+	maxKnownRules = 4096
+)
+
+// ErrMalformed means that bytes are no valid rows.
+var ErrMalformed = errors.New("malformed usage record")
+
+func appendRule(b []byte, r *Rule) []byte {
+	p, start := &r.Params, len(b)
+	flags, per := byte(p.Algorithm()), uint64(p.Per())
+	if r.Exact {
+		flags |= exactFlag
+	}
+	if p.ChargesAlways() {
+		flags |= alwaysFlag
+	}
+	if p.Algorithm() == decide.CalendarFixed {
+		per = uint64(p.Calendar())
+	}
+	b = binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, 0), r.Limit), uint64(r.Variant))
+	b = appendUvarints(append(b, flags), uint64(p.Requests()), per, uint64(p.Burst()))
+	b[start] = byte(len(b) - start - 1)
+	return b
+}
+
+func appendUvarints(b []byte, values ...uint64) []byte {
+	for _, v := range values {
+		b = binary.AppendUvarint(b, v)
+	}
+	return b
+}
+
+func appendRow(b []byte, r *row, previous *Rule) []byte {
+	at := len(b)
+	b = append(b, byte(r.kind))
+	if !r.rule.equal(previous) {
+		b[at] |= withRule
+		b = append(b, r.rule.code...)
+	}
+	appendTime := func(t limit.Instant) { b = binary.AppendVarint(b, int64(min(max(0, t), maxTime)-r.since)) }
+	b = binary.BigEndian.AppendUint64(b, uint64(r.since))
+	appendTime(r.at)
+	if r.kind >= cell {
+		b = binary.BigEndian.AppendUint64(b, r.writer)
+		appendTime(r.end)
+		b = appendUvarints(b, uint64(r.version), uint64(r.charged))
+	}
+	switch r.kind {
+	case checkpoint:
+		appendTime(r.time)
+		words := r.state.Words()
+		b = appendUvarints(b, words[:]...)
+	case receipt:
+		b = appendUvarints(b, uint64(r.number))
+		appendTime(r.time)
+	case cell:
+		if b = appendUvarints(b, uint64(r.refunded)); r.details != nil {
+			b[at] |= withHolds
+			b = append(b, byte(len(r.holds)))
+		}
+		for _, h := range r.openHolds() {
+			number := uint64(h.number) << 1
+			if h.keeps {
+				number |= 1
+			}
+			b = appendUvarints(b, number, uint64(h.estimate))
+			appendTime(h.deadline)
+		}
+	}
+	return b
+}
+
+// appendGroup appends a group with as many of the rows as fit, of those for which wanted is nil or returns
+// true. The group may have no row. AppendGroup returns the rows that it has not looked at.
+func appendGroup(b []byte, key limit.Key, rs rows, wanted func(*row) bool) (_ []byte, rest rows) {
+	start := len(b)
+	b = append(wire.AppendKey(b, key), 0)
+	var previous *Rule
+	for ; len(rs) > 0; rs = rs[1:] {
+		if wanted != nil && !wanted(&rs[0]) {
+			continue
+		}
+		longer := appendRow(b, &rs[0], previous)
+		if len(longer)-start > maxGroup {
+			return longer[:len(b)], rs
+		}
+		b, previous = longer, rs[0].rule
+		b[start+wire.KeySize]++ // a row has at least 10 bytes, so this cannot overflow
+	}
+	return b, nil
+}
+
+// appendGroups appends all wanted rows, in as many groups as they need.
+func appendGroups(b []byte, key limit.Key, rs rows, wanted func(*row) bool) []byte {
+	for len(rs) > 0 {
+		start := len(b)
+		if b, rs = appendGroup(b, key, rs, wanted); b[start+wire.KeySize] == 0 {
+			b = b[:start]
+		}
+	}
+	return b
+}
+
+// decoder reads groups. Equal rules share their memory. The zero value is ready.
+type decoder struct {
+	rules map[string]*Rule
+	last  *Rule
+}
+
+// group appends the rows of the next group. After an error, r has failed.
+func (d *decoder) group(r *wire.Reader, rs rows) (limit.Key, rows) {
+	key := r.Key()
+	var rule *Rule
+	for count := r.Byte(); count > 0 && !r.Failed(); count-- {
+		head := r.Byte()
+		if head&withRule != 0 {
+			rule = d.rule(r)
+		}
+		if r.Require(rule != nil); !r.Failed() {
+			rs = append(rs, row{kind: kind(head &^ (withRule | withHolds)), rule: rule})
+			readRow(r, &rs[len(rs)-1], head&withHolds != 0)
+		}
+	}
+	return key, rs
+}
+
+func readRow(r *wire.Reader, out *row, hasHolds bool) {
+	since := r.Uint64()
+	r.Require(since > 0 && since <= maxTime && out.kind <= receipt && (!hasHolds || out.kind == cell))
+	out.since = limit.Instant(since)
+	readTime := func() limit.Instant {
+		t := out.since.Add(limit.Span(r.Varint(maxTime)))
+		r.Require(t >= 0 && t <= maxTime)
+		return t
+	}
+	readTokens := func() limit.Amount { return limit.Amount(r.Uvarint(maxTokens)) }
+	if out.at = readTime(); out.kind >= cell {
+		out.writer, out.end, out.version, out.charged = r.Uint64(), readTime(), uint32(r.Uvarint(math.MaxUint32)), readTokens()
+		r.Require(out.end > 0)
+	}
+	switch out.kind {
+	case checkpoint:
+		out.time = readTime()
+		state, valid := out.rule.Params.StateOf([3]uint64{r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64)})
+		out.details = &details{state: state}
+		r.Require(valid && out.time <= out.since)
+	case receipt:
+		out.number, out.time = uint32(r.Uvarint(math.MaxUint32)), readTime()
+		r.Require(out.number > 0 && (out.version == settled || out.version == renewed && out.charged == 0))
+	case cell:
+		if out.refunded = readTokens(); !hasHolds {
+			return
+		}
+		count, previous := r.Byte(), uint32(0)
+		r.Require(count <= maxHolds)
+		out.details = &details{holds: make([]hold, min(count, maxHolds))}
+		for i := range out.holds {
+			number := r.Uvarint(math.MaxUint32<<1 | 1)
+			h := hold{uint32(number >> 1), number&1 != 0, limit.Amount(r.Uvarint(uint64(decide.MaxRequests))), readTime()}
+			r.Require(h.number > previous)
+			out.holds[i], previous = h, h.number
+		}
+	}
+}
+
+// rule reads a rule. It returns nil for an invalid one.
+func (d *decoder) rule(r *wire.Reader) *Rule {
+	code := r.Bytes(int(r.Byte()))
+	if d.last != nil && d.last.code[1:] == string(code) {
+		return d.last
+	}
+	if d.last = d.rules[string(code)]; d.last == nil {
+		if d.last = parseRule(code); d.last == nil {
+			return nil
+		}
+		if d.rules == nil || len(d.rules) >= maxKnownRules {
+			d.rules = map[string]*Rule{}
+		}
+		d.rules[d.last.code[1:]] = d.last
+	}
+	return d.last
+}
+
+func parseRule(code []byte) *Rule {
+	r := wire.NewReader(code)
+	id, variant, flags := r.Uint64(), uint16(r.Uvarint(math.MaxUint16)), r.Byte()
+	requests, per, burst := limit.Amount(r.Uvarint(maxTokens)), limit.Span(r.Uvarint(maxTime)), limit.Amount(r.Uvarint(maxTokens))
+	p, err := decide.Params{}, ErrMalformed
+	switch decide.Algorithm(flags &^ (exactFlag | alwaysFlag)) {
+	case decide.Bucket:
+		p, err = decide.TokenBucket(requests, per, burst)
+	case decide.Sliding:
+		p, err = decide.SlidingWindow(requests, per)
+	case decide.Fixed:
+		p, err = decide.FixedWindow(requests, per)
+	case decide.CalendarFixed:
+		p, err = decide.CalendarWindow(requests, decide.Calendar(min(per, math.MaxUint8)))
+	}
+	if err != nil || r.Failed() || r.Len() > 0 {
+		return nil
+	}
+	if flags&alwaysFlag != 0 {
+		p = p.ChargeAlways()
+	}
+	return NewRule(id, variant, p, flags&exactFlag != 0)
+}

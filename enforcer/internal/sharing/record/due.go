@@ -1,0 +1,149 @@
+package record
+
+import "github.com/sluice-dev/sluice/enforcer/limit"
+
+// This file decides when changes are sent, and to whom.
+
+// schedule plans to send a change of this node. It is urgent if the tokens that other nodes do not know are a
+// large part of those that are left.
+func (n *Node) schedule(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) {
+	v := n.view.Load()
+	if v.nodes == 1 { // a node that joins gets a hand-over
+		r.sent, r.delivered = sh.stamp, sh.stamp
+		return
+	}
+	tokens = max(tokens, -tokens)
+	r.unsent, r.untold = r.unsent.Add(tokens), r.untold.Add(tokens)
+	urgent := v.leaving || r.tellAll || !rule.Exact && tokens > 0 && r.unsent >= r.left(now)/limit.Amount(unsentPart*v.nodes)
+	n.markDirty(sh, r, r.dueAt(now, rule, urgent))
+}
+
+// scheduleMerged plans to pass on rows that have arrived.
+func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount, from int32) {
+	v := n.view.Load()
+	switch owner, _ := v.table.Owner(r.key); {
+	case from == self || v.nodes == 1:
+		n.schedule(now, sh, r, rule, tokens)
+	case from == owner:
+		r.tellAll = false
+	default:
+		r.untold = r.untold.Add(max(tokens, -tokens))
+		n.markDirty(sh, r, r.dueAt(now, rule, v.leaving || r.mustTellAll(now, rule)))
+		if l := r.cached; owner == self && tokens > 0 && l.rule != nil && !rule.Exact && !rule.Params.ChargesAlways() {
+			if over := -l.rule.Params.Level(l.state, now); over > 0 {
+				n.stats.Over[rule.Limit] += min(over, float64(tokens))
+			}
+		}
+	}
+}
+
+// dueAt returns when to send a change. The times are on a grid, so that many changes share a frame.
+func (r *record) dueAt(now limit.Instant, rule *Rule, urgent bool) limit.Instant {
+	delay := min(routineDelay, max(rule.sliceLength(), urgentDelay))
+	switch {
+	case urgent && now.Sub(r.sentAt) >= urgentDelay:
+		return now
+	case urgent:
+		delay = urgentDelay
+	case rule.Exact:
+		delay = exactDelay
+	}
+	return now.Add(delay - limit.Span(now)%delay)
+}
+
+// left returns the tokens that are left, at least 0.
+func (r *record) left(now limit.Instant) limit.Amount {
+	l := r.read(now)
+	if l.rule == nil {
+		return 0
+	}
+	return max(0, l.rule.Params.Burst().Sub(l.rule.Params.Used(l.state, now)))
+}
+
+// concernsAll reports whether nodes without requests need the record, in case its client comes to them.
+func (r *record) concernsAll(now limit.Instant) bool {
+	return len(r.rows) > 0 && !r.rows.latestRule().Exact && r.usedPart(now) > 1.0/untoldPart
+}
+
+// mustTellAll reports whether the copies at other nodes have become too wrong.
+func (r *record) mustTellAll(now limit.Instant, rule *Rule) bool {
+	if r.tellAll || rule.Exact {
+		return r.tellAll
+	}
+	return r.untold > 0 && r.untold >= r.left(now)/untoldPart && (r.told != 0 || r.concernsAll(now))
+}
+
+// markDirty makes the driver look at an active record by some time.
+func (n *Node) markDirty(sh *shard, r *record, at limit.Instant) {
+	if !r.dirty {
+		r.dirty, sh.dirty = true, append(sh.dirty, r)
+	}
+	if int64(at) < sh.dueAt.Load() {
+		sh.dueAt.Store(int64(at))
+		n.lowerDueAt(int64(at))
+		n.needTick(at)
+	}
+}
+
+func (n *Node) lowerDueAt(at int64) {
+	for old := n.dueAt.Load(); at < old && !n.dueAt.CompareAndSwap(old, at); {
+		old = n.dueAt.Load()
+	}
+}
+
+// queueDue queues the changes of each shard in which one is due.
+func (n *Node) queueDue(now limit.Instant, v *view) {
+	if int64(now) < n.dueAt.Load() {
+		return
+	}
+	n.dueAt.Store(int64(limit.Never))
+	for i := range n.shards {
+		sh := &n.shards[i]
+		if at := sh.dueAt.Load(); at <= int64(now) {
+			n.queueShard(now, v, sh)
+		} else {
+			n.lowerDueAt(at)
+		}
+	}
+}
+
+func (n *Node) queueShard(now limit.Instant, v *view, sh *shard) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for _, r := range sh.dirty {
+		if r.dirty = false; r.index >= 0 {
+			n.queue(now, v, sh, r)
+		}
+	}
+	clear(sh.dirty)
+	sh.dirty = sh.dirty[:0]
+	sh.dueAt.Store(int64(limit.Never))
+}
+
+// queue queues the changes of one record for the nodes that need them.
+func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
+	ownerNumber, backupNumber := v.table.Owner(r.key)
+	owner, backup := n.peer(ownerNumber), n.peer(backupNumber)
+	replacesOwner := owner == nil || owner.backoff.Silence(now) > silentAfter
+	if len(r.rows) > maxRows && v.keeps(r.key) {
+		n.compact(now, v, sh, r)
+	}
+	if owner != nil {
+		owner.enqueue(sh, r, r.sent, r.asks || r.usedAt > r.sentAt && backupNumber != self)
+	}
+	if backup != nil && replacesOwner {
+		backup.enqueue(sh, r, r.sent, owner != nil)
+	}
+	if (ownerNumber == self || backupNumber == self && replacesOwner) && len(r.rows) > 0 && r.mustTellAll(now, r.rows.latestRule()) {
+		for _, p := range n.peers {
+			if p != backup {
+				p.enqueue(sh, r, r.told, false)
+			}
+		}
+		r.told, r.untold = sh.stamp, 0
+	}
+	r.sent, r.sentAt, r.unsent, r.asks, r.tellAll = sh.stamp, now, 0, false, false
+	if r.inFlight == 0 {
+		r.delivered = r.sent
+	}
+}

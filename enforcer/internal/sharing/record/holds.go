@@ -1,0 +1,206 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Ticket identifies the hold of one counter. It has all that any node needs to settle the hold.
+type Ticket struct {
+	Key     limit.Key
+	receipt row // with the estimate in charged, and the deadline in time
+}
+
+// Rule returns the limit of the reservation.
+func (t *Ticket) Rule() *Rule { return t.receipt.rule }
+
+// Estimate returns the reserved tokens.
+func (t *Ticket) Estimate() limit.Amount { return t.receipt.charged }
+
+// ReservedAt returns the time of the reservation.
+func (t *Ticket) ReservedAt() limit.Instant { return t.receipt.at }
+
+// Lapsed reports whether it is too late to settle the hold.
+func (t *Ticket) Lapsed(now limit.Instant) bool {
+	return now.Sub(t.receipt.at) > SettleTime && now > t.receipt.time
+}
+
+// AppendTicket appends the binary form of a ticket.
+func AppendTicket(b []byte, t *Ticket) []byte { return appendGroups(b, t.Key, rows{t.receipt}, nil) }
+
+// ParseTickets reverses AppendTicket, for any number of tickets.
+func ParseTickets(b []byte) (all []Ticket, err error) {
+	var d decoder
+	for r := wire.NewReader(b); r.Len() > 0; {
+		key, rs := d.group(&r, nil)
+		if r.Failed() || len(rs) != 1 || rs[0].kind != receipt {
+			return nil, ErrMalformed
+		}
+		all = append(all, Ticket{key, rs[0]})
+	}
+	return all, nil
+}
+
+// HasRoomForHolds reports whether this node may make more holds.
+func (n *Node) HasRoomForHolds() bool { return n.holds.Load() < n.maxRecords }
+
+// Hold turns tokens that this node has just charged into a hold. They stop counting at the deadline, unless keeps
+// is true.
+func (n *Node) Hold(now limit.Instant, key limit.Key, rule *Rule, estimate limit.Amount, deadline limit.Instant, keeps bool) Ticket {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r, estimate := n.use(now, sh, key, rule), min(estimate, decide.MaxRequests)
+	if c := r.rows.takeBack(now, rule, estimate); c != nil {
+		n.changed(now, sh, r, c, 0)
+	} else if estimate > 0 {
+		r.cached.rule = nil
+	}
+	c := n.ownCell(now, sh, r, rule)
+	if c.details == nil {
+		c.details = &details{}
+	}
+	c.add(now, 0)
+	c.holds = append(c.holds, hold{c.version, keeps, estimate, deadline})
+	n.changed(now, sh, r, c, 0)
+	n.holds.Add(1)
+	r.cached.validUntil = min(r.cached.validUntil, deadline)
+	return Ticket{key, row{
+		kind: receipt, rule: rule, end: c.end, since: c.since, writer: c.writer, number: c.version, version: settled,
+		at: min(now, c.end-1), charged: estimate, time: deadline,
+	}}
+}
+
+// Settle replaces a hold by its real cost, even after its deadline. Only the first settlement counts. The Query is
+// done when a second node has it. IsNew is false if this node knew a settlement.
+func (n *Node) Settle(now limit.Instant, t *Ticket, cost limit.Amount, w Waiter) (q *Query, isNew bool) {
+	in := t.receipt
+	in.version, in.charged, in.time = settled, min(max(0, cost), maxTokens), now
+	return n.writeReceipt(now, t.Key, in, w)
+}
+
+// Renew moves the deadline of a hold, but never to an earlier time. The Query is as for Settle.
+func (n *Node) Renew(now limit.Instant, t *Ticket, deadline limit.Instant, w Waiter) *Query {
+	in := t.receipt
+	in.version, in.charged, in.time = renewed, 0, deadline
+	q, _ := n.writeReceipt(now, t.Key, in, w)
+	return q
+}
+
+func (n *Node) writeReceipt(now limit.Instant, key limit.Key, in row, w Waiter) (q *Query, isNew bool) {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	r := n.open(now, sh, key)
+	sh.activate(r)
+	r.usedAt = now
+	isNew = n.merge(now, sh, r, rows{in}, self)
+	send := rows{in}
+	if known := r.rows.sibling(&in, in.number); known != nil {
+		send[0] = *known
+	} else if c := r.rows.sibling(&in, 0); c != nil { // it has absorbed the first settlement
+		send[0] = *c
+	}
+	group, _ := appendGroup(nil, key, send, nil)
+	sh.mu.Unlock()
+	return n.ask(now, &Query{key: key, group: group, purpose: toKeep, waiter: w}), isNew
+}
+
+// absorb replaces a hold of this process by its settlement.
+func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row) {
+	c := r.rows.sibling(in, 0)
+	if in.version != settled || c == nil || !c.own || c.hold(in.number) == nil {
+		return
+	}
+	c.holds = slices.DeleteFunc(c.holds, func(h hold) bool { return h.number == in.number })
+	c.version, c.charged = c.version+1, min(c.charged.Add(in.charged), maxTokens)
+	n.holds.Add(-1)
+	n.changed(now, sh, r, c, 0)
+	i, _ := r.rows.find(c)
+	r.rows.dropAbsorbed(i)
+}
+
+// HoldState is what has happened to a hold.
+type HoldState uint8
+
+// The states of a hold.
+const (
+	Open HoldState = iota
+	Settled
+	Expired
+)
+
+// StateOf returns the state of a hold by this node's copy of its record. Call Fetch first.
+func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
+	state, deadline := Open, t.receipt.time
+	n.with(t.Key, func(_ *shard, r *record) {
+		c, known := r.rows.sibling(&t.receipt, 0), r.rows.sibling(&t.receipt, t.receipt.number)
+		switch {
+		case c != nil && c.absorbed(t.receipt.number), known != nil && known.version == settled:
+			state = Settled
+		case known != nil:
+			deadline = max(deadline, known.time)
+		}
+	})
+	if state == Open && (now >= deadline || now.Sub(t.receipt.at) > SettleTime) {
+		return Expired
+	}
+	return state
+}
+
+// withoutOpenHolds returns a copy without the holds that have not expired.
+func (rs rows) withoutOpenHolds(now limit.Instant) rows {
+	out := slices.Clone(rs)
+	for i := range out {
+		if c := &out[i]; len(c.openHolds()) > 0 {
+			c.details = &details{holds: slices.DeleteFunc(slices.Clone(c.holds), func(h hold) bool {
+				deadline, open := rs.deadline(c, &h)
+				return open && now < deadline
+			})}
+		}
+	}
+	return out
+}
+
+// countHolds counts the open holds of this process and of the records that this node owns, and those that have
+// expired since its last call.
+func (n *Node) countHolds(now limit.Instant, v *view) {
+	own, owned := int64(0), 0
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		sh.holding = slices.DeleteFunc(sh.holding, func(r *record) bool {
+			r.holding = false
+			for c, deadline := range r.rows.deadlines {
+				r.holding = r.holding || now < deadline
+				if c.own && now < deadline {
+					own++
+				}
+				switch {
+				case !v.owns(r.key):
+				case now < deadline:
+					owned++
+				case deadline > n.countedAt && n.countedAt != 0:
+					n.stats.ExpiredHolds++
+				}
+			}
+			return !r.holding
+		})
+		sh.mu.Unlock()
+	}
+	n.holds.Store(own)
+	n.stats.OpenHolds, n.countedAt = owned, now
+}
+
+// deadlines yields the cell and the deadline of each hold that is not settled.
+func (rs rows) deadlines(yield func(*row, limit.Instant) bool) {
+	for i := range rs {
+		for _, h := range rs[i].openHolds() {
+			if deadline, open := rs.deadline(&rs[i], &h); open && !yield(&rs[i], deadline) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package record
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// level is the state of a counter after some rows. The zero value is a counter without usage.
+type level struct {
+	rule  *Rule
+	state decide.State
+	at    limit.Instant // of the last row
+}
+
+// convert changes the rule at an instant. Used tokens stay used, see decide.Rescale.
+func (l *level) convert(to *Rule, at limit.Instant) {
+	l.at = max(l.at, at)
+	if l.rule != nil && l.rule != to {
+		l.state = decide.Rescale(l.state, l.at, &l.rule.Params, &to.Params)
+	}
+	l.rule = to
+}
+
+// raise takes the state of a checkpoint if more of it is used, and reports whether it did.
+func (l *level) raise(c *row) bool {
+	theirs := level{c.rule, c.state, c.at}
+	if l.rule != nil && l.at > c.at {
+		theirs.convert(l.rule, l.at)
+	} else {
+		l.convert(c.rule, c.at)
+	}
+	p := &l.rule.Params
+	left := func(s decide.State) float64 { return p.Level(s, l.at) - float64(p.Aside(s, l.at)) }
+	raised := left(theirs.state) < left(l.state)
+	if raised {
+		l.state = theirs.state
+	}
+	return raised
+}
+
+// use is the usage of one cell, including its holds.
+type use struct {
+	rule   *Rule
+	at     limit.Instant
+	tokens limit.Amount
+}
+
+// reading is what the rows of a record say at one instant.
+type reading struct {
+	level
+	now        limit.Instant
+	held       limit.Amount  // estimates of the open holds; they are part of the level
+	open       int           // holds
+	validUntil limit.Instant // when the next hold expires
+}
+
+// read computes the level from the rows that began before an instant, which may be limit.Never.
+func (rs rows) read(now, before limit.Instant) reading {
+	r := reading{now: now, validUntil: limit.Never}
+	first, from := rs.firstCell(), limit.Instant(0)
+	for i := range first {
+		if c := &rs[i]; c.kind == checkpoint && c.since <= before {
+			r.addCells(rs[first:], from, c.since)
+			r.raise(c)
+			from = c.since
+		}
+	}
+	r.addCells(rs[first:], from, before)
+	return r
+}
+
+// addCells adds the cells and receipts that began in an interval, slice by slice.
+func (r *reading) addCells(rs rows, from, before limit.Instant) {
+	var room [8]use
+	uses := room[:0]
+	for len(rs) > 0 {
+		n := 1
+		for n < len(rs) && rs[n].sameCell(&rs[0]) {
+			n++
+		}
+		if c := &rs[0]; c.since >= from && c.since < before {
+			uses = append(uses, use{c.rule, c.at, r.tokens(rs[:n])})
+		}
+		if end := rs[0].end; len(uses) > 0 && (n == len(rs) || rs[n].end != end) {
+			r.addSlice(uses, end)
+			uses = uses[:0]
+		}
+		rs = rs[n:]
+	}
+}
+
+// tokens returns the usage of a cell and its receipts. Receipts also count without their cell.
+func (r *reading) tokens(rs rows) (sum limit.Amount) {
+	for i := range rs {
+		sum = sum.Add(rs[i].net())
+	}
+	for _, h := range rs[0].openHolds() {
+		deadline, open := rs.deadline(&rs[0], &h)
+		switch {
+		case open && r.now < deadline:
+			r.held, r.open, r.validUntil = r.held.Add(h.estimate), r.open+1, min(r.validUntil, deadline)
+			sum = sum.Add(h.estimate)
+		case open && h.keeps:
+			sum = sum.Add(h.estimate)
+		}
+	}
+	return sum
+}
+
+// deadline returns when a hold of a cell expires. Open is false if the hold is settled.
+func (rs rows) deadline(c *row, h *hold) (deadline limit.Instant, open bool) {
+	if len(rs) == 1 {
+		return h.deadline, true
+	}
+	switch r := rs.sibling(c, h.number); {
+	case r == nil:
+		return h.deadline, true
+	case r.version == renewed:
+		return max(h.deadline, r.time), true
+	}
+	return 0, false
+}
+
+// addSlice adds the cells of one slice. Refunds come last, because another cell may have their tokens.
+func (r *reading) addSlice(uses []use, end limit.Instant) {
+	slices.SortStableFunc(uses, func(a, b use) int { return cmp.Compare(a.at, b.at) })
+	refunded := limit.Amount(0)
+	for _, u := range uses {
+		r.convert(u.rule, u.at)
+		r.state = u.rule.Params.Debit(r.state, u.at, u.tokens)
+		refunded = refunded.Add(min(0, u.tokens))
+	}
+	p := &r.rule.Params
+	r.state = p.Move(r.state, r.at, refunded)
+	at := max(r.at, min(r.now, end-1))
+	if excess := p.Used(r.state, at).Sub(r.rule.mostUsed()); excess > 0 {
+		r.state = p.Move(r.state, at, -excess)
+	}
+}

@@ -1,0 +1,175 @@
+package record
+
+import (
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+const self = pool.Self
+
+// Revision is the first revision of the protocols with records, see pool.Member.
+const Revision = 2
+
+// Options configure a Node.
+type Options struct {
+	Name        limit.NodeID
+	Incarnation uint64 // differs for each start of the node
+	MaxRecords  int
+
+	// Saves lists the changed records for AppendChanges.
+	Saves bool
+
+	// Wake makes the driver call Tick now, and Hurry makes it call Flush. They may run under a lock, so they
+	// must not block and must not call the Node.
+	Wake, Hurry func()
+}
+
+// Node has the records of one node, and shares them with its pool. The methods of pool.Protocol,
+// Merge, TakeKnown and Stats belong to the driver, which calls one at a time. All others are safe
+// for concurrent use.
+type Node struct {
+	incarnation, writer uint64
+	maxRecords          int64
+	saves               bool
+	wake, hurry         func()
+
+	shards   [Parts]shard
+	count    atomic.Int64 // records in all shards
+	holds    atomic.Int64 // open holds of this process, about
+	dueAt    atomic.Int64 // earliest shard.dueAt
+	tickAt   atomic.Int64 // when the driver calls Tick, at the latest
+	view     atomic.Pointer[view]
+	watchdog pool.Watchdog
+	inbox    inbox
+
+	// The rest belongs to the driver.
+	pool      *pool.View
+	peers     []*peer // the reachable ones, by number
+	byAddr    map[string]*peer
+	header    []byte
+	digest    uint64 // of the view
+	changedAt limit.Instant
+	synced    bool // all enforcers have answered Sync in this view
+
+	queries   queries
+	sweeper   sweeper
+	countedAt limit.Instant
+	decoder   decoder
+	received  frame
+	buffer    []byte
+	stats     Stats
+}
+
+// Stats describe a Node.
+type Stats struct {
+	Records int    // now
+	Evicted uint64 // records with usage that a full table has removed
+
+	// OpenHolds and ExpiredHolds are of the records that this node owns, as of the last second.
+	OpenHolds    int
+	ExpiredHolds uint64
+
+	// Over has the tokens that Gossip has admitted above each limit, of the records that this node owns.
+	Over map[uint64]float64
+}
+
+// New returns a Node without peers.
+func New(o Options) *Node {
+	n := &Node{
+		incarnation: o.Incarnation, writer: o.Incarnation ^ ring.Hash(o.Name), maxRecords: int64(o.MaxRecords), saves: o.Saves,
+		wake: o.Wake, hurry: o.Hurry, pool: pool.Alone(), synced: true, stats: Stats{Over: map[uint64]float64{}},
+	}
+	for i := range n.shards {
+		n.shards[i].dueAt.Store(int64(limit.Never))
+	}
+	n.dueAt.Store(int64(limit.Never))
+	n.view.Store(&view{table: n.pool.Table(), nodes: 1, epoch: 1, complete: allPartitions()})
+	return n
+}
+
+// Clear removes all records, because a new hash seed changes their keys.
+func (n *Node) Clear() {
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		for len(sh.list) > 0 {
+			n.remove(sh, sh.list[len(sh.list)-1])
+		}
+		sh.mu.Unlock()
+	}
+}
+
+// Len returns the number of records.
+func (n *Node) Len() int { return int(n.count.Load()) }
+
+// Tick implements pool.Protocol.
+func (n *Node) Tick(now limit.Instant, out pool.Outbox) (next limit.Span) {
+	n.tickAt.Store(0) // requests need not wake the driver now
+	n.watchPauses(now)
+	for _, p := range n.peers {
+		n.resendLost(now, p)
+	}
+	n.queries.examined = 0
+	n.sweep(now, n.view.Load())
+	n.Flush(now, out)
+	next = idleInterval
+	if !n.synced || len(n.queries.list) > 0 || slices.ContainsFunc(n.peers, (*peer).busy) {
+		next = busyInterval
+	}
+	n.tickAt.Store(int64(now.Add(next)))
+	next = max(0, min(next, limit.Instant(n.dueAt.Load()).Sub(now)))
+	n.tickAt.Store(int64(now.Add(next)))
+	return next
+}
+
+// Flush implements pool.Protocol.
+func (n *Node) Flush(now limit.Instant, out pool.Outbox) {
+	v := n.view.Load()
+	n.queueDue(now, v)
+	n.sendQueries(now, v, out)
+	for _, p := range n.peers {
+		n.sendRows(now, v, p, out)
+		n.sendSync(now, v, p, out)
+		n.sendAcks(now, p, out)
+		n.finishFrame(now, p, out)
+		if len(p.unacked) > 0 {
+			n.needTick(now.Add(ackTimeout))
+		} else {
+			p.backoff.Cancel()
+		}
+	}
+}
+
+// needTick makes the driver call Tick by some time.
+func (n *Node) needTick(by limit.Instant) {
+	if at := n.tickAt.Load(); int64(by) < at && n.tickAt.CompareAndSwap(at, 0) {
+		n.wake()
+	}
+}
+
+// HasWaiters implements pool.Protocol.
+func (n *Node) HasWaiters(now limit.Instant) bool { return now.Sub(n.queries.lastAt) < limit.Second }
+
+// Status implements pool.Protocol.
+func (n *Node) Status() pool.Status {
+	drained := limit.Instant(n.dueAt.Load()) == limit.Never && len(n.queries.list) == 0 && !slices.ContainsFunc(n.peers, (*peer).busy)
+	return pool.Status{Joined: n.synced, Drained: drained}
+}
+
+// Stats returns the current statistics.
+func (n *Node) Stats() Stats {
+	s := n.stats
+	s.Records, s.Over = n.Len(), maps.Clone(s.Over)
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		s.Evicted += sh.evicted
+		sh.mu.Unlock()
+	}
+	return s
+}

@@ -1,0 +1,276 @@
+package record
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// Waiter is a caller that waits for a Query.
+type Waiter interface {
+	// Wake says that the Query has ended. It must not block and must not call the Node.
+	Wake()
+}
+
+// purpose says whom a Query asks, and for what.
+type purpose uint8
+
+const (
+	toKeep  purpose = iota // one keeper must have its rows
+	toRead                 // all enforcers should send their rows, and one keeper must
+	toGrant                // the same for Known, which goes on without those that do not answer
+)
+
+// Result is the state of a Query.
+type Result uint32
+
+// The results.
+const (
+	Waiting Result = iota
+	Done
+	NoAnswer
+)
+
+// Query is a question to other nodes about one record.
+type Query struct {
+	key     limit.Key
+	group   []byte // to send with it
+	purpose purpose
+	waiter  Waiter // may be nil
+	result  atomic.Uint32
+	began   limit.Instant
+	epoch   uint32 // of the view, for toGrant
+
+	number   uint64 // of the latest attempt; 0 before the first one
+	sentAt   limit.Instant
+	answered []int32          // peers
+	parts    map[int32]uint64 // parts of the latest attempt's answers that have arrived, by peer
+}
+
+// Result returns the state of the Query. It is safe for concurrent use.
+func (q *Query) Result() Result { return Result(q.result.Load()) }
+
+func (q *Query) finish(r Result) {
+	if q.result.Store(uint32(r)); q.waiter != nil {
+		q.waiter.Wake()
+	}
+}
+
+// inbox has the Queries that the driver has not seen yet.
+type inbox struct {
+	mu   sync.Mutex
+	list []*Query
+	open int // also those of the driver
+}
+
+// queries are the open Queries of the driver.
+type queries struct {
+	list     []*Query
+	byNumber map[uint64]*Query
+	numbers  uint64
+	examined int           // sendQueries has seen the list up to here since the last Tick
+	lastAt   limit.Instant // of the last Query, here or from a peer
+	known    []limit.Key   // for TakeKnown
+}
+
+// Fetch gets the rows of a counter from all enforcers. W is woken when the Query has ended.
+func (n *Node) Fetch(now limit.Instant, key limit.Key, w Waiter) *Query {
+	return n.ask(now, &Query{key: key, purpose: toRead, waiter: w})
+}
+
+// Known reports whether this node, the owner of a key, has all its rows. If not, it gets them, and TakeKnown
+// then lists the key.
+func (n *Node) Known(now limit.Instant, key limit.Key) bool {
+	v := n.view.Load()
+	if v.complete.has(ring.Partition(key)) {
+		return true
+	}
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r := n.open(now, sh, key)
+	sh.activate(r)
+	if r.usedAt = now; r.fetching != v.epoch {
+		if n.ask(now, &Query{key: key, purpose: toGrant, epoch: v.epoch}).Result() != NoAnswer {
+			r.fetching = v.epoch
+		}
+	}
+	return r.fetched == v.epoch
+}
+
+// TakeKnown returns the keys for which to call Known again.
+func (n *Node) TakeKnown() []limit.Key {
+	known := n.queries.known
+	n.queries.known = nil
+	return known
+}
+
+// ask passes a Query to the driver.
+func (n *Node) ask(now limit.Instant, q *Query) *Query {
+	if v := n.view.Load(); v.nodes == 1 && v.owns(q.key) && q.purpose != toGrant {
+		q.result.Store(uint32(Done))
+		return q
+	}
+	if q.began = now; q.group == nil {
+		q.group, _ = appendGroup(nil, q.key, nil, nil)
+	}
+	n.inbox.mu.Lock()
+	defer n.inbox.mu.Unlock()
+	if n.inbox.open >= maxQueries {
+		q.result.Store(uint32(NoAnswer))
+		return q
+	}
+	n.inbox.list, n.inbox.open = append(n.inbox.list, q), n.inbox.open+1
+	n.hurry()
+	return q
+}
+
+// sendQueries sends new Queries, repeats old ones, and ends those that have their answers.
+func (n *Node) sendQueries(now limit.Instant, v *view, out pool.Outbox) {
+	qs := &n.queries
+	if qs.examined == 0 {
+		qs.list = slices.DeleteFunc(qs.list, func(q *Query) bool { return q.Result() != Waiting })
+	}
+	n.inbox.mu.Lock()
+	qs.list, n.inbox.list = append(qs.list, n.inbox.list...), nil
+	n.inbox.open = len(qs.list)
+	n.inbox.mu.Unlock()
+	for ; qs.examined < len(qs.list); qs.examined++ {
+		q := qs.list[qs.examined]
+		if q.Result() != Waiting || n.finishQuery(now, v, q) {
+			continue
+		}
+		timeout := max(queryTimeout, now.Sub(q.began)/4)
+		if q.number == 0 && len(qs.byNumber) < queryWindow || q.number != 0 && now.Sub(q.sentAt) >= timeout {
+			n.sendQuery(now, v, q, out)
+		}
+		qs.lastAt = now
+		n.needTick(now.Add(queryTimeout))
+	}
+}
+
+func (n *Node) sendQuery(now limit.Instant, v *view, q *Query, out pool.Outbox) {
+	qs := &n.queries
+	if qs.byNumber == nil {
+		qs.byNumber = map[uint64]*Query{}
+	}
+	if q.number == 0 {
+		qs.numbers++
+		q.number, qs.byNumber[qs.numbers] = qs.numbers, q
+	}
+	q.sentAt, q.parts = now, nil
+	whole := uint64(1)
+	if q.purpose == toKeep {
+		whole = 0
+	}
+	for _, p := range n.peers {
+		if q.waitsFor(v, p) {
+			n.buffer = append(appendUvarints(append(n.buffer[:0], byte(kindQuery)), q.number, whole), q.group...)
+			n.send(now, p, n.buffer, out)
+		}
+	}
+}
+
+// waitsFor reports whether a peer should answer the Query, and has not.
+func (q *Query) waitsFor(v *view, p *peer) bool {
+	owner, backup := v.table.Owner(q.key)
+	asked := !p.Guest && q.purpose != toKeep || p.Number == owner || p.Number == backup
+	return asked && !slices.Contains(q.answered, p.Number)
+}
+
+// finishQuery ends a Query if it has enough answers, or has waited long enough. It reports whether it did.
+func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
+	owner, backup := v.table.Owner(q.key)
+	all := owner >= 0 && !slices.ContainsFunc(n.peers, func(p *peer) bool { return q.waitsFor(v, p) })
+	keeper := slices.Contains(q.answered, owner) || slices.Contains(q.answered, backup)
+	age, result := now.Sub(q.began), Done
+	switch {
+	case all, q.purpose == toKeep && keeper:
+	case q.purpose == toRead && age > silentAfter && (keeper || v.keeps(q.key)):
+	case q.purpose == toGrant && (age > pool.TakeoverTimeout || v.complete.has(ring.Partition(q.key))):
+	case age > maxQueryTime:
+		result = NoAnswer
+	default:
+		return false
+	}
+	delete(n.queries.byNumber, q.number)
+	if q.purpose == toGrant {
+		n.with(q.key, func(sh *shard, r *record) {
+			sh.activate(r)
+			r.fetched = max(r.fetched, q.epoch)
+		})
+		n.queries.known = append(n.queries.known, q.key)
+	}
+	q.finish(result)
+	return true
+}
+
+// answer answers the Query of a peer.
+func (n *Node) answer(now limit.Instant, p *peer, e *entry, out pool.Outbox) {
+	n.queries.lastAt = now
+	sh := n.shardOf(e.key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	var rest rows
+	if r := sh.records[e.key]; r != nil && e.flag {
+		rest = r.rows
+	}
+	for position := uint64(0); position == 0 || len(rest) > 0; position++ {
+		b := appendUvarints(append(n.buffer[:0], byte(kindAnswer)), e.number, position, 0)
+		last := len(b) - 1
+		if n.buffer, rest = appendGroup(b, e.key, rest, nil); len(rest) == 0 {
+			n.buffer[last] = 1
+		}
+		n.send(now, p, n.buffer, out)
+	}
+}
+
+// receiveAnswer notes a part of an answer. If one is missing, the next attempt gets all parts again.
+func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *entry) {
+	q := n.queries.byNumber[e.number]
+	switch {
+	case q == nil || q.key != e.key || e.position != q.parts[p.Number] || slices.Contains(q.answered, p.Number):
+	case e.flag:
+		q.answered = append(q.answered, p.Number)
+		n.finishQuery(now, n.view.Load(), q)
+	case q.parts == nil:
+		q.parts = map[int32]uint64{p.Number: 1}
+	default:
+		q.parts[p.Number]++
+	}
+}
+
+// AppendUndelivered appends the cells of this process whose latest version the owner may lack, for Merge. It
+// returns false if they need more than room bytes.
+func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, fits bool) {
+	start := len(b)
+	n.with(key, func(_ *shard, r *record) {
+		if r.activity != nil {
+			b = appendGroups(b, key, r.rows, func(c *row) bool { return c.from == self && c.stamp > r.delivered })
+		}
+	})
+	if len(b)-start > room {
+		return b[:start], false
+	}
+	return b, true
+}
+
+// Merge adds rows that a peer has sent in a frame of another protocol.
+func (n *Node) Merge(now limit.Instant, from int32, b []byte) error {
+	for r := wire.NewReader(b); r.Len() > 0; {
+		var key limit.Key
+		if key, n.received.rows = n.decoder.group(&r, n.received.rows[:0]); r.Failed() {
+			return ErrMalformed
+		}
+		sh := n.shardOf(key)
+		sh.mu.Lock()
+		n.merge(now, sh, n.open(now, sh, key), n.received.rows, from)
+		sh.mu.Unlock()
+	}
+	return nil
+}

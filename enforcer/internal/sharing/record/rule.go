@@ -1,0 +1,68 @@
+package record
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Covers reports whether a limit needs records: it takes more than a minute to refill, or it is a budget.
+func Covers(p *decide.Params) bool { return p.Period() > limit.Minute || p.ChargesAlways() }
+
+// Rule is the limit under which tokens were used. Each row has its own, so a record can be read without the
+// policies, and after they have changed. A Rule is immutable. Make one with NewRule.
+type Rule struct {
+	Limit   uint64
+	Variant uint16 // only a hint: the position of an override may change
+	Params  decide.Params
+	Exact   bool
+
+	code string // in a frame; equal rules have equal codes
+}
+
+// NewRule returns a Rule.
+func NewRule(id uint64, variant uint16, p decide.Params, exact bool) *Rule {
+	r := &Rule{Limit: id, Variant: variant, Params: p, Exact: exact}
+	r.code = string(appendRule(nil, r))
+	return r
+}
+
+func (r *Rule) equal(o *Rule) bool { return r == o || o != nil && r.code == o.code }
+
+// sliceLength returns the longest time that one cell covers.
+func (r *Rule) sliceLength() limit.Span {
+	if r.Params.Algorithm() == decide.Bucket {
+		return min(max(r.Params.Period()/slicesPerBucket, limit.Millisecond), maxSlice)
+	}
+	return min(r.Params.Period(), maxSlice)
+}
+
+// sliceEnd returns the end of the slice that contains an instant.
+func (r *Rule) sliceEnd(at limit.Instant) limit.Instant {
+	length := maxSlice
+	if r.Params.Algorithm() == decide.Bucket {
+		length = r.sliceLength()
+	}
+	return min(r.Params.StepEnd(at), at.Add(length-limit.Span(at)%length))
+}
+
+// keptFor returns how long rows stay after their slice or their holds have ended.
+func (r *Rule) keptFor() limit.Span {
+	return min(max(keptPeriods*r.Params.Period(), minKept), maxKept)
+}
+
+// refilledAt returns when a whole burst that was used at an instant no longer counts.
+func (r *Rule) refilledAt(at limit.Instant) limit.Instant {
+	return r.Params.IdleAt(r.Params.Debit(decide.State{}, at, r.Params.Burst()))
+}
+
+// mostUsed returns how many tokens count at most. Exact admits more than its burst only because onUnreachable
+// says so, and the client need not repay that. With Gossip it repays up to one burst.
+func (r *Rule) mostUsed() limit.Amount {
+	switch {
+	case r.Params.ChargesAlways(), r.Params.Algorithm() == decide.Sliding:
+		return limit.MaxAmount
+	case r.Exact:
+		return r.Params.Burst()
+	}
+	return 2 * r.Params.Burst()
+}

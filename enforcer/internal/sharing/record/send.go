@@ -1,0 +1,247 @@
+package record
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// peer is the state of the protocol with one other node that this node reaches.
+type peer struct {
+	pool.Member
+
+	queue    []*delivery           // not sent yet
+	queued   map[*record]*delivery // the same
+	enqueued uint64                // deliveries so far
+	scan     scan
+
+	frame   []byte      // unfinished
+	pending []delivery  // in that frame
+	number  uint32      // of the last frame with Rows
+	unacked []sentFrame // the oldest first
+	acks    []uint32    // to send
+	backoff pool.Backoff
+
+	synced bool // it has answered this node's Sync
+	syncAt limit.Instant
+	asked  syncRequest
+}
+
+// delivery says that a peer needs the rows of a record after a stamp. It gets their latest versions.
+type delivery struct {
+	*record
+	after   uint64
+	number  uint64 // see peer.enqueued; 0 for a part of a scan
+	asks    bool   // this node wants the peer's rows too
+	tracked bool   // counts in activity.inFlight
+}
+
+type sentFrame struct {
+	number     uint32
+	sentAt     limit.Instant
+	deliveries []delivery
+}
+
+// scan is the progress of a hand-over to one peer. It goes backwards through each shard, so removals move no
+// record out of its way.
+type scan struct {
+	wanted  *partitions // the peer needs all records of these
+	told    bool        // and those that their owner has sent to all nodes
+	fresh   bool        // the peer has just become reachable
+	running bool
+
+	shard, left int // left is -1 before the shard's first record
+}
+
+func (s *scan) restart() { s.running, s.shard, s.left = true, 0, -1 }
+
+func (p *peer) busy() bool { return len(p.queue)+len(p.unacked) > 0 || p.scan.running }
+
+// oldest returns the lowest number of a delivery that is not acknowledged.
+func (p *peer) oldest() uint64 {
+	oldest := p.enqueued + 1
+	for _, d := range p.queue {
+		oldest = min(oldest, d.number)
+	}
+	for _, f := range append(slices.Clip(p.unacked), sentFrame{deliveries: p.pending}) {
+		for _, d := range f.deliveries {
+			oldest = min(oldest, d.number)
+		}
+	}
+	return oldest
+}
+
+// enqueue queues a delivery, or extends the one that is waiting. The lock of the record must be held.
+func (p *peer) enqueue(sh *shard, r *record, after uint64, asks bool) *delivery {
+	d := p.queued[r]
+	if d == nil {
+		sh.activate(r)
+		r.inFlight++
+		p.enqueued++
+		d = &delivery{record: r, after: after, number: p.enqueued, tracked: true}
+		p.queued[r], p.queue = d, append(p.queue, d)
+	}
+	d.after, d.asks = min(d.after, after), d.asks || asks
+	return d
+}
+
+// release ends a delivery. The lock of the record must be held.
+func (d *delivery) release(acknowledged bool) {
+	if !d.tracked {
+		return
+	}
+	d.answered = d.answered || acknowledged && d.asks
+	if d.inFlight--; d.inFlight == 0 && acknowledged {
+		d.delivered = d.sent
+	}
+}
+
+func (n *Node) releaseAll(deliveries []delivery, acknowledged bool) {
+	for i := range deliveries {
+		if d := &deliveries[i]; d.tracked {
+			sh := n.shardOf(d.key)
+			sh.mu.Lock()
+			d.release(acknowledged)
+			sh.mu.Unlock()
+		}
+	}
+}
+
+// abandon ends the deliveries to peers that have gone. If such a peer returns, it gets a hand-over.
+func (n *Node) abandon(old []*peer) {
+	for _, p := range old {
+		if n.peer(p.Number) == p {
+			continue
+		}
+		for _, d := range p.queue {
+			p.pending = append(p.pending, *d)
+		}
+		n.releaseAll(p.pending, false)
+		for _, f := range p.unacked {
+			n.releaseAll(f.deliveries, false)
+		}
+	}
+}
+
+func (n *Node) receiveAck(now limit.Instant, p *peer, number uint32) {
+	if i := slices.IndexFunc(p.unacked, func(f sentFrame) bool { return f.number == number }); i >= 0 {
+		p.backoff.Answered(now, p.unacked[i].sentAt)
+		n.releaseAll(p.unacked[i].deliveries, true)
+		p.unacked = slices.Delete(p.unacked, i, i+1)
+	}
+}
+
+// resendLost queues the deliveries of lost frames again. If the peer is their owner and silent, the backup gets
+// them too.
+func (n *Node) resendLost(now limit.Instant, p *peer) {
+	v, silent := n.view.Load(), p.backoff.Silence(now) > silentAfter
+	for timeout := p.backoff.Timeout(now, ackTimeout); len(p.unacked) > 0 && now.Sub(p.unacked[0].sentAt) > timeout; {
+		for _, lost := range p.unacked[0].deliveries {
+			sh := n.shardOf(lost.key)
+			sh.mu.Lock()
+			again := p.enqueue(sh, lost.record, lost.after, lost.asks)
+			again.number = min(again.number, lost.number)
+			if owner, backup := v.table.Owner(lost.key); silent && owner == p.Number && n.peer(backup) != nil {
+				n.peer(backup).enqueue(sh, lost.record, lost.after, true)
+			}
+			lost.release(false)
+			sh.mu.Unlock()
+		}
+		p.unacked = slices.Delete(p.unacked, 0, 1)
+	}
+}
+
+// sendRows sends what a peer needs, as far as its window allows. Changes come before a hand-over.
+func (n *Node) sendRows(now limit.Instant, v *view, p *peer, out pool.Outbox) {
+	for len(p.queue) > 0 && len(p.unacked) < window {
+		d := p.queue[0]
+		p.queue[0], p.queue = nil, p.queue[1:]
+		delete(p.queued, d.record)
+		sh := n.shardOf(d.key)
+		sh.mu.Lock()
+		n.deliver(now, sh, p, *d, out)
+		sh.mu.Unlock()
+	}
+	s := &p.scan
+	for budget := scanBatch; s.running && budget > 0 && len(p.unacked) < scanWindow; {
+		sh := &n.shards[s.shard]
+		sh.mu.Lock()
+		if s.left < 0 || s.left > len(sh.list) {
+			s.left = len(sh.list)
+		}
+		for ; s.left > 0 && budget > 0 && len(p.unacked) < scanWindow; s.left, budget = s.left-1, budget-1 {
+			if r := sh.list[s.left-1]; len(r.rows) > 0 && (s.wanted.has(ring.Partition(r.key)) || s.told && v.owns(r.key) && r.concernsAll(now)) {
+				n.deliver(now, sh, p, delivery{record: r}, out)
+			}
+		}
+		sh.mu.Unlock()
+		if s.left == 0 {
+			s.shard, s.left = s.shard+1, -1
+		}
+		if s.shard == Parts {
+			*s.wanted, s.told, s.running = partitions{}, false, false
+		}
+	}
+}
+
+// deliver puts the rows of a delivery into frames. The lock of the record must be held.
+func (n *Node) deliver(now limit.Instant, sh *shard, p *peer, d delivery, out pool.Outbox) {
+	isNews := func(r *row) bool { return r.isNews(p, d.after) }
+	for rest, first := d.rows, true; first || len(rest) > 0; first = false {
+		b := appendUvarints(append(n.buffer[:0], byte(kindRows)), d.after, sh.stamp)
+		if d.asks && first {
+			have := uint64(0)
+			if d.haveFrom == p.Number {
+				have = d.have
+			}
+			b = appendUvarints(append(b[:0], byte(kindAsk)), have)
+		}
+		start := len(b)
+		if n.buffer, rest = appendGroup(b, d.key, rest, isNews); n.buffer[start+wire.KeySize] == 0 && !d.asks {
+			break
+		}
+		n.send(now, p, n.buffer, out)
+		if p.pending = append(p.pending, d); d.tracked {
+			d.inFlight++
+		}
+	}
+	d.release(true)
+}
+
+// send adds an entry to the next frame for a peer.
+func (n *Node) send(now limit.Instant, p *peer, entry []byte, out pool.Outbox) {
+	if len(p.frame)+len(entry) > wire.MaxPayload {
+		n.finishFrame(now, p, out)
+	}
+	if len(p.frame) == 0 {
+		p.frame = append(p.frame, n.header...)
+	}
+	p.frame = append(p.frame, entry...)
+}
+
+func (n *Node) sendAcks(now limit.Instant, p *peer, out pool.Outbox) {
+	for _, number := range p.acks {
+		n.buffer = binary.BigEndian.AppendUint32(append(n.buffer[:0], byte(kindAck)), number)
+		n.send(now, p, n.buffer, out)
+	}
+	p.acks = p.acks[:0]
+}
+
+// finishFrame sends the unfinished frame for a peer, if any.
+func (n *Node) finishFrame(now limit.Instant, p *peer, out pool.Outbox) {
+	if len(p.frame) == 0 {
+		return
+	}
+	if len(p.pending) > 0 {
+		p.number = max(1, p.number+1)
+		binary.BigEndian.PutUint32(p.frame[numberOffset:], p.number)
+		p.unacked, p.pending = append(p.unacked, sentFrame{p.number, now, slices.Clone(p.pending)}), p.pending[:0]
+		p.backoff.Sent(now)
+	}
+	out.Send(p.Address, p.frame)
+	p.frame = p.frame[:0]
+}

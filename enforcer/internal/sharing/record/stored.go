@@ -1,0 +1,145 @@
+package record
+
+import (
+	"iter"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file has what storage and backups need. The results of AppendChanges and AppendPart may be joined, and
+// loaded in any order and any number of times. Their keys are valid for one hash seed.
+
+// AppendChanges appends the rows that have changed since its last call. It needs Options.Saves.
+func (n *Node) AppendChanges(b []byte) []byte {
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		for _, r := range sh.unsaved {
+			r.unsaved = false
+			b = appendGroups(b, r.key, r.rows, func(c *row) bool { return c.stamp > sh.saved })
+		}
+		sh.unsaved, sh.saved = nil, sh.stamp
+		sh.mu.Unlock()
+	}
+	return b
+}
+
+// AppendPart appends all records of one of the Parts.
+func (n *Node) AppendPart(b []byte, part int) []byte {
+	sh := &n.shards[part]
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for _, r := range sh.list {
+		b = appendGroups(b, r.key, r.rows, nil)
+	}
+	return b
+}
+
+// Load merges rows from this node's disk, before the node has peers. It neither sends nor saves them again.
+func (n *Node) Load(now limit.Instant, b []byte) error {
+	return n.eachGroup(now, b, func(sh *shard, r *record, in rows) {
+		for i := range in {
+			if _, changed := r.rows.merge(&in[i]); changed {
+				sh.trackHolds(r, &in[i])
+			}
+		}
+		if r.checkAt = 0; r.activity != nil {
+			r.cached.rule = nil
+		}
+	})
+}
+
+// Restore merges rows from a backup, and sends them to their keepers. It returns how many groups of rows had
+// anything new. After an error, a part of the rows may be merged.
+func (n *Node) Restore(now limit.Instant, b []byte) (changed int, err error) {
+	err = n.eachGroup(now, b, func(sh *shard, r *record, in rows) {
+		if n.merge(now, sh, r, in, self) {
+			changed++
+		}
+	})
+	return changed, err
+}
+
+func (n *Node) eachGroup(now limit.Instant, b []byte, f func(*shard, *record, rows)) error {
+	var d decoder
+	var in rows
+	for r := wire.NewReader(b); r.Len() > 0; {
+		var key limit.Key
+		if key, in = d.group(&r, in[:0]); r.Failed() || len(in) == 0 {
+			return ErrMalformed
+		}
+		sh := n.shardOf(key)
+		sh.mu.Lock()
+		f(sh, n.open(now, sh, key), in)
+		sh.mu.Unlock()
+	}
+	return nil
+}
+
+// Import adds a count from a file of format 1, which has the tokens that one enforcer's clients had used at some
+// time. File identifies the file. Importing a count again replaces it if it is newer, and otherwise changes nothing.
+func (n *Node) Import(now limit.Instant, key limit.Key, rule *Rule, file uint64, at limit.Instant, tokens limit.Amount) {
+	at = max(at, imported)
+	c := row{
+		kind: cell, rule: rule, end: rule.sliceEnd(at), since: imported, writer: file, at: at,
+		charged: min(max(0, tokens), maxTokens), refunded: min(max(0, -tokens), maxTokens),
+	}
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	n.merge(now, sh, n.open(now, sh, key), rows{c}, self)
+}
+
+// Summary describes one record.
+type Summary struct {
+	Key     limit.Key
+	Rule    *Rule         // of the latest rows
+	State   decide.State  // under Rule
+	Changed limit.Instant // about the time of the last request
+	Rows    int
+	Owned   bool // this node is the owner
+}
+
+// All yields the records whose counters are not full. It copies one part at a time, so it holds no lock while it
+// yields.
+func (n *Node) All(now limit.Instant) iter.Seq[Summary] {
+	return func(yield func(Summary) bool) {
+		var part []Summary
+		for i := range n.shards {
+			part = n.shards[i].summarize(now, n.view.Load(), part[:0])
+			for _, s := range part {
+				if !yield(s) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (sh *shard) summarize(now limit.Instant, v *view, out []Summary) []Summary {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for _, r := range sh.list {
+		if l := r.read(now); l.rule != nil && l.rule.Params.IdleAt(l.state) > now {
+			out = append(out, Summary{Key: r.key, Rule: l.rule, State: l.state, Changed: l.at, Rows: len(r.rows), Owned: v.owns(r.key)})
+		}
+	}
+	return out
+}
+
+// Count calls f for each record with rows. It is much faster than All.
+func (n *Node) Count(f func(rule *Rule, owned bool)) {
+	v := n.view.Load()
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		for _, r := range sh.list {
+			if last := len(r.rows) - 1; last >= 0 && r.rows[last].kind != reset {
+				f(r.rows[last].rule, v.owns(r.key))
+			}
+		}
+		sh.mu.Unlock()
+	}
+}

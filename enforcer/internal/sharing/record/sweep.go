@@ -1,0 +1,137 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// sweeper is the progress of the sweep.
+type sweeper struct {
+	activeAt, recordsAt limit.Instant // when the last shard was due
+	active, records     int           // the next shards
+}
+
+// sweep visits the shards in turn. It releases the activities of quiet records twice a second, and looks at each
+// record once in sweepTime.
+func (n *Node) sweep(now limit.Instant, v *view) {
+	s := &n.sweeper
+	visit := func(at *limit.Instant, next *int, period limit.Span, f func(limit.Instant, *view, *shard)) {
+		for *at = max(*at, now.Add(-period)); at.Add(period/Parts) <= now; *at, *next = at.Add(period/Parts), (*next+1)%Parts {
+			sh := &n.shards[*next]
+			sh.mu.Lock()
+			f(now, v, sh)
+			sh.mu.Unlock()
+		}
+	}
+	visit(&s.activeAt, &s.active, refundTime/2, n.sweepActive)
+	visit(&s.recordsAt, &s.records, sweepTime, n.sweepRecords)
+	if now.Sub(n.countedAt) >= limit.Second {
+		n.countHolds(now, v)
+	}
+}
+
+func (n *Node) sweepActive(now limit.Instant, v *view, sh *shard) {
+	sh.active = slices.DeleteFunc(sh.active, func(r *record) bool {
+		switch p := r.refund; {
+		case p == nil:
+		case now >= p.until || p.tokens == 0:
+			r.refund = nil
+		case !v.owns(r.key):
+			r.asks = true
+			n.markDirty(sh, r, now)
+		}
+		if !r.quiet() || r.index >= 0 && now.Sub(r.usedAt) < activeTime {
+			return false
+		}
+		if r.activity = nil; r.index >= 0 && len(r.rows) == 0 {
+			n.remove(sh, r)
+		}
+		return true
+	})
+}
+
+func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
+	stable := n.synced && !n.pool.Minority && now.Sub(n.changedAt) >= stableTime && !slices.ContainsFunc(n.peers, (*peer).lags)
+	for i := len(sh.list) - 1; i >= 0; i-- {
+		r := sh.list[i]
+		if now < r.checkAt && (r.epoch == v.epoch || !stable) {
+			continue
+		}
+		endsAt := r.rows.endsAt(now)
+		r.checkAt = endsAt
+		if stable {
+			r.epoch = v.epoch
+		}
+		switch owner, _ := v.table.Owner(r.key); {
+		case r.activity == nil && endsAt <= now:
+			n.remove(sh, r)
+		case v.keeps(r.key) || owner < 0:
+			n.compact(now, v, sh, r)
+		case stable && r.quiet():
+			n.trimCopy(now, sh, r)
+		default:
+			r.checkAt = 0
+		}
+	}
+}
+
+// lags reports whether a peer may lack rows that this node has had for a while.
+func (p *peer) lags() bool { return p.scan.running || len(p.queue) > 0 }
+
+// trimCopy removes what this node does not need of a record that it does not keep. It needs its current cells,
+// or each request would begin another one.
+func (n *Node) trimCopy(now limit.Instant, sh *shard, r *record) {
+	needed := limit.Instant(0)
+	for i := range r.rows {
+		if c := &r.rows[i]; c.own {
+			needed = max(needed, c.end)
+		}
+	}
+	if needed <= now && r.activity == nil && !r.concernsAll(now) {
+		n.remove(sh, r)
+		return
+	}
+	r.checkAt = min(r.checkAt, max(needed, now.Add(limit.Minute)))
+	if first := r.rows.firstCell(); first > 0 && r.rows[first-1].kind == checkpoint { // the keepers have made it
+		if before := min(r.rows[first-1].since, r.rows.horizon(now, true)); before > 0 || first > 2 {
+			n.replace(now, r, max(before, r.rows[first-1].since))
+		}
+	}
+}
+
+// compact replaces the old rows of a record that this node keeps by a checkpoint.
+func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
+	if len(r.rows) == 0 {
+		return
+	}
+	rule, stableFor := r.rows.latestRule(), now.Sub(n.changedAt)
+	complete := n.synced && v.nodes >= n.pool.Expected && !slices.ContainsFunc(n.peers, func(p *peer) bool { return p.backoff.Silence(now) > silentAfter })
+	wait := incompleteTime
+	if complete {
+		wait = settledTime
+	}
+	mayLackRows := stableFor < wait && rule.keptFor() > wait
+	r.checkAt = min(r.checkAt, now.Add(min(rule.keptFor(), limit.Hour)))
+	if len(r.rows) > crowdedRows || mayLackRows {
+		r.checkAt = min(r.checkAt, now.Add(min(rule.sliceLength(), settledTime)))
+	}
+	if mayLackRows && len(r.rows) <= maxRows {
+		return
+	}
+	before := r.rows.horizon(now, complete && stableFor >= stableTime)
+	if before == 0 {
+		return
+	}
+	if c := n.replace(now, r, before); v.owns(r.key) {
+		n.changed(now, sh, r, c, 0)
+	}
+}
+
+// replace replaces the rows that began before an instant, and returns their checkpoint.
+func (n *Node) replace(now limit.Instant, r *record, before limit.Instant) *row {
+	if r.activity != nil {
+		r.cached.rule = nil
+	}
+	return r.rows.compact(now, before)
+}

@@ -1,0 +1,252 @@
+package record
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// record is this node's copy of the rows of one counter.
+type record struct {
+	key       limit.Key
+	rows      rows
+	*activity // nil while nothing happens
+
+	// untold is how many tokens have changed since the owner last sent the record to all nodes.
+	untold limit.Amount
+	told   uint64 // stamp of the last row that it sent then
+
+	checkAt limit.Instant // when the sweep has something to do
+	index   int32         // in shard.list; -1 after its removal
+	epoch   uint32        // of the view in which the sweep saw it last
+	unsaved bool          // is in shard.unsaved
+	holding bool          // is in shard.holding
+}
+
+// activity is the state of a record that is in use, or on its way to another node.
+type activity struct {
+	cached  reading       // its rule is nil if the rows have changed
+	usedAt  limit.Instant // of the last request
+	firstAt limit.Instant // of the first request
+
+	dirty    bool // is in shard.dirty
+	asks     bool // the next round asks the owner for news
+	tellAll  bool // the next round sends the changes to all nodes
+	answered bool // the owner has acknowledged a frame
+	inFlight int32
+
+	unsent          limit.Amount // tokens that have changed since the last round
+	sent, delivered uint64       // stamps up to which rows are queued, and acknowledged
+	sentAt          limit.Instant
+
+	// have is the stamp up to which this node has the rows of the keeper haveFrom.
+	have     uint64
+	haveFrom int32
+
+	// fetching and fetched are epochs of the view, see Known.
+	fetching, fetched uint32
+
+	refund *pendingRefund
+}
+
+// shard is a part of the records, with its own lock.
+type shard struct {
+	mu      sync.Mutex
+	records map[limit.Key]*record
+	list    []*record // in an order that makes simulations repeatable
+
+	stamp uint64        // counts the changes of rows
+	since limit.Instant // of the newest cell of this process, so that no two are equal
+
+	active  []*record // with an activity
+	dirty   []*record // with changes for other nodes
+	holding []*record // with open holds
+	unsaved []*record
+	saved   uint64       // stamp up to which AppendChanges has returned the rows
+	dueAt   atomic.Int64 // when to send the dirty records; limit.Never without any
+
+	evicted uint64
+}
+
+func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[k.Hi>>(64-partBits)] }
+
+// open returns the record of a key, and creates it if necessary. A full table evicts another one.
+func (n *Node) open(now limit.Instant, sh *shard, key limit.Key) *record {
+	r := sh.records[key]
+	if r != nil {
+		return r
+	}
+	if n.count.Load() >= n.maxRecords && int64(len(sh.list)) > n.maxRecords/Parts {
+		n.evict(now, sh, key)
+	}
+	if sh.records == nil {
+		sh.records = map[limit.Key]*record{}
+	}
+	r = &record{key: key, index: int32(len(sh.list))}
+	sh.records[key], sh.list = r, append(sh.list, r)
+	n.count.Add(1)
+	return r
+}
+
+// remove deletes a record. Queues skip it when they get to it.
+func (n *Node) remove(sh *shard, r *record) {
+	last := sh.list[len(sh.list)-1]
+	sh.list[r.index], last.index = last, r.index
+	sh.list[len(sh.list)-1] = nil
+	sh.list, r.index, r.rows = sh.list[:len(sh.list)-1], -1, nil
+	delete(sh.records, r.key)
+	n.count.Add(-1)
+}
+
+// evict removes the record with the smallest used part of its burst, among some that the key selects. The
+// key is a secret hash, so clients cannot choose their victims. Records that other nodes keep count less.
+func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key) {
+	const copyWeight = 1.0 / untoldPart
+	var victim *record
+	least, v := 0.0, n.view.Load()
+	for i := range min(evictionSample, len(sh.list)) {
+		r := sh.list[(key.Lo%uint64(len(sh.list))+uint64(i))%uint64(len(sh.list))]
+		used := r.usedPart(now)
+		if !v.keeps(r.key) && r.quiet() {
+			used *= copyWeight
+		}
+		if victim == nil || used < least {
+			victim, least = r, used
+		}
+	}
+	if least > 0 && (v.keeps(victim.key) || !victim.quiet()) {
+		sh.evicted++
+	}
+	n.remove(sh, victim)
+}
+
+// usedPart returns the part of its burst that a counter has used.
+func (r *record) usedPart(now limit.Instant) float64 {
+	l := r.read(now)
+	if l.rule == nil {
+		return 0
+	}
+	return float64(l.rule.Params.Used(l.state, now)) / float64(l.rule.Params.Burst())
+}
+
+// quiet reports whether other nodes have acknowledged all that they need from a record.
+func (r *record) quiet() bool {
+	return r.activity == nil || !r.dirty && r.inFlight == 0 && r.refund == nil
+}
+
+// activate gives a record an activity. Its rows count as delivered: hand-overs send those that are not.
+func (sh *shard) activate(r *record) {
+	if r.activity == nil {
+		r.activity = &activity{sent: sh.stamp, delivered: sh.stamp}
+		sh.active = append(sh.active, r)
+	}
+}
+
+// read returns the level of a record, under the rule of its latest rows.
+func (r *record) read(now limit.Instant) reading {
+	if r.activity == nil {
+		return r.rows.read(now, limit.Never)
+	}
+	if r.cached.rule == nil || now >= r.cached.validUntil {
+		r.cached = r.rows.read(now, limit.Never)
+	}
+	return r.cached
+}
+
+// stateUnder returns the state of a record under a rule, and changes nothing. R may be nil.
+func (r *record) stateUnder(now limit.Instant, rule *Rule) decide.State {
+	if r == nil {
+		return decide.State{}
+	}
+	l := r.read(now)
+	l.convert(rule, now)
+	return l.state
+}
+
+// use returns the record for a request. Its cached level has the rule of the request.
+func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *record {
+	r := n.open(now, sh, key)
+	sh.activate(r)
+	if r.usedAt = now; r.firstAt == 0 {
+		r.firstAt = now
+	}
+	if r.cached.rule == rule && now < r.cached.validUntil {
+		return r
+	}
+	old := r.read(now).rule
+	r.cached.convert(rule, now)
+	if old != nil && old.Params != rule.Params { // from now on the counter refills by the new rule, at all nodes
+		c := n.ownCell(now, sh, r, rule)
+		c.add(now, 0)
+		n.changed(now, sh, r, c, 0)
+	}
+	return r
+}
+
+// ownCell returns the cell to which this process adds usage now. It has room for another hold.
+func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row {
+	covered := r.rows.coveredUntil()
+	for i := len(r.rows) - 1; i >= 0 && r.rows[i].end > now; i-- {
+		if c := &r.rows[i]; c.own && c.since >= covered && c.rule.equal(rule) && len(c.openHolds()) < maxHolds && c.version < 1<<31 {
+			return c
+		}
+	}
+	sh.since = max(now, covered, sh.since+1, imported+1)
+	c := row{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: n.writer, at: now, own: true}
+	i, _ := r.rows.find(&c)
+	r.rows = slices.Insert(r.rows, i, c)
+	return &r.rows[i]
+}
+
+// changed notes that this process has changed a row by about some tokens.
+func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *row, tokens limit.Amount) {
+	sh.activate(r)
+	sh.stamp++
+	changed.stamp, changed.from = sh.stamp, self
+	n.noteChange(sh, r, changed)
+	n.schedule(now, sh, r, changed.rule, tokens)
+}
+
+// noteChange lists a record for the disk and for the sweep.
+func (n *Node) noteChange(sh *shard, r *record, changed *row) {
+	r.checkAt = 0
+	if n.saves && !r.unsaved {
+		r.unsaved, sh.unsaved = true, append(sh.unsaved, r)
+	}
+	sh.trackHolds(r, changed)
+}
+
+func (sh *shard) trackHolds(r *record, changed *row) {
+	if !r.holding && (len(changed.openHolds()) > 0 || changed.kind == receipt) {
+		r.holding, sh.holding = true, append(sh.holding, r)
+	}
+}
+
+// merge adds rows of another node, or receipts and resets of this one. It passes on what has changed.
+func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int32) (changed bool) {
+	sum := limit.Amount(0)
+	for i := range in {
+		row := &in[i]
+		row.stamp, row.from = sh.stamp+1, from
+		tokens, isNew := r.rows.merge(row)
+		if !isNew {
+			continue
+		}
+		sh.activate(r)
+		sh.stamp++
+		changed, sum, r.cached.rule = true, sum.Add(tokens), nil
+		r.tellAll = r.tellAll || row.kind == reset
+		n.noteChange(sh, r, row)
+		if row.kind == receipt {
+			n.absorb(now, sh, r, row)
+		}
+	}
+	if changed {
+		n.applyRefund(now, sh, r, sum)
+		n.scheduleMerged(now, sh, r, in[len(in)-1].rule, sum, from)
+	}
+	return changed
+}

@@ -1,0 +1,111 @@
+package record
+
+import "github.com/sluice-dev/sluice/enforcer/limit"
+
+// The size of a record.
+const (
+	// slicesPerBucket cuts the time in which a bucket refills. Larger: more cells. Smaller: a bucket that
+	// several nodes use is too strict by more than a thirtieth of its burst.
+	slicesPerBucket = 30
+
+	// maxSlice is the longest slice. Larger: cells wait longer for their checkpoint. Smaller: more cells.
+	maxSlice = limit.Day
+
+	// maxHolds is the number of unsettled holds in a cell. Such a cell must fit into a frame.
+	maxHolds = 32
+
+	// SettleTime is how long after a reservation its settlement counts.
+	SettleTime = 24 * limit.Hour
+
+	// Rows stay for keptPeriods of their limit, within these bounds. Larger: more memory. Smaller: usage
+	// that arrives late after a split, and late settlements, are lost sooner.
+	keptPeriods      = 2
+	minKept, maxKept = 2 * limit.Second, SettleTime + limit.Hour
+
+	// A record with more than crowdedRows gets its checkpoint early if the pool is complete: one slice later,
+	// or crowdedKept if that is shorter. Larger: more memory. Smaller: more work.
+	crowdedRows, crowdedKept = 12, 10 * limit.Minute
+
+	// maxRows bounds a record. Above it, a checkpoint replaces the older half of its rows in any case.
+	maxRows = 2048
+
+	// Rows of long limits get a checkpoint only when the view has been stable for settledTime, or for
+	// incompleteTime if nodes are missing. Smaller: rows that a returning node has stored may count less.
+	settledTime, incompleteTime = limit.Minute, limit.Hour
+)
+
+// When changes are sent.
+const (
+	// routineDelay is how long a change of a Gossip counter far from its limit waits, and exactDelay a change
+	// of an Exact one. Larger: a crash loses more. Smaller: more frames.
+	routineDelay, exactDelay = 250 * limit.Millisecond, 25 * limit.Millisecond
+
+	// urgentDelay is the shortest time between two changes of one counter near its limit. Larger: nodes admit
+	// more above the limit. Smaller: more frames for a busy client.
+	urgentDelay = 2 * limit.Millisecond
+
+	// Together, all nodes delay at most 1/unsentPart of the tokens that are left. The owner delays 1/untoldPart
+	// more, and tells nobody of a counter that has used less than that part of its burst. Larger: more
+	// frames. Smaller: more tokens above the limit, and less accurate headers.
+	unsentPart, untoldPart = 4, 8
+
+	// refreshTime is the age at which a node that decides by its copy asks the owner for news. Larger: older
+	// headers for a client that only peeks. Smaller: more frames for such a client.
+	refreshTime = limit.Second
+
+	// refundTime is how long a refund waits for the usage that it refunds. It must be above routineDelay.
+	refundTime = limit.Second
+
+	// coldTime is how long firstBurst: Share waits for the usage of other nodes, at least.
+	coldTime = 8 * limit.Millisecond
+)
+
+// Delivery.
+const (
+	// window is the number of unacknowledged frames to one peer, of which scanWindow may be part of a
+	// hand-over. Larger: a peer's socket overflows. Smaller: hand-overs take longer.
+	window, scanWindow = 32, 12
+
+	// scanBatch is the number of records that one step of a hand-over looks at. Larger: requests wait longer
+	// for the driver.
+	scanBatch = 4096
+
+	// ackTimeout is the shortest time after which a frame counts as lost, and queryTimeout a Query.
+	ackTimeout, queryTimeout = 25 * limit.Millisecond, 10 * limit.Millisecond
+
+	// silentAfter is how long an owner may owe an answer before nodes send their changes to the backup too.
+	silentAfter = 150 * limit.Millisecond
+
+	// A node has at most maxQueries, and queryWindow of them are on their way.
+	maxQueries, queryWindow = 1 << 16, 256
+
+	// maxQueryTime is how long a receipt waits for a keeper. It is above the time to replace a crashed one.
+	maxQueryTime = 3 * limit.Second
+
+	// A Sync is repeated after an eighth of the time since the view has changed, within these bounds.
+	minSyncInterval, maxSyncInterval = 5 * limit.Millisecond, limit.Second
+
+	// busyInterval and idleInterval are the times between two Ticks with and without open work.
+	busyInterval, idleInterval = 5 * limit.Millisecond, 100 * limit.Millisecond
+)
+
+// The table.
+const (
+	// Parts is the number of parts of the table, each with its own lock.
+	Parts    = 1 << partBits
+	partBits = 8
+
+	// activeTime is how long a node remembers the level of a counter after a request. It also sends such
+	// records again if their owner crashes, so it must be above the time to notice that.
+	activeTime = 5 * limit.Second
+
+	// stableTime is how long a view must be stable before a node deletes records that it does not keep. By
+	// then their keepers have written them to disk.
+	stableTime = 10 * limit.Second
+
+	// sweepTime is the time in which the sweep visits all records.
+	sweepTime = 10 * limit.Second
+
+	// evictionSample is the number of records among which a full table evicts one.
+	evictionSample = 8
+)

@@ -1,0 +1,200 @@
+package record
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// partitions is a set of partitions of the keys.
+type partitions [ring.Partitions / 64]uint64
+
+func (s *partitions) has(p uint16) bool { return s[p/64]>>(p%64)&1 != 0 }
+func (s *partitions) add(p uint16)      { s[p/64] |= 1 << (p % 64) }
+
+func allPartitions() *partitions {
+	s := new(partitions)
+	for i := range s {
+		s[i] = ^uint64(0)
+	}
+	return s
+}
+
+// view is what a request needs to know about the pool. It is immutable.
+type view struct {
+	table   *ring.Table
+	nodes   int    // that this node reaches, with itself
+	epoch   uint32 // of the view
+	leaving bool   // this node is going to stop, so no change waits
+
+	// complete has the partitions of which this node has all rows, if it is their owner.
+	complete *partitions
+}
+
+func (v *view) owns(k limit.Key) bool {
+	owner, _ := v.table.Owner(k)
+	return owner == self
+}
+
+func (v *view) keeps(k limit.Key) bool {
+	owner, backup := v.table.Owner(k)
+	return owner == self || backup == self
+}
+
+// SetView implements pool.Protocol. While the pool has nodes without records, pass pool.Alone.
+func (n *Node) SetView(now limit.Instant, v *pool.View) {
+	n.watchPauses(now)
+	old, oldPeers := n.view.Load(), n.peers
+	if v.SeedTag != n.pool.SeedTag { // frames with the old tag are lost
+		oldPeers = nil
+	}
+	next := &view{table: v.Table(), epoch: old.epoch + 1, complete: new(partitions), leaving: n.pool.Self.Owns && !v.Self.Owns || old.leaving && !v.Self.Owns}
+	n.pool, n.peers, n.byAddr = v, nil, map[string]*peer{}
+	n.header, n.digest = newHeader(n.incarnation, v.SeedTag), v.Digest()
+	newcomer := false
+	for _, m := range v.Peers {
+		if !m.Reachable {
+			continue
+		}
+		p := &peer{queued: map[*record]*delivery{}, scan: scan{wanted: new(partitions), told: true, fresh: true}}
+		if i := slices.IndexFunc(oldPeers, func(o *peer) bool { return o.Number == m.Number }); i >= 0 {
+			p = oldPeers[i]
+		}
+		newcomer = newcomer || p.scan.fresh && !m.Guest
+		p.Member, n.byAddr[m.Address], n.peers = m, p, append(n.peers, p)
+	}
+	next.nodes = len(n.peers) + 1
+	n.planHandOvers(old, next, !newcomer && !v.Minority)
+	n.view.Store(next)
+	n.abandon(oldPeers)
+	n.resendActive(now, old, next)
+	n.startSync(now)
+}
+
+func (n *Node) peer(number int32) *peer {
+	if i, ok := slices.BinarySearchFunc(n.peers, number, func(p *peer, n int32) int { return cmp.Compare(p.Number, n) }); ok {
+		return n.peers[i]
+	}
+	return nil
+}
+
+// planHandOvers notes which peers need the records of which partitions. Partitions that this node goes on
+// owning stay complete, unless a peer may bring other rows.
+func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
+	for i := range ring.Partitions {
+		partition := uint16(i)
+		to, backup := next.table.At(partition)
+		oldOwner, oldBackup := old.table.At(partition)
+		if to == self {
+			if to = backup; stayComplete && oldOwner == self && old.complete.has(partition) {
+				next.complete.add(partition)
+			}
+		}
+		// The backup sends its rows to a new owner, so it may have more than that owner. The reverse is not true.
+		if p := n.peer(to); p != nil && (p.scan.fresh || to != oldOwner && (to != oldBackup || oldOwner != self)) {
+			p.scan.wanted.add(partition)
+			p.scan.restart()
+		}
+	}
+	for _, p := range n.peers {
+		if p.scan.fresh {
+			p.scan.fresh = false
+			p.scan.restart()
+		}
+	}
+}
+
+// resendActive sends the rows of active records again if their owner has changed. The old one may have crashed
+// before it passed them on.
+func (n *Node) resendActive(now limit.Instant, old, next *view) {
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		for _, r := range sh.active {
+			before, _ := old.table.Owner(r.key)
+			if after, _ := next.table.Owner(r.key); after != before && (r.usedAt != 0 || r.dirty) {
+				r.sent = 0
+				n.markDirty(sh, r, now)
+			}
+		}
+		if len(sh.dirty) > 0 {
+			n.markDirty(sh, sh.dirty[0], now)
+		}
+		sh.mu.Unlock()
+	}
+}
+
+// watchPauses makes this node ask for its records again after a pause: other nodes may have owned them meanwhile.
+func (n *Node) watchPauses(now limit.Instant) {
+	if n.watchdog.Paused(now) {
+		next := *n.view.Load()
+		next.epoch, next.complete = next.epoch+1, new(partitions)
+		n.view.Store(&next)
+		n.startSync(now)
+	}
+	n.watchdog.Feed(now, len(n.peers) > 0)
+}
+
+// startSync begins to ask all enforcers whether they have sent what this node needs.
+func (n *Node) startSync(now limit.Instant) {
+	n.synced, n.changedAt = false, now
+	for _, p := range n.peers {
+		p.synced, p.syncAt = false, now
+	}
+	n.finishSync()
+	n.needTick(now)
+}
+
+// sendSync repeats this node's Sync, and answers that of a peer once it has acknowledged its hand-over.
+func (n *Node) sendSync(now limit.Instant, v *view, p *peer, out pool.Outbox) {
+	if !p.synced && now >= p.syncAt {
+		p.synced = p.Guest // its answer is not needed, but the Sync tells it to begin recording
+		p.syncAt = now.Add(min(max(now.Sub(n.changedAt)/8, minSyncInterval), maxSyncInterval))
+		n.send(now, p, appendSync(n.buffer[:0], kindSync, v.epoch, n.digest), out)
+	}
+	if p.asked.epoch == 0 || p.asked.digest != n.digest || p.scan.running {
+		return
+	}
+	if p.asked.until == 0 {
+		p.asked.until = p.enqueued + 1
+	}
+	if p.oldest() >= p.asked.until {
+		n.send(now, p, appendSync(n.buffer[:0], kindSynced, p.asked.epoch, n.digest), out)
+		p.asked = syncRequest{}
+	}
+}
+
+// syncRequest is the latest Sync of a peer.
+type syncRequest struct {
+	epoch  uint32
+	digest uint64
+	until  uint64 // the deliveries with a lower number must be acknowledged first; 0: not known yet
+}
+
+func (n *Node) receiveSync(now limit.Instant, p *peer, e *entry) {
+	switch {
+	case e.kind == kindSynced:
+		p.synced = p.synced || e.epoch == n.view.Load().epoch
+		n.finishSync()
+	case e.epoch != p.asked.epoch:
+		p.asked = syncRequest{epoch: e.epoch, digest: e.digest}
+		for i := range n.shards { // the answer covers the changes until now
+			if sh := &n.shards[i]; limit.Instant(sh.dueAt.Load()) != limit.Never {
+				n.queueShard(now, n.view.Load(), sh)
+			}
+		}
+	}
+}
+
+func (n *Node) finishSync() {
+	if n.synced || slices.ContainsFunc(n.peers, func(p *peer) bool { return !p.synced && !p.Guest }) {
+		return
+	}
+	next := *n.view.Load()
+	next.complete = allPartitions()
+	n.view.Store(&next)
+	n.synced = true
+}

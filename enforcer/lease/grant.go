@@ -1,0 +1,115 @@
+package lease
+
+import (
+	"math"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file decides how many tokens an owner leases to a node.
+
+// grant leases tokens to a node: first those that its requests wait for, then tokens that it
+// will need until the next grant arrives.
+func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a *Ask) Grant {
+	inFlight := limit.Amount(excess(b.granted, a.Granted)) // in grants that have not arrived
+	needed, least := max(0, a.Want-inFlight), max(1, a.Least-inFlight)
+	left, granted := l.left(now), limit.Amount(0)
+	if needed > 0 && left >= least {
+		granted = min(needed, left-left%least) // no request can use a fraction of its cost
+	}
+	unmet := needed > 0 && granted == 0
+
+	spare, totalDemand := left-granted, l.totalDemand(now)
+	expected := tokens(b.demand, prefetchTime(l.params))
+	missing := expected - float64(l.heldAfterRequests(b, a)+granted-needed)
+	if missing > 0 && expected >= 1 && spare > 0 && !unmet {
+		ahead := l.prefetch(now, sinceLastAsk, b, missing, spare, totalDemand)
+		granted, spare = granted+ahead, spare-ahead
+	}
+	b.granted += uint64(granted)
+	l.leased += granted
+	l.changed = l.changed || granted > 0
+
+	g := l.newGrant(now, b, a.Stamp, least)
+	if unmet {
+		g.Deny = min(g.Retry, maxDenial)
+	}
+	// If the spare tokens would not last until the next Ask, a busy node gets its share of the
+	// refill with each Ask. It denies its other requests at once, because waiting would not help.
+	untilNextAsk := tokens(totalDemand, prefetchTime(l.params)) / prefetchAsks
+	if float64(spare) < untilNextAsk && !l.refillSuffices(now, totalDemand) && expected >= 1 {
+		g.Deny = scarceDenial
+	}
+	return g
+}
+
+// prefetch returns how many of the spare tokens a node gets ahead of its requests: the missing
+// ones, but at most its share by demand. While tokens are scarce, it gets its share of the
+// refill since its last Ask. After a long pause that is limited to twice the prefetchTime.
+func (l *ledger) prefetch(now limit.Instant, sinceLastAsk limit.Span, b *balance, missing float64, spare limit.Amount, totalDemand float64) limit.Amount {
+	share := float64(spare) * b.demand / totalDemand
+	if l.scarce(now, spare, totalDemand) {
+		share = tokens(l.refillShare(b.demand, totalDemand), min(sinceLastAsk, 2*prefetchTime(l.params)))
+	}
+	share = min(missing, share) + b.credit
+	whole := min(limit.Amount(share), spare)
+	b.credit = min(share-float64(whole), 1)
+	return whole
+}
+
+// newGrant describes the ledger and a node's balance. Least is the cost of the cheapest request
+// that waits at the node.
+func (l *ledger) newGrant(now limit.Instant, b *balance, stamp uint32, least limit.Amount) Grant {
+	return Grant{
+		Life: b.generation, Granted: b.granted, Gone: b.gone(), Stamp: stamp, Term: b.expiresAt.Sub(now),
+		Left: max(0, l.left(now)), Reset: l.params.Describe(l.visibleState(now), now).ResetAfter,
+		Retry: l.retryAfter(now, min(least, l.params.Burst())),
+	}
+}
+
+// retryAfter returns when a denied request should come again. If the leased tokens would
+// suffice, that is after Term at the latest: by then they may be back, even if the refill takes
+// hours.
+func (l *ledger) retryAfter(now limit.Instant, cost limit.Amount) limit.Span {
+	params := l.params.ChargeWhenAdmitted() // a reservation needs all its tokens
+	retry := params.RetryAfter(l.visibleState(now), now, cost)
+	if l.leased > 0 && max(1, cost) <= l.left(now).Add(l.leased) {
+		retry = min(retry, Term)
+	}
+	return max(retry, minDenial)
+}
+
+// heldAfterRequests returns the tokens that a node has once all grants have arrived and its
+// waiting requests have taken theirs.
+func (l *ledger) heldAfterRequests(b *balance, a *Ask) limit.Amount {
+	inFlight := limit.Amount(excess(b.granted, a.Granted))
+	if a.Want > 0 {
+		return max(0, inFlight-a.Want)
+	}
+	return limit.Amount(excess(a.Granted, a.Settled+a.Returned)) + inFlight
+}
+
+// refillSuffices reports whether the refill covers the total demand. It also returns true while
+// less than half of the burst is used: then the measured demand may include nodes that the
+// clients have left. A window has no refill before its end.
+func (l *ledger) refillSuffices(now limit.Instant, totalDemand float64) bool {
+	return l.params.Algorithm() == decide.Bucket &&
+		(totalDemand <= refillRate(l.params) || l.params.Used(l.state, now) < l.params.Burst()/plentyFraction)
+}
+
+// totalDemand returns the demand of all nodes, in tokens per second, always above 0.
+func (l *ledger) totalDemand(now limit.Instant) float64 {
+	return max(l.localDemand.rate(now)+l.remoteDemand(now), math.SmallestNonzeroFloat32)
+}
+
+// remoteDemand returns the demand of the other nodes, in tokens per second.
+func (l *ledger) remoteDemand(now limit.Instant) (sum float64) {
+	busy := prefetchTime(l.params) + 2*minAskInterval // a busy node asks more often
+	for i := range l.balances {
+		if b := &l.balances[i]; now.Sub(b.askedAt) < busy {
+			sum += b.demand
+		}
+	}
+	return sum
+}

@@ -1,0 +1,200 @@
+package lease
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// The used tokens of a long limit are in its record (see package record), and its ledger only has the leases:
+//
+//	left = burst - recorded - leased - lapsed
+//
+// A node writes each token into its cell under the lock of its lease, and an Ask carries the cells that the owner
+// may lack. So a token stays leased until the owner's record has it.
+//
+// Lapsed are the tokens of leases that ended without a report. They count until the owner is sure that it has
+// all cells: some time has passed, and it reaches all nodes.
+
+// maxAskRows is the room for cells in an Ask, in bytes.
+const maxAskRows = wire.MaxPayload - headerSize - 4*maxAcks - maxEntrySize - 2
+
+// ruleOf returns the rule of a counter with a record, or nil.
+func (n *Node) ruleOf(id estimate.ID) *record.Rule {
+	if n.rule == nil {
+		return nil
+	}
+	return n.rule(id.Limit, id.Variant)
+}
+
+// knows reports whether the owner may decide on a counter: it has no record, or this node has all of it.
+func (n *Node) knows(now limit.Instant, key limit.Key, rule *record.Rule) bool {
+	return rule == nil || n.records.Known(now, key)
+}
+
+// setRule makes a ledger begin or cease to use a record, and reads that record.
+func (n *Node) setRule(now limit.Instant, l *ledger, rule *record.Rule) {
+	switch {
+	case rule != nil && l.rule == nil:
+		n.records.Raise(now, l.id.Key, rule, l.state)
+	case rule == nil && l.rule != nil:
+		l.state, l.lapsed, l.changed = n.records.Look(now, l.id.Key, record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)), decide.State{}, true
+	}
+	l.rule = rule
+	n.readRecord(now, l)
+}
+
+// readRecord sets the state of a ledger from its record, if it has one.
+func (n *Node) readRecord(now limit.Instant, l *ledger) {
+	if l.rule == nil {
+		return
+	}
+	n.forgiveLapsed(now, l)
+	if n.view.Load().owned.has(ring.Partition(l.id.Key)) {
+		l.state, _ = n.records.Add(now, l.id.Key, l.rule, 0)
+	} else {
+		l.state = n.records.Look(now, l.id.Key, l.rule)
+	}
+	l.state = l.params.Debit(l.state, now, l.params.Used(l.lapsed, now))
+}
+
+// forgiveLapsed ends the leases that are over, and forgets lapsed tokens when all cells must have arrived.
+func (n *Node) forgiveLapsed(now limit.Instant, l *ledger) {
+	if l.expireLeases(now); l.lapsed != (decide.State{}) && now.Sub(l.lapsedAt) > lapseTime && n.view.Load().reachesAll() {
+		l.lapsed, l.changed = decide.State{}, true
+	}
+}
+
+// reachesAll reports whether every node of the pool answers.
+func (v *view) reachesAll() bool {
+	for _, p := range v.sorted {
+		if !p.Reachable || p.silent.Load() {
+			return false
+		}
+	}
+	return limit.Amount(len(v.sorted)+1) >= v.poolSize
+}
+
+// lapse charges tokens that a node may or may not have used.
+func (l *ledger) lapse(now limit.Instant, tokens limit.Amount) {
+	if l.charge(now, tokens); l.rule != nil && tokens > 0 {
+		l.lapsed, l.lapsedAt, l.changed = l.params.Debit(l.lapsed, now, tokens), now, true
+	}
+}
+
+// recordReport adds what an Ask has reported to the record. Refunds are made here, because only the owner knows
+// how much is used. A node that does not record yet has sent no cells.
+func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded limit.Amount) {
+	if l.rule == nil {
+		return
+	}
+	if !a.Recorded && used > 0 {
+		n.records.Add(now, l.id.Key, l.rule, used)
+	}
+	if refunded > 0 {
+		n.records.Add(now, l.id.Key, l.rule, -refunded)
+	}
+	n.readRecord(now, l)
+}
+
+// record writes an admitted charge into this node's cell. A refund from a lease goes to the owner instead.
+func (n *Node) record(now limit.Instant, c *Charge) {
+	charged := c.Outcome == Admitted || c.isDone() && !c.Unavailable
+	if c.Rule != nil && charged && c.Cost != 0 && (c.Cost > 0 || c.chargedTo != toLease) {
+		_, c.recorded = n.records.Add(now, c.ID.Key, c.Rule, c.Cost)
+	}
+}
+
+// setHolderRule makes a lease begin or cease to use a record. The owner has not charged the unreported tokens yet,
+// so they become part of the record.
+func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
+	if rule != nil && h.rule == nil {
+		if tokens := limit.Amount(excess(h.settled, h.reported) + h.unconfirmed - h.unconfirmedAsked).Add(h.standalone.owed(now)); tokens > 0 {
+			n.records.Add(now, h.id.Key, rule, tokens)
+		}
+	}
+	h.rule = rule
+}
+
+// writeAsk adds the next Ask of a holder to the frame for its owner. If the cells do not fit, their tokens stay
+// leased until package record has delivered them.
+func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a Ask) {
+	reported := h.reported
+	if a = h.newAsk(now); h.rule == nil || p.Revision < record.Revision {
+		n.frameFor(p, out).ask(h.id, &a)
+		return a
+	}
+	var fits bool
+	if n.rows, fits = n.records.AppendUndelivered(n.rows[:0], h.id.Key, maxAskRows); !fits {
+		a.Settled, h.reported = min(a.Settled, reported), reported
+	}
+	if p.frame.entries > 0 && len(p.frame.buf)+len(n.rows)+2+maxEntrySize > wire.MaxPayload {
+		n.send(p, out)
+	}
+	n.frameFor(p, out).recordedAsk(h.id, &a, n.rows)
+	return a
+}
+
+// adoptUsed moves the used tokens of a ledger from a node that does not record yet into the record.
+func (n *Node) adoptUsed(now limit.Instant, l *ledger, s *summary) {
+	if l.rule != nil && s.used > 0 {
+		n.records.Raise(now, l.id.Key, l.rule, s.past.state(l.params, s.used, now))
+		*s = summary{leased: s.leased}
+	}
+}
+
+// UpdateRules converts the ledgers and leases after the results of Options.Rule have changed.
+func (n *Node) UpdateRules(now limit.Instant) {
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		sh.ledgers.each(0, sh.ledgers.slots, func(l *ledger) {
+			if rule := n.ruleOf(l.id); rule != nil && l.rule == nil {
+				l.rescale(now, &rule.Params)
+				n.setRule(now, l, rule)
+			}
+		})
+		sh.holders.each(0, sh.holders.slots, func(h *holder) { n.setHolderRule(now, h, n.ruleOf(h.id)) })
+		sh.mu.Unlock()
+	}
+}
+
+// Adopt gives a counter that no longer uses its record a ledger with the level of that record.
+func (n *Node) Adopt(now limit.Instant, id estimate.ID, p *decide.Params, s decide.State) {
+	sh := n.shardOf(id.Key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if l := n.ledger(now, sh, id, p, nil); l != nil {
+		if p.Used(s, now) > p.Used(l.state, now) {
+			l.state = s
+		}
+		n.resend(sh, l)
+	}
+}
+
+// Retry decides the requests that wait for the record of a counter. Flush sends the answers.
+func (n *Node) Retry(now limit.Instant, keys []limit.Key, out Outbox) {
+	for _, k := range keys {
+		sh := n.shardOf(k)
+		sh.mu.Lock()
+		if h := sh.holders.find(k); h != nil {
+			n.sweepHolder(now, n.view.Load(), sh, h)
+		}
+		sh.mu.Unlock()
+	}
+	n.takeover.changed = true
+	n.answerKeptAsks(now, out)
+}
+
+// Refresh makes the next request ask the owner again, because tokens have returned to the counter's record.
+func (n *Node) Refresh(k limit.Key) {
+	sh := n.shardOf(k)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if h := sh.holders.find(k); h != nil {
+		h.denyUntil, h.answeredAt, h.resetAt = 0, 0, 0
+	}
+}
