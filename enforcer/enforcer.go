@@ -155,8 +155,11 @@ func (e *Enforcer) newEngine() (err error) {
 	}
 	e.mode.configure(&o)
 	e.storage.configure(&o)
-	e.engine, err = engine.New(o)
-	return err
+	if e.engine, err = engine.New(o); err != nil {
+		return err
+	}
+	e.storage.load(e.clock.Now(), e.engine)
+	return nil
 }
 
 // openKeyFile reads the gossip keys. It returns nil if the enforcer has none.

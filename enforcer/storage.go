@@ -47,6 +47,13 @@ func (s *storage) configure(o *engine.Options) {
 	}
 }
 
+// load gives the stored records to a new engine.
+func (s *storage) load(now limit.Instant, e *engine.Engine) {
+	if s != nil {
+		s.store.Attach(now, e)
+	}
+}
+
 // attach connects the storage with the engine.
 func (s *storage) attach(e *engine.Engine, hasPeers bool) {
 	if s != nil {

@@ -95,6 +95,7 @@ type Engine struct {
 	carrier  gossip.Carrier // see carry; guarded by mu
 
 	uncounted map[uint64]*uncounted // by limit; guarded by mu
+	clears    uint64                // see Keys; guarded by mu
 	joined    bool                  // guarded by mu
 
 	// The protocols beside gossip, see protocols.go. All are guarded by mu.

@@ -21,6 +21,35 @@ func (e *Engine) Seed() gossip.Seed {
 	return e.gossip.Seed()
 }
 
+// Keys is Seed, and also returns how often the value of the seed has changed. Each change clears the records.
+func (e *Engine) Keys() (seed gossip.Seed, clears uint64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.gossip.Seed(), e.clears
+}
+
+// KeepSeed tells a node without a view that it has stored usage under its seed, see gossip.Node.KeepSeed.
+func (e *Engine) KeepSeed() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.gossip.KeepSeed()
+}
+
+// FoundRunningPool reports whether this node got its seed from a pool that was running before it joined.
+func (e *Engine) FoundRunningPool() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.gossip.FoundRunningPool()
+}
+
+// CurrentRecordRule is RecordRule for a counter that was charged under an earlier policy, whose variant may be gone.
+func (e *Engine) CurrentRecordRule(id uint64, variant uint16) *record.Rule {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	current, _, _ := e.currentMeterLocked(estimate.ID{Limit: id, Variant: variant})
+	return e.RecordRule(current.Limit, current.Variant)
+}
+
 // PoolSince returns the time of the last change of the pool, for limits with exact sharing. A cost
 // that is on its way to an owner during a change may count twice.
 func (e *Engine) PoolSince() limit.Instant {

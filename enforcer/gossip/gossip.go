@@ -107,6 +107,8 @@ type Node struct {
 	guest       bool
 	counters    Counters
 
+	keepsSeed, foundRunningPool bool // see the methods
+
 	// The pool, as of the last SetView.
 	mixed         bool    // it has nodes of revision 0
 	peers         []*peer // by number - 1; nil after a peer has gone

@@ -44,11 +44,19 @@ func (s Seed) before(o Seed) bool {
 // tag identifies the seed in frames, without revealing it.
 func (s Seed) tag() uint32 { return binary.BigEndian.Uint32(s.Value[:]) ^ uint32(s.Born) }
 
+// KeepSeed says that this node has stored usage under its seed. It then takes no younger seed with other keys,
+// even from a running pool. That pool began with empty volumes, and takes this node's seed once it has joined.
+func (n *Node) KeepSeed() { n.keepsSeed = true }
+
+// FoundRunningPool reports whether this node got its seed from a joined node, before it had joined itself.
+func (n *Node) FoundRunningPool() bool { return n.foundRunningPool }
+
 // agree chooses between this node's seed and that of a hello frame. It reports whether both nodes
 // now use the same one.
 //
 // A joined node's seed wins over that of a node that has not joined, whatever the newcomer's clock
-// says. Otherwise the oldest seed wins. All nodes join in the end, so all get the same seed.
+// says, except after KeepSeed. Otherwise the oldest seed wins. All nodes join in the end, so all get the
+// same seed.
 func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 	if f.seed == n.seed {
 		return true
@@ -58,7 +66,8 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 		return false // a guest's frames do not say that it has joined, so the owners convince the sender
 	}
 	wins := f.seed.before(n.seed)
-	if f.joined != n.mayOwn() {
+	sameKeys := f.seed.Value == n.seed.Value
+	if f.joined != n.mayOwn() && (sameKeys || !n.keepsSeed || !f.joined) {
 		wins = f.joined
 	}
 	if !wins {
@@ -67,6 +76,7 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 		return false
 	}
 	n.seed, n.poolView = f.seed, nil
+	n.keepsSeed, n.foundRunningPool = n.keepsSeed && sameKeys, f.joined && !n.mayOwn()
 	n.stats.Reseeded++
 	n.ledgers = newLedgers(n.ledgers.max)
 	for _, q := range n.peers {

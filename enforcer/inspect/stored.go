@@ -7,8 +7,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// Stored is a line of GET /v1/stored: the tokens of one counter that clients have used at one enforcer. The
-// sum over all enforcers is what the pool has counted.
+// Stored is a line of GET /v1/stored: the tokens of one counter that one enforcer has stored. The sum over all
+// enforcers is what the pool has counted: only its owner lists a counter with a usage record.
 type Stored struct {
 	Node string `json:"node"` // the enforcer's name
 

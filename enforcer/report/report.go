@@ -56,10 +56,10 @@ type State struct {
 
 // Storage describes the counts that an enforcer has stored on disk.
 type Storage struct {
-	Counters int   `json:"counters"`
-	Bytes    int64 `json:"bytes"` // size of the file
+	Counters int   `json:"counters"` // including copies of records that other enforcers own
+	Bytes    int64 `json:"bytes"`    // size of the files
 
-	// Problem is the reason why the newest counts are not stored, or "".
+	// Problem is the reason why the newest counts are not stored, or why counts were lost in the last hour, or "".
 	Problem string `json:"problem,omitempty"`
 }
 

@@ -2,7 +2,7 @@ package counts
 
 import (
 	"encoding/binary"
-	"errors"
+	"fmt"
 	"hash/crc32"
 	"math"
 
@@ -19,7 +19,7 @@ const (
 	countSize    = 16 + 8 + 2 + 1 + 8 + 8 + 8 + 4
 )
 
-var errDamaged = errors.New("the checksum is wrong")
+var errChecksum = fmt.Errorf("%w: a checksum is wrong", errDamaged)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -47,16 +47,15 @@ func seal(b []byte) []byte {
 // unseal checks a value. It returns the number after the checksum, and the rest.
 func unseal(b []byte) (number uint64, rest []byte, err error) {
 	if len(b) < headerSize || binary.BigEndian.Uint32(b) != crc32.Checksum(b[checksumSize:], castagnoli) {
-		return 0, nil, errDamaged
+		return 0, nil, errChecksum
 	}
 	return binary.BigEndian.Uint64(b[checksumSize:]), b[headerSize:], nil
 }
 
-// decode calls f for each count of a value, and returns the number of the last write in it.
-func decode(b []byte, f func(limit.Key, Count)) (write uint64, err error) {
-	write, b, err = unseal(b)
-	if err != nil || len(b)%countSize != 0 {
-		return 0, errDamaged
+// decode calls f for each count of a value without its header.
+func decode(b []byte, f func(limit.Key, Count)) error {
+	if len(b)%countSize != 0 {
+		return errDamaged
 	}
 	for ; len(b) > 0; b = b[countSize:] {
 		f(limit.Key{Hi: binary.BigEndian.Uint64(b), Lo: binary.BigEndian.Uint64(b[8:])}, Count{
@@ -65,5 +64,5 @@ func decode(b []byte, f func(limit.Key, Count)) (write uint64, err error) {
 			Tokens: math.Float64frombits(binary.BigEndian.Uint64(b[43:])), Other: math.Float32frombits(binary.BigEndian.Uint32(b[51:])),
 		})
 	}
-	return write, nil
+	return nil
 }

@@ -17,13 +17,10 @@ func FuzzDecode(f *testing.F) {
 			return
 		}
 		seal(value)
-		write, err := decode(value, func(limit.Key, Count) {})
-		if err != nil {
-			return
-		}
+		write, counts, _ := unseal(value)
 		again := newValue(write, 0)
-		if _, err := decode(value, func(k limit.Key, c Count) { again = appendCount(again, k, &c) }); err != nil {
-			t.Fatal(err)
+		if decode(counts, func(k limit.Key, c Count) { again = appendCount(again, k, &c) }) != nil {
+			return
 		}
 		if string(seal(again)) != string(value) {
 			t.Errorf("%x is written as %x", value, again)

@@ -1,10 +1,10 @@
 package counts
 
 import (
+	"bytes"
+	"encoding/binary"
 	"maps"
 	"slices"
-
-	"go.etcd.io/bbolt"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
@@ -14,25 +14,69 @@ import (
 // holds has the holds that are in force, in the form of the file: a checksum, the time of the change, and the
 // value of hold.Node.TakeChanges.
 type holds struct {
-	values  map[limit.Key][]byte
-	changed map[limit.Key]struct{} // not in the file yet
+	values map[limit.Key][]byte
+
+	// changed has the holds that the file lacks, or must lose. The value tells whether the file may have the hold.
+	changed map[limit.Key]bool
+
+	// inherited has the holds from the file that the engine has not listed since.
+	inherited map[limit.Key]struct{}
 }
 
-func newHolds() holds { return holds{map[limit.Key][]byte{}, map[limit.Key]struct{}{}} }
+func newHolds() holds {
+	return holds{map[limit.Key][]byte{}, map[limit.Key]bool{}, map[limit.Key]struct{}{}}
+}
+
+func holdKey(k limit.Key) []byte { return wire.AppendKey(nil, k) }
+
+func (s countContent) loadHold(key, value []byte) error {
+	if _, _, err := unseal(value); err != nil || len(key) != wire.KeySize {
+		return errChecksum
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	k := limit.Key{Hi: binary.BigEndian.Uint64(key), Lo: binary.BigEndian.Uint64(key[8:])}
+	if _, newer := s.holds.changed[k]; !newer {
+		s.holds.values[k], s.holds.inherited[k] = slices.Clone(value), struct{}{}
+	}
+	return nil
+}
 
 // AddHolds notes what the engine has listed since the last call.
 func (s *Store) AddHolds(now limit.Instant, take func(limit.Instant, func(hold.ID, []byte))) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	take(now, func(id hold.ID, value []byte) {
-		k := limit.Key(id)
-		s.holds.changed[k] = struct{}{}
-		if value == nil {
-			delete(s.holds.values, k)
-			return
+		if value != nil {
+			value = seal(append(newValue(uint64(now), 0), value...))
 		}
-		s.holds.values[k] = seal(append(newValue(uint64(now), 0), value...))
+		s.holds.set(limit.Key(id), value)
 	})
+}
+
+// set changes a hold. A nil value deletes it.
+func (h *holds) set(k limit.Key, value []byte) {
+	inFile, changed := h.changed[k]
+	if !changed {
+		inFile = h.values[k] != nil
+	}
+	delete(h.inherited, k)
+	if h.values[k], h.changed[k] = value, inFile; value == nil {
+		delete(h.values, k)
+		if !inFile { // so that changed does not grow while the disk fails
+			delete(h.changed, k)
+		}
+	}
+}
+
+// dropInheritedHolds deletes the holds of the previous run, because the pool has kept them. This enforcer would
+// not hear of their end, and revive them after a later restart of the pool.
+func (s *Store) dropInheritedHolds() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for k := range s.holds.inherited {
+		s.holds.set(k, nil)
+	}
 }
 
 // EachHold calls f for each hold in the order of their IDs, with its time and the value of hold.Node.TakeChanges.
@@ -46,34 +90,23 @@ func (s *Store) EachHold(f func(at limit.Instant, value []byte)) {
 	}
 }
 
-// change notes that the file needs the present values of some holds.
-func (h *holds) change(some map[limit.Key][]byte) {
-	for k := range some {
-		h.changed[k] = struct{}{}
+// pending returns the holds to write. A nil value deletes one. With all, it includes those that have not changed.
+func (h *holds) pending(all bool) map[limit.Key][]byte {
+	pending := map[limit.Key][]byte{}
+	if all {
+		maps.Copy(pending, h.values)
 	}
-}
-
-// takeChanged returns the holds to write. A nil value deletes one.
-func (h *holds) takeChanged() map[limit.Key][]byte {
-	changed := map[limit.Key][]byte{}
 	for k := range h.changed {
-		changed[k] = h.values[k]
+		pending[k], h.changed[k] = h.values[k], true
 	}
-	clear(h.changed)
-	return changed
+	return pending
 }
 
-func writeHolds(b *bbolt.Bucket, changed map[limit.Key][]byte) error {
-	for k, v := range changed {
-		name, err := wire.AppendKey(nil, k), error(nil)
-		if v == nil {
-			err = b.Delete(name)
-		} else {
-			err = b.Put(name, v)
-		}
-		if err != nil {
-			return err
+// stored notes that the file has the result of pending.
+func (h *holds) stored(written map[limit.Key][]byte) {
+	for k, value := range written {
+		if bytes.Equal(value, h.values[k]) {
+			delete(h.changed, k)
 		}
 	}
-	return nil
 }

@@ -1,105 +1,185 @@
 package counts
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"errors"
-	"io/fs"
-	"log/slog"
-	"os"
-	"path/filepath"
-	"strings"
-	"syscall"
+	"fmt"
+	"slices"
 
-	"go.etcd.io/bbolt"
-	bbolterrors "go.etcd.io/bbolt/errors"
-
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// file is the disk of a real enforcer: a bbolt database in a folder.
-type file struct {
-	dir string
-	log *slog.Logger
-	db  *bbolt.DB
+// This file opens and reads a logFile, and sets it aside if it is damaged or has another hash seed.
+
+const damagedSuffix = ".damaged"
+
+// lossTime is how long a store reports lost counts. It is long enough for an alert.
+const lossTime = limit.Hour
+
+// seedSuffix returns the end of the name of a file that is set aside for a hash seed. It does not reveal the seed.
+func seedSuffix(keys [16]byte) string {
+	sum := sha256.Sum256(keys[:])
+	return fmt.Sprintf(".seed-%x", sum[:8])
 }
 
-func (f *file) path() string { return filepath.Join(f.dir, fileName) }
+// loss describes counts that were set aside. It ends after lossTime, or when their file is removed or used again.
+type loss struct {
+	file, text string
+	until      limit.Instant // 0: not set yet
+}
 
-// open implements disk. If the file is damaged, it returns what is readable, and starts a new file.
-func (f *file) open(maxCounts int) (*content, error) {
-	c := newContent(maxCounts)
-	db, err := openFile(f.dir)
-	if err == nil {
-		err = readFile(db, c)
+func (f *logFile) expireLosses(now limit.Instant) {
+	for i := range f.losses {
+		f.losses[i].until = cmp.Or(f.losses[i].until, now.Add(lossTime))
 	}
-	switch {
-	case isDamage(err) || c.damaged > 0:
-		f.log.Warn("the file with the counts is damaged; the enforcer keeps what is readable, and begins a new file",
-			"file", f.path(), "moved_to", f.path()+".damaged", "counters", c.table.len, "error", err)
-		if db, err = f.replace(db); err != nil {
-			return nil, err
+	f.losses = slices.DeleteFunc(f.losses, func(l loss) bool { return now >= l.until || !f.disk.exists(l.file) })
+}
+
+// open opens the file, and reads only metaBucket. It replaces a damaged file. After other errors, file is nil.
+func (f *logFile) open() {
+	err := f.openOnce()
+	if errors.Is(err, errDamaged) {
+		if !f.abandon(err) {
+			return
 		}
-		c.rescued = true
-	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
-		return f.readOnly(maxCounts), err
-	case err != nil:
-		return nil, err
+		err = f.openOnce()
 	}
-	f.db = db
-	return c, nil
-}
-
-// replace moves a damaged file aside, and opens a new one.
-func (f *file) replace(damaged *bbolt.DB) (*bbolt.DB, error) {
-	if damaged != nil {
-		go guard.Func(func() { _ = damaged.Close() })() // it may block forever after a panic
-	}
-	if err := os.Rename(f.path(), f.path()+".damaged"); err != nil {
-		return nil, err
-	}
-	return openFile(f.dir)
-}
-
-// readOnly reads the counts of a disk that cannot be written, so that they can be charged again. It
-// returns nil without a readable file.
-func (f *file) readOnly(maxCounts int) *content {
-	db, err := bbolt.Open(f.path(), 0, &bbolt.Options{ReadOnly: true, Timeout: lockTime})
 	if err != nil {
-		return nil
+		_ = f.close()
+		f.fail(err)
 	}
-	c := newContent(maxCounts)
-	_ = readFile(db, c) // after an error, c has a part of the counts
-	_ = db.Close()
-	return c
 }
 
-func (f *file) write(b *batch) error { return b.writeTo(f.db) }
+func (f *logFile) openOnce() error {
+	f.seed, f.origin, f.used, f.counters, f.lastWrite, f.partWrites = gossip.Seed{}, nil, false, 0, 0, [partCount]uint64{}
+	if f.file, f.readOnly = f.disk.open(f.name); f.file == nil {
+		return f.readOnly
+	}
+	return f.file.each(metaBucket, func(key, value []byte) {
+		switch string(key) {
+		case seedKey:
+			f.seed = decodeSeed(value)
+		case originKey:
+			f.origin = slices.Clone(value)
+		}
+	})
+}
 
-func (f *file) size() int64 {
-	info, err := os.Stat(f.path())
+// attach makes the file the one for a hash seed, and loads it. Afterwards file is nil unless it can be written.
+func (f *logFile) attach(now limit.Instant, keys [16]byte) {
+	if f.file == nil {
+		f.open()
+	}
+	if f.file != nil && f.seed != (gossip.Seed{}) && f.seed.Value != keys {
+		f.used, f.counters = true, 1 // it is not read, so it may have counts
+		f.leave(f.seed.Value)
+	}
+	if earlier := f.name + seedSuffix(keys); f.file != nil && f.seed == (gossip.Seed{}) && f.disk.exists(earlier) {
+		f.resume(earlier)
+	}
+	if f.file == nil {
+		return
+	}
+	if f.loaded || f.content.len() > 0 {
+		f.missing = partCount
+	}
+	if err := f.read(now); err != nil && f.abandon(err) {
+		f.open()
+		f.missing = partCount
+	}
+	if f.loaded = true; f.file != nil && f.readOnly != nil {
+		_ = f.close()
+		f.fail(f.readOnly)
+	}
+}
+
+// read loads the content, unless it already has the file. After an error, it has all that was readable.
+func (f *logFile) read(now limit.Instant) error {
+	var damage error
+	load := func(value []byte, wanted func(write uint64, part int) bool) uint64 {
+		write, rest, err := unseal(value)
+		if f.used = f.used || len(rest) > 0; err == nil && !f.loaded {
+			err = f.content.load(now, rest, func(part int) bool { return wanted(write, part) })
+		}
+		f.lastWrite, damage = max(f.lastWrite, write), cmp.Or(damage, err)
+		return write
+	}
+	holdsErr := f.file.each(holdsBucket, func(key, value []byte) {
+		if f.used = true; !f.loaded {
+			damage = cmp.Or(damage, f.content.loadHold(key, value))
+		}
+	})
+	partsErr := f.file.each(partsBucket, func(key, value []byte) {
+		if len(key) != 1 {
+			damage = errDamaged
+			return
+		}
+		f.partWrites[key[0]] = load(value, func(uint64, int) bool { return true })
+	})
+	logErr := f.file.each(logBucket, func(key, value []byte) {
+		if write := load(value, func(write uint64, part int) bool { return write > f.partWrites[part] }); len(key) != 8 || binary.BigEndian.Uint64(key) != write {
+			damage = cmp.Or(damage, errDamaged)
+		}
+	})
+	if f.counters, f.next = f.content.len(), slices.Index(f.partWrites[:], slices.Min(f.partWrites[:])); f.used {
+		f.untidy = partCount
+	}
+	return cmp.Or(holdsErr, partsErr, logErr, damage)
+}
+
+// abandon sets a file aside that could not be read completely, and reports whether it did.
+func (f *logFile) abandon(damage error) bool {
+	name, ok := f.setAside(damagedSuffix)
+	if ok {
+		f.log.Warn("a file with counts is damaged; the enforcer keeps what is readable, and begins a new file", "file", f.name, "moved_to", name, "error", damage)
+		f.losses = append(f.losses, loss{file: name, text: fmt.Sprintf("%s was damaged, so counts may be lost; it is now %s", f.name, name)})
+	}
+	return ok
+}
+
+// leave begins a new file, because the pool no longer has the hash seed of this one.
+func (f *logFile) leave(keys [16]byte) {
+	if f.file == nil {
+		return // attach sees the seed in the file
+	}
+	if f.seed = (gossip.Seed{}); !f.used {
+		return
+	}
+	name, ok := f.setAside(seedSuffix(keys))
+	if !ok {
+		return
+	}
+	if f.counters > 0 {
+		f.log.Warn("the pool has another hash seed, so the stored counts no longer apply; they are set aside", "file", f.name, "moved_to", name)
+		f.losses = append(f.losses, loss{file: name, text: fmt.Sprintf("the pool has another hash seed, so the counts of %s no longer apply; they are now in %s", f.name, name)})
+	}
+	f.open()
+}
+
+// resume replaces the file, which has no counts, by one that was set aside.
+func (f *logFile) resume(earlier string) {
+	if err := errors.Join(f.close(), f.disk.rename(earlier, f.name)); err != nil {
+		f.fail(err)
+		return
+	}
+	f.log.Info("the pool has returned to an earlier hash seed; its stored counts apply again", "file", earlier)
+	f.loaded = false
+	f.open()
+}
+
+// setAside closes the file, and gives it a name that no other file has.
+func (f *logFile) setAside(suffix string) (name string, ok bool) {
+	_ = f.close() // it is not written again
+	name = f.name + suffix
+	for i := 2; f.disk.exists(name); i++ {
+		name = fmt.Sprintf("%s%s-%d", f.name, suffix, i)
+	}
+	err := f.disk.rename(f.name, name)
 	if err != nil {
-		return 0
+		f.fail(err)
 	}
-	return info.Size()
-}
-
-func (f *file) close() error { return f.db.Close() }
-
-// warnOfOtherVersions logs the files in the folder that belong to another release. They are left alone.
-func (f *file) warnOfOtherVersions() {
-	files, _ := filepath.Glob(filepath.Join(f.dir, "counts-*.db")) // the pattern is valid
-	for _, path := range files {
-		if filepath.Base(path) != fileName {
-			f.log.Warn("the folder has the counts of another release, which this one does not read", "file", path)
-		}
-	}
-}
-
-// isDamage reports whether an error of bbolt is about the content of the file.
-func isDamage(err error) bool {
-	for _, damage := range []error{errDamaged, bbolterrors.ErrInvalid, bbolterrors.ErrChecksum, bbolterrors.ErrVersionMismatch} {
-		if errors.Is(err, damage) {
-			return true
-		}
-	}
-	return err != nil && strings.HasPrefix(err.Error(), "file size too small")
+	return name, err == nil
 }

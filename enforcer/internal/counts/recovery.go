@@ -5,16 +5,15 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
 const (
-	// writeInterval is the time between two writes of the counts. Larger: a crash loses more of them.
-	// Smaller: more writes.
-	writeInterval = 500 * limit.Millisecond
+	// writeInterval is the time between two writes. It leaves the disk 100 ms to have a change within half a
+	// second. Larger: a crash loses more counts. Smaller: more writes.
+	writeInterval = 400 * limit.Millisecond
 
 	// refundDelay is how long refunds wait after a restart. They only have an effect once the other
 	// enforcers have charged the tokens that they belong to.
@@ -48,20 +47,10 @@ const (
 // String returns the name of the phase.
 func (p Phase) String() string { return [...]string{"Starting", "Reseeding", "Refunding", "Steady"}[p] }
 
-// Configure makes an engine list its usage, and propose the stored hash seed, so that the stored counts
-// keep their keys. Random must differ for each start.
-func (s *Store) Configure(o *engine.Options, random uint64) {
-	o.KeepOwn, o.Incarnation = true, random
-	if stored := s.Seed(); stored != (gossip.Seed{}) {
-		next := stored.AfterRestart(uint16(random >> 48))
-		o.Seed, o.Born = next.Value, next.Born
-	}
-}
-
 // RecoveryOptions configure a Recovery.
 type RecoveryOptions struct {
 	Store    *Store
-	Engine   *engine.Engine // created with options from Store.Configure
+	Engine   *engine.Engine // the one of Store.Attach
 	Feed     *usage.Feed    // drains Engine, and has Store among its consumers
 	HasPeers bool           // false: the enforcer is the whole pool
 }
@@ -78,6 +67,8 @@ type Recovery struct {
 	drainedAt    limit.Instant
 	waitingSince limit.Instant // for a stable pool; 0: not waiting
 	refundAt     limit.Instant
+	generation   uint64 // of the Store, when the Recovery last looked
+	imports      uint64 // Engine.Recording's changes at the last import; 0: there was none
 
 	// The counts as of the moment when the engine started over with empty counters. The engine already
 	// has any later usage.
@@ -99,7 +90,15 @@ func (r *Recovery) Phase() Phase {
 func (r *Recovery) Start(now limit.Instant) (done bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.phase == Starting && r.poolIsStable(now) {
+	if r.phase != Starting {
+		return true
+	}
+	if !r.Store.follows() {
+		r.Store.Write(now)
+	}
+	r.noteGeneration()
+	r.migrate(now) // first, so that the owners get the counts while the pool settles
+	if r.poolIsStable(now) {
 		r.snapshot()
 		r.restore(now)
 	}
@@ -111,6 +110,13 @@ func (r *Recovery) Start(now limit.Instant) (done bool) {
 func (r *Recovery) Step(now limit.Instant) (write bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if !r.Store.follows() {
+		return true // the engine's changes belong in the next files
+	}
+	if r.noteGeneration() && r.phase != Starting {
+		r.snapshot() // before drain: the engine has kept all usage under its new keys
+		r.phase = Reseeding
+	}
 	newSeed := r.phase != Starting && r.Engine.Seed() != r.Store.Seed()
 	reseeds := newSeed && r.phase != Reseeding
 	if write = reseeds || now.Sub(r.drainedAt) >= writeInterval; write {
@@ -121,20 +127,44 @@ func (r *Recovery) Step(now limit.Instant) (write bool) {
 		r.phase = Reseeding
 	}
 	switch {
-	case newSeed && r.poolIsStable(now):
+	case r.phase == Reseeding && r.poolIsStable(now):
 		r.restore(now)
 	case r.phase == Refunding && now >= r.refundAt:
 		r.charge(now, r.refunds, false)
 		r.phase, r.refunds = Steady, nil
 	}
+	if r.phase != Starting {
+		r.migrate(now)
+	}
 	return write
+}
+
+// noteGeneration reports whether the Store has changed to the files of another hash seed since the last call.
+func (r *Recovery) noteGeneration() bool {
+	generation := r.Store.generation()
+	if generation == r.generation {
+		return false
+	}
+	r.generation, r.imports = generation, 0
+	return true
+}
+
+// migrate imports the counts of the limits that have got records since the last call.
+func (r *Recovery) migrate(now limit.Instant) {
+	if recording, changes := r.Engine.Recording(); recording && changes != r.imports {
+		r.drain(now)
+		r.Store.importCounts(now)
+		r.imports = changes
+	}
 }
 
 // Stop writes the last counts, and closes the Store.
 func (r *Recovery) Stop(now limit.Instant) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.drain(now)
+	if r.Store.follows() {
+		r.drain(now)
+	}
 	r.Store.Write(now)
 	return r.Store.Close()
 }
@@ -172,17 +202,22 @@ func (r *Recovery) snapshot() {
 // restore charges the snapshot if the pool does not have it: all enforcers had stopped, or the pool has
 // agreed on another hash seed. Limits that are not shared are charged in any case.
 func (r *Recovery) restore(now limit.Instant) {
-	s, seed := r.Store, r.Engine.Seed()
+	s := r.Store
+	seed, clears := r.Engine.Keys()
 	keptByPool := seed == s.Seed()
-	if removed := s.SetSeed(seed); removed > 0 {
-		r.charges, r.refunds = nil, nil
-		s.log.Warn("the stored counts belong to another pool, or the pool started without them; they are removed", "counters", removed)
+	if clears != r.generation || !s.setSeed(seed, clears) {
+		return // the snapshot has other keys
 	}
-	s.Write(now) // before charging, so that a crash in between does not charge them twice
+	// Write before charging, so that a crash in between does not charge the counts twice. A file that cannot be
+	// written does not tell whether an earlier run has charged them to a pool that is still running.
+	if s.write(now) != seed && r.phase == Starting && r.Engine.FoundRunningPool() {
+		keptByPool = true
+	}
 	r.charge(now, r.charges, keptByPool)
 	r.charges, r.waitingSince = nil, 0
 	if keptByPool {
 		r.phase, r.refunds = Steady, nil
+		s.dropInheritedHolds()
 	} else {
 		r.phase, r.refundAt = Refunding, now.Add(refundDelay)
 		s.EachHold(func(at limit.Instant, value []byte) {

@@ -23,6 +23,7 @@ func boot(t *testing.T, disk *MemoryDisk, now limit.Instant) *Recovery {
 	if err != nil {
 		t.Fatal(err)
 	}
+	store.Attach(now, e)
 	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
 		Namespace: "shop", Name: "web", Domain: "web", Generation: 1,
 		Limits: []policy.Limit{{Name: "all", Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 100, Per: "Year"}}},

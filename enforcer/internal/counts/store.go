@@ -2,62 +2,49 @@ package counts
 
 import (
 	"cmp"
+	"errors"
 	"iter"
 	"log/slog"
 	"maps"
 	"slices"
 	"sync"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-const (
-	// partsPerLog is how many bytes of parts a write contains for each byte of the log. Larger: more
-	// is written. Smaller: the log becomes longer than the parts.
-	partsPerLog = 1
-
-	// partCost is the cost of a part beside its counts, in bytes. Larger: small tables keep a longer
-	// log. Smaller: their parts are written more often.
-	partCost = 64
-
-	// allParts is a debt for which a write contains all parts.
-	allParts = 1 << 40
-
-	// retryDelay is how long a store waits after an error before it opens the disk again.
-	retryDelay = 5 * limit.Second
-)
-
-// Store keeps the counts of one enforcer. An enforcer also works without its disk, so errors are logged
-// and reported, not returned. It is safe for concurrent use. Create one with Open or OpenMemory.
+// Store keeps the counts and the records of one enforcer. An enforcer also works without its disk, so errors
+// are logged and reported, not returned. It is safe for concurrent use. Create one with Open or OpenMemory, and
+// then call Configure and Attach.
 type Store struct {
-	disk disk
-	log  *slog.Logger
+	log    *slog.Logger
+	engine *engine.Engine // nil before Attach
 
-	diskMu sync.Mutex // held while the disk is in use
+	diskMu          sync.Mutex // held while the disk is in use, and guards the next fields
+	counts, records logFile
+	keys            [16]byte // value of the hash seed that both files are for
+	running, closed bool     // after Attach, and after Close
 
-	mu       sync.Mutex
-	writable bool          // the disk is open
-	retryAt  limit.Instant // when to open it again; 0: not scheduled yet
-	table    *table
-	holds    holds
-	seed     gossip.Seed
-	write    uint64 // number of the last write
-	debt     int    // bytes of parts that are due
-	next     int    // part to write next
-	from     uint64 // number of the write with part 0; 0: the parts are not complete
-	written  gossip.Seed
-	problem  string
-	fileSize int64
+	mu            sync.Mutex
+	table         *table
+	holds         holds
+	seed          gossip.Seed // with which the counts are charged; zero before the first time
+	clears        uint64      // of the engine's records, when the files last followed its seed
+	origin        origin
+	originChanged bool
+	report        report.Storage // without Counters
 }
 
-// Open reads the counts in a folder. The Store keeps at most maxCounts.
+// Open reads the counts in a folder. The Store keeps at most maxCounts, apart from the records.
 func Open(dir string, maxCounts int, log *slog.Logger) *Store {
-	f := &file{dir: dir, log: log}
-	f.warnOfOtherVersions()
-	return newStore(f, maxCounts, log.With("storage", dir))
+	for _, path := range folder(dir).otherVersions() {
+		log.Warn("the folder has the counts of another release, which this one does not read", "file", path)
+	}
+	return newStore(folder(dir), maxCounts, log.With("storage", dir))
 }
 
 // OpenMemory is Open for a simulated volume.
@@ -66,66 +53,98 @@ func OpenMemory(d *MemoryDisk, maxCounts int, log *slog.Logger) *Store {
 }
 
 func newStore(d disk, maxCounts int, log *slog.Logger) *Store {
-	s := &Store{disk: d, log: log, table: newTable(maxCounts), holds: newHolds()}
-	s.open()
+	s := &Store{log: log, table: newTable(maxCounts), holds: newHolds()}
+	s.counts = logFile{disk: d, name: countsFile, log: log, content: countContent{s}}
+	s.records = logFile{disk: d, name: recordsFile, log: log, content: recordContent{s}}
+	s.counts.open()
+	s.records.open()
+	s.seed = cmp.Or(s.counts.seed, s.records.seed) // an earlier release changes only the first
+	s.keys, s.origin = s.seed.Value, decodeOrigin(s.records.origin)
+	if s.counts.file != nil {
+		s.counts.attach(0, s.keys)
+	}
+	s.updateReport()
 	return s
 }
 
-// open opens the disk and reads it.
-func (s *Store) open() {
-	c, err := s.disk.open(s.table.max)
-	if err != nil {
-		if c != nil && s.table.len == 0 { // a read-only disk
-			s.table, s.holds, s.seed = c.table, c.holds, c.seed
+// Configure makes an engine list its usage, and propose the stored hash seed, so that the stored counts
+// keep their keys. Random must differ for each start.
+func (s *Store) Configure(o *engine.Options, random uint64) {
+	o.KeepOwn, o.KeepRecords, o.Incarnation = true, true, random
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.origin.id = cmp.Or(s.origin.id, ring.Hash(o.Node))
+	if s.seed != (gossip.Seed{}) {
+		next := s.seed.AfterRestart(uint16(random >> 48))
+		o.Seed, o.Born = next.Value, next.Born
+	}
+}
+
+// Attach loads the records into an engine that has the options of Configure, and neither policies nor a view yet.
+func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
+	s.diskMu.Lock()
+	defer s.diskMu.Unlock()
+	s.engine, s.keys = e, e.Seed().Value
+	if s.records.file != nil {
+		s.attachRecords(now)
+	}
+	s.running = true
+	if s.Seed() != (gossip.Seed{}) && s.hasUsage(now) {
+		e.KeepSeed()
+	}
+	s.updateReport()
+}
+
+// attachRecords loads the file of the records, and takes over which counts it has imported.
+func (s *Store) attachRecords(now limit.Instant) {
+	s.records.attach(now, s.keys)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.origin.imported = decodeOrigin(s.records.origin).imported
+}
+
+// hasUsage reports whether any count or record has not ended.
+func (s *Store) hasUsage(now limit.Instant) bool {
+	for range s.engine.Records().All(now) {
+		return true
+	}
+	for _, c := range s.All() {
+		if c.Ends > now {
+			return true
 		}
-		s.fail(err)
-		return
 	}
-	s.merge(c)
-	if c.rescued {
-		s.debt = allParts
-		s.holds.change(s.holds.values)
-	}
+	return false
 }
 
-// merge adds the content of a disk that has just been opened. Counts in memory are newer, and win.
-func (s *Store) merge(c *content) {
-	s.debt, s.next, s.from = 0, 0, 0
-	for _, part := range s.table.parts {
-		for k, count := range part {
-			count.changed = false // the next write contains all parts
-			c.table.set(k, count)
-			s.debt = allParts
-		}
-	}
-	if len(s.holds.values)+len(s.holds.changed) == 0 {
-		s.holds = c.holds
-	} else {
-		s.holds.change(s.holds.values)
-		s.holds.change(c.holds.values)
-	}
-	s.writable, s.table, s.write, s.written = true, c.table, c.write, c.seed
-	if s.seed == (gossip.Seed{}) {
-		s.seed = c.seed
-	}
+// follows reports whether the files are those for the engine's keys. Otherwise the next Write changes them.
+func (s *Store) follows() bool {
+	_, clears := s.engine.Keys()
+	return clears == s.generation()
 }
 
-// reopen tries to open a disk that has failed, once every retryDelay.
-func (s *Store) reopen(now limit.Instant) {
-	if s.retryAt != 0 && now >= s.retryAt {
-		s.open()
-	}
-	if s.retryAt == 0 {
-		s.retryAt = now.Add(retryDelay)
-	}
+// generation changes whenever the Store begins to use the files of another hash seed.
+func (s *Store) generation() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.clears
 }
 
-// fail records why the disk cannot be used, and logs each new reason once.
-func (s *Store) fail(err error) {
-	if err.Error() != s.problem {
-		s.log.Warn("cannot store the counts; if all enforcers stop, clients start with full quotas", "error", err)
+// follow changes to the files for the engine's keys.
+func (s *Store) follow(now limit.Instant) {
+	for !s.follows() {
+		seed, clears := s.engine.Keys()
+		s.counts.leave(s.keys)
+		s.records.leave(s.keys)
+		s.keys, s.counts.loaded, s.records.loaded = seed.Value, false, false
+		s.mu.Lock()
+		s.table, s.holds = newTable(s.table.max), newHolds()
+		s.mu.Unlock()
+		s.counts.attach(now, s.keys)
+		s.mu.Lock()
+		s.seed, s.clears, s.origin.imported = s.counts.seed, clears, map[uint64]limit.Instant{}
+		s.mu.Unlock()
+		s.attachRecords(now)
 	}
-	s.problem, s.retryAt = err.Error(), 0
 }
 
 // Seed returns the hash seed of the stored counts, or the zero one.
@@ -135,27 +154,21 @@ func (s *Store) Seed() gossip.Seed {
 	return s.seed
 }
 
-// SetSeed sets the hash seed. If it has other keys, the counts are no longer valid, and SetSeed removes
-// them. It returns their number.
-func (s *Store) SetSeed(seed gossip.Seed) (removed int) {
+// setSeed notes that the pool has the counts under a seed. It returns false if the Store is for other keys by now.
+func (s *Store) setSeed(seed gossip.Seed, generation uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if seed.Value != s.seed.Value && s.table.len > 0 {
-		removed = s.table.len
-		s.table = newTable(s.table.max)
-		s.debt = allParts
-		s.holds.change(s.holds.values)
-		clear(s.holds.values)
+	if generation == s.clears {
+		s.seed = seed
 	}
-	s.seed = seed
-	return removed
+	return generation == s.clears
 }
 
 // Latest returns the time of the last change.
 func (s *Store) Latest() limit.Instant {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.table.latest
+	return max(s.table.latest, s.origin.writtenAt)
 }
 
 // keyedCount is a count and the key of its counter.
@@ -164,8 +177,8 @@ type keyedCount struct {
 	Count
 }
 
-// All returns all counts in the order of their keys. It copies one part at a time, so the store stays usable
-// however long the caller takes. Changes in the meantime may be missing.
+// All returns all counts in the order of their keys, without the records. It copies one part at a time, so the
+// store stays usable however long the caller takes. Changes in the meantime may be missing.
 func (s *Store) All() iter.Seq2[limit.Key, Count] {
 	return func(yield func(limit.Key, Count) bool) {
 		for part := range partCount {
@@ -196,92 +209,55 @@ func (s *Store) Consume(now limit.Instant, changes []usage.Change) {
 	}
 }
 
-// Write writes all changes to the file. It waits for the disk, so the caller must not hold up decisions.
-func (s *Store) Write(now limit.Instant) {
+// Write writes all changes to the files. It waits for the disk, so the caller must not hold up decisions.
+func (s *Store) Write(now limit.Instant) { s.write(now) }
+
+// write is Write. It returns the seed that countsFile has afterwards.
+func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
-	s.mu.Lock()
-	if !s.writable {
-		s.reopen(now)
+	if s.closed {
+		return s.counts.seed
 	}
-	if !s.writable || len(s.table.changed)+len(s.holds.changed) == 0 && s.debt <= 0 && s.seed == s.written && s.problem == "" {
-		s.mu.Unlock()
-		return
+	if s.running {
+		s.follow(now)
+		s.records.write(now, s.keys)
 	}
-	b, changed := s.newBatch(now)
-	s.mu.Unlock()
+	s.counts.write(now, s.keys)
+	s.updateReport()
+	return s.counts.seed
+}
 
-	err := s.disk.write(b)
-	size := s.disk.size()
-
+func (s *Store) updateReport() {
+	r := report.Storage{Bytes: s.counts.size() + s.records.size(), Problem: cmp.Or(s.records.problem, s.counts.problem)}
+	for _, l := range slices.Concat(s.records.losses, s.counts.losses) {
+		r.Problem = cmp.Or(r.Problem, l.text)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.fileSize = size
-	if err != nil {
-		for _, k := range changed {
-			if c, ok := s.table.parts[partOf(k)][k]; ok {
-				s.table.setChanged(k, c)
-			}
-		}
-		s.debt = allParts // the file lacks the parts of this batch too
-		s.holds.change(b.holds)
-		if isDamage(err) {
-			s.writable = false // open begins a new file
-		}
-		s.fail(err)
-		return
-	}
-	if s.problem != "" {
-		s.log.Info("the counts are stored again")
-	}
-	s.problem, s.written = "", b.seed
+	s.report = r
 }
 
-// newBatch returns what to write, and which counts have changed.
-func (s *Store) newBatch(now limit.Instant) (b *batch, changed []limit.Key) {
-	s.write++
-	b = &batch{number: s.write, seed: s.seed, parts: map[int][]byte{}, holds: s.holds.takeChanged()}
-	changed, b.log = s.table.takeChanged(s.write)
-	s.debt += partsPerLog * len(b.log)
-	for written := 0; s.debt > 0 && written < partCount; written++ {
-		if s.next == 0 {
-			b.deleteLog, s.from = s.from, s.write
-		}
-		value := s.part(s.next, now)
-		b.parts[s.next] = value
-		s.debt -= len(value) + partCost
-		s.next = (s.next + 1) % partCount
-	}
-	s.debt = min(s.debt, 0)
-	return b, changed
-}
-
-// part returns the value of a part.
-func (s *Store) part(part int, now limit.Instant) []byte {
-	s.table.removeEnded(part, now)
-	value := newValue(s.write, len(s.table.parts[part]))
-	for k, c := range s.table.parts[part] {
-		value = appendCount(value, k, &c)
-	}
-	return seal(value)
-}
-
-// Report describes the stored counts.
+// Report describes the stored counts and records.
 func (s *Store) Report() *report.Storage {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return &report.Storage{Counters: s.table.len, Bytes: s.fileSize, Problem: s.problem}
+	r := s.report
+	for id, counts := range s.table.perLimit {
+		if s.engine == nil || s.engine.RecordRule(id, 0) == nil { // else the records have them
+			r.Counters += counts
+		}
+	}
+	if s.engine != nil {
+		r.Counters += s.engine.Records().Len()
+	}
+	return &r
 }
 
-// Close closes the file. Write the last changes first.
+// Close closes the files. Write the last changes first.
 func (s *Store) Close() error {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.writable {
-		return nil
-	}
-	s.writable = false
-	return s.disk.close()
+	s.closed = true
+	return errors.Join(s.counts.close(), s.records.close())
 }

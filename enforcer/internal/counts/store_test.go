@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
@@ -21,7 +22,20 @@ var seed = gossip.Seed{Value: [16]byte{1}, Born: start}
 func open(t testing.TB, dir string) *Store {
 	s := Open(dir, 1_000_000, slog.New(slog.DiscardHandler))
 	t.Cleanup(func() { _ = s.Close() })
+	attach(s, engine.Options{Node: "a", MaxKeys: 100, Seed: seed.Value, Born: seed.Born}, 1)
 	return s
+}
+
+// attach gives a store a new engine.
+func attach(s *Store, o engine.Options, random uint64) *engine.Engine {
+	now := o.Born
+	s.Configure(&o, random)
+	e, err := engine.New(o)
+	if err != nil {
+		panic(err)
+	}
+	s.Attach(now, e)
+	return e
 }
 
 func key(i int) limit.Key {
@@ -50,7 +64,7 @@ func TestCountsSurviveACrash(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		dir := t.TempDir()
 		s := open(t, dir)
-		s.SetSeed(seed)
+		s.setSeed(seed, 0)
 		now := start
 		for range rapid.IntRange(1, 30).Draw(rt, "steps") {
 			use(s, now, p, rapid.SliceOfN(rapid.IntRange(0, 500), 0, 200).Draw(rt, "keys")...)
@@ -109,7 +123,7 @@ func TestADamagedFile(t *testing.T) {
 	p := must(decide.CalendarWindow(1000, decide.Year))
 	dir := t.TempDir()
 	s := open(t, dir)
-	s.SetSeed(seed)
+	s.setSeed(seed, 0)
 	for i := range 5000 {
 		use(s, start, p, i)
 		if i%500 == 0 {
@@ -121,7 +135,7 @@ func TestADamagedFile(t *testing.T) {
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	whole, err := os.ReadFile(filepath.Join(dir, fileName))
+	whole, err := os.ReadFile(filepath.Join(dir, countsFile))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,7 +150,7 @@ func TestADamagedFile(t *testing.T) {
 		if rapid.Bool().Draw(rt, "too short") {
 			content = content[:rapid.IntRange(0, len(content)).Draw(rt, "size")]
 		}
-		if err := os.WriteFile(filepath.Join(dir, fileName), content, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, countsFile), content, 0o600); err != nil {
 			rt.Fatal(err)
 		}
 		s := open(t, dir)
@@ -145,9 +159,10 @@ func TestADamagedFile(t *testing.T) {
 				rt.Fatalf("a damaged count: %+v, want %+v", c, want[k])
 			}
 		}
-		s.SetSeed(seed)
+		s.setSeed(seed, 0)
 		use(s, start, p, 6000)
 		s.Write(start)
+		s.Write(start.Add(lossTime))
 		if problem := s.Report().Problem; problem != "" {
 			rt.Fatal(problem)
 		}
@@ -203,37 +218,28 @@ func TestTheStoreIsUsableWhileItsCountsAreListed(t *testing.T) {
 	}
 }
 
-// readOnlyFile stands for a disk that cannot be written, because a test as root can write anywhere.
-type readOnlyFile struct{ *file }
+// readOnlyDisk stands for a disk that cannot be written, because a test as root can write anywhere.
+type readOnlyDisk struct{ disk }
 
-func (f readOnlyFile) open(maxCounts int) (*content, error) {
-	return f.readOnly(maxCounts), os.ErrPermission
+func (d readOnlyDisk) open(name string) (file, error) {
+	f, _ := d.disk.open(name)
+	return f, os.ErrPermission
 }
+
+func (readOnlyDisk) rename(_, _ string) error { return os.ErrPermission }
 
 func TestADiskThatCanOnlyBeRead(t *testing.T) {
 	p, dir := must(decide.CalendarWindow(1000, decide.Year)), t.TempDir()
 	s := open(t, dir)
-	s.SetSeed(seed)
+	s.setSeed(seed, 0)
 	use(s, start, p, 1, 2)
 	s.Write(start)
 	want := all(s)
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}
-	s = newStore(readOnlyFile{&file{dir: dir}}, 10, slog.New(slog.DiscardHandler))
+	s = newStore(readOnlyDisk{folder(dir)}, 10, slog.New(slog.DiscardHandler))
 	if got := all(s); !maps.Equal(got, want) || s.Seed() != seed {
 		t.Errorf("%d counters and the seed %v, want 2 and %v", len(got), s.Seed(), seed)
-	}
-}
-
-func TestAnotherPoolHasOtherKeys(t *testing.T) {
-	p, s := must(decide.CalendarWindow(1000, decide.Year)), open(t, t.TempDir())
-	s.SetSeed(seed)
-	use(s, start, p, 1, 2)
-	if removed := s.SetSeed(seed.AfterRestart(7)); removed != 0 {
-		t.Errorf("a restart removes %d counters", removed)
-	}
-	if removed := s.SetSeed(gossip.Seed{Value: [16]byte{2}}); removed != 2 || len(all(s)) != 0 {
-		t.Errorf("%d counters are removed, want 2", removed)
 	}
 }

@@ -1,25 +1,25 @@
 package counts
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// partCount is the number of parts of a table. Larger: small tables are written in more pieces. Smaller:
-// a write takes longer.
-const partCount = 256
-
 // table has the counts in memory. Each part has those whose keys begin with its number.
 type table struct {
-	parts   [partCount]map[limit.Key]Count
-	len     int
-	max     int
-	latest  limit.Instant // of the last change
-	changed []limit.Key   // not in the file yet
+	parts    [partCount]map[limit.Key]Count
+	len      int
+	perLimit map[uint64]int // len by limit
+	swept    int            // part from which takeChanges has last removed ended counts
+	max      int
+	latest   limit.Instant // of the last change
+	changed  []limit.Key   // not in the file yet
 }
 
 func newTable(maxCounts int) *table {
-	t := &table{max: maxCounts}
+	t := &table{max: maxCounts, perLimit: map[uint64]int{}}
 	for i := range t.parts {
 		t.parts[i] = map[limit.Key]Count{}
 	}
@@ -36,24 +36,20 @@ func (t *table) add(now limit.Instant, change *usage.Change) {
 		return
 	}
 	c.add(now, change)
-	t.setChanged(key, c)
-}
-
-// setChanged sets a count that the next write has to contain.
-func (t *table) setChanged(k limit.Key, c Count) {
 	if !c.changed {
 		c.changed = true
-		t.changed = append(t.changed, k)
+		t.changed = append(t.changed, key)
 	}
-	t.set(k, c)
+	t.set(key, c)
 }
 
-// takeChanged returns the changed counts, and their keys, and forgets that they have changed.
-func (t *table) takeChanged(write uint64) (keys []limit.Key, value []byte) {
+// takeChanged returns an entry of the log with the changed counts, or nil, and forgets that they have changed.
+func (t *table) takeChanged(write uint64) (value []byte) {
 	if len(t.changed) == 0 {
-		return nil, nil
+		return nil
 	}
-	keys, t.changed = t.changed, make([]limit.Key, 0, len(t.changed))
+	keys := t.changed
+	t.changed = make([]limit.Key, 0, len(keys))
 	value = newValue(write, len(keys))
 	for _, k := range keys {
 		if c, ok := t.parts[partOf(k)][k]; ok {
@@ -62,14 +58,16 @@ func (t *table) takeChanged(write uint64) (keys []limit.Key, value []byte) {
 			value = appendCount(value, k, &c)
 		}
 	}
-	return keys, seal(value)
+	return seal(value)
 }
 
 func (t *table) set(k limit.Key, c Count) {
 	part := t.parts[partOf(k)]
 	before := len(part)
-	part[k] = c
-	t.len += len(part) - before
+	if part[k] = c; len(part) > before {
+		t.len++
+		t.perLimit[c.Limit]++
+	}
 	t.latest = max(t.latest, c.At)
 }
 
@@ -79,6 +77,60 @@ func (t *table) removeEnded(part int, now limit.Instant) {
 		if c.Ends <= now {
 			delete(t.parts[part], k)
 			t.len--
+			if t.perLimit[c.Limit]--; t.perLimit[c.Limit] == 0 {
+				delete(t.perLimit, c.Limit)
+			}
 		}
 	}
+}
+
+// countContent is the content of countsFile: the table and the holds.
+type countContent struct{ *Store }
+
+// load keeps a count in memory if it is newer. That happens when a file becomes readable only after the start.
+func (s countContent) load(_ limit.Instant, value []byte, wanted func(part int) bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return decode(value, func(k limit.Key, c Count) {
+		if old := s.table.parts[partOf(k)][k]; wanted(partOf(k)) && (!s.running || old.At <= c.At && !old.changed) {
+			s.table.set(k, c)
+		}
+	})
+}
+
+func (s countContent) takeChanges(now limit.Instant, b *batch, all bool) (changed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.table.swept = (s.table.swept + 1) % partCount
+	s.table.removeEnded(s.table.swept, now)
+	if b.seed, b.log = s.seed, s.table.takeChanged(b.number); b.number > 0 {
+		b.holds = s.holds.pending(all)
+	}
+	return b.log != nil || len(b.holds) > 0
+}
+
+func (s countContent) stored(b *batch) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.holds.stored(b.holds)
+}
+
+func (s countContent) appendPart(now limit.Instant, b []byte, part int) []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.table.removeEnded(part, now)
+	b = slices.Grow(b, len(s.table.parts[part])*countSize)
+	for k, c := range s.table.parts[part] {
+		b = appendCount(b, k, &c)
+	}
+	return b
+}
+
+// current is always true, because Recovery adds no counts of other keys.
+func (countContent) current() bool { return true }
+
+func (s countContent) len() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.table.len + len(s.holds.values)
 }

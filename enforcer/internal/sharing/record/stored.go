@@ -38,8 +38,11 @@ func (n *Node) AppendPart(b []byte, part int) []byte {
 }
 
 // Load merges rows from this node's disk, before the node has peers. It neither sends nor saves them again.
-func (n *Node) Load(now limit.Instant, b []byte) error {
-	return n.eachGroup(now, b, func(sh *shard, r *record, in rows) {
+func (n *Node) Load(now limit.Instant, b []byte) error { return n.LoadParts(now, b, nil) }
+
+// LoadParts is Load for the parts for which wanted is nil or returns true.
+func (n *Node) LoadParts(now limit.Instant, b []byte, wanted func(part int) bool) error {
+	return n.eachGroup(now, b, wanted, func(sh *shard, r *record, in rows) {
 		for i := range in {
 			if _, changed := r.rows.merge(&in[i]); changed {
 				sh.trackHolds(r, &in[i])
@@ -54,7 +57,7 @@ func (n *Node) Load(now limit.Instant, b []byte) error {
 // Restore merges rows from a backup, and sends them to their keepers. It returns how many groups of rows had
 // anything new. After an error, a part of the rows may be merged.
 func (n *Node) Restore(now limit.Instant, b []byte) (changed int, err error) {
-	err = n.eachGroup(now, b, func(sh *shard, r *record, in rows) {
+	err = n.eachGroup(now, b, nil, func(sh *shard, r *record, in rows) {
 		if n.merge(now, sh, r, in, self) {
 			changed++
 		}
@@ -62,13 +65,16 @@ func (n *Node) Restore(now limit.Instant, b []byte) (changed int, err error) {
 	return changed, err
 }
 
-func (n *Node) eachGroup(now limit.Instant, b []byte, f func(*shard, *record, rows)) error {
+func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool, f func(*shard, *record, rows)) error {
 	var d decoder
 	var in rows
 	for r := wire.NewReader(b); r.Len() > 0; {
 		var key limit.Key
 		if key, in = d.group(&r, in[:0]); r.Failed() || len(in) == 0 {
 			return ErrMalformed
+		}
+		if wanted != nil && !wanted(int(key.Hi>>(64-partBits))) {
+			continue
 		}
 		sh := n.shardOf(key)
 		sh.mu.Lock()

@@ -55,6 +55,7 @@ func (n *node) start(role robustness.Role) {
 	p := newProcess(n, o)
 	n.process = p
 	if store != nil {
+		store.Attach(p.now(), p.engine)
 		n.recovery = counts.NewRecovery(counts.RecoveryOptions{Store: store, Engine: p.engine, Feed: usage.NewFeed(p.engine, store), HasPeers: true})
 		n.machine.Every(poll, poll, func() bool {
 			if n.recovery.Step(p.now()) {

@@ -1,0 +1,193 @@
+package counts
+
+import (
+	"errors"
+	"log/slog"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+const (
+	// partCount is the number of parts of a file. Larger: small tables are written in more pieces. Smaller:
+	// a write takes longer.
+	partCount = 256
+
+	// partsPerLog is how many bytes of parts a write contains for each byte of the log. Larger: more
+	// is written. Smaller: the log becomes longer than the parts.
+	partsPerLog = 1
+
+	// partCost is the cost of a part beside its counts, in bytes. Larger: small tables keep a longer
+	// log. Smaller: their parts are written more often.
+	partCost = 64
+
+	// maxBatch is the size in bytes above which a write gets no further part. Larger: writing all parts needs
+	// more memory, and more free space on the disk.
+	maxBatch = 4 << 20
+
+	// tidyInterval is the time between two parts that are written only to remove deleted counts. All parts
+	// then take about 9 minutes.
+	tidyInterval = 2 * limit.Second
+
+	// retryDelay is how long after an error a file is tried again.
+	retryDelay = 5 * limit.Second
+)
+
+// content is the data of a logFile in memory: the counts, or the records.
+type content interface {
+	// load merges a value of the file, without its header. It takes only the parts that are wanted.
+	load(now limit.Instant, value []byte, wanted func(part int) bool) error
+
+	// loadHold adds a value of holdsBucket.
+	loadHold(key, value []byte) error
+
+	// takeChanges fills in a batch, apart from the parts. It reports whether anything has changed. With all, the
+	// file may lack any earlier change. A batch with the number 0 is not written.
+	takeChanges(now limit.Instant, b *batch, all bool) (changed bool)
+
+	// stored is called when the file has a batch.
+	stored(*batch)
+
+	appendPart(now limit.Instant, b []byte, part int) []byte
+
+	// current reports whether all that it has returned belongs to the file's hash seed.
+	current() bool
+
+	len() int
+}
+
+// logFile keeps some content in a file, as a log of changes and as parts. An enforcer also works without its
+// disk, so errors end up in problem. It is not safe for concurrent use.
+type logFile struct {
+	disk    disk
+	name    string
+	log     *slog.Logger
+	content content
+
+	file     file  // nil: not open
+	readOnly error // why the open file cannot be written
+	loaded   bool  // content has what the file had
+
+	// What the file has.
+	seed       gossip.Seed
+	origin     []byte
+	used       bool              // any counts, even ended ones
+	counters   int               // as of the last write
+	lastWrite  uint64            // its number
+	partWrites [partCount]uint64 // number of the last write in each part
+
+	next    int // part to write next
+	debt    int // bytes of parts that are due
+	missing int // parts to write at once, because the file may lack changes
+	untidy  int // parts to write at leisure, because the file may have deleted counts
+	tidyAt  limit.Instant
+
+	problem string        // why the newest changes are not stored
+	retryAt limit.Instant // 0: not scheduled yet
+	losses  []loss
+}
+
+// write stores the changes of the content. Keys is the value of their hash seed.
+func (f *logFile) write(now limit.Instant, keys [16]byte) {
+	f.expireLosses(now)
+	if f.problem != "" && f.retryAt == 0 {
+		f.retryAt = now.Add(retryDelay)
+	}
+	if now >= f.retryAt && f.file == nil {
+		f.attach(now, keys)
+	}
+	if now < f.retryAt || f.file == nil {
+		f.content.takeChanges(now, &batch{}, false) // or their list would grow
+		f.missing = partCount
+		return
+	}
+	err := f.writeBatch(now)
+	for err == nil && f.missing > 0 && f.content.current() {
+		err = f.writeBatch(now)
+	}
+	if err != nil {
+		f.failWrite(now, err)
+		return
+	}
+	if f.problem != "" {
+		f.log.Info("the counts are stored again", "file", f.name)
+	}
+	f.problem, f.retryAt = "", 0
+}
+
+func (f *logFile) failWrite(now limit.Instant, err error) {
+	f.missing = partCount
+	f.fail(err)
+	if errors.Is(err, errDamaged) { // nothing is lost, because the content is in memory
+		if name, ok := f.setAside(damagedSuffix); ok {
+			f.log.Warn("a file with counts is damaged; the enforcer writes a new one", "file", f.name, "moved_to", name)
+			f.retryAt = now
+		}
+	}
+}
+
+// fail records why the file cannot be used, and logs each new reason once.
+func (f *logFile) fail(err error) {
+	if err.Error() != f.problem {
+		f.log.Warn("cannot store the counts; if all enforcers stop, clients start with full quotas", "file", f.name, "error", err)
+	}
+	f.problem, f.retryAt = err.Error(), 0
+}
+
+// writeBatch writes the changes, and the parts that are due. It writes nothing if there are neither.
+func (f *logFile) writeBatch(now limit.Instant) error {
+	b := &batch{number: f.lastWrite + 1, seed: f.seed, parts: map[int][]byte{}}
+	changed, counters := f.content.takeChanges(now, b, f.missing == partCount), f.content.len()
+	if b.log != nil || counters != f.counters {
+		f.untidy = partCount
+	}
+	tidies := f.untidy > 0 && now >= f.tidyAt
+	if !changed && !tidies && f.missing == 0 && b.seed == f.seed {
+		return nil
+	}
+	writes := f.addParts(now, b, tidies)
+	if b.deleteLog = slices.Min(writes[:]) + 1; !f.content.current() {
+		return nil
+	}
+	if err := f.file.write(b); err != nil {
+		return err
+	}
+	f.content.stored(b)
+	f.seed, f.counters, f.lastWrite, f.partWrites = b.seed, counters, b.number, writes
+	f.used = f.used || counters > 0 || b.log != nil
+	return nil
+}
+
+// addParts adds the parts that are due to a batch. It returns partWrites as of that batch.
+func (f *logFile) addParts(now limit.Instant, b *batch, atLeastOne bool) (writes [partCount]uint64) {
+	writes = f.partWrites
+	f.debt += partsPerLog * len(b.log)
+	for size := 0; (f.debt > 0 || f.missing > 0 || atLeastOne) && len(b.parts) < partCount && size < maxBatch; atLeastOne = false {
+		value := seal(f.content.appendPart(now, newValue(b.number, 0), f.next))
+		b.parts[f.next], writes[f.next] = value, b.number
+		size += len(value)
+		f.debt = max(f.debt-len(value)-partCost, -len(value)-partCost)
+		f.next, f.missing, f.untidy = (f.next+1)%partCount, max(0, f.missing-1), max(0, f.untidy-1)
+		f.tidyAt = now.Add(tidyInterval)
+	}
+	if len(b.parts) == partCount {
+		f.debt = min(f.debt, 0)
+	}
+	return writes
+}
+
+func (f *logFile) size() int64 {
+	if f.file == nil {
+		return 0
+	}
+	return f.file.size()
+}
+
+func (f *logFile) close() error {
+	open := f.file
+	if f.file = nil; open == nil {
+		return nil
+	}
+	return open.close()
+}

@@ -1,0 +1,93 @@
+package counts
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// A part of the records is a part of the file.
+var _ [partCount]struct{} = [record.Parts]struct{}{}
+
+// origin is what recordsFile says about itself. In the file it is a value with the time of the write as its
+// number. Then come id, and each limit of imported with its time, all in 8 bytes.
+type origin struct {
+	writtenAt limit.Instant
+	id        uint64 // of countsFile, for record.Node.Import
+
+	// imported has the time of the newest count of each limit that the records contain.
+	imported map[uint64]limit.Instant
+}
+
+func (o *origin) encode() []byte {
+	b := binary.BigEndian.AppendUint64(newValue(uint64(o.writtenAt), 0), o.id)
+	for _, id := range slices.Sorted(maps.Keys(o.imported)) {
+		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, id), uint64(o.imported[id]))
+	}
+	return seal(b)
+}
+
+// decodeOrigin returns an empty origin for a damaged value. That only repeats imports.
+func decodeOrigin(value []byte) origin {
+	o := origin{imported: map[uint64]limit.Instant{}}
+	at, b, err := unseal(value)
+	if err != nil || len(b)%16 != 8 {
+		return o
+	}
+	o.writtenAt, o.id = limit.Instant(at), binary.BigEndian.Uint64(b)
+	for b = b[8:]; len(b) > 0; b = b[16:] {
+		o.imported[binary.BigEndian.Uint64(b)] = limit.Instant(binary.BigEndian.Uint64(b[8:]))
+	}
+	return o
+}
+
+// recordContent is the content of recordsFile. The engine has the only copy in memory.
+type recordContent struct{ *Store }
+
+func (s recordContent) load(now limit.Instant, value []byte, wanted func(part int) bool) (err error) {
+	switch {
+	case !s.running:
+		err = s.engine.Records().LoadParts(now, value, wanted)
+	case s.current():
+		_, err = s.engine.Records().Restore(now, value)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %w", errDamaged, err)
+	}
+	return nil
+}
+
+func (recordContent) loadHold(_, _ []byte) error { return errDamaged }
+
+func (s recordContent) takeChanges(now limit.Instant, b *batch, _ bool) (changed bool) {
+	seed := s.engine.Seed()
+	s.mu.Lock() // before the rows, so that the batch has all rows of the imports that it names
+	s.origin.writtenAt = max(s.origin.writtenAt, now)
+	b.origin, changed, s.originChanged = s.origin.encode(), s.originChanged, false
+	agreed := s.seed != gossip.Seed{}
+	s.mu.Unlock()
+	if log := s.engine.Records().AppendChanges(newValue(b.number, 0)); len(log) > headerSize {
+		b.log = seal(log)
+	}
+	if agreed || s.len() > 0 { // else the seed is only this node's proposal
+		b.seed = seed
+	}
+	return changed || b.log != nil
+}
+
+func (recordContent) stored(*batch) {}
+
+func (s recordContent) appendPart(_ limit.Instant, b []byte, part int) []byte {
+	return s.engine.Records().AppendPart(b, part)
+}
+
+// current is false from the moment when the engine begins to clear its records. So a batch with a mixture of
+// two seeds, or with emptied parts, is never written.
+func (s recordContent) current() bool { return s.follows() }
+
+func (s recordContent) len() int { return s.engine.Records().Len() }
