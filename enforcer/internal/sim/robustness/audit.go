@@ -33,7 +33,7 @@ func (r *runner) sendCrowd() {
 	for i, l := range r.Script.Limits {
 		template, size := Call{Limits: []int{i}, Cost: crowdCost}, r.Script.Crowd
 		if l.Kind == Slots {
-			template.Op, template.Cost, size = Reserve, 1, r.Script.CrowdSlots
+			template.Op, template.Cost, template.Timeout, size = Reserve, 1, holdTimeout, r.Script.CrowdSlots
 		} else if l.Kind != Quota {
 			continue
 		}
@@ -81,8 +81,8 @@ func (r *runner) audit() {
 				continue
 			}
 			call := &Call{Node: ready[d.calls%len(ready)], Client: d.client.name, Limits: []int{d.limit}, Cost: 1, client: d.client, audit: true}
-			if r.Script.Limits[d.limit].Kind == Slots {
-				call.Op = Reserve
+			if kind := r.Script.Limits[d.limit].Kind; kind == Slots || kind == Always && !r.Script.Previous { // a check would count in any case
+				call.Op, call.Timeout = Reserve, holdTimeout
 			}
 			d.calls, d.open = d.calls+1, true
 			r.send(call, func() {

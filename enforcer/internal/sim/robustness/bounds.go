@@ -19,6 +19,9 @@ const (
 	// fencing is how long an owner that is cut off goes on granting.
 	fencing = 500 * time.Millisecond
 
+	// unsent is the same for a long Gossip limit.
+	unsent = 500 * time.Millisecond
+
 	// stored is how long a decision may be missing on the volume.
 	stored = time.Second
 
@@ -69,7 +72,7 @@ func (a *account) tokens(c *Call) int {
 	case c.Outcome != Admitted:
 		return 0
 	case a.Kind == Budget && !c.audit:
-		if c.Op != Settle {
+		if c.Op != Settle || c.repeats {
 			return 0
 		}
 	case c.Op == Settle:
@@ -125,6 +128,8 @@ func (a *account) tolerance() float64 {
 func (a *account) forgotten(e *Event) float64 {
 	size, before := a.sizeAt(e.To), Interval{0, e.effect().To}
 	switch {
+	case a.hasRecords():
+		return a.unrecorded(e)
 	case e.stopsAll() && a.Script.Storage && a.isLong() && e.Volume == "" && a.Script.Guests == 0:
 		return a.sum(e.widen(stored, 0), nil)
 	case e.losesBoth():
@@ -178,6 +183,8 @@ func (a *account) excess(e *Event) float64 {
 	switch {
 	case a.Sharing == "Local":
 		return size * a.maxNodes()
+	case a.hasRecords():
+		return a.unrecorded(e) + a.unseen(e)
 	case a.isExact():
 		return a.forgotten(e) + a.withoutOwner(e, size, refill*lasts)
 	case e.Kind == Policy:
@@ -214,6 +221,8 @@ func (a *account) overcharge(e *Event) float64 {
 		peak = max(peak, a.sum(Interval{t, t + time.Second}, nil))
 	}
 	switch {
+	case a.hasRecords() && (!a.isExact() || !a.mayMissNodes()):
+		return 0
 	case a.isExact() && e.planned(): // a lease that is in transit counts as used
 		return a.maxCost()
 	case e.Kind == Policy:

@@ -34,6 +34,7 @@ type behaviour struct {
 
 	parallel int           // reservations at a time; 0: it only checks
 	keeps    time.Duration // time from a reservation to its settlement
+	timeout  time.Duration // of its reservations; 0: holdTimeout
 }
 
 const (
@@ -42,6 +43,9 @@ const (
 
 	// estimated is what the clients of a Budget reserve.
 	estimated = 8
+
+	// holdTimeout is the usual timeout of a reservation. It does not expire during a run.
+	holdTimeout = 10 * time.Minute
 
 	// envoyDeadline is the default timeout of Envoy's rate limit filter.
 	envoyDeadline = 20 * time.Millisecond
@@ -91,8 +95,14 @@ func behaviours(l Limit) map[string]behaviour {
 		}
 		all[name] = b
 	}
+	if l.Kind == Budget {
+		all[late] = behaviour{honest: true, every: time.Second, parallel: 4, keeps: 1500 * ms, timeout: 500 * ms}
+	}
 	return all
 }
+
+// late is the client of a Budget that settles after its holds have expired.
+const late = "late"
 
 // starving is the client of FairSlots that arrives when all slots are in use, and obeys Retry-After.
 const starving = "patient"
@@ -103,6 +113,9 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 	reserves := 0
 	for i, l := range s.Limits {
 		byName := behaviours(l)
+		if s.Previous { // that release drops such a settlement
+			delete(byName, late)
+		}
 		for _, name := range slices.Sorted(maps.Keys(byName)) {
 			all = append(all, &client{name: name, limits: []int{i}, behaviour: byName[name]})
 		}

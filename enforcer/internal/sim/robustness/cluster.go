@@ -118,6 +118,7 @@ type Call struct {
 	Limits   []int // positions in the script
 	Cost     int
 	Deadline time.Duration // that the caller tells the enforcer, as Envoy does; 0: none
+	Timeout  time.Duration // of a reservation
 	Hold     string        // result of Reserve, and argument of Settle
 
 	Interval
@@ -125,5 +126,6 @@ type Call struct {
 
 	client   *client
 	releases *Call // for Settle: the Reserve
+	repeats  bool  // for Settle: an earlier one has been answered
 	audit    bool  // the call belongs to the final audit
 }

@@ -32,7 +32,6 @@ func (d *Driver) HasScripts() bool { return d.seeds > 0 || d.script != "" }
 type Result struct {
 	History    *History
 	Violations []Violation // that fail the test
-	Expected   []string    // names of the ExpectedFailures that occurred
 
 	// Evidence saves what helps to investigate the run, and says where it is. The driver calls it only for
 	// the run that it reports.
@@ -55,7 +54,7 @@ func (d *Driver) Run(t *testing.T, generate func(seed uint64) Script, play func(
 			if len(result.Violations) > 0 {
 				d.report(t, result, play)
 			}
-			progress.Done(result.Expected)
+			progress.Done()
 		})
 	}
 }

@@ -39,6 +39,11 @@ func (v Violation) String() string {
 	return fmt.Sprintf("%s: %s: %s", v.Law, limit, v.Detail)
 }
 
+// Resembles reports whether two violations break the same law of the same kind of limit.
+func (v Violation) Resembles(o Violation) bool {
+	return v.Law == o.Law && v.Limit.Kind == o.Limit.Kind && v.Limit.Sharing == o.Limit.Sharing
+}
+
 // Violations compares the history with the laws.
 func (h *History) Violations() (all []Violation) {
 	for _, problem := range h.problems {
@@ -180,7 +185,7 @@ func (a *account) checkQuota() string {
 
 func (a *account) checkLost() string {
 	used, rest := a.sum(always, isLoad), a.sum(always, isAudit)
-	if bound := max(0, a.sizeAt(forever)-used+a.total(always, a.forgotten)+a.total(always, a.forgiven)) + a.tolerance(); rest > bound {
+	if bound := max(0, a.sizeAt(forever)-used+a.total(always, a.forgotten)+a.total(always, a.forgiven)) + a.miscount(); rest > bound {
 		return fmt.Sprintf("had used %.0f tokens, and got %.0f more; the bound is %.0f", used, rest, bound)
 	}
 	return ""
@@ -190,11 +195,11 @@ func (a *account) checkDoubled() string {
 	used, rest := a.sum(always, isLoad), a.sum(always, isAudit)
 	uncertain := 0.0
 	for _, c := range a.calls {
-		if c.Outcome == NoAnswer {
+		if c.Outcome == NoAnswer && (c.Op != Settle || !a.hasRecords()) { // the client repeats a settlement
 			uncertain += float64(c.Cost)
 		}
 	}
-	if bound := a.sizeAt(forever) - used - uncertain - a.tolerance() - a.total(always, a.overcharge); rest < bound {
+	if bound := a.sizeAt(forever) - used - uncertain - a.miscount() - a.total(always, a.overcharge); rest < bound {
 		return fmt.Sprintf("had used %.0f tokens, and got only %.0f more; the bound is %.0f", used, rest, bound)
 	}
 	return ""
@@ -236,7 +241,7 @@ func (h *History) mayLackOwner(c *Call) bool {
 func (h *History) checkCrowd() (all []Violation) {
 	for i, l := range h.Script.Limits {
 		a, wrong := &account{History: h, Limit: l}, map[Law]int{}
-		if slices.ContainsFunc(h.Events, func(e Event) bool { return e.losesBoth() }) {
+		if slices.ContainsFunc(h.Events, func(e Event) bool { return h.losesRecords(&e) || e.losesBoth() && !a.hasRecords() }) {
 			continue
 		}
 		forgotten := int(a.total(always, a.forgotten))

@@ -21,7 +21,7 @@ func (h *History) Describe(violations []Violation) string {
 	return strings.Join(append(lines, fmt.Sprintf("run it again: -script '%s'", h.Script)), "\n")
 }
 
-// Progress prints how many runs are done, and which expected failures they showed. It is safe for concurrent use.
+// Progress prints how many runs are done. It is safe for concurrent use.
 type Progress struct {
 	out   io.Writer
 	total int
@@ -30,22 +30,18 @@ type Progress struct {
 	mu        sync.Mutex
 	done      int
 	printedAt time.Time
-	expected  map[string]int // runs, by name
 }
 
 // NewProgress returns the Progress of some runs.
 func NewProgress(total int, out io.Writer) *Progress {
-	return &Progress{out: out, total: total, began: time.Now(), printedAt: time.Now(), expected: map[string]int{}}
+	return &Progress{out: out, total: total, began: time.Now(), printedAt: time.Now()}
 }
 
-// Done counts a run with its expected failures.
-func (p *Progress) Done(expected []string) {
+// Done counts a run.
+func (p *Progress) Done() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.done++
-	for _, name := range expected {
-		p.expected[name]++
-	}
 	if time.Since(p.printedAt) > 20*time.Second {
 		p.printedAt = time.Now()
 		fmt.Fprintf(p.out, "%d of %d runs after %v\n", p.done, p.total, time.Since(p.began).Round(time.Second))
@@ -55,7 +51,4 @@ func (p *Progress) Done(expected []string) {
 // Summarize prints the totals.
 func (p *Progress) Summarize() {
 	fmt.Fprintf(p.out, "%d runs in %v\n", p.done, time.Since(p.began).Round(time.Second))
-	for _, f := range ExpectedFailures {
-		fmt.Fprintf(p.out, "%5d with an expected failure: %s\n", p.expected[f.Name], f.Name)
-	}
 }

@@ -1,6 +1,7 @@
 package robustness
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -64,6 +65,7 @@ type release struct {
 	reserve *Call
 	cost    int
 	at      time.Duration
+	repeats bool // the client has an answer, and settles again
 }
 
 // Run plays a script.
@@ -195,14 +197,14 @@ func (r *runner) request(c *client, node, cost int) {
 	case c.parallel == 0:
 		r.send(call, func() {})
 	default:
-		call.Op = Reserve
+		call.Op, call.Timeout = Reserve, cmp.Or(c.timeout, holdTimeout)
 		if kind == Budget {
 			call.Cost = estimated
 		}
 		c.open++
 		r.send(call, func() {
 			if call.Outcome == Admitted {
-				r.releases = append(r.releases, release{call, cost, call.To + c.keeps})
+				r.releases = append(r.releases, release{reserve: call, cost: cost, at: call.To + c.keeps})
 			} else {
 				c.open--
 			}
@@ -210,16 +212,24 @@ func (r *runner) request(c *client, node, cost int) {
 	}
 }
 
-// settle sends a settlement, and repeats it until it has an answer.
+// settle sends a settlement, and repeats it until it has an answer. The client of a Budget sometimes repeats it
+// after that too.
 func (r *runner) settle(x release, node int) {
 	c := x.reserve.client
-	call := &Call{Node: node, Op: Settle, Client: c.name, Limits: x.reserve.Limits, Cost: x.cost, Hold: x.reserve.Hold, client: c, releases: x.reserve}
+	call := &Call{Node: node, Op: Settle, Client: c.name, Limits: x.reserve.Limits, Cost: x.cost, Hold: x.reserve.Hold, client: c, releases: x.reserve, repeats: x.repeats}
 	r.send(call, func() {
-		if call.Outcome == Admitted || call.Outcome == Unknown {
-			c.open--
+		const repeatedPart = 4
+		switch {
+		case x.repeats:
 			return
+		case call.Outcome == Admitted || call.Outcome == Unknown:
+			if c.open--; r.Script.Limits[c.limits[0]].Kind != Budget || r.rand.IntN(repeatedPart) != 0 {
+				return
+			}
+			x.repeats, x.at = true, call.To+pick(r.rand, 0, 300*time.Millisecond, 4*time.Second)
+		default:
+			x.at = call.To + 200*time.Millisecond
 		}
-		x.at = call.To + 200*time.Millisecond
 		r.releases = append(r.releases, x)
 	})
 }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -19,9 +18,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
 )
-
-// holdTimeout is the timeout of reservations. None expires during a run.
-const holdTimeout = 10 * time.Minute
 
 // answer is the result of a call.
 type answer struct {
@@ -72,7 +68,7 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 		}
 	}
 	if call.Op == robustness.Reserve {
-		path, body.Timeout = "/v1/reserve/"+robustness.Domain, holdTimeout.String()
+		path, body.Timeout = "/v1/reserve/"+robustness.Domain, call.Timeout.String()
 	}
 	switch code, text, err := p.post(ctx, p.HTTP+path, body); {
 	case err != nil:
@@ -138,7 +134,7 @@ func (p *process) decide(ctx context.Context, call *robustness.Call) (d *limitsv
 	}
 	req := &limitsv1.Request{Domain: robustness.Domain, Cost: new(int64(call.Cost)), Descriptors: []*limitsv1.Descriptor{descriptor}}
 	if call.Op == robustness.Reserve {
-		resp, err := client.Reserve(ctx, &limitsv1.ReserveRequest{Request: req, Timeout: durationpb.New(holdTimeout)})
+		resp, err := client.Reserve(ctx, &limitsv1.ReserveRequest{Request: req, Timeout: durationpb.New(call.Timeout)})
 		return resp.GetDecision(), resp.GetHold(), err
 	}
 	stream, err := client.Check(ctx, &limitsv1.CheckRequest{Requests: []*limitsv1.Request{req}})

@@ -93,13 +93,13 @@ func play(t *testing.T, s robustness.Script) robustness.Result {
 		t.Fatal("the script starts with the previous release: name its commit with -previous")
 	}
 	h, dir := run(t, s, binaries)
-	violations, expected := h.Unexpected()
+	violations := h.Violations()
 	refused, calls := h.FalseDenials()
 	t.Logf("%d of %d calls of honest clients were not admitted; %.0f idle frames a second; %s", refused, calls, h.IdleFrames, describeStalls(h))
 	if s.Previous {
 		violations = withoutInherited(t, h, violations)
 	}
-	return robustness.Result{History: h, Violations: violations, Expected: expected, Evidence: func() string {
+	return robustness.Result{History: h, Violations: violations, Evidence: func() string {
 		return fmt.Sprintf("%s\nlogs and volumes: %s", describeStalls(h), dir)
 	}}
 }

@@ -13,9 +13,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// holdTimeout is the timeout of reservations. None expires during a run.
-const holdTimeout = 10 * limit.Minute
-
 // openCall drives the operation of one robustness.Call, as call.Runner does in real time.
 type openCall struct {
 	*robustness.Call
@@ -52,7 +49,7 @@ func (c *openCall) prepare(random *rand.Rand) {
 	case robustness.Check:
 		c.operation = &check
 	case robustness.Reserve:
-		c.reserve = &call.Reserve{Check: check, Reservation: engine.Reservation{Hold: hold.ID{Hi: random.Uint64(), Lo: random.Uint64()}, Timeout: holdTimeout}}
+		c.reserve = &call.Reserve{Check: check, Reservation: engine.Reservation{Hold: hold.ID{Hi: random.Uint64(), Lo: random.Uint64()}, Timeout: limit.Span(c.Timeout)}}
 		c.operation = c.reserve
 	case robustness.Settle:
 		holds, _ := call.ParseHandle(e, c.Hold) // after a new hash seed there is nothing to settle

@@ -45,8 +45,7 @@ func TestSeeds(t *testing.T) {
 
 func play(t *testing.T, s robustness.Script) robustness.Result {
 	h, recorded, _ := run(t, s)
-	violations, expected := h.Unexpected()
-	return robustness.Result{History: h, Violations: violations, Expected: expected, Evidence: func() string {
+	return robustness.Result{History: h, Violations: h.Violations(), Evidence: func() string {
 		path := filepath.Join(os.TempDir(), fmt.Sprintf("robustness-%d.json", s.Seed))
 		text, err := json.Marshal(recorded)
 		if err = errors.Join(err, os.WriteFile(path, text, 0o600)); err != nil {
@@ -65,7 +64,7 @@ func checkReplay(t *testing.T) {
 	c := simulated.Replay(t, r.Script, r.Views)
 	h := robustness.Run(r.Script, c)
 	t.Logf("trace %016x", c.Trace())
-	if violations, _ := h.Unexpected(); len(violations) > 0 {
+	if violations := h.Violations(); len(violations) > 0 {
 		t.Error(h.Describe(violations))
 	}
 }

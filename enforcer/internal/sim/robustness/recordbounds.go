@@ -1,0 +1,92 @@
+package robustness
+
+import (
+	"slices"
+	"time"
+)
+
+// This file has the bounds of docs/guarantees.md for limits with records. Change both together.
+
+// hasRecords reports whether the limit has records during the whole run.
+func (a *account) hasRecords() bool { return a.isLong() && !a.Script.Previous }
+
+// losesRecords reports whether the event may destroy all copies of a record.
+func (h *History) losesRecords(e *Event) bool {
+	if h.Script.Storage {
+		return e.Before == 1 && e.Volume != ""
+	}
+	return e.Kind != Split && e.losesBoth()
+}
+
+// mayMissNodes reports whether the pool may expect nodes at the end that do not run.
+func (h *History) mayMissNodes() bool {
+	return slices.ContainsFunc(h.Events, func(e Event) bool {
+		return e.Kind == Scale && h.Script.Static || h.Script.Guests > 0 && (e.Kind == KillGuests || e.Kind == Restart)
+	})
+}
+
+// unrecorded returns the tokens that an event removes from the records for good.
+func (a *account) unrecorded(e *Event) float64 {
+	last := unsent
+	switch {
+	case a.losesRecords(e):
+		return a.sum(Interval{0, e.effect().To}, nil)
+	case !e.crashes():
+		return 0
+	case e.losesBoth():
+		last = stored
+	case a.isExact():
+		last = unreplicated
+	}
+	return a.sum(Interval{e.From, e.From}.widen(last, unreplicated), nil)
+}
+
+// unseen returns how many tokens the pool may admit above a limit because nodes lack rows during an event. These
+// tokens count afterwards.
+func (a *account) unseen(e *Event) (tokens float64) {
+	size := a.sizeAt(e.To)
+	if a.isExact() {
+		tokens = a.withoutOwner(e, size, 0)
+	}
+	switch {
+	case e.losesBoth() && (!e.stopsAll() || a.Script.Guests > 0 && e.Kind != Restart): // the others decide meanwhile
+		return tokens + a.sum(e.effect(), nil)
+	case e.planned() || e.Kind == KillGuests || e.stopsAll():
+		return tokens
+	case a.isExact() && e.Kind == Split:
+		return tokens + a.unreplicated(e)
+	case a.isExact():
+		return tokens
+	case e.Kind == Split:
+		return a.sum(e.effect(), nil)
+	case e.Kind == Link:
+		return a.sum(Interval{e.From, e.From + 2*time.Second}, nil)
+	}
+	return a.sum(Interval{e.From, e.From + unsent}, nil) + a.sum(Interval{e.To, e.To + unreplicated}, nil)
+}
+
+// miscount returns by how much the count at the end may be wrong without any fault.
+func (a *account) miscount() float64 {
+	if a.hasRecords() {
+		return 0
+	}
+	return a.tolerance()
+}
+
+// auditExcess returns how many tokens the audit may get beyond those that are left.
+func (a *account) auditExcess() float64 {
+	if a.hasRecords() && !a.isExact() {
+		return 2 // calls of one token
+	}
+	return a.miscount()
+}
+
+// unsettled returns the estimates that count until their holds expire, because an event has lost their receipts.
+func (a *account) unsettled(e *Event) (tokens float64) {
+	for _, c := range a.calls {
+		if a.Kind == Budget && c.Op == Settle && a.hasRecords() && e.losesBoth() && (Interval{e.From, e.From}).widen(stored, unreplicated).contains(c.To) {
+			tokens += estimated
+		}
+	}
+	return tokens
+}
