@@ -118,7 +118,7 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 		n.takeStandalone(now, sh, h, c, v.poolSize)
 		sh.trackActive(h)
 	}
-	if h.shouldAsk(now, v.poolSize) || h.reportDue(v.poolSize) {
+	if h.shouldAsk(now, v.poolSize) || h.reportDue(v.poolSize) || h.hasUnreported() {
 		n.queueAsk(sh, h)
 	}
 	if c.Outcome == Pending {

@@ -56,6 +56,7 @@ type holder struct {
 	askedAt  limit.Instant // time of the last Ask
 	attempts uint8         // Asks since the last Grant
 	reported uint64        // settled, as of the last Ask
+	stamp    uint64        // of the cells in the last Ask
 	mustAsk  bool          // the next round sends an Ask
 	queued   bool          // is in queues.asks
 	urgent   bool          // is in queues.urgent
@@ -158,7 +159,7 @@ func (h *holder) shouldAsk(now limit.Instant, poolSize limit.Amount) bool {
 		return sinceLast >= min(firstRetry<<(h.attempts-1), maxAskInterval)
 	}
 	every := askInterval(h.params)
-	return h.mustAsk || sinceLast >= every && h.usedAt > h.askedAt || sinceLast >= every/earlyAsks && h.reportDue(poolSize)
+	return h.mustAsk || h.hasUnreported() && (h.held() == 0 || sinceLast >= every) || sinceLast >= every && h.usedAt > h.askedAt || sinceLast >= every/earlyAsks && h.reportDue(poolSize)
 }
 
 // unused reports whether clients have stopped sending requests to this node.

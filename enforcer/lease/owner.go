@@ -62,7 +62,7 @@ func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 			if !n.sendAsk(now, v, h, out) {
 				return blocked
 			}
-			if h.queued = h.mustAsk || h.attempts > 0 || h.reportDue(v.poolSize); h.queued {
+			if h.queued = h.mustAsk || h.attempts > 0 || h.reportDue(v.poolSize) || h.hasUnreported(); h.queued {
 				return notDue
 			}
 			return sent
@@ -170,7 +170,10 @@ func (n *Node) receiveGrant(now limit.Instant, e *entry) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if h := sh.holders.find(e.id.Key); h != nil {
-		h.receiveGrant(now, &e.grant)
+		if h.receiveGrant(now, &e.grant); h.stamp != 0 && h.attempts == 0 && e.grant.Life == h.generation {
+			n.records.Delivered(now, e.id.Key, h.stamp)
+			h.stamp = 0
+		}
 		sh.trackActive(h)
 	}
 }

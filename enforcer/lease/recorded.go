@@ -102,11 +102,18 @@ func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded
 
 // record writes an admitted charge into this node's cell. A refund from a lease goes to the owner instead.
 func (n *Node) record(now limit.Instant, c *Charge) {
-	charged := c.Outcome == Admitted || c.isDone() && !c.Unavailable
-	if c.Rule != nil && charged && c.Cost != 0 && (c.Cost > 0 || c.chargedTo != toLease) {
+	switch {
+	case c.Rule == nil || c.Cost == 0 || c.Outcome != Admitted && (!c.isDone() || c.Unavailable):
+	case c.chargedTo == toLedger || c.chargedTo == toStandalone || c.Cost > 0 && n.view.Load().owned.has(ring.Partition(c.ID.Key)):
 		_, c.recorded = n.records.Add(now, c.ID.Key, c.Rule, c.Cost)
+	case c.Cost > 0:
+		c.recorded = c.Cost
+		n.records.AddLeased(now, c.ID.Key, c.Rule, c.Cost)
 	}
 }
+
+// hasUnreported reports whether the owner still counts tokens as leased that are in this node's cell.
+func (h *holder) hasUnreported() bool { return h.rule != nil && h.settled > h.reported }
 
 // setHolderRule makes a lease begin or cease to use a record. The owner has not charged the unreported tokens yet,
 // so they become part of the record.
@@ -128,7 +135,7 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 		return a
 	}
 	var fits bool
-	if n.rows, fits = n.records.AppendUndelivered(n.rows[:0], h.id.Key, maxAskRows); !fits {
+	if n.rows, h.stamp, fits = n.records.AppendUndelivered(n.rows[:0], h.id.Key, maxAskRows); !fits {
 		a.Settled, h.reported = min(a.Settled, reported), reported
 	}
 	if p.frame.entries > 0 && len(p.frame.buf)+len(n.rows)+2+maxEntrySize > wire.MaxPayload {
@@ -189,12 +196,17 @@ func (n *Node) Retry(now limit.Instant, keys []limit.Key, out Outbox) {
 	n.answerKeptAsks(now, out)
 }
 
-// Refresh makes the next request ask the owner again, because tokens have returned to the counter's record.
+// Refresh makes the next request ask the owner again, because tokens have returned to the counter's record. It also
+// reports the used tokens at once, because their cell is on its way.
 func (n *Node) Refresh(k limit.Key) {
 	sh := n.shardOf(k)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if h := sh.holders.find(k); h != nil {
 		h.denyUntil, h.answeredAt, h.resetAt = 0, 0, 0
+		if h.hasUnreported() {
+			h.mustAsk = true
+			n.queueUrgentAsk(sh, h)
+		}
 	}
 }

@@ -1,6 +1,10 @@
 package record
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
 
 // This file decides when changes are sent, and to whom.
 
@@ -8,7 +12,7 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // large part of those that are left.
 func (n *Node) schedule(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) {
 	v := n.view.Load()
-	if v.nodes == 1 { // a node that joins gets a hand-over
+	if r.latest = sh.stamp; v.nodes == 1 { // a node that joins gets a hand-over
 		r.sent, r.delivered = sh.stamp, sh.stamp
 		return
 	}
@@ -27,7 +31,7 @@ func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rul
 	case from == owner:
 		r.tellAll = false
 	default:
-		r.untold = r.untold.Add(max(tokens, -tokens))
+		r.latest, r.untold = sh.stamp, r.untold.Add(max(tokens, -tokens))
 		n.markDirty(sh, r, r.dueAt(now, rule, v.leaving || r.mustTellAll(now, rule)))
 		if l := r.cached; owner == self && tokens > 0 && l.rule != nil && !rule.Exact && !rule.Params.ChargesAlways() {
 			if over := -l.rule.Params.Level(l.state, now); over > 0 {
@@ -41,6 +45,8 @@ func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rul
 func (r *record) dueAt(now limit.Instant, rule *Rule, urgent bool) limit.Instant {
 	delay := min(routineDelay, max(rule.sliceLength(), urgentDelay))
 	switch {
+	case !urgent && now < r.waitUntil:
+		return nextMultiple(r.waitUntil, exactDelay)
 	case urgent && now.Sub(r.sentAt) >= urgentDelay:
 		return now
 	case urgent:
@@ -48,7 +54,11 @@ func (r *record) dueAt(now limit.Instant, rule *Rule, urgent bool) limit.Instant
 	case rule.Exact:
 		delay = exactDelay
 	}
-	return now.Add(delay - limit.Span(now)%delay)
+	return nextMultiple(now, delay)
+}
+
+func nextMultiple(after limit.Instant, of limit.Span) limit.Instant {
+	return after.Add(of - limit.Span(after)%of)
 }
 
 // left returns the tokens that are left, at least 0.
@@ -110,14 +120,19 @@ func (n *Node) queueDue(now limit.Instant, v *view) {
 func (n *Node) queueShard(now limit.Instant, v *view, sh *shard) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	for _, r := range sh.dirty {
-		if r.dirty = false; r.index >= 0 {
+	next := limit.Never
+	sh.dirty = slices.DeleteFunc(sh.dirty, func(r *record) bool {
+		if r.index >= 0 && now < r.waitUntil && !r.tellAll && !r.resends {
+			next = min(next, nextMultiple(r.waitUntil, exactDelay))
+			return false
+		}
+		if r.dirty, r.waitUntil = false, 0; r.index >= 0 && (r.latest > r.sent || r.asks || r.resends) {
 			n.queue(now, v, sh, r)
 		}
-	}
-	clear(sh.dirty)
-	sh.dirty = sh.dirty[:0]
-	sh.dueAt.Store(int64(limit.Never))
+		return true
+	})
+	sh.dueAt.Store(int64(next))
+	n.lowerDueAt(int64(next))
 }
 
 // queue queues the changes of one record for the nodes that need them.
@@ -142,7 +157,7 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 		}
 		r.told, r.untold = sh.stamp, 0
 	}
-	r.sent, r.sentAt, r.unsent, r.asks, r.tellAll = sh.stamp, now, 0, false, false
+	r.sent, r.sentAt, r.unsent, r.asks, r.tellAll, r.resends = sh.stamp, now, 0, false, false, false
 	if r.inFlight == 0 {
 		r.delivered = r.sent
 	}

@@ -30,7 +30,7 @@ type Options struct {
 }
 
 // Node has the records of one node, and shares them with its pool. The methods of pool.Protocol,
-// Merge, TakeKnown and Stats belong to the driver, which calls one at a time. All others are safe
+// Merge, Delivered, TakeKnown and Stats belong to the driver, which calls one at a time. All others are safe
 // for concurrent use.
 type Node struct {
 	incarnation, writer uint64

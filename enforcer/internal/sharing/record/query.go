@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -243,34 +242,4 @@ func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *entry) {
 	default:
 		q.parts[p.Number]++
 	}
-}
-
-// AppendUndelivered appends the cells of this process whose latest version the owner may lack, for Merge. It
-// returns false if they need more than room bytes.
-func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, fits bool) {
-	start := len(b)
-	n.with(key, func(_ *shard, r *record) {
-		if r.activity != nil {
-			b = appendGroups(b, key, r.rows, func(c *row) bool { return c.from == self && c.stamp > r.delivered })
-		}
-	})
-	if len(b)-start > room {
-		return b[:start], false
-	}
-	return b, true
-}
-
-// Merge adds rows that a peer has sent in a frame of another protocol.
-func (n *Node) Merge(now limit.Instant, from int32, b []byte) error {
-	for r := wire.NewReader(b); r.Len() > 0; {
-		var key limit.Key
-		if key, n.received.rows = n.decoder.group(&r, n.received.rows[:0]); r.Failed() {
-			return ErrMalformed
-		}
-		sh := n.shardOf(key)
-		sh.mu.Lock()
-		n.merge(now, sh, n.open(now, sh, key), n.received.rows, from)
-		sh.mu.Unlock()
-	}
-	return nil
 }

@@ -35,12 +35,15 @@ type activity struct {
 	dirty    bool // is in shard.dirty
 	asks     bool // the next round asks the owner for news
 	tellAll  bool // the next round sends the changes to all nodes
+	resends  bool // the next round sends all rows, because the owner has changed
 	answered bool // the owner has acknowledged a frame
 	inFlight int32
 
 	unsent          limit.Amount // tokens that have changed since the last round
 	sent, delivered uint64       // stamps up to which rows are queued, and acknowledged
+	latest          uint64       // stamp of the last change
 	sentAt          limit.Instant
+	waitUntil       limit.Instant // before then, only package lease sends the changes; see AddLeased
 
 	// have is the stamp up to which this node has the rows of the keeper haveFrom.
 	have     uint64

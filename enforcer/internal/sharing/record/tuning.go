@@ -40,6 +40,9 @@ const (
 	// of an Exact one. Larger: a crash loses more. Smaller: more frames.
 	routineDelay, exactDelay = 250 * limit.Millisecond, 25 * limit.Millisecond
 
+	// leaseWait is how long a cell waits for package lease to carry it. It must be above the time between two Asks.
+	leaseWait = 80 * limit.Millisecond
+
 	// urgentDelay is the shortest time between two changes of one counter near its limit. Larger: nodes admit
 	// more above the limit. Smaller: more frames for a busy client.
 	urgentDelay = 2 * limit.Millisecond

@@ -1,0 +1,73 @@
+package record
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Package lease carries the cells of leased tokens in its own frames. If a cell arrived before the report that
+// ends the lease of its tokens, the owner would count them twice for a moment.
+
+// AddLeased is Add for tokens that AppendUndelivered will soon pass to the owner.
+func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r := n.use(now, sh, key, rule)
+	if r.waitUntil == 0 {
+		r.waitUntil = now.Add(leaseWait)
+	}
+	n.add(now, sh, r, rule, tokens)
+}
+
+// AppendUndelivered appends the rows of this process whose latest version the owner may lack, for Merge. It
+// returns a stamp for Delivered, or false if the rows need more than room bytes.
+func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, stamp uint64, fits bool) {
+	start := len(b)
+	n.with(key, func(sh *shard, r *record) {
+		if r.activity == nil {
+			return
+		}
+		stamp, b = sh.stamp, appendGroups(b, key, r.rows, func(c *row) bool { return c.from == self && c.stamp > r.delivered })
+		if len(b)-start > room {
+			r.waitUntil = 0
+		}
+	})
+	if len(b)-start > room {
+		return b[:start], 0, false
+	}
+	return b, stamp, true
+}
+
+// Delivered notes that the owner has the rows of AppendUndelivered. It belongs to the driver.
+func (n *Node) Delivered(now limit.Instant, key limit.Key, stamp uint64) {
+	n.with(key, func(sh *shard, r *record) {
+		if r.activity == nil || stamp == 0 || r.resends {
+			return
+		}
+		r.sent, r.delivered, r.waitUntil = max(r.sent, stamp), max(r.delivered, stamp), 0
+		if r.latest > stamp {
+			r.waitUntil = now.Add(leaseWait)
+		}
+		owner, _ := n.view.Load().table.Owner(key)
+		if p := n.peer(owner); p != nil && r.holding && now.Sub(r.sentAt) >= exactDelay { // for the receipts of its holds
+			p.enqueue(sh, r, sh.stamp, true)
+			r.sentAt = now
+		}
+	})
+}
+
+// Merge adds rows that a peer has sent in a frame of another protocol.
+func (n *Node) Merge(now limit.Instant, from int32, b []byte) error {
+	for r := wire.NewReader(b); r.Len() > 0; {
+		var key limit.Key
+		if key, n.received.rows = n.decoder.group(&r, n.received.rows[:0]); r.Failed() {
+			return ErrMalformed
+		}
+		sh := n.shardOf(key)
+		sh.mu.Lock()
+		n.merge(now, sh, n.open(now, sh, key), n.received.rows, from)
+		sh.mu.Unlock()
+	}
+	return nil
+}
