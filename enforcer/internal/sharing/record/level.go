@@ -43,8 +43,7 @@ func (l *level) raise(c *row) bool {
 
 // use is the usage of one cell, including its holds.
 type use struct {
-	rule   *Rule
-	at     limit.Instant
+	*row
 	tokens limit.Amount
 }
 
@@ -72,24 +71,36 @@ func (rs rows) read(now, before limit.Instant) reading {
 	return r
 }
 
-// addCells adds the cells and receipts that began in an interval, slice by slice.
+// addCells adds the cells and receipts that began in an interval, in the order of their use.
+//
+// That is the order of their slices, unless the rate has changed: a short slice of the new rate may end before
+// the last slice of the old one.
 func (r *reading) addCells(rs rows, from, before limit.Instant) {
 	var room [8]use
-	uses := room[:0]
+	uses, oneRate := room[:0], rs.haveOneRate()
 	for len(rs) > 0 {
 		n := 1
 		for n < len(rs) && rs[n].sameCell(&rs[0]) {
 			n++
 		}
-		if c := &rs[0]; c.since >= from && c.since < before {
-			uses = append(uses, use{c.rule, c.at, r.tokens(rs[:n])})
+		c := &rs[0]
+		if c.since >= from && c.since < before {
+			uses = append(uses, use{c, r.tokens(rs[:n])})
 		}
-		if end := rs[0].end; len(uses) > 0 && (n == len(rs) || rs[n].end != end) {
-			r.addSlice(uses, end)
+		if rs = rs[n:]; len(rs) == 0 || oneRate && rs[0].end != c.end {
+			r.addUses(uses)
 			uses = uses[:0]
 		}
-		rs = rs[n:]
 	}
+}
+
+func (rs rows) haveOneRate() bool {
+	for i := 1; i < len(rs); i++ {
+		if a, b := rs[0].rule, rs[i].rule; a != b && a.Params != b.Params {
+			return false
+		}
+	}
+	return true
 }
 
 // tokens returns the usage of a cell and its receipts. Receipts also count without their cell.
@@ -124,15 +135,23 @@ func (rs rows) deadline(c *row, h *hold) (deadline limit.Instant, open bool) {
 	return 0, false
 }
 
-// addSlice adds the cells of one slice. Refunds come last, because another cell may have their tokens.
-func (r *reading) addSlice(uses []use, end limit.Instant) {
+// addUses adds some cells, slice by slice. The refunds of a slice come last, because another cell may have their
+// tokens.
+func (r *reading) addUses(uses []use) {
 	slices.SortStableFunc(uses, func(a, b use) int { return cmp.Compare(a.at, b.at) })
 	refunded := limit.Amount(0)
-	for _, u := range uses {
-		r.convert(u.rule, u.at)
-		r.state = u.rule.Params.Debit(r.state, u.at, u.tokens)
-		refunded = refunded.Add(min(0, u.tokens))
+	for i, u := range uses {
+		r.convert(u.rule, min(u.since, u.at)) // a rate applies from the first request of its cell
+		r.state, r.at = u.rule.Params.Debit(r.state, u.at, u.tokens), max(r.at, u.at)
+		if refunded = refunded.Add(min(0, u.tokens)); i+1 == len(uses) || uses[i+1].end != u.end {
+			r.finishSlice(u.end, refunded)
+			refunded = 0
+		}
 	}
+}
+
+// finishSlice applies the refunds of a slice, which are negative, and forgives what is above Rule.mostUsed.
+func (r *reading) finishSlice(end limit.Instant, refunded limit.Amount) {
 	p := &r.rule.Params
 	r.state = p.Move(r.state, r.at, refunded)
 	at := max(r.at, min(r.now, end-1))

@@ -184,6 +184,7 @@ func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *rec
 	if old != nil && old.Params != rule.Params { // from now on the counter refills by the new rule, at all nodes
 		c := n.ownCell(now, sh, r, rule)
 		c.add(now, 0)
+		c.at = max(c.at, now) // if the rule returns within a slice, its cell must become the latest one again
 		n.changed(now, sh, r, c, 0)
 	}
 	return r
