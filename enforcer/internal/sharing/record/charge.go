@@ -123,7 +123,7 @@ func (n *Node) Add(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Am
 func (n *Node) add(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) limit.Amount {
 	p := &rule.Params
 	if tokens < 0 {
-		tokens = max(tokens, -p.Used(r.cached.state, now).Add(p.Aside(r.cached.state, now)))
+		tokens = max(tokens, -r.refundable(now, rule))
 	}
 	if tokens != 0 {
 		c := n.ownCell(now, sh, r, rule)
@@ -132,6 +132,17 @@ func (n *Node) add(now limit.Instant, sh *shard, r *record, rule *Rule, tokens l
 		n.changed(now, sh, r, c, tokens)
 	}
 	return tokens
+}
+
+// refundable returns the used tokens of a record that use has returned. Open holds do not count: a refund of
+// their tokens would outlast them, and pay for later requests.
+func (r *record) refundable(now limit.Instant, rule *Rule) limit.Amount {
+	l := r.cached
+	if l.validUntil != limit.Never {
+		l = r.rows.withoutOpenHolds(now).read(now, limit.Never)
+		l.convert(rule, now)
+	}
+	return rule.Params.Used(l.state, now).Add(rule.Params.Aside(l.state, now))
 }
 
 // Revert takes back what Add has just returned, as if the request had never come.
