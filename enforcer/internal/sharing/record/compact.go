@@ -30,7 +30,7 @@ func (rs rows) endsAt(now limit.Instant) limit.Instant {
 func (rs rows) horizon(now limit.Instant, complete bool) (before limit.Instant) {
 	cells := rs[rs.firstCell():]
 	if len(cells) > maxRows {
-		return cells[len(cells)/2].since
+		return cells[len(cells)/2].since + 1
 	}
 	early, stays := complete && len(cells) > crowdedRows, now
 	for i := range cells {
