@@ -33,9 +33,13 @@ func (rs rows) horizon(now limit.Instant, complete bool) (before limit.Instant) 
 		return cells[len(cells)/2].since + 1
 	}
 	early, stays := complete && len(cells) > crowdedRows, now
+	first := 0 // of the slice, which stays whole: one cell may refund the tokens of another
 	for i := range cells {
-		if c := &cells[i]; now < cells.neededUntil(c, early) {
-			stays = min(stays, c.since)
+		if cells[i].end != cells[first].end {
+			first = i
+		}
+		if now < cells.neededUntil(&cells[i], early) {
+			stays = min(stays, cells[first].since)
 		}
 	}
 	for i := range cells {
