@@ -140,6 +140,8 @@ func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
 		switch {
 		case c != nil && c.absorbed(t.receipt.number), known != nil && known.version == settled:
 			state = Settled
+		case c == nil && r.rows.inCheckpoint(&t.receipt) && now < deadline: // an open hold would have kept its cell
+			state = Settled
 		case known != nil:
 			deadline = max(deadline, known.time)
 		}

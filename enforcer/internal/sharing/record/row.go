@@ -199,6 +199,11 @@ func (rs rows) coveredUntil() (t limit.Instant) {
 	return t
 }
 
+// inCheckpoint reports whether a checkpoint has replaced the rows that began when r did.
+func (rs rows) inCheckpoint(r *row) bool {
+	return slices.ContainsFunc(rs[:rs.firstCell()], func(c row) bool { return c.kind == checkpoint && c.time <= r.since && r.since < c.since })
+}
+
 // latestRule returns the rule of the latest row. There must be one.
 func (rs rows) latestRule() *Rule {
 	latest := &rs[0]
