@@ -1,0 +1,135 @@
+package record
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+const (
+	start = limit.Instant(1_798_761_600 * limit.Second) // 1 January 2027
+
+	ms, sec, minute, hour, day = limit.Millisecond, limit.Second, limit.Minute, limit.Hour, limit.Day
+)
+
+// key is the counter of tests that need only one.
+var key = keyOf(0)
+
+func keyOf(i int) limit.Key {
+	x := uint64(i+1) * 0x9e3779b97f4a7c15
+	x = (x ^ x>>29) * 0xbf58476d1ce4e5b9
+	return limit.Key{Hi: x ^ x>>32, Lo: x * 0x94d049bb133111eb}
+}
+
+func ruleOf(p decide.Params, err error) *Rule {
+	if err != nil {
+		panic(err)
+	}
+	return NewRule(1, 0, p, false)
+}
+
+func bucket(n limit.Amount, per limit.Span) *Rule  { return ruleOf(decide.TokenBucket(n, per, n)) }
+func sliding(n limit.Amount, per limit.Span) *Rule { return ruleOf(decide.SlidingWindow(n, per)) }
+func fixed(n limit.Amount, per limit.Span) *Rule   { return ruleOf(decide.FixedWindow(n, per)) }
+func monthly(n limit.Amount) *Rule                 { return ruleOf(decide.CalendarWindow(n, decide.Month)) }
+func budget(r *Rule) *Rule                         { return NewRule(r.Limit, r.Variant, r.Params.ChargeAlways(), r.Exact) }
+func exact(r *Rule) *Rule                          { return NewRule(r.Limit, r.Variant, r.Params, true) }
+
+func drawRule(t *rapid.T) *Rule {
+	n := rapid.SampledFrom([]limit.Amount{3, 100, 3000, 1_000_000}).Draw(t, "requests")
+	per := rapid.SampledFrom([]limit.Span{2 * minute, 7 * hour, 40 * day}).Draw(t, "per")
+	rule := []*Rule{bucket(n, per), sliding(n, per), fixed(n, per), monthly(n)}[rapid.IntRange(0, 3).Draw(t, "algorithm")]
+	if rapid.Bool().Draw(t, "always") {
+		return budget(rule)
+	}
+	return rule
+}
+
+// drawPause returns a time within a slice, across some slices, or across windows.
+func drawPause(t *rapid.T, rule *Rule) limit.Span {
+	unit := rule.Params.Period() / rapid.SampledFrom([]limit.Span{3000, 300, 30, 7}).Draw(t, "unit")
+	return ms + unit*limit.Span(rapid.IntRange(0, 9).Draw(t, "units"))
+}
+
+// drawCost returns at least 1 token, and at most a third of the burst.
+func drawCost(t *rapid.T, rule *Rule) limit.Amount {
+	part := rapid.SampledFrom([]limit.Amount{1000, 100, 3}).Draw(t, "part")
+	return limit.Amount(rapid.Int64Range(1, max(1, int64(rule.Params.Burst()/part))).Draw(t, "cost"))
+}
+
+// lone returns a node without peers. Nodes with different numbers are different writers.
+func lone(number int) *Node {
+	return New(Options{Name: limit.NodeID(fmt.Sprint("node-", number)), Incarnation: 1, MaxRecords: 1 << 20, Wake: func() {}, Hurry: func() {}})
+}
+
+// rowsOf returns a copy of the rows of a counter, as another node would receive them.
+func (n *Node) rowsOf(k limit.Key) (out rows) {
+	var d decoder
+	n.with(k, func(_ *shard, r *record) {
+		for b := wire.NewReader(appendGroups(nil, k, r.rows, nil)); b.Len() > 0; {
+			if _, out = d.group(&b, out); b.Failed() {
+				panic("a node cannot read its own rows")
+			}
+		}
+	})
+	return out
+}
+
+// learn merges rows of the counter key.
+func (n *Node) learn(now limit.Instant, rs rows) {
+	if _, err := n.Restore(now, appendGroups(nil, key, rs, nil)); err != nil {
+		panic(err)
+	}
+}
+
+// take returns whether a cost for the counter key is admitted.
+func (n *Node) take(now limit.Instant, rule *Rule, cost limit.Amount) bool {
+	c := Charge{Key: key, Rule: rule, Cost: cost}
+	n.Take(now, &c)
+	return c.Admitted
+}
+
+func (n *Node) reserve(now limit.Instant, k limit.Key, rule *Rule, estimate limit.Amount, timeout limit.Span, keeps bool) *Ticket {
+	n.Add(now, k, rule, estimate)
+	ticket := n.Hold(now, k, rule, estimate, now.Add(timeout), keeps)
+	return &ticket
+}
+
+func merged(all ...rows) (out rows) {
+	for _, r := range slices.Concat(all...) {
+		out.merge(&r)
+	}
+	return out
+}
+
+// used returns the tokens that count under a rule, without any cache.
+func (rs rows) used(now limit.Instant, rule *Rule) limit.Amount {
+	r := rs.read(now, limit.Never)
+	r.convert(rule, now)
+	return rule.Params.Used(r.state, now)
+}
+
+// expectUsed checks the tokens that count for the counter key, both at a node and in a copy of its rows.
+func expectUsed(t *testing.T, n *Node, now limit.Instant, rule *Rule, want limit.Amount) {
+	t.Helper()
+	if here, copied := rule.Params.Used(n.Look(now, key, rule), now), n.rowsOf(key).used(now, rule); here != want || copied != want {
+		t.Errorf("after %v, %d tokens count at the node and %d in a copy, want %d", now.Sub(start).Duration(), here, copied, want)
+	}
+}
+
+// expectSameLevel checks that two records have the same level from now on.
+func expectSameLevel(t *rapid.T, now limit.Instant, rule *Rule, got, want rows) {
+	t.Helper()
+	for _, tenths := range []limit.Span{0, 1, 4, 8, 11, 25} {
+		at := now.Add(rule.Params.Period() / 10 * tenths)
+		if a, b := got.used(at, rule), want.used(at, rule); a != b {
+			t.Fatalf("%d tenths of a period later, %d tokens count, want %d", tenths, a, b)
+		}
+	}
+}
