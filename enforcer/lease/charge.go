@@ -232,13 +232,16 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 	case l != nil && (c.Rule == nil || !l.isCopy):
 		l = n.ledger(now, sh, c.ID, c.Params, c.Rule)
 		left, visible = l.left(now), l.visibleState(now)
-	case c.Rule != nil:
-		l, visible = nil, n.records.Look(now, c.ID.Key, c.Rule)
-		left = left.Sub(c.Params.Used(visible, now))
-	case h != nil && now < h.resetAt:
-		h.expire(now)
-		left = h.left.Add(h.held())
-		visible = c.Params.Debit(visible, now, c.Params.Burst()-left)
+	default:
+		if l = nil; c.Rule != nil {
+			visible = n.records.Look(now, c.ID.Key, c.Rule)
+			left = left.Sub(c.Params.Used(visible, now))
+		}
+		if h != nil && now < h.resetAt {
+			h.expire(now)
+			told := min(left, h.left.Add(h.held()))
+			left, visible = told, c.Params.Debit(visible, now, left-told)
+		}
 	}
 	if c.needs() > left && c.Cost >= 0 {
 		c.Outcome, c.Reading = Denied, c.Params.Describe(visible, now)

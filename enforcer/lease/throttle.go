@@ -19,8 +19,12 @@ type throttle struct {
 }
 
 // scarce reports whether the total demand exceeds the refill, and less is left than the refill
-// of one ask interval. Tokens of a window are never rationed.
+// of one ask interval. Tokens of a window are never rationed. Nor are those of a long limit that refills
+// less than a token in a Term: no node would get the last one.
 func (l *ledger) scarce(now limit.Instant, left limit.Amount, totalDemand float64) bool {
+	if l.rule != nil && tokens(refillRate(l.params), Term) < 1 {
+		return false
+	}
 	refilled := max(minScarce, tokens(refillRate(l.params), askInterval(l.params)))
 	return l.params.Algorithm() == decide.Bucket && !l.refillSuffices(now, totalDemand) &&
 		float64(left) < min(refilled, float64(l.params.Burst())/plentyFraction)
