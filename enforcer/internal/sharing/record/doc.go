@@ -34,6 +34,7 @@
 //	Rows     any node to the owner       changed rows; the owner answers with those that the node lacks
 //	         owner to the backup         changed rows
 //	         owner to all                changed rows, if the counter is Gossip and its level has changed much
+//	         owner to a writer           receipts for its holds
 //	Ack      answer to a frame of Rows
 //	Query    to some or all enforcers    a receipt to keep, or a request for the whole record
 //	Answer   answer to a Query

@@ -157,8 +157,24 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 		}
 		r.told, r.untold = sh.stamp, 0
 	}
+	if ownerNumber == self && r.holding {
+		n.queueReceipts(sh, r)
+	}
 	r.sent, r.sentAt, r.unsent, r.asks, r.tellAll, r.resends = sh.stamp, now, 0, false, false, false
 	if r.inFlight == 0 {
 		r.delivered = r.sent
+	}
+}
+
+// queueReceipts queues new receipts for the writers of their cells, which absorb them.
+func (n *Node) queueReceipts(sh *shard, r *record) {
+	for i := range r.rows {
+		row := &r.rows[i]
+		if row.kind != receipt || row.stamp <= r.sent {
+			continue
+		}
+		if at := slices.IndexFunc(n.peers, func(p *peer) bool { return p.writer == row.writer }); at >= 0 {
+			n.peers[at].enqueue(sh, r, row.stamp-1, false)
+		}
 	}
 }

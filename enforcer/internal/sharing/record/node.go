@@ -30,7 +30,7 @@ type Options struct {
 }
 
 // Node has the records of one node, and shares them with its pool. The methods of pool.Protocol,
-// Merge, Delivered, TakeKnown and Stats belong to the driver, which calls one at a time. All others are safe
+// Merge, TakeKnown and Stats belong to the driver, which calls one at a time. All others are safe
 // for concurrent use.
 type Node struct {
 	incarnation, writer uint64
@@ -81,7 +81,7 @@ type Stats struct {
 // New returns a Node without peers.
 func New(o Options) *Node {
 	n := &Node{
-		incarnation: o.Incarnation, writer: o.Incarnation ^ ring.Hash(o.Name), maxRecords: int64(o.MaxRecords), saves: o.Saves,
+		incarnation: o.Incarnation, writer: writerOf(o.Name, o.Incarnation), maxRecords: int64(o.MaxRecords), saves: o.Saves,
 		wake: o.Wake, hurry: o.Hurry, pool: pool.Alone(), synced: true, stats: Stats{Over: map[uint64]float64{}},
 	}
 	for i := range n.shards {
@@ -91,6 +91,9 @@ func New(o Options) *Node {
 	n.view.Store(&view{table: n.pool.Table(), nodes: 1, epoch: 1, complete: allPartitions()})
 	return n
 }
+
+// writerOf returns the number that identifies the cells of a process.
+func writerOf(name limit.NodeID, incarnation uint64) uint64 { return incarnation ^ ring.Hash(name) }
 
 // Clear removes all records, because a new hash seed changes their keys.
 func (n *Node) Clear() {

@@ -13,6 +13,7 @@ import (
 // peer is the state of the protocol with one other node that this node reaches.
 type peer struct {
 	pool.Member
+	writer uint64 // of its cells
 
 	queue    []*delivery           // not sent yet
 	queued   map[*record]*delivery // the same

@@ -64,6 +64,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 			p = oldPeers[i]
 		}
 		newcomer = newcomer || p.scan.fresh && !m.Guest
+		p.writer = writerOf(m.Name, m.Incarnation)
 		p.Member, n.byAddr[m.Address], n.peers = m, p, append(n.peers, p)
 	}
 	next.nodes = len(n.peers) + 1

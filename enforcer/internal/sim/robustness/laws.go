@@ -185,7 +185,7 @@ func (a *account) checkQuota() string {
 
 func (a *account) checkLost() string {
 	used, rest := a.sum(always, isLoad), a.sum(always, isAudit)
-	if bound := max(0, a.sizeAt(forever)-used+a.total(always, a.forgotten)+a.total(always, a.forgiven)) + a.miscount(); rest > bound {
+	if bound := max(0, a.sizeAt(forever)-used+a.total(always, a.forgotten)+a.total(always, a.forgiven)) + a.auditExcess(); rest > bound {
 		return fmt.Sprintf("had used %.0f tokens, and got %.0f more; the bound is %.0f", used, rest, bound)
 	}
 	return ""
@@ -199,7 +199,7 @@ func (a *account) checkDoubled() string {
 			uncertain += float64(c.Cost)
 		}
 	}
-	if bound := a.sizeAt(forever) - used - uncertain - a.miscount() - a.total(always, a.overcharge); rest < bound {
+	if bound := a.sizeAt(forever) - used - uncertain - a.miscount() - a.total(always, a.overcharge) - a.total(always, a.unsettled); rest < bound {
 		return fmt.Sprintf("had used %.0f tokens, and got only %.0f more; the bound is %.0f", used, rest, bound)
 	}
 	return ""
