@@ -39,7 +39,7 @@ func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, s
 	return b, stamp, true
 }
 
-// Delivered notes that the owner has the rows of AppendUndelivered. It belongs to the driver.
+// Delivered notes that the owner has the rows of AppendUndelivered.
 func (n *Node) Delivered(now limit.Instant, key limit.Key, stamp uint64) {
 	n.with(key, func(sh *shard, r *record) {
 		if r.activity == nil || stamp == 0 || r.resends {
@@ -48,11 +48,6 @@ func (n *Node) Delivered(now limit.Instant, key limit.Key, stamp uint64) {
 		r.sent, r.delivered, r.waitUntil = max(r.sent, stamp), max(r.delivered, stamp), 0
 		if r.latest > stamp {
 			r.waitUntil = now.Add(leaseWait)
-		}
-		owner, _ := n.view.Load().table.Owner(key)
-		if p := n.peer(owner); p != nil && r.holding && now.Sub(r.sentAt) >= exactDelay { // for the receipts of its holds
-			p.enqueue(sh, r, sh.stamp, true)
-			r.sentAt = now
 		}
 	})
 }
