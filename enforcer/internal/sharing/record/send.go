@@ -210,6 +210,7 @@ func (n *Node) deliver(now limit.Instant, sh *shard, p *peer, d delivery, out po
 			d.inFlight++
 		}
 	}
+	d.asks = false // only the acknowledgement of a frame is an answer
 	d.release(true)
 }
 
