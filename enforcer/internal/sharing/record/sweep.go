@@ -68,7 +68,7 @@ func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 			n.remove(sh, r)
 		case v.keeps(r.key) || owner < 0:
 			n.compact(now, v, sh, r)
-		case stable && r.quiet():
+		case stable:
 			n.trimCopy(now, sh, r)
 		default:
 			r.checkAt = 0
@@ -93,10 +93,16 @@ func (n *Node) trimCopy(now limit.Instant, sh *shard, r *record) {
 		return
 	}
 	r.checkAt = min(r.checkAt, max(needed, now.Add(limit.Minute)))
-	if first := r.rows.firstCell(); first > 0 && r.rows[first-1].kind == checkpoint { // the keepers have made it
-		if before := min(r.rows[first-1].since, r.rows.horizon(now, true)); before > 0 || first > 2 {
-			n.replace(now, r, max(before, r.rows[first-1].since))
-		}
+	first := r.rows.firstCell()
+	if first == 0 || r.rows[first-1].kind != checkpoint { // only keepers decide when rows are old enough
+		return
+	}
+	before := r.rows[first-1].since
+	undelivered := func(c row) bool { return c.since < before && c.stamp > r.delivered }
+	if !r.quiet() && slices.ContainsFunc(r.rows[first:], undelivered) {
+		r.checkAt = 0
+	} else if first > 2 || r.rows.horizon(now, true) > 0 {
+		n.replace(now, r, before)
 	}
 }
 
