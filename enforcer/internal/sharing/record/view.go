@@ -117,7 +117,7 @@ func (n *Node) resendActive(now limit.Instant, old, next *view) {
 		for _, r := range sh.active {
 			before, _ := old.table.Owner(r.key)
 			if after, _ := next.table.Owner(r.key); after != before && (r.usedAt != 0 || r.dirty) {
-				r.sent, r.resends = 0, true
+				r.sent, r.delivered, r.resends = 0, 0, true
 				n.markDirty(sh, r, now)
 			}
 		}
