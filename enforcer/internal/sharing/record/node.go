@@ -150,7 +150,7 @@ func (n *Node) Flush(now limit.Instant, out pool.Outbox) {
 
 // needTick makes the driver call Tick by some time.
 func (n *Node) needTick(by limit.Instant) {
-	if at := n.tickAt.Load(); int64(by) < at && n.tickAt.CompareAndSwap(at, 0) {
+	if int64(by) < n.tickAt.Load() && n.tickAt.Swap(0) != 0 {
 		n.wake()
 	}
 }
