@@ -26,6 +26,7 @@ type peer struct {
 	unacked []sentFrame // the oldest first
 	acks    []uint32    // to send
 	backoff pool.Backoff
+	sentAt  [timedFrames]limit.Instant // of the last frames, by number
 
 	synced bool // it has answered this node's Sync
 	syncAt limit.Instant
@@ -129,8 +130,10 @@ func (n *Node) abandon(old []*peer) {
 }
 
 func (n *Node) receiveAck(now limit.Instant, p *peer, number uint32) {
+	if p.number-number < min(p.number, timedFrames) { // also if it counts as lost: the timeout was too short
+		p.backoff.Answered(now, p.sentAt[number%timedFrames])
+	}
 	if i := slices.IndexFunc(p.unacked, func(f sentFrame) bool { return f.number == number }); i >= 0 {
-		p.backoff.Answered(now, p.unacked[i].sentAt)
 		n.releaseAll(p.unacked[i].deliveries, true)
 		p.unacked = slices.Delete(p.unacked, i, i+1)
 	}
@@ -242,6 +245,7 @@ func (n *Node) finishFrame(now limit.Instant, p *peer, out pool.Outbox) {
 		p.number = max(1, p.number+1)
 		binary.BigEndian.PutUint32(p.frame[numberOffset:], p.number)
 		p.unacked, p.pending = append(p.unacked, sentFrame{p.number, now, slices.Clone(p.pending)}), p.pending[:0]
+		p.sentAt[p.number%timedFrames] = now
 		p.backoff.Sent(now)
 	}
 	out.Send(p.Address, p.frame)

@@ -69,6 +69,9 @@ const (
 	// hand-over. Larger: a peer's socket overflows. Smaller: hand-overs take longer.
 	window, scanWindow = 32, 12
 
+	// timedFrames is the number of frames whose acknowledgement still measures the round trip.
+	timedFrames = 4 * window
+
 	// scanBatch is the number of records that one step of a hand-over looks at. Larger: requests wait longer
 	// for the driver.
 	scanBatch = 4096
