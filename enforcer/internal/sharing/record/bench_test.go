@@ -1,0 +1,44 @@
+package record
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+func BenchmarkTake(b *testing.B) {
+	const keys = 10_000
+	for name, rule := range map[string]*Rule{"monthly": monthly(decide.MaxRequests), "bucket": bucket(decide.MaxRequests, day)} {
+		b.Run(name, func(b *testing.B) {
+			n, now, i := lone(0), start, 0
+			n.SetView(now, pairView(true))
+			for b.Loop() {
+				now, i = now+1000, i+1
+				n.Take(now, &Charge{Key: keyOf(i % keys), Rule: rule, Cost: 1})
+			}
+		})
+	}
+}
+
+// BenchmarkMerge merges a new version of one cell, and then decides a request.
+func BenchmarkMerge(b *testing.B) {
+	for _, cells := range []int{3, 30} {
+		b.Run(fmt.Sprint(cells, " cells"), func(b *testing.B) {
+			n, rule, now := lone(0), monthly(decide.MaxRequests), start
+			for i := range cells {
+				writer := lone(1 + i)
+				now = start.Add(limit.Span(i/3) * day)
+				writer.Add(now, key, rule, 1)
+				n.learn(now, writer.rowsOf(key))
+			}
+			in, sh := n.rowsOf(key)[cells-1:], n.shardOf(key)
+			for b.Loop() {
+				in[0].version++
+				n.merge(now, sh, sh.records[key], in, 1)
+				n.take(now, rule, 0)
+			}
+		})
+	}
+}

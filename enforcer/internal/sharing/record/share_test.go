@@ -1,0 +1,269 @@
+package record
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+func TestKnownIsTrueOnlyWithAllRows(t *testing.T) {
+	const keys = 3000
+	c, rule := newCluster(t, 1, 3, goodLink), exact(monthly(1000))
+	for i := range keys {
+		for _, m := range c.members {
+			m.Add(c.Now(), keyOf(i), rule, 1)
+		}
+	}
+	c.link = poorLink
+	m := c.boot("", nil)
+	c.sendViews()
+	early := 0
+	c.await("the new node has joined", 5*sec, func() bool {
+		joined := m.Status().Joined
+		for i := range keys {
+			if k := keyOf(i); (joined || i < 100) && m.view.Load().owns(k) && m.Known(c.Now(), k) {
+				if got := m.used(k, rule); got != 3 {
+					t.Fatalf("key %d is known with %d of 3 tokens; joined is %v", i, got, joined)
+				}
+				if !joined {
+					early++
+				}
+			}
+		}
+		return joined
+	})
+	if early == 0 || len(m.TakeKnown()) == 0 {
+		t.Error("no key was known before the end of the hand-over")
+	}
+}
+
+func TestAnOwnerAsksAgainAfterAPause(t *testing.T) {
+	c := newCluster(t, 1, 3, goodLink)
+	owner := c.roles(key)[0]
+	owner.host.Pause(sec)
+	c.Run(sec + ms/4)
+	if owner.Known(c.Now(), key) {
+		t.Error("the owner trusts its rows after a pause")
+	}
+	c.await("the key is known", 50*ms, func() bool { return owner.Known(c.Now(), key) })
+}
+
+type wakeCounter int
+
+func (w *wakeCounter) Wake() { *w++ }
+
+func TestFetchGetsALargeRecordFromAllNodes(t *testing.T) {
+	c, rule := newCluster(t, 1, 4, sim.Link{Loss: .05, Min: ms, Max: ms}), exact(monthly(100_000))
+	all := c.roles(key)
+	for _, m := range all[:3] {
+		for range 10 * maxHolds {
+			m.reserve(c.Now(), key, rule, 1, hour, false)
+		}
+	}
+	var woken wakeCounter
+	q := all[3].Fetch(c.Now(), key, &woken)
+	c.await("the Query has ended", sec, func() bool { return q.Result() != Waiting })
+	if b := all[3].Balance(c.Now(), key, rule); q.Result() != Done || b.Held != 30*maxHolds || woken != 1 {
+		t.Errorf("result %d with %d held tokens and %d calls of Wake, want Done, %d and 1", q.Result(), b.Held, woken, 30*maxHolds)
+	}
+}
+
+func TestQueriesWithoutAnswersAreBoundedAndEnd(t *testing.T) {
+	c, rule := newCluster(t, 1, 3, goodLink), monthly(1000)
+	m := c.roles(key)[2]
+	m.hurry = func() {}
+	c.Split([]string{m.name})
+	receipt, _ := m.Settle(c.Now(), m.reserve(c.Now(), key, rule, 5, minute, false), 1, nil)
+	for range maxQueries - 1 {
+		m.Fetch(c.Now(), key, nil)
+	}
+	if got := m.Fetch(c.Now(), key, nil).Result(); got != NoAnswer {
+		t.Errorf("a Query above the limit has result %d", got)
+	}
+	if c.Run(idleInterval); len(m.queries.byNumber) != queryWindow {
+		t.Errorf("%d Queries are on their way, want %d", len(m.queries.byNumber), queryWindow)
+	}
+	m.host.Pause(maxQueryTime)
+	if c.Run(maxQueryTime + sec); receipt.Result() != NoAnswer {
+		t.Errorf("a settlement that no keeper has seen has result %d", receipt.Result())
+	}
+	c.Heal()
+	c.Run(activeTime + sec)
+	c.expectKept(key, rule, 1, 1)
+	c.expectIdle()
+}
+
+func TestGossipAdmitsAboutTheLimit(t *testing.T) {
+	c, rule, admitted := newCluster(t, 1, 5, goodLink), monthly(1000), 0
+	for range 3000 {
+		if c.Run(ms); c.any().take(c.Now(), rule, 1) {
+			admitted++
+		}
+	}
+	if admitted < 1000 || admitted > 1010 {
+		t.Errorf("%d requests were admitted, want 1000 to 1010", admitted)
+	}
+	c.any().Reset(c.Now(), key, rule)
+	c.Run(20 * ms)
+	for _, m := range c.members {
+		if got := m.used(key, rule); got != 0 {
+			t.Errorf("after a reset, %d tokens count at %s", got, m.name)
+		}
+	}
+}
+
+func TestACautiousNodeAdmitsItsShareUntilTheOwnerAnswers(t *testing.T) {
+	c, rule, admitted := newCluster(t, 1, 4, sim.Link{Min: 50 * ms, Max: 50 * ms}), monthly(100), 0
+	m := c.roles(key)[2]
+	offer := func(d limit.Span) {
+		for range d / ms {
+			charge := Charge{Key: key, Rule: rule, Cost: 1, Cautious: true}
+			if m.Take(c.Now(), &charge); charge.Admitted {
+				admitted++
+			}
+			c.Run(ms)
+		}
+	}
+	if offer(90 * ms); admitted != 25 {
+		t.Errorf("%d requests were admitted before the answer, want a quarter of 100", admitted)
+	}
+	if offer(500 * ms); admitted != 100 {
+		t.Errorf("%d requests were admitted, want 100", admitted)
+	}
+}
+
+func TestARefundWaitsForTheUsageOfAnotherNode(t *testing.T) {
+	c, rule := newCluster(t, 1, 4, goodLink), monthly(1000)
+	all := c.roles(key)
+	all[2].take(c.Now(), rule, 30)
+	all[3].take(c.Now(), rule, -20)
+	c.Run(2 * refundTime)
+	c.expectKept(key, rule, 10, 10)
+}
+
+func TestTheBackupGetsTheChangesWhileTheOwnerIsSilent(t *testing.T) {
+	c, rule := newCluster(t, 1, 3, goodLink), monthly(1000)
+	all := c.roles(key)
+	c.Split([]string{all[0].name})
+	all[2].take(c.Now(), rule, 30)
+	c.await("the backup has the tokens", routineDelay+2*silentAfter, func() bool { return all[1].used(key, rule) == 30 })
+}
+
+// The node never has a quiet moment: it charges just before each Tick.
+func TestTheCopyOfABusyCounterStaysSmall(t *testing.T) {
+	c, rule := newCluster(t, 1, 3, goodLink), budget(fixed(1000, sec))
+	m := c.roles(key)[2]
+	c.Every(c.Now(), 2*ms, func() bool { m.take(c.Now(), rule, 3); return true })
+	c.Run(90 * sec)
+	if got, most := len(m.rowsOf(key)), 30; got > most {
+		t.Errorf("the copy has %d rows, want at most %d: those of two sweeps and the kept periods", got, most)
+	}
+}
+
+func TestANodeKeepsItsCopyUntilTheHandOverIsAcknowledged(t *testing.T) {
+	c, rule := newCluster(t, 1, 3, goodLink), exact(monthly(1000))
+	all, writer := c.roles(key), lone(9)
+	m := all[2]
+	c.Run(stableTime)
+	writer.Add(start, key, rule, 5)
+	if err := m.Load(c.Now(), appendGroups(nil, key, writer.rowsOf(key), nil)); err != nil {
+		t.Fatal(err)
+	}
+	// The last frame of a long hand-over is lost just before the sweep.
+	c.Break(m.name, all[0].name)
+	s := &m.peer(all[0].number).scan
+	s.wanted = allPartitions()
+	s.restart()
+	m.Flush(c.Now(), c.Outbox(m.name))
+	m.sweepRecords(c.Now(), m.view.Load(), m.shardOf(key))
+	c.Heal()
+	c.Run(sec)
+	c.expectKept(key, rule, 5, 5)
+}
+
+func TestAnAskCarriesTheCellsThatANewOwnerMayLack(t *testing.T) {
+	c, rule := newCluster(t, 1, 4, goodLink), exact(monthly(1000))
+	all := c.roles(key)
+	m := all[2]
+	expect := func(when string, want limit.Amount) {
+		t.Helper()
+		b, _, fits := m.AppendUndelivered(nil, key, maxGroup)
+		owner := lone(9)
+		if err := owner.Merge(c.Now(), 1, b); err != nil || !fits || owner.rowsOf(key).used(c.Now(), rule) != want {
+			t.Errorf("%s: %d tokens, fits %v, error %v; want %d tokens", when, owner.rowsOf(key).used(c.Now(), rule), fits, err, want)
+		}
+	}
+	m.Add(c.Now(), key, rule, 5)
+	expect("at once", 5)
+	if b, _, fits := m.AppendUndelivered([]byte{1}, key, 20); fits || len(b) != 1 {
+		t.Errorf("without room, it returns %d bytes and %v", len(b), fits)
+	}
+	c.Break(all[0].name, all[1].name)
+	c.Run(2 * exactDelay)
+	expect("after the acknowledgement", 0)
+	all[0].crash()
+	c.sendViews()
+	expect("after the crash of the owner", 5)
+}
+
+// Run it with the race detector.
+func TestRequestsRunBesideTheDriver(t *testing.T) {
+	const workers, each, keys = 4, 1500, 5
+	c, rule := newCluster(t, 1, 3, poorLink), monthly(1_000_000)
+	for _, m := range c.members {
+		m.wake, m.hurry = func() {}, func() {} // the simulation is not safe for concurrent use
+	}
+	var clock, finished atomic.Int64
+	var wg sync.WaitGroup
+	clock.Store(int64(c.Now()))
+	members, steps := c.running(), make(chan struct{}, 1)
+	for w := range workers {
+		wg.Go(func() {
+			for i := range each {
+				now, k, m := limit.Instant(clock.Load()), keyOf(i%keys), members[(w+i)%len(members)]
+				charge := Charge{Key: k, Rule: rule, Cost: 2}
+				m.Take(now, &charge)
+				m.Undo(now, &charge)
+				m.Settle(now, m.reserve(now, k, rule, 5, hour, false), 1, nil)
+				m.Known(now, k)
+				m.Balance(now, k, rule)
+				if i%20 == 0 {
+					steps <- struct{}{}
+				}
+			}
+			if finished.Add(1) == workers {
+				close(steps)
+			}
+		})
+	}
+	for range steps {
+		if c.Run(5 * ms); c.Rand().IntN(100) == 0 {
+			c.sendViews()
+		}
+		clock.Store(int64(c.Now()))
+	}
+	wg.Wait()
+	c.Run(activeTime + maxQueryTime)
+	for i := range keys {
+		c.expectKept(keyOf(i), rule, workers*each/keys, workers*each/keys)
+	}
+	c.expectIdle()
+}
+
+// The round trip grows to four times ackTimeout. The node must learn that from the first late answers.
+func TestASlowPeerGetsEachChangeOnce(t *testing.T) {
+	c, rule := newCluster(t, 1, 3, goodLink), monthly(1_000_000)
+	m := c.roles(key)[2]
+	c.link = sim.Link{Min: 2 * ackTimeout, Max: 2 * ackTimeout}
+	for i := range 5 {
+		before := m.host.Traffic().FramesOut
+		m.take(c.Now(), rule, 1)
+		c.Run(sec)
+		if frames := m.host.Traffic().FramesOut - before; i >= 2 && frames > 1 {
+			t.Errorf("change %d took %d frames, want 1", i, frames)
+		}
+	}
+}
