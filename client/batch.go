@@ -196,3 +196,8 @@ func (b *batcher) Settle(ctx context.Context, r *limitsv1.SettleRequest) (*limit
 func (b *batcher) Renew(ctx context.Context, r *limitsv1.RenewRequest) (*limitsv1.RenewResponse, error) {
 	return b.LimitsClient.Renew(ctx, r, grpc.WaitForReady(true))
 }
+
+// Balance implements BalanceReader.
+func (b *batcher) Balance(ctx context.Context, r *limitsv1.BalanceRequest) (*limitsv1.BalanceResponse, error) {
+	return b.LimitsClient.Balance(ctx, r, grpc.WaitForReady(true))
+}

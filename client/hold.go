@@ -78,7 +78,7 @@ func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, De
 	}
 	limited, cancel := context.WithTimeout(ctx, holdPatience)
 	defer cancel()
-	answer, err := c.enforcer.Reserve(limited, &limitsv1.ReserveRequest{Request: m, Timeout: durationpb.New(holdTimeout)})
+	answer, err := c.enforcer.Reserve(limited, &limitsv1.ReserveRequest{Request: m, Timeout: durationpb.New(holdTimeout), KeepEstimate: r.KeepEstimate})
 	switch {
 	case ctx.Err() != nil:
 		return nil, Decision{}, ctx.Err()
@@ -158,7 +158,10 @@ func gone(err error) bool {
 }
 
 // Settle ends the hold with the real cost. 0 returns all tokens, unless the hold has a slot: then it returns
-// only the slot. You can repeat a Settle that failed.
+// only the slot. You can repeat a Settle that failed: only the first one counts.
+//
+// Long limits and budgets accept a settlement for 24 hours, even if the hold has expired meanwhile. If the request
+// has no such limit, the error for an expired hold has the code FailedPrecondition.
 func (h *Hold) Settle(ctx context.Context, cost int64) error {
 	h.mu.Lock()
 	if h.renew != nil {

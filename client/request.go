@@ -20,6 +20,10 @@ type Request struct {
 	Method, Path, Host string
 	Headers            map[string]string
 	Source             string
+
+	// KeepEstimate makes Reserve and Acquire leave their tokens charged if the hold expires, for example
+	// because this process has crashed. Otherwise the tokens return.
+	KeepEstimate bool
 }
 
 // Descriptor has names and values.

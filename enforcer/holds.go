@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // httpHolder adapts a call.Frontend to httpcheck.Holder, whose errors carry an HTTP status.
@@ -23,12 +24,18 @@ func (h httpHolder) Renew(ctx context.Context, hold string, timeout time.Duratio
 	return withHTTPStatus(h.Frontend.Renew(ctx, hold, timeout))
 }
 
+// Balances is httpcheck.Options.Balances.
+func (h httpHolder) Balances(req *request.Request) ([]request.Balance, error) {
+	all, err := h.Frontend.Balances(req)
+	return all, withHTTPStatus(err)
+}
+
 func withHTTPStatus(err error) error {
 	code := http.StatusServiceUnavailable
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, call.ErrHoldUnknown):
+	case errors.Is(err, call.ErrHoldUnknown), errors.Is(err, call.ErrUnknownDomain):
 		code = http.StatusNotFound
 	case errors.Is(err, call.ErrHoldSettled), errors.Is(err, call.ErrHoldExpired):
 		code = http.StatusGone

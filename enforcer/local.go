@@ -34,3 +34,11 @@ func (e *Enforcer) Settle(ctx context.Context, r *limitsv1.SettleRequest) (*limi
 func (e *Enforcer) Renew(ctx context.Context, r *limitsv1.RenewRequest) (*limitsv1.RenewResponse, error) {
 	return e.limits.Renew(ctx, r)
 }
+
+// Balance returns the balances of the limits that apply to a request.
+func (e *Enforcer) Balance(ctx context.Context, r *limitsv1.BalanceRequest) (*limitsv1.BalanceResponse, error) {
+	if !e.opened.Load() {
+		return nil, admission.ErrStarting
+	}
+	return e.limits.Balance(ctx, r)
+}

@@ -77,7 +77,7 @@ func (m policyMode) newServers() error {
 	m.http = m.newHTTP(calls)
 	// The admin port requires no client certificate, because probes and the API server's proxy
 	// have none.
-	i := &inspector.Inspector{Node: m.opts.Node, Engine: m.engine, Now: m.clock.Now, Log: m.opts.Log}
+	i := &inspector.Inspector{Node: m.opts.Node, Engine: m.engine, Runner: m.runner, Now: m.clock.Now, Log: m.opts.Log}
 	m.admin = m.newHTTPServer(m.tls.Config(oneWay, "h2", "http/1.1"), m.newAdmin(i, m.storage.list(i)))
 	return nil
 }

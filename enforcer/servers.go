@@ -97,7 +97,7 @@ func (e *Enforcer) newHTTP(calls *gate.Gate) *http.Server {
 	}
 	front := e.frontend("http")
 	checks := httpcheck.New(httpcheck.Options{
-		Decider: front, Holder: httpHolder{front}, Node: e.opts.Node,
+		Decider: front, Holder: httpHolder{front}, Balances: httpHolder{front}.Balances, Node: e.opts.Node,
 		TrustedProxies: e.opts.TrustedProxies, TrustedHops: e.opts.TrustedHops, Headers: httpcheck.Headers(e.opts.AuthHeaders),
 		Report: e.observer.Problem, Observe: e.observer.Latency.Observer("http"),
 	})

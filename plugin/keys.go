@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -53,7 +54,7 @@ func (k Keys) run(ctx context.Context, o *Options) error {
 }
 
 // writeCounters writes the counter of a client, as each enforcer knows it. With exact sharing,
-// it writes only the owner's counter. Complete means that all enforcers that it asked have answered.
+// it writes only the owner's counter, if it has that. Complete means that all enforcers that it asked have answered.
 func (o *Options) writeCounters(counters []*inspect.Counter, complete bool) error {
 	if o.Output == outputJSON {
 		return o.writeJSON(counters)
@@ -61,24 +62,48 @@ func (o *Options) writeCounters(counters []*inspect.Counter, complete bool) erro
 	var out strings.Builder
 	first := counters[0]
 	fmt.Fprintf(&out, "%s %q: %s\n", first.Name, first.Key, grant(first))
-	if first.KeptBy != "" {
+	if first.KeptBy != "" && (slices.ContainsFunc(counters, ownsCount) || slices.ContainsFunc(counters, approximate)) {
 		var text string
 		text, counters = ownerOf(counters, len(o.Enforcers) > 0 && complete)
 		fmt.Fprintln(&out, text)
 	}
 	fmt.Fprintln(&out)
-	table := tabwriter.NewWriter(&out, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(table, "ENFORCER\tLEFT\tFULL IN")
-	for _, c := range counters {
-		if c.Rate == nil {
-			fmt.Fprintf(table, "%s\t-\t-\n", c.Node)
-			continue
-		}
-		fmt.Fprintf(table, "%s\t%d\t%s\n", c.Node, c.Remaining, cmp.Or(rounded(c.ResetAfter), "-"))
-	}
-	_ = table.Flush() // to a strings.Builder
+	writeCounterTable(&out, counters)
 	_, err := fmt.Fprint(o.Out, out.String())
 	return err
+}
+
+func ownsCount(c *inspect.Counter) bool { return c.Node == c.KeptBy }
+
+// approximate reports whether a counter is only what its enforcer knows.
+func approximate(c *inspect.Counter) bool { return c.Balance == nil || c.Balance.Approximate }
+
+// writeCounterTable writes a line for each enforcer. It omits the columns of the balance if no enforcer has one.
+func writeCounterTable(out *strings.Builder, counters []*inspect.Counter) {
+	balances := slices.ContainsFunc(counters, func(c *inspect.Counter) bool { return c.Balance != nil })
+	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
+	writeLine := func(cells, balance string) {
+		if balances {
+			cells += "\t" + balance
+		}
+		fmt.Fprintln(table, cells)
+	}
+	writeLine("ENFORCER\tLEFT\tFULL IN", "USED\tHELD\tBALANCE")
+	for _, c := range counters {
+		cells, balance := c.Node+"\t-\t-", "-\t-\t-"
+		if c.Rate != nil {
+			cells = fmt.Sprintf("%s\t%d\t%s", c.Node, c.Remaining, cmp.Or(rounded(c.ResetAfter), "-"))
+		}
+		switch b := c.Balance; {
+		case b == nil:
+		case b.Approximate:
+			balance = fmt.Sprintf("%d\t-\tapproximate", b.Used)
+		default:
+			balance = fmt.Sprintf("%d\t%d\trecorded", b.Used, b.Held)
+		}
+		writeLine(cells, balance)
+	}
+	_ = table.Flush() // to a strings.Builder
 }
 
 // ownerOf describes the owner of an exactly shared count, and returns the owner's counter. If
@@ -86,7 +111,7 @@ func (o *Options) writeCounters(counters []*inspect.Counter, complete bool) erro
 // owner is not one of them.
 func ownerOf(counters []*inspect.Counter, ownerNotAsked bool) (string, []*inspect.Counter) {
 	for i, c := range counters {
-		if c.Node != c.KeptBy {
+		if !ownsCount(c) {
 			continue
 		}
 		text := fmt.Sprintf("Enforcer %s owns the count.", c.Node)

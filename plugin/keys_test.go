@@ -88,3 +88,27 @@ b          3      1h0m0s
 		t.Errorf("with the URL of another enforcer only: %v\n%s", err, out)
 	}
 }
+
+// With a record, each enforcer has the balance, so it does not matter whether the owner answers.
+func TestKeysShowsTheBalance(t *testing.T) {
+	answers := func(balance string) map[string]string {
+		return map[string]string{
+			"GET /v1/state": `{"node": "a", "policies": [{"namespace": "shop", "name": "web"}]}`,
+			"POST /v1/keys": `{"node": "a", "namespace": "shop", "policy": "web", "limit": "l", "key": ["alice"],
+				"rate": {"requests": 20, "per": "24h", "burst": 20}, "remaining": 3, "resetAfter": "1h", ` + balance + `}`,
+		}
+	}
+	look := plugin.Keys{Policy: "web", Limit: "l", Key: []string{"alice"}}
+	shows(t, plugin.Options{Enforcers: []string{serve(t, answers(`"keptBy": "b", "balance": {"used": 12, "held": 5, "left": 3}`)).URL}}, look, `
+shop/web/l ["alice"]: 20 per 24h
+
+ENFORCER   LEFT   FULL IN   USED   HELD   BALANCE
+a          3      1h0m0s    12     5      recorded
+`)
+	shows(t, plugin.Options{Enforcers: []string{serve(t, answers(`"balance": {"used": 17, "left": 3, "approximate": true}`)).URL}}, look, `
+shop/web/l ["alice"]: 20 per 24h
+
+ENFORCER   LEFT   FULL IN   USED   HELD   BALANCE
+a          3      1h0m0s    17     -      approximate
+`)
+}

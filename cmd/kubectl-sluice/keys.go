@@ -11,13 +11,16 @@ import (
 var keysCommand = command{
 	name: "keys",
 	usage: `Shows the counter of one client of a limit, on every enforcer of the pool: how much is
-left, and when it is full again. An enforcer that the client does not use knows its
-counter only roughly, and least of all far from the limit. With sharing Exact, one
-enforcer owns the count. Only that one is shown, with the tokens that it lent to others.
+left, when it is full again, how much is used, and how much open reservations hold.
 
-keys reset resets the client's quota on all enforcers, except for a fraction
-of a token. Requests at the same time may be refunded too, and usage that an enforcer has
-not reported yet may stay charged. Both are a small part of the quota.
+Long limits and budgets have usage records, so all enforcers show the same balance. For
+other limits it is approximate: an enforcer that the client does not use knows its counter
+only roughly, and least of all far from the limit. With sharing Exact, one enforcer owns
+the count. Only that one is shown, with the tokens that it lent to others.
+
+keys reset resets the client's quota on all enforcers. With records, it also voids the
+client's open holds. Without them, requests at the same time may be refunded too, and usage
+that an enforcer has not reported yet may stay charged. Both are a small part of the quota.
 
 Usage:
   kubectl sluice keys POLICY LIMIT [--key VALUE]... [flags]

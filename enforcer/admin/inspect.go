@@ -18,7 +18,8 @@ import (
 const maxBody = 64 << 10
 
 // Inspector answers questions about the policies and counters in force. Its errors mean that the
-// question is invalid: an inspect.NotFound, or an error that says what to ask instead.
+// question is invalid: an inspect.NotFound, or an error that says what to ask instead. The exception is
+// inspect.Unavailable.
 type Inspector interface {
 	// Explain returns which limits apply to a request, and why.
 	Explain(*inspect.Request) (*inspect.Explanation, error)
@@ -75,6 +76,9 @@ func ask[Q, A any](ready func() error, answer func(*Q) (*A, error)) http.Handler
 		switch {
 		case errors.As(err, new(inspect.NotFound)):
 			jsonhttp.Problem(w, http.StatusNotFound, err.Error())
+		case errors.As(err, new(inspect.Unavailable)):
+			w.Header().Set("Retry-After", "1")
+			jsonhttp.Problem(w, http.StatusServiceUnavailable, err.Error())
 		case err != nil:
 			jsonhttp.Problem(w, http.StatusBadRequest, err.Error())
 		default:

@@ -35,6 +35,9 @@ type Counts struct {
 
 	Exact Exact
 
+	OpenHolds                  int
+	ExpiredHolds, RefusedHolds uint64
+
 	Frames                       []Traffic         // messages about counters, by direction and protocol
 	PacketsSent, PacketsReceived uint64            // membership datagrams
 	FramesDropped                map[string]uint64 // frames and membership datagrams, by reason: a fixed set
@@ -107,6 +110,9 @@ var (
 	exactSilent = desc("exact_silent_peers", "Owners of counters that do not answer. While this is above 0, onUnreachable of the limits decides for their counters.")
 	exactTaken  = desc("exact_decisions_total", "Charges of limits with sharing Exact, by what decided them: owner (this enforcer owns the counter), lease (tokens leased before), late (denied, because the owner did not answer in time), unreachable (onUnreachable) or full (denied, because memory was full: raise --max-keys).", "by")
 	exactWaits  = desc("exact_waits_total", "Times that a request waited for the owner of its counter.")
+	openHolds   = desc("holds_open", "Holds of tokens that are neither settled nor expired, for those that this enforcer owns. A reservation has a hold for each long limit or budget, and one for all its other limits. Slots do not count.")
+	holdsLate   = desc("holds_expired_total", "Holds of tokens that were not settled before their timeout. If this grows, callers crash, forget to settle, or need a longer timeout.")
+	holdsFull   = desc("holds_refused_total", "Reservations that were refused because there was no memory for another hold. If this grows, settle earlier or raise --max-keys.")
 	serverLost  = desc("api_server_lost", "1 while the enforcer cannot watch the API server, so that changes of policies and peers wait. The log, /readyz and GET /v1/state have the reason. 0 also without Kubernetes.")
 	storageFail = desc("storage_failed", "1 while the enforcer cannot write to its --storage. If all enforcers stop then, clients start with full quotas. 0 also without --storage.")
 	stored      = desc("stored_counters", "Counters that the enforcer has stored. 0 without --storage.")
@@ -123,7 +129,7 @@ var (
 func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		limitTokens, policyCalls, overTokens, uncounted, activeKeys, keys, maxKeys, evicted, expired, storeBytes,
-		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn,
+		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
 		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
 	} {
 		ch <- d
@@ -175,6 +181,9 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		counter(exactTaken, float64(v), by)
 	}
 	counter(exactWaits, float64(n.Exact.Waits))
+	gauge(openHolds, float64(n.OpenHolds))
+	counter(holdsLate, float64(n.ExpiredHolds))
+	counter(holdsFull, float64(n.RefusedHolds))
 	gauge(serverLost, map[bool]float64{true: 1}[n.APIServerLost])
 	gauge(storageFail, map[bool]float64{true: 1}[n.StorageFailed])
 	gauge(stored, float64(n.Stored))

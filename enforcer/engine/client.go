@@ -17,7 +17,13 @@ func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.
 	if !ok || c.Deny || c.Unlimited {
 		return c, decide.Reading{}, ok
 	}
+	return c, e.read(now, rules, c), true
+}
+
+// read returns the reading of the counter that a charge without a cost names.
+func (e *Engine) read(now limit.Instant, rules *ruleset, c match.Charge) decide.Reading {
 	s := newScratch()
+	c.Descriptor = match.AllDescriptors
 	s.rules, s.matched = rules, append(s.matched, c)
 	e.peek(now, s)
 	reading := s.results[0].reading
@@ -26,7 +32,7 @@ func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.
 	if owned, ok := e.gossip.Reading(now, c.Key); ok && owned.Remaining < reading.Remaining && rules.snapshot.Meters[c.Meter].Fair == nil {
 		reading = owned
 	}
-	return c, reading, true
+	return reading
 }
 
 // Keeping is the owner of a client's counter, for limits with exact sharing. Only the owner knows

@@ -86,6 +86,7 @@ type Engine struct {
 	callers                callerMeters
 	scratches              sync.Pool     // of *scratch, see scratchFor
 	failed                 atomic.Uint64 // expressions that failed on a request
+	refusedHolds           atomic.Uint64 // see HoldStats
 
 	// mu serializes the calls of drivers. Decide needs it only for a limit that a caller sends
 	// for the first time.

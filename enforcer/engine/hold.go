@@ -84,15 +84,37 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 		return false, nil
 	}
 	ask := hold.Ask{Op: hold.Reserve, Hold: r.Hold, Number: r.Hold.Lo | 2, Timeout: r.Timeout, Parts: r.parts}
+	if r.KeepsEstimate && len(r.parts) > 0 {
+		ask.Parts = append(slices.Clip(r.parts), hold.StaysCharged())
+	}
 	switch e.keepReservation(now, ask, holdWaiter(w)) {
 	case hold.Waiting:
 		return true, nil
 	case hold.Full:
-		e.undoReservation(now, r.charges(), r.Handle())
-		return false, ErrTooManyHolds
+		return false, e.refuseHold(now, r)
 	}
 	e.issueTickets(now, r)
 	return false, nil
+}
+
+// refuseHold undoes an admitted reservation for which there is no room. It returns ErrTooManyHolds.
+func (e *Engine) refuseHold(now limit.Instant, r *Reservation) error {
+	e.refusedHolds.Add(1)
+	e.undoReservation(now, r.charges(), r.Handle())
+	return ErrTooManyHolds
+}
+
+// HoldStats counts reservations of tokens. A reservation has a hold for each limit with records, and one for all
+// its other limits.
+type HoldStats struct {
+	Open    int    // holds that this node owns
+	Expired uint64 // holds that were not settled in time, while this node owned them
+	Refused uint64 // reservations that got ErrTooManyHolds at this node
+}
+
+func (e *Engine) holdStatsLocked(records *record.Stats) HoldStats {
+	open, expired := e.holds.Reservations()
+	return HoldStats{Open: open + records.OpenHolds, Expired: expired + records.ExpiredHolds, Refused: e.refusedHolds.Load()}
 }
 
 // keepReservation gives a hold to its owner. Without an answer, this node keeps it until the owner has it.
@@ -137,16 +159,19 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 			r.slots = append(r.slots, c.ask.Hold.Hi)
 		}
 	}
-	if len(parts) > hold.MaxParts || len(r.slots) > hold.MaxSlots {
+	maxParts := hold.MaxParts
+	if r.KeepsEstimate {
+		maxParts-- // for hold.StaysCharged
+	}
+	if len(parts) > maxParts || len(r.slots) > hold.MaxSlots {
 		e.undoReservation(now, slices.Concat(parts, r.final), r.Handle())
-		return false, fmt.Errorf("%d limits apply to this request: a hold can have %d", len(parts)+len(r.slots), hold.MaxParts)
+		return false, fmt.Errorf("%d limits apply to this request: a hold can have %d", len(parts)+len(r.slots), maxParts)
 	}
 	if r.parts = parts; r.WantsTickets {
 		r.separateRecorded(s.rules)
 	}
 	if len(r.toRecord) > 0 && !e.records.HasRoomForHolds() {
-		e.undoReservation(now, r.charges(), r.Handle())
-		return false, ErrTooManyHolds
+		return false, e.refuseHold(now, r)
 	}
 	return false, nil
 }

@@ -26,6 +26,7 @@ type Report struct {
 	Records record.Stats
 	Gossip  gossip.Stats // Malformed and Strange include the frames of all protocols but lease
 	Lease   lease.Stats
+	Holds   HoldStats
 	Joined  bool
 
 	// Minority means that this node reaches at most half of the enforcers. It then owns nothing, and
@@ -93,6 +94,7 @@ func (e *Engine) Report() Report {
 	}
 	r.Gossip, r.Joined, r.Peers = e.gossip.Stats(), e.gossip.Joined(), e.gossip.Peers(nil)
 	r.Records = e.records.Stats()
+	r.Holds = e.holdStatsLocked(&r.Records)
 	r.Store.Keys, r.Store.Evicted = max(r.Store.Keys, r.Records.Records), r.Store.Evicted+r.Records.Evicted
 	for id, tokens := range r.Records.Over {
 		r.Gossip.Over[id] += tokens

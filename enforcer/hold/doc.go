@@ -4,8 +4,8 @@
 //     the real cost.
 //   - a slot: one of the requests in flight that a limit allows. The caller returns it.
 //
-// Both work at any node. A hold that is not settled in time ends by itself: its tokens return, or
-// its slot.
+// Both work at any node. A hold that is not settled in time ends by itself: its slot returns, or
+// its tokens, unless it is marked with StaysCharged.
 //
 // # Roles
 //

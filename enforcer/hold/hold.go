@@ -30,6 +30,12 @@ type Part struct {
 	Tokens  limit.Amount
 }
 
+// StaysCharged marks a reservation whose tokens stay charged if it expires. Append it to the Parts. It names no
+// limit, so an owner of an earlier release ignores it, and refunds the tokens.
+func StaysCharged() Part {
+	return Part{Counter: estimate.ID{Key: limit.Key{Lo: 1}}} // a frame with a zero key is malformed
+}
+
 // Correction is a charge that the engine has to make because a hold has ended. Tokens are negative
 // for a refund.
 type Correction struct {
@@ -98,6 +104,8 @@ type Node struct {
 	idle      bool          // the last Tick returned idle
 	lastAsk   limit.Instant // when an Ask began here, or arrived
 	corrected []Correction
+
+	expiredHolds uint64 // see Reservations
 
 	capacities map[uint64]*fair.Rule  // by limit
 	shares     map[uint64]*fair.Slots // the same

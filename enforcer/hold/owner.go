@@ -139,6 +139,16 @@ func (n *Node) Counters(f func(limit uint64)) {
 	}
 }
 
+// Reservations returns the number of open holds with tokens that this node owns, and how many have expired here.
+func (n *Node) Reservations() (open int, expired uint64) {
+	for _, r := range n.expiries {
+		if r.hasTokens() && n.owns(r.id) {
+			open++
+		}
+	}
+	return open, n.expiredHolds
+}
+
 // ReturnSlots ends all slots of a client, if this node is their owner.
 func (n *Node) ReturnSlots(now limit.Instant, counter limit.Key) {
 	for _, r := range slices.Clone(n.expiries) {

@@ -2,6 +2,7 @@ package hold
 
 import (
 	"container/heap"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -46,6 +47,9 @@ const (
 )
 
 func (r *record) open() bool { return r.endedBy == 0 }
+
+// hasTokens reports whether r is an open reservation that has charged a counter.
+func (r *record) hasTokens() bool { return !r.slot && len(r.parts) > 0 }
 
 // table has the records of a node. Open and ended ones each have their own bound, so finished requests never
 // take the place of new ones.
@@ -145,8 +149,9 @@ func (n *Node) settle(now limit.Instant, r *record, a *Ask) {
 // end ends a hold with its real cost, and corrects the counters.
 func (n *Node) end(now limit.Instant, r *record, cost limit.Amount, by uint64) {
 	for i := 0; !r.slot && i < len(r.parts); i++ {
-		p := r.parts[i]
-		n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost, r.since})
+		if p := r.parts[i]; p != StaysCharged() {
+			n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost, r.since})
+		}
 	}
 	forgetAt := now.Add(endedTime)
 	if r.stray && r.endsAt > now { // until that copy has expired too
@@ -161,6 +166,12 @@ func (n *Node) expire(now limit.Instant) {
 	for len(n.expiries) > 0 && n.expiries[0].endsAt <= now {
 		switch r := n.expiries[0]; {
 		case n.decides(now, r.id), r.alone && !r.offered:
+			if r.hasTokens() {
+				n.expiredHolds++
+			}
+			if r.hasTokens() && slices.Contains(r.parts, StaysCharged()) {
+				r.parts = nil // nothing to correct
+			}
 			n.end(now, r, 0, expired)
 		default: // the owner ends it
 			r.endsAt = now.Add(expiryRetry)

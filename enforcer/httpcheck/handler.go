@@ -29,6 +29,10 @@ type Options struct {
 	// Holder keeps holds. It may be nil: then the handler knows no holds.
 	Holder Holder
 
+	// Balances returns the balances of the limits that apply to a request. A HoldError sets the status of
+	// an error. It may be nil: then the handler knows no balances.
+	Balances func(*request.Request) ([]request.Balance, error)
+
 	// Node is the name of this enforcer, which answers have in X-Sluice-Node.
 	Node string
 
@@ -114,7 +118,7 @@ type scratch struct {
 
 // New returns a handler for POST /v1/check/{domain}, /v1/auth/{domain} and
 // /v1/auth/{domain}/{path...}, and with a Holder for POST /v1/reserve/{domain}, /v1/settle/{hold}
-// and /v1/renew/{hold}.
+// and /v1/renew/{hold}. With Balances, it also answers POST /v1/balance/{domain}.
 func New(o Options) http.Handler {
 	if o.TrustedProxies == nil {
 		o.TrustedProxies = DefaultTrustedProxies()
@@ -143,9 +147,13 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
+	if endpoint == balance && h.options.Balances != nil && r.Method == http.MethodPost && valid {
+		h.balance(w, r, domain)
+		return
+	}
 	ignoreBody(w, r)
 	switch {
-	case endpoint == none && !isHold(r.URL):
+	case endpoint == none && !isHold(r.URL), endpoint == balance && h.options.Balances == nil:
 		jsonhttp.Problem(w, http.StatusNotFound, "ask POST /v1/check/DOMAIN or /v1/auth/DOMAIN")
 	case endpoint != auth && r.Method != http.MethodPost:
 		w.Header().Set("Allow", http.MethodPost)

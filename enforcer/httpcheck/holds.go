@@ -29,7 +29,7 @@ type Holder interface {
 	Renew(ctx context.Context, hold string, timeout time.Duration) error
 }
 
-// HoldError is the error of a Holder. Code is the HTTP status for the caller.
+// HoldError is the error of a Holder, or of Options.Balances. Code is the HTTP status for the caller.
 type HoldError struct {
 	Code    int
 	Message string
@@ -69,6 +69,8 @@ func CheckEstimate(req *request.Request) error {
 type holdCall struct {
 	requestjson.Request
 	Timeout string `json:"timeout,omitempty"` // a duration such as 30s
+
+	KeepEstimate bool `json:"keepEstimate,omitempty"`
 }
 
 // timeout returns the timeout of a call.
@@ -96,7 +98,7 @@ func readReserve(r *http.Request, s *scratch) error {
 	if c.Timeout != "" { // the default says nothing about the request
 		s.req.MaxDuration = limit.Span(s.timeout)
 	}
-	s.req.UnknownCost = c.Cost == nil
+	s.req.UnknownCost, s.req.KeepEstimate = c.Cost == nil, c.KeepEstimate
 	if err := c.Fill(&s.req, &s.http); err != nil {
 		return err
 	}
@@ -116,22 +118,13 @@ func writeReserve(w http.ResponseWriter, s *scratch) {
 // hold answers POST /v1/settle/{hold} and /v1/renew/{hold}.
 func (h *handler) hold(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
-	err := h.endOrRenew(r)
-	var refused *HoldError
-	switch {
-	case err == nil:
-		jsonhttp.WriteText(w, http.StatusOK, jsonhttp.Type, []byte(`{"outcome":"done"}`))
-		h.observe("admitted", began)
+	if err := h.endOrRenew(r); err != nil {
+		writeError(w, err)
+		h.observe("invalid", began)
 		return
-	case errors.As(err, &refused):
-		if refused.Code == http.StatusServiceUnavailable {
-			w.Header().Set("Retry-After", "1")
-		}
-		jsonhttp.Problem(w, refused.Code, err.Error())
-	default:
-		jsonhttp.Problem(w, jsonhttp.CodeOf(err), err.Error())
 	}
-	h.observe("invalid", began)
+	jsonhttp.WriteText(w, http.StatusOK, jsonhttp.Type, []byte(`{"outcome":"done"}`))
+	h.observe("admitted", began)
 }
 
 func (h *handler) endOrRenew(r *http.Request) error {

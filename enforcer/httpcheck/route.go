@@ -13,13 +13,14 @@ const (
 	check
 	auth
 	reserve
+	balance
 )
 
 // callPaths are the paths that a domain follows.
 var callPaths = [...]struct {
 	prefix   string
 	endpoint endpoint
-}{{"/v1/auth/", auth}, {"/v1/check/", check}, {"/v1/reserve/", reserve}}
+}{{"/v1/auth/", auth}, {"/v1/check/", check}, {"/v1/reserve/", reserve}, {"/v1/balance/", balance}}
 
 // route returns the endpoint, the domain, and the path after the domain. It reads the URL as
 // sent, because %2F can be a part of a domain, and //login differs from /login. http.ServeMux

@@ -18,6 +18,12 @@ type NotFound string
 // Error returns the text.
 func (n NotFound) Error() string { return string(n) }
 
+// Unavailable means that an enforcer cannot answer correctly now. The question may be repeated.
+type Unavailable string
+
+// Error returns the text.
+func (u Unavailable) Error() string { return string(u) }
+
 // Request is a request to a domain.
 type Request struct {
 	Domain string `json:"domain"`

@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Client identifies one client of a limit, by the values of the limit's key.
@@ -36,9 +38,30 @@ type Counter struct {
 	KeptBy string `json:"keptBy,omitempty"`
 	Lent   int64  `json:"lent,omitempty"`
 
+	// Balance is nil for an override, and in the answers of earlier releases.
+	Balance *Balance `json:"balance,omitempty"`
+
 	// Deny and Unlimited are overrides. With them, the client has no counter.
 	Deny      bool `json:"deny,omitempty"`
 	Unlimited bool `json:"unlimited,omitempty"`
+}
+
+// Balance is the account of a client, see request.Balance. Unless it is approximate, all enforcers report the same.
+// Left includes the tokens that are lent.
+type Balance struct {
+	Used        int64     `json:"used"`
+	Held        int64     `json:"held"`
+	Left        int64     `json:"left"`
+	ResetAt     time.Time `json:"resetAt,omitzero"`
+	Approximate bool      `json:"approximate,omitempty"`
+}
+
+// BalanceOf returns a balance as JSON, or nil for an override.
+func BalanceOf(b *request.Balance) *Balance {
+	if b.Deny || b.Unlimited {
+		return nil
+	}
+	return &Balance{int64(b.Used), int64(b.Held), int64(b.Left), b.ResetTime(), b.Approximate}
 }
 
 // Check returns an error if the limit does not exist, or if the key has the wrong number of

@@ -116,7 +116,7 @@ func (c *call) describe(s *settings, route *routeSettings, client string) {
 	c.Request = request.Request{Domain: domain, HTTP: &c.http, Cost: 1}
 	if c.cost != nil {
 		c.Request.Cost, c.Request.UnknownCost = limit.Amount(max(1, c.cost.Estimate)), c.cost.Estimate == 0
-		c.ReserveFor = c.cost.timeout
+		c.ReserveFor, c.Request.KeepEstimate = c.cost.timeout, c.cost.KeepEstimate
 	}
 	c.writer.OmitXRateLimit = s.OmitXRateLimit
 }

@@ -41,6 +41,10 @@ func TestDescribe(t *testing.T) {
 	if r := c.Request; r.Domain != "models" || r.Cost != 10 || r.UnknownCost || c.ReserveFor != defaultTimeout {
 		t.Errorf("with settings of the route, the request is %+v, reserved for %v", r, c.ReserveFor)
 	}
+	route, err := parseRoute([]byte(`{"cost": {"responseHeader": "x-tokens", "keepEstimate": true}}`))
+	if err != nil || c.Request.KeepEstimate || !asked(s, route, "/chat").Request.KeepEstimate {
+		t.Errorf("only cost.keepEstimate should keep the estimate: %v", err)
+	}
 	if c = asked(s, &routeSettings{Cost: &cost{}}, "/chat"); !c.Request.UnknownCost || c.Request.Domain != "shop" {
 		t.Errorf("without an estimate, the request is %+v", c.Request)
 	}

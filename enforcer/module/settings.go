@@ -48,6 +48,9 @@ type cost struct {
 	// Timeout is the longest time that a request can take, such as "10m" (the default).
 	Timeout string `json:"timeout"`
 
+	// KeepEstimate leaves the reserved tokens charged if a request outlasts Timeout, or if Envoy crashes.
+	KeepEstimate bool `json:"keepEstimate"`
+
 	timeout time.Duration
 }
 

@@ -49,6 +49,9 @@ type Request struct {
 	// Its slots return then at the latest, unless they are renewed. 0 means unknown.
 	MaxDuration limit.Span
 
+	// KeepEstimate leaves the tokens of a reservation charged if its hold expires. Otherwise they return.
+	KeepEstimate bool
+
 	// Caller reports whether the caller has left, like a context.Context. Nil means that the
 	// caller stays.
 	Caller Caller

@@ -59,7 +59,12 @@ func newDashboard() *dashboard.DashboardBuilder {
 		WithPanel(graph("Admitted calls", "The ten policies that admit most.", units.RequestsPerSecond,
 			query(`topk(10, sum by (namespace, policy) (rate(sluice_policy_calls_total{pool=~"$pool", namespace=~"$namespace", mode="Enforce", outcome="admitted"}[$__rate_interval])) > 0)`, "{{namespace}}/{{policy}}"))).
 		WithPanel(graph("Admitted tokens", "The ten limits of which clients use most. A call takes one token of each limit, unless the limit has a cost.", tokensPerSecond,
-			query(`topk(10, sum `+eachLimit+` (rate(sluice_limit_tokens_total{pool=~"$pool", namespace=~"$namespace", outcome="admitted"}[$__rate_interval])) > 0)`, limitName)))
+			query(`topk(10, sum `+eachLimit+` (rate(sluice_limit_tokens_total{pool=~"$pool", namespace=~"$namespace", outcome="admitted"}[$__rate_interval])) > 0)`, limitName))).
+		WithPanel(graph("Open holds", "Reservations of tokens that are neither settled nor expired.", units.Short,
+			query(`sum by (pool) (sluice_holds_open{pool=~"$pool"})`, "{{pool}}"))).
+		WithPanel(graph("Expired and refused holds", "expired: the caller did not settle in time. refused: there was no memory for the hold.", units.OpsPerSecond,
+			query(`sum(rate(sluice_holds_expired_total{pool=~"$pool"}[$__rate_interval]))`, "expired"),
+			query(`sum(rate(sluice_holds_refused_total{pool=~"$pool"}[$__rate_interval]))`, "refused")))
 
 	d.WithRow(dashboard.NewRowBuilder("How long do proxies wait?")).
 		WithPanel(graph("Time to answer", "By front end: rls is the rate limit service of Envoy. Envoy waits 20 ms by default.", units.Seconds,

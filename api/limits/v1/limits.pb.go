@@ -13,6 +13,7 @@ import (
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	durationpb "google.golang.org/protobuf/types/known/durationpb"
+	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
 	reflect "reflect"
 	sync "sync"
 	unsafe "unsafe"
@@ -604,7 +605,9 @@ type ReserveRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
 	Request *Request               `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
 	// When the hold ends by itself. The default is 30 seconds.
-	Timeout       *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	Timeout *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
+	// Leaves the reserved tokens charged if the hold expires. Otherwise they return.
+	KeepEstimate  bool `protobuf:"varint,3,opt,name=keep_estimate,json=keepEstimate,proto3" json:"keep_estimate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -653,11 +656,18 @@ func (x *ReserveRequest) GetTimeout() *durationpb.Duration {
 	return nil
 }
 
+func (x *ReserveRequest) GetKeepEstimate() bool {
+	if x != nil {
+		return x.KeepEstimate
+	}
+	return false
+}
+
 // ReserveResponse has the hold, if the request is admitted.
 type ReserveResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Decision      *Decision              `protobuf:"bytes,1,opt,name=decision,proto3" json:"decision,omitempty"`
-	Hold          string                 `protobuf:"bytes,2,opt,name=hold,proto3" json:"hold,omitempty"` // for Settle and Renew
+	Hold          string                 `protobuf:"bytes,2,opt,name=hold,proto3" json:"hold,omitempty"` // for Settle and Renew; opaque, with up to 4,096 characters
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -706,7 +716,8 @@ func (x *ReserveResponse) GetHold() string {
 	return ""
 }
 
-// SettleRequest has the real cost of a request. 0 cancels the hold.
+// SettleRequest has the real cost of a request. 0 cancels a hold without a slot. If the hold has a
+// slot, 0 returns only the slot, and the estimate stays charged.
 type SettleRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hold          string                 `protobuf:"bytes,1,opt,name=hold,proto3" json:"hold,omitempty"`
@@ -886,11 +897,231 @@ func (*RenewResponse) Descriptor() ([]byte, []int) {
 	return file_limits_v1_limits_proto_rawDescGZIP(), []int{13}
 }
 
+// BalanceRequest selects limits and their clients. The cost of the request is ignored.
+type BalanceRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Request       *Request               `protobuf:"bytes,1,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BalanceRequest) Reset() {
+	*x = BalanceRequest{}
+	mi := &file_limits_v1_limits_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BalanceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BalanceRequest) ProtoMessage() {}
+
+func (x *BalanceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BalanceRequest.ProtoReflect.Descriptor instead.
+func (*BalanceRequest) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *BalanceRequest) GetRequest() *Request {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+// BalanceResponse has a balance for each counter that the request would charge.
+type BalanceResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Balances      []*Balance             `protobuf:"bytes,1,rep,name=balances,proto3" json:"balances,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BalanceResponse) Reset() {
+	*x = BalanceResponse{}
+	mi := &file_limits_v1_limits_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BalanceResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BalanceResponse) ProtoMessage() {}
+
+func (x *BalanceResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BalanceResponse.ProtoReflect.Descriptor instead.
+func (*BalanceResponse) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *BalanceResponse) GetBalances() []*Balance {
+	if x != nil {
+		return x.Balances
+	}
+	return nil
+}
+
+// Balance is what one client has of one limit, in tokens or slots.
+type Balance struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Limit string                 `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"` // policy/limit
+	// The position of the descriptor that the limit applies to. It is absent for the request as a whole.
+	DescriptorIndex *uint32 `protobuf:"varint,2,opt,name=descriptor_index,json=descriptorIndex,proto3,oneof" json:"descriptor_index,omitempty"`
+	Rate            *Rate   `protobuf:"bytes,3,opt,name=rate,proto3" json:"rate,omitempty"`  // of the client
+	Used            int64   `protobuf:"varint,4,opt,name=used,proto3" json:"used,omitempty"` // without open holds; with a debt, it is above the burst
+	Held            int64   `protobuf:"varint,5,opt,name=held,proto3" json:"held,omitempty"` // by reservations that are neither settled nor expired
+	Left            int64   `protobuf:"varint,6,opt,name=left,proto3" json:"left,omitempty"`
+	// When the client has its whole quota again. It is absent if it has that now, and for slots.
+	ResetAt *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=reset_at,json=resetAt,proto3" json:"reset_at,omitempty"`
+	// The limit has no usage records, so this is only what one enforcer knows. Used then includes the
+	// holds. Otherwise all enforcers give the same answer.
+	Approximate bool `protobuf:"varint,8,opt,name=approximate,proto3" json:"approximate,omitempty"`
+	// An override denies or admits all requests of the client. Then it has no rate and no figures.
+	Deny          bool `protobuf:"varint,9,opt,name=deny,proto3" json:"deny,omitempty"`
+	Unlimited     bool `protobuf:"varint,10,opt,name=unlimited,proto3" json:"unlimited,omitempty"`
+	Shadow        bool `protobuf:"varint,11,opt,name=shadow,proto3" json:"shadow,omitempty"` // the limit never denies a request
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Balance) Reset() {
+	*x = Balance{}
+	mi := &file_limits_v1_limits_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Balance) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Balance) ProtoMessage() {}
+
+func (x *Balance) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Balance.ProtoReflect.Descriptor instead.
+func (*Balance) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *Balance) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *Balance) GetDescriptorIndex() uint32 {
+	if x != nil && x.DescriptorIndex != nil {
+		return *x.DescriptorIndex
+	}
+	return 0
+}
+
+func (x *Balance) GetRate() *Rate {
+	if x != nil {
+		return x.Rate
+	}
+	return nil
+}
+
+func (x *Balance) GetUsed() int64 {
+	if x != nil {
+		return x.Used
+	}
+	return 0
+}
+
+func (x *Balance) GetHeld() int64 {
+	if x != nil {
+		return x.Held
+	}
+	return 0
+}
+
+func (x *Balance) GetLeft() int64 {
+	if x != nil {
+		return x.Left
+	}
+	return 0
+}
+
+func (x *Balance) GetResetAt() *timestamppb.Timestamp {
+	if x != nil {
+		return x.ResetAt
+	}
+	return nil
+}
+
+func (x *Balance) GetApproximate() bool {
+	if x != nil {
+		return x.Approximate
+	}
+	return false
+}
+
+func (x *Balance) GetDeny() bool {
+	if x != nil {
+		return x.Deny
+	}
+	return false
+}
+
+func (x *Balance) GetUnlimited() bool {
+	if x != nil {
+		return x.Unlimited
+	}
+	return false
+}
+
+func (x *Balance) GetShadow() bool {
+	if x != nil {
+		return x.Shadow
+	}
+	return false
+}
+
 var File_limits_v1_limits_proto protoreflect.FileDescriptor
 
 const file_limits_v1_limits_proto_rawDesc = "" +
 	"\n" +
-	"\x16limits/v1/limits.proto\x12\x10sluice.limits.v1\x1a\x1egoogle/protobuf/duration.proto\"\xc1\x03\n" +
+	"\x16limits/v1/limits.proto\x12\x10sluice.limits.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc1\x03\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06domain\x18\x01 \x01(\tR\x06domain\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x12\n" +
@@ -944,10 +1175,11 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\fCheckRequest\x125\n" +
 	"\brequests\x18\x01 \x03(\v2\x19.sluice.limits.v1.RequestR\brequests\"I\n" +
 	"\rCheckResponse\x128\n" +
-	"\tdecisions\x18\x01 \x03(\v2\x1a.sluice.limits.v1.DecisionR\tdecisions\"z\n" +
+	"\tdecisions\x18\x01 \x03(\v2\x1a.sluice.limits.v1.DecisionR\tdecisions\"\x9f\x01\n" +
 	"\x0eReserveRequest\x123\n" +
 	"\arequest\x18\x01 \x01(\v2\x19.sluice.limits.v1.RequestR\arequest\x123\n" +
-	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"]\n" +
+	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12#\n" +
+	"\rkeep_estimate\x18\x03 \x01(\bR\fkeepEstimate\"]\n" +
 	"\x0fReserveResponse\x126\n" +
 	"\bdecision\x18\x01 \x01(\v2\x1a.sluice.limits.v1.DecisionR\bdecision\x12\x12\n" +
 	"\x04hold\x18\x02 \x01(\tR\x04hold\"7\n" +
@@ -958,12 +1190,31 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\fRenewRequest\x12\x12\n" +
 	"\x04hold\x18\x01 \x01(\tR\x04hold\x123\n" +
 	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\x0f\n" +
-	"\rRenewResponse2\xbb\x02\n" +
+	"\rRenewResponse\"E\n" +
+	"\x0eBalanceRequest\x123\n" +
+	"\arequest\x18\x01 \x01(\v2\x19.sluice.limits.v1.RequestR\arequest\"H\n" +
+	"\x0fBalanceResponse\x125\n" +
+	"\bbalances\x18\x01 \x03(\v2\x19.sluice.limits.v1.BalanceR\bbalances\"\xef\x02\n" +
+	"\aBalance\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\tR\x05limit\x12.\n" +
+	"\x10descriptor_index\x18\x02 \x01(\rH\x00R\x0fdescriptorIndex\x88\x01\x01\x12*\n" +
+	"\x04rate\x18\x03 \x01(\v2\x16.sluice.limits.v1.RateR\x04rate\x12\x12\n" +
+	"\x04used\x18\x04 \x01(\x03R\x04used\x12\x12\n" +
+	"\x04held\x18\x05 \x01(\x03R\x04held\x12\x12\n" +
+	"\x04left\x18\x06 \x01(\x03R\x04left\x125\n" +
+	"\breset_at\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\aresetAt\x12 \n" +
+	"\vapproximate\x18\b \x01(\bR\vapproximate\x12\x12\n" +
+	"\x04deny\x18\t \x01(\bR\x04deny\x12\x1c\n" +
+	"\tunlimited\x18\n" +
+	" \x01(\bR\tunlimited\x12\x16\n" +
+	"\x06shadow\x18\v \x01(\bR\x06shadowB\x13\n" +
+	"\x11_descriptor_index2\x8b\x03\n" +
 	"\x06Limits\x12J\n" +
 	"\x05Check\x12\x1e.sluice.limits.v1.CheckRequest\x1a\x1f.sluice.limits.v1.CheckResponse0\x01\x12N\n" +
 	"\aReserve\x12 .sluice.limits.v1.ReserveRequest\x1a!.sluice.limits.v1.ReserveResponse\x12K\n" +
 	"\x06Settle\x12\x1f.sluice.limits.v1.SettleRequest\x1a .sluice.limits.v1.SettleResponse\x12H\n" +
-	"\x05Renew\x12\x1e.sluice.limits.v1.RenewRequest\x1a\x1f.sluice.limits.v1.RenewResponseB5Z3github.com/sluice-dev/sluice/api/limits/v1;limitsv1b\x06proto3"
+	"\x05Renew\x12\x1e.sluice.limits.v1.RenewRequest\x1a\x1f.sluice.limits.v1.RenewResponse\x12N\n" +
+	"\aBalance\x12 .sluice.limits.v1.BalanceRequest\x1a!.sluice.limits.v1.BalanceResponseB5Z3github.com/sluice-dev/sluice/api/limits/v1;limitsv1b\x06proto3"
 
 var (
 	file_limits_v1_limits_proto_rawDescOnce sync.Once
@@ -977,53 +1228,63 @@ func file_limits_v1_limits_proto_rawDescGZIP() []byte {
 	return file_limits_v1_limits_proto_rawDescData
 }
 
-var file_limits_v1_limits_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_limits_v1_limits_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_limits_v1_limits_proto_goTypes = []any{
-	(*Request)(nil),             // 0: sluice.limits.v1.Request
-	(*Descriptor)(nil),          // 1: sluice.limits.v1.Descriptor
-	(*Entry)(nil),               // 2: sluice.limits.v1.Entry
-	(*Decision)(nil),            // 3: sluice.limits.v1.Decision
-	(*Rate)(nil),                // 4: sluice.limits.v1.Rate
-	(*HTTPAnswer)(nil),          // 5: sluice.limits.v1.HTTPAnswer
-	(*CheckRequest)(nil),        // 6: sluice.limits.v1.CheckRequest
-	(*CheckResponse)(nil),       // 7: sluice.limits.v1.CheckResponse
-	(*ReserveRequest)(nil),      // 8: sluice.limits.v1.ReserveRequest
-	(*ReserveResponse)(nil),     // 9: sluice.limits.v1.ReserveResponse
-	(*SettleRequest)(nil),       // 10: sluice.limits.v1.SettleRequest
-	(*SettleResponse)(nil),      // 11: sluice.limits.v1.SettleResponse
-	(*RenewRequest)(nil),        // 12: sluice.limits.v1.RenewRequest
-	(*RenewResponse)(nil),       // 13: sluice.limits.v1.RenewResponse
-	nil,                         // 14: sluice.limits.v1.Request.HeadersEntry
-	nil,                         // 15: sluice.limits.v1.HTTPAnswer.FieldsEntry
-	(*durationpb.Duration)(nil), // 16: google.protobuf.Duration
+	(*Request)(nil),               // 0: sluice.limits.v1.Request
+	(*Descriptor)(nil),            // 1: sluice.limits.v1.Descriptor
+	(*Entry)(nil),                 // 2: sluice.limits.v1.Entry
+	(*Decision)(nil),              // 3: sluice.limits.v1.Decision
+	(*Rate)(nil),                  // 4: sluice.limits.v1.Rate
+	(*HTTPAnswer)(nil),            // 5: sluice.limits.v1.HTTPAnswer
+	(*CheckRequest)(nil),          // 6: sluice.limits.v1.CheckRequest
+	(*CheckResponse)(nil),         // 7: sluice.limits.v1.CheckResponse
+	(*ReserveRequest)(nil),        // 8: sluice.limits.v1.ReserveRequest
+	(*ReserveResponse)(nil),       // 9: sluice.limits.v1.ReserveResponse
+	(*SettleRequest)(nil),         // 10: sluice.limits.v1.SettleRequest
+	(*SettleResponse)(nil),        // 11: sluice.limits.v1.SettleResponse
+	(*RenewRequest)(nil),          // 12: sluice.limits.v1.RenewRequest
+	(*RenewResponse)(nil),         // 13: sluice.limits.v1.RenewResponse
+	(*BalanceRequest)(nil),        // 14: sluice.limits.v1.BalanceRequest
+	(*BalanceResponse)(nil),       // 15: sluice.limits.v1.BalanceResponse
+	(*Balance)(nil),               // 16: sluice.limits.v1.Balance
+	nil,                           // 17: sluice.limits.v1.Request.HeadersEntry
+	nil,                           // 18: sluice.limits.v1.HTTPAnswer.FieldsEntry
+	(*durationpb.Duration)(nil),   // 19: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 20: google.protobuf.Timestamp
 }
 var file_limits_v1_limits_proto_depIdxs = []int32{
-	14, // 0: sluice.limits.v1.Request.headers:type_name -> sluice.limits.v1.Request.HeadersEntry
+	17, // 0: sluice.limits.v1.Request.headers:type_name -> sluice.limits.v1.Request.HeadersEntry
 	1,  // 1: sluice.limits.v1.Request.descriptors:type_name -> sluice.limits.v1.Descriptor
 	2,  // 2: sluice.limits.v1.Descriptor.entries:type_name -> sluice.limits.v1.Entry
 	4,  // 3: sluice.limits.v1.Decision.rate:type_name -> sluice.limits.v1.Rate
 	5,  // 4: sluice.limits.v1.Decision.http:type_name -> sluice.limits.v1.HTTPAnswer
-	16, // 5: sluice.limits.v1.Rate.per:type_name -> google.protobuf.Duration
-	15, // 6: sluice.limits.v1.HTTPAnswer.fields:type_name -> sluice.limits.v1.HTTPAnswer.FieldsEntry
+	19, // 5: sluice.limits.v1.Rate.per:type_name -> google.protobuf.Duration
+	18, // 6: sluice.limits.v1.HTTPAnswer.fields:type_name -> sluice.limits.v1.HTTPAnswer.FieldsEntry
 	0,  // 7: sluice.limits.v1.CheckRequest.requests:type_name -> sluice.limits.v1.Request
 	3,  // 8: sluice.limits.v1.CheckResponse.decisions:type_name -> sluice.limits.v1.Decision
 	0,  // 9: sluice.limits.v1.ReserveRequest.request:type_name -> sluice.limits.v1.Request
-	16, // 10: sluice.limits.v1.ReserveRequest.timeout:type_name -> google.protobuf.Duration
+	19, // 10: sluice.limits.v1.ReserveRequest.timeout:type_name -> google.protobuf.Duration
 	3,  // 11: sluice.limits.v1.ReserveResponse.decision:type_name -> sluice.limits.v1.Decision
-	16, // 12: sluice.limits.v1.RenewRequest.timeout:type_name -> google.protobuf.Duration
-	6,  // 13: sluice.limits.v1.Limits.Check:input_type -> sluice.limits.v1.CheckRequest
-	8,  // 14: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
-	10, // 15: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
-	12, // 16: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
-	7,  // 17: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
-	9,  // 18: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
-	11, // 19: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
-	13, // 20: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
-	17, // [17:21] is the sub-list for method output_type
-	13, // [13:17] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	19, // 12: sluice.limits.v1.RenewRequest.timeout:type_name -> google.protobuf.Duration
+	0,  // 13: sluice.limits.v1.BalanceRequest.request:type_name -> sluice.limits.v1.Request
+	16, // 14: sluice.limits.v1.BalanceResponse.balances:type_name -> sluice.limits.v1.Balance
+	4,  // 15: sluice.limits.v1.Balance.rate:type_name -> sluice.limits.v1.Rate
+	20, // 16: sluice.limits.v1.Balance.reset_at:type_name -> google.protobuf.Timestamp
+	6,  // 17: sluice.limits.v1.Limits.Check:input_type -> sluice.limits.v1.CheckRequest
+	8,  // 18: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
+	10, // 19: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
+	12, // 20: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
+	14, // 21: sluice.limits.v1.Limits.Balance:input_type -> sluice.limits.v1.BalanceRequest
+	7,  // 22: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
+	9,  // 23: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
+	11, // 24: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
+	13, // 25: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
+	15, // 26: sluice.limits.v1.Limits.Balance:output_type -> sluice.limits.v1.BalanceResponse
+	22, // [22:27] is the sub-list for method output_type
+	17, // [17:22] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_limits_v1_limits_proto_init() }
@@ -1033,13 +1294,14 @@ func file_limits_v1_limits_proto_init() {
 	}
 	file_limits_v1_limits_proto_msgTypes[0].OneofWrappers = []any{}
 	file_limits_v1_limits_proto_msgTypes[3].OneofWrappers = []any{}
+	file_limits_v1_limits_proto_msgTypes[16].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_limits_v1_limits_proto_rawDesc), len(file_limits_v1_limits_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

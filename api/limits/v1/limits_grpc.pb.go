@@ -26,6 +26,7 @@ const (
 	Limits_Reserve_FullMethodName = "/sluice.limits.v1.Limits/Reserve"
 	Limits_Settle_FullMethodName  = "/sluice.limits.v1.Limits/Settle"
 	Limits_Renew_FullMethodName   = "/sluice.limits.v1.Limits/Renew"
+	Limits_Balance_FullMethodName = "/sluice.limits.v1.Limits/Balance"
 )
 
 // LimitsClient is the client API for Limits service.
@@ -40,11 +41,17 @@ type LimitsClient interface {
 	Check(ctx context.Context, in *CheckRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[CheckResponse], error)
 	// Reserve decides a request, and charges its cost until Settle replaces it by the real one.
 	Reserve(ctx context.Context, in *ReserveRequest, opts ...grpc.CallOption) (*ReserveResponse, error)
-	// Settle ends a hold with the real cost of the request. To settle twice changes nothing. The error
-	// is NOT_FOUND for an unknown hold, and FAILED_PRECONDITION for one that has expired.
+	// Settle ends a hold with the real cost of the request. Only the first settlement counts. Long limits
+	// and budgets accept it for 24 hours, even after the hold has expired. The error is NOT_FOUND for an
+	// unknown hold, FAILED_PRECONDITION if it is too late, and UNAVAILABLE if the call should be repeated.
 	Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error)
-	// Renew lets a hold last at least the given time from now. The errors are those of Settle.
+	// Renew lets a hold last at least the given time from now. The errors are those of Settle, with
+	// FAILED_PRECONDITION for any hold that is settled or has expired.
 	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewResponse, error)
+	// Balance returns what the client of a request has used of each limit that applies. It charges nothing.
+	// The error is NOT_FOUND for a domain without a policy, and UNAVAILABLE if the enforcers that keep a
+	// count do not answer.
+	Balance(ctx context.Context, in *BalanceRequest, opts ...grpc.CallOption) (*BalanceResponse, error)
 }
 
 type limitsClient struct {
@@ -104,6 +111,16 @@ func (c *limitsClient) Renew(ctx context.Context, in *RenewRequest, opts ...grpc
 	return out, nil
 }
 
+func (c *limitsClient) Balance(ctx context.Context, in *BalanceRequest, opts ...grpc.CallOption) (*BalanceResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(BalanceResponse)
+	err := c.cc.Invoke(ctx, Limits_Balance_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // LimitsServer is the server API for Limits service.
 // All implementations must embed UnimplementedLimitsServer
 // for forward compatibility.
@@ -116,11 +133,17 @@ type LimitsServer interface {
 	Check(*CheckRequest, grpc.ServerStreamingServer[CheckResponse]) error
 	// Reserve decides a request, and charges its cost until Settle replaces it by the real one.
 	Reserve(context.Context, *ReserveRequest) (*ReserveResponse, error)
-	// Settle ends a hold with the real cost of the request. To settle twice changes nothing. The error
-	// is NOT_FOUND for an unknown hold, and FAILED_PRECONDITION for one that has expired.
+	// Settle ends a hold with the real cost of the request. Only the first settlement counts. Long limits
+	// and budgets accept it for 24 hours, even after the hold has expired. The error is NOT_FOUND for an
+	// unknown hold, FAILED_PRECONDITION if it is too late, and UNAVAILABLE if the call should be repeated.
 	Settle(context.Context, *SettleRequest) (*SettleResponse, error)
-	// Renew lets a hold last at least the given time from now. The errors are those of Settle.
+	// Renew lets a hold last at least the given time from now. The errors are those of Settle, with
+	// FAILED_PRECONDITION for any hold that is settled or has expired.
 	Renew(context.Context, *RenewRequest) (*RenewResponse, error)
+	// Balance returns what the client of a request has used of each limit that applies. It charges nothing.
+	// The error is NOT_FOUND for a domain without a policy, and UNAVAILABLE if the enforcers that keep a
+	// count do not answer.
+	Balance(context.Context, *BalanceRequest) (*BalanceResponse, error)
 	mustEmbedUnimplementedLimitsServer()
 }
 
@@ -142,6 +165,9 @@ func (UnimplementedLimitsServer) Settle(context.Context, *SettleRequest) (*Settl
 }
 func (UnimplementedLimitsServer) Renew(context.Context, *RenewRequest) (*RenewResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Renew not implemented")
+}
+func (UnimplementedLimitsServer) Balance(context.Context, *BalanceRequest) (*BalanceResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Balance not implemented")
 }
 func (UnimplementedLimitsServer) mustEmbedUnimplementedLimitsServer() {}
 func (UnimplementedLimitsServer) testEmbeddedByValue()                {}
@@ -229,6 +255,24 @@ func _Limits_Renew_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Limits_Balance_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BalanceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(LimitsServer).Balance(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Limits_Balance_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(LimitsServer).Balance(ctx, req.(*BalanceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Limits_ServiceDesc is the grpc.ServiceDesc for Limits service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -247,6 +291,10 @@ var Limits_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Renew",
 			Handler:    _Limits_Renew_Handler,
+		},
+		{
+			MethodName: "Balance",
+			Handler:    _Limits_Balance_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -57,7 +57,8 @@ func (f *Filter) refusal(local net.Addr) error {
 // call gets a goroutine. Health checks always pass, and so do callers that settle a hold.
 func (f *Filter) Tap(ctx context.Context, call *tap.Info) (context.Context, error) {
 	switch call.FullMethodName {
-	case rlsv3.RateLimitService_ShouldRateLimit_FullMethodName, limitsv1.Limits_Check_FullMethodName, limitsv1.Limits_Reserve_FullMethodName:
+	case rlsv3.RateLimitService_ShouldRateLimit_FullMethodName, limitsv1.Limits_Check_FullMethodName, limitsv1.Limits_Reserve_FullMethodName,
+		limitsv1.Limits_Balance_FullMethodName:
 	default:
 		return ctx, nil
 	}

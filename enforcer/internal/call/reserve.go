@@ -22,6 +22,7 @@ type Reserve struct {
 func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	r.watch.start(now)
 	r.Reservation.WantsTickets = true
+	r.Reservation.KeepsEstimate = r.Reservation.KeepsEstimate || r.Request.KeepEstimate
 	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)
 	if errors.Is(err, engine.ErrTooManyHolds) {
 		r.Answer.Reset(len(r.Request.Descriptors))

@@ -10,13 +10,13 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// updateTimeout is how long a caller waits while the pool replaces the owner of its hold.
+// updateTimeout is how long a caller waits while the pool replaces the owner of its hold or count.
 const updateTimeout = 2 * limit.Second
 
 // The errors of an Update. Each front end maps them to its own status codes.
 var (
 	ErrHoldSettled = errors.New("the hold is settled: reserve again")
-	ErrHoldExpired = errors.New("the hold has expired, and its tokens have returned: send the cost with POST /v1/check/DOMAIN, and use a longer timeout")
+	ErrHoldExpired = errors.New("the hold has expired, and its tokens have returned unless it had keepEstimate: send the missing cost with POST /v1/check/DOMAIN, and use a longer timeout")
 	ErrHoldUnknown = errors.New("there is no such hold: it ended long ago, or never existed")
 	ErrNoAnswer    = errors.New("the enforcer that keeps the hold does not answer: try again")
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -16,6 +17,7 @@ import (
 type Inspector struct {
 	Node   string
 	Engine *engine.Engine
+	Runner *call.Runner
 	Now    func() limit.Instant
 	Log    *slog.Logger
 }
@@ -43,12 +45,22 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 	if err := c.Check(i.Engine.Snapshot()); err != nil {
 		return nil, err
 	}
-	now, name := i.Now(), policy.Name(c.Name)
+	name := policy.Name(c.Name)
+	account, ok := i.Engine.AccountOf(name, c.Key)
+	if !ok {
+		return nil, errChanged
+	}
+	balance := &call.Balance{Engine: i.Engine, Accounts: []engine.Account{account}}
+	if err := i.Runner.Run(nil, balance); err != nil {
+		return nil, inspect.Unavailable(err.Error())
+	}
+	now := i.Now()
 	charge, reading, ok := i.Engine.Look(now, name, c.Key)
 	if !ok {
 		return nil, errChanged
 	}
 	out := c.Counter(&charge, reading)
+	out.Balance = inspect.BalanceOf(&balance.Result[0])
 	kept := i.Engine.Kept(now, name, c.Key)
 	out.Node, out.KeptBy, out.Lent = i.Node, string(kept.By), int64(kept.Lent)
 	return out, nil
@@ -68,5 +80,9 @@ func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
 		return nil, inspect.ErrNoCounter
 	}
 	i.Log.Info("an operator reset a client's counter", "limit", c.Name)
-	return i.Look(c)
+	out, err := i.Look(c)
+	if errors.As(err, new(inspect.Unavailable)) {
+		err = inspect.Unavailable("this enforcer has reset the count, but the enforcers that keep it do not answer: they get the reset when they are back")
+	}
+	return out, err
 }

@@ -192,7 +192,7 @@ func (c *check) decision() *limitsv1.Decision {
 	if q := v.Quota; q.Per > 0 {
 		d.Remaining, d.ResetAfterUs = int64(v.Remaining), v.ResetAfter.Duration().Microseconds()
 		if c.in.GetWithRate() {
-			d.Rate = &limitsv1.Rate{Requests: int64(q.Requests), Per: durationpb.New(q.Per.Duration()), Burst: int64(q.Burst)}
+			d.Rate = rateOf(q)
 		}
 	}
 	if v.Denied && v.RetryAfter != limit.Forever {
@@ -200,6 +200,10 @@ func (c *check) decision() *limitsv1.Decision {
 		d.RetryAfterUs = &after
 	}
 	return d
+}
+
+func rateOf(q *request.Quota) *limitsv1.Rate {
+	return &limitsv1.Rate{Requests: int64(q.Requests), Per: durationpb.New(q.Per.Duration()), Burst: int64(q.Burst)}
 }
 
 // httpAnswer returns what an enforcer would answer to a call over HTTP.

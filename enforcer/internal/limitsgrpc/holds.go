@@ -31,7 +31,7 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 		s.observe("invalid", time.Since(c.began))
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
-	c.req.UnknownCost = in.GetRequest().Cost == nil
+	c.req.UnknownCost, c.req.KeepEstimate = in.GetRequest().Cost == nil, in.GetKeepEstimate()
 	c.req.MaxDuration = limit.Span(in.GetTimeout().AsDuration()) // 0 without a timeout
 	hold, err := s.frontend.Reserve(&c.req, &c.ans, timeout)
 	if err != nil {
@@ -48,7 +48,7 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 // Settle implements limitsv1.LimitsServer.
 func (s *Service) Settle(ctx context.Context, in *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
 	if in.GetCost() < 0 {
-		return nil, status.Error(codes.InvalidArgument, "cost is negative: send the real cost, or 0 to cancel the hold")
+		return nil, status.Error(codes.InvalidArgument, "cost is negative: send the real cost; 0 returns the slots, or cancels a hold that has none")
 	}
 	return &limitsv1.SettleResponse{}, statusOf(ctx, s.frontend.Settle(ctx, in.GetHold(), in.GetCost()))
 }
@@ -74,7 +74,7 @@ func timeoutOf(d *durationpb.Duration) (time.Duration, error) {
 	return timeout, nil
 }
 
-// statusOf returns the gRPC status for an error of Settle or Renew.
+// statusOf returns the gRPC status for an error of Settle, Renew or Balance.
 func statusOf(ctx context.Context, err error) error {
 	code := codes.Unavailable
 	switch {
@@ -82,7 +82,7 @@ func statusOf(ctx context.Context, err error) error {
 		return nil
 	case errors.Is(err, call.ErrCallerLeft):
 		return status.FromContextError(ctx.Err()).Err()
-	case errors.Is(err, call.ErrHoldUnknown):
+	case errors.Is(err, call.ErrHoldUnknown), errors.Is(err, call.ErrUnknownDomain):
 		code = codes.NotFound
 	case errors.Is(err, call.ErrHoldSettled), errors.Is(err, call.ErrHoldExpired):
 		code = codes.FailedPrecondition

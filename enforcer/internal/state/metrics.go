@@ -48,6 +48,7 @@ func (e *Reporter) counts() admin.Counts {
 			Counters: r.Lease.Books, Leases: r.Lease.Leases, Silent: r.Lease.Silent, Waits: r.Lease.Asked,
 			Decided: map[string]uint64{"owner": r.Lease.Here, "lease": r.Lease.Leased, "late": r.Lease.Late, "unreachable": r.Lease.Alone, "full": r.Lease.Full},
 		},
+		OpenHolds: r.Holds.Open, ExpiredHolds: r.Holds.Expired, RefusedHolds: r.Holds.Refused,
 		PacketsSent: t.MembershipSent.Frames, PacketsReceived: t.MembershipReceived.Frames,
 		FramesDropped: dropped, FramesPassedOn: r.Gossip.Passed, GossipKeys: len(e.Keys.Ring().Keys()),
 		APIServerLost:    e.APIServer.Problem() != "",

@@ -1,0 +1,72 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// Account is one client of one limit, under the policies that were in force when it was found.
+type Account struct {
+	rules  *ruleset
+	charge match.Charge
+}
+
+// Record returns the key and the rule of the account's record. The rule is nil if it has none.
+func (a *Account) Record() (limit.Key, *record.Rule) {
+	if a.charge.Deny || a.charge.Unlimited {
+		return limit.Key{}, nil
+	}
+	return a.charge.Key, a.rules.recordRules[a.charge.Meter]
+}
+
+// AccountOf returns the account of a client. Its arguments and its second result are those of Look.
+func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
+	rules := e.rules.Load()
+	c, ok := rules.client(name, key)
+	return Account{rules, c}, ok
+}
+
+// Accounts returns the accounts that a request would charge, each once. It omits limits that the caller sends. It
+// returns false if the domain has no policy.
+func (e *Engine) Accounts(req *request.Request) (all []Account, knownDomain bool) {
+	s := newScratch()
+	domain := s.domainOf(e.rules.Load(), req.Domain)
+	if domain == nil {
+		return nil, false
+	}
+	matched, _ := s.matcher.Match(domain, s.rules.seed, req, nil)
+	seen := map[limit.Key]bool{}
+	for _, c := range slices.DeleteFunc(matched, func(c match.Charge) bool { return c.Own != nil }) {
+		if c.Deny || c.Unlimited || !seen[c.Key] {
+			c.Cost, c.Slot = 0, 0
+			all, seen[c.Key] = append(all, Account{s.rules, c}), true
+		}
+	}
+	return all, true
+}
+
+// Balance returns the balance of an account, and changes nothing. If the account has a record, fetch that first: see
+// record.Node.Fetch.
+func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
+	c := &a.charge
+	b := request.Balance{Quota: c.Quota, Descriptor: c.Descriptor, Deny: c.Deny, Unlimited: c.Unlimited}
+	if c.Deny || c.Unlimited {
+		return b
+	}
+	var of record.Balance
+	if key, rule := a.Record(); rule != nil {
+		of = e.records.Balance(now, key, rule)
+	} else if of.Reading, b.Approximate = e.read(now, a.rules, *c), true; !c.Quota.FairShare {
+		of.Used = max(0, c.Quota.Burst-of.Remaining)
+	}
+	b.Used, b.Held, b.Left = of.Used, of.Held, of.Remaining
+	if of.ResetAfter > 0 && !c.Quota.InFlight {
+		b.ResetAt = now.Add(of.ResetAfter)
+	}
+	return b
+}

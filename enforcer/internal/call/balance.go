@@ -1,0 +1,82 @@
+package call
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// The errors of a balance. Each front end maps them to its own status codes.
+var (
+	ErrNoBalance     = errors.New("the enforcers that keep the count do not answer: try again")
+	ErrUnknownDomain = errors.New("no policy in force has the domain")
+)
+
+// Balance is the Operation that reads the balances of some accounts. It first gets their records from all enforcers,
+// so each enforcer gives the same answer. Its only error is ErrNoBalance.
+type Balance struct {
+	Engine   *engine.Engine
+	Accounts []engine.Account
+
+	// Result has the balances, by position in Accounts, when the operation has succeeded.
+	Result []request.Balance
+
+	queries []*record.Query
+	watch   stopwatch
+}
+
+// Step implements Operation. Only the Waiter of the first step is woken.
+func (b *Balance) Step(now limit.Instant, w Waiter) (pending bool, err error) {
+	if !b.watch.running {
+		b.watch.start(now)
+		for i := range b.Accounts {
+			if key, rule := b.Accounts[i].Record(); rule != nil {
+				b.queries = append(b.queries, b.Engine.Records().Fetch(now, key, w))
+			}
+		}
+	}
+	// A node in a minority asks only the nodes that it reaches. The others may still be counting.
+	if len(b.queries) > 0 && b.Engine.Minority() {
+		return false, ErrNoBalance
+	}
+	for _, q := range b.queries {
+		switch result := q.Result(); {
+		case result == record.Waiting && w != nil:
+			return true, nil
+		case result != record.Done:
+			return false, ErrNoBalance
+		}
+	}
+	for i := range b.Accounts {
+		b.Result = append(b.Result, b.Engine.Balance(now, &b.Accounts[i]))
+	}
+	return false, nil
+}
+
+// Timeout implements Operation.
+func (b *Balance) Timeout(now limit.Instant) limit.Span { return b.watch.remaining(now, updateTimeout) }
+
+// Expire implements Operation.
+func (b *Balance) Expire(now limit.Instant) error {
+	_, err := b.Step(now, nil)
+	return err
+}
+
+// Cancel implements Operation. There is nothing to undo.
+func (*Balance) Cancel(limit.Instant) {}
+
+// Balances returns the balances of the limits that apply to a request. It charges nothing, and records no call. Its
+// errors are ErrUnknownDomain, ErrNoBalance and ErrCallerLeft.
+func (f *Frontend) Balances(req *request.Request) ([]request.Balance, error) {
+	accounts, known := f.Engine.Accounts(req)
+	if !known {
+		return nil, fmt.Errorf("%w %q: send spec.domain of a RateLimitPolicy", ErrUnknownDomain, req.Domain)
+	}
+	op := &Balance{Engine: f.Engine, Accounts: accounts}
+	err := f.Runner.Run(req.Caller, op)
+	return op.Result, err
+}
