@@ -88,7 +88,7 @@ func launch(t testing.TB, o enforcer.Options) *running {
 
 // startPool runs a pool of enforcers, and waits until all are ready. Each stores its counts in its own part of
 // o.Storage, if that is set.
-func startPool(t *testing.T, size int, o enforcer.Options) []*running {
+func startPool(t testing.TB, size int, o enforcer.Options) []*running {
 	t.Helper()
 	var gossip []string
 	for range size {
@@ -113,7 +113,7 @@ func startPool(t *testing.T, size int, o enforcer.Options) []*running {
 // ports finds free ports for the pools of these tests.
 var ports = loopback.OfProcess()
 
-func freeAddress(t *testing.T) string {
+func freeAddress(t testing.TB) string {
 	t.Helper()
 	address, err := ports.Free(t.Context())
 	if err != nil {

@@ -48,7 +48,7 @@ type Options struct {
 }
 
 // Command is a command of the plugin: Explain, Try, Top, Shares, Keys, Requests, Members,
-// Stored, Import or Compare.
+// Stored, Backup, Restore, Import or Compare.
 type Command interface {
 	run(ctx context.Context, o *Options) error
 }

@@ -26,6 +26,8 @@ Commands:
   requests   show the latest requests, as the enforcers understood them
   members    show the enforcers of a pool, also those inside Envoy
   stored     show what the enforcers of a pool store on disk
+  backup     write the usage of long limits and budgets to a file
+  restore    merge such a file into a pool
   import     translate the limits of other products into policies
   compare    count different answers of envoyproxy/ratelimit and an enforcer
   version    print the version
@@ -47,7 +49,10 @@ type command struct {
 
 // commands returns all commands, in the order of the help.
 func commands() []command {
-	return []command{explainCommand, tryCommand, topCommand, sharesCommand, keysCommand, requestsCommand, membersCommand, storedCommand, importCommand, compareCommand}
+	return []command{
+		explainCommand, tryCommand, topCommand, sharesCommand, keysCommand, requestsCommand, membersCommand, storedCommand,
+		backupCommand, restoreCommand, importCommand, compareCommand,
+	}
 }
 
 // parse reads the command line into o, and returns the command, or nil for the version. For

@@ -39,7 +39,7 @@ func run(ctx context.Context, args []string, o plugin.Options, stderr io.Writer)
 		fmt.Fprintln(o.Out, version.Line("kubectl-sluice"))
 		return 0
 	}
-	if err := plugin.Run(ctx, o, c); err != nil && ctx.Err() == nil {
+	if err := plugin.Run(ctx, o, c); err != nil && (ctx.Err() == nil || mustFinish(c)) {
 		fmt.Fprintf(stderr, "kubectl sluice: %v\n", err)
 		return 1
 	}

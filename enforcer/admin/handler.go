@@ -42,6 +42,9 @@ type Options struct {
 	// Inspect answers questions about policies and counters.
 	Inspect Inspector
 
+	// Records serves backups and restores. Optional.
+	Records Records
+
 	// Console serves the page with the figures of the pool. Optional.
 	Console http.Handler
 }
@@ -55,6 +58,7 @@ type Options struct {
 //   - GET /, /console/ and /v1/figures: the console
 //   - POST /v1/explain, /v1/try and /v1/keys: questions to the Inspector
 //   - PUT /v1/keys: resets a counter
+//   - /v1/records and the paths below it: see package backup
 func New(o Options) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{Registry: o.Registry}))
@@ -85,6 +89,9 @@ func New(o Options) http.Handler {
 		for _, path := range []string{"/{$}", "/console/", "/v1/figures"} {
 			mux.Handle("GET "+path, o.Console)
 		}
+	}
+	if o.Records != nil {
+		handleRecords(mux, o.Ready, o.Records)
 	}
 	handle(mux, o.Ready, o.Inspect)
 	return mux

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-dev/sluice/enforcer/backup"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
@@ -58,13 +59,18 @@ func handle(mux *http.ServeMux, ready func() error, i Inspector) {
 
 // ask returns a handler that decodes a question and writes the answer.
 func ask[Q, A any](ready func() error, answer func(*Q) (*A, error)) http.HandlerFunc {
+	return askUpTo(maxBody, ready, answer)
+}
+
+// askUpTo is ask for questions of up to size bytes.
+func askUpTo[Q, A any](size int64, ready func() error, answer func(*Q) (*A, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != jsonhttp.Type {
 			jsonhttp.Problem(w, http.StatusUnsupportedMediaType, "send JSON, with Content-Type: "+jsonhttp.Type)
 			return
 		}
 		question := new(Q)
-		if err := requestjson.Decode(http.MaxBytesReader(w, r.Body, maxBody), question); err != nil {
+		if err := requestjson.Decode(http.MaxBytesReader(w, r.Body, size), question); err != nil {
 			jsonhttp.Problem(w, jsonhttp.CodeOf(err), fmt.Sprintf("%s cannot read the body: %v", r.URL.Path, err))
 			return
 		}
@@ -73,16 +79,23 @@ func ask[Q, A any](ready func() error, answer func(*Q) (*A, error)) http.Handler
 			return
 		}
 		out, err := answer(question)
-		switch {
-		case errors.As(err, new(inspect.NotFound)):
-			jsonhttp.Problem(w, http.StatusNotFound, err.Error())
-		case errors.As(err, new(inspect.Unavailable)):
-			w.Header().Set("Retry-After", "1")
-			jsonhttp.Problem(w, http.StatusServiceUnavailable, err.Error())
-		case err != nil:
-			jsonhttp.Problem(w, http.StatusBadRequest, err.Error())
-		default:
-			jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, out)
-		}
+		writeAnswer(w, out, err)
+	}
+}
+
+// writeAnswer writes an answer, or an error with its status.
+func writeAnswer(w http.ResponseWriter, answer any, err error) {
+	switch {
+	case errors.As(err, new(inspect.NotFound)):
+		jsonhttp.Problem(w, http.StatusNotFound, err.Error())
+	case errors.As(err, new(backup.Conflict)):
+		jsonhttp.Problem(w, http.StatusConflict, err.Error())
+	case errors.As(err, new(inspect.Unavailable)):
+		w.Header().Set("Retry-After", "1")
+		jsonhttp.Problem(w, http.StatusServiceUnavailable, err.Error())
+	case err != nil:
+		jsonhttp.Problem(w, http.StatusBadRequest, err.Error())
+	default:
+		jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, answer)
 	}
 }

@@ -49,7 +49,7 @@ rules:
   resources: [enforcerpools/scale]
   verbs: [get, update, patch]
 ---
-# This role allows the commands of kubectl sluice, except keys reset:
+# This role allows the commands of kubectl sluice, except keys reset, backup and restore:
 #   kubectl create rolebinding -n sluice-system observers --role sluice-observer --group GROUP
 # It shows the policies of all namespaces. It also allows GET and POST at every port of the
 # pods in this namespace.
@@ -68,7 +68,7 @@ rules:
   verbs: [get, create]
 ---
 # This role, with the one above, also allows kubectl sluice keys reset, which resets a client's
-# quota.
+# quota, and backup and restore. A backup reveals the secret that the pool hashes keys with.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: {name: sluice-key-resetter, namespace: sluice-system}

@@ -1,0 +1,63 @@
+package engine
+
+import (
+	"errors"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// The reasons why a pool takes no records from a backup.
+var (
+	ErrMixedPool = errors.New("the pool has enforcers or guests of an earlier release, so it keeps no usage records: finish the upgrade first")
+	ErrOtherSeed = errors.New("the pool hashes its keys with another seed than the backup: restore it again")
+)
+
+// Members is the pool as one node sees it.
+type Members struct {
+	Self     pool.Member
+	Peers    []pool.Member // do not change them
+	Expected int           // nodes that the pool should have, with guests
+	Minority bool
+	Table    *ring.Table
+}
+
+// Members returns the present view of the pool.
+func (e *Engine) Members() Members {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	v := e.protocols.view
+	return Members{Self: v.Self, Peers: v.Peers, Expected: v.Expected, Minority: v.Minority, Table: v.Table()}
+}
+
+// AdoptSeed makes the pool use the hash seed of a backup, see gossip.Node.AdoptSeed. If the seed is new, all nodes
+// delete their counters, records and holds.
+func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.upgrade.mixed {
+		return ErrMixedPool
+	}
+	e.gossip.AdoptSeed(now, seed)
+	e.updateViewLocked(now)
+	e.requestTick()
+	return nil
+}
+
+// RestoreRecords merges rows from a backup with a hash seed, see record.Node.Restore. The pool keeps them even if
+// their policies come later.
+func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, rows []byte) (changed int, err error) {
+	e.mu.Lock() // the seed must not change meanwhile
+	defer e.mu.Unlock()
+	switch {
+	case e.upgrade.mixed:
+		return 0, ErrMixedPool
+	case seed != e.gossip.Seed().Value:
+		return 0, ErrOtherSeed
+	}
+	e.protocols.start(now, record.Version)
+	return e.records.Restore(now, rows)
+}

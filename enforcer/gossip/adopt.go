@@ -1,0 +1,19 @@
+package gossip
+
+import "github.com/sluice-dev/sluice/enforcer/limit"
+
+// adoptedAge is how much older an adopted seed is than the one that it replaces. It must exceed what restarts add to
+// Seed.Born, at most 66 µs each: otherwise a node that has missed the change could bring the old seed back.
+const adoptedAge = limit.Hour
+
+// AdoptSeed makes the pool hash its keys with another seed, so that the counts of a backup apply. This node deletes
+// its counters at once, and the other nodes when they get its next hello. Call it at one node that can own counters.
+func (n *Node) AdoptSeed(now limit.Instant, value [16]byte) {
+	if value == n.seed.Value {
+		return
+	}
+	// The older seed wins, so agree has no peer to answer.
+	n.agree(now, nil, &frame{seed: Seed{Value: value, Born: n.seed.Born.Add(-adoptedAge)}, joined: n.mayOwn()}, nil)
+	n.rebuildRing(now)
+	n.greetAll(now)
+}
