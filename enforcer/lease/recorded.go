@@ -17,7 +17,7 @@ import (
 // may lack. So a token stays leased until the owner's record has it.
 //
 // Lapsed are the tokens of leases that ended without a report. They count until the owner is sure that it has
-// all cells: some time has passed, and it reaches all nodes.
+// all cells: some time has passed, and each node of the pool has sent its rows since.
 
 // maxAskRows is the room for cells in an Ask, in bytes.
 const maxAskRows = wire.MaxPayload - headerSize - 4*maxAcks - maxEntrySize - 2
@@ -61,9 +61,12 @@ func (n *Node) readRecord(now limit.Instant, l *ledger) {
 	l.state = l.params.Debit(l.state, now, l.params.Used(l.lapsed, now))
 }
 
-// forgiveLapsed ends the leases that are over, and forgets lapsed tokens when all cells must have arrived.
+// forgiveLapsed ends the leases that are over, and forgets lapsed tokens when all cells have arrived.
 func (n *Node) forgiveLapsed(now limit.Instant, l *ledger) {
-	if l.expireLeases(now); l.lapsed != (decide.State{}) && now.Sub(l.lapsedAt) > lapseTime && n.view.Load().reachesAll() {
+	if l.expireLeases(now); l.lapsed == (decide.State{}) || !n.view.Load().reachesAll() {
+		return
+	}
+	if n.records.Confirmed(now, l.id.Key, l.lapsedAt) && now.Sub(l.lapsedAt) > lapseTime {
 		l.lapsed, l.changed = decide.State{}, true
 	}
 }

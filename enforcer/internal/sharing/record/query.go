@@ -20,9 +20,10 @@ type Waiter interface {
 type purpose uint8
 
 const (
-	toKeep  purpose = iota // one keeper must have its rows
-	toRead                 // all enforcers should send their rows, and one keeper must
-	toGrant                // the same for Known, which goes on without those that do not answer
+	toKeep    purpose = iota // one keeper must have its rows
+	toRead                   // all enforcers should send their rows, and one keeper must
+	toGrant                  // the same for Known, which goes on without those that do not answer
+	toConfirm                // all nodes must send their rows, guests too
 )
 
 // Result is the state of a Query.
@@ -43,7 +44,7 @@ type Query struct {
 	waiter  Waiter // may be nil
 	result  atomic.Uint32
 	began   limit.Instant
-	epoch   uint32 // of the view, for toGrant
+	epoch   uint32 // of the view, for toGrant and toConfirm
 
 	number   uint64 // of the latest attempt; 0 before the first one
 	sentAt   limit.Instant
@@ -100,6 +101,21 @@ func (n *Node) Known(now limit.Instant, key limit.Key) bool {
 		}
 	}
 	return r.fetched == v.epoch
+}
+
+// Confirmed reports whether all reachable nodes have sent their rows of a counter since an instant, and in this
+// view. If not, it asks them.
+func (n *Node) Confirmed(now limit.Instant, key limit.Key, since limit.Instant) bool {
+	sh, v := n.shardOf(key), n.view.Load()
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r := n.open(now, sh, key)
+	sh.activate(r)
+	if q := r.confirmation; q == nil || q.began < since || q.epoch != v.epoch || q.Result() == NoAnswer {
+		r.confirmation = n.ask(now, &Query{key: key, purpose: toConfirm, epoch: v.epoch})
+	}
+	r.usedAt = now
+	return r.confirmation.Result() == Done
 }
 
 // TakeKnown returns the keys for which to call Known again.
@@ -178,7 +194,7 @@ func (n *Node) sendQuery(now limit.Instant, v *view, q *Query, out pool.Outbox) 
 // waitsFor reports whether a peer should answer the Query, and has not.
 func (q *Query) waitsFor(v *view, p *peer) bool {
 	owner, backup := v.table.Owner(q.key)
-	asked := !p.Guest && q.purpose != toKeep || p.Number == owner || p.Number == backup
+	asked := q.purpose == toConfirm || !p.Guest && q.purpose != toKeep || p.Number == owner || p.Number == backup
 	return asked && !slices.Contains(q.answered, p.Number)
 }
 

@@ -51,6 +51,7 @@ type activity struct {
 
 	// fetching and fetched are epochs of the view, see Known.
 	fetching, fetched uint32
+	confirmation      *Query // see Confirmed
 
 	refund *pendingRefund
 }
