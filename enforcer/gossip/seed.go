@@ -67,7 +67,11 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 	}
 	wins := f.seed.before(n.seed)
 	sameKeys := f.seed.Value == n.seed.Value
-	if f.joined != n.mayOwn() && (sameKeys || !n.keepsSeed || !f.joined) {
+	if n.keepsSeed && !sameKeys && !wins && f.joined && !n.mayOwn() {
+		n.stats.Foreign++
+		return false // without an answer: the peer would answer that, and so on
+	}
+	if f.joined != n.mayOwn() {
 		wins = f.joined
 	}
 	if !wins {

@@ -142,3 +142,29 @@ func TestHelloWithAnotherSeed(t *testing.T) {
 		})
 	}
 }
+
+func TestStoredUsageKeepsItsSeed(t *testing.T) {
+	for name, c := range map[string]struct {
+		seed   gossip.Seed // of a joined peer
+		adopts bool
+	}{
+		"a younger pool": {gossip.Seed{Value: [16]byte{15: 1}, Born: poolSeed.Born + 1}, false},
+		"an older pool":  {gossip.Seed{Value: [16]byte{15: 1}, Born: poolSeed.Born - 1}, true},
+		"its own pool":   {gossip.Seed{Value: poolSeed.Value, Born: poolSeed.Born - 1}, true},
+	} {
+		n := newJoining(t)
+		n.KeepSeed()
+		n.out.drain()
+		h := n.header(7)
+		h.Joined, h.Tag = true, c.seed.Tag()
+		if err := n.receive(start, "b", gossip.NewHello(h, c.seed, "b")); err != nil {
+			t.Fatal(err)
+		}
+		if got := n.Seed() == c.seed; got != c.adopts || n.FoundRunningPool() != c.adopts {
+			t.Errorf("%s: adopted: %v, want %v", name, got, c.adopts)
+		}
+		if len(n.out.drain()) > 0 {
+			t.Errorf("%s: the node answers, so both would go on answering each other", name)
+		}
+	}
+}
