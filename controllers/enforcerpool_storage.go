@@ -11,12 +11,14 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
-// notStored returns why the newest counts of an enforcer are only in its memory, or "" if they are
-// stored.
+// notStored returns why the newest counts of an enforcer are only in its memory, or why it has lost
+// earlier ones. It returns "" if all are stored.
 func notStored(s *report.Storage) string {
 	switch {
 	case s == nil:
 		return "does not store them"
+	case s.Lost:
+		return "may have lost counts: " + shorten(s.Problem, maxRejection)
 	case s.Problem != "":
 		return "cannot store them: " + shorten(s.Problem, maxRejection)
 	}

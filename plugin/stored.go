@@ -78,6 +78,8 @@ func storageProblem(s *report.State) error {
 	switch {
 	case s.Storage == nil:
 		return fmt.Errorf("enforcer %s does not store its counts: set spec.storage of its EnforcerPool, or start it with --storage FOLDER", s.Node)
+	case s.Storage.Lost:
+		return fmt.Errorf("enforcer %s may have lost counts: %s", s.Node, s.Storage.Problem)
 	case s.Storage.Problem != "":
 		return fmt.Errorf("enforcer %s cannot store its newest counts: %s", s.Node, s.Storage.Problem)
 	}

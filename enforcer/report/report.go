@@ -61,6 +61,9 @@ type Storage struct {
 
 	// Problem is the reason why the newest counts are not stored, or why counts were lost in the last hour, or "".
 	Problem string `json:"problem,omitempty"`
+
+	// Lost means that Problem is about earlier counts, and the newest ones are stored.
+	Lost bool `json:"lost,omitempty"`
 }
 
 // Known is a parameter of GET /v1/state: the digest of a document that the caller knows. It may

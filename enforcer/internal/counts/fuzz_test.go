@@ -1,6 +1,7 @@
 package counts
 
 import (
+	"reflect"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -24,6 +25,20 @@ func FuzzDecode(f *testing.F) {
 		}
 		if string(seal(again)) != string(value) {
 			t.Errorf("%x is written as %x", value, again)
+		}
+	})
+}
+
+// FuzzDecodeOrigin checks that an origin is written again as it was read.
+func FuzzDecodeOrigin(f *testing.F) {
+	f.Add((&origin{writtenAt: start, id: 1, imported: map[uint64]limit.Instant{2: start}}).encode())
+	f.Fuzz(func(t *testing.T, value []byte) {
+		if len(value) < headerSize {
+			return
+		}
+		o := decodeOrigin(seal(value))
+		if again := decodeOrigin(o.encode()); !reflect.DeepEqual(again, o) {
+			t.Errorf("%+v is read as %+v", o, again)
 		}
 	})
 }

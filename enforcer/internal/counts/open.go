@@ -135,7 +135,7 @@ func (f *logFile) abandon(damage error) bool {
 	name, ok := f.setAside(damagedSuffix)
 	if ok {
 		f.log.Warn("a file with counts is damaged; the enforcer keeps what is readable, and begins a new file", "file", f.name, "moved_to", name, "error", damage)
-		f.losses = append(f.losses, loss{file: name, text: fmt.Sprintf("%s was damaged, so counts may be lost; it is now %s", f.name, name)})
+		f.losses = append(f.losses, loss{file: name, text: fmt.Sprintf("a file was damaged, and is now %s", name)})
 	}
 	return ok
 }
@@ -154,7 +154,7 @@ func (f *logFile) leave(keys [16]byte) {
 	}
 	if f.counters > 0 {
 		f.log.Warn("the pool has another hash seed, so the stored counts no longer apply; they are set aside", "file", f.name, "moved_to", name)
-		f.losses = append(f.losses, loss{file: name, text: fmt.Sprintf("the pool has another hash seed, so the counts of %s no longer apply; they are now in %s", f.name, name)})
+		f.losses = append(f.losses, loss{file: name, text: fmt.Sprintf("the pool has another hash seed; the counts of the earlier one are in %s", name)})
 	}
 	f.open()
 }

@@ -1,79 +1,297 @@
 package counts
 
 import (
-	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/usage"
+	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/match"
-	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// boot starts an enforcer without peers on a volume. Its only limit is 100 tokens a year.
-func boot(t *testing.T, disk *MemoryDisk, now limit.Instant) *Recovery {
+func TestARestartHasWhatWasWritten(t *testing.T) {
+	eachKind(t, func(t *testing.T, p *testPool) {
+		disk := &MemoryDisk{}
+		n := p.boot("a", disk)
+		n.spend(10)
+		old := disk.Clone()
+		n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 20, HTTP: &request.HTTP{}}, &request.Answer{})
+		p.run(500 * limit.Millisecond)
+		for name, tc := range map[string]struct {
+			disk *MemoryDisk
+			want limit.Amount
+		}{"the same volume": {disk, 30}, "an old volume": {old, 10}, "an empty volume": {&MemoryDisk{}, 0}} {
+			for range 2 {
+				p.crash(n)
+				n = p.boot("a", tc.disk)
+				n.wantUsed(name, tc.want)
+			}
+		}
+	})
+}
+
+func TestTheClockStartsAfterTheLastWrite(t *testing.T) {
+	eachKind(t, func(t *testing.T, p *testPool) {
+		dir := t.TempDir()
+		n := p.boot("a", folder(dir))
+		used := p.now
+		n.spend(10)
+		p.crash(n)
+		if got := open(t, dir).Latest(); got < used {
+			t.Errorf("the last change is of %v, want at least %v", got.Time(), used.Time())
+		}
+	})
+}
+
+func TestAnEmptyVolumeThatStartsFirstErasesNothing(t *testing.T) {
+	eachKind(t, func(t *testing.T, p *testPool) {
+		disk := &MemoryDisk{}
+		a := p.boot("a", disk)
+		a.spend(600)
+		p.crash(a)
+		b := p.boot("b", &MemoryDisk{})
+		b.spend(5)
+		a = p.boot("a", disk)
+		a.wantUsed("after the restart", 600)
+		if problem := a.Store.Report().Problem; problem != "" {
+			t.Errorf("a reports: %s", problem)
+		}
+		if r := b.Store.Report(); !r.Lost || !strings.Contains(r.Problem, "another hash seed") {
+			t.Errorf("b has set 5 tokens aside, and reports %+v", r)
+		}
+		b.Store.Write(p.now.Add(lossTime))
+		if r := b.Store.Report(); r.Lost || r.Problem != "" {
+			t.Errorf("an hour later b reports %+v", r)
+		}
+	})
+}
+
+func TestAVolumeWithoutUsageTakesTheSeedOfThePool(t *testing.T) {
+	p, disk := newPool(t, yearly), &MemoryDisk{}
+	p.crash(p.boot("a", disk))
+	b := p.boot("b", &MemoryDisk{})
+	b.spend(300)
+	p.boot("a", disk).wantUsed("in the younger pool", 300)
+	if len(disk.files) != 2 {
+		t.Errorf("the volume has %d files, want none to be set aside", len(disk.files))
+	}
+}
+
+func TestCountsReturnWithTheirSeed(t *testing.T) {
+	eachKind(t, func(t *testing.T, p *testPool) {
+		older := p.launch("older", &MemoryDisk{}, 1)
+		dir := t.TempDir()
+		a, witness := p.boot("a", folder(dir)), &MemoryDisk{}
+		a.spend(70)
+		p.crash(p.boot("witness", witness)) // it has the seed, and no counts
+		witness.files[recordsFile] = nil
+
+		older.side = 0
+		p.updateViews()
+		p.run(5 * limit.Second)
+		a.wantUsed("with the older seed", 0)
+		p.crash(a, older)
+
+		p.boot("witness", witness)
+		a = p.boot("a", folder(dir))
+		a.wantUsed("with its first seed", 70)
+		p.crash(p.nodes...)
+		p.boot("a", folder(dir)).wantUsed("after another restart", 70)
+	})
+}
+
+// hookedDisk calls a function before each write, which may refuse it.
+type hookedDisk struct {
+	disk
+	before func(name string) error
+}
+
+type hookedFile struct {
+	file
+	before func() error
+}
+
+func (d *hookedDisk) open(name string) (file, error) {
+	f, err := d.disk.open(name)
+	return hookedFile{f, func() error { return d.before(name) }}, err
+}
+
+func (f hookedFile) write(b *batch) error {
+	if err := f.before(); err != nil {
+		return err
+	}
+	return f.file.write(b)
+}
+
+// interrupted calls a function in the middle of a batch.
+type interrupted struct {
+	content
+	interrupt func()
+}
+
+func (c interrupted) appendPart(now limit.Instant, b []byte, part int) []byte {
+	c.interrupt()
+	return c.content.appendPart(now, b, part)
+}
+
+func TestANewSeedDuringAWriteKeepsTheOldFileWhole(t *testing.T) {
+	p, disk := newPool(t, yearly), &MemoryDisk{}
+	older := p.launch("older", &MemoryDisk{}, 1)
+	a := p.boot("a", disk)
+	a.spend(70)
+	first := a.Engine.Seed()
+	a.Store.records.missing = partCount
+	a.Store.records.content = interrupted{a.Store.records.content, func() {
+		older.side = 0
+		for p.updateViews(); a.Engine.Seed() == first; p.now = p.now.Add(limit.Millisecond) {
+			for older.Engine.Tick(p.now, older); len(p.frames) > 0; p.frames = p.frames[1:] {
+				p.frames[0]()
+			}
+		}
+	}}
+	a.Store.Write(p.now)
+	a.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 5, HTTP: &request.HTTP{}}, &request.Answer{})
+	p.run(5 * limit.Second)
+	p.crash(a, older)
+
+	aside := &MemoryDisk{}
+	aside.create(recordsFile).buckets = disk.files[recordsFile+seedSuffix(first.Value)].buckets
+	for want, d := range map[limit.Amount]*MemoryDisk{70: aside, 5: disk} {
+		n := p.boot("a", d)
+		n.wantUsed("after a restart", want)
+		p.crash(n)
+	}
+}
+
+func TestAFullDiskCatchesUp(t *testing.T) {
+	eachKind(t, func(t *testing.T, p *testPool) {
+		var refusal error
+		disk := &hookedDisk{&MemoryDisk{}, func(string) error { return refusal }}
+		n := p.boot("a", disk)
+		n.spend(10)
+		refusal = syscall.ENOSPC
+		n.spend(20)
+		n.spend(40)
+		if r := n.Store.Report(); r.Problem == "" || r.Lost {
+			t.Errorf("with a full disk the report is %+v", r)
+		}
+		refusal = nil
+		if p.run(retryDelay); n.Store.Report().Problem != "" {
+			t.Errorf("the problem stays: %s", n.Store.Report().Problem)
+		}
+		p.crash(n)
+		p.boot("a", disk).wantUsed("after a restart", 70)
+	})
+}
+
+func TestDamageAtRunTimeLosesNothing(t *testing.T) {
+	eachKind(t, func(t *testing.T, p *testPool) {
+		dir := t.TempDir()
+		n := p.boot("a", folder(dir))
+		n.spend(10)
+		for range 2 {
+			for _, name := range []string{countsFile, recordsFile} {
+				zeroPages(t, filepath.Join(dir, name))
+			}
+			n.spend(20)
+			p.run(retryDelay)
+		}
+		if problem := n.Store.Report().Problem; problem != "" {
+			t.Errorf("the problem stays: %s", problem)
+		}
+		if !folder(dir).exists(filepath.Base(t.Name())+".damaged") || !folder(dir).exists(filepath.Base(t.Name())+".damaged-2") {
+			t.Error("a damaged file is gone")
+		}
+		p.crash(n)
+		p.boot("a", folder(dir)).wantUsed("after a restart", 50)
+	})
+}
+
+// zeroPages overwrites a file, apart from the two pages with which bbolt begins.
+func zeroPages(t *testing.T, path string) {
 	t.Helper()
-	store := OpenMemory(disk, 100, slog.New(slog.DiscardHandler))
-	o := engine.Options{Node: "a", MaxKeys: 100, Seed: match.Seed{1}, Born: now}
-	store.Configure(&o, uint64(now)*0x9e3779b97f4a7c15)
-	e, err := engine.New(o)
+	f, err := os.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	store.Attach(now, e)
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
-		Namespace: "shop", Name: "web", Domain: "web", Generation: 1,
-		Limits: []policy.Limit{{Name: "all", Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 100, Per: "Year"}}},
-	}}})
+	defer f.Close()
+	info, err := f.Stat()
+	if kept := int64(2 * os.Getpagesize()); err == nil {
+		_, err = f.WriteAt(make([]byte, info.Size()-kept), kept)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
-	e.SetPolicy(now, snapshot)
-	e.SetView(now, gossip.View{Expected: 1})
-	r := NewRecovery(RecoveryOptions{Store: store, Engine: e, Feed: usage.NewFeed(e, store)})
-	if r.Phase() != Starting || !r.Start(now) {
-		t.Fatalf("an enforcer without peers does not start at once: phase %v", r.Phase())
-	}
-	return r
 }
 
-// spend charges a cost, and returns the tokens left.
-func spend(r *Recovery, now limit.Instant, cost limit.Amount) limit.Amount {
-	var ans request.Answer
-	r.Engine.Decide(now, &request.Request{Domain: "web", Cost: cost, HTTP: &request.HTTP{}}, &ans)
-	return ans.Verdict.Remaining
+func TestLostCountsAreReportedUntilTheirFileIsRemoved(t *testing.T) {
+	p, dir := newPool(t, yearly), t.TempDir()
+	n := p.boot("a", folder(dir))
+	n.spend(10)
+	p.crash(n)
+	zeroPages(t, filepath.Join(dir, recordsFile))
+	n = p.boot("a", folder(dir))
+	if r := n.Store.Report(); !r.Lost || !strings.Contains(r.Problem, recordsFile+".damaged") {
+		t.Errorf("the report is %+v, want a loss", r)
+	}
+	if err := os.Remove(filepath.Join(dir, recordsFile+".damaged")); err != nil {
+		t.Fatal(err)
+	}
+	if p.run(limit.Second); n.Store.Report().Problem != "" {
+		t.Errorf("the problem stays: %s", n.Store.Report().Problem)
+	}
 }
 
-func TestRecoveryChargesWhatWasWritten(t *testing.T) {
-	disk, now := &MemoryDisk{}, start
-	r := boot(t, disk, now)
-	step := func() {
-		if now = now.Add(writeInterval); r.Step(now) {
-			r.Store.Write(now)
+func TestEndedRecordsLeaveAQuietFile(t *testing.T) {
+	p, disk, writes := newPool(t, yearly), &MemoryDisk{}, 0
+	p.limit.Rate.Per = "2m"
+	n := p.boot("a", &hookedDisk{disk, func(string) error { writes++; return nil }})
+	n.spend(10)
+	p.run(13 * limit.Minute)
+	file := disk.files[recordsFile].buckets
+	for part, value := range file[partsBucket] {
+		if len(value) > headerSize {
+			t.Errorf("part %x still has a record", part)
 		}
 	}
-	spend(r, now, 10)
-	step()
-	old := disk.Clone()
-	spend(r, now, 20)
-	step()
-	spend(r, now, 40)
-	r.Step(now.Add(writeInterval)) // the enforcer crashes before this write
+	if len(file[logBucket]) > 0 {
+		t.Errorf("the log has %d entries", len(file[logBucket]))
+	}
+	writes = 0
+	if p.run(limit.Minute); writes > 0 {
+		t.Errorf("%d writes without a change", writes)
+	}
+}
 
-	now = now.Add(limit.Minute)
-	for name, tc := range map[string]struct {
-		disk *MemoryDisk
-		want limit.Amount
-	}{"the same volume": {disk, 70}, "an old volume": {old, 90}, "an empty volume": {&MemoryDisk{}, 100}} {
-		r := boot(t, tc.disk, now)
-		if got := spend(r, now, 0); got != tc.want || r.Phase() != Refunding {
-			t.Errorf("%s: %d tokens left in phase %v, want %d in Refunding", name, got, r.Phase(), tc.want)
-		}
-		if r.Step(now.Add(refundDelay)); r.Phase() != Steady {
-			t.Errorf("%s: the phase is %v after the refunds", name, r.Phase())
-		}
+func TestAReadOnlyVolumeIsChargedOnce(t *testing.T) {
+	p, disk := newPool(t, minutely), &MemoryDisk{}
+	other := &MemoryDisk{}
+	a, b := p.launch("a", disk, 0), p.boot("b", other)
+	a.spend(300)
+	p.crash(a, b)
+	a, b = p.launch("a", readOnlyDisk{disk}, 0), p.boot("b", other)
+	b.wantUsed("after a restart of the pool", 300)
+	for range 2 {
+		p.crash(a)
+		a = p.boot("a", readOnlyDisk{disk})
+	}
+	b.wantUsed("after two restarts of the enforcer", 300)
+}
+
+// The pool ends such a hold without telling this enforcer, which would revive it after the next restart.
+func TestHoldsThatThePoolHasKeptLeaveTheFile(t *testing.T) {
+	p, disk := newPool(t, minutely), &MemoryDisk{}
+	a, _ := p.launch("a", disk, 0), p.boot("b", &MemoryDisk{})
+	a.Store.AddHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(hold.ID{Hi: 1}, []byte("hold")) })
+	p.run(limit.Second)
+	p.crash(a)
+	if len(disk.files[countsFile].buckets[holdsBucket]) != 1 {
+		t.Fatal("the hold is not stored")
+	}
+	if p.boot("a", disk); len(disk.files[countsFile].buckets[holdsBucket]) != 0 {
+		t.Error("the hold is still stored")
 	}
 }

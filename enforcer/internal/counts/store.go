@@ -230,8 +230,8 @@ func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 
 func (s *Store) updateReport() {
 	r := report.Storage{Bytes: s.counts.size() + s.records.size(), Problem: cmp.Or(s.records.problem, s.counts.problem)}
-	for _, l := range slices.Concat(s.records.losses, s.counts.losses) {
-		r.Problem = cmp.Or(r.Problem, l.text)
+	if losses := slices.Concat(s.records.losses, s.counts.losses); r.Problem == "" && len(losses) > 0 {
+		r.Problem, r.Lost = losses[0].text, true
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,0 +1,149 @@
+package counts
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/usage"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+const quota = 1000
+
+// The limits of a testPool. Only yearly has records.
+var (
+	yearly   = policy.Limit{Name: "all", Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: quota, Per: "Year"}}
+	local    = policy.Limit{Name: "all", Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: quota, Per: "Year"}, Sharing: "Local"}
+	minutely = policy.Limit{Name: "all", Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: quota, Per: "1m"}}
+)
+
+// testPool runs enforcers with one limit in virtual time, on a network without delay.
+type testPool struct {
+	t      *testing.T
+	now    limit.Instant
+	limit  policy.Limit
+	nodes  []*testNode
+	starts uint64
+	frames []func()
+}
+
+type testNode struct {
+	*Recovery
+	pool *testPool
+	name string
+	side int // nodes reach only those of the same side
+}
+
+func newPool(t *testing.T, l policy.Limit) *testPool {
+	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l}
+}
+
+func (n *testNode) Send(to string, frame []byte) {
+	p, frame := n.pool, slices.Clone(frame)
+	for _, o := range p.nodes {
+		if o.name == to && o.side == n.side {
+			p.frames = append(p.frames, func() { _ = o.Engine.Receive(p.now, n.name, frame, o) })
+		}
+	}
+}
+
+// launch starts an enforcer on a disk, and does not wait until it is ready.
+func (p *testPool) launch(name string, d disk, side int) *testNode {
+	p.starts++
+	p.now = p.now.Add(limit.Millisecond)
+	store := newStore(d, 100, slog.New(slog.DiscardHandler))
+	e := attach(store, engine.Options{Node: limit.NodeID(name), MaxKeys: 1000, Seed: match.Seed{byte(p.starts)}, Born: p.now}, p.starts*0x9e3779b97f4a7c15)
+	n := &testNode{Recovery: NewRecovery(RecoveryOptions{Store: store, Engine: e, Feed: usage.NewFeed(e, store), HasPeers: true}), pool: p, name: name, side: side}
+	p.t.Cleanup(func() { _ = store.Close() })
+	n.setLimit(p.limit)
+	p.nodes = append(p.nodes, n)
+	p.updateViews()
+	return n
+}
+
+// boot is launch, and gives the pool the time to agree on its counts.
+func (p *testPool) boot(name string, d disk) *testNode {
+	p.t.Helper()
+	n := p.launch(name, d, 0)
+	if p.run(5 * limit.Second); n.Phase() == Starting {
+		p.t.Fatalf("%s is not ready", name)
+	}
+	return n
+}
+
+func (n *testNode) setLimit(l policy.Limit) {
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
+		Namespace: "shop", Name: "web", Domain: "web", Generation: 1, Limits: []policy.Limit{l},
+	}}})
+	if err != nil {
+		n.pool.t.Fatal(err)
+	}
+	n.Engine.SetPolicy(n.pool.now, snapshot)
+}
+
+func (p *testPool) crash(some ...*testNode) {
+	for _, n := range some {
+		_ = n.Store.Close() // releases the locks, and writes nothing
+	}
+	p.nodes = slices.DeleteFunc(p.nodes, func(n *testNode) bool { return slices.Contains(some, n) })
+	p.updateViews()
+}
+
+func (p *testPool) updateViews() {
+	for _, n := range p.nodes {
+		var v gossip.View
+		for _, o := range p.nodes {
+			if o != n && o.side == n.side {
+				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive, Revision: gossip.Revision})
+			}
+		}
+		n.Engine.SetView(p.now, v)
+	}
+}
+
+func (p *testPool) run(d limit.Span) {
+	for end := p.now.Add(d); p.now < end; p.now = p.now.Add(10 * limit.Millisecond) {
+		for _, n := range p.nodes {
+			n.Engine.Tick(p.now, n)
+			if n.Engine.Joined() {
+				n.Start(p.now)
+			}
+			if n.Step(p.now) {
+				n.Store.Write(p.now)
+			}
+		}
+		for ; len(p.frames) > 0; p.frames = p.frames[1:] {
+			p.frames[0]()
+		}
+	}
+}
+
+// spend charges a cost, and waits until it is stored. It returns the tokens that were left.
+func (n *testNode) spend(cost limit.Amount) limit.Amount {
+	var ans request.Answer
+	n.Engine.Decide(n.pool.now, &request.Request{Domain: "web", Cost: cost, HTTP: &request.HTTP{}}, &ans)
+	n.pool.run(limit.Second)
+	return ans.Verdict.Remaining
+}
+
+func (n *testNode) wantUsed(when string, want limit.Amount) {
+	n.pool.t.Helper()
+	n.spend(0) // asks the owner
+	if got := quota - n.spend(0); got != want {
+		n.pool.t.Errorf("%s: %s counts %d tokens, want %d", when, n.name, got, want)
+	}
+}
+
+// eachKind runs a test for counts with and without records.
+func eachKind(t *testing.T, test func(*testing.T, *testPool)) {
+	for i, l := range []policy.Limit{yearly, local} {
+		t.Run(fmt.Sprint([]string{recordsFile, countsFile}[i]), func(t *testing.T) { test(t, newPool(t, l)) })
+	}
+}
