@@ -1,99 +1,35 @@
-// Package storage kills all enforcers of a pool at once, again and again, and checks that clients do not
-// get back their used tokens.
+// Package storage stops, kills and upgrades real enforcers with volumes, and checks that clients do not get back
+// their used tokens.
 package storage
 
 import (
 	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net/http"
 	"os"
-	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/sluice-dev/sluice/internal/program"
 )
 
 const (
-	poolSize = 3
-	rate     = 200 // requests per second of each client
+	rate = 200 // requests per second of each client
 
 	// defaultKills is the number of kills. SLUICE_KILLS sets another one.
 	defaultKills = 4
 )
 
-const policies = `apiVersion: sluice.dev/v1alpha1
-kind: RateLimitPolicy
-metadata: {name: web, namespace: shop}
-spec:
-  domain: web
-  limits:
-  - {name: month, when: ["request.headers['x-api-key'] == 'month'"], rate: {requests: %[1]d, per: Month}, algorithm: FixedWindow, sharing: Exact}
+const killLimits = `  - {name: month, when: ["request.headers['x-api-key'] == 'month'"], rate: {requests: %[1]d, per: Month}, algorithm: FixedWindow, sharing: Exact}
   - {name: day, when: ["request.headers['x-api-key'] == 'day'"], rate: {requests: %[1]d, per: Day}, algorithm: FixedWindow}
   - {name: bucket, when: ["request.headers['x-api-key'] == 'bucket'"], rate: {requests: %[1]d, per: 8760h}}
 `
 
-// pool is a pool of enforcers in their own processes.
-type pool struct {
-	t         *testing.T
-	enforcers program.Pool
-}
-
-func start(t *testing.T, quota int) *pool {
-	stage, err := program.NewStage(t.Context(), t.TempDir(), "storage", io.Discard)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(stage.Close)
-	binary, err := program.BuildEnforcer(t.Context(), "../..", stage.Dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	policyFile := filepath.Join(stage.Dir, "web.yaml")
-	if err := os.WriteFile(policyFile, fmt.Appendf(nil, policies, quota), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	enforcers, err := stage.StartPool(program.PoolOptions{
-		Size: poolSize, Binary: binary, Flags: []string{"--policies", policyFile},
-		Configure: func(e *program.Enforcer) { e.Flags = append(e.Flags, "--storage", filepath.Join(stage.Dir, e.Name)) },
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return &pool{t, enforcers}
-}
-
-// restart kills all enforcers at once, and starts them again.
-func (p *pool) restart() {
-	for _, one := range p.enforcers {
-		one.Signal(os.Kill)
-	}
-	for _, one := range p.enforcers {
-		one.Kill()
-		if err := one.Restart(); err != nil {
-			p.t.Fatal(err)
-		}
-	}
-	if err := p.enforcers.AwaitConnected(); err != nil {
-		p.t.Fatal(err)
-	}
-}
-
 // ask sends a request of a client to any enforcer, and reports whether it was admitted.
 func (p *pool) ask(client string) bool {
-	url := "http://" + p.enforcers[rand.IntN(poolSize)].HTTP + "/v1/check/web"
-	resp, err := http.Post(url, "application/json", strings.NewReader(fmt.Sprintf(`{"headers":{"x-api-key":%q}}`, client)))
-	if err != nil {
-		return false
-	}
-	defer resp.Body.Close()
-	return resp.StatusCode == http.StatusOK
+	_, err := check(p.enforcers[rand.IntN(poolSize)], client, 1)
+	return err == nil
 }
 
 // load sends requests of a client until ctx ends, and counts the admitted ones.
@@ -131,7 +67,7 @@ func TestQuotasSurviveKills(t *testing.T) {
 		}
 	}
 	quota := 1000 + kills*3*rate // a kill and the load before it take up to three seconds
-	p := start(t, quota)
+	p := start(t, fmt.Sprintf(killLimits, quota), "")
 	clients := []string{"month", "day", "bucket"}
 	admitted := make([]atomic.Int64, len(clients))
 	ctx, stop := context.WithCancel(t.Context())

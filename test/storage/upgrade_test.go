@@ -1,0 +1,168 @@
+package storage
+
+import (
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/internal/program"
+)
+
+// beforeRecords is the last release that has only counts-1.db.
+const beforeRecords = "2d85226"
+
+const quota = 1000
+
+// clients has the limit of each client. None refills a token during a test.
+var clients = map[string]string{
+	"window":       "per: Year}, algorithm: FixedWindow",
+	"exact-window": "per: Year}, algorithm: FixedWindow, sharing: Exact",
+	"bucket":       "per: 8760h}",
+	"exact-bucket": "per: 8760h}, sharing: Exact",
+	"sliding":      "per: 8760h}, algorithm: SlidingWindow",
+	"budget":       "per: Year}, algorithm: FixedWindow, sharing: Exact, charge: Always",
+}
+
+// upgrade is a pool, and what its clients have used.
+type upgrade struct {
+	*pool
+	used map[string]int64
+}
+
+func startOld(t *testing.T) *upgrade {
+	if testing.Short() {
+		t.Skip("builds an earlier release")
+	}
+	t.Parallel()
+	limits := ""
+	for name, rest := range clients {
+		limits += fmt.Sprintf("  - {name: %s, when: [\"request.headers['x-api-key'] == '%[1]s'\"], rate: {requests: %d, %s}\n", name, quota, rest)
+	}
+	return &upgrade{start(t, limits, beforeRecords), map[string]int64{}}
+}
+
+// use charges each client at each enforcer.
+func (u *upgrade) use() {
+	u.t.Helper()
+	for i, e := range u.enforcers {
+		for client := range clients {
+			u.must(u.stage.Eventually("an admission", func() error { // a new owner first waits for its counters
+				_, err := check(e, client, 10+i)
+				return err
+			}))
+			u.used[client] += int64(10 + i)
+		}
+	}
+}
+
+// awaitCounts waits until the stored counts are right to the token.
+func (u *upgrade) awaitCounts(when string) {
+	u.t.Helper()
+	u.must(u.stage.Eventually("the counts "+when, func() error {
+		stored := map[string]int64{}
+		if err := u.eachStored(func(s *inspect.Stored) { stored[s.Limit] += s.Tokens }); err != nil {
+			return err
+		}
+		if !maps.Equal(stored, u.used) {
+			return fmt.Errorf("%v are stored, want %v", stored, u.used)
+		}
+		return nil
+	}))
+}
+
+// useUp checks that each client gets exactly the rest of its quota.
+func (u *upgrade) useUp() {
+	u.t.Helper()
+	for client, used := range u.used {
+		u.must(u.stage.Eventually("the rest of the quota of "+client, func() error {
+			a, err := check(u.enforcers[0], client, int(quota-used))
+			if err == nil && a.Remaining != 0 && strings.Contains(clients[client], "Exact") {
+				u.t.Errorf("%s has %d left after %d and %d tokens", client, a.Remaining, used, quota-used)
+			}
+			return err
+		}))
+		u.used[client] = quota
+	}
+}
+
+// awaitRecords waits until only its owner lists each counter.
+func (u *upgrade) awaitRecords() {
+	u.t.Helper()
+	u.must(u.stage.Eventually("records", func() error {
+		lines := 0
+		err := u.eachStored(func(*inspect.Stored) { lines++ })
+		if err == nil && lines != len(clients) {
+			err = fmt.Errorf("%d counts are stored, want %d", lines, len(clients))
+		}
+		return err
+	}))
+}
+
+// replace restarts one enforcer with another binary.
+func (u *upgrade) replace(e *program.Enforcer, binary string) {
+	u.t.Helper()
+	program.Stop(e.Program)
+	e.Binary = binary
+	u.must(e.Restart())
+	u.must(u.enforcers.AwaitConnected())
+}
+
+// restartWith stops all enforcers, and starts them with a binary.
+func (u *upgrade) restartWith(binary string) {
+	u.t.Helper()
+	u.stop()
+	for _, e := range u.enforcers {
+		e.Binary = binary
+	}
+	u.restart()
+}
+
+// goOn checks that an upgraded pool counts more usage, and keeps all of it over two restarts.
+func (u *upgrade) goOn() {
+	u.t.Helper()
+	u.awaitRecords()
+	u.awaitCounts("after the upgrade")
+	for i := range 2 {
+		u.use()
+		u.restartWith(u.current)
+		u.awaitCounts(fmt.Sprint("after restart ", i+1))
+	}
+	u.useUp()
+	u.awaitCounts("at the end")
+}
+
+func TestRollingUpgrade(t *testing.T) {
+	u := startOld(t)
+	for _, e := range u.enforcers {
+		u.use()
+		u.awaitCounts("in the mixed pool") // it may count tokens twice that are in transit when an enforcer leaves
+		u.replace(e, u.current)
+	}
+	u.goOn()
+}
+
+func TestUpgradeAfterAFullStop(t *testing.T) {
+	u := startOld(t)
+	old := u.enforcers[0].Binary
+	u.use()
+	hold, err := post(u.enforcers[0], "/v1/reserve/web", `{"headers":{"x-api-key":"budget"},"cost":400,"timeout":"1h"}`)
+	u.must(err)
+	beforeUpgrade := maps.Clone(u.used)
+
+	u.restartWith(u.current)
+	u.used["budget"] += 400
+	u.awaitCounts("with the estimate")
+	u.must(u.stage.Eventually("the settlement", func() error {
+		_, err := post(u.enforcers[1], "/v1/settle/"+hold.Hold, `{"cost":50}`)
+		return err
+	}))
+	u.used["budget"] -= 350
+	u.goOn()
+
+	u.restartWith(old) // it has no records, but still its counts
+	u.used = beforeUpgrade
+	u.used["budget"] += 400
+	u.awaitCounts("after a rollback")
+}
