@@ -69,6 +69,7 @@ type usageBase struct {
 	nodes   int // that share the counters, including this one
 	delay   limit.Span
 	leaving bool
+	precise func(*decide.Params) bool // see ReportAll
 }
 
 // rule returns how the counters of a row are shared. mu must be held.
@@ -77,7 +78,7 @@ func (b *usageBase) rule(row *meterRow) estimate.Rule {
 		return estimate.Rule{}
 	}
 	r := estimate.NewPricedRule(row.params, b.nodes, b.delay, row.cautious, row.price)
-	if b.leaving && !r.Alone() {
+	if (b.leaving || b.precise != nil && b.precise(row.params)) && !r.Alone() {
 		r = r.Leaving()
 	}
 	return r

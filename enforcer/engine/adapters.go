@@ -90,6 +90,9 @@ func (p recordProtocol) SetView(now limit.Instant, v *pool.View) {
 }
 
 func (p recordProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
+	if p.engine.upgrade.mixed && p.Len() == 0 {
+		return limit.Forever
+	}
 	defer p.passKnown(now, out)
 	return p.Node.Tick(now, out)
 }

@@ -67,7 +67,7 @@ func (c counters) Reset(limit.Instant) {
 // counter, because the policies of two nodes may differ for a moment.
 func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref, bool) {
 	if ref, ok := c.store.Ref(id, variant); ok {
-		return ref, !c.store.Local(ref)
+		return ref, !c.store.Local(ref) && (now >= c.upgrade.quietUntil || !c.isRecordedGossip(ref))
 	}
 	if r, ok := rateByID(id, variant); ok {
 		return c.addCallerMeterLocked(now, r)
@@ -80,4 +80,9 @@ func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref
 func (c counters) params(now limit.Instant, id uint64, variant uint16) *decide.Params {
 	params, _, _ := c.Rule(now, id, variant)
 	return params
+}
+
+func (c counters) isRecordedGossip(ref account.Ref) bool {
+	rules := c.rules.Load()
+	return rules.byRef[ref] != nil && rules.kindOf(rules.byRef[ref]) == recorded
 }

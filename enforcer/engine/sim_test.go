@@ -26,6 +26,7 @@ type pool struct {
 	nodes    []*engine.Engine
 	boots    byte
 	maxKeys  int
+	revision uint8 // that the nodes announce
 }
 
 // lan is the network of a cluster on a bad day.
@@ -102,7 +103,7 @@ func (p *pool) view(i int) gossip.View {
 	v := gossip.View{Expected: len(p.addrs)}
 	for j, addr := range p.addrs {
 		if j != i {
-			v.Members = append(v.Members, gossip.Member{Name: nameOf(j), Address: addr, State: gossip.Alive})
+			v.Members = append(v.Members, gossip.Member{Name: nameOf(j), Address: addr, State: gossip.Alive, Revision: p.revision})
 		}
 	}
 	return v

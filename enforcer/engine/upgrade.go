@@ -31,7 +31,10 @@ type upgrade struct {
 	reachable bool           // one of them
 	reachedAt limit.Instant  // when one was last reachable
 	cutOverAt limit.Instant
+	preparing bool   // the cut-over is near, so long limits report every token to their owners
 	changes   uint64 // of the limits with records
+
+	quietUntil limit.Instant // until then, late messages of package gossip about limits with records are ignored
 }
 
 // meterID identifies a policy.Meter.
@@ -70,6 +73,14 @@ func (e *Engine) updateViewLocked(now limit.Instant) {
 	}
 	if mixed := u.reachable || u.mixed && now < u.cutOverAt; mixed != u.mixed {
 		e.setMixedLocked(now, mixed)
+	}
+	if preparing := u.mixed && u.cutOverAt.Sub(now) <= cutOverDelay; preparing && !u.preparing {
+		u.preparing = true
+		e.store.ReportAll(record.Covers)
+		e.gossip.ReportUsage()
+	} else if !preparing && u.preparing {
+		u.preparing = false
+		e.store.ReportAll(nil)
 	}
 	e.protocols.setView(now, v)
 }
@@ -136,7 +147,8 @@ func (rules *ruleset) records(id uint64) bool { return rules.recordRuleOf[meterI
 
 // beginRecordingLocked moves the counters of some limits into records.
 func (e *Engine) beginRecordingLocked(now limit.Instant, begins func(limit uint64) bool) {
-	e.upgrade.changes++
+	e.upgrade.changes, e.upgrade.quietUntil = e.upgrade.changes+1, 0
+	e.records.CloseCells(now)
 	rules := map[*decide.Params]*record.Rule{}
 	raise := func(id estimate.ID, p *decide.Params, s decide.State) {
 		if rules[p] == nil {
@@ -147,6 +159,7 @@ func (e *Engine) beginRecordingLocked(now limit.Instant, begins func(limit uint6
 	e.gossip.Withdraw(now, begins, raise)
 	e.store.Withdraw(now, begins, raise)
 	e.lease.UpdateRules(now)
+	e.upgrade.quietUntil = now.Add(cutOverDelay)
 }
 
 // endRecordingLocked charges what the records of some limits have counted to counters without records. A node

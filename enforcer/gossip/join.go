@@ -25,6 +25,12 @@ func (j *join) restartFlush() {
 	j.flushed, j.foundAll, j.outdated = false, false, j.flushing
 }
 
+// ReportUsage makes the node report the usage that its allowances have kept back.
+func (n *Node) ReportUsage() {
+	n.join.restartFlush()
+	n.join.flushing = true
+}
+
 // Joined reports whether the node has its peers' counts, or has waited long enough for them. It
 // stays true when a peer goes or returns, since that is no reason to redirect requests.
 func (n *Node) Joined() bool { return n.join.joined }

@@ -51,16 +51,17 @@ type holder struct {
 	waitingCost limit.Amount // of all waiters
 	leastCost   limit.Amount // of the cheapest one
 
-	demand   demandMeter
-	usedAt   limit.Instant // time of the last request
-	askedAt  limit.Instant // time of the last Ask
-	attempts uint8         // Asks since the last Grant
-	reported uint64        // settled, as of the last Ask
-	stamp    uint64        // of the cells in the last Ask
-	mustAsk  bool          // the next round sends an Ask
-	queued   bool          // is in queues.asks
-	urgent   bool          // is in queues.urgent
-	active   bool          // is in queues.active
+	demand    demandMeter
+	usedAt    limit.Instant // time of the last request
+	askedAt   limit.Instant // time of the last Ask
+	attempts  uint8         // Asks since the last Grant
+	reported  uint64        // settled, as of the last Ask
+	confirmed uint64        // the same for the last Ask with an answer
+	stamp     uint64        // of the cells in the last Ask
+	mustAsk   bool          // the next round sends an Ask
+	queued    bool          // is in queues.asks
+	urgent    bool          // is in queues.urgent
+	active    bool          // is in queues.active
 
 	ownerFull bool // the owner had no space for the counter, so denyUntil is set
 
@@ -188,7 +189,7 @@ func (h *holder) registerWith(now limit.Instant, owner int32, generations *atomi
 	if h.standalone != nil {
 		h.owed += uint64(h.standalone.reported)
 	}
-	h.denyUntil, h.attempts, h.askedAt, h.reported = 0, 0, 0, 0
+	h.denyUntil, h.attempts, h.askedAt, h.reported, h.confirmed = 0, 0, 0, 0, 0
 	h.mustAsk = h.mustAsk || held > 0 || len(h.waiters) > 0 || h.unconfirmed > 0
 }
 
@@ -248,7 +249,7 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 		h.wake()
 		return
 	}
-	h.unconfirmed, h.unconfirmedAsked = h.unconfirmed-h.unconfirmedAsked, 0
+	h.unconfirmed, h.unconfirmedAsked, h.confirmed = h.unconfirmed-h.unconfirmedAsked, 0, h.reported
 	h.attempts, h.denyUntil, h.ownerFull = 0, 0, false
 	if g.Deny > 0 {
 		h.denyUntil = max(askedAt.Add(g.Deny), now.Add(minDenial))

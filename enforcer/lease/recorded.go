@@ -39,6 +39,7 @@ func (n *Node) knows(now limit.Instant, key limit.Key, rule *record.Rule) bool {
 func (n *Node) setRule(now limit.Instant, l *ledger, rule *record.Rule) {
 	switch {
 	case rule != nil && l.rule == nil:
+		l.expireLeases(now)
 		n.records.Raise(now, l.id.Key, rule, l.state)
 	case rule == nil && l.rule != nil:
 		l.state, l.lapsed, l.changed = n.records.Look(now, l.id.Key, record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)), decide.State{}, true
@@ -118,12 +119,17 @@ func (n *Node) record(now limit.Instant, c *Charge) {
 // hasUnreported reports whether the owner still counts tokens as leased that are in this node's cell.
 func (h *holder) hasUnreported() bool { return h.rule != nil && h.settled > h.reported }
 
-// setHolderRule makes a lease begin or cease to use a record. The owner has not charged the unreported tokens yet,
-// so they become part of the record.
+// setHolderRule makes a lease begin or cease to use a record. Tokens that the owner may not have charged become
+// part of the record.
 func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
 	if rule != nil && h.rule == nil {
-		if tokens := limit.Amount(excess(h.settled, h.reported) + h.unconfirmed - h.unconfirmedAsked).Add(h.standalone.owed(now)); tokens > 0 {
-			n.records.Add(now, h.id.Key, rule, tokens)
+		tokens := limit.Amount(h.unconfirmed).Add(h.standalone.owed(now))
+		if now < h.expiresAt { // afterwards the owner has charged the whole lease
+			tokens += limit.Amount(excess(h.settled, h.confirmed))
+		}
+		if tokens > 0 {
+			n.records.AddLeased(now, h.id.Key, rule, tokens)
+			h.mustAsk = true
 		}
 	}
 	h.rule = rule
@@ -167,7 +173,11 @@ func (n *Node) UpdateRules(now limit.Instant) {
 				n.setRule(now, l, rule)
 			}
 		})
-		sh.holders.each(0, sh.holders.slots, func(h *holder) { n.setHolderRule(now, h, n.ruleOf(h.id)) })
+		sh.holders.each(0, sh.holders.slots, func(h *holder) {
+			if n.setHolderRule(now, h, n.ruleOf(h.id)); h.mustAsk {
+				n.queueAsk(sh, h)
+			}
+		})
 		sh.mu.Unlock()
 	}
 }

@@ -38,14 +38,15 @@ type Node struct {
 	saves               bool
 	wake, hurry         func()
 
-	shards   [Parts]shard
-	count    atomic.Int64 // records in all shards
-	holds    atomic.Int64 // open holds of this process, about
-	dueAt    atomic.Int64 // earliest shard.dueAt
-	tickAt   atomic.Int64 // when the driver calls Tick, at the latest
-	view     atomic.Pointer[view]
-	watchdog pool.Watchdog
-	inbox    inbox
+	shards    [Parts]shard
+	count     atomic.Int64 // records in all shards
+	holds     atomic.Int64 // open holds of this process, about
+	dueAt     atomic.Int64 // earliest shard.dueAt
+	tickAt    atomic.Int64 // when the driver calls Tick, at the latest
+	cellsFrom atomic.Int64 // see CloseCells
+	view      atomic.Pointer[view]
+	watchdog  pool.Watchdog
+	inbox     inbox
 
 	// The rest belongs to the driver.
 	pool      *pool.View
@@ -106,6 +107,9 @@ func (n *Node) Clear() {
 		sh.mu.Unlock()
 	}
 }
+
+// CloseCells makes this process begin new cells, because other nodes are about to call Raise.
+func (n *Node) CloseCells(now limit.Instant) { n.cellsFrom.Store(int64(now)) }
 
 // Len returns the number of records.
 func (n *Node) Len() int { return int(n.count.Load()) }

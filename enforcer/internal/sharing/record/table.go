@@ -193,7 +193,7 @@ func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *rec
 
 // ownCell returns the cell to which this process adds usage now. It has room for another hold.
 func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row {
-	covered := r.rows.coveredUntil()
+	covered := max(r.rows.coveredUntil(), limit.Instant(n.cellsFrom.Load()))
 	for i := len(r.rows) - 1; i >= 0 && r.rows[i].end > now; i-- {
 		if c := &r.rows[i]; c.own && c.since >= covered && c.rule.equal(rule) && len(c.openHolds()) < maxHolds && c.version < 1<<31 {
 			return c
@@ -237,6 +237,9 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 		row := &in[i]
 		row.stamp, row.from = sh.stamp+1, from
 		tokens, isNew := r.rows.merge(row)
+		if from != self && row.kind == cell && row.end > now && row.since < r.rows.coveredUntil() {
+			n.correctWriter(sh, r, row, from)
+		}
 		if !isNew {
 			continue
 		}
@@ -254,4 +257,12 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 		n.scheduleMerged(now, sh, r, in[len(in)-1].rule, sum, from)
 	}
 	return changed
+}
+
+// correctWriter sends a record to a peer that still writes to a cell from before a reset or checkpoint. Such a cell
+// no longer adds to the level.
+func (n *Node) correctWriter(sh *shard, r *record, c *row, from int32) {
+	if p := n.peer(from); p != nil && p.writer == c.writer {
+		p.enqueue(sh, r, 0, false)
+	}
 }

@@ -135,6 +135,7 @@ func (n *engineNode) SetView(now limit.Instant, v View) {
 			view.Leaving = m.State == Leaving
 			continue
 		}
+		// Without a revision no limit has records, so scripts can show package gossip with slow limits.
 		view.Members = append(view.Members, gossip.Member{Name: limit.NodeID(m.Name), Address: m.Address, State: stateOf[m.State]})
 	}
 	n.engine.SetView(now, view)

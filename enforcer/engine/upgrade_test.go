@@ -1,0 +1,139 @@
+package engine_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// setRevision makes all nodes see each other with a revision, within half a second.
+func (p *pool) setRevision(revision uint8) {
+	p.revision = revision
+	for i, e := range p.nodes {
+		p.At(p.Now().Add(limit.Span(p.Rand().Int64N(int64(limit.Second/2)))), func() { e.SetView(p.Now(), p.view(i)) })
+	}
+}
+
+func (p *pool) wantRecording(want bool) {
+	p.t.Helper()
+	for i, e := range p.nodes {
+		if got, _ := e.Recording(); got != want {
+			p.t.Fatalf("node %d records: %v, want %v", i, got, want)
+		}
+	}
+}
+
+// A busy client and an idle one use a quota while the pool gets records, loses them, and gets them again.
+func TestAnUpgradeAndARollbackKeepTheCounts(t *testing.T) {
+	const quota = 2000
+	for sharing, tolerance := range map[string]int{"Exact": 0, "Gossip": quota / 100} {
+		for _, algorithm := range []string{policy.TokenBucket, policy.SlidingWindow, policy.FixedWindow} {
+			for seed := range seeds(3) {
+				t.Run(fmt.Sprint(sharing, algorithm, seed), func(t *testing.T) {
+					l := perClient("quota", quota, "8760h", 0)
+					l.Sharing, l.Algorithm = sharing, algorithm
+					p := newPool(t, seed, 3, lan, compile(t, l))
+					used := map[string]int{}
+					use := func(name string, perSecond float64, d limit.Span) {
+						used[name] += p.offerPatiently(client(name), perSecond, d)
+					}
+					use("idle", 300, 2*limit.Second)
+					for _, revision := range []uint8{gossip.Revision, 1, gossip.Revision} {
+						p.setRevision(revision)
+						use("busy", 50, 5*limit.Second)
+						p.wantRecording(revision == gossip.Revision)
+					}
+					for _, name := range []string{"idle", "busy"} {
+						use(name, 200, 15*limit.Second)
+						if used[name] > quota+tolerance || used[name] < quota-max(tolerance, 5) {
+							t.Errorf("the %s client got %d of %d", name, used[name], quota)
+						}
+					}
+				})
+			}
+		}
+	}
+}
+
+// offerPatiently is like offer for requests that go to any node, and wait for an owner.
+func (p *pool) offerPatiently(req *request.Request, perSecond float64, d limit.Span) (total int) {
+	gap := limit.Span(float64(limit.Second) / perSecond)
+	for i := range d / gap {
+		e := p.nodes[p.Rand().IntN(len(p.nodes))]
+		var try func()
+		try = func() {
+			var ans request.Answer
+			if !e.DecideOrWait(p.Now(), req, &ans, wakeFunc(func() { p.At(p.Now(), try) })) && ans.Outcome == request.Admitted {
+				total++
+			}
+		}
+		p.At(p.Now().Add(i*gap), try)
+	}
+	p.Run(d + limit.Second/2)
+	return total
+}
+
+type wakeFunc func()
+
+func (f wakeFunc) Wake() { f() }
+
+func TestALimitKeepsItsUsageWhenItGetsOrLosesRecords(t *testing.T) {
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		windowOf := func(per string) *policy.Snapshot {
+			l := perClient("quota", 100, per, 0)
+			l.Sharing, l.Algorithm = sharing, policy.SlidingWindow
+			return compile(t, l)
+		}
+		p := newPool(t, 1, 3, lan, windowOf("1m"))
+		p.setRevision(gossip.Revision)
+		p.Run(4 * limit.Second)
+		used := 0
+		for _, per := range []string{"1h", "1m", "1h"} {
+			used += p.offerPatiently(client("alice"), 30, limit.Second)
+			p.Run(3 * limit.Second)
+			for _, e := range p.nodes {
+				e.SetPolicy(p.Now(), windowOf(per))
+			}
+		}
+		if used += p.offerPatiently(client("alice"), 20, 3*limit.Second); used < 98 || used > 102 {
+			t.Errorf("%s: the client got %d of 100", sharing, used)
+		}
+	}
+}
+
+// A client sends ten times its budget to five nodes, for five periods.
+func TestABusyClientGetsItsBudget(t *testing.T) {
+	const perSecond, period = 100, 4
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		for _, algorithm := range []string{policy.TokenBucket, policy.FixedWindow} {
+			l := perClient("budget", perSecond*period, fmt.Sprint(period, "s"), 0)
+			l.Sharing, l.Algorithm, l.Charge = sharing, algorithm, policy.Always
+			p := newPool(t, 1, 5, lan, compile(t, l))
+			p.setRevision(gossip.Revision)
+			p.Run(4 * limit.Second)
+			served := 0
+			for i := range 6 * period * 10 * perSecond {
+				e := p.nodes[p.Rand().IntN(len(p.nodes))]
+				var try func()
+				try = func() {
+					var ans request.Answer
+					if e.DecideOrWait(p.Now(), costing(0), &ans, wakeFunc(func() { p.At(p.Now(), try) })) || ans.Outcome != request.Admitted {
+						return
+					}
+					if ask(e, p.Now(), costing(1)); i >= period*10*perSecond {
+						served++
+					}
+				}
+				p.At(p.Now().Add(limit.Span(i)*limit.Millisecond), try)
+			}
+			p.Run(6 * period * limit.Second)
+			if want := 5 * period * perSecond; served < want*98/100 || served > want*102/100 {
+				t.Errorf("%s, %s: %d requests served, want %d", sharing, algorithm, served, want)
+			}
+		}
+	}
+}
