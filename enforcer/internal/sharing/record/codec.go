@@ -70,8 +70,9 @@ func appendRow(b []byte, r *row, previous *Rule) []byte {
 		b[at] |= withRule
 		b = append(b, r.rule.code...)
 	}
-	appendTime := func(t limit.Instant) { b = binary.AppendVarint(b, int64(min(max(0, t), maxTime)-r.since)) }
-	b = binary.BigEndian.AppendUint64(b, uint64(r.since))
+	since := min(r.since, maxTime)
+	appendTime := func(t limit.Instant) { b = binary.AppendVarint(b, int64(min(max(0, t), maxTime)-since)) }
+	b = binary.BigEndian.AppendUint64(b, uint64(since))
 	appendTime(r.at)
 	if r.kind >= cell {
 		b = binary.BigEndian.AppendUint64(b, r.writer)
