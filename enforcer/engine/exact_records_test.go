@@ -83,7 +83,7 @@ func (q *exactQuota) roles() (owner int, others []int) {
 	return owner, others
 }
 
-// dropRecords makes a node ignore the frames of package record for some time. Those of package lease arrive.
+// dropRecords makes a node ignore the frames of package record for some time. Other frames arrive.
 func (q *exactQuota) dropRecords(node int, d limit.Span) {
 	e, out, until := q.nodes[node], q.Outbox(q.addrs[node]), q.Now().Add(d)
 	q.Attach(q.addrs[node], func(from string, frame []byte) {
@@ -94,7 +94,7 @@ func (q *exactQuota) dropRecords(node int, d limit.Span) {
 	})
 }
 
-// finish uses the rest of the quota. The client must get all of it and no more, and the record must say so.
+// finish uses the rest of the quota. The client must get all of it and no more, and the record must agree.
 func (q *exactQuota) finish() {
 	q.t.Helper()
 	owner, others := q.roles()

@@ -26,8 +26,8 @@ type Charge struct {
 // Incurred reports whether the work is done, so that the cost counts in any case.
 func (c *Charge) Incurred() bool { return c.Cost > 0 && !c.Reserve && c.Rule.Params.ChargesAlways() }
 
-// decide sets the result. It returns the state after the charge.
-func (c *Charge) decide(now limit.Instant, before decide.State, withheld float64) decide.State {
+// decide sets the result. Withheld is the number of tokens that this node must leave to others, see Cautious.
+func (c *Charge) decide(now limit.Instant, before decide.State, withheld float64) {
 	p := &c.Rule.Params
 	if c.Reserve && p.ChargesAlways() {
 		strict := p.ChargeWhenAdmitted()
@@ -36,7 +36,7 @@ func (c *Charge) decide(now limit.Instant, before decide.State, withheld float64
 	after, admitted := p.Take(before, now, c.Cost)
 	if admitted && withheld > 0 && c.Cost >= 0 && !c.Incurred() && p.Level(before, now)-withheld < float64(max(1, c.Cost)) {
 		c.Admitted, c.Reading = false, decide.Reading{RetryAfter: coldTime, ResetAfter: p.Describe(before, now).ResetAfter}
-		return before
+		return
 	}
 	if c.Admitted = admitted; admitted {
 		c.Reading = p.DescribeNext(after, now)
@@ -44,7 +44,6 @@ func (c *Charge) decide(now limit.Instant, before decide.State, withheld float64
 		c.Reading = p.Describe(after, now)
 		c.Reading.RetryAfter = max(1, p.RetryAfter(after, now, c.Cost))
 	}
-	return after
 }
 
 // Take decides a charge by this node's copy of the record, and charges it.

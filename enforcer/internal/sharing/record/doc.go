@@ -27,6 +27,15 @@
 // levels counts: both describe the same usage. The level of a counter from before it had a record is a
 // checkpoint too.
 //
+// # Accuracy
+//
+// Without refunds, windows are exact, and so is a bucket with one writer. With several writers, a bucket may be
+// too strict by the refill of one slice. A cell does not say when within its slice a refund was made. So after a
+// refund, a bucket may also be too lenient by that much, and tokens may leave a sliding window early.
+//
+// A checkpoint cannot tell new rows from repeated ones. So usage that first arrives after its checkpoint may be
+// lost. And an old copy from before a refund or a settlement counts if it has more tokens than the checkpoint.
+//
 // # Replication
 //
 // The keepers of a record are the owner and the backup of its key (see ring.Table).

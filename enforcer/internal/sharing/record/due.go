@@ -6,7 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// This file decides when changes are sent, and to whom.
+// This file decides when changes are sent, and to which nodes.
 
 // schedule plans to send a change of this node. It is urgent if the tokens that other nodes do not know are a
 // large part of those that are left.

@@ -164,7 +164,7 @@ func (n *Node) receiveRows(now limit.Instant, p *peer, e *entry, in rows) {
 	}
 }
 
-// isNews reports whether a peer may lack a row if it has those up to a stamp. With 0 it may lack all.
+// isNews reports whether a peer that has all rows up to a stamp may lack r. The stamp 0 means that it has none.
 func (r *row) isNews(p *peer, after uint64) bool {
 	return after == 0 || r.stamp > after && r.from != p.Number
 }

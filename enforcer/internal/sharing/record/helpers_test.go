@@ -38,8 +38,9 @@ func bucket(n limit.Amount, per limit.Span) *Rule  { return ruleOf(decide.TokenB
 func sliding(n limit.Amount, per limit.Span) *Rule { return ruleOf(decide.SlidingWindow(n, per)) }
 func fixed(n limit.Amount, per limit.Span) *Rule   { return ruleOf(decide.FixedWindow(n, per)) }
 func monthly(n limit.Amount) *Rule                 { return ruleOf(decide.CalendarWindow(n, decide.Month)) }
-func budget(r *Rule) *Rule                         { return NewRule(r.Limit, r.Variant, r.Params.ChargeAlways(), r.Exact) }
-func exact(r *Rule) *Rule                          { return NewRule(r.Limit, r.Variant, r.Params, true) }
+
+func budget(r *Rule) *Rule { return NewRule(r.Limit, r.Variant, r.Params.ChargeAlways(), r.Exact) }
+func exact(r *Rule) *Rule  { return NewRule(r.Limit, r.Variant, r.Params, true) }
 
 func drawRule(t *rapid.T) *Rule {
 	n := rapid.SampledFrom([]limit.Amount{3, 100, 3000, 1_000_000}).Draw(t, "requests")

@@ -26,7 +26,7 @@ type cluster struct {
 	*sim.World
 	t          *testing.T
 	link       sim.Link
-	members    []*member // that run, or whose crash nobody has noticed
+	members    []*member // the running ones, and those that have crashed
 	starts     int32
 	maxRecords int
 	lag        limit.Span // longest delay of a new view

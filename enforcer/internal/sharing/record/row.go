@@ -133,7 +133,7 @@ func (r *row) replaces(old *row) bool {
 	return cmp.Or(cmp.Compare(r.time, old.time), cmp.Compare(old.charged, r.charged)) < 0
 }
 
-// add charges a cell, or refunds a negative number of tokens.
+// add charges tokens to a cell. A negative number is a refund.
 //
 // A bucket refills between the requests of a slice. So at is not the time of the last request, but the time at
 // which using all tokens at once gives the same level.
@@ -191,7 +191,8 @@ func (rs rows) firstCell() (i int) {
 	return i
 }
 
-// coveredUntil returns the time from which on a cell adds to the level.
+// coveredUntil returns the time of the latest reset or checkpoint. A new cell must not begin earlier, or its
+// tokens would not add to the level.
 func (rs rows) coveredUntil() (t limit.Instant) {
 	for i := range rs.firstCell() {
 		t = max(t, rs[i].since)
@@ -215,8 +216,8 @@ func (rs rows) latestRule() *Rule {
 	return latest.rule
 }
 
-// merge adds a row, unless the record has it or something newer. It returns whether anything has changed, and
-// about how many tokens.
+// merge adds a row, unless the record has it or a newer version. It returns roughly how many tokens the row has
+// added, and whether the record has changed.
 func (rs *rows) merge(in *row) (tokens limit.Amount, changed bool) {
 	if in.origin() < rs.resetAt() || in.since == imported && !rs.dropOlderImport(in) {
 		return 0, false

@@ -89,7 +89,7 @@ func TestRowsMergeInAnyOrderAndAnyNumberOfTimes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := drawHistory(t, allActions...)
 		want := merged(h.versions)
-		shuffled := rows(rapid.Permutation(h.versions).Draw(t, "order"))
+		shuffled := rapid.Permutation(h.versions).Draw(t, "order")
 		cut := rapid.IntRange(0, len(shuffled)).Draw(t, "cut")
 		for _, got := range []rows{merged(shuffled), merged(merged(shuffled[cut:]), merged(shuffled[:cut])), merged(want, shuffled)} {
 			expectSameLevel(t, h.now, h.rule, got, want)

@@ -55,8 +55,8 @@ func (r *Rule) refilledAt(at limit.Instant) limit.Instant {
 	return r.Params.IdleAt(r.Params.Debit(decide.State{}, at, r.Params.Burst()))
 }
 
-// mostUsed returns how many tokens count at most. Exact admits more than its burst only because onUnreachable
-// says so, and the client need not repay that. With Gossip it repays up to one burst.
+// mostUsed returns how many tokens count at most. Exact exceeds its burst only if onUnreachable allows it, so the
+// client need not repay the excess. With Gossip, the client repays up to one burst.
 func (r *Rule) mostUsed() limit.Amount {
 	switch {
 	case r.Params.ChargesAlways(), r.Params.Algorithm() == decide.Sliding:

@@ -33,7 +33,7 @@ type peer struct {
 	asked  syncRequest
 }
 
-// delivery says that a peer needs the rows of a record after a stamp. It gets their latest versions.
+// delivery is a task: send a peer the latest version of each row that has changed after a stamp.
 type delivery struct {
 	*record
 	after   uint64

@@ -97,14 +97,14 @@ func TestQueriesWithoutAnswersAreBoundedAndEnd(t *testing.T) {
 }
 
 func TestGossipAdmitsAboutTheLimit(t *testing.T) {
-	c, rule, admitted := newCluster(t, 1, 5, goodLink), monthly(1000), 0
+	c, rule, admitted := newCluster(t, 1, 5, goodLink), monthly(1100), 0
 	for range 3000 {
 		if c.Run(ms); c.any().take(c.Now(), rule, 1) {
 			admitted++
 		}
 	}
-	if admitted < 1000 || admitted > 1010 {
-		t.Errorf("%d requests were admitted, want 1000 to 1010", admitted)
+	if admitted < 1100 || admitted > 1111 {
+		t.Errorf("%d requests were admitted, want 1100 to 1111", admitted)
 	}
 	c.any().Reset(c.Now(), key, rule)
 	c.Run(20 * ms)
@@ -159,7 +159,7 @@ func TestTheCopyOfABusyCounterStaysSmall(t *testing.T) {
 	c.Every(c.Now(), 2*ms, func() bool { m.take(c.Now(), rule, 3); return true })
 	c.Run(90 * sec)
 	if got, most := len(m.rowsOf(key)), 30; got > most {
-		t.Errorf("the copy has %d rows, want at most %d: those of two sweeps and the kept periods", got, most)
+		t.Errorf("the copy has %d rows, want at most %d, for two sweeps and the kept periods", got, most)
 	}
 }
 

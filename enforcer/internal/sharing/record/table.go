@@ -206,7 +206,7 @@ func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row
 	return &r.rows[i]
 }
 
-// changed notes that this process has changed a row by about some tokens.
+// changed notes that this process has changed a row. Tokens is the rough size of the change, for its urgency.
 func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *row, tokens limit.Amount) {
 	sh.activate(r)
 	sh.stamp++

@@ -48,7 +48,7 @@ const (
 	urgentDelay = 2 * limit.Millisecond
 
 	// Together, all nodes delay at most 1/unsentPart of the tokens that are left. The owner delays 1/untoldPart
-	// more, and tells nobody of a counter that has used less than that part of its burst. Larger: more
+	// more, and broadcasts a counter only after it has used that part of its burst. Larger: more
 	// frames. Smaller: more tokens above the limit, and less accurate headers.
 	unsentPart, untoldPart = 4, 8
 
