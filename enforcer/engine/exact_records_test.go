@@ -195,12 +195,12 @@ func TestExactRecordsWithAnOwnerThatLacksTheRecord(t *testing.T) {
 		heir := others[0]
 		q.dropRecords(heir, limit.Hour)
 		q.send(1800*limit.Millisecond, owner, others[1])
-		q.Run(2 * lease.Term)
+		q.Run(10 * limit.Second) // until no Ask carries the cells any more
 		q.dropRecords(heir, 700*limit.Millisecond)
 		for i := range q.nodes {
 			q.setView(i, owner, others[1])
 		}
-		q.send(limit.Second, 0, 1, 2)
+		q.send(limit.Second, heir)
 		if owner, _ = q.roles(); owner != heir {
 			t.Fatalf("node %d is the owner, want %d", owner, heir)
 		}
