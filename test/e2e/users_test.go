@@ -5,6 +5,7 @@ package e2e
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -22,10 +23,14 @@ func (c *cluster) checkUserRights(t *testing.T) {
 	ask(t, "--as=jane")
 	reset := "sluice keys reset storefront per-client -n shop --key alice --as=jane"
 	expect(t, `User "jane" cannot update resource "pods/proxy"`, reset)
+	file := filepath.Join(t.TempDir(), "usage.backup")
+	expect(t, `User "jane" cannot update resource "pods/proxy"`, "sluice backup --as=jane "+file)
 	expect(t, `User "jane" cannot list resource "secrets"`, "get secrets -n "+system+" --as=jane")
 	expect(t, `User "jane" cannot patch resource "ratelimitpolicies"`, "label rlp storefront -n shop a=b --as=jane")
 	grant(system, "--role=sluice-key-resetter")
 	expect(t, "LEFT", reset)
+	expect(t, "Wrote", "sluice backup --as=jane "+file)
+	expect(t, "Restored", "sluice restore --as=jane "+file)
 }
 
 // ask runs all commands of kubectl sluice that read. They reach the enforcers through the API

@@ -667,7 +667,7 @@ func (x *ReserveRequest) GetKeepEstimate() bool {
 type ReserveResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Decision      *Decision              `protobuf:"bytes,1,opt,name=decision,proto3" json:"decision,omitempty"`
-	Hold          string                 `protobuf:"bytes,2,opt,name=hold,proto3" json:"hold,omitempty"` // for Settle and Renew; opaque, with up to 4,096 characters
+	Hold          string                 `protobuf:"bytes,2,opt,name=hold,proto3" json:"hold,omitempty"` // for Settle and Renew; opaque, with up to 5,000 characters
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

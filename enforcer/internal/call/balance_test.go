@@ -1,0 +1,59 @@
+package call
+
+import (
+	"errors"
+	"net/url"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// addSilentPeer adds a node that seems to be alive, and never answers.
+func addSilentPeer(f *Frontend, revision uint8) {
+	peer := gossip.Member{Name: "b", Address: "b", State: gossip.Alive, Revision: revision}
+	f.Engine.SetView(f.Runner.now(), gossip.View{Expected: 2, Members: []gossip.Member{peer}})
+}
+
+func TestNoBalanceWithoutAnAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, req := alone(t, perYear(100))
+		addSilentPeer(f, gossip.Revision)
+		began := time.Now()
+		if all, err := f.Balances(req); !errors.Is(err, ErrNoBalance) || time.Since(began) != updateTimeout.Duration() {
+			t.Errorf("%v, %v after %v", all, err, time.Since(began))
+		}
+	})
+}
+
+func TestAMixedPoolHasNoRecords(t *testing.T) {
+	f, req := alone(t, perYear(100))
+	addSilentPeer(f, 1)
+	if all, err := f.Balances(req); err != nil || len(all) != 1 || !all[0].Approximate || all[0].Left != 100 {
+		t.Errorf("the balances are %+v, %v", all, err)
+	}
+	_, restored := f.Engine.RestoreRecords(f.Runner.now(), f.Engine.Seed().Value, nil)
+	if adopted := f.Engine.AdoptSeed(f.Runner.now(), match.Seed{1}); !errors.Is(adopted, engine.ErrMixedPool) || !errors.Is(restored, engine.ErrMixedPool) {
+		t.Errorf("adopting a seed: %v; restoring: %v", adopted, restored)
+	}
+}
+
+// limits.proto promises the length.
+func TestTheLongestHandleFitsIntoAURL(t *testing.T) {
+	const large = 1_000_000_000
+	f, req := alone(t, append(slices.Repeat([]policy.Limit{perYear(large)}, hold.MaxParts), slices.Repeat([]policy.Limit{oneSlot("1h")}, hold.MaxSlots)...)...)
+	req.Cost = large
+	handle := reserve(t, f, req, 24*time.Hour)
+	if t.Log(len(handle)); len(handle) > 5000 || url.PathEscape(handle) != handle {
+		t.Errorf("the handle has %d characters: %s", len(handle), handle)
+	}
+	if err := f.Settle(t.Context(), handle, 1); err != nil {
+		t.Error(err)
+	}
+}
