@@ -61,7 +61,7 @@ func TestASettlementCountsAfterItsEnforcerWasKilled(t *testing.T) {
 		}
 		holds := map[string]string{"known": victim.reserve("known", 4000, `"timeout":"1h"`)}
 		agree(others, "known", 0, 4000)
-		holds["unknown"] = victim.reserve("unknown", 4000, `"timeout":"1h"`) // the others have hardly heard of it
+		holds["unknown"] = victim.reserve("unknown", 4000, `"timeout":"1h"`) // the others probably never receive it
 		kill()
 		for client, hold := range holds {
 			others[0].settle(hold, 500)

@@ -100,6 +100,7 @@ func TestRestoreReplacesOtherRecordsOnlyOnRequest(t *testing.T) {
 	writePolicy(t, file+".part", string(whole[:len(whole)-1]))
 	isRefused(t, pool, plugin.Restore{File: file + ".part", Replace: true}, "the backup is incomplete")
 	isRefused(t, pool, plugin.Restore{File: o.Policies, Replace: true}, "not a backup")
+	isRefused(t, pool, plugin.Restore{File: t.TempDir(), Replace: true}, "name a regular file")
 	agree(pool, "bob", 5, 0)
 
 	succeeds(t, pool, plugin.Restore{File: file, Replace: true}, "Restored 1 record")

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
@@ -39,7 +37,7 @@ func (b Backup) run(ctx context.Context, o *Options) error {
 		o.note("One enforcer of the pool is missing. The others have copies of its records, apart from its last second.")
 	}
 	result := backupResult{File: b.File, Created: time.Now().UTC().Truncate(time.Second), Enforcers: len(k.enforcers)}
-	err = writeAtomically(b.File, func(out io.Writer) (err error) {
+	err = backup.WriteFile(b.File, func(out io.Writer) (err error) {
 		result.Records, err = k.export(ctx, out, result.Created, newProgress(o))
 		return err
 	})
@@ -88,7 +86,7 @@ func (k *keepers) usable() error {
 	if len(k.statuses) == 0 {
 		return k.problem
 	}
-	if joined, ok := k.problem.(interface{ Unwrap() []error }); ok { //nolint:errorlint // askAll joins the errors
+	if joined, ok := k.problem.(interface{ Unwrap() []error }); ok { // askAll joins the errors
 		for _, err := range joined.Unwrap() {
 			if _, ok := rejected(err); ok {
 				return err
@@ -145,31 +143,6 @@ func (k *keepers) export(ctx context.Context, out io.Writer, created time.Time, 
 		return 0, err
 	}
 	return w.Records(), w.Finish()
-}
-
-// writeAtomically replaces a file by a complete new one that only its owner can read, or leaves it unchanged.
-func writeAtomically(path string, write func(io.Writer) error) error {
-	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
-		return errors.New("it is a folder, a link or a device: name a regular file")
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*") // with mode 0600
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(f.Name()) }() // it is gone after a success
-	if err = write(f); err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	if folder, err := os.Open(filepath.Dir(path)); err == nil {
-		_, _ = folder.Sync(), folder.Close() // not every system can sync a folder
-	}
-	return nil
 }
 
 // progressInterval is the time between two lines of progress. A shorter run has none.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -37,39 +36,31 @@ type Restore struct {
 }
 
 func (r Restore) run(ctx context.Context, o *Options) error {
-	f, err := os.Open(r.File)
+	f, err := backup.Open(r.File)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = f.Close() }()
-	summary, err := backup.Verify(f)
-	if err != nil {
-		return fmt.Errorf("%s: %w", r.File, err)
-	}
-	size, err := f.Seek(0, io.SeekCurrent)
-	if err != nil {
-		return fmt.Errorf("%s cannot be read twice: name a regular file: %w", r.File, err)
-	}
-	k, owners, err := r.prepare(ctx, o, &summary)
+	defer f.Close()
+	k, owners, err := r.prepare(ctx, o, &f.Summary)
 	if err != nil {
 		return err
 	}
-	changed, err := k.restore(ctx, io.NewSectionReader(f, 0, size), summary.Seed, owners, newProgress(o))
+	changed, err := k.restore(ctx, f.Content(), f.Seed, owners, newProgress(o))
 	if err == nil {
-		err = k.keptAll(ctx, summary.Seed)
+		err = k.keptAll(ctx, f.Seed)
 	}
 	switch {
 	case err != nil:
 		return fmt.Errorf("the restore is incomplete, and it is safe to repeat: %w", err)
 	case o.Output == outputJSON:
-		return o.writeJSON(backupResult{r.File, summary.Created, summary.Records, len(k.enforcers), &changed})
+		return o.writeJSON(backupResult{r.File, f.Created, f.Records, len(k.enforcers), &changed})
 	}
 	effect := ""
 	if changed == 0 {
 		effect = " Nothing was new."
 	}
 	_, err = fmt.Fprintf(o.Out, "Restored %s of %s to %s.%s\n",
-		counted(summary.Records, "record"), summary.Created.Format(time.RFC3339), counted(len(k.enforcers), "enforcer"), effect)
+		counted(f.Records, "record"), f.Created.Format(time.RFC3339), counted(len(k.enforcers), "enforcer"), effect)
 	return err
 }
 
