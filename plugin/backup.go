@@ -12,6 +12,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/backup"
 )
 
+// stableTimeout is how long a backup or a restore waits for the end of a change of the pool.
+const stableTimeout, stablePoll = time.Minute, 100 * time.Millisecond
+
 // Backup writes the usage records of a pool to a file.
 type Backup struct{ File string }
 
@@ -34,7 +37,15 @@ func (b Backup) run(ctx context.Context, o *Options) error {
 		return err
 	}
 	if k.missing() > 0 {
+		if k, err = k.await(ctx, func(k *keepers) bool { return k.complete() == nil && k.stable() }); err != nil {
+			return err
+		}
 		o.note("One enforcer of the pool is missing. The others have copies of its records, apart from its last second.")
+	}
+	for _, s := range k.statuses {
+		if s.Evicted > 0 {
+			o.note(fmt.Sprintf("Enforcer %s has dropped %d records for lack of room, so the backup may lack them: raise spec.maxKeys or --max-keys.", s.Node, s.Evicted))
+		}
 	}
 	result := backupResult{File: b.File, Created: time.Now().UTC().Truncate(time.Second), Enforcers: len(k.enforcers)}
 	err = backup.WriteFile(b.File, func(out io.Writer) (err error) {
@@ -79,6 +90,27 @@ func (k *keepers) missing() (n int) {
 		n = max(n, s.Enforcers-len(k.statuses))
 	}
 	return n
+}
+
+// stable reports whether all keepers have answered, and have the records that they should have.
+func (k *keepers) stable() bool {
+	return k.problem == nil && !slices.ContainsFunc(k.statuses, func(s *backup.Status) bool { return s.HandingOver })
+}
+
+// await asks the keepers again until their state meets a condition, and returns that state.
+func (k *keepers) await(ctx context.Context, condition func(*keepers) bool) (*keepers, error) {
+	for deadline := time.Now().Add(stableTimeout); ; {
+		next := keepersOf(ctx, k.enforcers)
+		if condition(next) {
+			return next, nil
+		}
+		if time.Now().After(deadline) {
+			return nil, errors.Join(fmt.Errorf("the pool is still changing after %v: check that its enforcers reach each other, and try again", stableTimeout), next.problem)
+		}
+		if err := pause(ctx, stablePoll); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // usable returns an error if no enforcer has answered, or if one has rejected the call.

@@ -14,10 +14,6 @@ import (
 )
 
 const (
-	// agreeTimeout is how long Restore waits until the enforcers agree on their seed and their owners.
-	agreeTimeout = 30 * time.Second
-	agreePoll    = 100 * time.Millisecond
-
 	// A piece is sent up to pieceAttempts times, with a pause of retryPause. Repeating it changes nothing.
 	pieceAttempts = 3
 	retryPause    = time.Second
@@ -110,31 +106,26 @@ func (k *keepers) canTake(records int) error {
 	return nil
 }
 
-// awaitAgreement waits until all keepers have a seed, and agree on the owner of each record. It returns their new state.
-func (k *keepers) awaitAgreement(ctx context.Context, seed backup.Seed) (*keepers, backup.Owners, error) {
-	for deadline := time.Now().Add(agreeTimeout); ; {
-		next := keepersOf(ctx, k.enforcers)
-		if owners, ok := backup.NewOwners(next.statuses); ok && next.allHave(seed) {
-			return next, owners, nil
-		}
-		if time.Now().After(deadline) {
-			return nil, backup.Owners{}, errors.Join(fmt.Errorf("the enforcers do not agree after %v: check that they reach each other, and restore again", agreeTimeout), next.problem)
-		}
-		if err := pause(ctx, agreePoll); err != nil {
-			return nil, backup.Owners{}, err
-		}
-	}
+// awaitAgreement waits until all keepers have a seed, agree on the owner of each record, and have finished their
+// hand-overs. It returns their new state.
+func (k *keepers) awaitAgreement(ctx context.Context, seed backup.Seed) (next *keepers, owners backup.Owners, err error) {
+	next, err = k.await(ctx, func(k *keepers) (ok bool) {
+		owners, ok = backup.NewOwners(k.statuses)
+		return ok && k.allHave(seed) && k.stable()
+	})
+	return next, owners, err
 }
 
 func (k *keepers) allHave(seed backup.Seed) bool {
 	return k.problem == nil && !slices.ContainsFunc(k.statuses, func(s *backup.Status) bool { return s.SeedID != seed.ID() })
 }
 
-// keptAll returns an error if an enforcer may have lost records since it reported its status.
+// keptAll waits until each record has two keepers. It returns an error if an enforcer has dropped records since it
+// reported its status.
 func (k *keepers) keptAll(ctx context.Context, seed backup.Seed) error {
-	after := keepersOf(ctx, k.enforcers)
-	if !after.allHave(seed) || len(after.statuses) != len(k.statuses) {
-		return errors.Join(errors.New("the pool has changed meanwhile"), after.problem)
+	after, _, err := k.awaitAgreement(ctx, seed)
+	if err != nil {
+		return err
 	}
 	for i, s := range after.statuses {
 		if before := k.statuses[i].Evicted; s.Evicted > before {

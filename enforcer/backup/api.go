@@ -73,6 +73,10 @@ type Status struct {
 	Reached   []string `json:"reached"`
 	Minority  bool     `json:"minority,omitempty"`
 
+	// HandingOver means that records are on their way to or from this enforcer after a change of the pool.
+	// Some records may have only one copy then.
+	HandingOver bool `json:"handingOver,omitempty"`
+
 	Owns Partitions `json:"owns"`
 }
 
@@ -137,7 +141,8 @@ type Adoption struct {
 	Replace bool `json:"replace,omitempty"`
 }
 
-// Piece has rows of a backup. The enforcer answers when both keepers of each record have them.
+// Piece has rows of a backup. The enforcer answers when both keepers of each record have them. If the pool
+// has changed meanwhile, that is so only when no Status has HandingOver.
 type Piece struct {
 	Seed Seed   `json:"seed"`
 	Rows []byte `json:"rows"`

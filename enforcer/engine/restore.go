@@ -23,6 +23,8 @@ type Members struct {
 	Expected int           // nodes that the pool should have, with guests
 	Minority bool
 	Table    *ring.Table
+
+	MovingRecords bool // see record.Node.HandingOver
 }
 
 // Members returns the present view of the pool.
@@ -30,7 +32,7 @@ func (e *Engine) Members() Members {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	v := e.protocols.view
-	return Members{Self: v.Self, Peers: v.Peers, Expected: v.Expected, Minority: v.Minority, Table: v.Table()}
+	return Members{Self: v.Self, Peers: v.Peers, Expected: v.Expected, Minority: v.Minority, Table: v.Table(), MovingRecords: e.records.HandingOver()}
 }
 
 // AdoptSeed makes the pool use the hash seed of a backup, see gossip.Node.AdoptSeed. If the seed is new, all nodes

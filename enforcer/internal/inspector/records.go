@@ -59,7 +59,8 @@ func (i *Inspector) Status() (*backup.Status, error) {
 	report := i.Engine.Report()
 	s := &backup.Status{
 		Node: i.Node, SeedID: i.seed().ID(), MaxRecords: report.Store.MaxKeys, Evicted: report.Records.Evicted,
-		Enforcers: max(m.Expected, len(m.Peers)+1), Reached: []string{}, Minority: m.Minority, Owns: backup.OwnedIn(m.Table, pool.Self),
+		Enforcers: max(m.Expected, len(m.Peers)+1), Reached: []string{}, Minority: m.Minority,
+		HandingOver: m.MovingRecords, Owns: backup.OwnedIn(m.Table, pool.Self),
 	}
 	i.Engine.Records().Count(func(*record.Rule, bool) { s.Records++ })
 	for _, p := range m.Peers {

@@ -74,3 +74,11 @@ func (n *Node) Undelivered(keys []limit.Key, until *Stamps) []limit.Key {
 		return delivered
 	})
 }
+
+// HandingOver reports whether this node may lack records that it keeps, or still sends records to their new keepers.
+// It belongs to the driver.
+func (n *Node) HandingOver() bool {
+	isScan := func(d delivery) bool { return !d.tracked }
+	hasScan := func(f sentFrame) bool { return slices.ContainsFunc(f.deliveries, isScan) }
+	return !n.synced || slices.ContainsFunc(n.peers, func(p *peer) bool { return p.scan.running || slices.ContainsFunc(p.unacked, hasScan) })
+}
