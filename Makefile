@@ -177,6 +177,10 @@ robustness-sim: ## Check the same in virtual time (a second of CPU for each seed
 robustness-rollout: ## Check a rollout of real enforcers with 100,000 clients and 30,000 open slots (5 minutes)
 	$(MAKE) robustness ROBUSTNESS='-shrink 0 $(ROBUSTNESS)' SCRIPT='{"seed":1,"enforcers":3,"crowd":100000,"crowdSlots":30000,"honest":50,"limits":[{"kind":"quota"},{"kind":"quota","sharing":"Exact"},{"kind":"slots"}],"faults":[{"kind":"rollout"}]}'
 
+.PHONY: million
+million: ## Restart three real enforcers with a million stored counters, and check their time and memory (Linux)
+	go -C test/storage test -run AMillion -timeout 0 -v -million
+
 .PHONY: keys
 keys: ## Simulate exact limits of a million clients on a thousand enforcers (2 minutes, 4 GB)
 	go test -count 1 -timeout 20m -run SharesTheKeysEvenly -v ./enforcer/lease -nodes 1000 -keys 1000000

@@ -170,8 +170,8 @@ const (
 	// ReasonStored: every ready enforcer stores its counts.
 	ReasonStored = "Stored"
 
-	// ReasonNotStored: the newest counts of an enforcer are only in its memory.
-	// The message names the enforcer and its problem.
+	// ReasonNotStored: the newest counts of an enforcer are only in its memory,
+	// or it may have lost counts in the last hour. The message names the enforcer and its problem.
 	ReasonNotStored = "NotStored"
 
 	// ReasonNoVolumes: no PersistentVolumeClaim of the pool has a volume, so

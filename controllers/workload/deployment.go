@@ -147,9 +147,20 @@ func join(networks []v1alpha1.Network) string {
 	return strings.Join(texts, ",")
 }
 
-// resources returns the resources in the spec of the pool. By default it computes the memory from
-// the number of keys: 256 bytes for each. A key takes 80 bytes, and the garbage collector of Go
-// may need the same twice more. With storage, a key takes 150 bytes in addition.
+// Memory for each of maxKeys, in bytes.
+const (
+	// recordBytes is the size of a usage record with one cell, see BenchmarkLoadRecords of package counts.
+	recordBytes = 260
+
+	// counterBytes is the size of a counter without a record. An enforcer may have maxKeys of both.
+	counterBytes = 80
+
+	// storedBytes is the size of the stored count of a counter without a record.
+	storedBytes = 150
+)
+
+// resources returns the resources in the spec of the pool. By default it computes the memory from the number of
+// keys. The request covers their records. The limit covers both kinds of counters, and as much garbage.
 func (in Input) resources() corev1.ResourceRequirements {
 	if r := in.Pool.Spec.Resources; r != nil {
 		return *r
@@ -158,14 +169,16 @@ func (in Input) resources() corev1.ResourceRequirements {
 	if n := in.Pool.Spec.MaxKeys; n != nil {
 		keys = int64(*n)
 	}
-	perKey := int64(256)
+	perKey := int64(recordBytes + counterBytes)
 	if in.Pool.Spec.Storage != nil {
-		perKey = 256 + 3*150
+		perKey += storedBytes
 	}
-	const mebibyte = 1 << 20
-	memory := 256 + (perKey*keys+mebibyte-1)/mebibyte
+	memory := func(baseMebibytes, perKey int64) resource.Quantity {
+		const mebibyte = 1 << 20
+		return *resource.NewQuantity((baseMebibytes+(perKey*keys+mebibyte-1)/mebibyte)*mebibyte, resource.BinarySI)
+	}
 	return corev1.ResourceRequirements{
-		Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: resource.MustParse("64Mi")},
-		Limits:   corev1.ResourceList{corev1.ResourceMemory: *resource.NewQuantity(memory*mebibyte, resource.BinarySI)},
+		Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: memory(64, recordBytes)},
+		Limits:   corev1.ResourceList{corev1.ResourceMemory: memory(256, 2*perKey)},
 	}
 }

@@ -99,8 +99,8 @@ func TestResources(t *testing.T) {
 		wantCPU    string // requested
 		wantMemory string // limit
 	}{
-		"default":                               {v1alpha1.EnforcerPoolSpec{}, "100m", "501Mi"},
-		"more keys":                             {v1alpha1.EnforcerPoolSpec{MaxKeys: new(int32(8 << 20))}, "100m", "2304Mi"},
+		"default":                               {v1alpha1.EnforcerPoolSpec{}, "100m", "905Mi"},
+		"more keys":                             {v1alpha1.EnforcerPoolSpec{MaxKeys: new(int32(8 << 20))}, "100m", "5696Mi"},
 		"resources in the spec":                 {v1alpha1.EnforcerPoolSpec{Resources: &own}, "2", "0"},
 		"resources in the spec, with more keys": {v1alpha1.EnforcerPoolSpec{Resources: &own, MaxKeys: new(int32(8 << 20))}, "2", "0"},
 	} {
@@ -109,6 +109,9 @@ func TestResources(t *testing.T) {
 		if cpu.String() != tc.wantCPU || memory.Cmp(resource.MustParse(tc.wantMemory)) != 0 {
 			t.Errorf("%s: requests %s of CPU, limit %s of memory; want %s, %s", name, cpu, memory, tc.wantCPU, tc.wantMemory)
 		}
+	}
+	if _, _, c := deploymentOf(v1alpha1.EnforcerPoolSpec{}); c.Resources.Requests.Memory().String() != "312Mi" {
+		t.Errorf("requests %s of memory, want 312Mi for a million records", c.Resources.Requests.Memory())
 	}
 	if account.DefaultMaxKeys != defaultMaxKeys {
 		t.Errorf("the memory is for %d keys, but enforcers count %d by default", defaultMaxKeys, account.DefaultMaxKeys)

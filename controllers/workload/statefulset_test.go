@@ -44,8 +44,8 @@ func TestStorageNeedsMemory(t *testing.T) {
 		limits := Input{Pool: p}.resources().Limits
 		return limits.Memory().String()
 	}
-	if without, with := memory(pool("default", v1alpha1.EnforcerPoolSpec{})), memory(stored(v1alpha1.EnforcerPoolSpec{})); without != "501Mi" || with != "930Mi" {
-		t.Errorf("a limit of %s without storage and %s with it, want 501Mi and 930Mi", without, with)
+	if without, with := memory(pool("default", v1alpha1.EnforcerPoolSpec{})), memory(stored(v1alpha1.EnforcerPoolSpec{})); without != "905Mi" || with != "1191Mi" {
+		t.Errorf("a limit of %s without storage and %s with it, want 905Mi and 1191Mi", without, with)
 	}
 }
 

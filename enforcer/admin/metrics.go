@@ -114,7 +114,7 @@ var (
 	holdsLate   = desc("holds_expired_total", "Holds of tokens that were not settled before their timeout. If this grows, callers crash, forget to settle, or need a longer timeout.")
 	holdsFull   = desc("holds_refused_total", "Reservations that were refused because there was no memory for another hold. If this grows, settle earlier or raise --max-keys.")
 	serverLost  = desc("api_server_lost", "1 while the enforcer cannot watch the API server, so that changes of policies and peers wait. The log, /readyz and GET /v1/state have the reason. 0 also without Kubernetes.")
-	storageFail = desc("storage_failed", "1 while the enforcer cannot write to its --storage. If all enforcers stop then, clients start with full quotas. 0 also without --storage.")
+	storageFail = desc("storage_failed", "1 while the enforcer cannot write to its --storage, and for an hour after it has set stored counts aside. 0 also without --storage.")
 	stored      = desc("stored_counters", "Counters that the enforcer has stored. 0 without --storage.")
 	journalFail = desc("journal_failed", "1 while the enforcer cannot write its --journal. If it restarts while the API server is down, it has old policies or none. 0 also without --journal.")
 	incomplete  = desc("started_without_counts", "1 if the enforcer answered its first calls without the counts of some peers, because they had not arrived after 3 s. Clients may then have exceeded their limits for a moment. 0 otherwise.")

@@ -52,13 +52,19 @@ func TestAMillionCounters(t *testing.T) {
 	began := time.Now()
 	p.restart()
 	ready := time.Since(began)
-	if t.Logf("ready after %.1f s", ready.Seconds()); ready > maxReady {
+	metrics, err := p.enforcers.Metrics()
+	p.must(err)
+	if t.Logf("ready after %.1f s, and %.1f s of CPU of all enforcers", ready.Seconds(), metrics["process_cpu_seconds_total"]); ready > maxReady {
 		t.Errorf("want at most %v", maxReady)
 	}
 	for client := 0; client < clients; client += 997 {
-		if a, err := check(p.enforcers[client%poolSize], fmt.Sprint(client), 0); err != nil || a.Remaining != quota-1 {
-			t.Errorf("client %d has %d tokens left (%v), want %d", client, a.Remaining, err, quota-1)
-		}
+		p.must(p.stage.Eventually("an answer", func() error {
+			a, err := check(p.enforcers[client%poolSize], fmt.Sprint(client), 0)
+			if err == nil && a.Remaining >= quota { // a lease may make it lower
+				t.Errorf("client %d has its whole quota", client)
+			}
+			return err
+		}))
 	}
 	p.must(p.stage.Eventually("all counters after the restart", counted))
 	for _, e := range p.enforcers {
@@ -74,11 +80,13 @@ func TestAMillionCounters(t *testing.T) {
 // useOnce sends one request for each client, to all enforcers in turn.
 func (p *pool) useOnce(clients int) {
 	var callers errgroup.Group
-	callers.SetLimit(8)
+	callers.SetLimit(32)
 	for client := range clients {
 		callers.Go(func() error {
-			_, err := check(p.enforcers[client%poolSize], fmt.Sprint(client), 1)
-			return err
+			return p.stage.Eventually("an admission", func() error { // on a busy machine, an owner may answer too late
+				_, err := check(p.enforcers[client%poolSize], fmt.Sprint(client), 1)
+				return err
+			})
 		})
 	}
 	p.must(callers.Wait())

@@ -135,12 +135,22 @@ func (u *upgrade) goOn() {
 
 func TestRollingUpgrade(t *testing.T) {
 	u := startOld(t)
+	old := u.enforcers[0].Binary
 	for _, e := range u.enforcers {
 		u.use()
 		u.awaitCounts("in the mixed pool") // it may count tokens twice that are in transit when an enforcer leaves
 		u.replace(e, u.current)
 	}
 	u.goOn()
+
+	for _, e := range u.enforcers {
+		u.replace(e, old)
+	}
+	for client := range clients {
+		if _, err := check(u.enforcers[0], client, quota/10); err == nil {
+			t.Errorf("%s has tokens again after a rollback", client)
+		}
+	}
 }
 
 func TestUpgradeAfterAFullStop(t *testing.T) {

@@ -1773,8 +1773,10 @@ spec:
               maxKeys:
                 description: |-
                   MaxKeys is the number of clients that an enforcer can count at the same
-                  time. Each takes about 80 bytes. When it is reached, the enforcer drops the
-                  clients that used the least of their quota. The default is 1000000.
+                  time. Each takes about 80 bytes. The enforcer can also keep as many usage
+                  records of long limits and budgets, of at least 260 bytes each. When it is
+                  full, it drops the clients that used the least of their quota. The default
+                  is 1000000.
 
                   Clients of limits with sharing Exact take about 400 bytes each. An enforcer
                   keeps the authoritative count of at most 250000 of them, or of a quarter of
@@ -2071,9 +2073,10 @@ spec:
                 type: integer
               resources:
                 description: |-
-                  Resources of each enforcer. By default it requests 100m of CPU and 64Mi of
-                  memory. Its memory limit is 256Mi plus 256 bytes for each of maxKeys. A
-                  value here replaces all of these defaults.
+                  Resources of each enforcer. By default it requests 100m of CPU, and 64Mi of
+                  memory plus 260 bytes for each of maxKeys. Its memory limit is 256Mi plus
+                  680 bytes for each of maxKeys, or 980 with storage. A value here replaces
+                  all of these defaults.
 
                   An enforcer uses as many cores as it requests, rounded up. The section
                   Sizing of docs/operations.md says how many calls a second one core answers.

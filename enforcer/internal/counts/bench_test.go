@@ -1,9 +1,13 @@
 package counts
 
 import (
+	"log/slog"
+	"runtime"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -20,4 +24,33 @@ func BenchmarkStore(b *testing.B) {
 			s.Write(now)
 		}
 	}
+}
+
+// BenchmarkLoadRecords measures how long an enforcer reads a million records with one cell each, and their size
+// in memory and on disk.
+func BenchmarkLoadRecords(b *testing.B) {
+	const records = 1_000_000
+	dir, rule := b.TempDir(), record.NewRule(7, 0, *must(decide.CalendarWindow(1000, decide.Year)), false)
+	load := func() *Store {
+		s := Open(dir, records, slog.New(slog.DiscardHandler))
+		attach(s, engine.Options{Node: "a", MaxKeys: 2 * records, Seed: seed.Value, Born: start}, 1)
+		return s
+	}
+	s := load()
+	for i := range records {
+		if s.engine.Records().Import(start, key(i), rule, 1, start, 1); i%10_000 == 0 {
+			s.Write(start)
+		}
+	}
+	s.Write(start)
+	for b.Loop() {
+		_ = s.Close()
+		s = load()
+	}
+	var memory runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&memory)
+	b.ReportMetric(float64(memory.HeapAlloc)/records, "B/record")
+	b.ReportMetric(float64(s.Report().Bytes)/records, "file-B/record")
+	_ = s.Close()
 }

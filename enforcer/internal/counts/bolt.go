@@ -118,6 +118,14 @@ func (f *boltFile) each(bucket string, read func(key, value []byte)) error {
 	})
 }
 
+// release opens the file again, because all pages that bbolt has read stay in the resident memory until then.
+func (f *boltFile) release() error {
+	if err := f.db.Close(); err != nil {
+		return err
+	}
+	return f.open(false)
+}
+
 func (f *boltFile) write(b *batch) error {
 	return f.try(func() error { return f.db.Update(b.writeTo) })
 }

@@ -42,6 +42,9 @@ type file interface {
 	// write applies all of a batch, or none of it.
 	write(*batch) error
 
+	// release frees the memory that each has used. After an error, the file is closed.
+	release() error
+
 	size() int64 // in bytes
 
 	// close does not wait after errDamaged.

@@ -1,24 +1,40 @@
-// Package counts stores on disk what the clients of an enforcer have used. So their counts survive the
-// loss of every enforcer.
+// Package counts stores on disk what an enforcer has counted. So the counts survive the loss of every enforcer.
+// A Store has two files, and a Recovery moves data between them and the engine.
 //
-// Each enforcer stores only the tokens that its own clients have used. After a restart of the whole pool,
-// each charges its tokens again, and the owners of the counters add them up. So no token counts twice,
-// even if the enforcers stop at different times. If other enforcers went on, they still have all counts, and
-// the restarted one charges nothing. The pool's hash seed tells both cases apart, see
-// gossip.Seed.AfterRestart. Recovery has these steps, and Store has the counts.
+// # Records
 //
-// # File
+// counts-2.db has all usage records that the enforcer has in memory, see package record. Loading them is a merge,
+// so it needs no knowledge of the rest of the pool. The engine has their only copy in memory.
 //
-// The file is a bbolt database with four buckets:
+// # Counts
 //
-//	meta   seed                  the pool's hash seed, with which the counts are charged
-//	log    number of the write   the counts that changed since the write before
-//	parts  number of the part    all counts of this part, and the number of the last write in it
-//	holds  ID of the hold        the time of its last change, and the hold
+// counts-1.db is for counters without records: those of some limits, and all while the pool has a node of an
+// earlier release. Each enforcer stores only the tokens that its own clients have used. After a restart of the whole
+// pool, each charges its tokens again, and the owners of the counters add them up. If other enforcers went on, they
+// still have all counts, and the restarted one charges nothing. The pool's hash seed tells both cases apart, see
+// gossip.Seed.AfterRestart.
 //
-// Each write appends to the log, and writes some parts anew. When that has covered all parts, earlier
-// entries of the log are deleted. So a write takes time for what has changed, and not for all counts.
+// When a limit gets records, its counts are imported, see migrate.go. They stay in the file until they end, so
+// that an earlier release finds them after a rollback.
 //
-// Each value begins with a checksum, because bbolt has none for its pages. The name of the file contains
-// the version of the format: another version uses another file, and leaves this one alone.
+// # Files
+//
+// Each file is a bbolt database with four buckets:
+//
+//	meta   seed                  the pool's hash seed
+//	       origin                in counts-2.db: the time of the last write, and what was imported
+//	log    number of the write   what has changed since the write before
+//	parts  number of the part    all counts or records of this part, and the number of the last write in it
+//	holds  ID of the hold        in counts-1.db: the time of its last change, and the hold
+//
+// Each write appends to the log, and writes some parts anew. Entries of the log that all parts contain are
+// deleted. So a write takes time for what has changed, and not for all counts. Values have a checksum, because
+// bbolt has none for its pages.
+//
+// # Files that are set aside
+//
+// Keys are valid for one value of the hash seed. When the pool gets another one, a file is renamed to
+// NAME.seed-HASH, and it is used again if that seed returns. A damaged file is renamed to NAME.damaged. No file
+// with counts is ever deleted or replaced. The name of a file contains the version of its format, so a release
+// leaves the files of later ones alone.
 package counts

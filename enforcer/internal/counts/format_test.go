@@ -5,15 +5,35 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// The folders in testdata have the names of commits, and the files that these wrote. Each file has three
-// counts of three limits: a calendar window, a bucket and a sliding window.
+// Real enforcers wrote these files: 2d85226 one of format 1, and the first release with records one of format 2. A
+// client had used 123 tokens of the limit yearly.
+func TestFilesOfRealEnforcers(t *testing.T) {
+	for _, path := range []string{"testdata/2d85226/counts-1.db", "testdata/records/counts-2.db"} {
+		t.Run(path, func(t *testing.T) {
+			p, dir := newPool(t, yearly), t.TempDir()
+			p.now = limit.InstantOf(time.Date(2026, time.December, 27, 0, 0, 0, 0, time.UTC))
+			if err := os.CopyFS(dir, os.DirFS(filepath.Dir(path))); err != nil {
+				t.Fatal(err)
+			}
+			for _, name := range []string{"a", "renamed"} {
+				n := p.boot(name, folder(dir))
+				n.wantUsed("after a start", 123)
+				p.crash(n)
+			}
+		})
+	}
+}
+
+// The file of the first release with storage has three counts of three limits: a calendar window, a bucket and a
+// sliding window.
 func TestFilesOfEarlierReleases(t *testing.T) {
-	files, err := filepath.Glob("testdata/*/*.db")
+	files, err := filepath.Glob("testdata/4d275f0/*.db")
 	if err != nil || len(files) == 0 {
 		t.Fatal(err, files)
 	}

@@ -89,6 +89,8 @@ func (f *memoryFile) write(b *batch) error {
 	return err
 }
 
+func (f *memoryFile) release() error { return nil }
+
 func (f *memoryFile) size() int64 { return 0 }
 
 func (f *memoryFile) close() error { return nil }

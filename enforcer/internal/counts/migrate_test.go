@@ -60,6 +60,7 @@ func TestARestartAfterACheckpointKeepsRefunds(t *testing.T) {
 			t.Fatalf("the record has %d rows, want only a checkpoint", r.Rows)
 		}
 	}
+	p.run(partCount * (tidyInterval + writeInterval)) // the old rows leave the file
 	p.crash(n)
 	p.boot("a", disk).wantUsed("after a restart", 40)
 }

@@ -90,9 +90,16 @@ func (f *logFile) attach(now limit.Instant, keys [16]byte) {
 		f.open()
 		f.missing = partCount
 	}
-	if f.loaded = true; f.file != nil && f.readOnly != nil {
+	switch f.loaded = true; {
+	case f.file == nil:
+	case f.readOnly != nil:
 		_ = f.close()
 		f.fail(f.readOnly)
+	case f.used:
+		if err := f.file.release(); err != nil {
+			f.file = nil
+			f.fail(err)
+		}
 	}
 }
 

@@ -1,7 +1,6 @@
 package counts
 
 import (
-	"fmt"
 	"log/slog"
 	"slices"
 	"testing"
@@ -144,6 +143,6 @@ func (n *testNode) wantUsed(when string, want limit.Amount) {
 // eachKind runs a test for counts with and without records.
 func eachKind(t *testing.T, test func(*testing.T, *testPool)) {
 	for i, l := range []policy.Limit{yearly, local} {
-		t.Run(fmt.Sprint([]string{recordsFile, countsFile}[i]), func(t *testing.T) { test(t, newPool(t, l)) })
+		t.Run([]string{recordsFile, countsFile}[i], func(t *testing.T) { test(t, newPool(t, l)) })
 	}
 }

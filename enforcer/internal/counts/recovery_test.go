@@ -143,10 +143,10 @@ func TestANewSeedDuringAWriteKeepsTheOldFileWhole(t *testing.T) {
 	a := p.boot("a", disk)
 	a.spend(70)
 	first := a.Engine.Seed()
-	a.Store.records.missing = partCount
+	older.side, a.Store.records.missing = 0, partCount
+	p.updateViews()
 	a.Store.records.content = interrupted{a.Store.records.content, func() {
-		older.side = 0
-		for p.updateViews(); a.Engine.Seed() == first; p.now = p.now.Add(limit.Millisecond) {
+		for ; a.Engine.Seed() == first; p.now = p.now.Add(limit.Millisecond) {
 			for older.Engine.Tick(p.now, older); len(p.frames) > 0; p.frames = p.frames[1:] {
 				p.frames[0]()
 			}
