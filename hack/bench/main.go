@@ -54,12 +54,13 @@ type options struct {
 
 	rounds         int
 	parts          []string
+	release        string
 	gubernator     []string
 	gubernatorPIDs []int
 }
 
 // parts are the parts of the command cost.
-var parts = []string{"decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage"}
+var parts = []string{"decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "release"}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -124,6 +125,7 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	set.IntVar(&opts.tries, "tries", 2, "accuracy: highest number of runs of a scenario whose load the machine fails to offer")
 	set.IntVar(&opts.rounds, "rounds", 4, "cost: number of rounds, each with a run of every server")
 	set.StringSliceVar(&opts.parts, "parts", parts, "cost: `parts` to measure")
+	set.StringVar(&opts.release, "release", "2d85226", "cost, part release: `commit` to compare with")
 	set.StringSliceVar(&opts.gubernator, "gubernator", nil, "cost, part exact: gRPC `addresses` of a running gubernator cluster to compare with")
 	set.IntSliceVar(&opts.gubernatorPIDs, "gubernator-pids", nil, "cost, part exact: process `IDs` of gubernator, to measure its CPU")
 	if err := set.Parse(args); err != nil {

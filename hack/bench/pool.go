@@ -82,6 +82,14 @@ type conn interface {
 // startPool starts n enforcers with the quotas, and waits until all are ready and connected to
 // each other. The functions return more arguments for the enforcer of a name.
 func (s *stage) startPool(n int, quotas []quota, more ...func(name string) []string) ([]*pod, error) {
+	return s.startPoolOf(s.enforcer(), n, quotas, more...)
+}
+
+// enforcer returns the path of the binary to measure.
+func (s *stage) enforcer() string { return filepath.Join(s.opts.bin, "enforcer") }
+
+// startPoolOf is startPool for any binary.
+func (s *stage) startPoolOf(binary string, n int, quotas []quota, more ...func(name string) []string) ([]*pod, error) {
 	s.pools++
 	policies := filepath.Join(s.Dir, fmt.Sprintf("policies-%d.yaml", s.pools)) // one file for each pool, because enforcers reload it
 	var text []string
@@ -92,7 +100,7 @@ func (s *stage) startPool(n int, quotas []quota, more ...func(name string) []str
 		return nil, err
 	}
 	pool, err := s.StartPool(program.PoolOptions{
-		Name: fmt.Sprintf("pool-%d-enforcer", s.pools), Size: n, Binary: filepath.Join(s.opts.bin, "enforcer"),
+		Name: fmt.Sprintf("pool-%d-enforcer", s.pools), Size: n, Binary: binary,
 		Flags: []string{"--policies", policies}, Env: podEnvironment,
 		Configure: func(e *program.Enforcer) {
 			for _, flags := range more {

@@ -9,11 +9,17 @@ import (
 // mostStorageRatio is the goal for the CPU of a decision, relative to a pool that does not store its counts.
 const mostStorageRatio = 1.05
 
+// longQuota is clientsQuota for a period of some days.
+func longQuota(per string, days float64) quota {
+	q, seconds := clientsQuota, days*86_400
+	q.requests, q.per, q.seconds, q.burst = 1_000_000, per, seconds, 1_000_000
+	q.over = &quota{requests: 10, per: per, seconds: seconds, burst: 10}
+	return q
+}
+
 // storageCost compares two pools with daily quotas. One of them stores its counts.
 func storageCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
-	daily := clientsQuota
-	daily.requests, daily.per, daily.seconds, daily.burst = 1_000_000, "24h", 86_400, 1_000_000
-	daily.over = &quota{requests: 10, per: "24h", seconds: 86_400, burst: 10}
+	daily := longQuota("24h", 1)
 	stored := func(name string) []string { return []string{"--storage", filepath.Join(s.Dir, "counts-of-"+name)} }
 	var servers []*server
 	for _, c := range []struct {
