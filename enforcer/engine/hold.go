@@ -58,7 +58,7 @@ func (r *Reservation) HasHold() bool {
 // Tickets returns the holds of counters with a record, see WantsTickets.
 func (r *Reservation) Tickets() []record.Ticket { return r.tickets }
 
-// charges returns all that the request has charged, before it has tickets.
+// charges returns all that the request has charged, apart from its tickets.
 func (r *Reservation) charges() []hold.Part {
 	all := slices.Concat(r.parts, r.final)
 	for _, p := range r.toRecord {
@@ -79,8 +79,8 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 			return waits, err
 		}
 	}
-	if !r.HasHold() {
-		e.issueTickets(now, r)
+	// Before any wait: a cell must not reach other nodes with tokens that a receipt would count again.
+	if e.issueTickets(now, r); !r.HasHold() {
 		return false, nil
 	}
 	ask := hold.Ask{Op: hold.Reserve, Hold: r.Hold, Number: r.Hold.Lo | 2, Timeout: r.Timeout, Parts: r.parts}
@@ -93,13 +93,15 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 	case hold.Full:
 		return false, e.refuseHold(now, r)
 	}
-	e.issueTickets(now, r)
 	return false, nil
 }
 
 // refuseHold undoes an admitted reservation for which there is no room. It returns ErrTooManyHolds.
 func (e *Engine) refuseHold(now limit.Instant, r *Reservation) error {
 	e.refusedHolds.Add(1)
+	for i := range r.tickets {
+		e.SettleTicket(now, &r.tickets[i], 0, nil)
+	}
 	e.undoReservation(now, r.charges(), r.Handle())
 	return ErrTooManyHolds
 }
