@@ -82,6 +82,9 @@ func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now 
 	}
 	rec.seq, rec.endedForecast = from.Seq, Forecast{}
 	l.applyUsage(rec, rep, continues)
+	if rep.Register { // until it has an answer, the node offers all its further usage to the next owner as unreported
+		l.SendAgain(from.Node)
+	}
 	rec.overflowSeen = l.overflow.total
 	rec.sent.setError(l, rep.Level-l.level(), rec.Used)
 	return before - l.level(), true

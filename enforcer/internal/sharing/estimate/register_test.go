@@ -44,3 +44,12 @@ func TestALedgerIsIdleWhenTheCounterIsFullAgain(t *testing.T) {
 		t.Errorf("the ledger is not idle after a minute, with %v of 100 tokens left", o.level(at))
 	}
 }
+
+// Without an answer the node goes on registering, and a later owner charges all its usage since then again.
+func TestAnOwnerAnswersTheRegistrationOfAQuietNode(t *testing.T) {
+	o := newOwner(hourly, 3, start)
+	o.apply(start, 1, 1, estimate.Report{Used: 10, Level: 990, Generation: 1, Register: true})
+	if o.check(start.Add(limit.Millisecond), 0, 2); !o.sent[1].KnowsNode {
+		t.Errorf("the node gets %+v, want an update that knows it", o.sent[1])
+	}
+}
