@@ -8,8 +8,8 @@
 //
 // # Counts
 //
-// counts-1.db is for counters without records: those of some limits, and all while the pool has a node of an
-// earlier release. Each enforcer stores only the tokens that its own clients have used. After a restart of the whole
+// counts-1.db is for counters without records: some limits never have any, and no limit has records in a pool
+// with an earlier release. Each enforcer stores only the tokens that its own clients have used. After a restart of the whole
 // pool, each charges its tokens again, and the owners of the counters add them up. If other enforcers went on, they
 // still have all counts, and the restarted one charges nothing. The pool's hash seed tells both cases apart, see
 // gossip.Seed.AfterRestart.

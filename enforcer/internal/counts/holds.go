@@ -70,7 +70,7 @@ func (h *holds) set(k limit.Key, value []byte) {
 }
 
 // dropInheritedHolds deletes the holds of the previous run, because the pool has kept them. This enforcer would
-// not hear of their end, and revive them after a later restart of the pool.
+// miss their end, and revive them after a later restart of the pool.
 func (s *Store) dropInheritedHolds() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

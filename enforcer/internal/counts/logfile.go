@@ -69,7 +69,7 @@ type logFile struct {
 	readOnly error // why the open file cannot be written
 	loaded   bool  // content has what the file had
 
-	// What the file has.
+	// The state of the file.
 	seed       gossip.Seed
 	origin     []byte
 	used       bool              // any counts, even ended ones
