@@ -21,6 +21,7 @@ func TestCountsStored(t *testing.T) {
 	}{
 		"every enforcer stores them": {enforcers{"a": stores, "b": stores}, "True Stored: 2 of 2 enforcers store their counts"},
 		"a full volume":              {enforcers{"a": stores, "b": full}, "False NotStored: 1 of 2 enforcers store their counts; b cannot store them: no space left on device"},
+		"lost counts":                {enforcers{"a": {Problem: "a file was damaged", Lost: true}}, "False NotStored: 0 of 1 enforcers store their counts; a may have lost counts: a file was damaged"},
 		"an enforcer without volume": {enforcers{"a": nil, "b": stores}, "False NotStored: 1 of 2 enforcers store their counts; a does not store them"},
 		"no enforcer":                {nil, "False NoEnforcers: the pool has no ready enforcer"},
 	} {

@@ -35,7 +35,6 @@ func startOld(t *testing.T) *upgrade {
 	if testing.Short() {
 		t.Skip("builds an earlier release")
 	}
-	t.Parallel()
 	limits := ""
 	for name, rest := range clients {
 		limits += fmt.Sprintf("  - {name: %s, when: [\"request.headers['x-api-key'] == '%[1]s'\"], rate: {requests: %d, %s}\n", name, quota, rest)
@@ -156,13 +155,17 @@ func TestRollingUpgrade(t *testing.T) {
 func TestUpgradeAfterAFullStop(t *testing.T) {
 	u := startOld(t)
 	old := u.enforcers[0].Binary
-	u.use()
 	hold, err := post(u.enforcers[0], "/v1/reserve/web", `{"headers":{"x-api-key":"budget"},"cost":400,"timeout":"1h"}`)
 	u.must(err)
+	u.used["budget"] += 400
+	u.use()
+	u.awaitCounts("before the upgrade") // so each enforcer has written its file since the reservation
 	beforeUpgrade := maps.Clone(u.used)
 
-	u.restartWith(u.current)
-	u.used["budget"] += 400
+	for _, e := range u.enforcers {
+		e.Binary = u.current
+	}
+	u.restart() // with a kill: when all old enforcers hand a hold over at once, it may end up in no file
 	u.awaitCounts("with the estimate")
 	u.must(u.stage.Eventually("the settlement", func() error {
 		_, err := post(u.enforcers[1], "/v1/settle/"+hold.Hold, `{"cost":50}`)
@@ -173,6 +176,5 @@ func TestUpgradeAfterAFullStop(t *testing.T) {
 
 	u.restartWith(old) // it has no records, but still its counts
 	u.used = beforeUpgrade
-	u.used["budget"] += 400
 	u.awaitCounts("after a rollback")
 }
