@@ -40,16 +40,17 @@ func (p *waitingRequest) Wake() {
 }
 
 func (p *waitingRequest) try(w lease.Waiter) {
+	if p.then == nil { // it was woken just before its timeout
+		return
+	}
 	if w == nil {
 		p.engine.Decide(p.Now(), p.req, &p.ans)
 	} else if p.engine.DecideOrWait(p.Now(), p.req, &p.ans, w) {
 		p.waits = true
 		return
 	}
-	if p.then != nil {
-		p.then(&p.ans, p.Now().Sub(p.since))
-		p.then = nil
-	}
+	p.then(&p.ans, p.Now().Sub(p.since))
+	p.then = nil
 }
 
 // askAndWait decides a request as a front end does, and calls then with the answer.

@@ -47,6 +47,11 @@ func TestAnUpgradeAndARollbackKeepTheCounts(t *testing.T) {
 						use("busy", 50, 5*limit.Second)
 						p.wantRecording(revision == gossip.Revision)
 					}
+					p.Run(3 * limit.Second)
+					before := p.Frames
+					if p.Run(limit.Second); p.Frames-before > 20 {
+						t.Errorf("the idle pool sends %d frames a second", p.Frames-before)
+					}
 					for _, name := range []string{"idle", "busy"} {
 						use(name, 200, 15*limit.Second)
 						if used[name] > quota+tolerance || used[name] < quota-max(tolerance, 5) {

@@ -25,7 +25,7 @@ func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a
 	missing := expected - float64(l.heldAfterRequests(b, a)+granted-needed)
 	if missing > 0 && expected >= 1 && spare > 0 && !unmet {
 		ahead := l.prefetch(now, sinceLastAsk, b, missing, spare, totalDemand)
-		granted, spare = granted+ahead, spare-ahead
+		granted, spare, l.ahead = granted+ahead, spare-ahead, l.ahead || ahead > 0
 	}
 	b.granted += uint64(granted)
 	l.leased += granted

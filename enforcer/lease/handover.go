@@ -3,6 +3,7 @@ package lease
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -40,7 +41,7 @@ func (n *Node) resendLost(now limit.Instant, p *peer) {
 
 // resend queues a ledger, whether it has changed or not.
 func (n *Node) resend(sh *shard, l *ledger) {
-	l.changed, l.sentAt = true, 0
+	l.changed, l.sentAt, l.ahead = true, 0, true
 	n.queueCopy(sh, l)
 }
 
@@ -89,7 +90,7 @@ func (n *Node) sendLedger(now limit.Instant, v *view, l *ledger, out Outbox) pro
 	to.pending.sentAt = now
 	to.pending.ledgers = append(to.pending.ledgers, l.id.Key)
 	to.pending.handover = to.pending.handover || message == kindHandover
-	l.changed, l.sentAt = false, now
+	l.changed, l.sentAt, l.ahead = false, now, l.leased > 0 || l.lapsed != decide.State{}
 	return sent
 }
 

@@ -24,6 +24,7 @@ type ledger struct {
 	rule     *record.Rule
 	lapsed   decide.State
 	lapsedAt limit.Instant
+	ahead    bool // the backup needs copies: a node holds tokens ahead of its requests, or did at the last copy
 
 	balances []balance
 	leased   limit.Amount // tokens that other nodes hold, not known to be used

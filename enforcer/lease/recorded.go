@@ -41,6 +41,7 @@ func (n *Node) setRule(now limit.Instant, l *ledger, rule *record.Rule) {
 	case rule != nil && l.rule == nil:
 		l.expireLeases(now)
 		n.records.Raise(now, l.id.Key, rule, l.state)
+		l.ahead = l.leased > 0
 	case rule == nil && l.rule != nil:
 		l.state, l.lapsed, l.changed = n.records.Look(now, l.id.Key, record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)), decide.State{}, true
 	}
@@ -82,10 +83,14 @@ func (v *view) reachesAll() bool {
 	return limit.Amount(len(v.sorted)+1) >= v.poolSize
 }
 
+// needsBackup reports whether the backup needs a copy of the ledger. With a record, it needs none for tokens that
+// waiting requests use at once: their cells reach a new owner before it grants.
+func (l *ledger) needsBackup() bool { return l.rule == nil || l.ahead }
+
 // lapse charges tokens that a node may or may not have used.
 func (l *ledger) lapse(now limit.Instant, tokens limit.Amount) {
 	if l.charge(now, tokens); l.rule != nil && tokens > 0 {
-		l.lapsed, l.lapsedAt, l.changed = l.params.Debit(l.lapsed, now, tokens), now, true
+		l.lapsed, l.lapsedAt, l.changed, l.ahead = l.params.Debit(l.lapsed, now, tokens), now, true, true
 	}
 }
 

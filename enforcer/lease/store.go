@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
 // shard is a part of the counters, with its own lock.
@@ -144,7 +145,7 @@ func (n *Node) queueAsk(sh *shard, h *holder) {
 
 // queueCopy makes the next round send a changed ledger to the backup, or to the new owner.
 func (n *Node) queueCopy(sh *shard, l *ledger) {
-	if l.changed && !l.queued {
+	if l.changed && !l.queued && (l.needsBackup() || !n.view.Load().owned.has(ring.Partition(l.id.Key))) {
 		l.queued = true
 		sh.copies = append(sh.copies, l.id.Key)
 		n.queueWork(sh)

@@ -63,16 +63,17 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 	if c.taken != c.Cost && c.Cost < 0 && v.nodes > 1 {
 		r.deferRefund(now, c.Rule, c.taken-c.Cost)
 	}
-	if urgent := withheld > 0 || r.refund != nil; !v.owns(c.Key) && (urgent || now.Sub(r.sentAt) > refreshTime) {
+	urgent := withheld > 0 || r.refund != nil
+	if urgent && !v.owns(c.Key) || now.Sub(r.askedAt) > refreshTime && !v.keeps(c.Key) {
 		r.asks = true
-		n.markDirty(sh, r, r.dueAt(now, c.Rule, urgent || c.taken == 0))
+		n.markDirty(sh, r, r.dueAt(now, c.Rule, urgent || len(r.rows) == 0))
 	}
 }
 
 // cold reports whether other nodes may have begun to admit the client, unknown to this one.
 func (r *record) cold(now limit.Instant, v *view) bool {
 	age := now.Sub(r.firstAt)
-	return v.nodes > 1 && (age < coldTime || age < refreshTime && !r.answered && !v.owns(r.key))
+	return v.nodes > 1 && (age < coldTime || age < maxColdTime && !r.answered && !v.owns(r.key))
 }
 
 // Peek sets the result of Take, and changes nothing.

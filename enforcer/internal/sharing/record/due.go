@@ -144,7 +144,10 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 		n.compact(now, v, sh, r)
 	}
 	if owner != nil {
-		owner.enqueue(sh, r, r.sent, r.asks || r.usedAt > r.sentAt && backupNumber != self)
+		owner.enqueue(sh, r, r.sent, r.asks)
+	}
+	if r.asks {
+		r.askedAt = now
 	}
 	if backup != nil && replacesOwner {
 		backup.enqueue(sh, r, r.sent, owner != nil)

@@ -15,16 +15,18 @@ type peer struct {
 	pool.Member
 	writer uint64 // of its cells
 
-	queue    []*delivery           // not sent yet
-	queued   map[*record]*delivery // the same
-	enqueued uint64                // deliveries so far
+	queue    []delivery      // not sent yet
+	queued   map[*record]int // positions in a long queue, plus taken
+	taken    int             // deliveries that have left the queue
+	enqueued uint64          // deliveries so far
 	scan     scan
 
-	frame   []byte      // unfinished
-	pending []delivery  // in that frame
-	number  uint32      // of the last frame with Rows
-	unacked []sentFrame // the oldest first
-	acks    []uint32    // to send
+	frame   []byte       // unfinished
+	pending []delivery   // in that frame
+	spare   [][]delivery // of acknowledged frames, to use again
+	number  uint32       // of the last frame with Rows
+	unacked []sentFrame  // the oldest first
+	acks    []uint32     // to send
 	backoff pool.Backoff
 	sentAt  [timedFrames]limit.Instant // of the last frames, by number
 
@@ -77,16 +79,20 @@ func (p *peer) oldest() uint64 {
 	return oldest
 }
 
-// enqueue queues a delivery, or extends the one that is waiting. The lock of the record must be held.
+// enqueue queues a delivery. In a long queue it extends the one that is waiting, so the queue is bounded. The result
+// is valid until the next call. The lock of the record must be held.
 func (p *peer) enqueue(sh *shard, r *record, after uint64, asks bool) *delivery {
-	d := p.queued[r]
-	if d == nil {
+	at, waits := p.queued[r]
+	if !waits {
 		sh.activate(r)
 		r.inFlight++
 		p.enqueued++
-		d = &delivery{record: r, after: after, number: p.enqueued, tracked: true}
-		p.queued[r], p.queue = d, append(p.queue, d)
+		if at = p.taken + len(p.queue); len(p.queue) >= longQueue {
+			p.queued[r] = at
+		}
+		p.queue = append(p.queue, delivery{record: r, after: after, number: p.enqueued, tracked: true})
 	}
+	d := &p.queue[at-p.taken]
 	d.after, d.asks = min(d.after, after), d.asks || asks
 	return d
 }
@@ -119,9 +125,7 @@ func (n *Node) abandon(old []*peer) {
 		if n.peer(p.Number) == p {
 			continue
 		}
-		for _, d := range p.queue {
-			p.pending = append(p.pending, *d)
-		}
+		n.releaseAll(p.queue, false)
 		n.releaseAll(p.pending, false)
 		for _, f := range p.unacked {
 			n.releaseAll(f.deliveries, false)
@@ -135,6 +139,10 @@ func (n *Node) receiveAck(now limit.Instant, p *peer, number uint32) {
 	}
 	if i := slices.IndexFunc(p.unacked, func(f sentFrame) bool { return f.number == number }); i >= 0 {
 		n.releaseAll(p.unacked[i].deliveries, true)
+		clear(p.unacked[i].deliveries)
+		if len(p.spare) < window {
+			p.spare = append(p.spare, p.unacked[i].deliveries[:0])
+		}
 		p.unacked = slices.Delete(p.unacked, i, i+1)
 	}
 }
@@ -161,15 +169,28 @@ func (n *Node) resendLost(now limit.Instant, p *peer) {
 
 // sendRows sends what a peer needs, as far as its window allows. Changes come before a hand-over.
 func (n *Node) sendRows(now limit.Instant, v *view, p *peer, out pool.Outbox) {
-	for len(p.queue) > 0 && len(p.unacked) < window {
-		d := p.queue[0]
-		p.queue[0], p.queue = nil, p.queue[1:]
-		delete(p.queued, d.record)
+	sent := 0
+	for ; sent < len(p.queue) && len(p.unacked) < window; sent++ {
+		d := p.queue[sent]
+		if at, ok := p.queued[d.record]; ok && at == p.taken+sent {
+			delete(p.queued, d.record)
+		}
 		sh := n.shardOf(d.key)
 		sh.mu.Lock()
-		n.deliver(now, sh, p, *d, out)
+		n.deliver(now, sh, p, d, out)
 		sh.mu.Unlock()
 	}
+	clear(p.queue[:sent])
+	if p.taken += sent; sent == len(p.queue) && cap(p.queue) <= 2*longQueue {
+		p.queue = p.queue[:0]
+	} else {
+		p.queue = p.queue[sent:]
+	}
+	n.scan(now, v, p, out)
+}
+
+// scan goes on with the hand-over to a peer.
+func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 	s := &p.scan
 	for budget := scanBatch; s.running && budget > 0 && len(p.unacked) < scanWindow; {
 		sh := &n.shards[s.shard]
@@ -244,7 +265,10 @@ func (n *Node) finishFrame(now limit.Instant, p *peer, out pool.Outbox) {
 	if len(p.pending) > 0 {
 		p.number = max(1, p.number+1)
 		binary.BigEndian.PutUint32(p.frame[numberOffset:], p.number)
-		p.unacked, p.pending = append(p.unacked, sentFrame{p.number, now, slices.Clone(p.pending)}), p.pending[:0]
+		p.unacked, p.pending = append(p.unacked, sentFrame{p.number, now, p.pending}), nil
+		if last := len(p.spare) - 1; last >= 0 {
+			p.pending, p.spare = p.spare[last], p.spare[:last]
+		}
 		p.sentAt[p.number%timedFrames] = now
 		p.backoff.Sent(now)
 	}

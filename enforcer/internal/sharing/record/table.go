@@ -43,6 +43,7 @@ type activity struct {
 	sent, delivered uint64       // stamps up to which rows are queued, and acknowledged
 	latest          uint64       // stamp of the last change
 	sentAt          limit.Instant
+	askedAt         limit.Instant // when this node last asked the owner for news
 	waitUntil       limit.Instant // before then, only package lease sends the changes; see AddLeased
 
 	// have is the stamp up to which this node has the rows of the keeper haveFrom.
@@ -237,7 +238,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 		row := &in[i]
 		row.stamp, row.from = sh.stamp+1, from
 		tokens, isNew := r.rows.merge(row)
-		if from != self && row.kind == cell && row.end > now && row.since < r.rows.coveredUntil() {
+		if from != self && row.kind == cell && row.end > now && (isNew && row.since < r.rows.coveredUntil() || row.since < r.rows.resetAt()) {
 			n.correctWriter(sh, r, row, from)
 		}
 		if !isNew {

@@ -52,15 +52,15 @@ const (
 	// frames. Smaller: more tokens above the limit, and less accurate headers.
 	unsentPart, untoldPart = 4, 8
 
-	// refreshTime is the age at which a node that decides by its copy asks the owner for news. Larger: older
-	// headers for a client that only peeks. Smaller: more frames for such a client.
-	refreshTime = limit.Second
+	// refreshTime is the age at which a node that decides by its copy asks the owner for news. Larger: headers far
+	// from the limit lag more. Smaller: more frames.
+	refreshTime = 3 * limit.Second
 
 	// refundTime is how long a refund waits for the usage that it refunds. It must be above routineDelay.
 	refundTime = limit.Second
 
-	// coldTime is how long firstBurst: Share waits for the usage of other nodes, at least.
-	coldTime = 8 * limit.Millisecond
+	// firstBurst: Share waits at least coldTime for the usage of other nodes, and maxColdTime for the owner.
+	coldTime, maxColdTime = 8 * limit.Millisecond, limit.Second
 )
 
 // Delivery.
@@ -71,6 +71,10 @@ const (
 
 	// timedFrames is the number of frames whose acknowledgement still measures the round trip.
 	timedFrames = 4 * window
+
+	// longQueue is the length from which on the queue for a peer has each record only once. Larger: more memory
+	// while a peer is silent. Smaller: more CPU.
+	longQueue = 4096
 
 	// scanBatch is the number of records that one step of a hand-over looks at. Larger: requests wait longer
 	// for the driver.

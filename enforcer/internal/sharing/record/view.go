@@ -59,7 +59,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		if !m.Reachable {
 			continue
 		}
-		p := &peer{queued: map[*record]*delivery{}, scan: scan{wanted: new(partitions), told: true, fresh: true}}
+		p := &peer{queued: map[*record]int{}, scan: scan{wanted: new(partitions), told: true, fresh: true}}
 		if i := slices.IndexFunc(oldPeers, func(o *peer) bool { return o.Number == m.Number }); i >= 0 {
 			p = oldPeers[i]
 		}
