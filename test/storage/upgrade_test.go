@@ -99,6 +99,24 @@ func (u *upgrade) awaitRecords() {
 	}))
 }
 
+// inheritPrediction takes the count of a Gossip bucket as it is. Without records, such a count may include
+// predicted usage, and the cut-over keeps it. But no token may be lost, and the files must not add to it.
+func (u *upgrade) inheritPrediction(client string) {
+	u.t.Helper()
+	used := u.used[client]
+	u.must(u.stage.Eventually("the count of "+client, func() error {
+		err := u.eachStored(func(s *inspect.Stored) {
+			if s.Limit == client {
+				u.used[client] = s.Tokens
+			}
+		})
+		if got := u.used[client]; err == nil && (got < used || got > used*3/2) {
+			err = fmt.Errorf("%d tokens are stored, want %d to %d", got, used, used*3/2)
+		}
+		return err
+	}))
+}
+
 // replace restarts one enforcer with another binary.
 func (u *upgrade) replace(e *program.Enforcer, binary string) {
 	u.t.Helper()
@@ -140,6 +158,8 @@ func TestRollingUpgrade(t *testing.T) {
 		u.awaitCounts("in the mixed pool") // it may count tokens twice that are in transit when an enforcer leaves
 		u.replace(e, u.current)
 	}
+	u.awaitRecords()
+	u.inheritPrediction("bucket")
 	u.goOn()
 
 	for _, e := range u.enforcers {
