@@ -166,7 +166,11 @@ func TestRollingUpgrade(t *testing.T) {
 		u.replace(e, old)
 	}
 	for client := range clients {
-		if _, err := check(u.enforcers[0], client, quota/10); err == nil {
+		cost := quota / 10
+		if client == "budget" { // only its owner can deny, and a cost would not wait for the owner
+			cost = 0
+		}
+		if _, err := check(u.enforcers[0], client, cost); err == nil {
 			t.Errorf("%s has tokens again after a rollback", client)
 		}
 	}
