@@ -6,7 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// This file connects an entry with its meter.
+// This file reads entries by their meters.
 
 // rescale converts the state of an entry to another meter.
 func (e *entry) rescale(sh *shard, rows []meterRow, now limit.Instant, ref Ref) {
@@ -56,4 +56,29 @@ func paramsOf(rows []meterRow, ref Ref) *decide.Params {
 		return rows[ref].params
 	}
 	return nil
+}
+
+// nearlyOne is the part of a token from which on it counts as used in a Reading. Larger: after a little
+// refill, clients read one token too many. Smaller: they read too few.
+const nearlyOne = 0.95
+
+// describe sets the Reading. It needs no lock, because it uses a copy of the state.
+func (c *Charge) describe(now limit.Instant) {
+	if c.params == nil {
+		c.Reading = decide.Reading{}
+		return
+	}
+	state := c.state
+	if c.uncharged {
+		state = c.params.Debit(state, now, 1)
+	}
+	if c.Admitted {
+		c.Reading = c.params.DescribeNext(state, now)
+		return
+	}
+	c.Reading = c.params.Describe(state, now)
+	c.Reading.RetryAfter = c.params.RetryAfter(state, now, c.Cost)
+	if c.Reading.RetryAfter == 0 { // denied for the clients of other nodes, though the counter has enough tokens
+		c.Reading.Remaining, c.Reading.RetryAfter = 0, max(1, c.params.Per()/limit.Span(c.params.Requests()))
+	}
 }

@@ -214,14 +214,14 @@ func (s *Store) flushSlot(sh *shard, rows []meterRow, now limit.Instant, slot ui
 
 // Withdraw removes the counters for which leaves returns true, because another protocol counts them from now on.
 // It passes their states to f, which runs under a lock.
-func (s *Store) Withdraw(now limit.Instant, leaves func(limit uint64) bool, f func(estimate.ID, *decide.Params, decide.State)) {
+func (s *Store) Withdraw(now limit.Instant, leaves func(limit uint64, variant uint16) bool, f func(estimate.ID, *decide.Params, decide.State)) {
 	rows := s.meters.Load().rows
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
 		for slot := range sh.slots {
 			e := sh.at(slot)
-			if e.key.IsZero() || paramsOf(rows, e.ref()) == nil || !leaves(rows[e.ref()].id.limit) {
+			if e.key.IsZero() || paramsOf(rows, e.ref()) == nil || !leaves(rows[e.ref()].id.limit, rows[e.ref()].id.variant) {
 				continue
 			}
 			row := &rows[e.ref()]

@@ -85,9 +85,10 @@ func outcomeOf(admits bool) outcome {
 // result is the decision on one match. Answers, holds and the usage read it.
 type result struct {
 	kind  kind
-	index int32       // in the list of its backend
-	first int32       // the first match with the same counter; only its result has the fields below
-	ref   account.Ref // meter that counts its usage
+	index int32        // in the list of its backend
+	first int32        // the first match with the same counter; only its result has the fields below
+	ref   account.Ref  // meter that counts its usage
+	rule  *record.Rule // nil without a record
 
 	admits      bool // the limit has room for the request
 	unavailable bool // it does not admit, because it could not be checked
@@ -119,6 +120,8 @@ func (e *Engine) adjustLocked(now limit.Instant, id estimate.ID, ref account.Ref
 	c, k := counter{ID: id, ref: ref, meter: rules.byRef[ref]}, inStore
 	if c.meter != nil {
 		k, c.rule = rules.kindOf(c.meter), rules.recordRule(c.meter)
+	} else if c.rule = e.RecordRule(id.Limit, id.Variant); c.rule != nil {
+		k = recorded
 	}
 	e.backends[k].adjust(now, c, tokens, why)
 }

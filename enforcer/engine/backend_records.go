@@ -19,13 +19,14 @@ type recordedCharge struct {
 
 func (recordBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
-	c := record.Charge{Key: m.Key, Rule: s.rules.recordRules[m.Meter], Cost: m.Cost, Reserve: s.reserves(), Cautious: s.rules.meters[m.Meter].Cautious}
+	c := record.Charge{Key: m.Key, Rule: s.results[i].rule, Cost: m.Cost, Reserve: s.reserves()}
+	c.Cautious = m.Meter != match.OwnMeter && s.rules.meters[m.Meter].Cautious
 	s.recorded = append(s.recorded, recordedCharge{c, i, m.Quota.Shadow})
 	return int32(len(s.recorded) - 1)
 }
 
 // take implements backend. It leaves a denial to the store, so that all limits with sharing Gossip decide on the
-// real cost, and each one that lacks tokens says so.
+// real cost, and each one that lacks tokens reports a denial.
 func (b recordBackend) take(now limit.Instant, s *scratch, allowed bool, _ lease.Waiter) outcome {
 	s.decideRecorded(now, allowed, b.records.Take)
 	return admitted

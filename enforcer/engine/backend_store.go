@@ -138,6 +138,7 @@ func (e *Engine) decideInStore(now limit.Instant, s *scratch, ans *request.Answe
 		case m.Deny || m.Unlimited || m.Descriptor > 0 && s.firsts.of(s.matched, i) < i:
 		case m.Meter == match.OwnMeter:
 			ref, plain = e.callerMeter(now, &m.Own.Quota)
+			plain = plain && e.callerRule(rules, &m.Own.Quota) == nil
 		default:
 			ref, plain = rules.refs[m.Meter], rules.plain[m.Meter] && m.Cost != 0
 		}

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -24,8 +25,9 @@ type callerMeters struct {
 	meters    []account.Meter // guarded by Engine.mu
 	startedAt limit.Instant   // when the first meter was added; guarded by Engine.mu
 
-	mu   sync.RWMutex
-	refs map[rate]account.Ref
+	mu    sync.RWMutex
+	refs  map[rate]account.Ref
+	rules map[rate]*record.Rule // of the long rates
 }
 
 func (o *callerMeters) get(r rate) (account.Ref, bool) {
@@ -48,6 +50,38 @@ func (o *callerMeters) clear() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.refs = nil
+}
+
+// rule returns the rule for the records of a long rate.
+func (o *callerMeters) rule(r rate) *record.Rule {
+	o.mu.RLock()
+	rule := o.rules[r]
+	o.mu.RUnlock()
+	if rule != nil {
+		return rule
+	}
+	m, err := r.meter()
+	if err != nil {
+		return nil
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.rules == nil || len(o.rules) >= maxCallerMeters {
+		o.rules = map[rate]*record.Rule{}
+	}
+	o.rules[r] = record.NewRule(m.Limit, m.Variant, m.Params, false)
+	return o.rules[r]
+}
+
+// callerRule returns the rule for the records of a limit that a caller sent, or nil if it has none.
+func (e *Engine) callerRule(rules *ruleset, q *request.Quota) *record.Rule {
+	if q.Per <= limit.Minute && q.Calendar == "" || !rules.recording { // the common case needs no rate
+		return nil
+	}
+	if r, ok := rateOf(q); ok && r.isLong() {
+		return e.callers.rule(r)
+	}
+	return nil
 }
 
 // callerMeter returns the meter of a limit that a caller sent. It returns false if the limit admits
@@ -86,6 +120,9 @@ func (e *Engine) addCallerMeterLocked(now limit.Instant, r rate) (account.Ref, b
 		o.startedAt = now
 	}
 	o.meters = append(o.meters, m)
+	if r.isLong() {
+		e.protocols.start(now, record.Version)
+	}
 	e.setMetersLocked(now, e.rules.Load().meters)
 	ref, ok := e.store.Ref(m.Limit, m.Variant)
 	if ok {

@@ -19,7 +19,7 @@ func (e *Engine) countUsage(s *scratch, admitted bool) {
 		takes := r.admits || r.incurred
 		e.store.TallyCall(r.ref, takes, r.tokens, m.Group != 0)
 		if r.kind.countsTokens() && takes {
-			e.keepOwn(m.Key, r.ref, s.rules.recordRules[m.Meter], r.tokens, m.Quota.Burst-r.reading.Remaining, settled)
+			e.keepOwn(m.Key, r.ref, r.rule, r.tokens, m.Quota.Burst-r.reading.Remaining, settled)
 		}
 	}
 }

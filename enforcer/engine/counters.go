@@ -66,8 +66,13 @@ func (c counters) Reset(limit.Instant) {
 // of a limit that the peer's caller sent. It returns false if this node does not share the
 // counter, because the policies of two nodes may differ for a moment.
 func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref, bool) {
+	if now < c.upgrade.quietUntil {
+		if rule := c.RecordRule(id, variant); rule != nil && !rule.Exact {
+			return 0, false
+		}
+	}
 	if ref, ok := c.store.Ref(id, variant); ok {
-		return ref, !c.store.Local(ref) && (now >= c.upgrade.quietUntil || !c.isRecordedGossip(ref))
+		return ref, !c.store.Local(ref)
 	}
 	if r, ok := rateByID(id, variant); ok {
 		return c.addCallerMeterLocked(now, r)
@@ -80,9 +85,4 @@ func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref
 func (c counters) params(now limit.Instant, id uint64, variant uint16) *decide.Params {
 	params, _, _ := c.Rule(now, id, variant)
 	return params
-}
-
-func (c counters) isRecordedGossip(ref account.Ref) bool {
-	rules := c.rules.Load()
-	return rules.byRef[ref] != nil && rules.kindOf(rules.byRef[ref]) == recorded
 }

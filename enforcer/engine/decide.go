@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -114,7 +115,7 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		if int(r.first) < i {
 			s.join(int(r.first), m)
 		} else {
-			r.ref, r.kind = e.meter(now, s.rules, m)
+			r.ref, r.kind, r.rule = e.meter(now, s.rules, m)
 		}
 		s.results = append(s.results, r)
 	}
@@ -134,20 +135,23 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 	return allowed
 }
 
-// meter returns how a match is decided, and the meter that counts its usage.
-func (e *Engine) meter(now limit.Instant, rules *ruleset, m *match.Charge) (account.Ref, kind) {
+// meter returns how a match is decided, the meter that counts its usage, and the rule for its record.
+func (e *Engine) meter(now limit.Instant, rules *ruleset, m *match.Charge) (account.Ref, kind, *record.Rule) {
 	switch {
 	case m.Deny:
-		return e.limitRef(m), banned
+		return e.limitRef(m), banned, nil
 	case m.Unlimited:
-		return e.limitRef(m), unlimited
+		return e.limitRef(m), unlimited, nil
 	case m.Meter != match.OwnMeter:
-		return rules.refs[m.Meter], rules.kinds[m.Meter]
+		return rules.refs[m.Meter], rules.kinds[m.Meter], rules.recordRules[m.Meter]
 	}
 	if ref, ok := e.callerMeter(now, &m.Own.Quota); ok {
-		return ref, inStore
+		if rule := e.callerRule(rules, &m.Own.Quota); rule != nil {
+			return ref, recorded, rule
+		}
+		return ref, inStore, nil
 	}
-	return noRef, banned
+	return noRef, banned, nil
 }
 
 // noRef is the meter of a match whose usage is not counted.

@@ -127,6 +127,7 @@ type ruleset struct {
 	seed      match.Seed
 	since     limit.Instant
 
+	recording    bool           // long limits have records; false beside an earlier release
 	recordRules  []*record.Rule // by position in snapshot.Meters; nil for a meter without records
 	recordRuleOf map[meterID]*record.Rule
 

@@ -94,7 +94,7 @@ func (q *exactQuota) dropRecords(node int, d limit.Span) {
 	})
 }
 
-// finish uses the rest of the quota. The client must get all of it and no more, and the record must agree.
+// finish uses the rest of the quota. The client must get exactly its quota, and the record must agree.
 func (q *exactQuota) finish() {
 	q.t.Helper()
 	owner, others := q.roles()

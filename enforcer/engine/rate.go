@@ -52,6 +52,11 @@ func rateByID(id uint64, variant uint16) (rate, bool) {
 	return r, variant&callerFlag != 0 && named == id && rest == variant && r.requests > 0
 }
 
+// isLong reports whether the rate needs records, see record.Covers.
+func (r rate) isLong() bool {
+	return r.calendar != 0 || r.millis > uint64(limit.Minute/limit.Millisecond)
+}
+
 // id returns the identity of the rate's meter.
 func (r rate) id() (id uint64, variant uint16) {
 	return uint64(r.requests) | r.millis<<requestBits,

@@ -17,7 +17,11 @@ func (e *Engine) Records() *record.Node { return e.records }
 // RecordRule returns the rule for the records of a limit's variant. It returns nil if there is no such variant, or
 // if the limit has no records now.
 func (e *Engine) RecordRule(id uint64, variant uint16) *record.Rule {
-	return e.rules.Load().recordRuleOf[meterID{id, variant}]
+	rules := e.rules.Load()
+	if r, sent := rateByID(id, variant); sent && rules.records(id, variant) {
+		return e.callers.rule(r)
+	}
+	return rules.recordRuleOf[meterID{id, variant}]
 }
 
 // Recording reports whether long limits have records. They have none while a node of an earlier release is in
@@ -74,7 +78,7 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 	if cost > 0 {
 		e.costs.observe(rule.Limit, cost)
 	}
-	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.rules.Load().records(rule.Limit) {
+	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.rules.Load().records(rule.Limit, 0) {
 		e.store.TallyCall(ref, true, cost-t.Estimate(), false)
 		return q
 	}

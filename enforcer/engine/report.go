@@ -65,7 +65,7 @@ func (e *Engine) Report() Report {
 		r.Usage[id] = u
 	})
 	e.records.Count(func(rule *record.Rule, owned bool) {
-		if (owned || !rule.Exact) && rules.recordRuleOf[meterID{rule.Limit, 0}] != nil {
+		if (owned || !rule.Exact) && rules.records(rule.Limit, rule.Variant) {
 			u := r.Usage[rule.Limit]
 			u.Active++
 			r.Usage[rule.Limit] = u

@@ -72,7 +72,7 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 	if !ok || onlyLocal && !e.store.Local(ref) {
 		return
 	}
-	if rules := e.rules.Load(); e.savesRecords && rules.byRef[ref] != nil && rules.recordRule(rules.byRef[ref]) != nil {
+	if e.savesRecords && e.rules.Load().records(id.Limit, id.Variant) {
 		return
 	}
 	params, _ := e.store.Rule(ref)

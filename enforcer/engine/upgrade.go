@@ -82,7 +82,9 @@ func (e *Engine) updateViewLocked(now limit.Instant) {
 		u.preparing = false
 		e.store.ReportAll(nil)
 	}
-	e.protocols.setView(now, v)
+	if e.protocols.setView(now, v); e.records.Len() > 0 { // such as imported ones, which no policy needs
+		e.protocols.start(now, record.Version)
+	}
 }
 
 // followPeerLocked begins to record because a peer does, unless this node still reaches an earlier release.
@@ -126,13 +128,21 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset) {
 		k := rules.kindOf(m)
 		rules.kinds, rules.plain = append(rules.kinds, k), append(rules.plain, k == inStore && m.Fair == nil)
 	}
+	rules.recording = !e.upgrade.mixed
 	e.rules.Store(rules)
-	begins := func(id uint64) bool { return rules.records(id) && !old.records(id) }
-	ends := func(id uint64) bool { return old.records(id) && !rules.records(id) }
-	if slices.ContainsFunc(meters, func(m policy.Meter) bool { return begins(m.Limit) }) {
+	e.moveCountersLocked(now, old, rules)
+}
+
+// moveCountersLocked moves the counters of the limits that get or lose their records with new rules.
+func (e *Engine) moveCountersLocked(now limit.Instant, old, rules *ruleset) {
+	changes := func(from, to *ruleset) (of func(uint64, uint16) bool, ofAny bool) {
+		of = func(id uint64, variant uint16) bool { return to.records(id, variant) && !from.records(id, variant) }
+		return of, to.recording && !from.recording || slices.ContainsFunc(rules.snapshot.Meters, func(m policy.Meter) bool { return of(m.Limit, 0) })
+	}
+	if begins, ok := changes(old, rules); ok {
 		e.beginRecordingLocked(now, begins)
 	}
-	if slices.ContainsFunc(meters, func(m policy.Meter) bool { return ends(m.Limit) }) {
+	if ends, ok := changes(rules, old); ok {
 		e.endRecordingLocked(now, ends)
 	}
 }
@@ -142,17 +152,23 @@ func (rules *ruleset) recordRule(m *policy.Meter) *record.Rule {
 	return rules.recordRuleOf[meterID{m.Limit, m.Variant}]
 }
 
-// records reports whether a limit has records.
-func (rules *ruleset) records(id uint64) bool { return rules.recordRuleOf[meterID{id, 0}] != nil }
+// records reports whether the limit of a meter has records. The limit may be one that callers send.
+func (rules *ruleset) records(id uint64, variant uint16) bool {
+	if r, sent := rateByID(id, variant); sent {
+		return rules.recording && r.isLong()
+	}
+	return rules.recordRuleOf[meterID{id, 0}] != nil
+}
 
 // beginRecordingLocked moves the counters of some limits into records.
-func (e *Engine) beginRecordingLocked(now limit.Instant, begins func(limit uint64) bool) {
+func (e *Engine) beginRecordingLocked(now limit.Instant, begins func(limit uint64, variant uint16) bool) {
 	e.upgrade.changes, e.upgrade.quietUntil = e.upgrade.changes+1, 0
 	e.records.CloseCells(now)
 	rules := map[*decide.Params]*record.Rule{}
 	raise := func(id estimate.ID, p *decide.Params, s decide.State) {
 		if rules[p] == nil {
-			rules[p] = record.NewRule(id.Limit, id.Variant, *p, e.RecordRule(id.Limit, 0).Exact)
+			current := e.RecordRule(id.Limit, 0) // nil for a limit that callers send
+			rules[p] = record.NewRule(id.Limit, id.Variant, *p, current != nil && current.Exact)
 		}
 		e.records.Raise(now, id.Key, rules[p], s)
 	}
@@ -164,15 +180,25 @@ func (e *Engine) beginRecordingLocked(now limit.Instant, begins func(limit uint6
 
 // endRecordingLocked charges what the records of some limits have counted to counters without records. A node
 // that is just starting finds those counters in the pool.
-func (e *Engine) endRecordingLocked(now limit.Instant, ends func(limit uint64) bool) {
+func (e *Engine) endRecordingLocked(now limit.Instant, ends func(limit uint64, variant uint16) bool) {
 	e.lease.UpdateRules(now)
 	if !e.gossip.Joined() {
 		return
 	}
 	for s := range e.records.All(now) {
-		id, ref, ok := e.currentMeterLocked(estimate.ID{Key: s.Key, Limit: s.Rule.Limit, Variant: s.Rule.Variant})
+		if !s.Owned || !ends(s.Rule.Limit, s.Rule.Variant) {
+			continue
+		}
+		id := estimate.ID{Key: s.Key, Limit: s.Rule.Limit, Variant: s.Rule.Variant}
+		if r, sent := rateByID(id.Limit, id.Variant); sent {
+			if ref, ok := e.addCallerMeterLocked(now, r); ok {
+				e.adjustLocked(now, id, ref, s.Rule.Params.Used(s.State, now), restored)
+			}
+			continue
+		}
+		id, ref, ok := e.currentMeterLocked(id)
 		m := e.rules.Load().byRef[ref]
-		if !s.Owned || !ok || m == nil || !ends(id.Limit) || m.InFlight || m.Fair != nil {
+		if !ok || m == nil || m.InFlight || m.Fair != nil {
 			continue
 		}
 		state := decide.Rescale(s.State, now, &s.Rule.Params, &m.Params)

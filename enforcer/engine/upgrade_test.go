@@ -142,3 +142,22 @@ func TestABusyClientGetsItsBudget(t *testing.T) {
 		}
 	}
 }
+
+func TestALongLimitOfTheCallerHasARecord(t *testing.T) {
+	const quota = 1000
+	req := own("alice", quota, 30*limit.Day, "")
+	p := newPool(t, 1, 3, lan, compile(t, total("all", 1_000_000, "1s")))
+	used := 0
+	for _, revision := range []uint8{gossip.Revision, 1, gossip.Revision} {
+		p.setRevision(revision)
+		used += p.offerPatiently(req, 30, 5*limit.Second)
+	}
+	for i, e := range p.nodes {
+		if e.Records().Len() != 1 {
+			t.Errorf("node %d has %d records, want 1", i, e.Records().Len())
+		}
+	}
+	if used += p.offerPatiently(req, 100, 7*limit.Second); used < quota*98/100 || used > quota*102/100 {
+		t.Errorf("the client got %d of %d", used, quota)
+	}
+}

@@ -267,10 +267,10 @@ func (rs *recipients) SendOthers(u *estimate.Update, skip func(int32) bool) {
 
 // Withdraw deletes the ledgers for which leaves returns true, because another protocol counts them from now on. It
 // passes their states to f.
-func (n *Node) Withdraw(now limit.Instant, leaves func(limit uint64) bool, f func(estimate.ID, *decide.Params, decide.State)) {
+func (n *Node) Withdraw(now limit.Instant, leaves func(limit uint64, variant uint16) bool, f func(estimate.ID, *decide.Params, decide.State)) {
 	ls := &n.ledgers
 	for i := len(ls.list) - 1; i >= 0; i-- {
-		if l := ls.list[i]; leaves(l.Limit) {
+		if l := ls.list[i]; leaves(l.Limit, l.Variant) {
 			if p, r, ok := n.counters.Rule(now, l.Limit, l.Variant); ok {
 				f(l.ID, p, l.State(p, r, now))
 			}

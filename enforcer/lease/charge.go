@@ -59,7 +59,7 @@ type Charge struct {
 
 	chargedTo  chargedTo
 	generation uint32       // of the lease, if chargedTo is toLease
-	recorded   limit.Amount // what the record has got
+	recorded   limit.Amount // tokens added to the record
 }
 
 // chargedTo says where an admitted charge was counted, so that Undo refunds it there.

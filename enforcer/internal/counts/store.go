@@ -244,7 +244,7 @@ func (s *Store) Report() *report.Storage {
 	defer s.mu.Unlock()
 	r := s.report
 	for id, counts := range s.table.perLimit {
-		if s.engine == nil || s.engine.RecordRule(id, 0) == nil { // else the records have them
+		if s.engine == nil || s.engine.RecordRule(id, 0) == nil && s.origin.imported[id] == 0 { // else the records have them
 			r.Counters += counts
 		}
 	}
