@@ -161,3 +161,25 @@ func TestALongLimitOfTheCallerHasARecord(t *testing.T) {
 		t.Errorf("the client got %d of %d", used, quota)
 	}
 }
+
+func TestARecordSurvivesAChangeOfSharing(t *testing.T) {
+	shared := func(sharing string) *policy.Snapshot {
+		l := perClient("quota", 200, "8760h", 0)
+		l.Sharing = sharing
+		return compile(t, l)
+	}
+	p := newPool(t, 1, 3, lan, shared("Gossip"))
+	p.setRevision(gossip.Revision)
+	p.Run(4 * limit.Second)
+	used := 0
+	for _, sharing := range []string{"Exact", "Gossip", "Exact"} {
+		used += p.offerPatiently(client("alice"), 40, limit.Second)
+		for _, e := range p.nodes {
+			e.SetPolicy(p.Now(), shared(sharing))
+			p.Run(100 * limit.Millisecond)
+		}
+	}
+	if used += p.offerPatiently(client("alice"), 40, 4*limit.Second); used != 200 {
+		t.Errorf("the client got %d of 200", used)
+	}
+}
