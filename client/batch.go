@@ -29,8 +29,9 @@ const (
 // batcher sends the requests of concurrent calls together. It is the Enforcer for a pool.
 type batcher struct {
 	limitsv1.LimitsClient
-	timeout time.Duration            // of a batch, and so of each request
-	discard func(*limitsv1.Decision) // gets the answers to requests for slots whose callers have given up
+	balances limitsv1.BalancesClient
+	timeout  time.Duration            // of a batch, and so of each request
+	discard  func(*limitsv1.Decision) // gets the answers to requests for slots whose callers have given up
 
 	mu      sync.Mutex
 	queue   []*question
@@ -52,7 +53,7 @@ var questions = sync.Pool{New: func() any {
 var errNoAnswer = errors.New("no enforcer answered")
 
 func newBatcher(conn *grpc.ClientConn, timeout time.Duration, discard func(*limitsv1.Decision)) *batcher {
-	return &batcher{LimitsClient: limitsv1.NewLimitsClient(conn), timeout: timeout, discard: discard}
+	return &batcher{LimitsClient: limitsv1.NewLimitsClient(conn), balances: limitsv1.NewBalancesClient(conn), timeout: timeout, discard: discard}
 }
 
 // Check implements Enforcer.
@@ -199,5 +200,5 @@ func (b *batcher) Renew(ctx context.Context, r *limitsv1.RenewRequest) (*limitsv
 
 // Balance implements BalanceReader.
 func (b *batcher) Balance(ctx context.Context, r *limitsv1.BalanceRequest) (*limitsv1.BalanceResponse, error) {
-	return b.LimitsClient.Balance(ctx, r, grpc.WaitForReady(true))
+	return b.balances.Balance(ctx, r, grpc.WaitForReady(true))
 }

@@ -18,7 +18,7 @@ import (
 const service = `{
 	"loadBalancingConfig": [{"round_robin": {}}],
 	"methodConfig": [{
-		"name": [{"service": "sluice.limits.v1.Limits"}],
+		"name": [{"service": "sluice.limits.v1.Limits"}, {"service": "sluice.limits.v1.Balances"}],
 		"retryPolicy": {"maxAttempts": 3, "initialBackoff": "0.001s", "maxBackoff": "0.1s", "backoffMultiplier": 4, "retryableStatusCodes": ["UNAVAILABLE"]}
 	}]
 }`

@@ -74,6 +74,7 @@ func (m policyMode) newServers() error {
 	calls := gate.New()
 	m.newRLS(calls, nil)
 	limitsv1.RegisterLimitsServer(m.grpc, m.limits)
+	limitsv1.RegisterBalancesServer(m.grpc, m.limits)
 	m.http = m.newHTTP(calls)
 	// The admin port requires no client certificate, because probes and the API server's proxy
 	// have none.

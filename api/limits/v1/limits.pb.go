@@ -1208,12 +1208,13 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\tunlimited\x18\n" +
 	" \x01(\bR\tunlimited\x12\x16\n" +
 	"\x06shadow\x18\v \x01(\bR\x06shadowB\x13\n" +
-	"\x11_descriptor_index2\x8b\x03\n" +
+	"\x11_descriptor_index2\xbb\x02\n" +
 	"\x06Limits\x12J\n" +
 	"\x05Check\x12\x1e.sluice.limits.v1.CheckRequest\x1a\x1f.sluice.limits.v1.CheckResponse0\x01\x12N\n" +
 	"\aReserve\x12 .sluice.limits.v1.ReserveRequest\x1a!.sluice.limits.v1.ReserveResponse\x12K\n" +
 	"\x06Settle\x12\x1f.sluice.limits.v1.SettleRequest\x1a .sluice.limits.v1.SettleResponse\x12H\n" +
-	"\x05Renew\x12\x1e.sluice.limits.v1.RenewRequest\x1a\x1f.sluice.limits.v1.RenewResponse\x12N\n" +
+	"\x05Renew\x12\x1e.sluice.limits.v1.RenewRequest\x1a\x1f.sluice.limits.v1.RenewResponse2Z\n" +
+	"\bBalances\x12N\n" +
 	"\aBalance\x12 .sluice.limits.v1.BalanceRequest\x1a!.sluice.limits.v1.BalanceResponseB5Z3github.com/sluice-dev/sluice/api/limits/v1;limitsv1b\x06proto3"
 
 var (
@@ -1274,12 +1275,12 @@ var file_limits_v1_limits_proto_depIdxs = []int32{
 	8,  // 18: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
 	10, // 19: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
 	12, // 20: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
-	14, // 21: sluice.limits.v1.Limits.Balance:input_type -> sluice.limits.v1.BalanceRequest
+	14, // 21: sluice.limits.v1.Balances.Balance:input_type -> sluice.limits.v1.BalanceRequest
 	7,  // 22: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
 	9,  // 23: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
 	11, // 24: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
 	13, // 25: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
-	15, // 26: sluice.limits.v1.Limits.Balance:output_type -> sluice.limits.v1.BalanceResponse
+	15, // 26: sluice.limits.v1.Balances.Balance:output_type -> sluice.limits.v1.BalanceResponse
 	22, // [22:27] is the sub-list for method output_type
 	17, // [17:22] is the sub-list for method input_type
 	17, // [17:17] is the sub-list for extension type_name
@@ -1303,7 +1304,7 @@ func file_limits_v1_limits_proto_init() {
 			NumEnums:      0,
 			NumMessages:   19,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_limits_v1_limits_proto_goTypes,
 		DependencyIndexes: file_limits_v1_limits_proto_depIdxs,

@@ -26,7 +26,6 @@ const (
 	Limits_Reserve_FullMethodName = "/sluice.limits.v1.Limits/Reserve"
 	Limits_Settle_FullMethodName  = "/sluice.limits.v1.Limits/Settle"
 	Limits_Renew_FullMethodName   = "/sluice.limits.v1.Limits/Renew"
-	Limits_Balance_FullMethodName = "/sluice.limits.v1.Limits/Balance"
 )
 
 // LimitsClient is the client API for Limits service.
@@ -48,10 +47,6 @@ type LimitsClient interface {
 	// Renew lets a hold last at least the given time from now. The errors are those of Settle, with
 	// FAILED_PRECONDITION for any hold that is settled or has expired.
 	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewResponse, error)
-	// Balance returns what the client of a request has used of each limit that applies. It charges nothing.
-	// The error is NOT_FOUND for a domain without a policy, and UNAVAILABLE if the enforcers that keep a
-	// count do not answer.
-	Balance(ctx context.Context, in *BalanceRequest, opts ...grpc.CallOption) (*BalanceResponse, error)
 }
 
 type limitsClient struct {
@@ -111,16 +106,6 @@ func (c *limitsClient) Renew(ctx context.Context, in *RenewRequest, opts ...grpc
 	return out, nil
 }
 
-func (c *limitsClient) Balance(ctx context.Context, in *BalanceRequest, opts ...grpc.CallOption) (*BalanceResponse, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(BalanceResponse)
-	err := c.cc.Invoke(ctx, Limits_Balance_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // LimitsServer is the server API for Limits service.
 // All implementations must embed UnimplementedLimitsServer
 // for forward compatibility.
@@ -140,10 +125,6 @@ type LimitsServer interface {
 	// Renew lets a hold last at least the given time from now. The errors are those of Settle, with
 	// FAILED_PRECONDITION for any hold that is settled or has expired.
 	Renew(context.Context, *RenewRequest) (*RenewResponse, error)
-	// Balance returns what the client of a request has used of each limit that applies. It charges nothing.
-	// The error is NOT_FOUND for a domain without a policy, and UNAVAILABLE if the enforcers that keep a
-	// count do not answer.
-	Balance(context.Context, *BalanceRequest) (*BalanceResponse, error)
 	mustEmbedUnimplementedLimitsServer()
 }
 
@@ -165,9 +146,6 @@ func (UnimplementedLimitsServer) Settle(context.Context, *SettleRequest) (*Settl
 }
 func (UnimplementedLimitsServer) Renew(context.Context, *RenewRequest) (*RenewResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Renew not implemented")
-}
-func (UnimplementedLimitsServer) Balance(context.Context, *BalanceRequest) (*BalanceResponse, error) {
-	return nil, status.Error(codes.Unimplemented, "method Balance not implemented")
 }
 func (UnimplementedLimitsServer) mustEmbedUnimplementedLimitsServer() {}
 func (UnimplementedLimitsServer) testEmbeddedByValue()                {}
@@ -255,24 +233,6 @@ func _Limits_Renew_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Limits_Balance_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(BalanceRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(LimitsServer).Balance(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Limits_Balance_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(LimitsServer).Balance(ctx, req.(*BalanceRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // Limits_ServiceDesc is the grpc.ServiceDesc for Limits service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -292,10 +252,6 @@ var Limits_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "Renew",
 			Handler:    _Limits_Renew_Handler,
 		},
-		{
-			MethodName: "Balance",
-			Handler:    _Limits_Balance_Handler,
-		},
 	},
 	Streams: []grpc.StreamDesc{
 		{
@@ -304,5 +260,119 @@ var Limits_ServiceDesc = grpc.ServiceDesc{
 			ServerStreams: true,
 		},
 	},
+	Metadata: "limits/v1/limits.proto",
+}
+
+const (
+	Balances_Balance_FullMethodName = "/sluice.limits.v1.Balances/Balance"
+)
+
+// BalancesClient is the client API for Balances service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Balances shows usage. It is a service of its own, because another method of Limits would break Go programs that
+// implement LimitsClient.
+type BalancesClient interface {
+	// Balance returns what the client of a request has used of each limit that applies. It charges nothing.
+	// The error is NOT_FOUND for a domain without a policy, and UNAVAILABLE if the enforcers that keep a
+	// count do not answer.
+	Balance(ctx context.Context, in *BalanceRequest, opts ...grpc.CallOption) (*BalanceResponse, error)
+}
+
+type balancesClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewBalancesClient(cc grpc.ClientConnInterface) BalancesClient {
+	return &balancesClient{cc}
+}
+
+func (c *balancesClient) Balance(ctx context.Context, in *BalanceRequest, opts ...grpc.CallOption) (*BalanceResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(BalanceResponse)
+	err := c.cc.Invoke(ctx, Balances_Balance_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// BalancesServer is the server API for Balances service.
+// All implementations must embed UnimplementedBalancesServer
+// for forward compatibility.
+//
+// Balances shows usage. It is a service of its own, because another method of Limits would break Go programs that
+// implement LimitsClient.
+type BalancesServer interface {
+	// Balance returns what the client of a request has used of each limit that applies. It charges nothing.
+	// The error is NOT_FOUND for a domain without a policy, and UNAVAILABLE if the enforcers that keep a
+	// count do not answer.
+	Balance(context.Context, *BalanceRequest) (*BalanceResponse, error)
+	mustEmbedUnimplementedBalancesServer()
+}
+
+// UnimplementedBalancesServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedBalancesServer struct{}
+
+func (UnimplementedBalancesServer) Balance(context.Context, *BalanceRequest) (*BalanceResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Balance not implemented")
+}
+func (UnimplementedBalancesServer) mustEmbedUnimplementedBalancesServer() {}
+func (UnimplementedBalancesServer) testEmbeddedByValue()                  {}
+
+// UnsafeBalancesServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to BalancesServer will
+// result in compilation errors.
+type UnsafeBalancesServer interface {
+	mustEmbedUnimplementedBalancesServer()
+}
+
+func RegisterBalancesServer(s grpc.ServiceRegistrar, srv BalancesServer) {
+	// If the following call panics, it indicates UnimplementedBalancesServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Balances_ServiceDesc, srv)
+}
+
+func _Balances_Balance_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(BalanceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BalancesServer).Balance(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Balances_Balance_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BalancesServer).Balance(ctx, req.(*BalanceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Balances_ServiceDesc is the grpc.ServiceDesc for Balances service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Balances_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "sluice.limits.v1.Balances",
+	HandlerType: (*BalancesServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Balance",
+			Handler:    _Balances_Balance_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "limits/v1/limits.proto",
 }

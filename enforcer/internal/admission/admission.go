@@ -58,7 +58,7 @@ func (f *Filter) refusal(local net.Addr) error {
 func (f *Filter) Tap(ctx context.Context, call *tap.Info) (context.Context, error) {
 	switch call.FullMethodName {
 	case rlsv3.RateLimitService_ShouldRateLimit_FullMethodName, limitsv1.Limits_Check_FullMethodName, limitsv1.Limits_Reserve_FullMethodName,
-		limitsv1.Limits_Balance_FullMethodName:
+		limitsv1.Balances_Balance_FullMethodName:
 	default:
 		return ctx, nil
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// Balance implements limitsv1.LimitsServer.
+// Balance implements limitsv1.BalancesServer.
 func (s *Service) Balance(ctx context.Context, in *limitsv1.BalanceRequest) (*limitsv1.BalanceResponse, error) {
 	c := s.checks.Get().(*check)
 	defer s.checks.Put(c)

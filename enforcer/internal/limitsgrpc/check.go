@@ -27,6 +27,7 @@ const maxRequests = 1000
 // Service implements limitsv1.LimitsServer. Create one with New.
 type Service struct {
 	limitsv1.UnimplementedLimitsServer
+	limitsv1.UnimplementedBalancesServer
 	frontend *call.Frontend
 	observe  func(outcome string, took time.Duration)
 	checks   sync.Pool // of *check
