@@ -129,21 +129,33 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset) {
 		rules.kinds, rules.plain = append(rules.kinds, k), append(rules.plain, k == inStore && m.Fair == nil)
 	}
 	rules.recording = !e.upgrade.mixed
-	e.rules.Store(rules)
-	e.moveCountersLocked(now, old, rules)
+	e.switchRulesLocked(now, old, rules)
 }
 
-// moveCountersLocked moves the counters of the limits that get or lose their records with new rules.
-func (e *Engine) moveCountersLocked(now limit.Instant, old, rules *ruleset) {
+// switchRulesLocked puts new rules in force, and moves the counters of the limits that get or lose their records.
+func (e *Engine) switchRulesLocked(now limit.Instant, old, rules *ruleset) {
 	changes := func(from, to *ruleset) (of func(uint64, uint16) bool, ofAny bool) {
 		of = func(id uint64, variant uint16) bool { return to.records(id, variant) && !from.records(id, variant) }
 		return of, to.recording && !from.recording || slices.ContainsFunc(rules.snapshot.Meters, func(m policy.Meter) bool { return of(m.Limit, 0) })
 	}
+	ends, anyEnds := changes(rules, old)
+	// With the same meters, the store can get its counters first. Then no request finds a full one.
+	storeFirst := anyEnds && old.snapshot == rules.snapshot
+	if storeFirst {
+		e.endRecordingLocked(now, ends, false)
+	}
+	e.lease.SetAdopting(anyEnds)
+	defer e.lease.SetAdopting(false)
+	e.rules.Store(rules)
 	if begins, ok := changes(old, rules); ok {
 		e.beginRecordingLocked(now, begins)
 	}
-	if ends, ok := changes(rules, old); ok {
-		e.endRecordingLocked(now, ends)
+	if anyEnds && !storeFirst {
+		e.endRecordingLocked(now, ends, false)
+	}
+	if anyEnds {
+		e.lease.UpdateRules(now)
+		e.endRecordingLocked(now, ends, true)
 	}
 }
 
@@ -178,34 +190,27 @@ func (e *Engine) beginRecordingLocked(now limit.Instant, begins func(limit uint6
 	e.upgrade.quietUntil = now.Add(cutOverDelay)
 }
 
-// endRecordingLocked charges what the records of some limits have counted to counters without records. A node
-// that is just starting finds those counters in the pool.
-func (e *Engine) endRecordingLocked(now limit.Instant, ends func(limit uint64, variant uint16) bool) {
-	e.lease.UpdateRules(now)
-	if !e.gossip.Joined() {
-		return
-	}
+// endRecordingLocked charges what the records of some limits have counted to counters without records: either to
+// those with sharing Exact, or to the others. A node that is just starting finds those counters in the pool.
+func (e *Engine) endRecordingLocked(now limit.Instant, ends func(limit uint64, variant uint16) bool, exact bool) {
+	joined := e.gossip.Joined()
 	for s := range e.records.All(now) {
-		if !s.Owned || !ends(s.Rule.Limit, s.Rule.Variant) {
+		if !s.Owned || !joined && !s.Written || !ends(s.Rule.Limit, s.Rule.Variant) {
 			continue
 		}
-		id := estimate.ID{Key: s.Key, Limit: s.Rule.Limit, Variant: s.Rule.Variant}
+		id, ref, ok := e.currentMeterLocked(estimate.ID{Key: s.Key, Limit: s.Rule.Limit, Variant: s.Rule.Variant})
 		if r, sent := rateByID(id.Limit, id.Variant); sent {
-			if ref, ok := e.addCallerMeterLocked(now, r); ok {
-				e.adjustLocked(now, id, ref, s.Rule.Params.Used(s.State, now), restored)
-			}
+			ref, ok = e.addCallerMeterLocked(now, r)
+		}
+		m := e.rules.Load().byRef[ref] // nil for a limit that callers send
+		if !ok || m != nil && (m.InFlight || m.Fair != nil) || exact != (m != nil && m.Sharing == policy.Exact) {
 			continue
 		}
-		id, ref, ok := e.currentMeterLocked(id)
-		m := e.rules.Load().byRef[ref]
-		if !ok || m == nil || m.InFlight || m.Fair != nil {
-			continue
-		}
-		state := decide.Rescale(s.State, now, &s.Rule.Params, &m.Params)
-		if m.Sharing == policy.Exact {
+		params, _ := e.store.Rule(ref)
+		if state := decide.Rescale(s.State, now, &s.Rule.Params, params); exact {
 			e.lease.Adopt(now, id, &m.Params, state)
 		} else {
-			e.adjustLocked(now, id, ref, m.Params.Used(state, now), restored)
+			storeBackend{e.store}.adjust(now, counter{ID: id, ref: ref}, params.Used(state, now), restored)
 		}
 	}
 }

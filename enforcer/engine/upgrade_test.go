@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
@@ -181,5 +182,37 @@ func TestARecordSurvivesAChangeOfSharing(t *testing.T) {
 	}
 	if used += p.offerPatiently(client("alice"), 40, 4*limit.Second); used != 200 {
 		t.Errorf("the client got %d of 200", used)
+	}
+}
+
+// Requests go on while an earlier release joins a node that has had no view so far.
+func TestARollbackGivesNoConcurrentRequestANewQuota(t *testing.T) {
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		l := perClient("quota", 1, "8760h", 0)
+		l.Sharing, l.OnUnreachable = sharing, map[string]string{"Exact": "Deny"}[sharing]
+		e := newEngine(t, compile(t, l))
+		if sharing == "Exact" {
+			e.SetView(start, gossip.View{Expected: 1})
+		}
+		const clients = 2000
+		admitted := func() (n int) {
+			for i := range clients {
+				if ask(e, start, client(fmt.Sprint(i))).Outcome == request.Admitted {
+					n++
+				}
+			}
+			return n
+		}
+		if got := admitted(); got != clients {
+			t.Fatalf("%s: %d of %d new clients are admitted", sharing, got, clients)
+		}
+		var rollback sync.WaitGroup
+		rollback.Go(func() {
+			e.SetView(start, gossip.View{Members: []gossip.Member{{Name: "old", Address: "old", State: gossip.Alive}}})
+		})
+		again := admitted()
+		if rollback.Wait(); again+admitted() > 0 {
+			t.Errorf("%s: clients are admitted again", sharing)
+		}
 	}
 }

@@ -43,11 +43,20 @@ func (n *Node) setRule(now limit.Instant, l *ledger, rule *record.Rule) {
 		n.records.Raise(now, l.id.Key, rule, l.state)
 		l.ahead = l.leased > 0
 	case rule == nil && l.rule != nil:
-		l.state, l.lapsed, l.changed = n.records.Look(now, l.id.Key, record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)), decide.State{}, true
+		n.leaveRecord(now, l)
 	}
 	l.rule = rule
 	n.readRecord(now, l)
 }
+
+// leaveRecord gives a ledger that ceases to use a record the level of that record.
+func (n *Node) leaveRecord(now limit.Instant, l *ledger) {
+	rule := record.NewRule(l.id.Limit, l.id.Variant, *l.params, true)
+	l.state, l.lapsed, l.changed = n.records.Look(now, l.id.Key, rule), decide.State{}, true
+}
+
+// SetAdopting says whether Adopt is about to be called. Meanwhile a new ledger begins with the level of its record.
+func (n *Node) SetAdopting(adopting bool) { n.adopting.Store(adopting) }
 
 // readRecord sets the state of a ledger from its record, if it has one.
 func (n *Node) readRecord(now limit.Instant, l *ledger) {

@@ -54,6 +54,9 @@ func (n *Node) ledger(now limit.Instant, sh *shard, id estimate.ID, p *decide.Pa
 	}
 	l = sh.ledgers.add(id.Key)
 	l.id, l.params, l.usedAt, l.startedAt = id, p, now, now
+	if rule == nil && n.adopting.Load() {
+		n.leaveRecord(now, l)
+	}
 	n.setRule(now, l, rule)
 	return l
 }

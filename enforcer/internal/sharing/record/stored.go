@@ -2,6 +2,7 @@ package record
 
 import (
 	"iter"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
@@ -106,6 +107,7 @@ type Summary struct {
 	Changed limit.Instant // about the time of the last request
 	Rows    int
 	Owned   bool // this node is the owner
+	Written bool // it has a cell of this process
 }
 
 // All yields the records whose counters are not full. It copies one part at a time, so it holds no lock while it
@@ -129,7 +131,8 @@ func (sh *shard) summarize(now limit.Instant, v *view, out []Summary) []Summary 
 	defer sh.mu.Unlock()
 	for _, r := range sh.list {
 		if l := r.read(now); l.rule != nil && l.rule.Params.IdleAt(l.state) > now {
-			out = append(out, Summary{Key: r.key, Rule: l.rule, State: l.state, Changed: l.at, Rows: len(r.rows), Owned: v.owns(r.key)})
+			written := slices.ContainsFunc(r.rows, func(c row) bool { return c.own })
+			out = append(out, Summary{Written: written, Key: r.key, Rule: l.rule, State: l.state, Changed: l.at, Rows: len(r.rows), Owned: v.owns(r.key)})
 		}
 	}
 	return out
