@@ -97,7 +97,7 @@ func (f *Frontend) end(p *Pending) (handle string) {
 // ReturnSlots returns the slots of a handle that has not reached its caller. It does not wait for other
 // enforcers.
 func (f *Frontend) ReturnSlots(handle string) {
-	if holds, err := ParseHandle(f.Engine, handle); err == nil {
+	if holds, err := ParseHandle(f.Runner.now(), f.Engine, handle); err == nil {
 		f.End(holds, 0)
 	}
 }
@@ -130,7 +130,7 @@ func (f *Frontend) Reserve(req *request.Request, ans *request.Answer, timeout ti
 // Settle replaces the charges of a hold by the real cost. It returns the errors of an Update, or
 // ErrCallerLeft.
 func (f *Frontend) Settle(ctx context.Context, handle string, cost int64) error {
-	holds, err := ParseHandle(f.Engine, handle)
+	holds, err := ParseHandle(f.Runner.now(), f.Engine, handle)
 	if err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func (f *Frontend) Settle(ctx context.Context, handle string, cost int64) error 
 
 // Renew makes a hold last for a timeout from now. Its errors are those of Settle.
 func (f *Frontend) Renew(ctx context.Context, handle string, timeout time.Duration) error {
-	holds, err := ParseHandle(f.Engine, handle)
+	holds, err := ParseHandle(f.Runner.now(), f.Engine, handle)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
 // Holds is what one request has until it ends.
@@ -54,8 +55,9 @@ func (malformedHandle) Unwrap() error { return ErrHoldUnknown }
 
 var errForeignHandle = malformedHandle{errors.New(`this hold is incomplete, or from another pool: send the whole text that the answer to /v1/reserve has in "hold"`)}
 
-// ParseHandle returns the holds of a handle. Its errors are ErrHoldUnknown.
-func ParseHandle(e *engine.Engine, text string) (Holds, error) {
+// ParseHandle returns the holds of a handle. Its error is ErrHoldUnknown, or ErrNoAnswer if this node may be about to
+// get the hash seed that has signed the handle.
+func ParseHandle(now limit.Instant, e *engine.Engine, text string) (Holds, error) {
 	text, encoded, hasTickets := strings.Cut(text, ".")
 	handle, err := hold.ParseHandle(text)
 	if err != nil {
@@ -66,6 +68,9 @@ func ParseHandle(e *engine.Engine, text string) (Holds, error) {
 	}
 	signed, err := base64.RawURLEncoding.DecodeString(encoded)
 	b, valid := e.Verify(signed)
+	if err == nil && !valid && (e.Minority() || e.HandingOver(now)) {
+		return Holds{}, ErrNoAnswer
+	}
 	if err != nil || !valid || len(b) == 0 {
 		return Holds{}, errForeignHandle
 	}

@@ -6,7 +6,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -121,5 +124,22 @@ func TestASlotEndsWithTheTimeoutOfItsCaller(t *testing.T) {
 				t.Errorf("timeout %v: %d slots are free before %v, and %d after it", c.caller.Duration(), before, c.lasts, after)
 			}
 		})
+	}
+}
+
+// An enforcer with an empty volume may start first, and gets the pool's hash seed later. Callers don't repeat a 404.
+func TestAHandleOfAnotherSeedIsRepeatedInAMinority(t *testing.T) {
+	f, req := alone(t, perYear(100))
+	handle := reserve(t, f, req, time.Hour)
+	for expected, want := range map[int]error{1: ErrHoldUnknown, 3: ErrNoAnswer} {
+		other, err := engine.New(engine.Options{Node: "b", Seed: match.Seed{1}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		now := f.Runner.now()
+		other.SetView(now, gossip.View{Expected: expected})
+		if _, err := ParseHandle(now.Add(limit.Minute), other, handle); !errors.Is(err, want) {
+			t.Errorf("in a pool of %d: %v, want %v", expected, err, want)
+		}
 	}
 }

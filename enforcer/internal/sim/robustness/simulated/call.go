@@ -1,6 +1,7 @@
 package simulated
 
 import (
+	"cmp"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -22,6 +23,7 @@ type openCall struct {
 	operation call.Operation
 	reserve   *call.Reserve
 	answer    request.Answer
+	refused   error // of the handle
 	woken     bool
 }
 
@@ -52,7 +54,8 @@ func (c *openCall) prepare(random *rand.Rand) {
 		c.reserve = &call.Reserve{Check: check, Reservation: engine.Reservation{Hold: hold.ID{Hi: random.Uint64(), Lo: random.Uint64()}, Timeout: limit.Span(c.Timeout)}}
 		c.operation = c.reserve
 	case robustness.Settle:
-		holds, _ := call.ParseHandle(e, c.Hold) // after a new hash seed there is nothing to settle
+		var holds call.Holds
+		holds, c.refused = call.ParseHandle(c.process.now(), e, c.Hold)
 		c.operation = call.NewSettle(e, holds, req.Cost, random.Uint64())
 	}
 }
@@ -70,7 +73,7 @@ func (c *openCall) step() {
 		return
 	}
 	if pending, err := c.operation.Step(c.process.now(), c); !pending {
-		c.end(err)
+		c.end(cmp.Or(c.refused, err))
 	}
 }
 
