@@ -31,9 +31,12 @@ func (g *guests) checkLoad() error {
 			tick := time.NewTicker(time.Duration(senders) * time.Second / time.Duration(g.opts.loadRate))
 			defer tick.Stop()
 			for i := sender; time.Now().Before(end) && g.Context.Err() == nil; i += senders {
-				status, err := g.ask(i%2, []string{"/steady", "/few", "/exact", "/chat"}[i/2%4], strconv.Itoa(i%5000))
+				path := []string{"/steady", "/few", "/exact", "/chat"}[i/2%4]
+				status, err := g.ask(i%2, path, strconv.Itoa(i%5000))
 				if err != nil || status != http.StatusOK && status != http.StatusTooManyRequests {
-					failed.Add(1)
+					if failed.Add(1) == 1 {
+						g.Say("the first failure: %s has the status %d (%v)", path, status, err)
+					}
 				}
 				sent.Add(1)
 				<-tick.C
