@@ -162,7 +162,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if len(v.Peers) > 0 {
 		n.owners = v.Table()
 	}
-	if n.minority || slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.Reachable }) {
+	if n.missesNodes(oldPeers) {
 		for _, r := range n.expiries {
 			r.stray = true
 		}
@@ -170,6 +170,17 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.resync(old, wasApart)
 	n.startTakeover(now, old, wasApart)
 	n.asks.examined = 0
+}
+
+// missesNodes reports whether a node may have holds without learning of their end: it is unreachable, or it has gone
+// without a hand-over.
+func (n *Node) missesNodes(oldPeers map[int32]*peer) bool {
+	for number, p := range oldPeers {
+		if p.Owns && n.peers[number] == nil {
+			return true
+		}
+	}
+	return n.minority || slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.Reachable })
 }
 
 // TakeCorrections returns the corrections since its last call. Call it after each other method.

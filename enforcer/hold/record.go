@@ -28,7 +28,7 @@ type record struct {
 	queued     bool          // is in a queue of that node
 	moving     bool          // counts in its peer.moving
 
-	// stray means that a node that was cut off may have a copy, and bring it back at any time.
+	// stray means that a node that was cut off, or has crashed, may have a copy, and bring it back at any time.
 	stray bool
 
 	// alone means that this node has granted the hold without the owner, which does not have it yet.

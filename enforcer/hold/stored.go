@@ -2,6 +2,7 @@ package hold
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -15,10 +16,10 @@ func (n *Node) noteChange(id ID) {
 }
 
 // TakeChanges calls f for the holds that have changed since its last call. Value is a form for Restore. It is
-// nil if the hold has ended, or if this node no longer has it.
+// nil if this node no longer has the hold, or need not store it.
 func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 	for id := range n.changes {
-		if r := n.records[id]; r != nil && r.open() {
+		if r := n.records[id]; r != nil && r.needsStoring(now) {
 			f(id, appendPut(nil, now, r))
 		} else {
 			f(id, nil)
@@ -27,18 +28,34 @@ func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 	clear(n.changes)
 }
 
-// Restore adds a hold after a restart of the whole pool. Age is the time since TakeChanges. The owner gets
+// needsStoring reports whether a hold is open, or may still be open in the file of a node that has missed its end.
+// Only a stray hold is remembered for longer than endedTime, see Node.end.
+func (r *record) needsStoring(now limit.Instant) bool {
+	return r.open() || r.endsAt.Sub(now) > endedTime
+}
+
+// Restore adds a hold, or its end, after a restart of the whole pool. Age is the time since TakeChanges. The owner gets
 // the hold, perhaps from several nodes. If its time is over, the owner ends it.
+//
+// The file may be older than the settlement, and no other node may remember that. So the tokens of a restored hold
+// stay charged if it expires, unless it has MaxParts and no room for the mark.
 func (n *Node) Restore(now limit.Instant, value []byte, age limit.Span) error {
-	r := reader{wire.NewReader(value)}
-	e := r.entry()
-	if r.Failed() || r.Len() > 0 || e.kind != kindPut || e.endedBy != 0 {
+	in := reader{wire.NewReader(value)}
+	e := in.entry()
+	if in.Failed() || in.Len() > 0 || e.kind != kindPut {
 		return fmt.Errorf("%w: a stored hold of %d bytes", ErrMalformed, len(value))
 	}
-	if n.records[e.id] != nil || n.full() {
-		return nil
+	n.noteChange(e.id) // the file loses a hold that this node does not take
+	next := e.record(now.Add(-age))
+	if !next.open() && next.endsAt <= now {
+		return nil // a caller may have used the ID of this slot again
 	}
-	endsAt, since := now.Add(max(0, e.left-age)), now.Add(-age)
-	n.store(&record{id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endsAt: endsAt, since: since}, self)
+	next.endsAt = max(next.endsAt, now)
+	if next.hasTokens() && len(next.parts) < MaxParts && !slices.Contains(next.parts, StaysCharged()) {
+		next.parts = append(next.parts, StaysCharged())
+	}
+	if n.merge(now, next, self) && n.records[e.id] != nil {
+		n.records[e.id].stray = true // a node that starts later may have it too
+	}
 	return nil
 }

@@ -156,14 +156,8 @@ func (o *outbound) drained() bool {
 // receivePut stores a newer revision of a hold. Only a keeper acknowledges it: another node would delete it
 // again. Such a node still passes the hold on, because the sender may be about to stop.
 func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
-	r := n.records[e.id]
-	next := &record{id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endedBy: e.endedBy, endsAt: now.Add(e.left), since: now}
-	if next.open() && (r == nil || !r.open()) && n.full() {
+	if !n.merge(now, e.record(now), from.Number) {
 		return
-	}
-	if r == nil || next.replaces(r) {
-		n.store(next, from.Number)
-		n.forgetEnded(now)
 	}
 	if n.owns(e.id) && n.takeover.awaits(e.id) {
 		n.takeover.handedOverAt = now
@@ -171,6 +165,24 @@ func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
 	if _, keeps := n.target(e.id); keeps && !n.minority {
 		n.send(from, appendAck(n.message[:0], e.id, e.revision))
 	}
+}
+
+// record returns the content of a Put that was made at a time.
+func (e *entry) record(at limit.Instant) *record {
+	return &record{id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endedBy: e.endedBy, endsAt: at.Add(e.left), since: at}
+}
+
+// merge stores a record unless this node has a newer one. It returns false if there is no room for it.
+func (n *Node) merge(now limit.Instant, next *record, from int32) bool {
+	r := n.records[next.id]
+	if next.open() && (r == nil || !r.open()) && n.full() {
+		return false
+	}
+	if r == nil || next.replaces(r) {
+		n.store(next, from)
+		n.forgetEnded(now)
+	}
+	return true
 }
 
 // replaces reports whether a record is newer than another one of the same hold. Two nodes may have changed

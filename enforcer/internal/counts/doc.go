@@ -25,7 +25,7 @@
 //	       origin                in counts-2.db: the time of the last write, and what was imported
 //	log    number of the write   what has changed since the write before
 //	parts  number of the part    all counts or records of this part, and the number of the last write in it
-//	holds  ID of the hold        in counts-1.db: the time of its last change, and the hold
+//	holds  ID of the hold        in counts-1.db: the time of its last change, and the hold or its end
 //
 // Each write appends to the log, and writes some parts anew. Entries of the log that all parts contain are
 // deleted. So a write takes time for what has changed, and not for all counts. Values have a checksum, because

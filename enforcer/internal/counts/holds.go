@@ -11,21 +11,16 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// holds has the holds that are in force, in the form of the file: a checksum, the time of the change, and the
+// holds has the stored holds in the form of the file: a checksum, the time of the change, and the
 // value of hold.Node.TakeChanges.
 type holds struct {
 	values map[limit.Key][]byte
 
 	// changed has the holds that the file lacks, or must lose. The value tells whether the file may have the hold.
 	changed map[limit.Key]bool
-
-	// inherited has the holds from the file that the engine has not listed since.
-	inherited map[limit.Key]struct{}
 }
 
-func newHolds() holds {
-	return holds{map[limit.Key][]byte{}, map[limit.Key]bool{}, map[limit.Key]struct{}{}}
-}
+func newHolds() holds { return holds{map[limit.Key][]byte{}, map[limit.Key]bool{}} }
 
 func holdKey(k limit.Key) []byte { return wire.AppendKey(nil, k) }
 
@@ -37,7 +32,7 @@ func (s countContent) loadHold(key, value []byte) error {
 	defer s.mu.Unlock()
 	k := limit.Key{Hi: binary.BigEndian.Uint64(key), Lo: binary.BigEndian.Uint64(key[8:])}
 	if _, newer := s.holds.changed[k]; !newer {
-		s.holds.values[k], s.holds.inherited[k] = slices.Clone(value), struct{}{}
+		s.holds.values[k] = slices.Clone(value)
 	}
 	return nil
 }
@@ -60,7 +55,6 @@ func (h *holds) set(k limit.Key, value []byte) {
 	if !changed {
 		inFile = h.values[k] != nil
 	}
-	delete(h.inherited, k)
 	if h.values[k], h.changed[k] = value, inFile; value == nil {
 		delete(h.values, k)
 		if !inFile { // so that changed does not grow while the disk fails
@@ -69,12 +63,12 @@ func (h *holds) set(k limit.Key, value []byte) {
 	}
 }
 
-// dropInheritedHolds deletes the holds of the previous run, because the pool has kept them. This enforcer would
+// dropHolds deletes the holds of the previous run, because the pool has kept them. This enforcer would
 // miss their end, and revive them after a later restart of the pool.
-func (s *Store) dropInheritedHolds() {
+func (s *Store) dropHolds() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for k := range s.holds.inherited {
+	for k := range s.holds.values {
 		s.holds.set(k, nil)
 	}
 }

@@ -124,10 +124,17 @@ func (p *testPool) run(d limit.Span) {
 	}
 }
 
+// polling is the waiter of a caller that asks again anyway.
+type polling struct{}
+
+func (polling) Wake() {}
+
 // spend charges a cost, and waits until it is stored. It returns the tokens that were left.
 func (n *testNode) spend(cost limit.Amount) limit.Amount {
 	var ans request.Answer
-	n.Engine.Decide(n.pool.now, &request.Request{Domain: "web", Cost: cost, HTTP: &request.HTTP{}}, &ans)
+	for n.Engine.DecideOrWait(n.pool.now, &request.Request{Domain: "web", Cost: cost, HTTP: &request.HTTP{}}, &ans, polling{}) {
+		n.pool.run(10 * limit.Millisecond)
+	}
 	n.pool.run(limit.Second)
 	return ans.Verdict.Remaining
 }

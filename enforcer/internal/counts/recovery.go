@@ -169,11 +169,17 @@ func (r *Recovery) Stop(now limit.Instant) error {
 	return r.Store.Close()
 }
 
-// drain copies the engine's changes to the store.
+// drain copies the engine's changes to the store. Some wait until the engine has what is stored:
+//   - the settlements at a starting enforcer, which the snapshot would charge again
+//   - all holds, because a peer may have sent an outdated copy
 func (r *Recovery) drain(now limit.Instant) {
+	if r.drainedAt = now; r.phase == Starting {
+		return
+	}
 	r.Feed.Drain(now)
-	r.Store.AddHolds(now, r.Engine.TakeHolds)
-	r.drainedAt = now
+	if r.phase != Reseeding {
+		r.Store.AddHolds(now, r.Engine.TakeHolds)
+	}
 }
 
 // poolIsStable reports whether the counts may be charged now.
@@ -217,7 +223,7 @@ func (r *Recovery) restore(now limit.Instant) {
 	r.charges, r.waitingSince = nil, 0
 	if keptByPool {
 		r.phase, r.refunds = Steady, nil
-		s.dropInheritedHolds()
+		s.dropHolds()
 	} else {
 		r.phase, r.refundAt = Refunding, now.Add(refundDelay)
 		s.EachHold(func(at limit.Instant, value []byte) {
