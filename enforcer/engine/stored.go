@@ -35,6 +35,13 @@ func (e *Engine) KeepSeed() {
 	e.gossip.KeepSeed()
 }
 
+// EstablishSeed tells a node that its pool has stored usage for a long time, see gossip.Node.Establish.
+func (e *Engine) EstablishSeed(now limit.Instant) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.gossip.Establish(now)
+}
+
 // FoundRunningPool reports whether this node got its seed from a pool that was running before it joined.
 func (e *Engine) FoundRunningPool() bool {
 	e.mu.Lock()

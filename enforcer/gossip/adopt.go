@@ -9,11 +9,10 @@ const adoptedAge = limit.Hour
 // AdoptSeed makes the pool hash its keys with another seed, so that the counts of a backup apply. This node deletes
 // its counters at once, and the other nodes when they get its next hello. Call it at one node that can own counters.
 func (n *Node) AdoptSeed(now limit.Instant, value [16]byte) {
-	if value == n.seed.Value {
+	if value == n.seed.Value || n.guest {
 		return
 	}
-	// The older seed wins, so agree has no peer to answer.
-	n.agree(now, nil, &frame{seed: Seed{Value: value, Born: n.seed.Born.Add(-adoptedAge)}, joined: n.mayOwn()}, nil)
+	n.takeSeed(now, Seed{Value: value, Born: n.seed.Born.Add(-adoptedAge)}, false)
 	n.rebuildRing(now)
 	n.greetAll(now)
 }

@@ -107,7 +107,7 @@ type Node struct {
 	guest       bool
 	counters    Counters
 
-	keepsSeed, foundRunningPool bool // see the methods
+	keepsSeed, established, foundRunningPool bool // see seed.go
 
 	// The pool, as of the last SetView.
 	mixed         bool    // it has nodes of revision 0

@@ -7,6 +7,10 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
+// establishRevision is the first Revision whose nodes take the seed of an established one. With others the oldest seed
+// must win, or they would never agree.
+const establishRevision = 2
+
 // Seed is a proposal for the secret that the pool hashes its keys with. Nodes with different seeds
 // have no key in common. The zero Seed is predictable: use it in tests only.
 type Seed struct {
@@ -45,42 +49,82 @@ func (s Seed) before(o Seed) bool {
 func (s Seed) tag() uint32 { return binary.BigEndian.Uint32(s.Value[:]) ^ uint32(s.Born) }
 
 // KeepSeed says that this node has stored usage under its seed. It then takes no younger seed with other keys,
-// even from a running pool. That pool began with empty volumes, and takes this node's seed once it has joined.
+// even from a running pool, unless that is established. Such a pool began with empty volumes, and takes this node's
+// seed once it has joined.
 func (n *Node) KeepSeed() { n.keepsSeed = true }
+
+// Establish says that the pool has stored usage under its seed for a long time. A node that brings other keys then
+// takes this seed, even after KeepSeed, unless it is established too. The state spreads to all enforcers with these keys,
+// and lasts while one of them runs.
+func (n *Node) Establish(now limit.Instant) {
+	if !n.established && !n.guest { // a guest may outlive its pool, and must follow the next one
+		n.established = true
+		n.greetAll(now)
+	}
+}
+
+// sentTag returns the tag for a frame. A hello has the whole seed, and no release reads its tag as one. So an
+// established node inverts the tag there, which earlier releases ignore.
+func (n *Node) sentTag(k kind) uint32 {
+	if k == kindHello && n.established {
+		return ^n.seed.tag()
+	}
+	return n.seed.tag()
+}
+
+// fromEstablished reports whether the sender of a hello is established.
+func (f *frame) fromEstablished() bool { return f.tag == ^f.seed.tag() }
 
 // FoundRunningPool reports whether this node got its seed from a joined node, before it had joined itself.
 func (n *Node) FoundRunningPool() bool { return n.foundRunningPool }
 
 // agree chooses between this node's seed and that of a hello frame. It reports whether both nodes
 // now use the same one.
-//
-// A joined node's seed wins over that of a node that has not joined, whatever the newcomer's clock
-// says, except after KeepSeed. Otherwise the oldest seed wins. All nodes join in the end, so all get the
-// same seed.
 func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
-	if f.seed == n.seed {
-		return true
+	if f.seed != n.seed {
+		takes, answers := n.compareSeed(p, f)
+		if !takes {
+			if n.stats.Foreign++; answers {
+				n.hello(now, p, out)
+			}
+			return false
+		}
+		n.takeSeed(now, f.seed, f.joined)
 	}
-	if n.guest && !n.mixed && !f.joined && n.otherOwners > 0 {
-		n.stats.Foreign++
-		return false // a guest's frames do not say that it has joined, so the owners convince the sender
+	if f.fromEstablished() {
+		n.Establish(now)
 	}
-	wins := f.seed.before(n.seed)
-	sameKeys := f.seed.Value == n.seed.Value
-	if n.keepsSeed && !sameKeys && !wins && f.joined && !n.mayOwn() {
-		n.stats.Foreign++
-		return false // without an answer: the peer would answer that, and so on
+	return true
+}
+
+// compareSeed reports whether this node takes the seed of a hello frame, or else whether it answers with its own. Of two
+// nodes that keep their seeds, at most one answers, or they would never stop.
+//
+// Between other keys, an established node wins. Next, a joined node wins over one that has not joined, whatever the
+// newcomer's clock says, except after KeepSeed. Otherwise the oldest seed wins. All nodes join in the end, so all get the
+// same seed.
+func (n *Node) compareSeed(p *peer, f *frame) (takes, answers bool) {
+	otherKeys, older := f.seed.Value != n.seed.Value, f.seed.before(n.seed)
+	switch {
+	case n.guest && !n.mixed && !f.joined && n.otherOwners > 0:
+		return false, false // a guest's frames do not say that it has joined, so the owners convince the sender
+	case otherKeys && f.fromEstablished() && !n.established:
+		return true, false
+	case otherKeys && n.established && !f.fromEstablished() && p.Revision >= establishRevision:
+		p.greetAt = 0 // in the next Interval
+		return false, false
+	case otherKeys && n.keepsSeed && !older && f.joined && !n.mayOwn():
+		return false, false
+	case f.joined != n.mayOwn():
+		return f.joined, true
 	}
-	if f.joined != n.mayOwn() {
-		wins = f.joined
-	}
-	if !wins {
-		n.stats.Foreign++
-		n.hello(now, p, out)
-		return false
-	}
-	n.seed, n.poolView = f.seed, nil
-	n.keepsSeed, n.foundRunningPool = n.keepsSeed && sameKeys, f.joined && !n.mayOwn()
+	return older, true
+}
+
+// takeSeed changes the seed, and deletes all counters. It comes from a node that has joined, or not.
+func (n *Node) takeSeed(now limit.Instant, seed Seed, joined bool) {
+	n.keepsSeed, n.foundRunningPool = n.keepsSeed && seed.Value == n.seed.Value, joined && !n.mayOwn()
+	n.seed, n.poolView = seed, nil
 	n.stats.Reseeded++
 	n.ledgers = newLedgers(n.ledgers.max)
 	for _, q := range n.peers {
@@ -92,5 +136,4 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 		}
 	}
 	n.counters.Reset(now)
-	return true
 }

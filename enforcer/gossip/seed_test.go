@@ -168,3 +168,52 @@ func TestStoredUsageKeepsItsSeed(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEstablishedNodeMeetsAnOlderSeed(t *testing.T) {
+	older := gossip.Seed{Value: [16]byte{15: 1}, Born: poolSeed.Born - 1}
+	for name, c := range map[string]struct {
+		revision uint8
+		tag      uint32
+		adopts   bool
+	}{
+		"of this release":       {gossip.Revision, older.Tag(), false},
+		"that is established":   {gossip.Revision, ^older.Tag(), true},
+		"of an earlier release": {1, older.Tag(), true}, // that node would never give way
+	} {
+		n := newJoining(t)
+		n.SetView(start, gossip.View{Members: []gossip.Member{{Name: "b", Address: "b", State: gossip.Alive, Revision: c.revision}}})
+		n.Establish(start)
+		h := n.header(7)
+		h.Joined, h.Tag = true, c.tag
+		if err := n.receive(start, "b", gossip.NewHello(h, older, "b")); err != nil {
+			t.Fatal(err)
+		}
+		if got := n.Seed() == older; got != c.adopts {
+			t.Errorf("%s: adopted: %v, want %v", name, got, c.adopts)
+		}
+	}
+}
+
+func TestGuestsOfAnEstablishedPoolFollowTheNextOne(t *testing.T) {
+	p := newPoolWithGuests(t)
+	p.nodes[0].Establish(p.Now())
+	p.Run(limit.Second)
+	first := p.nodes[0].Seed()
+	for i := range 3 {
+		p.crash(i)
+	}
+	p.updateViews()
+	p.Run(limit.Second)
+	p.nodes[3].AdoptSeed(p.Now(), [16]byte{0xff}) // a guest has no say
+	for i := range 3 {
+		p.boot(i, p.Now())
+	}
+	p.Link = func(string, string) sim.Link { return sim.Link{Loss: 1} }
+	p.updateViews()
+	p.Run(4 * limit.Second) // the enforcers join without the guests
+	p.Link = lan
+	p.until("all nodes have the same seed", 5*limit.Second, p.sameSeed)
+	if got := p.nodes[3].Seed(); got == first || got.Value == [16]byte{0xff} {
+		t.Errorf("the new pool has the seed %x of its guests", got.Value)
+	}
+}

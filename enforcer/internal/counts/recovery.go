@@ -69,6 +69,7 @@ type Recovery struct {
 	refundAt     limit.Instant
 	generation   uint64 // of the Store, when the Recovery last looked
 	imports      uint64 // Engine.Recording's changes at the last import; 0: there was none
+	tenure       tenure
 
 	// The counts as of the moment when the engine started over with empty counters. The engine already
 	// has any later usage.
@@ -121,6 +122,7 @@ func (r *Recovery) Step(now limit.Instant) (write bool) {
 	reseeds := newSeed && r.phase != Reseeding
 	if write = reseeds || now.Sub(r.drainedAt) >= writeInterval; write {
 		r.drain(now)
+		r.establish(now)
 	}
 	if reseeds {
 		r.snapshot()

@@ -1,0 +1,93 @@
+package counts
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// olderVolume returns the volume of a stopped pool whose clients have used 600 tokens.
+func olderVolume(p *testPool) disk {
+	d := &MemoryDisk{}
+	n := p.boot("older", d)
+	n.spend(600)
+	p.crash(n)
+	return d
+}
+
+// skip lets time pass faster than run does.
+func (p *testPool) skip(d limit.Span) {
+	for range 10 {
+		p.now = p.now.Add(d / 10)
+		p.run(limit.Second)
+	}
+}
+
+func TestAVolumeOfAnOlderPoolMeetsARunningOne(t *testing.T) {
+	for name, tc := range map[string]struct {
+		enforcers int
+		used      limit.Amount
+		age       limit.Span
+		side      int // on which the volume starts
+		want      limit.Amount
+	}{
+		"an established pool":              {enforcers: 3, used: 70, age: 11 * limit.Minute, want: 70},
+		"the volume starts alone":          {enforcers: 3, used: 70, age: 11 * limit.Minute, side: 1, want: 70},
+		"one enforcer that has run a day":  {enforcers: 1, used: 70, age: 25 * limit.Hour, want: 70},
+		"one empty volume has begun early": {enforcers: 1, used: 70, age: limit.Hour, want: 600},
+		"a pool that has just begun":       {enforcers: 2, used: 70, age: limit.Minute, want: 600},
+		"a pool without usage":             {enforcers: 3, age: limit.Hour, want: 600},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPool(t, yearly)
+			older := olderVolume(p)
+			for i := range tc.enforcers {
+				p.boot(fmt.Sprint(i), &MemoryDisk{})
+			}
+			p.nodes[0].spend(tc.used)
+			p.skip(tc.age)
+			late := p.launch("older", older, tc.side)
+			p.run(5 * limit.Second)
+			late.side = 0
+			p.updateViews()
+			p.run(5 * limit.Second)
+			for _, n := range p.nodes {
+				n.wantUsed("after they have met", tc.want)
+			}
+			if problem := late.Store.Report().Problem; strings.Contains(problem, "another hash seed") != (tc.want == tc.used) {
+				t.Errorf("the enforcer with the older volume reports %q", problem)
+			}
+		})
+	}
+}
+
+func TestAPoolStaysEstablishedInARollout(t *testing.T) {
+	p, disks := newPool(t, yearly), []disk{&MemoryDisk{}, &MemoryDisk{}}
+	older := olderVolume(p)
+	p.launch("0", disks[0], 0)
+	p.boot("1", disks[1]).spend(70)
+	p.skip(11 * limit.Minute)
+	for i, d := range disks {
+		p.crash(p.nodes[0])
+		p.boot(fmt.Sprint(i), d)
+	}
+	p.boot("older", older).wantUsed("after a rollout", 70)
+}
+
+func TestAnEstablishedPoolTakesTheSeedOfABackup(t *testing.T) {
+	p, seed := newPool(t, yearly), [16]byte{0xff}
+	p.launch("a", &MemoryDisk{}, 0)
+	p.boot("b", &MemoryDisk{}).spend(70)
+	p.skip(11 * limit.Minute)
+	if err := p.boot("c", &MemoryDisk{}).Engine.AdoptSeed(p.now, seed); err != nil {
+		t.Fatal(err)
+	}
+	p.run(5 * limit.Second)
+	for _, n := range p.nodes {
+		if got := n.Engine.Seed().Value; got != seed {
+			t.Errorf("%s has the seed %x", n.name, got)
+		}
+	}
+}
