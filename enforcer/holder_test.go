@@ -98,7 +98,7 @@ func TestInvalidCallsAboutHolds(t *testing.T) {
 		"a partial refund":  {"/v1/reserve/web", `{"descriptors":[{"entries":[{"key":"k"}],"cost":-5}]}`, 400, "descriptors[0].cost is negative"},
 		"no duration":       {"/v1/reserve/web", `{"timeout":"soon"}`, 400, "send a duration"},
 		"a long duration":   {"/v1/renew/" + strings.Repeat("1", 32), `{"timeout":"48h"}`, 400, "send a duration"},
-		"no domain":         {"/v1/reserve/", `{}`, 404, "ask POST"},
+		"no domain":         {"/v1/reserve/", `{}`, 404, "POST /v1/reserve/DOMAIN for a hold"},
 		"a path after it":   {"/v1/reserve/web/x", `{}`, 404, "ask POST"},
 		"an invalid member": {"/v1/reserve/web", `{"cots":1}`, 400, "the body is not a reservation"},
 	} {

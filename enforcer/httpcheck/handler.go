@@ -154,7 +154,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ignoreBody(w, r)
 	switch {
 	case endpoint == none && !isHold(r.URL), endpoint == balance && h.options.Balances == nil:
-		jsonhttp.Problem(w, http.StatusNotFound, "ask POST /v1/check/DOMAIN or /v1/auth/DOMAIN")
+		jsonhttp.Problem(w, http.StatusNotFound, h.knownPaths())
 	case endpoint != auth && r.Method != http.MethodPost:
 		w.Header().Set("Allow", http.MethodPost)
 		jsonhttp.Problem(w, http.StatusMethodNotAllowed, "send POST with a JSON body")
@@ -164,6 +164,18 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		h.serve(w, r, began, domain, path, h.readAuth, writeAuth)
 	}
+}
+
+// knownPaths returns the advice for a call of an unknown path.
+func (h *handler) knownPaths() string {
+	advice := "ask POST /v1/check/DOMAIN or /v1/auth/DOMAIN"
+	if h.options.Holder != nil {
+		advice += ", or POST /v1/reserve/DOMAIN for a hold"
+	}
+	if h.options.Balances != nil {
+		advice += ", or POST /v1/balance/DOMAIN for a balance"
+	}
+	return advice + "; kubectl sluice needs the admin port instead"
 }
 
 // ignoreBody lets the server answer at once. Otherwise it would first wait for the announced

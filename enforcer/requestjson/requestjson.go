@@ -4,6 +4,7 @@ package requestjson
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -65,8 +67,8 @@ func Decode(body io.Reader, into any) error {
 	d := json.NewDecoder(&unmarked{Reader: body})
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil && !errors.Is(err, io.EOF) {
-		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Type.Kind() == reflect.Int64 {
-			return fmt.Errorf("%s is a %s: write a whole number such as 1, without a point or quotes", wrong.Field, wrong.Value)
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+			return wrongType(wrong)
 		}
 		return err
 	}
@@ -74,6 +76,32 @@ func Decode(body io.Reader, into any) error {
 		return errors.New("it has more than one JSON value: send one")
 	}
 	return nil
+}
+
+// wrongType describes a value of the wrong type in the terms of JSON, instead of those of Go.
+func wrongType(err *json.UnmarshalTypeError) error {
+	// The path also has the names of embedded structs. Only they begin with a capital letter.
+	path := slices.DeleteFunc(strings.Split(err.Field, "."), func(name string) bool {
+		return name == "" || unicode.IsUpper(rune(name[0]))
+	})
+	field, found := cmp.Or(strings.Join(path, "."), "it"), "a "+err.Value
+	if err.Value == "array" || err.Value == "object" {
+		found = "an " + err.Value
+	}
+	// "has" also fits if the wrong value is an element of the field.
+	switch err.Type.Kind() {
+	case reflect.Int64:
+		return fmt.Errorf("%s is %s: write a whole number such as 1, without a point or quotes", field, found)
+	case reflect.Bool:
+		return fmt.Errorf("%s is %s: write true or false, without quotes", field, found)
+	case reflect.String:
+		return fmt.Errorf("%s has %s: write text in quotes", field, found)
+	case reflect.Slice:
+		return fmt.Errorf("%s has %s: write an array in [ ]", field, found)
+	case reflect.Struct, reflect.Map:
+		return fmt.Errorf("%s has %s: write an object in { }", field, found)
+	}
+	return err
 }
 
 // unmarked replaces a byte-order mark by spaces. Editors on Windows write one.

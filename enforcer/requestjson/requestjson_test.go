@@ -127,3 +127,24 @@ func TestJSONAsPeopleWriteIt(t *testing.T) {
 		t.Errorf("a cost of 1.0: %v", err)
 	}
 }
+
+func TestAValueOfTheWrongTypeIsNamedByItsField(t *testing.T) {
+	for body, want := range map[string]string{
+		`{"timeout": 120}`:                 "timeout has a number: write text in quotes",
+		`{"keepEstimate": "true"}`:         "keepEstimate is a string: write true or false, without quotes",
+		`{"cost": "12"}`:                   "cost is a string: write a whole number such as 1, without a point or quotes",
+		`{"descriptors": {"entries": []}}`: "descriptors has an object: write an array in [ ]",
+		`{"headers": ["x-api-key"]}`:       "headers has an array: write an object in { }",
+		`{"source": {"address": 1}}`:       "source.address has a number: write text in quotes",
+		`[]`:                               "it has an array: write an object in { }",
+	} {
+		var call struct {
+			requestjson.Request
+			Timeout      string `json:"timeout"`
+			KeepEstimate bool   `json:"keepEstimate"`
+		}
+		if err := requestjson.Decode(strings.NewReader(body), &call); err == nil || err.Error() != want {
+			t.Errorf("%s: error %q, want %q", body, err, want)
+		}
+	}
+}
