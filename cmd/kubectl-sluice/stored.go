@@ -9,14 +9,15 @@ import (
 var storedCommand = command{
 	name: "stored",
 	usage: `Shows what the enforcers of a pool store on disk: for each limit, the number of counters, the
-tokens that clients have used, and the number of enforcers with such counts. It also names
-the enforcers that do not store their counts. Limits that refill within a minute need no
-storage, so they are missing.
+tokens that clients have used or reserved, and the number of enforcers that list them. Two
+enforcers store each usage record, but only its owner lists it. Limits that refill in less
+than a minute are not stored, unless they have charge: Always. The command also names the
+enforcers that do not store their counts.
 
 With -o json, it prints a line for each counter and enforcer. The sum of the tokens of all
-enforcers is what a client has used. Clients appear as hashes, because enforcers do not
-store their names. The exit code is 1 if an enforcer does not answer or does not store its
-counts.
+enforcers is what a client has used or reserved. Clients appear as hashes, because enforcers
+do not store their names. The exit code is then 1 if an enforcer does not answer or does not
+store its counts.
 
 Usage:
   kubectl sluice stored [flags]
