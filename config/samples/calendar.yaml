@@ -1,6 +1,5 @@
 # A quota for each day of the UTC calendar, and a small limit that prevents bursts.
-# Enforcers keep counts in memory: if all of them restart at the same time, all quotas
-# reset.
+# Unless the pool has storage, all quotas reset if all enforcers restart at the same time.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:

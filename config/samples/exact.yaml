@@ -1,6 +1,6 @@
 # A paid quota: a customer gets exactly the calls that it bought. `onUnreachable: Deny`
 # keeps that promise while the enforcer with the customer's count cannot be reached.
-# Counts are in memory: if all enforcers restart at the same time, all quotas reset.
+# Give the pool storage, or all quotas reset if all enforcers restart at the same time.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:
