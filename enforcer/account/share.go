@@ -172,9 +172,10 @@ func (s *Store) visit(sh *shard, rows []meterRow, now limit.Instant, e *entry, f
 const usedPart = .25
 
 // Flush begins to share the counters that have unreported usage. After the node was alone, these
-// are also all counters with at least usedPart of their burst used. It examines at most max
-// counters, and the next call continues after them. It returns true when it has examined all.
-// Flush must not be called concurrently.
+// are also all counters with at least usedPart of their burst used, and those with usage of an
+// earlier pool, whose ledgers are gone. It examines at most max counters, and the next call
+// continues after them. It returns true when it has examined all. Flush must not be called
+// concurrently.
 func (s *Store) Flush(now limit.Instant, max int) bool {
 	rows := s.meters.Load().rows
 	for ; s.flush.shard < len(s.shards); s.flush.shard, s.flush.place = s.flush.shard+1, 0 {
@@ -202,11 +203,12 @@ func (s *Store) flushSlot(sh *shard, rows []meterRow, now limit.Instant, slot ui
 		return
 	}
 	e.settleUnreported(p, now)
-	used := s.wasAlone && s.shared.Load() < s.maxShared && float64(p.Used(e.state, now)) >= usedPart*float64(p.Burst())
-	if e.unreported < 1 && !used {
+	used := int64(p.Used(e.state, now))
+	needsLedger := s.wasAlone && s.shared.Load() < s.maxShared && (float64(used) >= usedPart*float64(p.Burst()) || used > e.used())
+	if e.unreported < 1 && !needsLedger {
 		return
 	}
-	if l := s.startSharing(sh, now, slot, e, r); used {
+	if l := s.startSharing(sh, now, slot, e, r); needsLedger {
 		l.ReportAgain()
 	}
 	s.markChanged(sh, slot, e)

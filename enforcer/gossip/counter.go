@@ -97,12 +97,14 @@ func (n *Node) applyUpdate(now limit.Instant, p *peer, seq uint32, e *entry) {
 		if l.Owner.Epoch != n.epoch {
 			owner, _ := n.ring.Owner(c.Key)
 			if l.Owner.Epoch != 0 && l.Owner.Node != owner {
+				keepCopy(now, c, &e.update)
 				return // the next check registers with the new owner, which sends an update
 			}
 			l.Owner = estimate.OwnerRef{Node: owner, Epoch: n.epoch}
 		}
 		if l.Owner.Node != p.number || l.Seq != 0 && int32(seq-l.Seq) < 0 {
 			n.stats.Stale++
+			keepCopy(now, c, &e.update)
 			return
 		}
 		if e.update.KnowsNode && e.update.Generation != l.Generation { // the owner knows an earlier estimate of this node
@@ -111,4 +113,16 @@ func (n *Node) applyUpdate(now limit.Instant, p *peer, seq uint32, e *entry) {
 		l.Seq = seq
 		c.Receive(now, &e.update)
 	})
+}
+
+// keepCopy keeps the counter shared if an ignored update is a copy for the backup. The sender may know a newer ring,
+// and does not repeat the copy by itself. With that ring, this node registers there and gets a new one.
+func keepCopy(now limit.Instant, c *estimate.Counter, u *estimate.Update) {
+	if !u.Backup {
+		return
+	}
+	c.Estimate.Backup = true
+	if c.Params.IdleAt(*c.State) <= now { // checkCounter would drop a full counter
+		c.Receive(now, &estimate.Update{Level: u.Level})
+	}
 }

@@ -151,3 +151,13 @@ func (s *Numbers) Each(f func(int32) (keep bool)) { s.n.each(f) }
 
 // HasLedger reports whether the node has the ledger of a counter.
 func (n *Node) HasLedger(k limit.Key) bool { return n.ledgers.has(k) }
+
+// LedgerLevel returns the tokens left in the ledger of a counter, or -1 without a ledger.
+func (n *Node) LedgerLevel(now limit.Instant, k limit.Key) limit.Amount {
+	l := n.ledgers.byKey[k]
+	if l == nil {
+		return -1
+	}
+	p, r, _ := n.counters.Rule(now, l.Limit, l.Variant)
+	return l.Reading(p, r, now).Remaining
+}

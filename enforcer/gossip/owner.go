@@ -265,6 +265,18 @@ func (rs *recipients) SendOthers(u *estimate.Update, skip func(int32) bool) {
 	}
 }
 
+// dissolveLedgers moves the levels of all ledgers to this node's counters, because a single node keeps no ledgers. It needs
+// the rules of the pool, so call it before Counters.SetPool.
+func (n *Node) dissolveLedgers(now limit.Instant) {
+	for _, l := range n.ledgers.list {
+		n.counters.With(now, l.ID, true, func(c *estimate.Counter) {
+			c.Settle(now)
+			l.Dissolve(c, now)
+		})
+	}
+	n.ledgers = newLedgers(n.ledgers.max)
+}
+
 // Withdraw deletes the ledgers for which leaves returns true, because another protocol counts them from now on. It
 // passes their states to f.
 func (n *Node) Withdraw(now limit.Instant, leaves func(limit uint64, variant uint16) bool, f func(estimate.ID, *decide.Params, decide.State)) {

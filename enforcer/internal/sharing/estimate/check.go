@@ -281,7 +281,7 @@ func (c *check) updateUnconfirmed() {
 }
 
 // updateBackup renews the copy of the next owner when it is wrong by backupPart of the burst.
-// An active node has a better one.
+// An active node has a better one, and a new backup has none.
 func (c *check) updateBackup(backup int32) {
 	if backup < 0 || backup == c.self {
 		return
@@ -291,6 +291,7 @@ func (c *check) updateBackup(backup int32) {
 		return
 	}
 	sent := &c.sentBackup
+	sent.valid = sent.valid && backup == c.backup
 	if c.inactiveError(sent) < max(c.rule.tokens(minMargin), c.rule.full*backupPart) {
 		return
 	}

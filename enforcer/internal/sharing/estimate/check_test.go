@@ -151,3 +151,21 @@ func TestNodesGetFewerUpdatesInLargePools(t *testing.T) {
 		t.Errorf("%.0f updates for each of 600 nodes, and %.0f for each of 60; want at most half", many, few)
 	}
 }
+
+func TestBackupIsRenewed(t *testing.T) {
+	o := newOwner(hourly, 5, start)
+	wantCopy := func(event string, backup int32, level float64) {
+		t.Helper()
+		if o.check(start, 1, backup); !o.sent[backup].Backup || o.sent[backup].Level != level {
+			t.Errorf("%s: sent %v, want a copy with %v tokens for node %d", event, o.sent, level, backup)
+		}
+		if o.check(start, 1, backup); len(o.sent) > 0 {
+			t.Errorf("%s: the next check sent %v, want nothing", event, o.sent)
+		}
+	}
+	o.apply(start, 1, 1, usage(200, 800, 0))
+	wantCopy("after usage", 2, 800)
+	wantCopy("with another backup", 3, 800)
+	o.apply(start, 4, 1, estimate.Report{HandOver: true, Register: true, Level: 600}) // without the 200 of node 1
+	wantCopy("after a late hand-over", 3, 400)
+}

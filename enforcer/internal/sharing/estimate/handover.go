@@ -140,6 +140,17 @@ func (l *Ledger) usageUnknownToFormer() float64 {
 	return tokens
 }
 
+// Dissolve is the reverse of Seed, for a ledger that is about to be deleted. It lowers this node's settled counter to
+// the level of the ledger, less its unreported usage. If the counter stays shared, its next report starts a new ledger.
+func (l *Ledger) Dissolve(c *Counter, now limit.Instant) {
+	l.settle(c.Params, c.Rule, now)
+	e := c.Estimate
+	unreported := max(0, float64(e.used)-e.reported.usedAt(now, e.integral))
+	e.uncharged = max(e.uncharged, c.Params.Level(*c.State, now)-l.level()+unreported)
+	*c.State = chargeWhole(c.Params, *c.State, now, &e.uncharged)
+	e.ReportAgain()
+}
+
 // Seed uses this node's own estimate of a counter that it owns now.
 func (l *Ledger) Seed(p *decide.Params, r *Rule, e *Estimate, s decide.State, now limit.Instant) {
 	l.SeedExcept(p, r, e, s, now, 0)

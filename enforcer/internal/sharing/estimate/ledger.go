@@ -157,6 +157,7 @@ func (l *Ledger) level() float64 { return l.params.Level(l.state, l.now) - l.unc
 // setLevel replaces the level, within the limits of the rule.
 func (l *Ledger) setLevel(level float64) {
 	level = min(max(level, l.rule.lowestLevel(level)), l.rule.burst)
+	l.sentBackup.initialError += l.level() - level // totalUsed does not show this change
 	l.uncharged = l.params.Level(l.state, l.now) - level
 	l.state = chargeWhole(l.params, l.state, l.now, &l.uncharged)
 }
