@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -111,8 +112,12 @@ func (c *cluster) run(t *testing.T, s *scenario, r *results) {
 		t.Fatal(err)
 	}
 	f, unsent := c.during(t, s, gossiped, exact)
+	enforcers := c.ready.hosts()
 	if err := c.spend(t.Context(), "quota", s.name, requestedAfter, pauseAfter, &used); err != nil {
 		t.Fatal(err)
+	}
+	if now := c.ready.hosts(); !slices.Equal(enforcers, now) {
+		t.Errorf("the scenario has returned too early: the enforcers changed from %v to %v after it", enforcers, now)
 	}
 	f.quota = worstQuota(used)
 	t.Logf("used of quotas of %d: %v", quota, used)

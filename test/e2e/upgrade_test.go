@@ -64,7 +64,11 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 			if err := errors.Join(c.setPoolImage(ctx, step.image), step.manager.apply(ctx)); err != nil {
 				return err
 			}
-			return errors.Join(c.awaitImages(ctx, step.manager.manager, step.enforcers.enforcer), c.awaitInForce(ctx, len(before)))
+			if err := errors.Join(c.awaitImages(ctx, step.manager.manager, step.enforcers.enforcer), c.awaitInForce(ctx, len(before))); err != nil {
+				return err
+			}
+			// Another manager replaces the enforcers even if their image stays, because it has other defaults for their pods.
+			return errors.Join(kubectl(ctx, "rollout", "status", "deployment", "-n", system, "-l", pool, "--timeout=90s"), c.awaitSettled(ctx, poolSize))
 		}}
 		t.Run(step.name, func(t *testing.T) { c.run(t, &s, r) })
 	}
