@@ -47,8 +47,9 @@ func write(t testing.TB, copies ...[]byte) []byte {
 func example(t testing.TB) (a, b []byte) {
 	t.Helper()
 	one, two, rule := newNode("a"), newNode("b"), monthly(t)
-	one.Add(now, limit.Key{Lo: 1}, rule, 70)
-	one.Hold(now, limit.Key{Lo: 1}, rule, 40, now.Add(limit.Hour), true)
+	one.Add(now, limit.Key{Lo: 1}, rule, 10)
+	one.Add(now, limit.Key{Lo: 1}, rule, 20)
+	one.Reserve(now, limit.Key{Lo: 1}, rule, 40, &record.Hold{Deadline: now.Add(limit.Hour), Keeps: true})
 	two.Add(now, limit.Key{Lo: 1}, rule, 20)
 	two.Add(now, limit.Key{Lo: 2}, rule, 99)
 	two.Reset(now, limit.Key{Lo: 2}, rule)

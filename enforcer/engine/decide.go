@@ -27,7 +27,7 @@ func (e *Engine) DecideOrWait(now limit.Instant, req *request.Request, ans *requ
 		s, kept = e.scratchFor(ans)
 	}
 	if e.match(req, ans, s) && !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) {
-		waits = e.decide(now, s, ans, w)
+		waits = e.decide(now, s, e.gather(now, s), ans, w)
 	}
 	if !kept {
 		e.scratches.Put(s)
@@ -55,9 +55,8 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 
 // decide asks the backends, and fills in ans. If an enforced limit denies, no enforced limit is charged.
 // Shadow limits are charged in any case, and so are limits with charge: Always. If another node must
-// decide first, decide returns waits.
-func (e *Engine) decide(now limit.Instant, s *scratch, ans *request.Answer, w lease.Waiter) (waits bool) {
-	allowed := e.gather(now, s)
+// decide first, decide returns waits. Allowed is the result of gather.
+func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *request.Answer, w lease.Waiter) (waits bool) {
 	for k, b := range e.backends {
 		switch outcome := b.take(now, s, allowed, w); {
 		case outcome == pending:

@@ -36,7 +36,7 @@ func newExactQuota(t *testing.T, seed uint64, nodes int, link sim.Link) *exactQu
 		q.setView(i)
 	}
 	q.Run(4 * limit.Second)
-	if q.key, q.rule = q.nodes[0].RecordOf(policy.Name{Namespace: "shop", Policy: "web", Limit: "client"}, []string{"a"}); q.rule == nil {
+	if q.key, q.rule = accountOf(q.nodes[0], "client").Record(); q.rule == nil {
 		t.Fatal("the limit has no records")
 	}
 	return q
@@ -143,7 +143,7 @@ func TestExactRecordsWithCellsThatFitIntoNoAsk(t *testing.T) {
 			owner, others := q.roles()
 			q.dropRecords(owner, lost)
 			for range 300 {
-				q.nodes[others[0]].Records().Hold(q.Now(), q.key, q.rule, 0, q.Now().Add(limit.Hour), false)
+				q.nodes[others[0]].Records().Reserve(q.Now(), q.key, q.rule, 0, &record.Hold{Deadline: q.Now().Add(limit.Hour)})
 			}
 			q.send(500*limit.Millisecond, others[0])
 			q.send(lost, owner, others[1])

@@ -39,12 +39,11 @@ type Reservation struct {
 	// KeepsEstimate leaves the reserved tokens charged if the hold expires.
 	KeepsEstimate bool
 
-	tickets  []record.Ticket
-	toRecord []recordedPart // the charges that become tickets
-	parts    []hold.Part    // the other charges that a settlement replaces; nil before the decision
-	final    []hold.Part    // the other charges
-	slots    []uint64       // see hold.Handle
-	waited   bool           // an attempt to decide it was pending
+	tickets []record.Ticket
+	parts   []hold.Part // the other charges that a settlement replaces; nil before the decision
+	final   []hold.Part // the other charges
+	slots   []uint64    // see hold.Handle
+	waited  bool        // an attempt to decide it was pending
 }
 
 // Handle returns what the caller needs to settle the reservation.
@@ -52,20 +51,11 @@ func (r *Reservation) Handle() hold.Handle { return hold.Handle{ID: r.Hold, Slot
 
 // HasHold reports whether Handle.ID is a hold. Otherwise the reservation has only slots and tickets.
 func (r *Reservation) HasHold() bool {
-	return !r.SlotsOnly && (len(r.parts) > 0 || len(r.toRecord)+len(r.tickets) == 0)
+	return !r.SlotsOnly && (len(r.parts) > 0 || len(r.tickets) == 0)
 }
 
 // Tickets returns the holds of counters with a record, see WantsTickets.
 func (r *Reservation) Tickets() []record.Ticket { return r.tickets }
-
-// charges returns all that the request has charged, apart from its tickets.
-func (r *Reservation) charges() []hold.Part {
-	all := slices.Concat(r.parts, r.final)
-	for _, p := range r.toRecord {
-		all = append(all, p.Part)
-	}
-	return all
-}
 
 // Reserve decides a request like DecideOrWait. If it is admitted, Reserve keeps its charges as a
 // hold. Settle replaces them by the real cost. The hold ends by itself after the timeout. While
@@ -79,8 +69,7 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 			return waits, err
 		}
 	}
-	// Before any wait: a cell must not reach other nodes with tokens that a receipt would count again.
-	if e.issueTickets(now, r); !r.HasHold() {
+	if !r.HasHold() {
 		return false, nil
 	}
 	ask := hold.Ask{Op: hold.Reserve, Hold: r.Hold, Number: r.Hold.Lo | 2, Timeout: r.Timeout, Parts: r.parts}
@@ -99,11 +88,16 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 // refuseHold undoes an admitted reservation for which there is no room. It returns ErrTooManyHolds.
 func (e *Engine) refuseHold(now limit.Instant, r *Reservation) error {
 	e.refusedHolds.Add(1)
+	e.undoAll(now, r)
+	return ErrTooManyHolds
+}
+
+// undoAll returns all that an admitted reservation has taken.
+func (e *Engine) undoAll(now limit.Instant, r *Reservation) {
 	for i := range r.tickets {
 		e.SettleTicket(now, &r.tickets[i], 0, nil)
 	}
-	e.undoReservation(now, r.charges(), r.Handle())
-	return ErrTooManyHolds
+	e.undoReservation(now, slices.Concat(r.parts, r.final), r.Handle())
 }
 
 // HoldStats counts reservations of tokens. A reservation has a hold for each limit with records, and one for all
@@ -145,37 +139,37 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	if !r.SlotsOnly {
 		s.work = account.Reserved
 	}
-	if e.match(req, ans, s) && e.decide(now, s, ans, w) {
-		r.waited = true
-		return true, nil
+	var replaced []bool
+	hasRoom := e.records.HasRoomForHolds()
+	if e.match(req, ans, s) {
+		allowed := e.gather(now, s)
+		replaced = s.replaced(req)
+		holds := s.planHolds(now, r, replaced)
+		if e.decide(now, s, allowed, ans, w) {
+			r.waited = true
+			return true, nil
+		}
+		r.tickets = e.finishHolds(now, s, holds, ans.Outcome != request.Denied)
 	}
 	if ans.Outcome == request.Denied {
 		return false, nil
 	}
-	parts := []hold.Part{}
-	if !r.SlotsOnly {
-		parts, r.final = s.heldParts(req)
+	r.noteCharges(s, replaced)
+	if held, most := len(r.parts)+len(r.tickets), r.maxParts(); held > most || len(r.slots) > hold.MaxSlots {
+		e.undoAll(now, r)
+		return false, fmt.Errorf("%d limits apply to this request: a hold can have %d", held+len(r.slots), most)
 	}
-	for i := range s.slots {
-		if c := &s.slots[i]; s.results[c.match].admits {
-			r.slots = append(r.slots, c.ask.Hold.Hi)
-		}
-	}
-	maxParts := hold.MaxParts
-	if r.KeepsEstimate {
-		maxParts-- // for hold.StaysCharged
-	}
-	if len(parts) > maxParts || len(r.slots) > hold.MaxSlots {
-		e.undoReservation(now, slices.Concat(parts, r.final), r.Handle())
-		return false, fmt.Errorf("%d limits apply to this request: a hold can have %d", len(parts)+len(r.slots), maxParts)
-	}
-	if r.parts = parts; r.WantsTickets {
-		r.separateRecorded(s.rules)
-	}
-	if len(r.toRecord) > 0 && !e.records.HasRoomForHolds() {
+	if len(r.tickets) > 0 && !hasRoom {
 		return false, e.refuseHold(now, r)
 	}
 	return false, nil
+}
+
+func (r *Reservation) maxParts() int {
+	if r.KeepsEstimate {
+		return hold.MaxParts - 1 // for hold.StaysCharged
+	}
+	return hold.MaxParts
 }
 
 // undoReservation returns the tokens and slots of a request whose hold cannot be made.
@@ -197,29 +191,44 @@ func (e *Engine) RefundFinal(now limit.Instant, r *Reservation) {
 	e.undoReservation(now, r.final, hold.Handle{})
 }
 
-// heldParts returns the charges that a settlement replaces, and those that are final.
-func (s *scratch) heldParts(req *request.Request) (held, final []hold.Part) {
-	estimated, shared := make([]bool, len(s.matched)), sharesOneCost(req)
+// replaced returns which charges a settlement replaces, by position in s.matched. The others are final.
+func (s *scratch) replaced(req *request.Request) []bool {
+	replaced, shared := make([]bool, len(s.matched)), sharesOneCost(req)
 	for i := range s.matched {
-		if shared || !hasDescriptorCost(req, &s.matched[i]) {
-			estimated[s.results[i].first] = true
+		if first := int(s.results[i].first); s.reservesTokens(first) && (shared || !hasDescriptorCost(req, &s.matched[i])) {
+			meter := &s.rules.snapshot.Meters[s.matched[first].Meter]
+			replaced[first] = !meter.OwnCost && meter.Sharing != policy.Local
 		}
 	}
-	held = []hold.Part{}
-	for i, r := range s.counters {
-		m := &s.matched[i]
-		if m.Cost < 0 || m.Meter == match.OwnMeter || !r.kind.countsTokens() || !r.admits { // a shadow limit may have denied
+	return replaced
+}
+
+// reservesTokens reports whether a reservation charges tokens to the counter of a match.
+func (s *scratch) reservesTokens(i int) bool {
+	m := &s.matched[i]
+	return s.reserves() && m.Cost >= 0 && m.Meter != match.OwnMeter && s.results[i].kind.countsTokens()
+}
+
+// noteCharges notes what an admitted request has taken, apart from its tickets.
+func (r *Reservation) noteCharges(s *scratch, replaced []bool) {
+	r.parts = []hold.Part{}
+	for i, result := range s.counters {
+		if !s.reservesTokens(i) || !result.admits { // a shadow limit may have denied
 			continue
 		}
-		meter := &s.rules.snapshot.Meters[m.Meter]
-		part := hold.Part{Counter: idOf(m.Key, meter), Tokens: m.Cost}
-		if estimated[i] && !meter.OwnCost && meter.Sharing != policy.Local {
-			held = append(held, part)
-		} else {
-			final = append(final, part)
+		m := &s.matched[i]
+		switch part := (hold.Part{Counter: idOf(m.Key, &s.rules.snapshot.Meters[m.Meter]), Tokens: m.Cost}); {
+		case !replaced[i]:
+			r.final = append(r.final, part)
+		case result.rule == nil || !r.WantsTickets:
+			r.parts = append(r.parts, part)
 		}
 	}
-	return held, final
+	for i := range s.slots {
+		if c := &s.slots[i]; s.results[c.match].admits {
+			r.slots = append(r.slots, c.ask.Hold.Hi)
+		}
+	}
 }
 
 // sharesOneCost reports whether all descriptors have the same cost of their own. That cost is then the estimate.

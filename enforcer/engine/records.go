@@ -32,40 +32,39 @@ func (e *Engine) Recording() (recording bool, changes uint64) {
 	return !e.upgrade.mixed, e.upgrade.changes
 }
 
-// RecordOf returns the key and the rule of a client's record. The rule is nil if the client has none, or if Look
-// returns false.
-func (e *Engine) RecordOf(name policy.Name, key []string) (limit.Key, *record.Rule) {
-	rules := e.rules.Load()
-	c, ok := rules.client(name, key)
-	if !ok || c.Deny || c.Unlimited {
-		return limit.Key{}, nil
-	}
-	return c.Key, rules.recordRules[c.Meter]
-}
-
-// recordedPart is a charge of a reservation whose counter has a record.
-type recordedPart struct {
-	hold.Part
-	rule *record.Rule
-}
-
-// separateRecorded moves the parts with a record to toRecord.
-func (r *Reservation) separateRecorded(rules *ruleset) {
-	r.parts = slices.DeleteFunc(r.parts, func(p hold.Part) bool {
-		rule := rules.recordRuleOf[meterID{p.Counter.Limit, p.Counter.Variant}]
-		if rule != nil {
-			r.toRecord = append(r.toRecord, recordedPart{p, rule})
+// planHolds makes the backends charge the counters with a record as holds, if a settlement will replace their
+// charges. It returns the holds by position in s.matched.
+func (s *scratch) planHolds(now limit.Instant, r *Reservation, replaced []bool) []*record.Hold {
+	holds := make([]*record.Hold, len(s.matched))
+	for i, result := range s.counters {
+		if !r.WantsTickets || !replaced[i] || result.rule == nil {
+			continue
 		}
-		return rule != nil
-	})
+		if holds[i] = (&record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate}); result.kind == exact {
+			s.exact[result.index].Hold = holds[i]
+		} else {
+			s.recorded[result.index].Hold = holds[i]
+		}
+	}
+	return holds
 }
 
-// issueTickets turns the charges of a granted reservation into holds in their records.
-func (e *Engine) issueTickets(now limit.Instant, r *Reservation) {
-	for _, p := range r.toRecord {
-		r.tickets = append(r.tickets, e.records.Hold(now, p.Counter.Key, p.rule, p.Tokens, now.Add(r.Timeout), r.KeepsEstimate))
+// finishHolds returns the tickets of an admitted request. Of a denied one, only shadow limits still have holds:
+// their tokens stay charged.
+func (e *Engine) finishHolds(now limit.Instant, s *scratch, holds []*record.Hold, admitted bool) (tickets []record.Ticket) {
+	for i, h := range holds {
+		switch {
+		case h == nil || !s.results[i].admits:
+		case !admitted:
+			e.records.Release(now, h, s.matched[i].Cost)
+		default:
+			if h.Ticket == nil { // the estimate is 0
+				e.records.Reserve(now, s.matched[i].Key, s.results[i].rule, 0, h)
+			}
+			tickets = append(tickets, *h.Ticket)
+		}
 	}
-	r.toRecord = nil
+	return tickets
 }
 
 // SettleTicket replaces a hold by its real cost, see record.Node.Settle.

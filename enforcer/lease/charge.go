@@ -42,6 +42,9 @@ type Charge struct {
 	// Rule is set if Options.Records has the used tokens of the counter.
 	Rule *record.Rule
 
+	// Hold is as in record.Charge. It needs Rule.
+	Hold *record.Hold
+
 	// Reserve means that the work is still to come: Take charges the cost only if it admits it, even
 	// with decide.Params.ChargeAlways.
 	Reserve bool
@@ -284,7 +287,9 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	case c.chargedTo == toStandalone && h != nil && h.standalone != nil:
 		h.standalone.charge(now, -c.Cost)
 	}
-	if c.chargedTo != notCharged && c.recorded != 0 {
+	if c.Hold != nil {
+		n.records.Release(now, c.Hold, 0)
+	} else if c.chargedTo != notCharged && c.recorded != 0 {
 		n.records.Revert(now, c.ID.Key, c.Rule, c.recorded)
 	}
 	c.chargedTo, c.recorded = notCharged, 0

@@ -120,13 +120,18 @@ func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded
 
 // record writes an admitted charge into this node's cell. A refund from a lease goes to the owner instead.
 func (n *Node) record(now limit.Instant, c *Charge) {
+	if c.Rule == nil || c.Cost == 0 || c.Outcome != Admitted && (!c.isDone() || c.Unavailable) {
+		return
+	}
+	leased := c.chargedTo != toLedger && c.chargedTo != toStandalone && (c.Cost < 0 || !n.view.Load().owned.has(ring.Partition(c.ID.Key)))
 	switch {
-	case c.Rule == nil || c.Cost == 0 || c.Outcome != Admitted && (!c.isDone() || c.Unavailable):
-	case c.chargedTo == toLedger || c.chargedTo == toStandalone || c.Cost > 0 && n.view.Load().owned.has(ring.Partition(c.ID.Key)):
+	case !leased && c.Hold != nil:
+		n.records.Reserve(now, c.ID.Key, c.Rule, c.Cost, c.Hold)
+	case !leased:
 		_, c.recorded = n.records.Add(now, c.ID.Key, c.Rule, c.Cost)
 	case c.Cost > 0:
 		c.recorded = c.Cost
-		n.records.AddLeased(now, c.ID.Key, c.Rule, c.Cost)
+		n.records.AddLeased(now, c.ID.Key, c.Rule, c.Cost, c.Hold)
 	}
 }
 
@@ -142,7 +147,7 @@ func (n *Node) setHolderRule(now limit.Instant, h *holder, rule *record.Rule) {
 			tokens += limit.Amount(excess(h.settled, h.confirmed))
 		}
 		if tokens > 0 {
-			n.records.AddLeased(now, h.id.Key, rule, tokens)
+			n.records.AddLeased(now, h.id.Key, rule, tokens, nil)
 			h.mustAsk = true
 		}
 	}

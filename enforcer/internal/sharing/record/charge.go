@@ -14,6 +14,9 @@ type Charge struct {
 	// Reserve means that the work is still to come, so even a budget charges the cost only if it admits it.
 	Reserve bool
 
+	// Hold is set if a settlement will replace the cost. Take makes the hold only for a cost above 0.
+	Hold *Hold
+
 	// Cautious admits only this node's share of the burst until the owner has answered (firstBurst: Share).
 	Cautious bool
 
@@ -57,7 +60,9 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 		withheld = float64(c.Rule.Params.Burst()) * (1 - 1/float64(v.nodes))
 	}
 	c.decide(now, r.cached.state, withheld)
-	if c.taken = 0; c.Admitted || c.Incurred() {
+	if c.taken = 0; c.Admitted && c.Hold != nil && c.Cost > 0 {
+		n.addHold(now, sh, r, c.Rule, c.Cost, c.Hold)
+	} else if c.Admitted || c.Incurred() {
 		c.taken = n.add(now, sh, r, c.Rule, c.Cost)
 	}
 	if c.taken != c.Cost && c.Cost < 0 && v.nodes > 1 {
@@ -81,6 +86,7 @@ func (n *Node) Peek(now limit.Instant, c *Charge) { c.decide(now, n.Look(now, c.
 
 // Undo reverts Take, because another limit has denied the request.
 func (n *Node) Undo(now limit.Instant, c *Charge) {
+	n.Release(now, c.Hold, 0)
 	n.Revert(now, c.Key, c.Rule, c.taken)
 	if c.Cost < 0 {
 		n.with(c.Key, func(_ *shard, r *record) {
@@ -151,25 +157,15 @@ func (n *Node) Revert(now limit.Instant, key limit.Key, rule *Rule, tokens limit
 		return
 	}
 	n.with(key, func(sh *shard, r *record) {
-		if c := r.rows.takeBack(now, rule, tokens); c != nil {
-			n.changed(now, sh, r, c, -tokens)
-			r.cached.rule = nil
+		for i := len(r.rows) - 1; i >= 0 && r.rows[i].end > now; i-- { // a reset may have removed the cell
+			if c := &r.rows[i]; c.own && c.rule.equal(rule) && c.charged >= tokens && c.refunded >= -tokens {
+				c.version, c.charged, c.refunded = c.version+1, c.charged-max(0, tokens), c.refunded-max(0, -tokens)
+				n.changed(now, sh, r, c, -tokens)
+				r.cached.rule = nil
+				return
+			}
 		}
 	})
-}
-
-// takeBack subtracts a recent charge or refund from a cell of this process, and returns the cell. It returns nil
-// if a reset has removed the cell.
-func (rs rows) takeBack(now limit.Instant, rule *Rule, tokens limit.Amount) *row {
-	for i := len(rs) - 1; i >= 0 && rs[i].end > now; i-- {
-		c := &rs[i]
-		if !c.own || !c.rule.equal(rule) || c.charged < tokens || c.refunded < -tokens {
-			continue
-		}
-		c.version, c.charged, c.refunded = c.version+1, c.charged-max(0, tokens), c.refunded-max(0, -tokens)
-		return c
-	}
-	return nil
 }
 
 // pendingRefund is a refund of tokens that this node does not know yet: another node may have charged them.

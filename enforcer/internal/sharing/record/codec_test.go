@@ -93,6 +93,8 @@ func TestTheFormatOfGroups(t *testing.T) {
 
 func TestTheFormatOfTickets(t *testing.T) {
 	n := New(Options{Name: "a", Incarnation: 1, MaxRecords: 1, Wake: func() {}})
+	n.Add(start, sampleKey, monthly(1000), 1) // the golden hold is the third change of its cell
+	n.Add(start, sampleKey, monthly(1000), 1)
 	ticket := n.reserve(start, sampleKey, monthly(1000), 40, minute, false)
 	if got := AppendTicket(nil, ticket); !bytes.Equal(got, unhex(goldenTicket)) {
 		t.Errorf("the format has changed: %x", got)

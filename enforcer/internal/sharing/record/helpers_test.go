@@ -97,9 +97,9 @@ func (n *Node) take(now limit.Instant, rule *Rule, cost limit.Amount) bool {
 }
 
 func (n *Node) reserve(now limit.Instant, k limit.Key, rule *Rule, estimate limit.Amount, timeout limit.Span, keeps bool) *Ticket {
-	n.Add(now, k, rule, estimate)
-	ticket := n.Hold(now, k, rule, estimate, now.Add(timeout), keeps)
-	return &ticket
+	h := Hold{Deadline: now.Add(timeout), Keeps: keeps}
+	n.Reserve(now, k, rule, estimate, &h)
+	return h.Ticket
 }
 
 func merged(all ...rows) (out rows) {

@@ -47,31 +47,57 @@ func ParseTickets(b []byte) (all []Ticket, err error) {
 // HasRoomForHolds reports whether this node may make more holds.
 func (n *Node) HasRoomForHolds() bool { return n.holds.Load() < n.maxRecords }
 
-// Hold turns tokens that this node has just charged into a hold. They stop counting at the deadline, unless keeps
-// is true.
-func (n *Node) Hold(now limit.Instant, key limit.Key, rule *Rule, estimate limit.Amount, deadline limit.Instant, keeps bool) Ticket {
+// Hold says that a charge is a reservation. The tokens enter the record as a hold in one step: if a copy had them as
+// used tokens, a settlement would add its cost to them.
+type Hold struct {
+	Deadline limit.Instant // when the tokens stop counting
+	Keeps    bool          // they count after the deadline too
+
+	Ticket *Ticket // nil until the tokens are charged
+}
+
+// Reserve is Add for a hold. It accepts an estimate of 0.
+func (n *Node) Reserve(now limit.Instant, key limit.Key, rule *Rule, estimate limit.Amount, h *Hold) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r, estimate := n.use(now, sh, key, rule), min(estimate, decide.MaxRequests)
-	if c := r.rows.takeBack(now, rule, estimate); c != nil {
-		n.changed(now, sh, r, c, 0)
-	} else if estimate > 0 {
-		r.cached.rule = nil
-	}
-	c := n.ownCell(now, sh, r, rule)
+	n.addHold(now, sh, n.use(now, sh, key, rule), rule, estimate, h)
+}
+
+// addHold is Reserve for a record that use has returned.
+func (n *Node) addHold(now limit.Instant, sh *shard, r *record, rule *Rule, estimate limit.Amount, h *Hold) {
+	c, estimate := n.ownCell(now, sh, r, rule), min(estimate, decide.MaxRequests)
 	if c.details == nil {
 		c.details = &details{}
 	}
 	c.add(now, 0)
-	c.holds = append(c.holds, hold{c.version, keeps, estimate, deadline})
-	n.changed(now, sh, r, c, 0)
+	c.holds = append(c.holds, hold{c.version, h.Keeps, estimate, h.Deadline})
+	r.cached.state, r.cached.validUntil = rule.Params.Move(r.cached.state, now, estimate), min(r.cached.validUntil, h.Deadline)
+	h.Ticket = newTicket(r.key, c, &c.holds[len(c.holds)-1], min(now, c.end-1))
+	n.changed(now, sh, r, c, estimate)
 	n.holds.Add(1)
-	r.cached.validUntil = min(r.cached.validUntil, deadline)
-	return Ticket{key, row{
-		kind: receipt, rule: rule, end: c.end, since: c.since, writer: c.writer, number: c.version, version: settled,
-		at: min(now, c.end-1), charged: estimate, time: deadline,
+}
+
+func newTicket(key limit.Key, c *row, h *hold, reservedAt limit.Instant) *Ticket {
+	return &Ticket{key, row{
+		kind: receipt, rule: c.rule, end: c.end, since: c.since, writer: c.writer, number: h.number, version: settled,
+		at: reservedAt, charged: h.estimate, time: h.deadline,
 	}}
+}
+
+// Release replaces a hold by a cost, if its ticket has never left this process. It does nothing without a ticket.
+func (n *Node) Release(now limit.Instant, h *Hold, cost limit.Amount) {
+	if h == nil || h.Ticket == nil {
+		return
+	}
+	n.with(h.Ticket.Key, func(sh *shard, r *record) {
+		in := h.Ticket.receipt
+		in.charged = cost
+		sh.activate(r)
+		r.cached.rule = nil
+		n.absorb(now, sh, r, &in, cost-h.Ticket.Estimate())
+	})
+	h.Ticket = nil
 }
 
 // Settle replaces a hold by its real cost, even after its deadline. Only the first settlement counts. The Query is
@@ -108,8 +134,8 @@ func (n *Node) writeReceipt(now limit.Instant, key limit.Key, in row, w Waiter) 
 	return n.ask(now, &Query{key: key, group: group, purpose: toKeep, waiter: w}), isNew
 }
 
-// absorb replaces a hold of this process by its settlement.
-func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row) {
+// absorb replaces a hold of this process by its settlement. Tokens is as for changed.
+func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row, tokens limit.Amount) {
 	c := r.rows.sibling(in, 0)
 	if in.version != settled || c == nil || !c.own || c.hold(in.number) == nil {
 		return
@@ -117,7 +143,7 @@ func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row) {
 	c.holds = slices.DeleteFunc(c.holds, func(h hold) bool { return h.number == in.number })
 	c.version, c.charged = c.version+1, min(c.charged.Add(in.charged), maxTokens)
 	n.holds.Add(-1)
-	n.changed(now, sh, r, c, 0)
+	n.changed(now, sh, r, c, tokens)
 	i, _ := r.rows.find(c)
 	r.rows.dropAbsorbed(i)
 }

@@ -8,8 +8,8 @@ import (
 // Package lease carries the cells of leased tokens in its own frames. If a cell arrived before the report that
 // ends the lease of its tokens, the owner would count them twice for a moment.
 
-// AddLeased is Add for tokens that AppendUndelivered will soon pass to the owner.
-func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
+// AddLeased is Add for tokens that AppendUndelivered will soon pass to the owner. With a Hold, it is Reserve.
+func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount, h *Hold) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -17,7 +17,11 @@ func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens li
 	if r.waitUntil == 0 {
 		r.waitUntil = now.Add(leaseWait)
 	}
-	n.add(now, sh, r, rule, tokens)
+	if h != nil {
+		n.addHold(now, sh, r, rule, tokens, h)
+	} else {
+		n.add(now, sh, r, rule, tokens)
+	}
 }
 
 // AppendUndelivered appends the rows of this process whose latest version the owner may lack, for Merge. It

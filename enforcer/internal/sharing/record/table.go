@@ -250,7 +250,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 		r.tellAll = r.tellAll || row.kind == reset
 		n.noteChange(sh, r, row)
 		if row.kind == receipt {
-			n.absorb(now, sh, r, row)
+			n.absorb(now, sh, r, row, 0)
 		}
 	}
 	if changed {
