@@ -62,7 +62,7 @@ func BenchmarkDecide(b *testing.B) {
 
 func BenchmarkDecideKeysAtRandom(b *testing.B) {
 	const keys = 100_000
-	e := newEngine(b, compile(b, perClient("client", 1000, "1h", 1000)))
+	e := newEngine(b, compile(b, perClient("client", 1000, "1m", 1000)))
 	reqs := make([]*request.Request, keys)
 	for i := range reqs {
 		reqs[i] = client(fmt.Sprint("client-", i))

@@ -93,14 +93,15 @@ func BenchmarkRatioHotKeyToXTimeRate(b *testing.B) {
 
 const million = 1_000_000
 
-// millionClients returns an engine with the counters of a million clients, and their names.
-func millionClients(b *testing.B) (*engine.Engine, []string) {
+// millionClients returns an engine with the counters of a million clients, and their names. With a period
+// above a minute, the counters are records.
+func millionClients(b *testing.B, period string) (*engine.Engine, []string) {
 	e, err := engine.New(engine.Options{Node: "node", MaxKeys: 2 * million, Seed: [16]byte{1}, Born: start})
 	if err != nil {
 		b.Fatal(err)
 	}
 	e.SetView(start, gossip.View{})
-	e.SetPolicy(start, compile(b, perClient("client", 1000, "1h", 1_000_000)))
+	e.SetPolicy(start, compile(b, perClient("client", 1_000_000, period, 1_000_000)))
 	names := make([]string, million)
 	for i := range names {
 		names[i] = fmt.Sprintf("client-%07d", i)
@@ -162,8 +163,11 @@ func BenchmarkRatioHotKeyWithoutClock(b *testing.B) {
 	})
 }
 
-func BenchmarkRatioMillionKeysToMap(b *testing.B) {
-	e, names := millionClients(b)
+func BenchmarkRatioMillionKeysToMap(b *testing.B)    { compareWithMap(b, "1m") }
+func BenchmarkRatioMillionRecordsToMap(b *testing.B) { compareWithMap(b, "24h") }
+
+func compareWithMap(b *testing.B, period string) {
+	e, names := millionClients(b, period)
 	counters := make(map[string]*atomic.Int64, len(names))
 	for _, name := range names {
 		counters[name] = new(atomic.Int64)
@@ -189,7 +193,7 @@ func BenchmarkRatioMillionKeysToMap(b *testing.B) {
 // BenchmarkRatioTwoCoresToOneNothingShared shows the highest ratio that the machine can reach.
 
 func BenchmarkRatioTwoCoresToOneMillionKeys(b *testing.B) {
-	e, names := millionClients(b)
+	e, names := millionClients(b, "1m")
 	speedup(b, 20_000, scattered(e, names, 0), scattered(e, names, len(names)/2))
 }
 
