@@ -70,7 +70,7 @@ func (n *Node) Stamps() *Stamps {
 func (n *Node) Undelivered(keys []limit.Key, until *Stamps) []limit.Key {
 	return slices.DeleteFunc(keys, func(key limit.Key) bool {
 		delivered := true
-		n.with(key, func(_ *shard, r *record) { delivered = r.quiet() || r.delivered >= until[key.Hi>>(64-partBits)] })
+		n.with(key, func(_ *shard, r *record) { delivered = r.quiet() || r.delivered >= until[partOf(key)] })
 		return delivered
 	})
 }
@@ -78,7 +78,5 @@ func (n *Node) Undelivered(keys []limit.Key, until *Stamps) []limit.Key {
 // HandingOver reports whether this node may lack records that it keeps, or still sends records to their new keepers.
 // It belongs to the driver.
 func (n *Node) HandingOver() bool {
-	isScan := func(d delivery) bool { return !d.tracked }
-	hasScan := func(f sentFrame) bool { return slices.ContainsFunc(f.deliveries, isScan) }
-	return !n.synced || slices.ContainsFunc(n.peers, func(p *peer) bool { return p.scan.running || slices.ContainsFunc(p.unacked, hasScan) })
+	return !n.synced || slices.ContainsFunc(n.peers, (*peer).awaitsHandOver)
 }

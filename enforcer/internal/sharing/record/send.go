@@ -65,6 +65,12 @@ func (s *scan) restart() { s.running, s.shard, s.left = true, 0, -1 }
 
 func (p *peer) busy() bool { return len(p.queue)+len(p.unacked) > 0 || p.scan.running }
 
+// awaitsHandOver reports whether a scan for the peer is running, or not acknowledged yet.
+func (p *peer) awaitsHandOver() bool {
+	isScan := func(d delivery) bool { return !d.tracked }
+	return p.scan.running || slices.ContainsFunc(p.unacked, func(f sentFrame) bool { return slices.ContainsFunc(f.deliveries, isScan) })
+}
+
 // oldest returns the lowest number of a delivery that is not acknowledged.
 func (p *peer) oldest() uint64 {
 	oldest := p.enqueued + 1

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -67,22 +66,15 @@ func (n *Node) Restore(now limit.Instant, b []byte) (changed int, err error) {
 }
 
 func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool, f func(*shard, *record, rows)) error {
-	var d decoder
-	var in rows
-	for r := wire.NewReader(b); r.Len() > 0; {
-		var key limit.Key
-		if key, in = d.group(&r, in[:0]); r.Failed() || len(in) == 0 {
-			return ErrMalformed
-		}
-		if wanted != nil && !wanted(int(key.Hi>>(64-partBits))) {
-			continue
+	return decodeGroups(b, func(key limit.Key, in rows, _ []byte) {
+		if wanted != nil && !wanted(partOf(key)) {
+			return
 		}
 		sh := n.shardOf(key)
 		sh.mu.Lock()
+		defer sh.mu.Unlock()
 		f(sh, n.open(now, sh, key), in)
-		sh.mu.Unlock()
-	}
-	return nil
+	})
 }
 
 // Import adds a count from a file of format 1, which has the tokens that one enforcer's clients had used at some

@@ -77,12 +77,7 @@ func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 }
 
 // lags reports whether a peer may lack rows that this node has had for a while.
-func (p *peer) lags() bool {
-	hasScan := func(f sentFrame) bool {
-		return slices.ContainsFunc(f.deliveries, func(d delivery) bool { return !d.tracked })
-	}
-	return p.scan.running || len(p.queue) > 0 || slices.ContainsFunc(p.unacked, hasScan)
-}
+func (p *peer) lags() bool { return len(p.queue) > 0 || p.awaitsHandOver() }
 
 // trimCopy removes what this node does not need of a record that it does not keep. It needs its current cells,
 // or each request would begin another one.

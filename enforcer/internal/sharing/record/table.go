@@ -76,7 +76,9 @@ type shard struct {
 	evicted uint64
 }
 
-func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[k.Hi>>(64-partBits)] }
+func partOf(k limit.Key) int { return int(k.Hi >> (64 - partBits)) }
+
+func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[partOf(k)] }
 
 // open returns the record of a key, and creates it if necessary. A full table evicts another one.
 func (n *Node) open(now limit.Instant, sh *shard, key limit.Key) *record {

@@ -51,7 +51,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if v.SeedTag != n.pool.SeedTag { // frames with the old tag are lost
 		oldPeers = nil
 	}
-	next := &view{table: v.Table(), epoch: old.epoch + 1, complete: new(partitions), leaving: n.pool.Self.Owns && !v.Self.Owns || old.leaving && !v.Self.Owns}
+	next := &view{table: v.Table(), epoch: old.epoch + 1, complete: new(partitions), leaving: !v.Self.Owns && (n.pool.Self.Owns || old.leaving)}
 	n.pool, n.peers, n.byAddr = v, nil, map[string]*peer{}
 	n.header, n.digest = newHeader(n.incarnation, v.SeedTag), v.Digest()
 	newcomer := false
