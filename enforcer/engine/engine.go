@@ -130,6 +130,7 @@ type ruleset struct {
 	recording    bool           // long limits have records; false beside an earlier release
 	recordRules  []*record.Rule // by position in snapshot.Meters; nil for a meter without records
 	recordRuleOf map[meterID]*record.Rule
+	holdsMovedAt limit.Instant // when a limit last lost its records, see moveHoldsLocked
 
 	capacities map[uint64]*fair.Capacity // the rates that clients share, by limit; nil without any
 }

@@ -5,10 +5,8 @@ import (
 	"crypto/sha256"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // Records returns the usage records of this node. Call only the methods that are safe for concurrent use.
@@ -67,24 +65,19 @@ func (e *Engine) finishHolds(now limit.Instant, s *scratch, holds []*record.Hold
 	return tickets
 }
 
-// SettleTicket replaces a hold by its real cost, see record.Node.Settle.
+// SettleTicket replaces a hold by its real cost, see record.Node.Settle. Check MayHaveMoved first.
 func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Amount, w record.Waiter) *record.Query {
 	q, isNew := e.records.Settle(now, t, cost, w)
 	rule := t.Rule()
 	if e.lease.Refresh(t.Key); !isNew {
 		return q
 	}
-	if cost > 0 {
-		e.costs.observe(rule.Limit, cost)
-	}
 	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.rules.Load().records(rule.Limit, 0) {
 		e.store.TallyCall(ref, true, cost-t.Estimate(), false)
-		return q
+		if cost > 0 {
+			e.costs.observe(rule.Limit, cost)
+		}
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	part := hold.Part{Counter: idOf(t.Key, &policy.Meter{Limit: rule.Limit, Variant: rule.Variant}), Tokens: cost - t.Estimate()}
-	e.correctLocked(now, hold.Correction{Part: part, Since: t.ReservedAt()}) // the limit has lost its records meanwhile
 	return q
 }
 

@@ -3,6 +3,7 @@ package engine
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
@@ -139,6 +140,9 @@ func (e *Engine) switchRulesLocked(now limit.Instant, old, rules *ruleset) {
 		return of, to.recording && !from.recording || slices.ContainsFunc(rules.snapshot.Meters, func(m policy.Meter) bool { return of(m.Limit, 0) })
 	}
 	ends, anyEnds := changes(rules, old)
+	if rules.holdsMovedAt = old.holdsMovedAt; anyEnds {
+		rules.holdsMovedAt = now
+	}
 	// With the same meters, the store can get its counters first. Then no request finds a full one.
 	storeFirst := anyEnds && old.snapshot == rules.snapshot
 	if storeFirst {
@@ -156,6 +160,7 @@ func (e *Engine) switchRulesLocked(now limit.Instant, old, rules *ruleset) {
 	if anyEnds {
 		e.lease.UpdateRules(now)
 		e.endRecordingLocked(now, ends, true)
+		e.moveHoldsLocked(now, ends)
 	}
 }
 
@@ -193,17 +198,17 @@ func (e *Engine) beginRecordingLocked(now limit.Instant, begins func(limit uint6
 // endRecordingLocked charges what the records of some limits have counted to counters without records: either to
 // those with sharing Exact, or to the others. A node that is just starting finds those counters in the pool.
 func (e *Engine) endRecordingLocked(now limit.Instant, ends func(limit uint64, variant uint16) bool, exact bool) {
+	if exact && !e.rules.Load().mayWait {
+		return
+	}
 	joined := e.gossip.Joined()
 	for s := range e.records.All(now) {
 		if !s.Owned || !joined && !s.Written || !ends(s.Rule.Limit, s.Rule.Variant) {
 			continue
 		}
-		id, ref, ok := e.currentMeterLocked(estimate.ID{Key: s.Key, Limit: s.Rule.Limit, Variant: s.Rule.Variant})
-		if r, sent := rateByID(id.Limit, id.Variant); sent {
-			ref, ok = e.addCallerMeterLocked(now, r)
-		}
+		id, ref, ok := e.successorLocked(now, s.Key, s.Rule)
 		m := e.rules.Load().byRef[ref] // nil for a limit that callers send
-		if !ok || m != nil && (m.InFlight || m.Fair != nil) || exact != (m != nil && m.Sharing == policy.Exact) {
+		if !ok || exact != (m != nil && m.Sharing == policy.Exact) {
 			continue
 		}
 		params, _ := e.store.Rule(ref)
@@ -213,4 +218,14 @@ func (e *Engine) endRecordingLocked(now limit.Instant, ends func(limit uint64, v
 			storeBackend{e.store}.adjust(now, counter{ID: id, ref: ref}, params.Used(state, now), restored)
 		}
 	}
+}
+
+// successorLocked returns the counter that continues a record. It returns false if no counter does.
+func (e *Engine) successorLocked(now limit.Instant, key limit.Key, rule *record.Rule) (estimate.ID, account.Ref, bool) {
+	id, ref, ok := e.currentMeterLocked(estimate.ID{Key: key, Limit: rule.Limit, Variant: rule.Variant})
+	if r, sent := rateByID(id.Limit, id.Variant); sent {
+		ref, ok = e.addCallerMeterLocked(now, r)
+	}
+	m := e.rules.Load().byRef[ref]
+	return id, ref, ok && (m == nil || !m.InFlight && m.Fair == nil)
 }

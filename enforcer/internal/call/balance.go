@@ -43,13 +43,8 @@ func (b *Balance) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	if len(b.queries) > 0 && b.Engine.Minority() {
 		return false, ErrNoBalance
 	}
-	for _, q := range b.queries {
-		switch result := q.Result(); {
-		case result == record.Waiting && w != nil:
-			return true, nil
-		case result != record.Done:
-			return false, ErrNoBalance
-		}
+	if pending, err := awaitQueries(b.queries, w, ErrNoBalance); pending || err != nil {
+		return pending, err
 	}
 	for i := range b.Accounts {
 		b.Result = append(b.Result, b.Engine.Balance(now, &b.Accounts[i]))

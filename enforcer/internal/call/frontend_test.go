@@ -17,8 +17,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// alone returns a front end of an engine without peers, and a request for its limits.
-func alone(t *testing.T, limits ...policy.Limit) (*Frontend, *request.Request) {
+func compile(t *testing.T, limits ...policy.Limit) *policy.Snapshot {
 	t.Helper()
 	for i := range limits {
 		limits[i].Name = fmt.Sprint("limit-", i)
@@ -29,13 +28,19 @@ func alone(t *testing.T, limits ...policy.Limit) (*Frontend, *request.Request) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return snapshot
+}
+
+// alone returns a front end of an engine without peers, and a request for its limits.
+func alone(t *testing.T, limits ...policy.Limit) (*Frontend, *request.Request) {
+	t.Helper()
 	now := clock.New().Now
 	e, err := engine.New(engine.Options{Node: "a", MaxKeys: 1000, Born: now()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	e.SetView(now(), gossip.View{Expected: 1})
-	e.SetPolicy(now(), snapshot)
+	e.SetPolicy(now(), compile(t, limits...))
 	return &Frontend{Engine: e, Runner: NewRunner(now), Record: func(*request.Request, *request.Answer) {}},
 		&request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{}}
 }

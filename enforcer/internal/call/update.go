@@ -2,6 +2,7 @@ package call
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
@@ -40,8 +41,17 @@ type Update struct {
 	requests []hold.Ask
 	results  []hold.Result // by position in requests
 
+	moved    []movedTicket // without a result; afterwards holds.tickets has those that have not moved
+	movedErr error
+
 	queries  []*record.Query // by position in holds.tickets
 	renewing bool            // the tickets are open, and the queries have their new deadline
+}
+
+// movedTicket is a ticket for engine.Engine.AskMovedHold.
+type movedTicket struct {
+	record.Ticket
+	ask hold.Ask
 }
 
 // NewSettle returns the Update for a caller's settlement. A cost of 0 is how callers return a slot, so it cancels only
@@ -65,18 +75,30 @@ func NewRenew(e *engine.Engine, holds Holds, timeout limit.Span, random uint64) 
 
 func newUpdate(e *engine.Engine, holds Holds, template hold.Ask, random uint64) *Update {
 	u := &Update{engine: e, holds: holds, template: template}
-	for i, id := range holds.ids {
-		// Each request needs its own number, and 0 and 1 are reserved.
-		template.Hold, template.Number = id, (random+uint64(i)<<2)|2
+	number := func() uint64 { // each request needs its own, and 0 and 1 are reserved
+		return (random + uint64(len(u.requests)+len(u.moved))<<2) | 2
+	}
+	for _, id := range holds.ids {
+		template.Hold, template.Number = id, number()
 		u.requests, u.results = append(u.requests, template), append(u.results, hold.Waiting)
 	}
+	u.holds.tickets = slices.DeleteFunc(slices.Clone(holds.tickets), func(t record.Ticket) bool {
+		if !e.MayHaveMoved(&t) {
+			return false
+		}
+		template.Number = number()
+		u.moved = append(u.moved, movedTicket{t, template})
+		return true
+	})
 	return u
 }
 
 // Step implements Operation.
 func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	u.watch.start(now)
-	pending, err = u.stepTickets(now, w)
+	if pending = u.stepMoved(now, w); !pending {
+		pending, err = u.stepTickets(now, w)
+	}
 	for i, r := range u.requests {
 		if u.results[i] == hold.Waiting {
 			u.results[i] = u.engine.AskHold(now, r, w)
@@ -87,13 +109,33 @@ func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 		return true, nil
 	}
 	// A slot may have ended early, and a ticket counts even after its deadline. The update takes effect then.
-	firstDecides := !u.holds.noHold && (len(u.holds.tickets) == 0 || u.template.Op == hold.Renew)
+	holdsDecide := len(u.holds.tickets) == 0 || u.template.Op == hold.Renew
+	if err == nil && (holdsDecide || errors.Is(u.movedErr, ErrNoAnswer)) {
+		err = u.movedErr
+	}
+	firstDecides := holdsDecide && !u.holds.noHold
 	for i := 0; err == nil && i < len(u.requests); i++ {
 		if i == 0 && firstDecides || u.results[i] == hold.NoAnswer {
 			err = errorOf(u.requests[i].Op, u.results[i])
 		}
 	}
 	return false, err
+}
+
+// stepMoved is Step for the tickets whose limits have lost their records.
+func (u *Update) stepMoved(now limit.Instant, w Waiter) (pending bool) {
+	u.moved = slices.DeleteFunc(u.moved, func(t movedTicket) bool {
+		switch result, inRecord := u.engine.AskMovedHold(now, &t.Ticket, t.ask, w); {
+		case result == hold.Waiting:
+			return false
+		case inRecord:
+			u.holds.tickets = append(u.holds.tickets, t.Ticket)
+		case u.movedErr == nil || result == hold.NoAnswer:
+			u.movedErr = errorOf(t.ask.Op, result)
+		}
+		return true
+	})
+	return len(u.moved) > 0
 }
 
 // stepTickets is Step for the holds in records. A renewal first gets the records, to see that the holds are open.
@@ -103,13 +145,8 @@ func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err err
 			return false, err
 		}
 	}
-	for _, q := range u.queries {
-		switch result := q.Result(); {
-		case result == record.Waiting && w != nil:
-			return true, nil
-		case result != record.Done:
-			return false, ErrNoAnswer
-		}
+	if pending, err := awaitQueries(u.queries, w, ErrNoAnswer); pending || err != nil {
+		return pending, err
 	}
 	if u.template.Op != hold.Renew || u.renewing {
 		return false, nil
@@ -129,6 +166,19 @@ func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err err
 	}
 	u.renewing = true
 	return u.stepTickets(now, w)
+}
+
+// awaitQueries is Step for some queries. It returns noAnswer if one has failed, or if the caller gives up.
+func awaitQueries(queries []*record.Query, w Waiter, noAnswer error) (pending bool, err error) {
+	for _, q := range queries {
+		switch result := q.Result(); {
+		case result == record.Waiting && w != nil:
+			return true, nil
+		case result != record.Done:
+			return false, noAnswer
+		}
+	}
+	return false, nil
 }
 
 func (u *Update) startTickets(now limit.Instant, w Waiter) error {

@@ -1,6 +1,7 @@
 package record
 
 import (
+	"hash/fnv"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
@@ -19,6 +20,16 @@ func (t *Ticket) Rule() *Rule { return t.receipt.rule }
 
 // Estimate returns the reserved tokens.
 func (t *Ticket) Estimate() limit.Amount { return t.receipt.charged }
+
+// Deadline returns when the hold expires, unless it is renewed.
+func (t *Ticket) Deadline() limit.Instant { return t.receipt.time }
+
+// ID identifies the hold among those of all counters. It has the same owner as the counter.
+func (t *Ticket) ID() limit.Key {
+	h := fnv.New64a()
+	h.Write(appendUvarints(nil, t.Key.Lo, t.receipt.writer, uint64(t.receipt.since), uint64(t.receipt.number)))
+	return limit.Key{Hi: t.Key.Hi, Lo: h.Sum64()}
+}
 
 // ReservedAt returns the time of the reservation.
 func (t *Ticket) ReservedAt() limit.Instant { return t.receipt.at }
@@ -178,6 +189,25 @@ func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
 	return state
 }
 
+// OwnedHolds returns the open holds of the records that this node owns, or only those that this process has made. It
+// omits holds from before a checkpoint of Raise: they were returned when their limit last had records.
+func (n *Node) OwnedHolds(now limit.Instant, onlyOwn bool) (all []Hold) {
+	v := n.view.Load()
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		for _, r := range sh.holding {
+			for c, h := range r.rows.unsettled {
+				if now < h.deadline && v.owns(r.key) && (c.own || !onlyOwn) && c.since >= r.rows.coveredUntil() {
+					all = append(all, Hold{h.deadline, h.keeps, newTicket(r.key, c, &h, c.at)})
+				}
+			}
+		}
+		sh.mu.Unlock()
+	}
+	return all
+}
+
 // withoutOpenHolds returns a copy without the holds that have not expired.
 func (rs rows) withoutOpenHolds(now limit.Instant) rows {
 	out := slices.Clone(rs)
@@ -201,16 +231,16 @@ func (n *Node) countHolds(now limit.Instant, v *view) {
 		sh.mu.Lock()
 		sh.holding = slices.DeleteFunc(sh.holding, func(r *record) bool {
 			r.holding = false
-			for c, deadline := range r.rows.deadlines {
-				r.holding = r.holding || now < deadline
-				if c.own && now < deadline {
+			for c, h := range r.rows.unsettled {
+				open := now < h.deadline
+				if r.holding = r.holding || open; c.own && open {
 					own++
 				}
 				switch {
 				case !v.owns(r.key):
-				case now < deadline:
+				case open:
 					owned++
-				case deadline > n.countedAt && n.countedAt != 0:
+				case h.deadline > n.countedAt && n.countedAt != 0:
 					n.stats.ExpiredHolds++
 				}
 			}
@@ -222,11 +252,12 @@ func (n *Node) countHolds(now limit.Instant, v *view) {
 	n.stats.OpenHolds, n.countedAt = owned, now
 }
 
-// deadlines yields the cell and the deadline of each hold that is not settled.
-func (rs rows) deadlines(yield func(*row, limit.Instant) bool) {
+// unsettled yields each hold that is not settled, with its cell and its latest deadline.
+func (rs rows) unsettled(yield func(*row, hold) bool) {
 	for i := range rs {
 		for _, h := range rs[i].openHolds() {
-			if deadline, open := rs.deadline(&rs[i], &h); open && !yield(&rs[i], deadline) {
+			var open bool
+			if h.deadline, open = rs.deadline(&rs[i], &h); open && !yield(&rs[i], h) {
 				return
 			}
 		}
