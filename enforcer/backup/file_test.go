@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -125,6 +126,24 @@ func TestBadFilesAreRejected(t *testing.T) {
 	} {
 		if err := verify(b); !errors.Is(err, want) {
 			t.Errorf("error %v, want %v", err, want)
+		}
+	}
+}
+
+func TestABackupThatWasTreatedAsText(t *testing.T) {
+	file := string(stored(t))
+	for _, c := range []struct{ content, want string }{
+		{strings.ReplaceAll(file, "\n", "\r\n"), "line endings"},
+		{strings.ReplaceAll(file, "\n", "\r"), "line endings"},
+		{"\ufeff" + file, "byte order mark"},
+		{"\ufeff" + strings.ReplaceAll(file, "\n", "\r\n"), "byte order mark"},
+		{"\xff\xfe" + strings.Join(strings.Split(file, ""), "\x00"), "byte order mark"},
+		{"\xfe\xff\x00" + strings.Join(strings.Split(file, ""), "\x00"), "byte order mark"},
+		{"\ufeffapiVersion: v1\r\n", "not a backup"},
+		{"\ufeff", "not a backup"},
+	} {
+		if _, err := backup.Verify(strings.NewReader(c.content)); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%.20q: error %v, want one with %q", c.content, err, c.want)
 		}
 	}
 }
