@@ -91,8 +91,17 @@ type storedLimit struct{ policy, limit string }
 
 // storedSum is the sum of a limit's counts. Several enforcers can have a count of the same counter.
 type storedSum struct {
-	counters, enforcers map[string]bool
-	tokens              int64
+	counters  map[string]int64 // tokens
+	enforcers map[string]bool
+}
+
+// tokens returns the sum of all counters. An enforcer stores a whole refund, although the pool refunds only what a
+// client has used. So a negative counter counts as 0.
+func (s *storedSum) tokens() (total int64) {
+	for _, tokens := range s.counters {
+		total += max(0, tokens)
+	}
+	return total
 }
 
 type storedSums map[storedLimit]*storedSum
@@ -101,11 +110,11 @@ func (s storedSums) add(c *inspect.Stored) error {
 	l := storedLimitOf(c)
 	sum := s[l]
 	if sum == nil {
-		sum = &storedSum{counters: map[string]bool{}, enforcers: map[string]bool{}}
+		sum = &storedSum{counters: map[string]int64{}, enforcers: map[string]bool{}}
 		s[l] = sum
 	}
-	sum.counters[c.Counter], sum.enforcers[c.Node] = true, true
-	sum.tokens += c.Tokens
+	sum.counters[c.Counter] += c.Tokens
+	sum.enforcers[c.Node] = true
 	return nil
 }
 
@@ -135,7 +144,7 @@ func (s storedSums) table() string {
 	fmt.Fprintln(table, "POLICY\tLIMIT\tCOUNTERS\tTOKENS\tENFORCERS")
 	for _, l := range limits {
 		sum := s[l]
-		fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%d\n", printable(l.policy), printable(l.limit), len(sum.counters), sum.tokens, len(sum.enforcers))
+		fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%d\n", printable(l.policy), printable(l.limit), len(sum.counters), sum.tokens(), len(sum.enforcers))
 	}
 	_ = table.Flush() // to a strings.Builder
 	return out.String() + "\n"

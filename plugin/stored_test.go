@@ -52,3 +52,18 @@ enforcer `+name(broken)+`: the answer is incomplete: unexpected EOF
 	}
 	fails(t, plugin.Options{Enforcers: []string{serve(t, nil).URL}}, plugin.Stored{}, "404")
 }
+
+// An enforcer stores a whole refund, although the pool has refunded only what the client had used.
+func TestARefundTakesNoClientBelowZero(t *testing.T) {
+	line := func(node, counter, tokens string) string {
+		return `{"node": "` + node + `", "namespace": "shop", "policy": "web", "limit": "l", "counter": "` + counter + `", "tokens": ` + tokens + "}\n"
+	}
+	a := serve(t, map[string]string{"GET /v1/state": `{"node": "a", "storage": {}}`, "GET /v1/stored": line("a", "01", "-440") + line("a", "02", "-3")})
+	b := serve(t, map[string]string{"GET /v1/state": `{"node": "b", "storage": {}}`, "GET /v1/stored": line("b", "01", "100") + line("b", "02", "10")})
+	shows(t, plugin.Options{Enforcers: []string{a.URL, b.URL}}, plugin.Stored{}, `
+POLICY     LIMIT   COUNTERS   TOKENS   ENFORCERS
+shop/web   l       2          7        2
+
+2 of 2 enforcers store their counts.
+`)
+}

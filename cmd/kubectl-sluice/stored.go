@@ -15,9 +15,9 @@ than a minute are not stored, unless they have charge: Always. The command also 
 enforcers that do not store their counts.
 
 With -o json, it prints a line for each counter and enforcer. The sum of the tokens of all
-enforcers is what a client has used or reserved. Clients appear as hashes, because enforcers
-do not store their names. The exit code is then 1 if an enforcer does not answer or does not
-store its counts.
+enforcers is what a client has used or reserved. Refunds can make a line negative: count a
+negative sum as 0. Clients appear as hashes, because enforcers do not store their names. The
+exit code is then 1 if an enforcer does not answer or does not store its counts.
 
 Usage:
   kubectl sluice stored [flags]
