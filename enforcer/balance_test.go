@@ -51,6 +51,29 @@ func TestAllFrontEndsGiveOneBalance(t *testing.T) {
 	})
 }
 
+// One of three enforcers has no copy of the slots.
+func TestAllEnforcersGiveOneBalanceOfSlots(t *testing.T) {
+	const slots = 3
+	pool := startPool(t, 3, enforcer.Options{Policies: budgets(t, fmt.Sprintf("inFlight: {requests: %d, timeout: 1h}", slots))})
+	for used := range int64(slots + 1) {
+		for _, e := range pool {
+			overHTTP, err := e.balance("alice")
+			want := map[string]any{"limit": "web/tokens", "quota": float64(slots), "used": float64(used), "held": 0., "left": float64(slots - used)}
+			if diff := cmp.Diff(want, overHTTP); err != nil || diff != "" {
+				t.Errorf("HTTP at %s: %v (-want +got):\n%s", e.options.Node, err, diff)
+			}
+			var c inspect.Counter
+			e.ask(http.MethodPost, "/v1/keys", `{"namespace": "shop", "policy": "web", "limit": "tokens", "key": ["alice"]}`, &c)
+			if diff := cmp.Diff(&inspect.Balance{Used: used, Left: slots - used}, c.Balance); diff != "" || c.Remaining != slots-used {
+				t.Errorf("admin port of %s: %d remain (-want +got):\n%s", e.options.Node, c.Remaining, diff)
+			}
+		}
+		if used < slots {
+			pool[used].reserve("alice", 1, `"timeout":"1h"`)
+		}
+	}
+}
+
 // client returns a Go client of the enforcer.
 func (r *running) client() *client.Client {
 	r.t.Helper()
@@ -105,7 +128,7 @@ spec:
 		map[string]any{"limit": "web/budget", "descriptor": 3., "deny": true},
 		map[string]any{"limit": "web/budget", "descriptor": 4., "unlimited": true},
 		map[string]any{"limit": "web/local", "descriptor": 5., "quota": 100., "used": 15., "held": 0., "left": 85., "resetAt": reset, "approximate": true, "shadow": true},
-		map[string]any{"limit": "web/parallel", "descriptor": 5., "quota": 5., "used": 1., "held": 0., "left": 4., "approximate": true},
+		map[string]any{"limit": "web/parallel", "descriptor": 5., "quota": 5., "used": 1., "held": 0., "left": 4.},
 	}
 	if diff := cmp.Diff(want, answer["limits"]); diff != "" {
 		t.Errorf("balances (-want +got):\n%s", diff)

@@ -98,6 +98,8 @@ func writeCounterTable(out *strings.Builder, counters []*inspect.Counter) {
 		case b == nil:
 		case b.Approximate:
 			balance = fmt.Sprintf("%d\t-\tapproximate", b.Used)
+		case c.Rate != nil && c.Rate.InFlight:
+			balance = fmt.Sprintf("%d\t-\texact", b.Used)
 		default:
 			balance = fmt.Sprintf("%d\t%d\trecorded", b.Used, b.Held)
 		}

@@ -111,4 +111,8 @@ shop/web/l ["alice"]: 20 per 24h
 ENFORCER   LEFT   FULL IN   USED   HELD   BALANCE
 a          3      1h0m0s    17     -      approximate
 `)
+	slots := answers(`"rate": {"inFlight": true}, "resetAfter": "", "keptBy": "b", "balance": {"used": 17, "left": 3}`)
+	if out, err := run(t, plugin.Options{Enforcers: []string{serve(t, slots).URL}}, look); err != nil || !strings.HasSuffix(out, "17     -      exact\n") {
+		t.Errorf("slots: %v\n%s", err, out)
+	}
 }

@@ -59,6 +59,14 @@ func countAsk(client limit.Key, meter *policy.Meter) hold.Ask {
 	return a
 }
 
+// readAsk returns the Ask that only reads how many slots a client has in use. Its number depends on the time, so it
+// does not get the remembered answer to an earlier Ask.
+func readAsk(now limit.Instant, client limit.Key, meter *policy.Meter) hold.Ask {
+	a := countAsk(client, meter)
+	a.Most, a.Number = 0, askNumber(a.Op, hold.ID{Hi: a.Hold.Hi + uint64(now), Lo: a.Hold.Lo})
+	return a
+}
+
 // askNumber returns the number of an Ask. A repeated request has the same one, at each node.
 func askNumber(op hold.Op, id hold.ID) uint64 {
 	x := (id.Hi ^ id.Lo<<1 ^ uint64(op)<<56) * 0x9e3779b97f4a7c15

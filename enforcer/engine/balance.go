@@ -3,7 +3,9 @@ package engine
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -14,6 +16,10 @@ import (
 type Account struct {
 	rules  *ruleset
 	charge match.Charge
+
+	count   hold.Ask     // of FetchSlots; zero before its first call
+	counted bool         // the owner has answered
+	inUse   limit.Amount // slots, according to that answer
 }
 
 // Record returns the key and the rule of the account's record. The rule is nil if it has none.
@@ -28,7 +34,7 @@ func (a *Account) Record() (limit.Key, *record.Rule) {
 func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
 	rules := e.rules.Load()
 	c, ok := rules.client(name, key)
-	return Account{rules, c}, ok
+	return Account{rules: rules, charge: c}, ok
 }
 
 // Accounts returns the accounts that a request would charge, each once. It omits limits that the caller sends. It
@@ -44,14 +50,40 @@ func (e *Engine) Accounts(req *request.Request) (all []Account, knownDomain bool
 	for _, c := range slices.DeleteFunc(matched, func(c match.Charge) bool { return c.Own != nil }) {
 		if c.Deny || c.Unlimited || !seen[c.Key] {
 			c.Cost, c.Slot = 0, 0
-			all, seen[c.Key] = append(all, Account{s.rules, c}), true
+			all, seen[c.Key] = append(all, Account{rules: s.rules, charge: c}), true
 		}
 	}
 	return all, true
 }
 
-// Balance returns the balance of an account, and changes nothing. If the account has a record, fetch that first: see
-// record.Node.Fetch.
+// FetchSlots asks the owner how many slots an account has in use. The result is Done, also for an account without
+// slots, or NoAnswer, or Waiting. In the last case, w is woken when FetchSlots should be called again. With a nil w the
+// caller gives up.
+func (e *Engine) FetchSlots(now limit.Instant, a *Account, w lease.Waiter) hold.Result {
+	c := &a.charge
+	if a.counted || c.Deny || c.Unlimited || !c.Quota.InFlight {
+		return hold.Done
+	}
+	if a.count.Op == 0 {
+		a.count = readAsk(now, c.Key, &a.rules.snapshot.Meters[c.Meter])
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	defer e.sendHoldsLocked()
+	e.protocols.start(now, hold.Version)
+	result := e.holds.Do(now, a.count, holdWaiter(w))
+	switch result {
+	case hold.Waiting:
+	case hold.NoAnswer:
+		e.holds.Drop(a.count.Number)
+	default:
+		a.counted, a.inUse, result = true, e.holds.InUse(a.count), hold.Done
+	}
+	return result
+}
+
+// Balance returns the balance of an account, and changes nothing. Call FetchSlots first. If the account has a record,
+// fetch that too: see record.Node.Fetch.
 func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
 	c := &a.charge
 	b := request.Balance{Quota: c.Quota, Descriptor: c.Descriptor, Deny: c.Deny, Unlimited: c.Unlimited}
@@ -59,9 +91,16 @@ func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
 		return b
 	}
 	var of record.Balance
-	if key, rule := a.Record(); rule != nil {
+	key, rule := a.Record()
+	switch {
+	case rule != nil:
 		of = e.records.Balance(now, key, rule)
-	} else if of.Reading, b.Approximate = e.read(now, a.rules, *c), true; !c.Quota.FairShare {
+	case a.counted:
+		of.Remaining = max(0, a.rules.snapshot.Meters[c.Meter].Params.Burst()-a.inUse)
+	default:
+		of.Reading, b.Approximate = e.read(now, a.rules, *c), true
+	}
+	if rule == nil && !c.Quota.FairShare {
 		of.Used = max(0, c.Quota.Burst-of.Remaining)
 	}
 	b.Used, b.Held, b.Left = of.Used, of.Held, of.Remaining

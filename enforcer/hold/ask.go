@@ -15,7 +15,7 @@ const (
 	Settle                // end a hold with its real cost; 0 cancels it or returns a slot
 	Renew                 // let a hold end after Timeout from now, but not earlier than before
 	Take                  // take a slot if fewer than Most are in use
-	Count                 // report whether fewer than Most are in use
+	Count                 // report whether fewer than Most are in use; see also onlyReads
 )
 
 // Ask is a question about one hold to its owner. The Number identifies it: the same Ask has an
@@ -38,6 +38,10 @@ func KeepEstimate() Ask { return Ask{Op: Settle, Cost: 1, Timeout: limit.Millise
 
 // keepsEstimate reports whether a Settle comes from KeepEstimate.
 func (a *Ask) keepsEstimate() bool { return a.Timeout > 0 }
+
+// onlyReads reports whether an Ask is a Count that wants only InUse, and no slot. A Most of 0 marks it. It is no demand
+// for a share of a Capacity, except at an owner of an earlier release.
+func (a *Ask) onlyReads() bool { return a.Op == Count && a.Most == 0 }
 
 // Result is the answer to an Ask.
 type Result uint8

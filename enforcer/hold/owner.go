@@ -68,7 +68,7 @@ func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
 	switch {
 	case !n.decides(now, a.Hold):
 		return Waiting
-	case !n.admits(*a):
+	case a.onlyReads(), !n.admits(*a):
 		return Full
 	case a.Op == Count:
 		return Done

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -17,7 +18,7 @@ var (
 )
 
 // Balance is the Operation that reads the balances of some accounts. It first gets their records from all enforcers,
-// so each enforcer gives the same answer. Its only error is ErrNoBalance.
+// and their slots from the owners. So each enforcer gives the same answer. Its only error is ErrNoBalance.
 type Balance struct {
 	Engine   *engine.Engine
 	Accounts []engine.Account
@@ -39,17 +40,32 @@ func (b *Balance) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 			}
 		}
 	}
+	slots := b.fetchSlots(now, w)
 	// A node in a minority asks only the nodes that it reaches. The others may still be counting.
-	if len(b.queries) > 0 && b.Engine.Minority() {
+	if slots == hold.NoAnswer || len(b.queries) > 0 && b.Engine.Minority() {
 		return false, ErrNoBalance
 	}
 	if pending, err := awaitQueries(b.queries, w, ErrNoBalance); pending || err != nil {
 		return pending, err
 	}
+	if slots == hold.Waiting {
+		return true, nil
+	}
 	for i := range b.Accounts {
 		b.Result = append(b.Result, b.Engine.Balance(now, &b.Accounts[i]))
 	}
 	return false, nil
+}
+
+// fetchSlots is engine.Engine.FetchSlots for all accounts. NoAnswer takes precedence over Waiting.
+func (b *Balance) fetchSlots(now limit.Instant, w Waiter) hold.Result {
+	all := hold.Done
+	for i := range b.Accounts {
+		if result := b.Engine.FetchSlots(now, &b.Accounts[i], w); result != hold.Done && all != hold.NoAnswer {
+			all = result
+		}
+	}
+	return all
 }
 
 // Timeout implements Operation.

@@ -2,6 +2,7 @@ package call
 
 import (
 	"errors"
+	"maps"
 	"net/url"
 	"slices"
 	"testing"
@@ -30,6 +31,30 @@ func TestNoBalanceWithoutAnAnswer(t *testing.T) {
 			t.Errorf("%v, %v after %v", all, err, time.Since(began))
 		}
 	})
+}
+
+func TestNoBalanceOfSlotsWithoutTheirOwner(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, req := alone(t, slices.Repeat([]policy.Limit{oneSlot("1h")}, hold.MaxSlots)...) // the peer owns some
+		addSilentPeer(f, gossip.Revision)
+		began := time.Now()
+		if all, err := f.Balances(req); !errors.Is(err, ErrNoBalance) || time.Since(began) > updateTimeout.Duration() {
+			t.Errorf("%v, %v after %v", all, err, time.Since(began))
+		}
+	})
+}
+
+// A client with demand would make the shares of the others smaller.
+func TestABalanceIsNoDemandForAFairShare(t *testing.T) {
+	l := oneSlot("1h")
+	l.Algorithm, l.Key = policy.FairShare, []string{"request.path"}
+	f, req := alone(t, l)
+	if all, err := f.Balances(req); err != nil || len(all) != 1 || all[0].Left != 1 || all[0].Approximate {
+		t.Errorf("the balances are %+v, %v", all, err)
+	}
+	if shares := slices.Collect(maps.Values(f.Engine.Report().Shares)); len(shares) != 1 || shares[0].Active != 0 {
+		t.Errorf("the capacities are %+v, want one without clients", shares)
+	}
 }
 
 func TestAMixedPoolHasNoRecords(t *testing.T) {

@@ -59,6 +59,9 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 	if !ok {
 		return nil, errChanged
 	}
+	if b := &balance.Result[0]; b.Quota.InFlight {
+		reading.Remaining = b.Left // this enforcer may have no copy of the slots
+	}
 	out := c.Counter(&charge, reading)
 	out.Balance = inspect.BalanceOf(&balance.Result[0])
 	kept := i.Engine.Kept(now, name, c.Key)
@@ -81,7 +84,11 @@ func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
 	}
 	i.Log.Info("an operator reset a client's counter", "limit", c.Name)
 	out, err := i.Look(c)
-	if errors.As(err, new(inspect.Unavailable)) {
+	switch {
+	case !errors.As(err, new(inspect.Unavailable)):
+	case charge.Quota.InFlight: // only the owner returns slots
+		err = inspect.Unavailable("the enforcer that owns the slots does not answer: repeat the reset when it is back")
+	default:
 		err = inspect.Unavailable("this enforcer has reset the count, but the enforcers that keep it do not answer: they get the reset when they are back")
 	}
 	return out, err
