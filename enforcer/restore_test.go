@@ -107,6 +107,7 @@ func TestRestoreReplacesOtherRecordsOnlyOnRequest(t *testing.T) {
 	agree(pool, "bob", 0, 0)
 	agree(pool, "alice", 100, 0)
 	restartAll(t, pool, false)
+	succeeds(t, pool, plugin.Stored{}, "3 of 3 enforcers store their counts")
 	pool[0].reaches("alice", 100, 0)
 	pool[0].reaches("bob", 0, 0)
 }

@@ -77,7 +77,10 @@ func (r Restore) prepare(ctx context.Context, o *Options, s *backup.Summary) (*k
 			"check that this is the right pool, and add --replace to delete them")
 	}
 	if !slices.ContainsFunc(k.statuses, func(e *backup.Status) bool { return !foreign(e) }) { // else the seed is on its way
-		o.note("The pool takes the hash seed of the backup, so all its counters start from zero.")
+		o.note("Long limits and budgets continue from the usage in the backup. Short limits and slots reset once, because the pool takes the backup's hash seed.")
+		if slices.ContainsFunc(k.statuses, func(e *backup.Status) bool { return e.Records > 0 }) {
+			o.note("The pool's own usage records no longer count. Enforcers with storage keep them in files named counts-N.db.seed-HASH.")
+		}
 		adoption := backup.Adoption{Seed: s.Seed, Replace: r.Replace}
 		if err := k.enforcers[0].call(ctx, http.MethodPut, "/v1/records/seed", adoption, new(backup.Status)); err != nil {
 			return nil, backup.Owners{}, err

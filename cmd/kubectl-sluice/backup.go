@@ -43,9 +43,9 @@ var restoreCommand = command{
 later resets stay in force, and restoring twice changes nothing. A file that is incomplete
 or damaged is rejected before anything changes.
 
-A new pool first takes the hash seed of the backup. That deletes all its counts, so the
-command stops if the pool already has usage records, unless you add --replace. Records apply
-to limits with the same namespace, policy name and limit name as before.
+A new pool first takes the hash seed of the backup. Its own usage then no longer counts, so
+the command stops if the pool already has usage records, unless you add --replace. Records
+apply to limits with the same namespace, policy name and limit name as before.
 
 Usage:
   kubectl sluice restore FILE [flags]

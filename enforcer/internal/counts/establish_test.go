@@ -91,3 +91,34 @@ func TestAnEstablishedPoolTakesTheSeedOfABackup(t *testing.T) {
 		}
 	}
 }
+
+// Only one enforcer gets the operator's call. Another one is down meanwhile.
+func TestTheSeedOfABackupIsNoLoss(t *testing.T) {
+	eachKind(t, func(t *testing.T, p *testPool) {
+		disks := []*MemoryDisk{{}, {}, {}}
+		for i, d := range disks {
+			p.boot(fmt.Sprint(i), d)
+		}
+		for _, n := range p.nodes {
+			n.spend(10)
+		}
+		p.run(limit.Second)
+		old := p.nodes[0].Engine.Seed().Value
+		p.crash(p.nodes[2])
+		if err := p.nodes[0].Engine.AdoptSeed(p.now, [16]byte{0xff}); err != nil {
+			t.Fatal(err)
+		}
+		p.run(5 * limit.Second)
+		p.boot("2", disks[2])
+		p.run(5 * limit.Second)
+		for i, n := range p.nodes {
+			n.wantUsed("after the replacement", 0)
+			if r := n.Store.Report(); r.Lost || r.Problem != "" {
+				t.Errorf("%s reports %+v", n.name, r)
+			}
+			if !disks[i].exists(countsFile+seedSuffix(old)) && !disks[i].exists(recordsFile+seedSuffix(old)) {
+				t.Errorf("%s has not kept its old counts", n.name)
+			}
+		}
+	})
+}

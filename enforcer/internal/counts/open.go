@@ -75,7 +75,7 @@ func (f *logFile) attach(now limit.Instant, keys [16]byte) {
 	}
 	if f.file != nil && f.seed != (gossip.Seed{}) && f.seed.Value != keys {
 		f.used, f.counters = true, 1 // it is not read, so it may have counts
-		f.leave(f.seed.Value)
+		f.leave(f.seed.Value, false)
 	}
 	if earlier := f.name + seedSuffix(keys); f.file != nil && f.seed == (gossip.Seed{}) && f.disk.exists(earlier) {
 		f.resume(earlier)
@@ -147,8 +147,9 @@ func (f *logFile) abandon(damage error) bool {
 	return ok
 }
 
-// leave begins a new file, because the pool no longer has the hash seed of this one.
-func (f *logFile) leave(keys [16]byte) {
+// leave begins a new file, because the pool no longer has the hash seed of this one. If an operator has requested
+// that, the counts are not reported as lost.
+func (f *logFile) leave(keys [16]byte, requested bool) {
 	if f.file == nil {
 		return // attach sees the seed in the file
 	}
@@ -159,7 +160,9 @@ func (f *logFile) leave(keys [16]byte) {
 	if !ok {
 		return
 	}
-	if f.counters > 0 {
+	if requested {
+		f.log.Info("the pool has taken the hash seed of a backup; the earlier counts are set aside", "file", f.name, "moved_to", name)
+	} else if f.counters > 0 {
 		f.log.Warn("the pool has another hash seed, so the stored counts no longer apply; they are set aside", "file", f.name, "moved_to", name)
 		f.losses = append(f.losses, loss{file: name, text: fmt.Sprintf("the pool has another hash seed; the counts of the earlier one are in %s", name)})
 	}

@@ -26,8 +26,9 @@ type Store struct {
 
 	diskMu          sync.Mutex // held while the disk is in use, and guards the next fields
 	counts, records logFile
-	keys            [16]byte // value of the hash seed that both files are for
-	running, closed bool     // after Attach, and after Close
+	keys            [16]byte    // value of the hash seed that both files are for
+	followed        gossip.Seed // the engine's seed when keys was set
+	running, closed bool        // after Attach, and after Close
 
 	mu            sync.Mutex
 	table         *table
@@ -84,7 +85,8 @@ func (s *Store) Configure(o *engine.Options, random uint64) {
 func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
-	s.engine, s.keys = e, e.Seed().Value
+	s.engine, s.followed = e, e.Seed()
+	s.keys = s.followed.Value
 	if s.records.file != nil {
 		s.attachRecords(now)
 	}
@@ -133,9 +135,10 @@ func (s *Store) generation() uint64 {
 func (s *Store) follow(now limit.Instant) {
 	for !s.follows() {
 		seed, clears := s.engine.Keys()
-		s.counts.leave(s.keys)
-		s.records.leave(s.keys)
-		s.keys, s.counts.loaded, s.records.loaded = seed.Value, false, false
+		requested := adopted(s.followed, seed)
+		s.counts.leave(s.keys, requested)
+		s.records.leave(s.keys, requested)
+		s.keys, s.followed, s.counts.loaded, s.records.loaded = seed.Value, seed, false, false
 		s.mu.Lock()
 		s.table, s.holds = newTable(s.table.max), newHolds()
 		s.mu.Unlock()
