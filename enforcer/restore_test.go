@@ -1,6 +1,7 @@
 package enforcer_test
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"os"
@@ -106,10 +107,47 @@ func TestRestoreReplacesOtherRecordsOnlyOnRequest(t *testing.T) {
 	succeeds(t, pool, plugin.Restore{File: file, Replace: true}, "Restored 1 record")
 	agree(pool, "bob", 0, 0)
 	agree(pool, "alice", 100, 0)
-	restartAll(t, pool, false)
 	succeeds(t, pool, plugin.Stored{}, "3 of 3 enforcers store their counts")
+	restartAll(t, pool, false)
 	pool[0].reaches("alice", 100, 0)
 	pool[0].reaches("bob", 0, 0)
+}
+
+func TestABackupReplacesOnlyAnOlderOneOfItsPool(t *testing.T) {
+	o, file := enforcer.Options{Node: "n", Policies: budgets(t, yearlyBudget("Gossip"))}, filepath.Join(t.TempDir(), "usage.backup")
+	ours, other := []*running{start(t, o)}, []*running{start(t, o)}
+	keeps := func(pool []*running, path, reason string) {
+		t.Helper()
+		before, _ := os.ReadFile(path)
+		isRefused(t, pool, plugin.Backup{File: path}, reason)
+		if after, err := os.ReadFile(path); err != nil || !bytes.Equal(before, after) {
+			t.Errorf("%s has changed: %v", path, err)
+		}
+	}
+	keeps(ours, o.Policies, "no backup")
+	writePolicy(t, file, "sluice")
+	keeps(ours, file, "no backup")
+	writePolicy(t, file, "sluice backup\n\x00\x02")
+	keeps(ours, file, "a later release")
+
+	writePolicy(t, file, "") // as from mktemp
+	succeeds(t, other, plugin.Backup{File: file}, "Wrote 0 records")
+	succeeds(t, ours, plugin.Backup{File: file}, "Wrote 0 records")
+	ours[0].spend("alice", 100)
+	succeeds(t, ours, plugin.Backup{File: file}, "Wrote 1 record")
+	ours[0].spend("bob", 100)
+	succeeds(t, ours, plugin.Backup{File: file}, "Wrote 2 records")
+	if err := os.Truncate(file, 60); err != nil {
+		t.Fatal(err)
+	}
+	keeps(other, file, "another hash seed")
+	succeeds(t, ours, plugin.Backup{File: file}, "Wrote 2 records")
+
+	other[0].spend("carol", 1)
+	keeps(other, file, "another hash seed")
+	if left, err := os.ReadDir(filepath.Dir(file)); err != nil || len(left) != 1 {
+		t.Errorf("the folder has %v: %v", left, err)
+	}
 }
 
 func TestRestoreBeforeThePolicies(t *testing.T) {

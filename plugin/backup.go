@@ -15,7 +15,7 @@ import (
 // stableTimeout is how long a backup or a restore waits for the end of a change of the pool.
 const stableTimeout, stablePoll = time.Minute, 100 * time.Millisecond
 
-// Backup writes the usage records of a pool to a file.
+// Backup writes the usage records of a pool to a file. See backup.Replace for a file that exists.
 type Backup struct{ File string }
 
 // backupResult is the output of Backup and Restore.
@@ -48,9 +48,9 @@ func (b Backup) run(ctx context.Context, o *Options) error {
 		}
 	}
 	result := backupResult{File: b.File, Created: time.Now().UTC().Truncate(time.Second), Enforcers: len(k.enforcers)}
-	err = backup.WriteFile(b.File, func(out io.Writer) (err error) {
+	err = backup.Replace(b.File, k.statuses[0].SeedID, func(out io.Writer) (_ int, err error) {
 		result.Records, err = k.export(ctx, out, result.Created, newProgress(o))
-		return err
+		return result.Records, err
 	})
 	switch {
 	case err != nil:

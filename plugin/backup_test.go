@@ -1,9 +1,12 @@
 package plugin_test
 
 import (
+	"bytes"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
@@ -29,4 +32,25 @@ func TestABackupWithoutOneEnforcerWaitsForHandOvers(t *testing.T) {
 	t.Cleanup(s.Close)
 	file := filepath.Join(t.TempDir(), "usage.backup")
 	shows(t, plugin.Options{Enforcers: []string{s.URL}}, plugin.Backup{File: file}, "Wrote 0 records from 1 enforcer to "+file+".\n")
+}
+
+func TestABackupWithoutRecordsReplacesNoneWithRecords(t *testing.T) {
+	const golden = "../enforcer/backup/testdata/version1.backup"
+	before, err := os.ReadFile(golden)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old, err := backup.Verify(bytes.NewReader(before))
+	file := filepath.Join(t.TempDir(), "usage.backup")
+	if err != nil || os.WriteFile(file, before, 0o600) != nil {
+		t.Fatal("cannot copy the backup:", err)
+	}
+	s := serve(t, map[string]string{
+		"GET /v1/records":        fmt.Sprintf(`{"node": "a", "enforcers": 1, "seedID": %q}`, old.Seed.ID()),
+		"PUT /v1/records/export": fmt.Sprintf(`{"seed": "%x"}`, old.Seed[:]),
+	})
+	fails(t, plugin.Options{Enforcers: []string{s.URL}}, plugin.Backup{File: file}, "the pool has none")
+	if after, err := os.ReadFile(file); err != nil || !bytes.Equal(before, after) {
+		t.Errorf("the file has changed: %v", err)
+	}
 }

@@ -17,8 +17,11 @@ budgets, and its open holds. The pool goes on working. Limits that refill within
 Local and FairShare limits, and requests in flight have no records.
 
 Two enforcers keep each record, so the backup fails if more than one enforcer is missing.
-FILE is replaced only by a complete backup. It has the secret that the pool hashes its
-clients with, so only you can read it. Keep it as you keep a key.
+FILE has the secret that the pool hashes its clients with, so only you can read it. Keep it
+as you keep a key.
+
+If FILE exists, it must be a backup, and only a complete one replaces it. A backup with
+records is never replaced by one without records, or by one of another pool.
 
 Usage:
   kubectl sluice backup FILE [flags]
