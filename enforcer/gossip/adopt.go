@@ -16,3 +16,12 @@ func (n *Node) AdoptSeed(now limit.Instant, value [16]byte) {
 	n.rebuildRing(now)
 	n.greetAll(now)
 }
+
+// AdoptedAfter reports whether AdoptSeed has replaced an old seed by this one. Only one node gets that call, so the others
+// recognize such a seed by its age.
+func (s Seed) AdoptedAfter(old Seed) bool {
+	// A node may have missed some restarts. Larger: an unrelated seed is more likely to have this age.
+	const restartDrift = limit.Millisecond
+	drift := s.Born.Add(adoptedAge).Sub(old.Born)
+	return -restartDrift <= drift && drift <= restartDrift
+}

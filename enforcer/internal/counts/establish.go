@@ -3,7 +3,6 @@ package counts
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -41,20 +40,4 @@ func (r *Recovery) establish(now limit.Instant) {
 		t.established = true
 		r.Engine.EstablishSeed(now)
 	}
-}
-
-// Only one enforcer gets an operator's call to take the seed of a backup. The others recognize such a seed by its age.
-const (
-	// adoptedAge is how much older gossip.Node.AdoptSeed makes a seed than the one that it replaces.
-	adoptedAge = limit.Hour
-
-	// restartDrift allows for the restarts that an enforcer has missed: each adds up to 66 µs to a seed's Born.
-	// Larger: an unrelated seed is more likely to have that age. Smaller: such an enforcer reports a loss.
-	restartDrift = limit.Millisecond
-)
-
-// adopted reports whether an operator has replaced a seed with the next one.
-func adopted(old, next gossip.Seed) bool {
-	drift := next.Born.Add(adoptedAge).Sub(old.Born)
-	return -restartDrift <= drift && drift <= restartDrift
 }

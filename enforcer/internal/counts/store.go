@@ -135,7 +135,7 @@ func (s *Store) generation() uint64 {
 func (s *Store) follow(now limit.Instant) {
 	for !s.follows() {
 		seed, clears := s.engine.Keys()
-		requested := adopted(s.followed, seed)
+		requested := seed.AdoptedAfter(s.followed)
 		s.counts.leave(s.keys, requested)
 		s.records.leave(s.keys, requested)
 		s.keys, s.followed, s.counts.loaded, s.records.loaded = seed.Value, seed, false, false
