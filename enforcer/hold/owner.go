@@ -19,7 +19,7 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		return n.takeSlot(now, a, from)
 	case a.Op == Take && !r.open():
 		// Callers may repeat a request with its ID. But the Take may also be a late frame of the last one.
-		if ended := r.endsAt.Add(-endedTime); ended <= now && now.Sub(ended) < lateTime {
+		if now.Sub(r.endedAt) < lateTime {
 			return Waiting
 		}
 		return n.takeSlot(now, a, from)
@@ -58,7 +58,7 @@ func (r *record) resultAfterEnd(a *Ask) Result {
 // that is cut off may have granted it. The slot would then stay in use until its timeout.
 func (n *Node) endInAdvance(now limit.Instant, a *Ask) {
 	if a.Op == Settle && a.Most == 0 { // see Cancel
-		n.store(&record{id: a.Hold, slot: true, revision: 2, endedBy: unknown, endsAt: now.Add(endedTime)}, self)
+		n.store(&record{id: a.Hold, slot: true, revision: 2, endedBy: unknown, endedAt: now, endsAt: now.Add(endedTime)}, self)
 		n.forgetEnded(now)
 	}
 }

@@ -15,6 +15,7 @@ type record struct {
 	revision uint32 // each change raises it
 	endedBy  uint64 // number of the Ask that ended the hold, or expired or unknown; 0 while it is open
 	endsAt   limit.Instant
+	endedAt  limit.Instant // at the latest; only valid after the end
 	since    limit.Instant // see Correction.Since
 
 	position  int // in Node.all; -1 after its removal
@@ -83,7 +84,7 @@ func (n *Node) store(next *record, from int32) *record {
 	}
 	n.close(r)
 	r.slot, r.parts, r.revision, r.endedBy, r.endsAt = next.slot, next.parts, next.revision, next.endedBy, next.endsAt
-	r.asker, r.number, r.alone = next.asker, next.number, next.alone
+	r.endedAt, r.asker, r.number, r.alone = next.endedAt, next.asker, next.number, next.alone
 	r.confirmed, r.replicated = min(r.confirmed, r.revision-1), from != self
 	if r.open() {
 		heap.Push(&n.expiries, r)
@@ -157,7 +158,7 @@ func (n *Node) end(now limit.Instant, r *record, cost limit.Amount, by uint64) {
 	if r.stray && r.endsAt > now { // until that copy has expired too
 		forgetAt = r.endsAt.Add(endedTime)
 	}
-	n.store(&record{id: r.id, slot: r.slot, revision: r.revision + 1, endedBy: by, endsAt: forgetAt}, self)
+	n.store(&record{id: r.id, slot: r.slot, revision: r.revision + 1, endedBy: by, endedAt: now, endsAt: forgetAt}, self)
 	n.forgetEnded(now)
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -35,5 +36,21 @@ func TestAPausedOwnerWaitsForItsPeers(t *testing.T) {
 	p.world.Run(1100 * limit.Millisecond)
 	if got := p.nodes[0].do(take(k, 2, 1)); got == hold.Done {
 		t.Error("the old owner granted a second slot of 1")
+	}
+}
+
+// The network may deliver a Take after the return of its slot. After a crash, the owner remembers that return for longer.
+func TestALateTakeGetsNoSlotAfterACrash(t *testing.T) {
+	n := hold.New(hold.Options{Life: 1, MaxHolds: 10})
+	n.SetPool(start, "a", lease.Pool{Owns: true, Parts: 1})
+	take := hold.Ask{Op: hold.Take, Hold: hold.ID{Hi: 1, Lo: 1}, Number: 2, Most: 1, Timeout: limit.Hour}
+	if got := n.Do(start, take, nil); got != hold.Done {
+		t.Fatalf("the first Take: %v", got)
+	}
+	n.SetPool(start, "a", lease.Pool{Owns: true, Parts: 1, Peers: []lease.Peer{{Name: "b", Number: 1, Address: "b"}}})
+	n.SetPool(start, "a", lease.Pool{Owns: true, Parts: 1})
+	n.Do(start, hold.Ask{Op: hold.Settle, Hold: take.Hold, Number: 3}, nil)
+	if n.Do(start.Add(limit.Millisecond), take, nil); n.InUse(take) != 0 {
+		t.Error("the late Take has a slot, which nobody will return")
 	}
 }
