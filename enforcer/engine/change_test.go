@@ -104,3 +104,17 @@ func TestUsageSurvivesALowerLimitInARequest(t *testing.T) {
 		t.Errorf("%d were admitted in all, want 1000", used)
 	}
 }
+
+// An owner asks a new enforcer for its records before it grants, although that one owns nothing yet.
+func TestAStartingEnforcerBeginsAHandOver(t *testing.T) {
+	p := newPool(t, 1, 3, lan, compile(t, yearly("quota", 100, "Exact")))
+	p.setRevision(gossip.Revision)
+	p.Run(10 * limit.Second)
+	for _, guest := range []bool{true, false} {
+		v := p.view(0)
+		v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(fmt.Sprint(guest)), Address: fmt.Sprint(guest), State: gossip.Alive, Revision: gossip.Revision, Guest: guest})
+		if p.nodes[0].SetView(p.Now(), v); p.nodes[0].HandingOver(p.Now()) == guest {
+			t.Errorf("with a new node (guest: %v), HandingOver is %v", guest, guest)
+		}
+	}
+}

@@ -31,7 +31,7 @@ type protocols struct {
 	started   []pool.Protocol // in the order of all
 	view      *pool.View
 	since     limit.Instant // last time at which a protocol got a view
-	changedAt limit.Instant // last change of the owners
+	changedAt limit.Instant // last change of the owners, or arrival of an enforcer
 
 	malformed, strange uint64 // dropped frames
 }
@@ -105,7 +105,7 @@ func (ps *protocols) setView(now limit.Instant, v *pool.View) {
 	if v == ps.view {
 		return
 	}
-	if v.Minority != ps.view.Minority || v.Digest() != ps.view.Digest() {
+	if v.Minority != ps.view.Minority || v.Digest() != ps.view.Digest() || v.ReachesMoreThan(ps.view) {
 		ps.changedAt = now
 	}
 	ps.view = v
@@ -191,8 +191,8 @@ func (e *Engine) Minority() bool {
 // for an owner that crashes just then. Smaller: requests are refused during large hand-overs.
 const handOverTime = 3 * limit.Second
 
-// HandingOver reports whether the pool has just changed, so that keys are on their way to new owners. A
-// request should then wait longer than lease.Patience.
+// HandingOver reports whether the pool has just changed, so that keys or records are on their way to
+// their owners. A request should then wait longer than lease.Patience.
 func (e *Engine) HandingOver(now limit.Instant) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

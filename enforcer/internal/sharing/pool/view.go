@@ -64,6 +64,14 @@ func (v *View) Digest() (sum uint64) {
 	return sum
 }
 
+// ReachesMoreThan reports whether this node reaches an enforcer that it did not reach in an old view.
+func (v *View) ReachesMoreThan(old *View) bool {
+	return slices.ContainsFunc(v.Peers, func(m Member) bool {
+		before := old.Peer(m.Number)
+		return m.Reachable && !m.Guest && (before == nil || !before.Reachable)
+	})
+}
+
 // Ring returns the owners of capacities and tallies. It has only reachable nodes.
 func (v *View) Ring() ring.Ring {
 	if v.ring == nil {
