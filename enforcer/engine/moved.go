@@ -23,8 +23,8 @@ func (e *Engine) moveHoldsLocked(now limit.Instant, ends func(limit uint64, vari
 		}
 		e.protocols.start(now, hold.Version)
 		e.holds.GrantAlone(now, ask) // without room, the estimate stays charged
+		e.sendHoldsLocked()
 	}
-	e.sendHoldsLocked()
 }
 
 // MayHaveMoved reports whether the hold of a ticket may have left its record. Then call AskMovedHold first.
