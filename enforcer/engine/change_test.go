@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -116,5 +118,23 @@ func TestAStartingEnforcerBeginsAHandOver(t *testing.T) {
 		if p.nodes[0].SetView(p.Now(), v); p.nodes[0].HandingOver(p.Now()) == guest {
 			t.Errorf("with a new node (guest: %v), HandingOver is %v", guest, guest)
 		}
+	}
+}
+
+// A leaving enforcer answers no Ask. Its peers must know that before their requests give up.
+func TestALostLeaveFrameIsRepeatedInTime(t *testing.T) {
+	p := newPool(t, 1, 3, sim.Link{Max: limit.Millisecond}, compile(t, yearly("quota", 100, "Exact")))
+	p.setRevision(gossip.Revision)
+	p.Run(10 * limit.Second)
+	v := p.view(0)
+	v.Leaving = true
+	p.nodes[0].SetView(p.Now(), v)
+	p.nodes[0].Tick(p.Now(), p.Outbox("nowhere")) // the peers drop frames from this address
+	for range lease.Patience / 2 / gossip.Interval {
+		p.Run(gossip.Interval)
+		p.nodes[0].Tick(p.Now(), p.Outbox(p.addrs[0]))
+	}
+	if !p.nodes[1].HandingOver(p.Now()) {
+		t.Error("a peer does not know of the hand-over")
 	}
 }

@@ -70,7 +70,10 @@ func (n *Node) greet(now limit.Instant, out Outbox) {
 func (n *Node) hello(now limit.Instant, p *peer, out Outbox) {
 	p.greetAt = now.Add(greetEvery)
 	if p.greetings > 0 {
-		p.greetings, p.greetAt = p.greetings-1, now.Add(greetAgain)
+		if p.greetAt = now.Add(greetAgain); n.leaving && p.Revision > 0 && p.greetings == joinGreetings {
+			p.greetAt = now.Add(leaveAgain)
+		}
+		p.greetings--
 	}
 	if p.link.isSilent(now) && now.Sub(p.lastHeard) > silentAfter { // the relay does not work either
 		p.link.relayIndex++
