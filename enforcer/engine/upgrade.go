@@ -153,6 +153,9 @@ func (e *Engine) switchRulesLocked(now limit.Instant, old, rules *ruleset) {
 	e.rules.Store(rules)
 	if begins, ok := changes(old, rules); ok {
 		e.beginRecordingLocked(now, begins)
+		if old.snapshot != nil { // a node that has just started gets no late messages, but maybe those of a rollback
+			e.upgrade.quietUntil = now.Add(cutOverDelay)
+		}
 	}
 	if anyEnds && !storeFirst {
 		e.endRecordingLocked(now, ends, false)
@@ -192,7 +195,6 @@ func (e *Engine) beginRecordingLocked(now limit.Instant, begins func(limit uint6
 	e.gossip.Withdraw(now, begins, raise)
 	e.store.Withdraw(now, begins, raise)
 	e.lease.UpdateRules(now)
-	e.upgrade.quietUntil = now.Add(cutOverDelay)
 }
 
 // endRecordingLocked charges what the records of some limits have counted to counters without records: either to

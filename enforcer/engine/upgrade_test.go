@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -214,5 +215,38 @@ func TestARollbackGivesNoConcurrentRequestANewQuota(t *testing.T) {
 		if rollback.Wait(); again+admitted() > 0 {
 			t.Errorf("%s: clients are admitted again", sharing)
 		}
+	}
+}
+
+// Just after its start, node 1 notices an earlier release later than node 0. Then node 0 stops.
+func TestARollbackJustAfterAStartLosesNoCount(t *testing.T) {
+	const clients = 40
+	p := newPool(t, 1, 2, sim.Link{Max: limit.Millisecond}, compile(t, yearly("quota", 10, "Gossip")))
+	p.revision = gossip.Revision
+	p.boot(0)
+	p.boot(1)
+	p.join()
+	for i := range clients {
+		admitted(p.nodes[0], p.Now(), client(fmt.Sprint(i)), 10)
+	}
+	p.Run(limit.Second / 2)
+	p.revision = 1
+	for i, e := range p.nodes {
+		e.SetView(p.Now(), p.view(i))
+		p.Run(100 * limit.Millisecond)
+	}
+	leaving := p.view(0)
+	leaving.Leaving = true
+	p.nodes[0].SetView(p.Now(), leaving)
+	for !p.nodes[0].Left() {
+		p.Run(gossip.Interval)
+	}
+	p.kill(0)
+	again := 0
+	for i := range clients {
+		again += admitted(p.nodes[1], p.Now(), client(fmt.Sprint(i)), 1)
+	}
+	if again > 0 {
+		t.Errorf("%d of %d clients are admitted again", again, clients)
 	}
 }
