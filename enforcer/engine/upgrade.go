@@ -153,7 +153,7 @@ func (e *Engine) switchRulesLocked(now limit.Instant, old, rules *ruleset) {
 	e.rules.Store(rules)
 	if begins, ok := changes(old, rules); ok {
 		e.beginRecordingLocked(now, begins)
-		if old.snapshot != nil { // a node that has just started gets no late messages, but maybe those of a rollback
+		if old.snapshot != nil { // after a start, such messages come from a rollback, and must count
 			e.upgrade.quietUntil = now.Add(cutOverDelay)
 		}
 	}

@@ -60,8 +60,8 @@ const (
 	// greetAgain replaces greetEvery while a peer does not know this node or its seed.
 	greetAgain = 50 * limit.Millisecond
 
-	// leaveAgain replaces the first greetAgain of a leaving node. Near lease.Patience or above: if the first leave
-	// frame is lost, requests give up on this owner before their node knows of the hand-over.
+	// leaveAgain is the time after which a node repeats its first leave frame. It must be well below lease.Patience.
+	// Otherwise one lost frame makes requests time out before their node learns of the hand-over.
 	leaveAgain = 10 * limit.Millisecond
 
 	// joinGreetings is the number of hello frames at greetAgain after a node has joined. Until

@@ -51,6 +51,6 @@ func TestALateTakeGetsNoSlotAfterACrash(t *testing.T) {
 	n.SetPool(start, "a", lease.Pool{Owns: true, Parts: 1})
 	n.Do(start, hold.Ask{Op: hold.Settle, Hold: take.Hold, Number: 3}, nil)
 	if n.Do(start.Add(limit.Millisecond), take, nil); n.InUse(take) != 0 {
-		t.Error("the late Take has a slot, which nobody will return")
+		t.Error("the late Take got a slot that no caller will return")
 	}
 }

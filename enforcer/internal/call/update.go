@@ -41,7 +41,7 @@ type Update struct {
 	requests []hold.Ask
 	results  []hold.Result // by position in requests
 
-	moved    []movedTicket // without a result; afterwards holds.tickets has those that have not moved
+	moved    []movedTicket // still waiting for an answer; those that have not moved return to holds.tickets
 	movedErr error
 
 	queries  []*record.Query // by position in holds.tickets

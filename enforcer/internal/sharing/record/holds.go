@@ -190,7 +190,7 @@ func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
 }
 
 // OwnedHolds returns the open holds of the records that this node owns, or only those that this process has made. It
-// omits holds from before a checkpoint of Raise: they were returned when their limit last had records.
+// omits holds that are older than a checkpoint of Raise, because an earlier rollback has already moved them.
 func (n *Node) OwnedHolds(now limit.Instant, onlyOwn bool) (all []Hold) {
 	v := n.view.Load()
 	for i := range n.shards {
