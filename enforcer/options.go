@@ -103,6 +103,9 @@ type Options struct {
 	// it while you change the proxies to TLS. It needs TLSCertFile.
 	TLSPermissive bool
 
+	// Protection says whom the ports trust, as spec.protection of an EnforcerPool does. The default is Open.
+	Protection v1alpha1.Protection
+
 	// TrustedProxies are the networks of proxies whose X-Forwarded-* and X-Original-* headers
 	// are trusted. The default is loopback, link-local and private networks.
 	TrustedProxies []netip.Prefix

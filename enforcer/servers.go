@@ -3,7 +3,6 @@ package enforcer
 import (
 	"crypto/tls"
 	"errors"
-	"iter"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -14,9 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"google.golang.org/grpc"
 
-	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
-	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/admission"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
@@ -109,19 +106,6 @@ func (e *Enforcer) newHTTP(calls *gate.Gate) *http.Server {
 		checks.ServeHTTP(w, r)
 	}
 	return e.newHTTPServer(config, e.admission("http").Handler(http.HandlerFunc(routes)))
-}
-
-// newAdmin returns the handler of the admin port. No gate limits it, so probes and operators always get an
-// answer.
-func (e *Enforcer) newAdmin(i admin.Inspector, stored iter.Seq[*inspect.Stored]) http.Handler {
-	records, _ := i.(admin.Records) // only policies have records
-	return admin.New(admin.Options{
-		Registry: e.registry, Ready: e.ready, Notice: e.reporter.Notice, State: e.reporter.State,
-		Inspect: i, Records: records, Stored: stored, Shares: e.reporter.Shares, Console: e.console,
-		Requests: func(domain string, limit int) *inspect.Requests {
-			return &inspect.Requests{Node: e.opts.Node, Requests: e.observer.Requests(domain, limit)}
-		},
-	})
 }
 
 // newHTTPServer returns a server that limits how long and how much a client can send. With nil

@@ -73,6 +73,14 @@ const (
 	// Reasons for False: NotStored, NoEnforcers, NoVolumes.
 	ConditionCountsStored = "CountsStored"
 
+	// ConditionProtected says whether a pool keeps namespaces from each other's
+	// quotas. The message says what is open, and which setting closes it. Ready
+	// does not depend on it.
+	//
+	// Reasons for True: Restricted.
+	// Reasons for False: Open, Baseline.
+	ConditionProtected = "Protected"
+
 	// ConditionReady summarizes the other conditions, for kstatus, Argo CD, Flux
 	// and kubectl wait. A policy is ready when it is accepted and programmed. A
 	// pool is ready when its document is published, its enforcers match the spec,

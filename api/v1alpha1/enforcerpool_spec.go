@@ -35,6 +35,22 @@ type EnforcerPoolSpec struct {
 	// +kubebuilder:validation:MaxItems=256
 	Domains []DomainOwner `json:"domains,omitempty"`
 
+	// Protection is Open, Baseline or Restricted. The default is Open. The
+	// condition Protected says what is open. docs/security.md has the details.
+	//
+	// Open: whoever reaches the enforcers can charge, refund, read and reset
+	// every quota.
+	//
+	// Baseline: resets, backups and the details of policies and clients need
+	// Kubernetes RBAC. A limit refuses refunds, unless it has refunds: Allow.
+	//
+	// Restricted: as Baseline. In addition, each call needs a ServiceAccount
+	// token or a client certificate, and reaches only the domains of the
+	// caller's namespaces.
+	//
+	// +optional
+	Protection Protection `json:"protection,omitempty"`
+
 	// Defaults apply to the limits of the pool's policies, in fields that a limit
 	// leaves out. The condition Accepted of a policy lists the defaults that it
 	// uses.

@@ -74,6 +74,7 @@ func parse(args []string, env func(string) (string, bool), out io.Writer) (*flag
 	set.StringVar(&o.TLSPrivateKeyFile, "tls-private-key-file", "", "`path` of a PEM file with the certificate's private key")
 	set.StringSliceVar(&o.TLSClientCAFiles, "tls-client-ca-file", nil, "`paths` of PEM files with certificates of authorities, separated by commas: clients of the ports http and rls then need a certificate of one of them (default: clients need none)")
 	set.BoolVar(&o.TLSPermissive, "tls-permissive", false, "also accept plain text at the ports http and rls, from any client, while you change the proxies to TLS")
+	set.StringVar((*string)(&o.Protection), "protection", "", "`level` of protection, as in spec.protection of an EnforcerPool: Open, Baseline or Restricted (default \"Open\")")
 	set.StringVar(&o.Journal, "journal", "", "`folder` for the last policies and peers, so that the enforcer can start while the API server is down; needs --pool-namespace or --policies-from-peers")
 	set.StringVar(&o.Storage, "storage", "", "`folder` for the counts, so that they survive a restart of all enforcers; each enforcer needs its own (default: counts are only in memory)")
 	set.IntVar(&o.MaxKeys, "max-keys", account.DefaultMaxKeys, "highest number of clients to count at the same time, about 80 bytes each, and as many usage records of long limits and budgets, at least 260 bytes each; above it, the enforcer drops the clients that used the least; with sharing Exact at most 250000, or a quarter of this if that is more, about 400 bytes each")

@@ -136,6 +136,9 @@ func (in Input) args() []string {
 	if networks := in.Pool.Spec.TrustedProxies; networks != nil {
 		args = append(args, "--trusted-proxies="+join(networks))
 	}
+	if p := in.Pool.Spec.Protection; p.AtLeastBaseline() {
+		args = append(args, "--protection="+string(p))
+	}
 	return slices.Concat(args, in.tlsArgs(), in.storageArgs())
 }
 
