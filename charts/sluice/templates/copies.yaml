@@ -8,5 +8,5 @@
 {{- end }}
 {{- range $path, $text := .Files.Glob "files/rbac/*.yaml" }}
 ---
-{{ $text | toString | replace "namespace: sluice-system" (printf "namespace: %s" $.Release.Namespace) }}
+{{ $text | toString | replace "namespace: sluice-system" (printf "namespace: %s" $.Release.Namespace) | replace "serviceaccounts:sluice-system" (printf "serviceaccounts:%s" $.Release.Namespace) }}
 {{- end }}

@@ -91,3 +91,24 @@ metadata: {name: sluice-manager, namespace: sluice-system}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: sluice-manager}
 subjects:
 - {kind: ServiceAccount, name: sluice-manager, namespace: sluice-system}
+---
+# Enforcers of pools with spec.protection ask the API server whose a token is, and what its user may
+# do. Neither question changes anything. Each pool has its own ServiceAccount, so the binding names
+# all ServiceAccounts of this namespace.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: sluice-reviewer}
+rules:
+- apiGroups: [authentication.k8s.io]
+  resources: [tokenreviews]
+  verbs: [create]
+- apiGroups: [authorization.k8s.io]
+  resources: [subjectaccessreviews]
+  verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: sluice-reviewer}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: sluice-reviewer}
+subjects:
+- {apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:serviceaccounts:sluice-system"}
