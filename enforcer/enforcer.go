@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
+	"k8s.io/client-go/rest"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/apiserver"
@@ -41,6 +42,9 @@ type Enforcer struct {
 	engine  *engine.Engine
 	runner  *call.Runner
 	storage *storage // nil: the counts are not stored
+
+	// restConfig says how to reach the API server. It is nil without one. Copy it before you change it.
+	restConfig *rest.Config
 
 	// The sources of limits.
 	limitsLoader limitsLoader
@@ -132,6 +136,9 @@ func (e *Enforcer) prepare(ctx context.Context) (err error) {
 		if e.tls, err = certificate.Open(paths, o.Log); err != nil {
 			return err
 		}
+	}
+	if e.restConfig, err = newRESTConfig(o); err != nil {
+		return err
 	}
 	if err = e.mode.openSources(ctx); err != nil {
 		return err

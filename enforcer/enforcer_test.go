@@ -365,6 +365,11 @@ func TestErrorsNameTheWrongOptions(t *testing.T) {
 			enforcer.Options{Policies: good, TLSCertFile: good, TLSPrivateKeyFile: good},
 			[]string{"--tls-cert-file " + good + " and --tls-private-key-file " + good + ": ", "name a certificate in PEM"},
 		},
+		"an unknown protection":         {enforcer.Options{Policies: good, Protection: "strict"}, []string{`--protection "strict": write Open, Baseline or Restricted`}},
+		"Restricted without identities": {enforcer.Options{Policies: good, Protection: "Restricted"}, []string{"cannot identify any caller", "--tls-client-ca-file", "--kubeconfig"}},
+		"a protected drop-in": {
+			enforcer.Options{Ratelimit: enforcer.RatelimitOptions{Config: good}, Protection: "Baseline"}, []string{"--protection Baseline needs RateLimitPolicies"},
+		},
 		"too few keys": {enforcer.Options{Policies: good, MaxKeys: 1}, []string{"--max-keys 1: write a number from "}},
 		"no kubeconfig outside of a pod": {
 			enforcer.Options{PoolNamespace: "n"}, []string{"not in a pod", "--kubeconfig FILE"},

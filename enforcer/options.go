@@ -63,7 +63,8 @@ type Options struct {
 	PoolName string
 
 	// Kubeconfig is a file with the address and credentials of the API server. The default is
-	// the pod's service account. Kubernetes mode only.
+	// the pod's service account in Kubernetes mode. In other modes it needs Protection, and only
+	// serves to verify tokens and to check RBAC.
 	Kubeconfig string
 
 	// Peers says where the other enforcers of the pool are. It is PeersKubernetes,
@@ -144,12 +145,9 @@ func (o *Options) validate() error {
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	o.validateSource(wrong)
 	o.validateRatelimit(wrong)
-	for _, only := range []struct{ flag, value string }{
-		{"kubeconfig", o.Kubeconfig}, {"pool-name", o.PoolName},
-	} {
-		if o.PoolNamespace == "" && only.value != "" {
-			wrong("--%s needs --pool-namespace: add it, or remove --%s", only.flag, only.flag)
-		}
+	o.validateProtection(wrong)
+	if o.PoolNamespace == "" && o.PoolName != "" {
+		wrong("--pool-name needs --pool-namespace: add it, or remove --pool-name")
 	}
 	o.setDefaults()
 	if o.Node == "" {
@@ -213,6 +211,20 @@ func (o *Options) validateSource(wrong func(format string, args ...any)) {
 	}
 	if o.Journal != "" && o.PoolNamespace == "" && !o.PoliciesFromPeers {
 		wrong("--journal needs --pool-namespace: add it, or remove --journal")
+	}
+}
+
+// validateProtection checks that the enforcer can protect its ports as Protection says.
+func (o *Options) validateProtection(wrong func(format string, args ...any)) {
+	switch p := o.Protection; {
+	case p != "" && p != v1alpha1.ProtectionOpen && !p.AtLeastBaseline():
+		wrong("--protection %q: write Open, Baseline or Restricted", p)
+	case p.AtLeastBaseline() && o.Ratelimit.on():
+		wrong("--protection %s needs RateLimitPolicies, because the rules of envoyproxy/ratelimit have no namespaces: remove it, and admit only your proxies with --tls-client-ca-file", p)
+	case !p.AtLeastBaseline() && o.Kubeconfig != "" && o.PoolNamespace == "":
+		wrong("--kubeconfig needs --pool-namespace, or --protection Baseline or Restricted: add one, or remove --kubeconfig")
+	case p == v1alpha1.ProtectionRestricted && o.PoolNamespace+o.Kubeconfig == "" && len(o.TLSClientCAFiles) == 0:
+		wrong("--protection Restricted cannot identify any caller: add --tls-client-ca-file for certificates, or --kubeconfig for ServiceAccount tokens")
 	}
 }
 

@@ -57,9 +57,11 @@ func (m policyMode) openSources(ctx context.Context) (err error) {
 func (m policyMode) watchAPIServer(l *loader.Loader) error {
 	o := &m.opts
 	m.apiServer = apiserver.New(o.Log)
-	client, err := newClient(o, m.apiServer)
+	config := rest.CopyConfig(m.restConfig)
+	config.Wrap(m.apiServer.Wrap)
+	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return err
+		return fmt.Errorf("--kubeconfig %s: %w", o.Kubeconfig, err)
 	}
 	if service, ok := cutKubernetes(o.Peers); ok {
 		pool := v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceName: service}}
@@ -79,28 +81,29 @@ func (m policyMode) newServers() error {
 	// The admin port requires no client certificate, because probes and the API server's proxy
 	// have none.
 	i := &inspector.Inspector{Node: m.opts.Node, Engine: m.engine, Runner: m.runner, Now: m.clock.Now, Log: m.opts.Log}
-	m.admin = m.newHTTPServer(m.tls.Config(oneWay, "h2", "http/1.1"), m.newAdmin(i, m.storage.list(i)))
+	admin, err := m.newAdmin(i, m.storage.list(i))
+	if err != nil {
+		return err
+	}
+	m.admin = m.newHTTPServer(m.tls.Config(oneWay, "h2", "http/1.1"), admin)
 	return nil
 }
 
-// newClient returns a client for the API server, whose calls connection observes. It does not
-// call the server yet.
-func newClient(o *Options, connection *apiserver.Connection) (kubernetes.Interface, error) {
-	var config *rest.Config
-	var err error
-	if o.Kubeconfig != "" {
-		config, err = clientcmd.BuildConfigFromFlags("", o.Kubeconfig)
-		if err != nil {
+// newRESTConfig returns the address and the credentials of the API server, or nil if the enforcer
+// uses none.
+func newRESTConfig(o *Options) (config *rest.Config, err error) {
+	switch {
+	case o.Kubeconfig != "":
+		if config, err = clientcmd.BuildConfigFromFlags("", o.Kubeconfig); err != nil {
 			return nil, fmt.Errorf("--kubeconfig %s: %w", o.Kubeconfig, err)
 		}
-	} else if config, err = rest.InClusterConfig(); err != nil {
-		return nil, fmt.Errorf("this enforcer is not in a pod (%w): name a file that says how to reach the API server, with --kubeconfig FILE", err)
+	case o.PoolNamespace == "":
+		return nil, nil
+	default:
+		if config, err = rest.InClusterConfig(); err != nil {
+			return nil, fmt.Errorf("this enforcer is not in a pod (%w): name a file that says how to reach the API server, with --kubeconfig FILE", err)
+		}
 	}
 	config.UserAgent = "sluice-enforcer/" + o.Version
-	config.Wrap(connection.Wrap)
-	client, err := kubernetes.NewForConfig(config)
-	if err != nil {
-		return nil, fmt.Errorf("--kubeconfig %s: %w", o.Kubeconfig, err)
-	}
-	return client, nil
+	return config, nil
 }

@@ -114,6 +114,10 @@ func (m *dropInMode) newServers() error {
 	m.newRLS(gate.New(), service)
 	localOnly := len(o.TLSClientCAFiles) > 0 && !o.TLSPermissive
 	m.http = m.newHTTPServer(nil, dropin.Handler(m.admission("http").Handler(m.rls), m.ready, localOnly))
-	m.admin = m.newHTTPServer(nil, m.newAdmin(service, nil))
+	admin, err := m.newAdmin(service, nil)
+	if err != nil {
+		return err
+	}
+	m.admin = m.newHTTPServer(nil, admin)
 	return m.registry.Register(service)
 }

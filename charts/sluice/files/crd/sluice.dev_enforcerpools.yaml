@@ -2057,6 +2057,25 @@ spec:
                 maxLength: 253
                 minLength: 1
                 type: string
+              protection:
+                description: |-
+                  Protection is Open, Baseline or Restricted. The default is Open. The
+                  condition Protected says what is open. docs/security.md has the details.
+
+                  Open: whoever reaches the enforcers can charge, refund, read and reset
+                  every quota.
+
+                  Baseline: resets, backups and the details of policies and clients need
+                  Kubernetes RBAC. A limit refuses refunds, unless it has refunds: Allow.
+
+                  Restricted: as Baseline. In addition, each call needs a ServiceAccount
+                  token or a client certificate, and reaches only the domains of the
+                  caller's namespaces.
+                enum:
+                - Open
+                - Baseline
+                - Restricted
+                type: string
               replicas:
                 description: |-
                   Replicas is the number of enforcers. With 0, nothing limits the requests of
