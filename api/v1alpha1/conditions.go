@@ -186,6 +186,18 @@ const (
 	// spec.storage can still change. The message names the StorageClass.
 	ReasonNoVolumes = "NoVolumes"
 
+	// ReasonOpen: spec.protection is Open. Whoever reaches the enforcers can
+	// charge, refund, read and reset every quota.
+	ReasonOpen = "Open"
+
+	// ReasonBaseline: spec.protection is Baseline. Resets and refunds are
+	// protected, but any caller can charge the limits of any namespace.
+	ReasonBaseline = "Baseline"
+
+	// ReasonRestricted: spec.protection is Restricted. Callers are bound to
+	// namespaces too.
+	ReasonRestricted = "Restricted"
+
 	// ReasonApart: some enforcers have not received anything from each other for
 	// seconds, so they do not share their counts. The message names them.
 	ReasonApart = "Apart"

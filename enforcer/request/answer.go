@@ -45,6 +45,10 @@ type Answer struct {
 	// KnownDomain reports whether a policy has the request's domain.
 	KnownDomain bool
 
+	// RefundRefused reports that the request has a negative cost for a limit that refuses refunds.
+	// Outcome is then Denied, and Verdict is that limit's. Repeating the request does not help.
+	RefundRefused bool
+
 	// Verdict is the verdict of the limit that decided. If limits denied the request, it is the
 	// one with the longest wait. Otherwise it is the one with the smallest fraction of its quota
 	// left. Its Quota is nil if Outcome is NotLimited.
@@ -67,7 +71,7 @@ type Answer struct {
 
 // Reset prepares a for a request with n descriptors. It keeps the memory of the slices.
 func (a *Answer) Reset(n int) {
-	a.Outcome, a.KnownDomain = NotLimited, false
+	a.Outcome, a.KnownDomain, a.RefundRefused = NotLimited, false, false
 	a.Verdict = Verdict{} // a separate statement, because a tuple assignment would copy it once more
 	a.Applied = a.Applied[:0]
 	a.Descriptors = a.Descriptors[:0]
