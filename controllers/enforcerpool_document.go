@@ -37,7 +37,7 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 	}
 	assembled := assemble.Document(assemble.Input{
 		Pool: s.pool.Name, Policies: policies, Barred: rejected, Domains: s.pool.Spec.Domains, Defaults: s.pool.Spec.Defaults,
-		Previous: s.memory.document(), Cache: s.memory.compiled,
+		Protection: s.pool.Spec.Protection, Previous: s.memory.document(), Cache: s.memory.compiled,
 	})
 	// Copied, so that the list of policies, which takes megabytes, is free during publishing.
 	results := policyResults(policies, assembled.Outcomes)

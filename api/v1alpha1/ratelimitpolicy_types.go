@@ -145,6 +145,7 @@ type Expression string
 // +kubebuilder:validation:XValidation:rule="self.algorithm != 'FairShare' || has(self.key)",message="algorithm FairShare divides a capacity among clients: add a key that identifies them"
 // +kubebuilder:validation:XValidation:rule="self.algorithm != 'FairShare' || !has(self.sharing) && !has(self.firstBurst)",message="algorithm FairShare has its own way of sharing: remove sharing and firstBurst"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || self.overrides.all(o, self.algorithm == 'FairShare' ? !has(o.rate) : !has(o.weight) && !has(o.minimum))",message="an override has weight and minimum with algorithm FairShare, and a rate with the others: change the override, or the algorithm"
+// +kubebuilder:validation:XValidation:rule="!has(self.inFlight) || !has(self.refunds)",message="a limit with inFlight has no tokens to refund, and slots can always be returned: remove refunds"
 type Limit struct {
 	// Name of the limit, unique within the policy. Answers, metrics and status
 	// show it. If you rename a limit, its counters start anew.
@@ -237,6 +238,18 @@ type Limit struct {
 	//
 	// +optional
 	Charge Charge `json:"charge,omitempty"`
+
+	// Refunds is Allow or Deny. The default is Allow, or Deny in a pool with
+	// spec.protection Baseline or Restricted.
+	//
+	// Allow: a call with a negative cost returns tokens to its client.
+	//
+	// Deny: such a call is denied, and returns no tokens to any enforced limit.
+	// Settlements, expired holds, returned slots and resets are not refunds, so
+	// they still work.
+	//
+	// +optional
+	Refunds Refunds `json:"refunds,omitempty"`
 
 	// Mode is Enforce or Shadow. The default is Enforce, unless spec.defaults of
 	// the pool changes it. A limit in mode Shadow counts and reports its

@@ -19,6 +19,13 @@ type Usage struct {
 	AdmittedCalls, LimitedCalls int64  // as in report.Usage.Calls
 }
 
+// Refunds counts the calls with a negative cost for one limit. The names are empty for limits that
+// callers send.
+type Refunds struct {
+	Namespace, Policy, Limit string
+	Granted, Refused         uint64
+}
+
 // Traffic counts the frames in one direction and protocol since the start.
 type Traffic struct {
 	Direction, Protocol string // "sent" or "received", "udp" or "tcp"
@@ -27,7 +34,8 @@ type Traffic struct {
 
 // Counts are the values of the enforcer's metrics: counters since its start, and gauges.
 type Counts struct {
-	Limits []Usage
+	Limits  []Usage
+	Refunds []Refunds // only limits that have had one
 
 	Keys, MaxKeys    int
 	Evicted, Expired uint64
@@ -91,6 +99,7 @@ var (
 	policyCalls = desc("policy_calls_total", "Calls of a policy, by outcome: admitted, or limited. A policy counts each call once, at the first limit that denied it, or else at the first that applied. With mode Enforce, limited calls were denied. With mode Shadow, they would have been.", "namespace", "policy", "limit", "mode", "outcome")
 	overTokens  = desc("limit_over_admitted_tokens_total", "Tokens that the pool admitted above the limit, for the counters that this enforcer owns. As many are denied afterwards. The over-admission ratio is the sum over all enforcers, divided by the sum of limit_tokens_total with outcome admitted.", "namespace", "policy", "limit")
 	uncounted   = desc("limit_uncounted_tokens_total", "Costs of work that is done, which the limit denied and did not count. Its callers ask with a cost of 0 first, so it needs charge: Always.", "namespace", "policy", "limit")
+	refunds     = desc("limit_refunds_total", "Calls with a negative cost for a limit, by outcome: granted, or refused (by refunds: Deny). A limit has this metric from its first refund on. The other labels are empty for limits that callers send. Settlements and returned slots do not count.", "namespace", "policy", "limit", "outcome")
 	activeKeys  = desc("limit_active_keys", "Clients that have used some of a limit's quota.", "namespace", "policy", "limit")
 	keys        = desc("keys", "Counters in memory.")
 	maxKeys     = desc("keys_max", "Highest number of counters in memory.")
@@ -128,7 +137,7 @@ var (
 // Describe implements prometheus.Collector.
 func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		limitTokens, policyCalls, overTokens, uncounted, activeKeys, keys, maxKeys, evicted, expired, storeBytes,
+		limitTokens, policyCalls, overTokens, uncounted, refunds, activeKeys, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
 		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
 	} {
@@ -153,6 +162,10 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		counter(overTokens, u.OverAdmitted, u.Namespace, u.Policy, u.Limit)
 		counter(uncounted, float64(u.Uncounted), u.Namespace, u.Policy, u.Limit)
 		gauge(activeKeys, float64(u.ActiveKeys), u.Namespace, u.Policy, u.Limit)
+	}
+	for _, r := range n.Refunds {
+		counter(refunds, float64(r.Granted), r.Namespace, r.Policy, r.Limit, "granted")
+		counter(refunds, float64(r.Refused), r.Namespace, r.Policy, r.Limit, "refused")
 	}
 	gauge(keys, float64(n.Keys))
 	gauge(maxKeys, float64(n.MaxKeys))

@@ -5,6 +5,7 @@
 package assemble
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,6 +34,9 @@ type Input struct {
 
 	// Defaults are the pool's defaults for fields that limits leave out. It may be nil.
 	Defaults *v1alpha1.LimitDefaults
+
+	// Protection is that of the pool. It sets the default of refunds.
+	Protection v1alpha1.Protection
 
 	// Previous is the document in force, or nil. If the new version of a policy is rejected, the
 	// version in Previous stays, unless its domain now belongs to another namespace.
@@ -118,7 +122,7 @@ func refused(p *v1alpha1.RateLimitPolicy, why string) *candidate {
 // check selects the version of a policy that can be enforced.
 func (in *Input) check(p *v1alpha1.RateLimitPolicy, previous map[types.NamespacedName]*policy.Policy) *candidate {
 	name := types.NamespacedName{Namespace: p.Namespace, Name: p.Name}
-	next := in.Cache.policy(p, in.Defaults)
+	next := in.Cache.policy(p, settingsOf(in.Defaults, in.Protection))
 	c := &candidate{name: name, created: p.CreationTimestamp.Time, version: next}
 	if last := previous[name]; last != nil && last.UID == next.UID && in.Cache.compile(last) == nil {
 		c.last = last
@@ -133,10 +137,7 @@ func (in *Input) check(p *v1alpha1.RateLimitPolicy, previous map[types.Namespace
 
 // taken lists the pool's defaults that a policy uses, as text for its author. It may be empty.
 func (in *Input) taken(p *v1alpha1.RateLimitPolicy) string {
-	d, limits := in.Defaults, p.Spec.Limits
-	if d == nil {
-		return ""
-	}
+	d, limits := cmp.Or(in.Defaults, &v1alpha1.LimitDefaults{}), p.Spec.Limits
 	var all []string
 	add := func(field, value string, takes func(v1alpha1.Limit) bool) {
 		if value != "" && slices.ContainsFunc(limits, takes) {
@@ -151,6 +152,9 @@ func (in *Input) taken(p *v1alpha1.RateLimitPolicy) string {
 	})
 	add("firstBurst", string(d.FirstBurst), func(l v1alpha1.Limit) bool {
 		return hasSharing(l) && l.FirstBurst == "" && d.FirstBurstOf(&l) != ""
+	})
+	add("refunds", string(v1alpha1.RefundsDeny), func(l v1alpha1.Limit) bool {
+		return l.Refunds == "" && in.Protection.RefundsOf(&l) == v1alpha1.RefundsDeny
 	})
 	if len(all) == 0 {
 		return ""

@@ -21,7 +21,7 @@ type version struct {
 
 type checked struct {
 	policy   *policy.Policy // nil: not converted here yet, because the document came from an earlier run
-	defaults v1alpha1.LimitDefaults
+	settings settings
 	compiled bool
 	err      error // result of compiling
 	used     bool
@@ -42,20 +42,14 @@ func (c *Cache) compile(p *policy.Policy) error {
 	return known.err
 }
 
-// policy returns the result of Policy for a resource.
-func (c *Cache) policy(p *v1alpha1.RateLimitPolicy, defaults *v1alpha1.LimitDefaults) *policy.Policy {
+// policy returns the wire form of a resource.
+func (c *Cache) policy(p *v1alpha1.RateLimitPolicy, with settings) *policy.Policy {
 	if c == nil || p.UID == "" {
-		made := Policy(p, defaults)
-		return &made
-	}
-	with := v1alpha1.LimitDefaults{}
-	if defaults != nil {
-		with = *defaults
+		return with.policy(p)
 	}
 	known := c.of(version{string(p.UID), p.Generation})
-	if known.policy == nil || known.defaults != with {
-		made := Policy(p, defaults)
-		known.policy, known.defaults = &made, with
+	if known.policy == nil || known.settings != with {
+		known.policy, known.settings = with.policy(p), with
 	}
 	return known.policy
 }

@@ -8,15 +8,37 @@ import (
 )
 
 // Policy returns the wire form of a resource. It fills in the defaults of the pool and of the
-// API.
+// API, as in a pool without protection.
 func Policy(p *v1alpha1.RateLimitPolicy, defaults *v1alpha1.LimitDefaults) policy.Policy {
-	out := policy.Policy{
+	return *settingsOf(defaults, v1alpha1.ProtectionOpen).policy(p)
+}
+
+// settings are the fields of a pool that change the wire form of its policies.
+type settings struct {
+	defaults   v1alpha1.LimitDefaults
+	protection v1alpha1.Protection
+}
+
+func settingsOf(defaults *v1alpha1.LimitDefaults, protection v1alpha1.Protection) settings {
+	s := settings{protection: protection}
+	if defaults != nil {
+		s.defaults = *defaults
+	}
+	return s
+}
+
+// policy returns the wire form of a resource.
+func (s settings) policy(p *v1alpha1.RateLimitPolicy) *policy.Policy {
+	out := &policy.Policy{
 		Namespace: p.Namespace, Name: p.Name, UID: string(p.UID), Generation: p.Generation,
 		Domain: domainOf(p),
 		Limits: make([]policy.Limit, len(p.Spec.Limits)),
 	}
 	for i := range p.Spec.Limits {
-		out.Limits[i] = limitOf(&p.Spec.Limits[i], defaults)
+		out.Limits[i] = limitOf(&p.Spec.Limits[i], &s.defaults)
+		if s.protection.RefundsOf(&p.Spec.Limits[i]) == v1alpha1.RefundsDeny {
+			out.Limits[i].Refunds = policy.RefundsDeny
+		}
 	}
 	return out
 }

@@ -17,6 +17,9 @@ func (s *scratch) answer(admitted bool, ans *request.Answer) {
 		applied[i].Unavailable = r.unavailable
 	}
 	s.summarize(admitted, ans)
+	if !admitted {
+		s.nameRefusedRefund(ans)
+	}
 }
 
 // applied gives ans a verdict for each match, and returns them.

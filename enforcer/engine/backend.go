@@ -41,12 +41,13 @@ type backend interface {
 type kind uint8
 
 const (
-	inFlight  kind = iota // package hold
-	exact                 // package lease
-	recorded              // package record, for long limits with sharing Gossip
-	inStore               // package account, for sharing Gossip and Local, and for FairShare
-	banned                // denied without a counter
-	unlimited             // admitted without a counter
+	inFlight      kind = iota // package hold
+	exact                     // package lease
+	recorded                  // package record, for long limits with sharing Gossip
+	inStore                   // package account, for sharing Gossip and Local, and for FairShare
+	banned                    // denied without a counter
+	unlimited                 // admitted without a counter
+	refusedRefund             // denied, because its limit refuses the negative cost
 
 	backendCount = inStore + 1
 )

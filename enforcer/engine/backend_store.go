@@ -106,7 +106,7 @@ func (s *scratch) readCharges() {
 // For other requests it does nothing, and returns false.
 func (e *Engine) decideOne(now limit.Instant, s *scratch, ans *request.Answer) (decided bool) {
 	m := &s.matched[0]
-	if len(s.matched) > 1 || m.Meter == match.OwnMeter || m.Deny || m.Unlimited || m.Cost == 0 || m.Quota.Shadow || !s.rules.plain[m.Meter] {
+	if len(s.matched) > 1 || m.Meter == match.OwnMeter || m.Deny || m.Unlimited || m.Cost <= 0 || m.Quota.Shadow || !s.rules.plain[m.Meter] {
 		return false
 	}
 	s.charges = s.charges[:0]
@@ -138,9 +138,9 @@ func (e *Engine) decideInStore(now limit.Instant, s *scratch, ans *request.Answe
 		case m.Deny || m.Unlimited || m.Descriptor > 0 && s.firsts.of(s.matched, i) < i:
 		case m.Meter == match.OwnMeter:
 			ref, plain = e.callerMeter(now, &m.Own.Quota)
-			plain = plain && e.callerRule(rules, &m.Own.Quota) == nil
+			plain = plain && m.Cost >= 0 && e.callerRule(rules, &m.Own.Quota) == nil
 		default:
-			ref, plain = rules.refs[m.Meter], rules.plain[m.Meter] && m.Cost != 0
+			ref, plain = rules.refs[m.Meter], rules.plain[m.Meter] && m.Cost > 0
 		}
 		if !plain {
 			return false

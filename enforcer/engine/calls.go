@@ -10,6 +10,9 @@ const maxGroups = 64
 func (e *Engine) countUsage(s *scratch, admitted bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
+		if m.Cost < 0 {
+			e.countRefund(m, r, admitted)
+		}
 		if r.kind.countsTokens() {
 			s.rules.countUncounted(m, r.admits, admitted)
 		}

@@ -122,8 +122,11 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		r.tokens = m.Cost
+		if m.Cost < 0 && r.kind.countsTokens() && s.refusesRefunds(m) {
+			r.kind, r.ref, r.tokens, m.Group = refusedRefund, noRef, 0, 0
+		}
 		switch r.kind {
-		case banned:
+		case banned, refusedRefund:
 			r.reading.RetryAfter, allowed = limit.Forever, allowed && m.Quota.Shadow
 		case unlimited:
 			r.reading.Remaining, r.admits = limit.MaxAmount, true

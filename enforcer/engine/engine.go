@@ -109,6 +109,7 @@ type Engine struct {
 	upgrade   upgrade
 
 	costs                     costs
+	refunds                   refundCounts
 	requestTick, requestFlush func() // Options.Wake and Options.Hurry; never nil
 }
 
@@ -206,6 +207,7 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 		rules.byRef[ref] = &snapshot.Meters[i]
 	}
 	e.setRulesLocked(now, rules)
+	e.refunds.keepOnly(snapshot)
 	e.gossip.Start(now)
 	e.updateViewLocked(now)
 	e.startProtocolsLocked(now, e.rules.Load())

@@ -249,6 +249,7 @@ func (e *Engine) AskHold(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Resu
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.protocols.start(now, hold.Version)
+	a.Cost = max(0, a.Cost) // a settlement returns at most what was reserved
 	result := e.holds.Do(now, a, w)
 	e.correctAllLocked(now)
 	e.sendHoldsLocked()

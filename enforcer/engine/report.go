@@ -39,6 +39,9 @@ type Report struct {
 	// policy.Meter.Limit. Such a limit needs charge: Always.
 	Uncounted map[uint64]uint64
 
+	// Refunds counts requests with a negative cost, by policy.Meter.Limit. Limits that callers send have the ID 0.
+	Refunds map[uint64]Refunds
+
 	// Shares describes the capacities that this node owns, by policy.Meter.Limit.
 	Shares map[uint64]fair.Status
 
@@ -57,6 +60,7 @@ func (e *Engine) Report() Report {
 	r := Report{
 		Snapshot: rules.snapshot, Since: rules.since,
 		Usage: map[uint64]account.Usage{}, Uncounted: map[uint64]uint64{}, Store: e.store.Stats(), Failed: e.failed.Load(),
+		Refunds: e.refunds.all(),
 	}
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })
 	e.lease.Active(func(id uint64) {

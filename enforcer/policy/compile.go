@@ -95,6 +95,7 @@ func (c *compiler) add(p *Policy) error {
 			f.add(field+".name", "%q is the name of another limit of this policy: use another one", l.Name)
 		}
 		domain.Limits = append(domain.Limits, c.limit(f, field, p, l))
+		domain.refusesRefunds = domain.refusesRefunds || l.Refunds == RefundsDeny
 	}
 	c.policies++
 	return f.err()
@@ -112,6 +113,8 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 		f.add(field+".mode", "%q: use Enforce or Shadow", l.Mode)
 	case l.Charge != "" && l.Charge != WhenAdmitted && l.Charge != Always:
 		f.add(field+".charge", "%q: use WhenAdmitted or Always", l.Charge)
+	case l.Refunds != "" && l.Refunds != RefundsAllow && l.Refunds != RefundsDeny:
+		f.add(field+".refunds", "%q: use Allow or Deny", l.Refunds)
 	}
 	checkSharing(f, field, l)
 	c.compileExpressions(f, field, out, l)
@@ -226,6 +229,7 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 		Limit: LimitID(p, l), Variant: variant, Params: params,
 		Sharing: sharing, OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
 		Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
+		RefusesRefunds: l.Refunds == RefundsDeny,
 	})
 	return len(s.Meters) - 1, q
 }

@@ -24,8 +24,8 @@ import (
 //
 // Version 2 added Limit.Sharing and Limit.OnUnreachable. Version 3 added Limit.Charge
 // and Limit.InFlight. Version 4 added algorithm FairShare. Version 5 added Override.InFlight,
-// and Limit.OnUnreachable for limits with InFlight.
-const MaxVersion = 5
+// and Limit.OnUnreachable for limits with InFlight. Version 6 added Limit.Refunds.
+const MaxVersion = 6
 
 // Version is a version that Decode accepts. It stays at 4 for programs that depend on its value.
 // Use New to give a document the version that it needs.
@@ -67,6 +67,9 @@ type Limit struct {
 
 	// Charge is Always, or empty for WhenAdmitted.
 	Charge string `json:"charge,omitempty"`
+
+	// Refunds is Deny, or empty for Allow.
+	Refunds string `json:"refunds,omitempty"`
 
 	// Sharing is Exact or Local, or empty for Gossip.
 	Sharing string `json:"sharing,omitempty"`
@@ -135,6 +138,9 @@ const (
 	WhenAdmitted = "WhenAdmitted"
 	Always       = "Always"
 
+	RefundsAllow = "Allow"
+	RefundsDeny  = "Deny"
+
 	Full  = "Full"
 	Share = "Share"
 )
@@ -165,6 +171,8 @@ func New(pool string, policies []Policy) *Document {
 func (l *Limit) version() int {
 	hasSlots := func(o Override) bool { return o.InFlight != nil }
 	switch {
+	case l.Refunds == RefundsDeny:
+		return 6
 	case l.InFlight != nil && l.OnUnreachable != "", slices.ContainsFunc(l.Overrides, hasSlots):
 		return 5
 	case l.Algorithm == FairShare:

@@ -48,7 +48,11 @@ func TestDecodeRejectsInvalidDocuments(t *testing.T) {
 // enforcers of the next and the previous release must still find them. You may add new fields
 // to the file of their version, but not remove or rename fields.
 func TestTheReleasedFormStays(t *testing.T) {
-	for version, file := range map[int]string{1: "testdata/document.json", 2: "testdata/document-2.json", 3: "testdata/document-3.json", 4: "testdata/document-4.json", 5: "testdata/document-5.json"} {
+	for version := 1; version <= policy.MaxVersion; version++ {
+		file := fmt.Sprintf("testdata/document-%d.json", version)
+		if version == 1 {
+			file = "testdata/document.json"
+		}
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

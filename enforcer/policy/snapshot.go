@@ -73,6 +73,9 @@ type Meter struct {
 	// OwnCost means that the limit has an expression for its cost. Otherwise the caller sets it.
 	OwnCost bool
 
+	// RefusesRefunds means that a request with a negative cost is denied.
+	RefusesRefunds bool
+
 	// InFlight means that the limit is for requests in flight: Params has their number as the burst,
 	// and the timeout as the period.
 	InFlight bool
@@ -96,8 +99,11 @@ type Domain struct {
 	Limits []*CompiledLimit
 
 	perRequest, perDescriptor index
-	hasSlots                  bool
+	hasSlots, refusesRefunds  bool
 }
+
+// RefusesRefunds reports whether any limit of the domain refuses refunds.
+func (d *Domain) RefusesRefunds() bool { return d.refusesRefunds }
 
 // HasSlots reports whether the domain has a limit on requests in flight.
 func (d *Domain) HasSlots() bool { return d.hasSlots }

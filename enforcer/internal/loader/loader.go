@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"sync"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/config/crd"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/journal"
@@ -27,6 +28,9 @@ type Loader struct {
 	Now    func() limit.Instant
 	Cache  *journal.Journal // nil: documents are not saved
 	Log    *slog.Logger
+
+	// Protection sets the default of refunds for policies in files. Other documents have it filled in.
+	Protection v1alpha1.Protection
 
 	source   Source
 	compiler policy.Compiler
@@ -49,6 +53,7 @@ func (l *Loader) FromFiles(ctx context.Context, path, pool string) error {
 	if err != nil {
 		return err
 	}
+	files.Protection = l.Protection
 	document, err := files.Load(ctx)
 	if err != nil {
 		return fmt.Errorf("--policies %s:\n%w", path, err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/internal/schema"
@@ -37,6 +38,9 @@ const (
 // All policies belong to one pool, and spec.poolRef is ignored. If any policy is invalid,
 // nothing changes.
 type Files struct {
+	// Protection sets the default of refunds, as in a pool. Set it before the first Load.
+	Protection v1alpha1.Protection
+
 	path   string
 	pool   string
 	parser parser
@@ -106,7 +110,7 @@ func (f *Files) load(ctx context.Context) (*policy.Document, error) {
 
 // assemble returns one document with all policies, or an error for each invalid one.
 func (f *Files) assemble(policies []located) (*policy.Document, error) {
-	in := assemble.Input{Pool: f.pool}
+	in := assemble.Input{Pool: f.pool, Protection: f.Protection}
 	for i := range policies {
 		in.Policies = append(in.Policies, policies[i].RateLimitPolicy)
 	}

@@ -72,8 +72,25 @@ func (e *Reporter) counts() admin.Counts {
 			c.Peers++
 		}
 	}
-	c.Limits = limitsOf(&r)
+	c.Limits, c.Refunds = limitsOf(&r), refundsOf(&r)
 	return c
+}
+
+// refundsOf returns the refunds of each limit that has had one.
+func refundsOf(r *engine.Report) (all []admin.Refunds) {
+	if len(r.Refunds) == 0 || r.Snapshot == nil {
+		return nil
+	}
+	if n, ok := r.Refunds[0]; ok {
+		all = append(all, admin.Refunds{Granted: n.Granted, Refused: n.Refused})
+	}
+	for i := range r.Snapshot.Meters {
+		m := &r.Snapshot.Meters[i]
+		if n, ok := r.Refunds[m.Limit]; ok && m.Variant == 0 {
+			all = append(all, admin.Refunds{Namespace: m.Quota.Namespace, Policy: m.Quota.Policy, Limit: m.Quota.Limit, Granted: n.Granted, Refused: n.Refused})
+		}
+	}
+	return all
 }
 
 // limitsOf returns the usage of each limit in force.

@@ -482,6 +482,20 @@ spec:
                       - per
                       - requests
                       type: object
+                    refunds:
+                      description: |-
+                        Refunds is Allow or Deny. The default is Allow, or Deny in a pool with
+                        spec.protection Baseline or Restricted.
+
+                        Allow: a call with a negative cost returns tokens to its client.
+
+                        Deny: such a call is denied, and returns no tokens to any enforced limit.
+                        Settlements, expired holds, returned slots and resets are not refunds, so
+                        they still work.
+                      enum:
+                      - Allow
+                      - Deny
+                      type: string
                     sharing:
                       description: |-
                         Sharing is how the enforcers of the pool count together: Gossip, Exact or
@@ -617,6 +631,9 @@ spec:
                       and a rate with the others: change the override, or the algorithm'
                     rule: '!has(self.overrides) || self.overrides.all(o, self.algorithm
                       == ''FairShare'' ? !has(o.rate) : !has(o.weight) && !has(o.minimum))'
+                  - message: 'a limit with inFlight has no tokens to refund, and slots
+                      can always be returned: remove refunds'
+                    rule: '!has(self.inFlight) || !has(self.refunds)'
                 maxItems: 64
                 minItems: 1
                 type: array
