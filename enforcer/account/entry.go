@@ -22,7 +22,9 @@ func (e *entry) rescale(sh *shard, rows []meterRow, now limit.Instant, ref Ref) 
 	}
 	sh.usage.of(from).Active--
 	sh.usage.of(ref).Active++
+	countRoom(rows, e, -1)
 	e.meter = e.meter&flagBits | uint32(ref)
+	countRoom(rows, e, 1)
 }
 
 // idleAt returns when an entry can be removed: the counter is full, and no other node waits for a

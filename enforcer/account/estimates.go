@@ -97,7 +97,7 @@ func (s *Store) startSharing(sh *shard, now limit.Instant, slot uint32, e *entry
 	if sh.estimates.used == 1 {
 		s.sharing.set(sh.number)
 	}
-	s.shared.Add(1)
+	s.countEstimate(e, 1)
 	return l
 }
 
@@ -116,7 +116,7 @@ func (s *Store) stopSharing(sh *shard, c *estimate.Counter, now limit.Instant, e
 	if sh.estimates.used == 0 {
 		s.sharing.unset(sh.number)
 	}
-	s.shared.Add(-1)
+	s.countEstimate(e, -1)
 }
 
 // countShared counts a request for the reports to the owner. It begins to share the counter
@@ -136,7 +136,7 @@ func (s *Store) countShared(sh *shard, now limit.Instant, c *Charge, e *entry) {
 		l = s.startSharing(sh, now, c.slot, e, c.rule)
 		l.Count(c.params, c.rule, now, refund, true)
 		l.ReportAgain()
-	case !c.takes() || !e.addUnreported(c.rule, now, c.Cost) && c.Work == 0 && !c.rule.IsLow(c.params, e.state, now) || s.shared.Load() >= s.maxShared:
+	case !c.takes() || !e.addUnreported(c.rule, now, c.Cost) && c.Work == 0 && !c.rule.IsLow(c.params, e.state, now) || !s.mayShare(now, e):
 		return
 	default:
 		l = s.startSharing(sh, now, c.slot, e, c.rule)

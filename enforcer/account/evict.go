@@ -1,6 +1,7 @@
 package account
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -9,35 +10,85 @@ import (
 // limited client.
 const sampleSize = 8
 
-// evict removes one counter to make room for key. It removes the one with the lowest priority in
-// a random sample. The key is a keyed hash, so clients cannot predict the sample.
-func (s *Store) evict(sh *shard, rows []meterRow, now limit.Instant, key limit.Key) {
-	victim, least := none, 0.0
-	random := key.Hi ^ key.Lo
-	for range sampleSize {
-		random = random*6364136223846793005 + 1442695040888963407
-		slot := uint32((random >> 32) * uint64(sh.slots) >> 32)
-		e := sh.at(slot)
-		if e.key.IsZero() {
-			continue
-		}
-		if w := evictionPriority(rows, e, now); victim == none || w < least {
-			victim, least = slot, w
-		}
+// evict removes one counter to make room for a key of a meter. Package room says which limits have to give one up. Of
+// their counters, the one with the lowest priority in a random sample goes.
+func (s *Store) evict(sh *shard, rows []meterRow, now limit.Instant, key limit.Key, ref Ref) {
+	slots := room.Slots{
+		Len: int(sh.slots), Key: key, Sample: sampleSize,
+		Limit: func(slot int) *room.Limit {
+			if e := sh.at(uint32(slot)); !e.key.IsZero() {
+				return s.roomOf(rows, e.ref())
+			}
+			return nil
+		},
+		Worth: func(slot int) float64 { return evictionPriority(rows, sh.at(uint32(slot)), now) },
 	}
-	if victim == none { // all slots of the sample are free, so most others are too
-		return
+	victim := s.counters.Victim(now, s.roomOf(rows, ref), &slots)
+	if victim < 0 {
+		victim = slots.Largest()
 	}
-	s.remove(sh, now, victim)
+	if slots.Worth(victim) > 0 {
+		slots.Limit(victim).NoteLost(now)
+	}
+	s.remove(sh, now, uint32(victim))
 	sh.evicted++
+}
+
+// roomOf returns the part of the store that the counters of a meter use.
+func (s *Store) roomOf(rows []meterRow, ref Ref) *room.Limit {
+	if paramsOf(rows, ref) == nil {
+		return s.counters.Of(0, 0)
+	}
+	return rows[ref].counters
+}
+
+// countRoom adds an entry and its estimate to the parts of its limit, or subtracts them.
+func countRoom(rows []meterRow, e *entry, by int) {
+	if ref := e.ref(); paramsOf(rows, ref) != nil {
+		if rows[ref].counters.Add(by); e.shared() {
+			rows[ref].estimates.Add(by)
+		}
+	}
+}
+
+// countEstimate adds the estimate of an entry to the shared ones, or subtracts it.
+func (s *Store) countEstimate(e *entry, by int) {
+	if rows, ref := s.meters.Load().rows, e.ref(); paramsOf(rows, ref) != nil {
+		rows[ref].estimates.Add(by)
+	}
+	s.shared.Add(int64(by))
+}
+
+// mayShare reports whether there is room for an estimate of an entry.
+func (s *Store) mayShare(now limit.Instant, e *entry) bool {
+	shared := s.shared.Load()
+	if shared < s.maxShared {
+		return true
+	}
+	rows, ref := s.meters.Load().rows, e.ref()
+	if paramsOf(rows, ref) == nil {
+		return false
+	}
+	admits := s.estimates.Admits(now, rows[ref].estimates, int(shared), int(s.maxShared))
+	if !admits {
+		rows[ref].estimates.NoteLost(now)
+	}
+	return admits
 }
 
 // remove removes a counter that is not idle.
 func (s *Store) remove(sh *shard, now limit.Instant, slot uint32) {
 	sh.wheel.remove(sh, slot)
-	if e := sh.at(slot); e.shared() {
+	s.release(sh, now, slot)
+}
+
+// release removes a counter that is no longer in the timer wheel.
+func (s *Store) release(sh *shard, now limit.Instant, slot uint32) {
+	e := sh.at(slot)
+	if e.shared() {
 		s.stopSharing(sh, nil, now, e)
 	}
+	countRoom(s.meters.Load().rows, e, -1)
 	sh.remove(slot)
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -53,6 +54,8 @@ type meterRow struct {
 	rule     estimate.Rule
 	price    float64       // see SetPrices
 	retired  limit.Instant // when the meter was removed, or 0
+
+	counters, estimates *room.Limit
 }
 
 // is reports whether the row has the settings of m.
@@ -122,6 +125,7 @@ func (s *Store) SetMeters(now limit.Instant, meters []Meter) []Ref {
 		row := &next.rows[free]
 		*row = meterRow{id: id, params: &params, perNode: meters[i].Local, cautious: meters[i].Cautious, kept: s.keepsOwn && isKept(&params)}
 		row.rule = s.base.rule(row)
+		row.counters, row.estimates = s.counters.Of(id.limit, id.variant), s.estimates.Of(id.limit, id.variant)
 		refs[i], next.refs[id] = Ref(free), Ref(free)
 	}
 	s.meters.Store(next)

@@ -89,7 +89,7 @@ func (s *Store) countAgain(sh *shard, now limit.Instant, c *Charge, e *entry) {
 	switch {
 	case l != nil:
 		l.CountEarlier(c.params, now, c.Cost)
-	case c.Cost < 0 || e.addUnreported(c.rule, now, c.Cost) && s.shared.Load() < s.maxShared:
+	case c.Cost < 0 || e.addUnreported(c.rule, now, c.Cost) && s.mayShare(now, e):
 		l = s.startSharing(sh, now, c.slot, e, c.rule)
 		if c.Cost < 0 {
 			l.CountEarlier(c.params, now, c.Cost)

@@ -204,7 +204,7 @@ func (s *Store) flushSlot(sh *shard, rows []meterRow, now limit.Instant, slot ui
 	}
 	e.settleUnreported(p, now)
 	used := int64(p.Used(e.state, now))
-	needsLedger := s.wasAlone && s.shared.Load() < s.maxShared && (float64(used) >= usedPart*float64(p.Burst()) || used > e.used())
+	needsLedger := s.wasAlone && (float64(used) >= usedPart*float64(p.Burst()) || used > e.used()) && s.mayShare(now, e)
 	if e.unreported < 1 && !needsLedger {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -34,7 +35,7 @@ const (
 	MostKeys = maxShards * maxSlots
 
 	// At most a quarter of the counters are shared at the same time, or minShared if that is
-	// more. When a flood of random keys exceeds this, nodes count the other keys without reports.
+	// more. A limit that exceeds this counts its other keys without reports, see room.Table.Admits.
 	sharedPart, minShared = 4, 1024
 
 	minShards, maxShards = 64, 4096
@@ -47,8 +48,8 @@ type Options struct {
 	// DefaultMaxKeys.
 	//
 	// It also bounds the memory: at most BytesPerKey for each counter, BytesPerShared more for
-	// each shared one, and BytesPerShard for each shard. At most a quarter of the counters are
-	// shared. Stats.MaxBytes is the sum without shared counters.
+	// each shared one, and BytesPerShard for each shard. Requests of one namespace share at most a quarter of the
+	// counters. Stats.MaxBytes is the sum without shared counters.
 	MaxKeys int
 
 	// Wake is called when Changed has a counter to pass on, once until the next call of Changed.
@@ -61,6 +62,9 @@ type Options struct {
 	// KeepOwn lists the tokens that clients use at this node, for TakeOwn. Call that about every
 	// second: each charge takes memory until then.
 	KeepOwn bool
+
+	// Room divides a full store among namespaces and limits. Without it, all limits are equal.
+	Room *room.Plan
 }
 
 // Store holds the counters of one enforcer. It is safe for concurrent use. Each shard has a lock,
@@ -70,6 +74,8 @@ type Store struct {
 	shards   []shard
 	shift    uint // Key.Hi >> shift is the number of the shard
 	perShard int
+
+	counters, estimates *room.Table
 
 	meters atomic.Pointer[meterTable]
 	expire atomic.Uint32 // number of the last shard that Expire examined
@@ -126,6 +132,7 @@ func New(o Options) (*Store, error) {
 		shift:  uint(64 - bits.TrailingZeros(uint(o.Shards))),
 		wake:   o.Wake, maxShared: int64(max(minShared, o.MaxKeys/sharedPart)),
 		perShard: (o.MaxKeys + o.Shards - 1) / o.Shards, keepsOwn: o.KeepOwn,
+		counters: o.Room.NewTable(), estimates: o.Room.NewTable(),
 	}
 	for i := range s.shards {
 		s.shards[i].number = i
@@ -149,6 +156,12 @@ func (s *Store) Reset() {
 	for i := range s.shards {
 		sh := &s.shards[i]
 		sh.mu.Lock()
+		rows := s.meters.Load().rows
+		for slot := range sh.slots {
+			if e := sh.at(slot); !e.key.IsZero() {
+				countRoom(rows, e, -1)
+			}
+		}
 		sh.usage.each(func(_ Ref, u *Usage) { u.Active = 0 })
 		s.shared.Add(-int64(sh.estimates.used))
 		sh.clear()

@@ -147,10 +147,7 @@ func (s *Store) Expire(now limit.Instant, budget int) int {
 				sh.wheel.file(sh, slot, due)
 				return
 			}
-			if e.shared() {
-				s.stopSharing(sh, nil, now, e)
-			}
-			sh.remove(slot)
+			s.release(sh, now, slot)
 			sh.expired++
 			forgotten++
 		})

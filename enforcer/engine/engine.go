@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/tally"
@@ -81,12 +82,14 @@ type Options struct {
 type Engine struct {
 	failOpen, savesRecords bool
 	store                  *account.Store
+	room                   *room.Plan
 	rules                  atomic.Pointer[ruleset]
 	backends               [backendCount]backend
 	callers                callerMeters
 	scratches              sync.Pool     // of *scratch, see scratchFor
 	failed                 atomic.Uint64 // expressions that failed on a request
 	refusedHolds           atomic.Uint64 // see HoldStats
+	startedAt              atomic.Int64  // the Instant of the first SetPolicy
 
 	// mu serializes the calls of drivers. Decide needs it only for a limit that a caller sends
 	// for the first time.
@@ -138,32 +141,34 @@ type ruleset struct {
 
 // New returns an Engine without policies and peers.
 func New(o Options) (*Engine, error) {
-	store, err := account.New(account.Options{MaxKeys: o.MaxKeys, Wake: o.Wake, KeepOwn: o.KeepOwn})
+	plan := &room.Plan{}
+	store, err := account.New(account.Options{MaxKeys: o.MaxKeys, Wake: o.Wake, KeepOwn: o.KeepOwn, Room: plan})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e := &Engine{store: store, failOpen: o.FailOpen, savesRecords: o.KeepRecords}
+	e := &Engine{store: store, room: plan, failOpen: o.FailOpen, savesRecords: o.KeepRecords}
 	e.scratches.New = func() any { return newScratch() }
 	e.rules.Store(&ruleset{seed: o.Seed})
 	e.gossip, err = gossip.New(gossip.Options{
 		Name: o.Node, Seed: gossip.Seed{Value: o.Seed, Born: o.Born}, Incarnation: o.Incarnation, Guest: o.Guest,
-		Counters: counters{e}, MaxHomes: max(minLedgers, store.Stats().MaxKeys/ledgerPart),
+		Counters: counters{e}, MaxHomes: max(minLedgers, store.Stats().MaxKeys/ledgerPart), Room: plan,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
 	e.requestTick, e.requestFlush = orNothing(o.Wake), orNothing(o.Hurry)
 	e.records = record.New(record.Options{
-		Name: o.Node, Incarnation: e.gossip.Life(), MaxRecords: store.Stats().MaxKeys, Saves: o.KeepRecords, Wake: e.requestTick, Hurry: e.requestFlush,
+		Name: o.Node, Incarnation: e.gossip.Life(), MaxRecords: store.Stats().MaxKeys, Room: plan,
+		Saves: o.KeepRecords, Wake: e.requestTick, Hurry: e.requestFlush,
 	})
 	e.lease, err = lease.New(lease.Options{
 		Name: o.Node, Life: e.gossip.Life(), Params: counters{e}.params, Wake: o.Wake, Hurry: o.Hurry,
-		MaxKeys: exactKeys(store.Stats().MaxKeys), Rule: e.RecordRule, Records: e.records,
+		MaxKeys: exactKeys(store.Stats().MaxKeys), Room: plan, Rule: e.RecordRule, Records: e.records,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e.holds = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), KeepChanges: o.KeepOwn})
+	e.holds = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), Room: plan, KeepChanges: o.KeepOwn})
 	e.fair = fair.NewNode(e.gossip.Life())
 	e.tallies = tally.New(store.Stats().MaxKeys)
 	e.backends = [...]backend{inFlight: slotBackend{e}, exact: exactBackend{e}, recorded: recordBackend{e}, inStore: fairBackend{storeBackend{store}, e}}
@@ -195,13 +200,17 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 		snapshot: snapshot, byRef: map[account.Ref]*policy.Meter{}, seed: e.gossip.Seed().Value, since: now,
 		uncounted: e.uncountedOf(snapshot), capacities: e.setCapacitiesLocked(snapshot),
 	}
+	e.startedAt.CompareAndSwap(0, int64(now))
+	namespaces := map[uint64]string{}
 	for i := range snapshot.Meters {
 		m := &snapshot.Meters[i]
+		namespaces[m.Limit] = m.Quota.Namespace
 		rules.mayWait, rules.slots = rules.mayWait || m.InFlight || m.Sharing == policy.Exact, rules.slots || m.InFlight
 		rules.meters = append(rules.meters, account.Meter{
 			Limit: m.Limit, Variant: m.Variant, Params: m.Params, Local: m.Sharing == policy.Local, Cautious: m.Cautious,
 		})
 	}
+	e.room.SetLimits(namespaces)
 	rules.refs = e.setMetersLocked(now, rules.meters)
 	for i, ref := range rules.refs {
 		rules.byRef[ref] = &snapshot.Meters[i]
@@ -221,6 +230,9 @@ func (e *Engine) SetView(now limit.Instant, v gossip.View) {
 	e.gossip.SetView(now, v)
 	e.updateViewLocked(now)
 }
+
+// Room returns the plan by which namespaces and limits share the tables of this node.
+func (e *Engine) Room() *room.Plan { return e.room }
 
 // MayWait reports whether a limit needs the owner of its counters, so that DecideOrWait may return
 // true.

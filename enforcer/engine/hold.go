@@ -17,8 +17,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// ErrTooManyHolds means that the pool has no memory for another hold.
-var ErrTooManyHolds = errors.New("the pool has no memory for more holds: settle them earlier, set a shorter timeout, or raise spec.maxKeys")
+// ErrTooManyHolds means that a namespace has no room for another hold.
+var ErrTooManyHolds = errors.New("the pool has no memory for more holds of this namespace: settle them earlier, set a shorter timeout, or raise spec.maxKeys")
 
 // Reservation is a request that reserves tokens before its cost is known.
 type Reservation struct {
@@ -43,6 +43,7 @@ type Reservation struct {
 	parts   []hold.Part // the other charges that a settlement replaces; nil before the decision
 	final   []hold.Part // the other charges
 	slots   []uint64    // see hold.Handle
+	limit   uint64      // whose room a hold without parts takes; 0 in an unknown domain
 	waited  bool        // an attempt to decide it was pending
 }
 
@@ -73,7 +74,10 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 		return false, nil
 	}
 	ask := hold.Ask{Op: hold.Reserve, Hold: r.Hold, Number: r.Hold.Lo | 2, Timeout: r.Timeout, Parts: r.parts}
-	if r.KeepsEstimate && len(r.parts) > 0 {
+	switch {
+	case len(r.parts) == 0 && r.limit != 0:
+		ask.Parts = []hold.Part{hold.OfLimit(r.limit)}
+	case len(r.parts) > 0 && r.KeepsEstimate:
 		ask.Parts = append(slices.Clip(r.parts), hold.StaysCharged())
 	}
 	switch e.keepReservation(now, ask, holdWaiter(w)) {
@@ -140,7 +144,6 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		s.work = account.Reserved
 	}
 	var replaced []bool
-	hasRoom := e.records.HasRoomForHolds()
 	if e.match(req, ans, s) {
 		allowed := e.gather(now, s)
 		replaced = s.replaced(req)
@@ -159,7 +162,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		e.undoAll(now, r)
 		return false, fmt.Errorf("%d limits apply to this request: a hold can have %d", held+len(r.slots), most)
 	}
-	if len(r.tickets) > 0 && !hasRoom {
+	if slices.ContainsFunc(r.tickets, func(t record.Ticket) bool { return !e.records.AdmitsHold(now, t.Rule()) }) {
 		return false, e.refuseHold(now, r)
 	}
 	return false, nil
@@ -211,7 +214,7 @@ func (s *scratch) reservesTokens(i int) bool {
 
 // noteCharges notes what an admitted request has taken, apart from its tickets.
 func (r *Reservation) noteCharges(s *scratch, replaced []bool) {
-	r.parts = []hold.Part{}
+	r.parts, r.limit = []hold.Part{}, s.firstLimit()
 	for i, result := range s.counters {
 		if !s.reservesTokens(i) || !result.admits { // a shadow limit may have denied
 			continue
@@ -229,6 +232,17 @@ func (r *Reservation) noteCharges(s *scratch, replaced []bool) {
 			r.slots = append(r.slots, c.ask.Hold.Hi)
 		}
 	}
+}
+
+// firstLimit returns the ID of the first limit of the request, or else of its domain, or 0.
+func (s *scratch) firstLimit() uint64 {
+	switch {
+	case len(s.matched) > 0 && s.matched[0].Meter != match.OwnMeter:
+		return s.matched[0].Limit
+	case s.domain != nil && len(s.domain.Limits) > 0:
+		return s.domain.Limits[0].ID
+	}
+	return 0
 }
 
 // sharesOneCost reports whether all descriptors have the same cost of their own. That cost is then the estimate.

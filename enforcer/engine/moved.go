@@ -37,10 +37,25 @@ func (e *Engine) MayHaveMoved(t *record.Ticket) bool {
 	return exists
 }
 
+// MayHaveMovedUnseen reports whether a hold is older than this node, which may have missed a rollback then. Besides the
+// ticket, call NotifyMovedHold: a hold that has moved ignores the receipt, and one that has not ignores the Ask.
+func (e *Engine) MayHaveMovedUnseen(t *record.Ticket) bool {
+	return limit.Instant(e.startedAt.Load()) >= t.ReservedAt()
+}
+
+// NotifyMovedHold sends an Ask for the hold of a ticket, and does not wait for the answer.
+func (e *Engine) NotifyMovedHold(now limit.Instant, t *record.Ticket, a hold.Ask) {
+	e.AskHold(now, movedAsk(t, &a), nil)
+}
+
+func movedAsk(t *record.Ticket, a *hold.Ask) hold.Ask {
+	a.Hold = hold.ID(t.ID())
+	return a.WithoutMemory()
+}
+
 // AskMovedHold is AskHold for the hold of a ticket. If that hold has not moved, inRecord is true.
 func (e *Engine) AskMovedHold(now limit.Instant, t *record.Ticket, a hold.Ask, w hold.Waiter) (result hold.Result, inRecord bool) {
-	a.Hold, a.Most = hold.ID(t.ID()), 1 // with Most, the owner still accepts the hold if it arrives after this Ask
-	if result = e.AskHold(now, a, w); result != hold.Unknown {
+	if result = e.AskHold(now, movedAsk(t, &a), w); result != hold.Unknown {
 		return result, false
 	}
 	rules := e.rules.Load()

@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -22,7 +23,7 @@ type rate struct {
 const (
 	requestBits  = 30
 	requestsMask = 1<<requestBits - 1
-	callerFlag   = 1 << 15
+	callerFlag   = room.CallerFlag
 )
 
 // rateOf returns the rate of a quota. It limits the values to the bounds of package decide, and

@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/tally"
@@ -42,6 +43,9 @@ type Report struct {
 	// Refunds counts requests with a negative cost, by policy.Meter.Limit. Limits that callers send have the ID 0.
 	Refunds map[uint64]Refunds
 
+	// Shortages has the limits that have lacked room on this node, by policy.Meter.Limit.
+	Shortages map[uint64]room.Shortage
+
 	// Shares describes the capacities that this node owns, by policy.Meter.Limit.
 	Shares map[uint64]fair.Status
 
@@ -60,7 +64,7 @@ func (e *Engine) Report() Report {
 	r := Report{
 		Snapshot: rules.snapshot, Since: rules.since,
 		Usage: map[uint64]account.Usage{}, Uncounted: map[uint64]uint64{}, Store: e.store.Stats(), Failed: e.failed.Load(),
-		Refunds: e.refunds.all(),
+		Refunds: e.refunds.all(), Shortages: e.room.Shortages(),
 	}
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })
 	e.lease.Active(func(id uint64) {

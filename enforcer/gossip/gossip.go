@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -91,6 +92,9 @@ type Options struct {
 	// MaxHomes limits the counters that this node owns. At least 1.
 	MaxHomes int
 
+	// Room divides MaxHomes among namespaces and limits. Without it, all limits are equal.
+	Room *room.Plan
+
 	// Guest makes this node use the counters of the pool without counting for the majority, so it may stop
 	// at any time. It owns no counters, unless the pool has nodes of revision 0.
 	Guest bool
@@ -167,7 +171,7 @@ func New(o Options) (*Node, error) {
 	}
 	return &Node{
 		name: o.Name, hash: ring.Hash(o.Name), incarnation: max(1, o.Incarnation), seed: o.Seed, counters: o.Counters, guest: o.Guest,
-		byAddr: map[string]*peer{}, ledgers: newLedgers(o.MaxHomes), epoch: 1, expected: 1,
+		byAddr: map[string]*peer{}, ledgers: newLedgers(o.MaxHomes, o.Room.NewTable()), epoch: 1, expected: 1,
 	}, nil
 }
 

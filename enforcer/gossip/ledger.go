@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -10,6 +11,7 @@ import (
 type ledger struct {
 	estimate.Ledger
 	estimate.ID
+	room          *room.Limit
 	dirty         bool    // it is in ledgers.dirty
 	index         int     // in ledgers.list
 	levelFraction float64 // part of the burst left, at the last check
@@ -39,6 +41,7 @@ type moving struct {
 // ledgers are the counters that this node owns.
 type ledgers struct {
 	max    int // of list
+	room   *room.Table
 	byKey  map[limit.Key]*ledger
 	list   []*ledger
 	dirty  []*ledger // to check in the next Tick
@@ -49,7 +52,14 @@ type ledgers struct {
 	unchecked  int             // ledgers that the sweep has not visited since the ring changed
 }
 
-func newLedgers(max int) ledgers { return ledgers{max: max, byKey: map[limit.Key]*ledger{}} }
+func newLedgers(max int, parts *room.Table) ledgers {
+	return ledgers{max: max, room: parts, byKey: map[limit.Key]*ledger{}}
+}
+
+func (ls *ledgers) clear() {
+	ls.room.Clear()
+	*ls = newLedgers(ls.max, ls.room)
+}
 
 func (ls *ledgers) has(k limit.Key) bool { return ls.byKey[k] != nil }
 
@@ -75,34 +85,43 @@ func (ls *ledgers) open(now limit.Instant, id estimate.ID, rep *estimate.Report,
 	if rep.Register || !rep.Fresh {
 		ready = now.Add(registerWait)
 	}
-	if len(ls.list) >= ls.max {
-		ls.evict(id.Key)
+	part := ls.room.Of(id.Limit, id.Variant)
+	if len(ls.list) >= ls.max && ls.evict(now, id.Key, part) && len(ls.list) >= ls.max {
+		ls.evict(now, id.Key, part) // the list has grown while its candidates were dirty
 	}
-	l = &ledger{Ledger: *estimate.NewLedger(rule, now, ready), ID: id, index: len(ls.list), levelFraction: 1}
+	l = &ledger{Ledger: *estimate.NewLedger(rule, now, ready), ID: id, room: part, index: len(ls.list), levelFraction: 1}
+	part.Add(1)
 	ls.byKey[id.Key] = l
 	ls.list, ls.nextChecks = append(ls.list, l), append(ls.nextChecks, 0)
 	return l, true
 }
 
-// evict deletes one ledger to make room: the one nearest to full among a few that the key
-// selects. Nodes that use the counter continue with their estimates.
-func (ls *ledgers) evict(key limit.Key) {
+// evict deletes one ledger to make room for another, and reports whether it found one. Of the limits that have to give
+// one up, it is the nearest to full among a few. Nodes that use the counter continue with their estimates.
+func (ls *ledgers) evict(now limit.Instant, key limit.Key, part *room.Limit) bool {
 	const sample = 8
-	var victim *ledger
-	random := key.Hi ^ key.Lo
-	for range sample {
-		random = random*6364136223846793005 + 1442695040888963407 // Knuth's generator
-		l := ls.list[(random>>32)*uint64(len(ls.list))>>32]
-		if !l.dirty && (victim == nil || l.levelFraction > victim.levelFraction) {
-			victim = l
-		}
+	i := ls.room.Victim(now, part, &room.Slots{
+		Len: len(ls.list), Key: key, Sample: sample,
+		Limit: func(i int) *room.Limit {
+			if l := ls.list[i]; !l.dirty {
+				return l.room
+			}
+			return nil
+		},
+		Worth: func(i int) float64 { return -ls.list[i].levelFraction },
+	})
+	if i < 0 {
+		return false
 	}
-	if victim != nil {
-		ls.close(victim)
+	if victim := ls.list[i]; victim.levelFraction < 1 {
+		victim.room.NoteLost(now)
 	}
+	ls.close(ls.list[i])
+	return true
 }
 
 func (ls *ledgers) close(l *ledger) {
+	l.room.Add(-1)
 	delete(ls.byKey, l.Key)
 	end := len(ls.list) - 1
 	last := ls.list[end]

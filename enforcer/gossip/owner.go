@@ -274,7 +274,7 @@ func (n *Node) dissolveLedgers(now limit.Instant) {
 			l.Dissolve(c, now)
 		})
 	}
-	n.ledgers = newLedgers(n.ledgers.max)
+	n.ledgers.clear()
 }
 
 // Withdraw deletes the ledgers for which leaves returns true, because another protocol counts them from now on. It

@@ -126,7 +126,7 @@ func (n *Node) takeSeed(now limit.Instant, seed Seed, joined bool) {
 	n.keepsSeed, n.foundRunningPool = n.keepsSeed && seed.Value == n.seed.Value, joined && !n.mayOwn()
 	n.seed, n.poolView = seed, nil
 	n.stats.Reseeded++
-	n.ledgers = newLedgers(n.ledgers.max)
+	n.ledgers.clear()
 	for _, q := range n.peers {
 		if q != nil {
 			q.out.entries, q.pending, q.unacknowledged, q.inFlight = 0, nil, nil, 0

@@ -28,14 +28,14 @@ func (n *Node) HasShare(a Ask) bool {
 	return limit.Amount(n.alone[a.Hold.Hi]) < max(1, a.Most/n.poolSize) && n.admits(a)
 }
 
-// GrantAlone makes the hold of a Reserve or Take without the owner. It returns false if the node has too many.
+// GrantAlone makes the hold of a Reserve or Take without the owner. It returns false if its limit has no room.
 func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
 	asked := n.asks.byNumber[a.Number] != nil // so the owner may have the hold too
 	n.Drop(a.Number)
 	if r := n.records[a.Hold]; a.Op == Count || r != nil && r.open() {
 		return true
 	}
-	if n.full() {
+	if !n.mayGrant(now, &a) {
 		return false
 	}
 	r := n.newRecord(now, &a)

@@ -36,6 +36,14 @@ type Ask struct {
 // the mark and charges Cost, which is right for a limit that counts requests.
 func KeepEstimate() Ask { return Ask{Op: Settle, Cost: 1, Timeout: limit.Millisecond} }
 
+// WithoutMemory returns a copy of an Ask that leaves no trace at an owner without the hold. So the owner still accepts the hold
+// if it arrives later. Most marks it, because a Settle or Renew has no other use for that field.
+func (a *Ask) WithoutMemory() Ask {
+	marked := *a
+	marked.Most = 1
+	return marked
+}
+
 // keepsEstimate reports whether a Settle comes from KeepEstimate.
 func (a *Ask) keepsEstimate() bool { return a.Timeout > 0 }
 
@@ -138,7 +146,7 @@ func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64)
 	}
 	settle := Ask{Op: Settle, Hold: take.Hold, Number: number}
 	if result == Full {
-		settle.Most = take.Most // no Take is missing, so the owner need not remember this
+		settle = settle.WithoutMemory() // no Take is missing, so the owner need not remember this
 	}
 	n.Do(now, settle, nil)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
@@ -71,8 +72,11 @@ type Options struct {
 	// Life is the incarnation: a number that differs for each start of the node.
 	Life uint64
 
-	// MaxHolds bounds the open holds that the node remembers, and separately the ended ones.
+	// MaxHolds bounds the open holds that the node grants to one namespace, and separately the ended holds of all.
 	MaxHolds int
+
+	// Room knows the namespace of each limit. Without it, each limit counts as a namespace.
+	Room *room.Plan
 
 	// KeepChanges lists changed holds, for TakeChanges.
 	KeepChanges bool
@@ -83,6 +87,7 @@ type Options struct {
 type Node struct {
 	incarnation uint64
 	maxHolds    int
+	room        *room.Table
 	seedTag     uint32
 	header      []byte // of each frame
 	message     []byte // reused for encoding
@@ -127,7 +132,7 @@ type peer struct {
 // New returns a Node without peers.
 func New(o Options) *Node {
 	n := &Node{
-		incarnation: o.Life, maxHolds: o.MaxHolds, keepsChanges: o.KeepChanges, changes: map[ID]struct{}{},
+		incarnation: o.Life, maxHolds: o.MaxHolds, room: o.Room.NewTable(), keepsChanges: o.KeepChanges, changes: map[ID]struct{}{},
 		owners: pool.Alone().Table(), poolSize: 1, asks: asks{byNumber: map[uint64]*pendingAsk{}}, message: make([]byte, 0, wire.MaxFrame),
 	}
 	n.forget()
@@ -136,6 +141,7 @@ func New(o Options) *Node {
 
 // forget removes all holds.
 func (n *Node) forget() {
+	n.room.Clear()
 	n.table, n.shares = newTable(), map[uint64]*fair.Slots{}
 	n.header = newHeader(n.incarnation, n.seedTag)
 }

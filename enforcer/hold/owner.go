@@ -57,7 +57,7 @@ func (r *record) resultAfterEnd(a *Ask) Result {
 // endInAdvance remembers the return of a slot that the owner does not have. Its Take may be late, or a node
 // that is cut off may have granted it. The slot would then stay in use until its timeout.
 func (n *Node) endInAdvance(now limit.Instant, a *Ask) {
-	if a.Op == Settle && a.Most == 0 { // see Cancel
+	if a.Op == Settle && a.Most == 0 { // see WithoutMemory
 		n.store(&record{id: a.Hold, slot: true, revision: 2, endedBy: unknown, endedAt: now, endsAt: now.Add(endedTime)}, self)
 		n.forgetEnded(now)
 	}
@@ -76,9 +76,9 @@ func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
 	return n.grant(now, a, from)
 }
 
-// grant adds a new hold, unless the node has too many.
+// grant adds a new hold, unless its limit has no room.
 func (n *Node) grant(now limit.Instant, a *Ask, from int32) Result {
-	if n.full() {
+	if !n.mayGrant(now, a) {
 		return Full
 	}
 	r := n.newRecord(now, a)

@@ -4,6 +4,7 @@ import (
 	"container/heap"
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -20,6 +21,10 @@ type record struct {
 
 	position  int // in Node.all; -1 after its removal
 	heapIndex int // in Node.expiries, while it is open
+
+	// What it occupies while it is open.
+	room   *room.Limit
+	weight uint8
 
 	// The node that has to have the record, see Node.target.
 	sentTo     int32
@@ -50,7 +55,7 @@ const (
 func (r *record) open() bool { return r.endedBy == 0 }
 
 // hasTokens reports whether r is an open reservation that has charged a counter.
-func (r *record) hasTokens() bool { return !r.slot && len(r.parts) > 0 }
+func (r *record) hasTokens() bool { return !r.slot && len(r.parts) > 0 && !r.parts[0].isOfLimit() }
 
 // table has the records of a node. Open and ended ones each have their own bound, so finished requests never
 // take the place of new ones.
@@ -58,6 +63,7 @@ type table struct {
 	records  map[ID]*record
 	all      []*record // in an order that makes simulations repeatable
 	expiries expiryHeap
+	occupied int       // sum of the weights of the open records
 	ended    []*record // the oldest first; some are removed or open again
 
 	slots map[uint64]int // in use, by the first half of their IDs
@@ -67,9 +73,6 @@ type table struct {
 func newTable() table {
 	return table{records: map[ID]*record{}, slots: map[uint64]int{}, alone: map[uint64]int{}}
 }
-
-// full reports whether the node has no room for another open hold.
-func (n *Node) full() bool { return len(n.expiries) >= n.maxHolds }
 
 // store adds a record, or replaces the content of the one with its ID. It sends the result to the node
 // that needs it. From is a node that has this revision, or self.
@@ -88,6 +91,7 @@ func (n *Node) store(next *record, from int32) *record {
 	r.confirmed, r.replicated = min(r.confirmed, r.revision-1), from != self
 	if r.open() {
 		heap.Push(&n.expiries, r)
+		n.occupy(r)
 		n.count(r, 1)
 	} else {
 		n.ended = append(n.ended, r)
@@ -105,6 +109,7 @@ func (n *Node) store(next *record, from int32) *record {
 func (n *Node) close(r *record) {
 	if r.open() {
 		heap.Remove(&n.expiries, r.heapIndex)
+		n.vacate(r)
 		n.count(r, -1)
 	}
 }
@@ -149,7 +154,7 @@ func (n *Node) settle(now limit.Instant, r *record, a *Ask) {
 
 // end ends a hold with its real cost, and corrects the counters.
 func (n *Node) end(now limit.Instant, r *record, cost limit.Amount, by uint64) {
-	for i := 0; !r.slot && i < len(r.parts); i++ {
+	for i := 0; r.hasTokens() && i < len(r.parts); i++ {
 		if p := r.parts[i]; p != StaysCharged() {
 			n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost, r.since})
 		}

@@ -155,10 +155,11 @@ func (o *outbound) drained() bool {
 
 // receivePut stores a newer revision of a hold. Only a keeper acknowledges it: another node would delete it
 // again. Such a node still passes the hold on, because the sender may be about to stop.
+//
+// A keeper also acknowledges a hold for which it has no room. Otherwise the Puts of one full namespace would fill the
+// sender's window, and the holds of all others would wait.
 func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
-	if !n.merge(now, e.record(now), from.Number) {
-		return
-	}
+	n.merge(now, e.record(now), from.Number)
 	if n.owns(e.id) && n.takeover.awaits(e.id) {
 		n.takeover.handedOverAt = now
 	}
@@ -178,7 +179,7 @@ func (e *entry) record(at limit.Instant) *record {
 // merge stores a record unless this node has a newer one. It returns false if there is no room for it.
 func (n *Node) merge(now limit.Instant, next *record, from int32) bool {
 	r := n.records[next.id]
-	if next.open() && (r == nil || !r.open()) && n.full() {
+	if next.open() && (r == nil || !r.open()) && !n.mayKeep(now, next) {
 		return false
 	}
 	if r == nil || next.replaces(r) {

@@ -1,7 +1,6 @@
 package lease
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -46,8 +45,8 @@ type Grant struct {
 
 // fullGrant returns the answer of an owner without space for the counter. A new client has
 // its whole burst left.
-func fullGrant(a *Ask, p *decide.Params) Grant {
-	return Grant{Life: a.Life, Granted: a.Granted, Gone: a.Settled + a.Returned, Stamp: a.Stamp, Deny: Patience, Retry: Patience, Left: p.Burst()}
+func fullGrant(a *Ask, burst limit.Amount) Grant {
+	return Grant{Life: a.Life, Granted: a.Granted, Gone: a.Settled + a.Returned, Stamp: a.Stamp, Deny: Patience, Retry: Patience, Left: burst}
 }
 
 // ownerFull reports whether the owner has no space for the counter.

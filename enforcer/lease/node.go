@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -45,6 +46,9 @@ type Options struct {
 	// minimum is 64.
 	MaxKeys int
 
+	// Room divides MaxKeys among namespaces and limits. Without it, all limits are equal.
+	Room *room.Plan
+
 	// Wake makes the driver call Tick now. The node calls it when there is new work and the
 	// last Tick returned more than Interval. Wake may run under a lock, so it must not block
 	// and must not call the Node. It is optional.
@@ -67,6 +71,8 @@ type Node struct {
 	wake        func()
 	hurry       func()
 	maxKeys     int64
+
+	ledgerRoom, holderRoom *room.Table
 
 	shards       [shardCount]shard
 	ledgerCount  atomic.Int64  // in all shards
@@ -136,6 +142,7 @@ func New(o Options) (*Node, error) {
 	}
 	n := &Node{name: o.Name, incarnation: o.Life, params: o.Params, wake: o.Wake, hurry: o.Hurry, maxKeys: int64(o.MaxKeys), byAddr: map[string]*peer{}}
 	n.rule, n.records = o.Rule, o.Records
+	n.ledgerRoom, n.holderRoom = o.Room.NewTable(), o.Room.NewTable()
 	for i := range n.shards {
 		n.shards[i].ledgers.total, n.shards[i].holders.total = &n.ledgerCount, &n.holderCount
 	}

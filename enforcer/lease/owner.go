@@ -38,7 +38,7 @@ func (n *Node) sendUrgentAsks(now limit.Instant, v *view, sh *shard, out Outbox)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	for _, k := range sh.urgent {
-		if h := sh.holders.find(k); h != nil {
+		if h := sh.holders.find(k); h != nil && n.followPolicy(now, sh, h) {
 			h.urgent = false
 			n.sendAsk(now, v, h, out) // a later round repeats it, also if the window is full
 		}
@@ -56,7 +56,7 @@ func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 		sh.mu.Lock()
 		sh.asks = drain(sh.asks, func(k limit.Key) progress {
 			h := sh.holders.find(k)
-			if h == nil {
+			if h == nil || !n.followPolicy(now, sh, h) {
 				return sent
 			}
 			if !n.sendAsk(now, v, h, out) {
@@ -70,6 +70,21 @@ func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 		sh.busy.Store(len(sh.asks)+len(sh.copies) > 0)
 		sh.mu.Unlock()
 	}
+}
+
+// followPolicy removes a holder whose limit is deleted, and returns false then. If only its override is gone, the
+// holder gets the limit's own rate. Otherwise no owner would ever answer it.
+func (n *Node) followPolicy(now limit.Instant, sh *shard, h *holder) (exists bool) {
+	switch {
+	case n.params(now, h.id.Limit, h.id.Variant) != nil:
+	case n.params(now, h.id.Limit, 0) != nil:
+		h.id.Variant = 0
+	default:
+		h.wake()
+		sh.holders.remove(h.id.Key)
+		return false
+	}
+	return true
 }
 
 // sendAsk sends an Ask for one counter, if it is time for one. It returns false if the window to
@@ -137,9 +152,12 @@ func (n *Node) mustKeep(now limit.Instant, v *view, id estimate.ID) bool {
 }
 
 // answerAsk applies an Ask to the ledger. Ok is false if there is no answer: this node does not
-// own the counter or does not know the limit, or the Ask is outdated.
+// own the counter or does not know the limit yet, or the Ask is outdated.
 func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID, a *Ask) (g Grant, ok bool) {
 	params := n.params(now, id.Limit, id.Variant)
+	if params == nil && n.ledgerRoom.HasDeleted(id.Limit) { // without an answer, the sender would take this node for silent
+		return fullGrant(a, 0), true
+	}
 	if params == nil || n.ownership(v, ring.Partition(id.Key)) != owned {
 		return Grant{}, false
 	}
@@ -148,7 +166,7 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 	defer sh.mu.Unlock()
 	l := n.ledger(now, sh, id, params, n.ruleOf(id))
 	if l == nil {
-		return fullGrant(a, params), true
+		return fullGrant(a, params.Burst()), true
 	}
 	if a.Want > 0 {
 		n.lastWait = now

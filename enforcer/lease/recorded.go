@@ -32,7 +32,7 @@ func (n *Node) ruleOf(id estimate.ID) *record.Rule {
 
 // knows reports whether the owner may decide on a counter: it has no record, or this node has all of it.
 func (n *Node) knows(now limit.Instant, key limit.Key, rule *record.Rule) bool {
-	return rule == nil || n.records.Known(now, key)
+	return rule == nil || n.records.Known(now, key, rule)
 }
 
 // setRule makes a ledger begin or cease to use a record, and reads that record.
@@ -77,7 +77,7 @@ func (n *Node) forgiveLapsed(now limit.Instant, l *ledger) {
 	if l.expireLeases(now); l.lapsed == (decide.State{}) || !n.view.Load().reachesAll() {
 		return
 	}
-	if n.records.Confirmed(now, l.id.Key, l.lapsedAt) && now.Sub(l.lapsedAt) > lapseTime {
+	if n.records.Confirmed(now, l.id.Key, l.rule, l.lapsedAt) && now.Sub(l.lapsedAt) > lapseTime {
 		l.lapsed, l.changed = decide.State{}, true
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -37,8 +38,8 @@ func shardOf(k limit.Key) int { return int(k.Hi >> (64 - shardBits)) }
 
 func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[shardOf(k)] }
 
-// ledger returns the ledger of a counter, and creates it if necessary. It returns nil if the
-// store is full and every candidate for eviction has leased tokens.
+// ledger returns the ledger of a counter, and creates it if necessary. It returns nil if its
+// limit has no room, and every candidate for eviction has leased tokens.
 func (n *Node) ledger(now limit.Instant, sh *shard, id estimate.ID, p *decide.Params, rule *record.Rule) *ledger {
 	l := sh.ledgers.find(id.Key)
 	if l != nil {
@@ -46,13 +47,12 @@ func (n *Node) ledger(now limit.Instant, sh *shard, id estimate.ID, p *decide.Pa
 		n.setRule(now, l, rule)
 		return l
 	}
-	if n.full(&n.ledgerCount, sh.ledgers.len()) && !sh.evict(now, id.Key) {
+	part := n.ledgerRoom.Of(id.Limit, id.Variant)
+	if !n.makeRoom(now, sh, id.Key, part) {
+		part.NoteRefused(now)
 		return nil
 	}
-	if n.full(&n.ledgerCount, sh.ledgers.len()) { // other shards have grown since their last eviction
-		sh.evict(now, id.Key)
-	}
-	l = sh.ledgers.add(id.Key)
+	l = sh.ledgers.add(id.Key, part)
 	l.id, l.params, l.usedAt, l.startedAt = id, p, now, now
 	if rule == nil && n.adopting.Load() {
 		n.leaveRecord(now, l)
@@ -67,57 +67,76 @@ func (n *Node) full(total *atomic.Int64, inShard int) bool {
 	return total.Load() >= n.maxKeys && int64(inShard) >= n.maxKeys/shardCount
 }
 
-// evict removes one ledger, and reports whether it found one. It compares a sample that the key
-// selects; the key is a secret hash, so clients cannot choose their victims. The ledger with
-// the smallest used part of its burst goes, or among equal ones the one that was used least
-// recently. Ledgers with leased tokens stay.
-func (sh *shard) evict(now limit.Instant, k limit.Key) bool {
-	var victim *ledger
-	least, seen, random := 0.0, 0, k.Hi^k.Lo
-	for range evictionDraws {
-		random = random*6364136223846793005 + 1442695040888963407 // Knuth's generator
-		l := sh.ledgers.draw(random)
-		if l == nil {
-			continue
-		}
-		l.expireLeases(now)
-		if l.leased > 0 {
-			continue
-		}
-		used := float64(l.params.Used(l.state, now)) / float64(l.params.Burst())
-		if l.rule != nil { // nothing is lost with it
-			used = 0
-		}
-		if victim == nil || used < least || used == least && l.usedAt < victim.usedAt {
-			victim, least = l, used
-		}
-		seen++
-		if seen == evictionSample {
-			break
-		}
+// makeRoom reports whether a shard can add a ledger of a limit.
+func (n *Node) makeRoom(now limit.Instant, sh *shard, k limit.Key, part *room.Limit) bool {
+	if !n.full(&n.ledgerCount, sh.ledgers.len()) {
+		return true
 	}
-	if victim == nil {
-		return false
+	if !n.evict(now, sh, k, part) {
+		return n.ledgerRoom.Admits(now, part, int(n.ledgerCount.Load()), int(n.maxKeys))
 	}
-	if victim.rule == nil {
-		sh.evicted++
+	if n.full(&n.ledgerCount, sh.ledgers.len()) { // other shards have grown since their last eviction
+		n.evict(now, sh, k, part)
 	}
-	sh.ledgers.remove(victim.id.Key)
 	return true
 }
 
+// evict removes one ledger of the limits that have to give one up, and reports whether it found one. The ledger
+// with the smallest used part of its burst in a sample goes, or among equal ones the one that was used least
+// recently. Ledgers with leased tokens stay.
+func (n *Node) evict(now limit.Instant, sh *shard, k limit.Key, part *room.Limit) bool {
+	i := n.ledgerRoom.Victim(now, part, &room.Slots{
+		Len: sh.ledgers.slots, Key: k, Sample: evictionSample,
+		Limit: func(i int) *room.Limit {
+			s := sh.ledgers.at(uint32(i))
+			if s.value.leased > 0 && !s.room.Deleted() {
+				if s.value.expireLeases(now); s.value.leased > 0 {
+					return nil
+				}
+			}
+			return s.room
+		},
+		Worth: func(i int) float64 {
+			const perSecond = 1e-15 // less than any token
+			l := &sh.ledgers.at(uint32(i)).value
+			return l.usedPart(now) - perSecond*now.Sub(l.usedAt).Duration().Seconds()
+		},
+	})
+	if i < 0 {
+		return false
+	}
+	victim := sh.ledgers.at(uint32(i))
+	if victim.value.rule == nil && !victim.room.Deleted() {
+		sh.evicted++
+	}
+	if victim.value.usedPart(now) > 0 {
+		victim.room.NoteLost(now)
+	}
+	sh.ledgers.remove(victim.key)
+	return true
+}
+
+// usedPart returns the part of its burst that is lost with a ledger. A record keeps the used tokens itself.
+func (l *ledger) usedPart(now limit.Instant) float64 {
+	if l.rule != nil {
+		return 0
+	}
+	return float64(l.params.Used(l.state, now)) / float64(l.params.Burst())
+}
+
 // holder returns the holder of a counter, and creates it if necessary. It returns nil if
-// the store is full.
+// its limit has no room.
 func (n *Node) holder(now limit.Instant, sh *shard, c *Charge) *holder {
 	h := sh.holders.find(c.ID.Key)
 	if h == nil {
-		if n.full(&n.holderCount, sh.holders.len()) {
+		part := n.holderRoom.Of(c.ID.Limit, c.ID.Variant)
+		if n.full(&n.holderCount, sh.holders.len()) && !n.holderRoom.Admits(now, part, int(n.holderCount.Load()), int(n.maxKeys)) {
+			part.NoteRefused(now)
 			return nil
 		}
-		h = sh.holders.add(c.ID.Key)
-		h.id = c.ID
+		h = sh.holders.add(c.ID.Key, part)
 	}
-	h.params = c.Params
+	h.id, h.params = c.ID, c.Params
 	n.setHolderRule(now, h, c.Rule)
 	return h
 }

@@ -3,6 +3,7 @@ package lease
 import (
 	"sync/atomic"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -24,6 +25,7 @@ type table[T any] struct {
 // slot is the place of one value. A free slot has a zero key.
 type slot[T any] struct {
 	key   limit.Key
+	room  *room.Limit
 	value T
 }
 
@@ -39,8 +41,8 @@ func (t *table[T]) find(k limit.Key) *T {
 	return nil
 }
 
-// add adds the zero value for a new key.
-func (t *table[T]) add(k limit.Key) *T {
+// add adds the zero value for a new key, whose limit has a part of the table.
+func (t *table[T]) add(k limit.Key, part *room.Limit) *T {
 	if t.index == nil {
 		t.index = map[limit.Key]uint32{}
 	}
@@ -54,7 +56,8 @@ func (t *table[T]) add(k limit.Key) *T {
 		t.slots++
 	}
 	s := t.at(i)
-	t.index[k], s.key = i, k
+	t.index[k], s.key, s.room = i, k, part
+	part.Add(1)
 	t.added++
 	t.count(1)
 	return &s.value
@@ -66,6 +69,7 @@ func (t *table[T]) remove(k limit.Key) {
 		return
 	}
 	delete(t.index, k)
+	t.at(i).room.Add(-1)
 	*t.at(i) = slot[T]{}
 	t.free = append(t.free, i)
 	t.count(-1)
@@ -79,17 +83,11 @@ func (t *table[T]) count(n int64) {
 
 // clear removes all values.
 func (t *table[T]) clear() {
+	for _, i := range t.index {
+		t.at(i).room.Add(-1)
+	}
 	t.count(-int64(t.len()))
 	*t = table[T]{total: t.total}
-}
-
-// draw returns the value in the slot that a random number selects, or nil if the slot is free.
-func (t *table[T]) draw(random uint64) *T {
-	s := t.at(uint32((random >> 32) * uint64(t.slots) >> 32))
-	if s.key.IsZero() {
-		return nil
-	}
-	return &s.value
 }
 
 // each calls f for the values in up to count slots, beginning with the slot from. It returns

@@ -219,11 +219,9 @@ const (
 	// memory. Smaller: more allocations.
 	chunkSize = 16
 
-	// evictionSample is how many ledgers an eviction compares, and evictionDraws how many
-	// places it looks at to find them: some are free or have leased tokens. Larger: a new
-	// client costs more while the store is full. Smaller: ledgers near their limit are evicted
-	// more often.
-	evictionSample, evictionDraws = 16, 64
+	// evictionSample is how many ledgers an eviction compares. Larger: a new client costs more while
+	// the store is full. Smaller: ledgers near their limit are evicted more often.
+	evictionSample = 16
 
 	// sweepPeriod is the time in which the sweep visits each shard once. It returns unused
 	// tokens, so larger means that they return later. Smaller: more CPU.

@@ -35,6 +35,7 @@ var rows = []row{
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
 	{[]string{"enforcer/limit", "enforcer/gossipkey"}, "basic types that all other packages use"},
 	{[]string{"enforcer/request", "enforcer/decide"}, "arithmetic does not depend on requests, nor requests on arithmetic"},
+	{[]string{"enforcer/internal/room"}, "all tables are divided among namespaces by the same rules"},
 	{[]string{"enforcer/internal/sharing/wire", "enforcer/ring"}, "all protocols read frames and choose owners alike"},
 	{[]string{"enforcer/internal/sharing/pool"}, "all protocols share one view of the pool"},
 	{[]string{"enforcer/internal/sharing/..."}, "the state of a shared counter is arithmetic too"},
@@ -101,7 +102,7 @@ var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide",
 	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/internal/sharing/pool", "enforcer/internal/sharing/record", "enforcer/ring",
 	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/tally", "enforcer/engine", "enforcer/internal/canonical",
-	"enforcer/internal/usage",
+	"enforcer/internal/usage", "enforcer/internal/room",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}

@@ -2,80 +2,14 @@ package call
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
-
-// simulatedPool is five engines with one quota of 1,000 tokens, in virtual time.
-type simulatedPool struct {
-	*sim.World
-	t     *testing.T
-	nodes []*engine.Engine
-}
-
-func newSimulatedPool(t *testing.T, sharing string) *simulatedPool {
-	p := &simulatedPool{World: sim.New(1, limit.Instant(1_798_761_600*limit.Second)), t: t}
-	p.Link = func(string, string) sim.Link { return sim.Link{Min: 100_000, Max: limit.Millisecond} }
-	quota := perYear(1000)
-	quota.Sharing = sharing
-	snapshot := compile(t, quota)
-	for i := range 5 {
-		e, err := engine.New(engine.Options{Node: limit.NodeID(fmt.Sprint(i)), Seed: match.Seed{byte(i)}, Born: p.Now(), MaxKeys: 1000})
-		if err != nil {
-			t.Fatal(err)
-		}
-		p.nodes = append(p.nodes, e)
-		out := p.Outbox(fmt.Sprint(i))
-		p.Attach(fmt.Sprint(i), func(from string, frame []byte) {
-			_ = e.Receive(p.Now(), from, frame, out) // a frame may come from a node with another view
-			e.Flush(p.Now(), out)
-		})
-		var tick func()
-		tick = func() {
-			e.Tick(p.Now(), out)
-			p.At(p.Now().Add(5*limit.Millisecond), tick)
-		}
-		e.SetPolicy(p.Now(), snapshot)
-		p.At(p.Now(), tick)
-	}
-	p.announce(gossip.Revision, 4*limit.Second)
-	return p
-}
-
-// announce makes the nodes see each other with a revision, and lets some time pass.
-func (p *simulatedPool) announce(revision uint8, wait limit.Span) {
-	for i, e := range p.nodes {
-		v := gossip.View{Expected: len(p.nodes)}
-		for j := range p.nodes {
-			if name := fmt.Sprint(j); j != i {
-				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: gossip.Alive, Revision: revision})
-			}
-		}
-		e.SetView(p.Now(), v)
-	}
-	p.Run(wait)
-}
-
-type polling struct{}
-
-func (polling) Wake() {}
-
-func (p *simulatedPool) run(op Operation) error {
-	for {
-		if pending, err := op.Step(p.Now(), polling{}); !pending {
-			return err
-		}
-		p.Run(limit.Millisecond)
-	}
-}
 
 func (p *simulatedPool) reserve(estimate limit.Amount, timeout limit.Span) Holds {
 	r := &Reserve{Reservation: engine.Reservation{Hold: hold.ID{Hi: p.Rand().Uint64(), Lo: p.Rand().Uint64()}, Timeout: timeout}}
@@ -139,6 +73,18 @@ func TestAHoldSurvivesARollback(t *testing.T) {
 			p.Run(30 * limit.Second)
 			p.settleEverywhere(h, cost, nil)
 		}, 650},
+		"settled at a node that has started after the next upgrade": {func(p *simulatedPool, h Holds) {
+			p.announce(older, limit.Second)
+			p.announce(gossip.Revision, 4*limit.Second)
+			p.add(p.nodes[0].Snapshot())
+			p.announce(gossip.Revision, 4*limit.Second)
+			for range 2 {
+				if err := p.run(NewSettle(p.nodes[5], h, cost, p.Rand().Uint64())); err != nil {
+					p.t.Error(err)
+				}
+				p.Run(2 * limit.Minute)
+			}
+		}, 650},
 		"settled after the next upgrade, and rolled back again": {func(p *simulatedPool, h Holds) {
 			p.announce(older, limit.Second)
 			p.announce(gossip.Revision, 4*limit.Second)
@@ -149,7 +95,9 @@ func TestAHoldSurvivesARollback(t *testing.T) {
 	} {
 		for _, sharing := range []string{"Gossip", "Exact"} {
 			t.Run(name+", "+sharing, func(t *testing.T) {
-				p := newSimulatedPool(t, sharing)
+				quota := perYear(1000)
+				quota.Sharing = sharing
+				p := newSimulatedPool(t, 5, compile(t, quota))
 				p.settleEverywhere(p.reserve(100, limit.Minute), 300, nil)
 				tc.events(p, p.reserve(200, 20*limit.Second))
 				if left := p.left(); left != tc.left {

@@ -43,6 +43,7 @@ type Update struct {
 
 	moved    []movedTicket // still waiting for an answer; those that have not moved return to holds.tickets
 	movedErr error
+	unseen   []movedTicket // also in holds.tickets, see engine.Engine.MayHaveMovedUnseen
 
 	queries  []*record.Query // by position in holds.tickets
 	renewing bool            // the tickets are open, and the queries have their new deadline
@@ -76,19 +77,21 @@ func NewRenew(e *engine.Engine, holds Holds, timeout limit.Span, random uint64) 
 func newUpdate(e *engine.Engine, holds Holds, template hold.Ask, random uint64) *Update {
 	u := &Update{engine: e, holds: holds, template: template}
 	number := func() uint64 { // each request needs its own, and 0 and 1 are reserved
-		return (random + uint64(len(u.requests)+len(u.moved))<<2) | 2
+		return (random + uint64(len(u.requests)+len(u.moved)+len(u.unseen))<<2) | 2
 	}
 	for _, id := range holds.ids {
 		template.Hold, template.Number = id, number()
 		u.requests, u.results = append(u.requests, template), append(u.results, hold.Waiting)
 	}
 	u.holds.tickets = slices.DeleteFunc(slices.Clone(holds.tickets), func(t record.Ticket) bool {
-		if !e.MayHaveMoved(&t) {
-			return false
-		}
 		template.Number = number()
-		u.moved = append(u.moved, movedTicket{t, template})
-		return true
+		moved := e.MayHaveMoved(&t)
+		if moved {
+			u.moved = append(u.moved, movedTicket{t, template})
+		} else if e.MayHaveMovedUnseen(&t) {
+			u.unseen = append(u.unseen, movedTicket{t, template})
+		}
+		return moved
 	})
 	return u
 }
@@ -96,6 +99,9 @@ func newUpdate(e *engine.Engine, holds Holds, template hold.Ask, random uint64) 
 // Step implements Operation.
 func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	u.watch.start(now)
+	for ; len(u.unseen) > 0; u.unseen = u.unseen[1:] {
+		u.engine.NotifyMovedHold(now, &u.unseen[0].Ticket, u.unseen[0].ask)
+	}
 	if pending = u.stepMoved(now, w); !pending {
 		pending, err = u.stepTickets(now, w)
 	}

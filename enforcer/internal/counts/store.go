@@ -87,6 +87,9 @@ func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
 	defer s.diskMu.Unlock()
 	s.engine, s.followed = e, e.Seed()
 	s.keys = s.followed.Value
+	s.mu.Lock()
+	s.table.useRoom(e.Room().NewTable())
+	s.mu.Unlock()
 	if s.records.file != nil {
 		s.attachRecords(now)
 	}
@@ -140,7 +143,9 @@ func (s *Store) follow(now limit.Instant) {
 		s.records.leave(s.keys, requested)
 		s.keys, s.followed, s.counts.loaded, s.records.loaded = seed.Value, seed, false, false
 		s.mu.Lock()
+		parts := s.table.room
 		s.table, s.holds = newTable(s.table.max), newHolds()
+		s.table.useRoom(parts)
 		s.mu.Unlock()
 		s.counts.attach(now, s.keys)
 		s.mu.Lock()

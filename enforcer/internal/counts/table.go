@@ -3,6 +3,8 @@ package counts
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -14,12 +16,13 @@ type table struct {
 	perLimit map[uint64]int // len by limit
 	swept    int            // part from which takeChanges has last removed ended counts
 	max      int
+	room     *room.Table   // divides max among namespaces and limits
 	latest   limit.Instant // of the last change
 	changed  []limit.Key   // not in the file yet
 }
 
 func newTable(maxCounts int) *table {
-	t := &table{max: maxCounts, perLimit: map[uint64]int{}}
+	t := &table{max: maxCounts, room: (*room.Plan)(nil).NewTable(), perLimit: map[uint64]int{}}
 	for i := range t.parts {
 		t.parts[i] = map[limit.Key]Count{}
 	}
@@ -28,11 +31,46 @@ func newTable(maxCounts int) *table {
 
 func partOf(k limit.Key) int { return int(k.Hi >> 56) }
 
-// add applies a change. A new counter has no place in a full table.
+// useRoom makes the table count its entries in another room.Table.
+func (t *table) useRoom(parts *room.Table) {
+	t.room = parts
+	parts.Clear()
+	for _, part := range t.parts {
+		for _, c := range part {
+			parts.Of(c.Limit, c.Variant).Add(1)
+		}
+	}
+}
+
+// makeRoom reports whether a new counter has a place. A full table first removes a count of a deleted limit.
+func (t *table) makeRoom(now limit.Instant, id estimate.ID) bool {
+	const sample = 64
+	if t.len < t.max {
+		return true
+	}
+	seen := 0
+	for k, c := range t.parts[partOf(id.Key)] {
+		if t.room.Of(c.Limit, c.Variant).Deleted() {
+			t.remove(k, &c)
+			return true
+		}
+		if seen++; seen == sample {
+			break
+		}
+	}
+	part := t.room.Of(id.Limit, id.Variant)
+	admits := t.room.Admits(now, part, t.len, t.max)
+	if !admits {
+		part.NoteLost(now)
+	}
+	return admits
+}
+
+// add applies a change, unless it is that of a new counter without room.
 func (t *table) add(now limit.Instant, change *usage.Change) {
 	key := change.Counter.Key
 	c, known := t.parts[partOf(key)][key]
-	if !known && (t.len >= t.max || change.Cause == usage.Reset) {
+	if !known && (change.Cause == usage.Reset || !t.makeRoom(now, change.Counter)) {
 		return
 	}
 	c.add(now, change)
@@ -67,6 +105,7 @@ func (t *table) set(k limit.Key, c Count) {
 	if part[k] = c; len(part) > before {
 		t.len++
 		t.perLimit[c.Limit]++
+		t.room.Of(c.Limit, c.Variant).Add(1)
 	}
 	t.latest = max(t.latest, c.At)
 }
@@ -75,12 +114,17 @@ func (t *table) set(k limit.Key, c Count) {
 func (t *table) removeEnded(part int, now limit.Instant) {
 	for k, c := range t.parts[part] {
 		if c.Ends <= now {
-			delete(t.parts[part], k)
-			t.len--
-			if t.perLimit[c.Limit]--; t.perLimit[c.Limit] == 0 {
-				delete(t.perLimit, c.Limit)
-			}
+			t.remove(k, &c)
 		}
+	}
+}
+
+func (t *table) remove(k limit.Key, c *Count) {
+	delete(t.parts[partOf(k)], k)
+	t.len--
+	t.room.Of(c.Limit, c.Variant).Add(-1)
+	if t.perLimit[c.Limit]--; t.perLimit[c.Limit] == 0 {
+		delete(t.perLimit, c.Limit)
 	}
 }
 

@@ -194,7 +194,7 @@ func (n *Node) Reset(now limit.Instant, key limit.Key, rule *Rule) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r, since := n.open(now, sh, key), max(now, imported+1)
+	r, since := n.open(now, sh, key, rule), max(now, imported+1)
 	for i := range r.rows {
 		since = max(since, r.rows[i].since+1) // the clock of its writer may be ahead
 	}
@@ -213,7 +213,7 @@ func (n *Node) Raise(now limit.Instant, key limit.Key, rule *Rule, s decide.Stat
 	defer sh.mu.Unlock()
 	since := max(now-now%limit.Instant(limit.Second)-limit.Instant(limit.Second), imported+1)
 	c := row{kind: checkpoint, rule: rule, since: since, time: since, at: now, details: &details{state: s}}
-	n.merge(now, sh, n.open(now, sh, key), rows{c}, self)
+	n.merge(now, sh, n.open(now, sh, key, rule), rows{c}, self)
 }
 
 // Balance is the account of one counter.

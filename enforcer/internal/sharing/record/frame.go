@@ -142,7 +142,7 @@ func (n *Node) receiveRows(now limit.Instant, p *peer, e *entry, in rows) {
 	defer sh.mu.Unlock()
 	r, before := sh.records[e.key], sh.stamp
 	if len(in) > 0 {
-		r = n.open(now, sh, e.key)
+		r = n.open(now, sh, e.key, in[0].rule)
 		n.merge(now, sh, r, in, p.Number)
 	}
 	switch {

@@ -55,8 +55,25 @@ func ParseTickets(b []byte) (all []Ticket, err error) {
 	return all, nil
 }
 
-// HasRoomForHolds reports whether this node may make more holds.
-func (n *Node) HasRoomForHolds() bool { return n.holds.Load() < n.maxRecords }
+// AdmitsHold reports whether this node has room for a hold of a limit that it has just made. Otherwise it counts a refusal.
+func (n *Node) AdmitsHold(now limit.Instant, rule *Rule) bool {
+	holds := n.holds.Load()
+	if holds <= n.maxRecords {
+		return true
+	}
+	part := n.holdRoom.Of(rule.Limit, rule.Variant)
+	admits := n.holdRoom.Admits(now, part, int(holds), int(n.maxRecords))
+	if !admits {
+		part.NoteRefused(now)
+	}
+	return admits
+}
+
+// countHold adds open holds of this process, or subtracts them.
+func (n *Node) countHold(rule *Rule, by int) {
+	n.holds.Add(int64(by))
+	n.holdRoom.Of(rule.Limit, rule.Variant).Add(by)
+}
 
 // Hold says that a charge is a reservation. The tokens enter the record as a hold in one step: if a copy had them as
 // used tokens, a settlement would add its cost to them.
@@ -86,7 +103,7 @@ func (n *Node) addHold(now limit.Instant, sh *shard, r *record, rule *Rule, esti
 	r.cached.state, r.cached.validUntil = rule.Params.Move(r.cached.state, now, estimate), min(r.cached.validUntil, h.Deadline)
 	h.Ticket = newTicket(r.key, c, &c.holds[len(c.holds)-1], min(now, c.end-1))
 	n.changed(now, sh, r, c, estimate)
-	n.holds.Add(1)
+	n.countHold(rule, 1)
 }
 
 func newTicket(key limit.Key, c *row, h *hold, reservedAt limit.Instant) *Ticket {
@@ -130,7 +147,7 @@ func (n *Node) Renew(now limit.Instant, t *Ticket, deadline limit.Instant, w Wai
 func (n *Node) writeReceipt(now limit.Instant, key limit.Key, in row, w Waiter) (q *Query, isNew bool) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
-	r := n.open(now, sh, key)
+	r := n.open(now, sh, key, in.rule)
 	sh.activate(r)
 	r.usedAt = now
 	isNew = n.merge(now, sh, r, rows{in}, self)
@@ -153,7 +170,7 @@ func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row, tokens l
 	}
 	c.holds = slices.DeleteFunc(c.holds, func(h hold) bool { return h.number == in.number })
 	c.version, c.charged = c.version+1, min(c.charged.Add(in.charged), maxTokens)
-	n.holds.Add(-1)
+	n.countHold(c.rule, -1)
 	n.changed(now, sh, r, c, tokens)
 	i, _ := r.rows.find(c)
 	r.rows.dropAbsorbed(i)
@@ -225,16 +242,20 @@ func (rs rows) withoutOpenHolds(now limit.Instant) rows {
 // countHolds counts the open holds of this process and of the records that this node owns, and those that have
 // expired since its last call.
 func (n *Node) countHolds(now limit.Instant, v *view) {
-	own, owned := int64(0), 0
+	own, owned := map[*Rule]int{}, 0
+	crowded := n.holds.Load() > n.maxRecords // AdmitsHold does not count the holds of deleted limits
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
 		sh.holding = slices.DeleteFunc(sh.holding, func(r *record) bool {
+			if crowded && r.index >= 0 && r.room.Deleted() {
+				n.remove(sh, r)
+			}
 			r.holding = false
 			for c, h := range r.rows.unsettled {
 				open := now < h.deadline
 				if r.holding = r.holding || open; c.own && open {
-					own++
+					own[c.rule]++
 				}
 				switch {
 				case !v.owns(r.key):
@@ -248,7 +269,11 @@ func (n *Node) countHolds(now limit.Instant, v *view) {
 		})
 		sh.mu.Unlock()
 	}
-	n.holds.Store(own)
+	n.holdRoom.Clear()
+	n.holds.Store(0)
+	for rule, holds := range own {
+		n.countHold(rule, holds)
+	}
 	n.stats.OpenHolds, n.countedAt = owned, now
 }
 

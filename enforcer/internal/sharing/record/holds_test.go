@@ -131,13 +131,15 @@ func TestStatsCountOpenAndExpiredHolds(t *testing.T) {
 	n.reserve(start, key, rule, 1, 10*sec, false)
 	n.reserve(start, key, rule, 1, minute, false)
 	ticket := n.reserve(start, key, rule, 1, 10*sec, false)
-	if n.HasRoomForHolds() {
+	fourth := Hold{Deadline: start.Add(minute)}
+	if n.Reserve(start, key, rule, 1, &fourth); n.AdmitsHold(start, rule) {
 		t.Error("there is room for a fourth hold")
 	}
+	n.Release(start, &fourth, 0)
 	n.Settle(start, ticket, 1, nil)
 	n.Tick(start.Add(20*sec), nil)
 	n.Tick(start.Add(30*sec), nil)
-	if s := n.Stats(); s.OpenHolds != 1 || s.ExpiredHolds != 1 || !n.HasRoomForHolds() {
-		t.Errorf("%d open and %d expired holds, room %v; want 1, 1 and true", s.OpenHolds, s.ExpiredHolds, n.HasRoomForHolds())
+	if s := n.Stats(); s.OpenHolds != 1 || s.ExpiredHolds != 1 || !n.AdmitsHold(start, rule) {
+		t.Errorf("%d open and %d expired holds, room %v; want 1, 1 and true", s.OpenHolds, s.ExpiredHolds, n.AdmitsHold(start, rule))
 	}
 }

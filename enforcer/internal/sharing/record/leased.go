@@ -63,9 +63,12 @@ func (n *Node) Merge(now limit.Instant, from int32, b []byte) error {
 		if key, n.received.rows = n.decoder.group(&r, n.received.rows[:0]); r.Failed() {
 			return ErrMalformed
 		}
+		if len(n.received.rows) == 0 {
+			continue
+		}
 		sh := n.shardOf(key)
 		sh.mu.Lock()
-		n.merge(now, sh, n.open(now, sh, key), n.received.rows, from)
+		n.merge(now, sh, n.open(now, sh, key, n.received.rows[0].rule), n.received.rows, from)
 		sh.mu.Unlock()
 	}
 	return nil

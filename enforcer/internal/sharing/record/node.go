@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
@@ -18,8 +19,9 @@ const Revision = 2
 // Options configure a Node.
 type Options struct {
 	Name        limit.NodeID
-	Incarnation uint64 // differs for each start of the node
-	MaxRecords  int
+	Incarnation uint64     // differs for each start of the node
+	MaxRecords  int        // also bounds the open holds of this process
+	Room        *room.Plan // divides MaxRecords among namespaces and limits; may be nil
 
 	// Saves lists the changed records for AppendChanges.
 	Saves bool
@@ -37,6 +39,8 @@ type Node struct {
 	maxRecords          int64
 	saves               bool
 	wake, hurry         func()
+
+	recordRoom, holdRoom *room.Table
 
 	shards    [Parts]shard
 	count     atomic.Int64 // records in all shards
@@ -83,6 +87,7 @@ type Stats struct {
 func New(o Options) *Node {
 	n := &Node{
 		incarnation: o.Incarnation, writer: writerOf(o.Name, o.Incarnation), maxRecords: int64(o.MaxRecords), saves: o.Saves,
+		recordRoom: o.Room.NewTable(), holdRoom: o.Room.NewTable(),
 		wake: o.Wake, hurry: o.Hurry, pool: pool.Alone(), synced: true, stats: Stats{Over: map[uint64]float64{}},
 	}
 	for i := range n.shards {

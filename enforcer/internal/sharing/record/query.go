@@ -85,7 +85,7 @@ func (n *Node) Fetch(now limit.Instant, key limit.Key, w Waiter) *Query {
 
 // Known reports whether this node, the owner of a key, has all its rows. If not, it gets them, and TakeKnown
 // then lists the key.
-func (n *Node) Known(now limit.Instant, key limit.Key) bool {
+func (n *Node) Known(now limit.Instant, key limit.Key, rule *Rule) bool {
 	v := n.view.Load()
 	if v.complete.has(ring.Partition(key)) {
 		return true
@@ -93,7 +93,7 @@ func (n *Node) Known(now limit.Instant, key limit.Key) bool {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r := n.open(now, sh, key)
+	r := n.open(now, sh, key, rule)
 	sh.activate(r)
 	if r.usedAt = now; r.fetching != v.epoch {
 		if n.ask(now, &Query{key: key, purpose: toGrant, epoch: v.epoch}).Result() != NoAnswer {
@@ -105,11 +105,11 @@ func (n *Node) Known(now limit.Instant, key limit.Key) bool {
 
 // Confirmed reports whether all reachable nodes have sent their rows of a counter since an instant, and in this
 // view. If not, it asks them.
-func (n *Node) Confirmed(now limit.Instant, key limit.Key, since limit.Instant) bool {
+func (n *Node) Confirmed(now limit.Instant, key limit.Key, rule *Rule, since limit.Instant) bool {
 	sh, v := n.shardOf(key), n.view.Load()
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r := n.open(now, sh, key)
+	r := n.open(now, sh, key, rule)
 	sh.activate(r)
 	if q := r.confirmation; q == nil || q.began < since || q.epoch != v.epoch || q.Result() == NoAnswer {
 		r.confirmation = n.ask(now, &Query{key: key, purpose: toConfirm, epoch: v.epoch})

@@ -24,7 +24,7 @@ func TestKnownIsTrueOnlyWithAllRows(t *testing.T) {
 	c.await("the new node has joined", 5*sec, func() bool {
 		joined := m.Status().Joined
 		for i := range keys {
-			if k := keyOf(i); (joined || i < 100) && m.view.Load().owns(k) && m.Known(c.Now(), k) {
+			if k := keyOf(i); (joined || i < 100) && m.view.Load().owns(k) && m.Known(c.Now(), k, rule) {
 				if got := m.used(k, rule); got != 3 {
 					t.Fatalf("key %d is known with %d of 3 tokens; joined is %v", i, got, joined)
 				}
@@ -41,14 +41,14 @@ func TestKnownIsTrueOnlyWithAllRows(t *testing.T) {
 }
 
 func TestAnOwnerAsksAgainAfterAPause(t *testing.T) {
-	c := newCluster(t, 1, 3, goodLink)
+	c, rule := newCluster(t, 1, 3, goodLink), exact(monthly(1000))
 	owner := c.roles(key)[0]
 	owner.host.Pause(sec)
 	c.Run(sec + ms/4)
-	if owner.Known(c.Now(), key) {
+	if owner.Known(c.Now(), key, rule) {
 		t.Error("the owner trusts its rows after a pause")
 	}
-	c.await("the key is known", 50*ms, func() bool { return owner.Known(c.Now(), key) })
+	c.await("the key is known", 50*ms, func() bool { return owner.Known(c.Now(), key, rule) })
 }
 
 type wakeCounter int
@@ -228,7 +228,7 @@ func TestRequestsRunBesideTheDriver(t *testing.T) {
 				m.Take(now, &charge)
 				m.Undo(now, &charge)
 				m.Settle(now, m.reserve(now, k, rule, 5, hour, false), 1, nil)
-				m.Known(now, k)
+				m.Known(now, k, rule)
 				m.Balance(now, k, rule)
 				if i%20 == 0 {
 					steps <- struct{}{}

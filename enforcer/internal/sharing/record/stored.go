@@ -67,13 +67,13 @@ func (n *Node) Restore(now limit.Instant, b []byte) (changed int, err error) {
 
 func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool, f func(*shard, *record, rows)) error {
 	return decodeGroups(b, func(key limit.Key, in rows, _ []byte) {
-		if wanted != nil && !wanted(partOf(key)) {
+		if len(in) == 0 || wanted != nil && !wanted(partOf(key)) {
 			return
 		}
 		sh := n.shardOf(key)
 		sh.mu.Lock()
 		defer sh.mu.Unlock()
-		f(sh, n.open(now, sh, key), in)
+		f(sh, n.open(now, sh, key, in[0].rule), in)
 	})
 }
 
@@ -88,7 +88,7 @@ func (n *Node) Import(now limit.Instant, key limit.Key, rule *Rule, file uint64,
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	n.merge(now, sh, n.open(now, sh, key), rows{c}, self)
+	n.merge(now, sh, n.open(now, sh, key, rule), rows{c}, self)
 }
 
 // Summary describes one record.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -13,6 +14,7 @@ import (
 type record struct {
 	key       limit.Key
 	rows      rows
+	room      *room.Limit
 	*activity // nil while nothing happens
 
 	// untold is how many tokens have changed since the owner last sent the record to all nodes.
@@ -81,18 +83,20 @@ func partOf(k limit.Key) int { return int(k.Hi >> (64 - partBits)) }
 func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[partOf(k)] }
 
 // open returns the record of a key, and creates it if necessary. A full table evicts another one.
-func (n *Node) open(now limit.Instant, sh *shard, key limit.Key) *record {
+func (n *Node) open(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *record {
 	r := sh.records[key]
 	if r != nil {
 		return r
 	}
-	if n.count.Load() >= n.maxRecords && int64(len(sh.list)) > n.maxRecords/Parts {
-		n.evict(now, sh, key)
+	part := n.recordRoom.Of(rule.Limit, rule.Variant)
+	if n.full(sh) && n.evict(now, sh, key, part) && n.full(sh) {
+		n.evict(now, sh, key, part) // shards without a victim have grown
 	}
+	part.Add(1)
 	if sh.records == nil {
 		sh.records = map[limit.Key]*record{}
 	}
-	r = &record{key: key, index: int32(len(sh.list))}
+	r = &record{key: key, room: part, index: int32(len(sh.list))}
 	sh.records[key], sh.list = r, append(sh.list, r)
 	n.count.Add(1)
 	return r
@@ -106,28 +110,44 @@ func (n *Node) remove(sh *shard, r *record) {
 	sh.list, r.index, r.rows = sh.list[:len(sh.list)-1], -1, nil
 	delete(sh.records, r.key)
 	n.count.Add(-1)
+	r.room.Add(-1)
 }
 
-// evict removes the record with the smallest used part of its burst, among some that the key selects. The
-// key is a secret hash, so clients cannot choose their victims. Records that other nodes keep count less.
-func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key) {
+// full reports whether a shard may not grow. One with less than its equal part always may.
+func (n *Node) full(sh *shard) bool {
+	return n.count.Load() >= n.maxRecords && int64(len(sh.list)) > n.maxRecords/Parts
+}
+
+// evict makes room for a key, and reports whether it found a victim. Of the limits that have to give one up, the record
+// with the smallest used part of its burst in a sample goes. Records that other nodes keep count less.
+func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *room.Limit) bool {
 	const copyWeight = 1.0 / untoldPart
-	var victim *record
-	least, v := 0.0, n.view.Load()
-	for i := range min(evictionSample, len(sh.list)) {
-		r := sh.list[(key.Lo%uint64(len(sh.list))+uint64(i))%uint64(len(sh.list))]
-		used := r.usedPart(now)
-		if !v.keeps(r.key) && r.quiet() {
-			used *= copyWeight
-		}
-		if victim == nil || used < least {
-			victim, least = r, used
-		}
+	v := n.view.Load()
+	isCopy := func(r *record) bool { return !v.keeps(r.key) && r.quiet() }
+	slots := room.Slots{
+		Len: len(sh.list), Key: key, Sample: evictionSample,
+		Limit: func(i int) *room.Limit { return sh.list[i].room },
+		Worth: func(i int) float64 {
+			if r := sh.list[i]; isCopy(r) {
+				return r.usedPart(now) * copyWeight
+			}
+			return sh.list[i].usedPart(now)
+		},
 	}
-	if least > 0 && (v.keeps(victim.key) || !victim.quiet()) {
+	i := n.recordRoom.Victim(now, part, &slots)
+	if i < 0 && n.count.Load() >= 2*n.maxRecords+Parts {
+		i = slots.Largest()
+	}
+	if i < 0 {
+		return false
+	}
+	victim := sh.list[i]
+	if !victim.room.Deleted() && !isCopy(victim) && victim.usedPart(now) > 0 {
 		sh.evicted++
+		victim.room.NoteLost(now)
 	}
 	n.remove(sh, victim)
+	return true
 }
 
 // usedPart returns the part of its burst that a counter has used.
@@ -175,7 +195,7 @@ func (r *record) stateUnder(now limit.Instant, rule *Rule) decide.State {
 
 // use returns the record for a request. Its cached level has the rule of the request.
 func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *record {
-	r := n.open(now, sh, key)
+	r := n.open(now, sh, key, rule)
 	sh.activate(r)
 	if r.usedAt = now; r.firstAt == 0 {
 		r.firstAt = now

@@ -1,0 +1,79 @@
+package call
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// simulatedPool is some engines with room for about 1,000 keys each, in virtual time.
+type simulatedPool struct {
+	*sim.World
+	t      *testing.T
+	nodes  []*engine.Engine
+	frames int // received so far
+}
+
+func newSimulatedPool(t *testing.T, size int, snapshot *policy.Snapshot) *simulatedPool {
+	p := &simulatedPool{World: sim.New(1, limit.Instant(1_798_761_600*limit.Second)), t: t}
+	p.Link = func(string, string) sim.Link { return sim.Link{Min: 100_000, Max: limit.Millisecond} }
+	for range size {
+		p.add(snapshot)
+	}
+	p.announce(gossip.Revision, 4*limit.Second)
+	return p
+}
+
+// add starts a node. Call announce afterwards.
+func (p *simulatedPool) add(snapshot *policy.Snapshot) {
+	name := fmt.Sprint(len(p.nodes))
+	e, err := engine.New(engine.Options{Node: limit.NodeID(name), Seed: match.Seed{byte(len(p.nodes))}, Born: p.Now(), MaxKeys: 1000})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.nodes = append(p.nodes, e)
+	out := p.Outbox(name)
+	p.Attach(name, func(from string, frame []byte) {
+		p.frames++
+		_ = e.Receive(p.Now(), from, frame, out) // a frame may come from a node with another view
+		e.Flush(p.Now(), out)
+	})
+	e.SetPolicy(p.Now(), snapshot)
+	p.Every(p.Now(), 5*limit.Millisecond, func() bool {
+		e.Tick(p.Now(), out)
+		return true
+	})
+}
+
+// announce makes the nodes see each other with a revision, and lets some time pass.
+func (p *simulatedPool) announce(revision uint8, wait limit.Span) {
+	for i, e := range p.nodes {
+		v := gossip.View{Expected: len(p.nodes)}
+		for j := range p.nodes {
+			if name := fmt.Sprint(j); j != i {
+				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: gossip.Alive, Revision: revision})
+			}
+		}
+		e.SetView(p.Now(), v)
+	}
+	p.Run(wait)
+}
+
+type polling struct{}
+
+func (polling) Wake() {}
+
+func (p *simulatedPool) run(op Operation) error {
+	for {
+		if pending, err := op.Step(p.Now(), polling{}); !pending {
+			return err
+		}
+		p.Run(limit.Millisecond)
+	}
+}

@@ -1,0 +1,22 @@
+// Package room divides the bounded tables of an enforcer among namespaces, and within a namespace among its
+// limits. While a table has free room, any limit may use it. The rules apply only to a full table.
+//
+// # Entries that can be evicted
+//
+// A new counter replaces another one, see Table.Victim. Entries of deleted limits go first. Then the namespace
+// with the most entries gives one up, from its limit with the most. So a namespace with less than an equal part
+// of the table loses nothing, and neither does one that is clearly smaller than another. A limit that is the
+// largest replaces only its own entries.
+//
+// # Entries that must stay
+//
+// A slot or a lease cannot be taken back, so a namespace must leave room for others in advance, see Table.Admits.
+// The more it has, the more it must leave: these are the dynamic thresholds of Choudhury and Hahne (1998). One
+// namespace can fill the nominal size of the table, and a second one can then add a third of that. In addition,
+// each limit has a small part that it always gets.
+//
+// # Limits without a namespace
+//
+// The counter of a limit that a caller sends in a descriptor does not name a namespace. All such limits count as
+// one namespace with one limit.
+package room
