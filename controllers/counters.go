@@ -29,6 +29,7 @@ type limitCounters struct {
 	calls                                       report.Calls
 	notShared                                   bool // report.Usage.Apart
 	losesCosts                                  bool // report.Usage.Uncounted is not 0
+	full                                        bool
 	shares                                      *report.Shares
 }
 
@@ -55,7 +56,7 @@ func (r *policyReports) add(p *report.Policy) {
 		if l.Calls != nil {
 			calls = *l.Calls
 		}
-		r.counts = append(r.counts, limitCounters{l.ActiveKeys, l.Admitted, l.Limited, l.OverAdmitted, calls, l.Apart, l.Uncounted > 0, l.Shares})
+		r.counts = append(r.counts, limitCounters{l.ActiveKeys, l.Admitted, l.Limited, l.OverAdmitted, calls, l.Apart, l.Uncounted > 0, l.Full, l.Shares})
 	}
 }
 

@@ -51,7 +51,7 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	}
 	programmed := f.programmedCondition(policy.Generation, accepted)
 	if programmed.Status == metav1.ConditionTrue {
-		programmed.Message += f.sharingAdvice(policy.Spec.Limits) + f.chargeAdvice(policy.Spec.Limits)
+		programmed.Message += f.roomAdvice(policy.Spec.Limits) + f.sharingAdvice(policy.Spec.Limits) + f.chargeAdvice(policy.Spec.Limits)
 	}
 	all := append(f.setMoved(&status.Conditions, policy.Generation), accepted, programmed, readyCondition(accepted, programmed))
 	setConditions(&status.Conditions, policy.Generation, now, all...)
@@ -214,7 +214,7 @@ func (f *policyFacts) usageOf(limit string, shown []v1alpha1.LimitStatus) v1alph
 	u := f.measured(limit)
 	return v1alpha1.LimitStatus{
 		Name: limit, ActiveKeys: u.activeKeys, AdmittedPerSecond: u.admitted, LimitedPerSecond: u.limited,
-		OverAdmission: percent(u.overAdmitted), Shares: sharesStatus(u.shares),
+		OverAdmission: percent(u.overAdmitted), Full: u.full, Shares: sharesStatus(u.shares),
 	}
 }
 

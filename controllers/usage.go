@@ -48,6 +48,8 @@ type limitUsage struct {
 	// losesCosts means that the limit has denied costs of finished requests, and so lost them.
 	losesCosts bool
 
+	full bool // at some enforcer, see report.Usage
+
 	shares *report.Shares // nil unless clients share the limit
 }
 
@@ -149,13 +151,13 @@ type total struct {
 	activeKeys                      int64
 	admitted, limited, overAdmitted float64
 	admittedCalls, limitedCalls     float64
-	losesCosts                      bool
+	losesCosts, full                bool
 	shares                          *report.Shares
 }
 
 func (t *total) round() limitUsage {
 	whole := func(v float64) int64 { return int64(math.Round(v)) }
-	return limitUsage{t.name, t.activeKeys, whole(t.admitted), whole(t.limited), t.overAdmission(), whole(t.admittedCalls), whole(t.limitedCalls), t.losesCosts, t.shares}
+	return limitUsage{t.name, t.activeKeys, whole(t.admitted), whole(t.limited), t.overAdmission(), whole(t.admittedCalls), whole(t.limitedCalls), t.losesCosts, t.full, t.shares}
 }
 
 // overAdmission returns the over-admitted part of the admitted tokens, in thousandths.
@@ -181,7 +183,7 @@ func addTotal(totals []total, limit string, now, before limitCounters, elapsed t
 	t.overAdmitted += float64(used.OverAdmitted) / 1000 / seconds // reported in thousandths
 	t.admittedCalls += float64(calls.Admitted) / seconds
 	t.limitedCalls += float64(calls.Limited) / seconds
-	t.losesCosts = t.losesCosts || now.losesCosts
+	t.losesCosts, t.full = t.losesCosts || now.losesCosts, t.full || now.full
 	t.shares = cmp.Or(now.shares, t.shares)
 	return totals
 }
@@ -189,7 +191,7 @@ func addTotal(totals []total, limit string, now, before limitCounters, elapsed t
 // idle reports whether no client uses any of the limits.
 func (u policyUsage) idle() bool {
 	return !slices.ContainsFunc(u, func(l limitUsage) bool {
-		return l.activeKeys != 0 || l.admitted != 0 || l.limited != 0 || l.limitedCalls != 0
+		return l.activeKeys != 0 || l.admitted != 0 || l.limited != 0 || l.limitedCalls != 0 || l.full
 	})
 }
 
@@ -200,7 +202,7 @@ func (u policyUsage) differs(shown policyUsage) bool {
 		step := max(a.overAdmitted, b.overAdmitted) - min(a.overAdmitted, b.overAdmitted)
 		return a.name == b.name && similar(a.activeKeys, b.activeKeys) && similar(a.admitted, b.admitted) &&
 			similar(a.limited, b.limited) && similar(a.admittedCalls, b.admittedCalls) && similar(a.limitedCalls, b.limitedCalls) &&
-			step <= overAdmissionStep && a.losesCosts == b.losesCosts && similarShares(a.shares, b.shares)
+			step <= overAdmissionStep && a.losesCosts == b.losesCosts && a.full == b.full && similarShares(a.shares, b.shares)
 	})
 }
 

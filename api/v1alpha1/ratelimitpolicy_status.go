@@ -96,6 +96,13 @@ type LimitStatus struct {
 	// +kubebuilder:validation:MaxLength=8
 	OverAdmission string `json:"overAdmission,omitempty"`
 
+	// Full is true for ten minutes after an enforcer has had no room for a counter,
+	// a hold or a slot of the limit. The limit then forgets the usage of some
+	// clients, or denies their requests.
+	//
+	// +optional
+	Full bool `json:"full,omitempty"`
+
 	// Shares describes the capacity of a limit with algorithm FairShare.
 	//
 	// +optional

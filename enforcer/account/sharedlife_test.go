@@ -231,3 +231,19 @@ func TestConcurrentSharing(t *testing.T) {
 		t.Errorf("%d counters are active, want %d", got, s.Stats().Keys)
 	}
 }
+
+func TestAFloodLeavesEstimatesForOtherLimits(t *testing.T) {
+	s, _ := pooled(t, account.Options{MaxKeys: 4096})
+	p := bucket(1000, limit.Hour, 1000)
+	refs := s.SetMeters(start, []account.Meter{{Limit: 1, Params: p}, {Limit: 2, Params: p}})
+	for i := range uint64(3000) {
+		takeN(s, start, key(i), refs[0], 20)
+	}
+	flood := s.Shared()
+	for i := range uint64(100) {
+		takeN(s, start, key(5000+i), refs[1], 20)
+	}
+	if got := s.Shared() - flood; got != 100 {
+		t.Errorf("%d of 100 counters of the second limit are shared", got)
+	}
+}

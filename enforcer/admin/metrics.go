@@ -17,6 +17,9 @@ type Usage struct {
 
 	Mode                        string // Enforce or Shadow
 	AdmittedCalls, LimitedCalls int64  // as in report.Usage.Calls
+
+	Full          bool   // as in report.Usage
+	Lost, Refused uint64 // counters or holds, and requests, that had no room
 }
 
 // Refunds counts the calls with a negative cost for one limit. The names are empty for limits that
@@ -100,6 +103,8 @@ var (
 	overTokens  = desc("limit_over_admitted_tokens_total", "Tokens that the pool admitted above the limit, for the counters that this enforcer owns. As many are denied afterwards. The over-admission ratio is the sum over all enforcers, divided by the sum of limit_tokens_total with outcome admitted.", "namespace", "policy", "limit")
 	uncounted   = desc("limit_uncounted_tokens_total", "Costs of work that is done, which the limit denied and did not count. Its callers ask with a cost of 0 first, so it needs charge: Always.", "namespace", "policy", "limit")
 	refunds     = desc("limit_refunds_total", "Calls with a negative cost for a limit, by outcome: granted, or refused (by refunds: Deny). A limit has this metric from its first refund on. The other labels are empty for limits that callers send. Settlements and returned slots do not count.", "namespace", "policy", "limit", "outcome")
+	limitFull   = desc("limit_full", "1 for ten minutes after a limit has lacked room for a counter, a hold or a slot. A limit has this metric from the first time on.", "namespace", "policy", "limit")
+	noRoom      = desc("limit_no_room_total", "Times that a limit has lacked room, by effect: lost (a counter or hold was evicted, or not shared or stored) or refused (a request was denied). A limit has this metric from the first time on.", "namespace", "policy", "limit", "effect")
 	activeKeys  = desc("limit_active_keys", "Clients that have used some of a limit's quota.", "namespace", "policy", "limit")
 	keys        = desc("keys", "Counters in memory.")
 	maxKeys     = desc("keys_max", "Highest number of counters in memory.")
@@ -137,7 +142,7 @@ var (
 // Describe implements prometheus.Collector.
 func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		limitTokens, policyCalls, overTokens, uncounted, refunds, activeKeys, keys, maxKeys, evicted, expired, storeBytes,
+		limitTokens, policyCalls, overTokens, uncounted, refunds, limitFull, noRoom, activeKeys, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
 		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
 	} {
@@ -162,6 +167,11 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		counter(overTokens, u.OverAdmitted, u.Namespace, u.Policy, u.Limit)
 		counter(uncounted, float64(u.Uncounted), u.Namespace, u.Policy, u.Limit)
 		gauge(activeKeys, float64(u.ActiveKeys), u.Namespace, u.Policy, u.Limit)
+		if u.Lost+u.Refused > 0 {
+			gauge(limitFull, map[bool]float64{true: 1}[u.Full], u.Namespace, u.Policy, u.Limit)
+			counter(noRoom, float64(u.Lost), u.Namespace, u.Policy, u.Limit, "lost")
+			counter(noRoom, float64(u.Refused), u.Namespace, u.Policy, u.Limit, "refused")
+		}
 	}
 	for _, r := range n.Refunds {
 		counter(refunds, float64(r.Granted), r.Namespace, r.Policy, r.Limit, "granted")

@@ -73,18 +73,9 @@ func TestAHandOverKeepsToItsWindowAndBacksOff(t *testing.T) {
 	}
 
 	b.SetView(now, viewOfTwo("b", "a", true))
-	tickAndDeliver := func(from *Node, address string, to *Node) {
-		var out recorder
-		from.Tick(now, &out)
-		for _, frame := range out.frames {
-			if err := to.Receive(now, address, frame, nil); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
 	for end := now.Add(limit.Second); now < end && !a.Left(); now = now.Add(interval) {
-		tickAndDeliver(a, "a", b)
-		tickAndDeliver(b, "b", a)
+		tickAndDeliver(t, now, a, "a", b)
+		tickAndDeliver(t, now, b, "b", a)
 	}
 	if !a.Left() || b.Len() != slots {
 		t.Errorf("a second after the peer is back, it has %d of %d slots, and Left is %v", b.Len(), slots, a.Left())
@@ -141,4 +132,36 @@ func FuzzTakeover(f *testing.F) {
 			t.Errorf("the node confirms: %v, want %v", got, agrees)
 		}
 	})
+}
+
+func TestABackupWithoutRoomDelaysNoOtherLimit(t *testing.T) {
+	now := began
+	a, b := New(Options{Life: 1, MaxHolds: 10 * putWindow}), New(Options{Life: 1, MaxHolds: 100})
+	for i := range uint64(3 * putWindow) {
+		a.Do(now, takeOfClient(i), nil)
+	}
+	other := takeOfClient(3 * putWindow)
+	other.Parts = []Part{OfLimit(99)}
+	a.Do(now, other, nil)
+	a.SetView(now, viewOfTwo("a", "b", false))
+	b.SetView(now, viewOfTwo("b", "a", true))
+	for end := now.Add(limit.Second); now < end && !a.Left(); now = now.Add(interval) {
+		tickAndDeliver(t, now, a, "a", b)
+		tickAndDeliver(t, now, b, "b", a)
+	}
+	if !a.Left() || b.records[other.Hold] == nil || b.Len() != 151 {
+		t.Errorf("Left is %v, and the peer has %d slots, want 150 and that of the other limit", a.Left(), b.Len())
+	}
+}
+
+// tickAndDeliver passes the frames of one Tick to another node.
+func tickAndDeliver(t *testing.T, now limit.Instant, from *Node, address string, to *Node) {
+	t.Helper()
+	var out recorder
+	from.Tick(now, &out)
+	for _, frame := range out.frames {
+		if err := to.Receive(now, address, frame, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
 }

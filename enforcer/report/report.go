@@ -134,6 +134,9 @@ type Usage struct {
 	// count them. It needs charge: Always.
 	Uncounted int64 `json:"uncounted,omitempty"`
 
+	// Full means that the limit has lacked room on this enforcer in the last ten minutes.
+	Full bool `json:"full,omitempty"`
+
 	// Capacity is the rate of a limit whose clients share one counter, in thousandths of a token
 	// per second. It is 0 if each client has its own counter.
 	Capacity int64 `json:"capacity,omitempty"`

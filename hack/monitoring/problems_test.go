@@ -48,7 +48,7 @@ var problems = map[string]problem{
 	"full counters": {
 		flags:  func(*testing.T) [][]string { return [][]string{{"--max-keys", "64"}} },
 		domain: "storefront", asking: 200,
-		metric: "sluice_keys_evicted_total", alerts: []string{"SluiceMemoryFull"},
+		metric: "sluice_keys_evicted_total", alerts: []string{"SluiceMemoryFull", "SluiceLimitFull"},
 		cause: "there are more clients than room for counters",
 	},
 	"an API server that does not answer": {

@@ -782,6 +782,12 @@ spec:
                         were admitted recently.
                       format: int64
                       type: integer
+                    full:
+                      description: |-
+                        Full is true for ten minutes after an enforcer has had no room for a counter,
+                        a hold or a slot of the limit. The limit then forgets the usage of some
+                        clients, or denies their requests.
+                      type: boolean
                     limitedPerSecond:
                       description: |-
                         LimitedPerSecond is how many tokens per second were denied recently. For a

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -72,7 +73,7 @@ func (e *Reporter) counts() admin.Counts {
 			c.Peers++
 		}
 	}
-	c.Limits, c.Refunds = limitsOf(&r), refundsOf(&r)
+	c.Limits, c.Refunds = limitsOf(now, &r), refundsOf(&r)
 	return c
 }
 
@@ -94,14 +95,17 @@ func refundsOf(r *engine.Report) (all []admin.Refunds) {
 }
 
 // limitsOf returns the usage of each limit in force.
-func limitsOf(r *engine.Report) (all []admin.Usage) {
-	for i, p := range policiesOf(r) {
+func limitsOf(now limit.Instant, r *engine.Report) (all []admin.Usage) {
+	for i, p := range policiesOf(now, r) {
+		written := &r.Snapshot.Document.Policies[i]
 		for j, l := range p.Limits {
+			short := r.Shortages[policy.LimitID(written, &written.Limits[j])]
 			all = append(all, admin.Usage{
 				Namespace: p.Namespace, Policy: p.Name, Limit: l.Name,
 				ActiveKeys: l.ActiveKeys, Admitted: l.Admitted, Limited: l.Limited, OverAdmitted: float64(l.OverAdmitted) / 1000, Uncounted: l.Uncounted,
-				Mode:          cmp.Or(r.Snapshot.Document.Policies[i].Limits[j].Mode, policy.Enforce),
+				Mode:          cmp.Or(written.Limits[j].Mode, policy.Enforce),
 				AdmittedCalls: l.Calls.Admitted, LimitedCalls: l.Calls.Limited,
+				Full: l.Full, Lost: short.Lost, Refused: short.Refused,
 			})
 		}
 	}

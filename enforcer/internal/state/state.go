@@ -27,6 +27,9 @@ import (
 // recentPeer is how recent the last message of a peer must be to count it as connected.
 const recentPeer = 2 * limit.Second
 
+// fullTime is how long a limit counts as full after it has lacked room.
+const fullTime = 10 * limit.Minute
+
 // Reporter collects the state of an enforcer's parts. A nil pointer means that the enforcer lacks that
 // part.
 type Reporter struct {
@@ -69,7 +72,7 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 		Minority: r.Minority, Warnings: e.Observer.Warnings(), Peers: []report.Peer{},
 	}
 	if r.Snapshot == nil || !slices.Contains(known, r.Snapshot.Digest) {
-		s.Policies = policiesOf(&r)
+		s.Policies = policiesOf(now, &r)
 	}
 	s.GossipKeys = e.keyNames()
 	if e.Host != nil {
@@ -150,7 +153,7 @@ func (e *Reporter) report() engine.Report {
 }
 
 // policiesOf lists the policies in force, with the usage of each limit.
-func policiesOf(r *engine.Report) []report.Policy {
+func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
 	all := []report.Policy{}
 	if r.Snapshot == nil {
 		return all
@@ -169,7 +172,7 @@ func policiesOf(r *engine.Report) []report.Policy {
 				Name: p.Limits[j].Name, ActiveKeys: u.Active, Apart: p.Limits[j].Sharing == policy.Exact.String() || p.Limits[j].InFlight != nil, Admitted: u.Admitted, Limited: u.Limited,
 				Calls:        &report.Calls{Admitted: u.AdmittedCalls, Limited: u.LimitedCalls},
 				OverAdmitted: int64(1000 * r.Gossip.Over[id]), Uncounted: int64(r.Uncounted[id]), Capacity: capacityOf(&p.Limits[j]),
-				Shares: sharesOf(r, id, &p.Limits[j]),
+				Shares: sharesOf(r, id, &p.Limits[j]), Full: now.Sub(r.Shortages[id].Last) < fullTime,
 			})
 		}
 		all = append(all, entry)

@@ -158,6 +158,14 @@ tests:
   - {series: 'sluice_exact_decisions_total{pool="good", by="lease"}', values: 0+1x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'sum by (pool) (ALERTS{alertname="SluiceMemoryFull", alertstate="firing"})', exp_samples: [{labels: '{pool="denies"}', value: 1}, {labels: '{pool="evicts"}', value: 1}]}
+- name: SluiceLimitFull
+  interval: 1m
+  input_series:
+  - {series: 'sluice_limit_full{namespace="shop", policy="web", limit="bad", pod="a"}', values: 1x20}
+  - {series: 'sluice_limit_full{namespace="shop", policy="web", limit="bad", pod="b"}', values: 0x20}
+  - {series: 'sluice_limit_full{namespace="shop", policy="web", limit="good", pod="a"}', values: 1x10 0x9}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceLimitFull"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceLimitFull", alertstate="firing", namespace="shop", policy="web", limit="bad", severity="warning"}', value: 1}]}
 - name: SluiceLimitExceeded
   interval: 1m
   input_series:

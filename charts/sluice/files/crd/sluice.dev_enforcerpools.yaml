@@ -1775,8 +1775,8 @@ spec:
                   MaxKeys is the number of clients that an enforcer can count at the same
                   time. Each takes about 80 bytes. The enforcer can also keep as many usage
                   records of long limits and budgets, of at least 260 bytes each. When it is
-                  full, it drops the clients that used the least of their quota. The default
-                  is 1000000.
+                  full, the namespace with the most clients loses those that used the least of
+                  their quota. The default is 1000000.
 
                   Clients of limits with sharing Exact take about 400 bytes each. An enforcer
                   keeps the authoritative count of at most 250000 of them, or of a quarter of

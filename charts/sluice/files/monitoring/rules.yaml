@@ -140,6 +140,13 @@ spec:
         summary: Pool {{ $labels.pool }} has more clients than room for their counters
         description: Enforcers forget the usage of some clients, and deny new clients of Exact limits.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluicememoryfull
+    - alert: SluiceLimitFull
+      expr: max by (pool, namespace, policy, limit) (sluice_limit_full) == 1
+      labels: {severity: warning}
+      annotations:
+        summary: Limit {{ $labels.limit }} of {{ $labels.namespace }}/{{ $labels.policy }} has no room for more clients or holds
+        description: The limit forgets the usage of some clients, or denies their requests.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluicelimitfull
 
     # Do the enforcers count together?
     - alert: SluiceLimitExceeded

@@ -1,0 +1,31 @@
+package controllers
+
+import (
+	"strings"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+func TestTheStatusNamesALimitThatIsFullAtOneEnforcer(t *testing.T) {
+	sample := func(full bool) *counters {
+		var r policyReports
+		r.add(&report.Policy{UID: "u1", Limits: []report.Usage{{Name: "per-client", Full: full}, {Name: "trial"}}})
+		return r.counters(&report.State{Started: day, Now: day.Add(sampleInterval)}, nil)
+	}
+	status := policyStatus(policyAt(4), policyFacts{
+		pool: defaultPool, poolExists: true, outcome: accepted(4), enforcers: runs(4, 4),
+		usage: rates(nil, map[string]*counters{"a": sample(false), "b": sample(true)})["u1"],
+	}, day)
+	if got := meta.FindStatusCondition(status.Conditions, v1alpha1.ConditionProgrammed).Message; !strings.Contains(got, "; limit per-client is full") {
+		t.Errorf("Programmed has the message %q", got)
+	}
+	for _, l := range status.Limits {
+		if l.Full != (l.Name == "per-client") {
+			t.Errorf("limit %s has full: %v", l.Name, l.Full)
+		}
+	}
+}
