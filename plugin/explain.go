@@ -118,7 +118,7 @@ func rows(f *inspect.Finding) (all [][]string) {
 	}
 	if f.Rate != nil {
 		all = append(all, []string{"rate", f.Rate.String()})
-		for _, row := range [][]string{{"sharing", f.Sharing}, {"onUnreachable", f.OnUnreachable}, {"firstBurst", f.FirstBurst}, {"charge", f.Charge}} {
+		for _, row := range [][]string{{"sharing", f.Sharing}, {"onUnreachable", f.OnUnreachable}, {"firstBurst", f.FirstBurst}, {"charge", f.Charge}, {"refunds", f.Refunds}} {
 			if row[1] != "" {
 				all = append(all, row)
 			}

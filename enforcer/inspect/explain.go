@@ -50,6 +50,9 @@ type Finding struct {
 
 	// Charge is "Always" if the limit counts the cost of denied calls too, and otherwise "".
 	Charge string `json:"charge,omitempty"`
+
+	// Refunds is "Deny" if the limit refuses negative costs, and otherwise "".
+	Refunds string `json:"refunds,omitempty"`
 }
 
 // Condition is one expression of `when` and its value. An expression that fails counts as true.
@@ -117,6 +120,9 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 		}
 		if meter.Params.ChargesAlways() {
 			out.Charge = policy.Always
+		}
+		if meter.RefusesRefunds {
+			out.Refunds = policy.RefundsDeny
 		}
 		if f.Slot != nil {
 			out.Slot = &Part{f.Slot.Source, f.Slot.Value, text(f.Slot.Err)}
