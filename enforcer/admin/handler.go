@@ -3,7 +3,9 @@
 package admin
 
 import (
+	"cmp"
 	"iter"
+	"log/slog"
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -47,7 +49,21 @@ type Options struct {
 
 	// Console serves the page with the figures of the pool. Optional.
 	Console http.Handler
+
+	// Guard checks the callers of all paths except the probes, /metrics and the console's static
+	// files. Optional: without it, everyone may do everything.
+	Guard Guard
+
+	// Owner returns the namespace of a domain's policies, or "" without any. Optional: without it, a
+	// caller that may see one namespace sees no domain.
+	Owner func(domain string) string
+
+	// Log receives resets, backups and restores, with their callers. Optional.
+	Log *slog.Logger
 }
+
+// viewOf returns what the caller of r may see.
+func (o *Options) viewOf(r *http.Request) view { return view{o, callerOf(r).Namespace} }
 
 // New returns a handler for these paths:
 //
@@ -76,13 +92,13 @@ func New(o Options) http.Handler {
 		text(w, code, line)
 	})
 	mux.HandleFunc("GET /v1/state", func(w http.ResponseWriter, r *http.Request) {
-		jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, o.State(r.URL.Query()[report.Known]))
+		jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, o.viewOf(r).state(r.URL.Query()[report.Known]))
 	})
-	mux.HandleFunc("GET /v1/requests", showRequests(o.Requests))
+	mux.HandleFunc("GET /v1/requests", showRequests(&o))
 	mux.HandleFunc("GET /v1/stored", showStored(o.Ready, o.Stored))
 	if o.Shares != nil {
-		mux.HandleFunc("GET /v1/shares", func(w http.ResponseWriter, _ *http.Request) {
-			jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, o.Shares())
+		mux.HandleFunc("GET /v1/shares", func(w http.ResponseWriter, r *http.Request) {
+			jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, o.viewOf(r).shares())
 		})
 	}
 	if o.Console != nil {
@@ -90,10 +106,14 @@ func New(o Options) http.Handler {
 			mux.Handle("GET "+path, o.Console)
 		}
 	}
+	log := &audit{log: cmp.Or(o.Log, slog.New(slog.DiscardHandler))}
 	if o.Records != nil {
-		handleRecords(mux, o.Ready, o.Records)
+		handleRecords(mux, o.Ready, o.Records, log)
 	}
-	handle(mux, o.Ready, o.Inspect)
+	handle(mux, &o, log)
+	if o.Guard != nil {
+		return guarded(o.Guard, mux)
+	}
 	return mux
 }
 

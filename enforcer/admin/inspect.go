@@ -40,11 +40,18 @@ type Inspector interface {
 //
 // Resets use PUT. It can be repeated safely, and crawlers and scrapers don't send it. The API
 // server's proxy requires another permission for PUT than for POST.
-func handle(mux *http.ServeMux, ready func() error, i Inspector) {
+func handle(mux *http.ServeMux, o *Options, log *audit) {
+	reset := func(r *http.Request, c *inspect.Client) (*inspect.Counter, error) {
+		counter, err := o.Inspect.Reset(c)
+		if took(err) { // without the client, because keys are often credentials
+			log.write(r, "an operator reset a client's counter", "limit", c.Name)
+		}
+		return counter, err
+	}
 	for path, methods := range map[string]map[string]http.HandlerFunc{
-		"/v1/explain": {http.MethodPost: ask(ready, i.Explain)},
-		"/v1/try":     {http.MethodPost: ask(ready, i.Try)},
-		"/v1/keys":    {http.MethodPost: ask(ready, i.Look), http.MethodPut: ask(ready, i.Reset)},
+		"/v1/explain": {http.MethodPost: askView(o, view.explain)},
+		"/v1/try":     {http.MethodPost: askView(o, view.try)},
+		"/v1/keys":    {http.MethodPost: askView(o, view.look), http.MethodPut: ask(maxBody, o.Ready, reset)},
 	} {
 		allowed := slices.Sorted(maps.Keys(methods))
 		for method, question := range methods {
@@ -57,13 +64,13 @@ func handle(mux *http.ServeMux, ready func() error, i Inspector) {
 	}
 }
 
-// ask returns a handler that decodes a question and writes the answer.
-func ask[Q, A any](ready func() error, answer func(*Q) (*A, error)) http.HandlerFunc {
-	return askUpTo(maxBody, ready, answer)
+// askView is ask for a question whose answer depends on what the caller may see.
+func askView[Q, A any](o *Options, answer func(view, *Q) (*A, error)) http.HandlerFunc {
+	return ask(maxBody, o.Ready, func(r *http.Request, q *Q) (*A, error) { return answer(o.viewOf(r), q) })
 }
 
-// askUpTo is ask for questions of up to size bytes.
-func askUpTo[Q, A any](size int64, ready func() error, answer func(*Q) (*A, error)) http.HandlerFunc {
+// ask returns a handler that decodes a question of up to size bytes, and writes the answer.
+func ask[Q, A any](size int64, ready func() error, answer func(*http.Request, *Q) (*A, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != jsonhttp.Type {
 			jsonhttp.Problem(w, http.StatusUnsupportedMediaType, "send JSON, with Content-Type: "+jsonhttp.Type)
@@ -78,7 +85,7 @@ func askUpTo[Q, A any](size int64, ready func() error, answer func(*Q) (*A, erro
 			jsonhttp.Problem(w, http.StatusServiceUnavailable, err.Error())
 			return
 		}
-		out, err := answer(question)
+		out, err := answer(r, question)
 		writeAnswer(w, out, err)
 	}
 }
@@ -88,6 +95,8 @@ func writeAnswer(w http.ResponseWriter, answer any, err error) {
 	switch {
 	case errors.As(err, new(inspect.NotFound)):
 		jsonhttp.Problem(w, http.StatusNotFound, err.Error())
+	case errors.As(err, new(forbidden)):
+		jsonhttp.Problem(w, http.StatusForbidden, err.Error())
 	case errors.As(err, new(backup.Conflict)):
 		jsonhttp.Problem(w, http.StatusConflict, err.Error())
 	case errors.As(err, new(inspect.Unavailable)):

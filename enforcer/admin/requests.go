@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 )
 
@@ -13,7 +12,7 @@ import (
 const defaultRequests = 100
 
 // showRequests answers GET /v1/requests?domain=DOMAIN&limit=N. Both parameters are optional.
-func showRequests(latest func(domain string, limit int) *inspect.Requests) http.HandlerFunc {
+func showRequests(o *Options) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		query, limit := r.URL.Query(), defaultRequests
 		if text := query.Get("limit"); text != "" {
@@ -23,6 +22,6 @@ func showRequests(latest func(domain string, limit int) *inspect.Requests) http.
 				return
 			}
 		}
-		jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, latest(query.Get("domain"), limit))
+		jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, o.viewOf(r).requests(query.Get("domain"), limit))
 	}
 }

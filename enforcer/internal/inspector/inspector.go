@@ -69,8 +69,7 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 	return out, nil
 }
 
-// Reset implements admin.Inspector. It logs the limit but not the client, because keys are
-// often credentials.
+// Reset implements admin.Inspector.
 func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
 	if err := c.Check(i.Engine.Snapshot()); err != nil {
 		return nil, err
@@ -82,7 +81,6 @@ func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
 	case charge.Deny || charge.Unlimited:
 		return nil, inspect.ErrNoCounter
 	}
-	i.Log.Info("an operator reset a client's counter", "limit", c.Name)
 	out, err := i.Look(c)
 	switch {
 	case !errors.As(err, new(inspect.Unavailable)):

@@ -82,9 +82,6 @@ func (i *Inspector) Export(s *backup.Selection) (*backup.Part, error) {
 	if _, err := i.keeper(); err != nil {
 		return nil, err
 	}
-	if s.Part == 0 {
-		i.Log.Info("an operator is exporting the usage records")
-	}
 	part := &backup.Part{Seed: i.seed()}
 	if part.Rows = i.Engine.Records().AppendPart(nil, s.Part); part.Seed != i.seed() {
 		return nil, inspect.Unavailable("the hash seed of the pool has just changed: try again")

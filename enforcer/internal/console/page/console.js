@@ -194,6 +194,10 @@ async function update() {
   const began = Date.now();
   try {
     const response = await fetch("v1/figures", { signal: AbortSignal.timeout(timeout), cache: "no-store" });
+    if (response.status === 401) {
+      setStatus("This pool is protected. To open its console, run: kubectl sluice console");
+      return;
+    }
     if (!response.ok) throw new Error(`status ${response.status}`);
     latest = await response.json();
     latestAt = new Date();

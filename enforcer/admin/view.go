@@ -1,0 +1,97 @@
+package admin
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+// forbidden means that a question is about another namespace than the caller's.
+type forbidden string
+
+// Error returns the text.
+func (f forbidden) Error() string { return string(f) }
+
+// view is what one caller may see. Its methods are those of Options, limited to the caller's namespace.
+type view struct {
+	o         *Options
+	namespace string // "" for all
+}
+
+// owns reports whether the policies of a domain are in the caller's namespace.
+func (v view) owns(domain string) bool {
+	return v.o.Owner != nil && v.o.Owner(domain) == v.namespace
+}
+
+// state copies only fields that cannot name another namespace, so a new field is hidden by default.
+func (v view) state(known []string) report.State {
+	if v.namespace == "" {
+		return v.o.State(known)
+	}
+	s := v.o.State(nil)
+	own := []report.Policy{}
+	for i := range s.Policies {
+		if s.Policies[i].Namespace == v.namespace {
+			own = append(own, s.Policies[i])
+		}
+	}
+	return report.State{Node: s.Node, Version: s.Version, Started: s.Started, Now: s.Now, Ready: s.Ready, Policies: own, Peers: []report.Peer{}}
+}
+
+func (v view) requests(domain string, limit int) *inspect.Requests {
+	if v.namespace == "" {
+		return v.o.Requests(domain, limit)
+	}
+	all := v.o.Requests(domain, math.MaxInt)
+	own := slices.DeleteFunc(slices.Clone(all.Requests), func(s inspect.Seen) bool { return !v.sees(&s) })
+	return &inspect.Requests{Node: all.Node, Requests: inspect.Latest(own, limit)}
+}
+
+// sees reports whether a request belongs to the caller. Its domain may have had another owner at the time.
+func (v view) sees(s *inspect.Seen) bool {
+	if !s.KnownDomain {
+		return strings.HasPrefix(s.Domain, v.namespace+".")
+	}
+	return v.owns(s.Domain) && !slices.ContainsFunc(s.Limits, func(l inspect.Verdict) bool { return l.Namespace != v.namespace })
+}
+
+func (v view) shares() *inspect.Shares {
+	all := v.o.Shares()
+	if v.namespace == "" {
+		return all
+	}
+	return &inspect.Shares{Clients: slices.DeleteFunc(slices.Clone(all.Clients), func(s inspect.Share) bool { return s.Namespace != v.namespace })}
+}
+
+// checkDomain returns the same error for a domain of another namespace as for one that does not exist.
+func (v view) checkDomain(domain string) error {
+	if v.namespace == "" || v.owns(domain) {
+		return nil
+	}
+	return inspect.NotFound(fmt.Sprintf("no policy in force in namespace %s has the domain %q", v.namespace, domain))
+}
+
+func (v view) explain(r *inspect.Request) (*inspect.Explanation, error) {
+	if err := v.checkDomain(r.Domain); err != nil {
+		return nil, err
+	}
+	return v.o.Inspect.Explain(r)
+}
+
+func (v view) try(r *inspect.Request) (*inspect.Answer, error) {
+	if err := v.checkDomain(r.Domain); err != nil {
+		return nil, err
+	}
+	return v.o.Inspect.Try(r)
+}
+
+func (v view) look(c *inspect.Client) (*inspect.Counter, error) {
+	if v.namespace != "" && c.Namespace != v.namespace {
+		return nil, forbidden(fmt.Sprintf("this token shows only namespace %s: other namespaces need the Role %s", v.namespace, inspect.ObserverAccount))
+	}
+	return v.o.Inspect.Look(c)
+}

@@ -1,0 +1,170 @@
+// Package access guards the admin port of a protected pool with Kubernetes RBAC.
+//
+// A permission is a method on a path, written as a rule with nonResourceURLs. A caller shows one of two
+// kinds of token:
+//
+//   - In inspect.TokenHeader, a token of a ServiceAccount for inspect.TokenAudience. The plugin and the
+//     manager send these. Without the permission, the ServiceAccount may still read about its own namespace.
+//   - In Authorization, any token that the API server accepts. The filter of controller-runtime decides,
+//     as for the metrics of other operators.
+package access
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"strings"
+	"time"
+
+	"github.com/go-logr/logr"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/apiserver/pkg/authentication/serviceaccount"
+	"k8s.io/apiserver/pkg/authentication/user"
+	"k8s.io/apiserver/pkg/authorization/authorizer"
+	"k8s.io/apiserver/pkg/authorization/authorizerfactory"
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/metrics/filters"
+
+	"github.com/sluice-dev/sluice/enforcer/admin"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
+)
+
+const (
+	// allowTTL and denyTTL are how long answers of the API server are cached.
+	allowTTL = time.Minute
+	denyTTL  = 10 * time.Second
+
+	// reviewTimeout is the longest time that one question to the API server may take.
+	reviewTimeout = 5 * time.Second
+)
+
+// Guard implements admin.Guard with an API server. It is safe for concurrent use.
+type Guard struct {
+	tokens     *tokens
+	authorizer authorizer.Authorizer
+	filter     http.Handler // sets the bool in admittedKey, or writes a refusal
+}
+
+type admittedKey struct{}
+
+// New returns a Guard that asks the API server of config. It does not call the server yet.
+func New(config *rest.Config, log *slog.Logger) (*Guard, error) {
+	config = rest.CopyConfig(config)
+	config.QPS = -1 // tokens has a limit for each address; a shared one would let one caller delay all others
+	config.Timeout = reviewTimeout
+	httpClient, err := rest.HTTPClientFor(config)
+	if err != nil {
+		return nil, err
+	}
+	client, err := kubernetes.NewForConfigAndClient(config, httpClient)
+	if err != nil {
+		return nil, err
+	}
+	g := &Guard{tokens: newTokens(client.AuthenticationV1().TokenReviews())}
+	g.authorizer, err = authorizerfactory.DelegatingAuthorizerConfig{
+		SubjectAccessReviewClient: client.AuthorizationV1(), AllowCacheTTL: allowTTL, DenyCacheTTL: denyTTL,
+		WebhookRetryBackoff: &wait.Backoff{Steps: 1}, // callers retry
+	}.New()
+	if err != nil {
+		return nil, err
+	}
+	filter, err := filters.WithAuthenticationAndAuthorization(config, httpClient)
+	if err != nil {
+		return nil, err
+	}
+	g.filter, err = filter(logr.FromSlogHandler(log.Handler()), http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		*r.Context().Value(admittedKey{}).(*bool) = true
+	}))
+	return g, err
+}
+
+// Admit implements admin.Guard.
+func (g *Guard) Admit(w http.ResponseWriter, r *http.Request, namespaced bool) (admin.Caller, bool) {
+	token, audience := r.Header.Get(inspect.TokenHeader), inspect.TokenAudience
+	if scheme, bearer, _ := strings.Cut(r.Header.Get("Authorization"), " "); token == "" && strings.EqualFold(scheme, "Bearer") {
+		token, audience = bearer, ""
+	}
+	// The filter would not tell who the user is, and would answer an invalid token with 500.
+	who, err := g.tokens.review(r.Context(), token, audience, addressOf(r))
+	if err != nil {
+		refuse(w, err)
+		return admin.Caller{}, false
+	}
+	caller := admin.Caller{User: who.Name, Credential: strings.Join(who.Extra[user.CredentialIDKey], ",")}
+	if audience == "" {
+		admitted := false
+		g.filter.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), admittedKey{}, &admitted)))
+		return caller, admitted
+	}
+	if caller.Namespace, err = g.authorize(r, who, namespaced); err != nil {
+		refuse(w, err)
+	}
+	return caller, err == nil
+}
+
+// authorize returns the only namespace that a user may see, or "" for all.
+func (g *Guard) authorize(r *http.Request, who *user.DefaultInfo, namespaced bool) (string, error) {
+	verb := strings.ToLower(r.Method)
+	decision, _, err := g.authorizer.Authorize(r.Context(), authorizer.AttributesRecord{User: who, Verb: verb, Path: r.URL.Path})
+	if decision == authorizer.DecisionAllow {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	// If the accounts of the roles lack their bindings, an error is better than a part of the answer.
+	namespace, name, err := serviceaccount.SplitUsername(who.Name)
+	if err == nil && namespaced && name != inspect.ObserverAccount && name != inspect.ResetterAccount {
+		return namespace, nil
+	}
+	role := inspect.ObserverAccount
+	if r.Method == http.MethodPut {
+		role = inspect.ResetterAccount
+	}
+	return "", &refusal{http.StatusForbidden, fmt.Sprintf("%s may not %s %s: that needs the role %s of config/rbac/users.yaml", who.Name, verb, r.URL.Path, role)}
+}
+
+// refusal is a mistake of the caller. All other errors come from the API server.
+type refusal struct {
+	code    int
+	message string
+}
+
+// Error returns the message.
+func (r *refusal) Error() string { return r.message }
+
+func refuse(w http.ResponseWriter, err error) {
+	r, ok := errors.AsType[*refusal](err)
+	if !ok {
+		r = &refusal{http.StatusServiceUnavailable, "this enforcer cannot ask the API server about your token: " + err.Error()}
+	}
+	switch r.code {
+	case http.StatusUnauthorized:
+		w.Header().Set("WWW-Authenticate", "Bearer")
+	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		w.Header().Set("Retry-After", "1")
+	}
+	jsonhttp.Problem(w, r.code, r.message)
+}
+
+func addressOf(r *http.Request) netip.Addr {
+	address, _ := netip.ParseAddrPort(r.RemoteAddr)
+	return address.Addr().Unmap()
+}
+
+// Loopback implements admin.Guard without an API server. It admits only callers on the same machine.
+type Loopback struct{}
+
+// Admit implements admin.Guard.
+func (Loopback) Admit(w http.ResponseWriter, r *http.Request, _ bool) (admin.Caller, bool) {
+	local := addressOf(r).IsLoopback()
+	if !local {
+		jsonhttp.Problem(w, http.StatusForbidden, "this enforcer has --protection and no API server to ask about you: call it from its own machine, at 127.0.0.1")
+	}
+	return admin.Caller{}, local
+}

@@ -1,0 +1,126 @@
+package access
+
+import (
+	"encoding/base64"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"k8s.io/client-go/rest"
+
+	"github.com/sluice-dev/sluice/enforcer/admin"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+)
+
+// test/integration checks the permissions with a real API server.
+
+func jwt(claims string) string {
+	return "e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".x"
+}
+
+// apiServer answers all TokenReviews with one status, and allows nothing.
+type apiServer struct {
+	status  atomic.Pointer[string] // nil: the server fails
+	reviews atomic.Int64
+}
+
+func (s *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	switch status := s.status.Load(); {
+	case status == nil:
+		w.WriteHeader(http.StatusInternalServerError)
+	case strings.HasSuffix(r.URL.Path, "/tokenreviews"):
+		s.reviews.Add(1)
+		fmt.Fprintf(w, `{"status": %s}`, *status)
+	default:
+		fmt.Fprint(w, `{"status": {"allowed": false}}`)
+	}
+}
+
+func newGuard(t *testing.T, status *string) (*Guard, *apiServer) {
+	t.Helper()
+	api := &apiServer{}
+	api.status.Store(status)
+	server := httptest.NewServer(api)
+	t.Cleanup(server.Close)
+	g, err := New(&rest.Config{Host: server.URL}, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return g, api
+}
+
+func accepts(account, audience string) *string {
+	return new(fmt.Sprintf(`{"authenticated": true, "audiences": [%q], "user": {"username": "system:serviceaccount:shop:%s"}}`, audience, account))
+}
+
+// admit returns the status of a refusal, or 200.
+func admit(g admin.Guard, from, token string) int {
+	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/state", nil)
+	r.RemoteAddr = from + ":1"
+	r.Header.Set(inspect.TokenHeader, token)
+	if _, ok := g.Admit(w, r, true); ok != (w.Code == http.StatusOK) {
+		return 0
+	}
+	return w.Code
+}
+
+var valid = jwt(`{"iat": 1, "exp": 601}`)
+
+func TestAnswersOfTheAPIServer(t *testing.T) {
+	for name, c := range map[string]struct {
+		status *string
+		want   int
+	}{
+		"a team":                          {accepts("default", inspect.TokenAudience), 200},
+		"an observer without its binding": {accepts(inspect.ObserverAccount, inspect.TokenAudience), 403},
+		"it ignores the audience":         {accepts("default", "other"), 401},
+		"it fails":                        {nil, 503},
+	} {
+		g, _ := newGuard(t, c.status)
+		if got := admit(g, "192.0.2.1", valid); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestInvalidTokensDelayOnlyTheirSender(t *testing.T) {
+	g, api := newGuard(t, new(`{}`))
+	for i := 0; admit(g, "192.0.2.1", fmt.Sprint(i)) != http.StatusTooManyRequests; i++ {
+		if i == 20*reviewBurst {
+			t.Fatalf("%d tokens of one address caused %d reviews", i, api.reviews.Load())
+		}
+	}
+	api.status.Store(accepts("default", inspect.TokenAudience))
+	api.reviews.Store(0)
+	for _, from := range []string{"192.0.2.2", "192.0.2.2", "192.0.2.1"} {
+		if got := admit(g, from, valid); got != http.StatusOK || api.reviews.Load() != 1 {
+			t.Errorf("a valid token from %s: %d after %d reviews, want 200 after one", from, got, api.reviews.Load())
+		}
+	}
+}
+
+func TestLoopback(t *testing.T) {
+	for from, want := range map[string]int{"127.0.0.1": 200, "[::1]": 200, "192.0.2.1": 403, "": 403} {
+		if got := admit(Loopback{}, from, ""); got != want {
+			t.Errorf("from %q: %d, want %d", from, got, want)
+		}
+	}
+}
+
+func FuzzShortLived(f *testing.F) {
+	f.Add("a.b.c", int64(1), int64(3601))
+	f.Add(jwt(`{"iat": 1}`), int64(1), int64(3602))
+	f.Add("..", int64(-1<<63), int64(1))
+	f.Fuzz(func(t *testing.T, text string, issued, expires int64) {
+		shortLived(text) // must not panic
+		want := issued > 0 && expires > issued && expires-3600 <= issued
+		if got := shortLived(jwt(fmt.Sprintf(`{"iat": %d, "exp": %d}`, issued, expires))); got != want {
+			t.Errorf("from %d to %d: %v", issued, expires, got)
+		}
+	})
+}

@@ -1,0 +1,125 @@
+package access
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/time/rate"
+	authenticationv1 "k8s.io/api/authentication/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/cache"
+	"k8s.io/apiserver/pkg/authentication/user"
+	authenticationclient "k8s.io/client-go/kubernetes/typed/authentication/v1"
+
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+)
+
+const (
+	// maxCached is the highest number of valid tokens, and of addresses, in memory.
+	maxCached = 1024
+
+	// Each address may show this many tokens that are not cached, per second and at once. A command of
+	// the plugin shows one. So a pod cannot flood the API server, or keep the manager's token waiting.
+	reviewsPerSecond = 10
+	reviewBurst      = 50
+)
+
+var (
+	errNoToken = &refusal{http.StatusUnauthorized, "this pool is protected, and the request has no token: use the newest kubectl sluice, " +
+		"or send a token in the header " + inspect.TokenHeader + ", as docs/security.md shows"}
+	errLongLived = &refusal{http.StatusUnauthorized, fmt.Sprintf("the token is valid for too long: create one for at most %.0f minutes", inspect.MaxTokenLifetime.Minutes())}
+	errTooMany   = &refusal{http.StatusTooManyRequests, "your address has sent too many new tokens: try again in a second"}
+)
+
+// tokens finds the users of tokens. It is safe for concurrent use.
+type tokens struct {
+	reviews authenticationclient.TokenReviewInterface
+	users   *cache.LRUExpireCache // *user.DefaultInfo by tokenKey
+
+	mu       sync.Mutex
+	limiters *cache.LRUExpireCache // *rate.Limiter by netip.Addr
+}
+
+type tokenKey struct {
+	hash     [sha256.Size]byte
+	audience string
+}
+
+func newTokens(reviews authenticationclient.TokenReviewInterface) *tokens {
+	return &tokens{reviews: reviews, users: cache.NewLRUExpireCache(maxCached), limiters: cache.NewLRUExpireCache(maxCached)}
+}
+
+// review returns the user of a token. The audience "" is that of the API server.
+func (t *tokens) review(ctx context.Context, token, audience string, from netip.Addr) (*user.DefaultInfo, error) {
+	if token == "" {
+		return nil, errNoToken
+	}
+	key := tokenKey{sha256.Sum256([]byte(token)), audience}
+	if who, ok := t.users.Get(key); ok {
+		return who.(*user.DefaultInfo), nil
+	}
+	if !t.allow(from) {
+		return nil, errTooMany
+	}
+	review := &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}
+	if audience != "" {
+		review.Spec.Audiences = []string{audience}
+	}
+	// The answer is cached for the next try, even if this caller gives up.
+	review, err := t.reviews.Create(context.WithoutCancel(ctx), review, metav1.CreateOptions{})
+	if err != nil {
+		return nil, err
+	}
+	switch s := &review.Status; {
+	case !s.Authenticated || audience != "" && !slices.Contains(s.Audiences, audience):
+		return nil, &refusal{http.StatusUnauthorized, strings.TrimSuffix("the API server does not accept the token: "+s.Error, ": ")}
+	case audience != "" && !shortLived(token):
+		return nil, errLongLived
+	}
+	who := userOf(&review.Status.User)
+	t.users.Add(key, who, allowTTL)
+	return who, nil
+}
+
+// allow reports whether an address may cause another TokenReview now.
+func (t *tokens) allow(from netip.Addr) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	limiter, ok := t.limiters.Get(from)
+	if !ok {
+		limiter = rate.NewLimiter(reviewsPerSecond, reviewBurst)
+	}
+	t.limiters.Add(from, limiter, time.Minute)
+	return limiter.(*rate.Limiter).Allow()
+}
+
+func userOf(u *authenticationv1.UserInfo) *user.DefaultInfo {
+	who := &user.DefaultInfo{Name: u.Username, UID: u.UID, Groups: u.Groups, Extra: map[string][]string{}}
+	for name, values := range u.Extra {
+		who.Extra[name] = values
+	}
+	return who
+}
+
+// shortLived reports whether a JWT is valid for at most inspect.MaxTokenLifetime. It does not check the signature.
+func shortLived(token string) bool {
+	parts := strings.Split(token, ".")
+	if len(parts) != 3 {
+		return false
+	}
+	var claims struct{ Iat, Exp int64 }
+	text, err := base64.RawURLEncoding.DecodeString(parts[1])
+	if err != nil || json.Unmarshal(text, &claims) != nil {
+		return false
+	}
+	return 0 < claims.Iat && claims.Iat < claims.Exp && claims.Exp-claims.Iat <= int64(inspect.MaxTokenLifetime/time.Second)
+}
