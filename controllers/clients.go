@@ -8,17 +8,22 @@ import (
 	"slices"
 	"sync"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
 )
 
 // clients has the HTTP clients for requests to enforcers. Enforcers with a TLS port are asked
 // there, others in plain text. It is safe for concurrent use.
 type clients struct {
 	plain *http.Client
+	token *stateToken
 
-	mu    sync.Mutex
-	pools map[string]tlsClient // pools that use TLS now or did before
+	mu        sync.Mutex
+	protected map[string]bool      // pools with an enforcer that has asked for a token; only they get it
+	pools     map[string]tlsClient // pools that use TLS now or did before
 }
 
 // tlsClient is the client for one pool. It is immutable.
@@ -28,8 +33,8 @@ type tlsClient struct {
 	client *http.Client
 }
 
-func newClients(plain *http.Client) *clients {
-	return &clients{plain: plain, pools: map[string]tlsClient{}}
+func newClients(plain *http.Client, token *stateToken) *clients {
+	return &clients{plain: plain, token: token, protected: map[string]bool{}, pools: map[string]tlsClient{}}
 }
 
 // setRoots sets the server name and the root certificates that verify the enforcers of a pool.
@@ -67,6 +72,7 @@ func (c *clients) forget(pool string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.pools, pool)
+	delete(c.protected, pool)
 }
 
 // fetch asks one enforcer for its state. See fetchState.
@@ -78,10 +84,39 @@ func (c *clients) fetch(ctx context.Context, pool string, e discovery.Endpoint, 
 		if client == nil {
 			return response{problem: "uses TLS, and the manager has no certificate to verify it: set spec.tls.secretName of the pool"}
 		}
-		return fetchState(ctx, client, "https://"+address, known)
+		return c.fetchWithToken(ctx, pool, client, "https://"+address, known)
 	}
 	if address, ok := e.Address(v1alpha1.AdminPort); ok {
-		return fetchState(ctx, c.plain, "http://"+address, known)
+		return c.fetchWithToken(ctx, pool, c.plain, "http://"+address, known)
 	}
 	return response{problem: "has no port named " + v1alpha1.AdminPort}
+}
+
+// fetchWithToken calls fetchState, and repeats it with a new token if the enforcer asks for one. It does not
+// read spec.protection, because the enforcers differ during a rollout.
+func (c *clients) fetchWithToken(ctx context.Context, pool string, client *http.Client, base string, known []string) response {
+	c.mu.Lock()
+	protected := c.protected[pool]
+	c.mu.Unlock()
+	token := ""
+	if protected {
+		token, _ = c.token.get(ctx, "") // an open enforcer needs none
+	}
+	answer := fetchState(ctx, client, base, token, known)
+	if answer.problem != tokenRefused {
+		return answer
+	}
+	c.mu.Lock()
+	c.protected[pool] = true
+	c.mu.Unlock()
+	next, err := c.token.get(ctx, token)
+	switch {
+	case apierrors.IsForbidden(err) || apierrors.IsNotFound(err):
+		return response{problem: "needs a token, and the manager cannot create one for ServiceAccount " + inspect.ObserverAccount + ": apply config/rbac"}
+	case err != nil:
+		return response{problem: "needs a token, and the API server has not given the manager one"}
+	case next == token:
+		return answer
+	}
+	return fetchState(ctx, client, base, next, known)
 }

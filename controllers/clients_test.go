@@ -61,7 +61,7 @@ func TestEnforcersAreVerified(t *testing.T) {
 		"no admin port":                           {nil, discovery.Endpoint{Host: "127.0.0.1"}, "has no port named admin"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newClients(newHTTPClient())
+			c := newClients(newHTTPClient(), nil)
 			for _, roots := range tc.roots {
 				c.setRoots("default", serverName, roots)
 			}

@@ -110,11 +110,15 @@ func podCondition(p *corev1.Pod, kind corev1.PodConditionType) corev1.PodConditi
 	return corev1.PodCondition{}
 }
 
-// slimPod makes a pod smaller for the cache. It keeps what podProblem reads.
+// slimPod makes a pod smaller for the cache. It keeps what podProblem and protectionArgs read.
 func slimPod(o any) (any, error) {
 	if p, ok := o.(*corev1.Pod); ok {
 		p.ManagedFields, p.Annotations = nil, nil
+		args := protectionArgs(p)
 		p.Spec = corev1.PodSpec{NodeName: p.Spec.NodeName}
+		if args != nil {
+			p.Spec.Containers = []corev1.Container{{Args: args}}
+		}
 	}
 	return o, nil
 }

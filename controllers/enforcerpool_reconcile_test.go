@@ -111,7 +111,7 @@ func newPoolReconciler(t *testing.T, answers interceptor.Funcs, objects ...clien
 		client: c, statuses: &statusWriter{client: c},
 		applier:   &applier{client: c, live: c, image: "enforcer:test", random: bytes.NewReader(make([]byte, gossipkey.Size))},
 		publisher: &publisher{client: c, live: c},
-		cache:     states, collector: &collector{cache: states, commands: make(chan command, 1)}, clients: newClients(newHTTPClient()),
+		cache:     states, collector: &collector{cache: states, commands: make(chan command, 1)}, clients: newClients(newHTTPClient(), nil),
 		policyRequests: &requestSource{}, events: &events.FakeRecorder{}, now: func() time.Time { return day }, memory: map[string]*poolMemory{},
 	}
 }

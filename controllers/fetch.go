@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
@@ -38,8 +39,8 @@ func newHTTPClient() *http.Client {
 }
 
 // fetchState asks the enforcer at the URL of its admin port for its state. The enforcer leaves
-// out its policies if known has the digest of its document.
-func fetchState(ctx context.Context, client *http.Client, base string, known []string) response {
+// out its policies if known has the digest of its document. The token may be "".
+func fetchState(ctx context.Context, client *http.Client, base, token string, known []string) response {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	target := base + "/v1/state?" + url.Values{report.Known: known}.Encode()
@@ -47,13 +48,16 @@ func fetchState(ctx context.Context, client *http.Client, base string, known []s
 	if err != nil {
 		return response{problem: "has no usable address: " + base}
 	}
+	if token != "" {
+		req.Header.Set(inspect.TokenHeader, token)
+	}
 	resp, err := client.Do(req)
 	if err != nil {
 		return failure(err)
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return response{problem: fmt.Sprintf("answers /v1/state with status %d", resp.StatusCode)}
+		return response{problem: statusProblem(resp.StatusCode, token != "")}
 	}
 	policies := &policyReports{}
 	state, err := report.Read(io.LimitReader(resp.Body, maxStateBytes), policies.add)
@@ -67,6 +71,22 @@ func fetchState(ctx context.Context, client *http.Client, base string, known []s
 		policies = nil // the enforcer left them out
 	}
 	return response{state: state, policies: policies}
+}
+
+// tokenRefused is the problem of an enforcer that needs a token, or another one.
+const tokenRefused = "does not accept the manager's token"
+
+// statusProblem describes an answer with an error.
+func statusProblem(code int, withToken bool) string {
+	switch {
+	case code == http.StatusUnauthorized:
+		return tokenRefused
+	case withToken && code == http.StatusForbidden:
+		return "does not let the manager read /v1/state: apply the ClusterRoleBinding sluice-admin-port-reader of config/rbac"
+	case withToken && code == http.StatusServiceUnavailable:
+		return "cannot check the manager's token: it needs the API server, and the ClusterRoleBinding sluice-reviewer of config/rbac"
+	}
+	return fmt.Sprintf("answers /v1/state with status %d", code)
 }
 
 // failure returns the response for a request that failed. Its problem has no details that

@@ -12,6 +12,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	autoscalingv2 "k8s.io/api/autoscaling/v2"
 	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/selection"
@@ -94,10 +96,14 @@ func ManagerOptions(namespace string) (ctrl.Options, error) {
 	}
 	for _, o := range workload.Kinds() {
 		cached[o] = cache.ByObject{Namespaces: own, Label: labels.NewSelector().Add(*hasPool)}
+		if _, ok := o.(*rbacv1.RoleBinding); ok {
+			cached[o] = cache.ByObject{Namespaces: own} // also those of users, for accessReconciler
+		}
 	}
 	// Without the label: users create the objects that spec.tls names.
 	cached[&corev1.Secret{}] = cache.ByObject{Namespaces: own}
 	cached[&corev1.ConfigMap{}] = cache.ByObject{Namespaces: own, Transform: slimConfigMap}
+	cached[&discoveryv1.EndpointSlice{}] = cache.ByObject{Namespaces: own, Transform: cache.TransformStripManagedFields()}
 	cached[&corev1.Pod{}] = cache.ByObject{Namespaces: own, Label: labels.NewSelector().Add(*hasPool), Transform: slimPod}
 	return ctrl.Options{Scheme: scheme, Cache: cache.Options{ByObject: cached, NewInformer: newInformer}}, nil
 }
@@ -127,7 +133,7 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 			return err
 		}
 	}
-	clients := newClients(o.HTTP)
+	clients := newClients(o.HTTP, &stateToken{create: observerTokens(mgr.GetClient(), o.Namespace), now: o.Now})
 	collector := &collector{
 		namespace:      o.Namespace,
 		cache:          states,
@@ -163,6 +169,7 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 		announced: map[types.NamespacedName]policyVersion{},
 	}
 	misplaced := &misplacedPoolReconciler{mgr.GetClient(), o.Namespace, recorder, o.Now}
+	access := &accessReconciler{mgr.GetClient(), pool.applier, o.Namespace, map[string]appliedObjects{}}
 	if o.DefaultPool {
 		keeper := &defaultPoolKeeper{
 			client: mgr.GetClient(), namespace: o.Namespace, spec: o.DefaultPoolSpec,
@@ -172,7 +179,7 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 			return err
 		}
 	}
-	return errors.Join(mgr.Add(collector), pool.setup(mgr, o.Namespace, poolRequests), policy.setup(mgr, policyRequests), misplaced.setup(mgr))
+	return errors.Join(mgr.Add(collector), pool.setup(mgr, o.Namespace, poolRequests), policy.setup(mgr, policyRequests), misplaced.setup(mgr), access.setup(mgr))
 }
 
 // specChanges selects updates with a new generation, or with another object of the same name.

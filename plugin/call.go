@@ -37,10 +37,15 @@ func forbidden(err error) bool {
 // call makes an HTTP call, with body as JSON unless it is nil, and decodes the JSON answer into
 // into.
 func call(ctx context.Context, client *http.Client, method, url string, body, into any) error {
-	resp, err := send(ctx, client, method, url, body)
+	resp, err := send(ctx, client, method, url, http.Header{}, body)
 	if err != nil {
 		return err
 	}
+	return decode(resp, into)
+}
+
+// decode reads the JSON of an answer, and closes its body.
+func decode(resp *http.Response, into any) error {
 	defer resp.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
 	if err != nil {
@@ -55,7 +60,7 @@ func call(ctx context.Context, client *http.Client, method, url string, body, in
 func incomplete(err error) error { return fmt.Errorf("the answer is incomplete: %w", err) }
 
 // send makes an HTTP call, and returns the answer if its code means success. The caller closes its body.
-func send(ctx context.Context, client *http.Client, method, url string, body any) (*http.Response, error) {
+func send(ctx context.Context, client *http.Client, method, url string, header http.Header, body any) (*http.Response, error) {
 	var sent bytes.Buffer
 	if body != nil {
 		if err := json.NewEncoder(&sent).Encode(body); err != nil {
@@ -66,6 +71,7 @@ func send(ctx context.Context, client *http.Client, method, url string, body any
 	if err != nil {
 		return nil, err
 	}
+	req.Header = header
 	req.Header.Set("Accept", "application/json")
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
@@ -107,11 +113,20 @@ type enforcer struct {
 	name   string
 	url    string // URL of its admin port, or of the API server's proxy for it
 	client *http.Client
+	tokens *tokens
+
+	proxied   bool // url is at the API server
+	protected bool // it is known to need a token
+	team      bool // the command needs only what it shows about the namespace of the policies
 }
 
 // call calls the enforcer.
 func (e enforcer) call(ctx context.Context, method, path string, body, into any) error {
-	if err := call(ctx, e.client, method, e.url+path, body, into); err != nil {
+	resp, err := e.send(ctx, method, path, body)
+	if err == nil {
+		err = decode(resp, into)
+	}
+	if err != nil {
 		return fmt.Errorf("enforcer %s: %w", e.name, err)
 	}
 	return nil

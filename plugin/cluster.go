@@ -33,6 +33,7 @@ type cluster struct {
 	namespace   string // of the policies
 	pools       string // namespace of the pools
 	defaultPool string // pool to ask if no policy selects one
+	tokens      *tokens
 }
 
 func newCluster(o *Options) (*cluster, error) {
@@ -52,6 +53,7 @@ func newCluster(o *Options) (*cluster, error) {
 	}
 	config.Timeout = patience
 	c := &cluster{namespace: namespace, pools: o.PoolNamespace, defaultPool: o.Pool}
+	c.tokens = &tokens{cluster: func() (*cluster, error) { return c, nil }}
 	if c.client, err = rest.HTTPClientFor(config); err != nil {
 		return nil, fmt.Errorf("kubeconfig: %w", err)
 	}
@@ -68,14 +70,22 @@ func (c *cluster) get(ctx context.Context, into any, query url.Values, path ...s
 	return call(ctx, c.client, http.MethodGet, u.String(), nil, into)
 }
 
+// create sends an object to the API server, and replaces it by the answer.
+func (c *cluster) create(ctx context.Context, object any, path ...string) error {
+	return call(ctx, c.client, http.MethodPost, c.base.JoinPath(path...).String(), object, object)
+}
+
 // find implements pools.
 func (c *cluster) find(ctx context.Context, policy string) (*target, error) {
 	var p v1alpha1.RateLimitPolicy
 	err := c.get(ctx, &p, nil, apiPath, "namespaces", c.namespace, "ratelimitpolicies", policy)
 	if err != nil {
-		return nil, fmt.Errorf("RateLimitPolicy %s/%s: %w", c.namespace, policy, err)
+		if err = fmt.Errorf("RateLimitPolicy %s/%s: %w", c.namespace, policy, err); forbidden(err) {
+			return c.findInPools(ctx, policy, err)
+		}
+		return nil, err
 	}
-	enforcers, err := c.enforcers(ctx, p.Pool())
+	enforcers, err := c.enforcers(ctx, p.Pool(), true)
 	if err != nil {
 		return nil, err
 	}
@@ -83,11 +93,11 @@ func (c *cluster) find(ctx context.Context, policy string) (*target, error) {
 }
 
 // pool implements pools.
-func (c *cluster) pool(ctx context.Context) ([]enforcer, error) {
-	return c.enforcers(ctx, c.defaultPool)
+func (c *cluster) pool(ctx context.Context, team bool) ([]enforcer, error) {
+	return c.enforcers(ctx, c.defaultPool, team)
 }
 
-// scopes implements pools. It includes the policies that the user may list.
+// scopes implements pools.
 func (c *cluster) scopes(ctx context.Context, policy string, all bool) ([]scope, error) {
 	if policy != "" {
 		t, err := c.find(ctx, policy)
@@ -102,7 +112,10 @@ func (c *cluster) scopes(ctx context.Context, policy string, all bool) ([]scope,
 	}
 	var list v1alpha1.RateLimitPolicyList
 	if err := c.get(ctx, &list, nil, path...); err != nil {
-		return nil, fmt.Errorf("RateLimitPolicies: %w", err)
+		if err = fmt.Errorf("RateLimitPolicies: %w", err); forbidden(err) {
+			return c.allPools(ctx, func(namespace, _ string) bool { return all || namespace == c.namespace }, err)
+		}
+		return nil, err
 	}
 	byPool := map[string]map[types.NamespacedName]bool{}
 	for _, p := range list.Items {
@@ -117,14 +130,26 @@ func (c *cluster) scopes(ctx context.Context, policy string, all bool) ([]scope,
 		s := scope{selects: func(namespace, name string) bool {
 			return byPool[pool][types.NamespacedName{Namespace: namespace, Name: name}]
 		}}
-		s.enforcers, s.problem = c.enforcers(ctx, pool)
+		s.enforcers, s.problem = c.enforcers(ctx, pool, !all)
 		scopes = append(scopes, s)
 	}
 	return scopes, nil
 }
 
-// enforcers returns the ready pods of a pool.
-func (c *cluster) enforcers(ctx context.Context, pool string) ([]enforcer, error) {
+// enforcers returns the ready pods of a pool. Team is as in pools.pool.
+func (c *cluster) enforcers(ctx context.Context, pool string, team bool) ([]enforcer, error) {
+	all, err := c.endpoints(ctx, pool)
+	if team && forbidden(err) {
+		return c.teamEnforcers(ctx, pool, err)
+	}
+	for i := range all {
+		all[i].team = team
+	}
+	return all, err
+}
+
+// endpoints returns the ready pods in the EndpointSlices of a pool.
+func (c *cluster) endpoints(ctx context.Context, pool string) ([]enforcer, error) {
 	var p v1alpha1.EnforcerPool
 	if err := c.get(ctx, &p, nil, apiPath, "namespaces", c.pools, "enforcerpools", pool); err != nil {
 		return nil, fmt.Errorf("EnforcerPool %s/%s: %w", c.pools, pool, err)
@@ -138,7 +163,16 @@ func (c *cluster) enforcers(ctx context.Context, pool string) ([]enforcer, error
 	if len(all) == 0 {
 		return nil, fmt.Errorf("EnforcerPool %s/%s has no ready pod: check the EndpointSlices of Service %s, or select an enforcer with --enforcer", c.pools, pool, p.Service())
 	}
+	for i := range all {
+		all[i].protected = p.Spec.Protection.AtLeastBaseline() // a 401 would make a credential plugin log in again
+	}
 	return all, nil
+}
+
+// enforcer returns a pod behind the API server's proxy. Port is [https:]POD:NUMBER.
+func (c *cluster) enforcer(pod, port string) enforcer {
+	proxy := c.base.JoinPath("api/v1/namespaces", c.pools, "pods", port, "proxy")
+	return enforcer{name: pod, url: proxy.String(), client: c.client, tokens: c.tokens, proxied: true}
 }
 
 // pods returns the ready pods in EndpointSlices, without duplicates and ordered by name.
@@ -153,9 +187,7 @@ func (c *cluster) pods(all []discoveryv1.EndpointSlice) (pods []enforcer) {
 			if e.TargetRef == nil || e.TargetRef.Kind != "Pod" || !ready {
 				continue
 			}
-			at := fmt.Sprintf("%s%s:%d", scheme, e.TargetRef.Name, *port)
-			proxy := c.base.JoinPath("api/v1/namespaces", c.pools, "pods", at, "proxy")
-			pods = append(pods, enforcer{name: e.TargetRef.Name, url: proxy.String(), client: c.client})
+			pods = append(pods, c.enforcer(e.TargetRef.Name, fmt.Sprintf("%s%s:%d", scheme, e.TargetRef.Name, *port)))
 		}
 	}
 	slices.SortFunc(pods, func(a, b enforcer) int { return cmp.Compare(a.name, b.name) })

@@ -19,7 +19,8 @@ func readLines[L any](ctx context.Context, e enforcer, path string, f func(*L) e
 	defer silence.Stop()
 	client := *e.client
 	client.Timeout = 0 // it would end a long answer
-	resp, err := send(ctx, &client, http.MethodGet, e.url+path, nil)
+	e.client = &client
+	resp, err := e.send(ctx, http.MethodGet, path, nil)
 	if err != nil {
 		return fmt.Errorf("enforcer %s: %w", e.name, reason(ctx, err))
 	}

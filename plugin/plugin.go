@@ -48,7 +48,7 @@ type Options struct {
 }
 
 // Command is a command of the plugin: Explain, Try, Top, Shares, Keys, Requests, Members,
-// Stored, Backup, Restore, Import or Compare.
+// Stored, Console, Backup, Restore, Import or Compare.
 type Command interface {
 	run(ctx context.Context, o *Options) error
 }
@@ -60,7 +60,8 @@ func Run(ctx context.Context, o Options, c Command) error {
 		err = c.run(ctx, &o)
 	}
 	if forbidden(err) {
-		return fmt.Errorf("%w\nconfig/rbac/users.yaml has the required roles: bind them in the namespace of the policies and in %s", err, o.PoolNamespace)
+		return fmt.Errorf("%w\nconfig/rbac/users.yaml has the required roles: bind them in the namespace of the policies and in %s\n"+
+			"With only edit in a namespace, you can inspect its policies if their pool has spec.protection Baseline or Restricted, but not in an Open pool", err, o.PoolNamespace)
 	}
 	return err
 }
@@ -85,13 +86,13 @@ func (o *Options) writeJSON(v any) error {
 	return e.Encode(v)
 }
 
-// pool returns the enforcers of a pool.
+// pool returns the enforcers of a pool, for a command about all namespaces.
 func (o *Options) pool(ctx context.Context) ([]enforcer, error) {
 	where, err := o.connect()
 	if err != nil {
 		return nil, err
 	}
-	return where.pool(ctx)
+	return where.pool(ctx, false)
 }
 
 // connect returns the pools of a cluster, or the enforcers of --enforcer.
@@ -107,8 +108,9 @@ type pools interface {
 	// find returns a policy and its enforcers.
 	find(ctx context.Context, policy string) (*target, error)
 
-	// pool returns the enforcers of Options.Pool.
-	pool(ctx context.Context) ([]enforcer, error)
+	// pool returns the enforcers of Options.Pool. With team, it is enough if they show only the
+	// namespace of the policies.
+	pool(ctx context.Context, team bool) ([]enforcer, error)
 
 	// scopes returns the enforcers of one policy. With "" for the policy, it returns those of
 	// all policies in the namespace, or in all namespaces.

@@ -32,7 +32,7 @@ func (q *Question) addressed(ctx context.Context, o *Options) (*inspect.Request,
 	}
 	request := q.Request
 	if q.Policy == "" {
-		enforcers, err := where.pool(ctx)
+		enforcers, err := where.pool(ctx, true)
 		return &request, enforcers, err
 	}
 	t, err := where.find(ctx, q.Policy)

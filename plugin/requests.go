@@ -26,7 +26,11 @@ func (r Requests) run(ctx context.Context, o *Options) error {
 	if r.Limit < 1 {
 		return fmt.Errorf("--limit %d: write a number above 0", r.Limit)
 	}
-	enforcers, err := o.pool(ctx)
+	where, err := o.connect()
+	if err != nil {
+		return err
+	}
+	enforcers, err := where.pool(ctx, true)
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ Commands:
   requests   show the latest requests, as the enforcers understood them
   members    show the enforcers of a pool, also those inside Envoy
   stored     show what the enforcers of a pool store on disk
+  console    open the page with the figures of a pool
   backup     write the usage of long limits and budgets to a file
   restore    merge such a file into a pool
   import     translate the limits of other products into policies
@@ -51,7 +52,7 @@ type command struct {
 func commands() []command {
 	return []command{
 		explainCommand, tryCommand, topCommand, sharesCommand, keysCommand, requestsCommand, membersCommand, storedCommand,
-		backupCommand, restoreCommand, importCommand, compareCommand,
+		consoleCommand, backupCommand, restoreCommand, importCommand, compareCommand,
 	}
 }
 

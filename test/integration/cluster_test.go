@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -164,8 +163,8 @@ func (n *podNetwork) dial(ctx context.Context, network, address string) (net.Con
 }
 
 // grant gives a user the roles of a file in config/rbac, in the operator namespace of this
-// world. Without names it grants all roles of the file.
-func (w *world) grant(user, file string, roles ...string) {
+// world.
+func (w *world) grant(user, file string) {
 	w.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", "config", "rbac", file))
 	if err != nil {
@@ -176,9 +175,6 @@ func (w *world) grant(user, file string, roles ...string) {
 		var role rbacv1.ClusterRole // a Role has the same fields
 		if err := yaml.Unmarshal([]byte(document), &role); err != nil {
 			w.Fatal(err)
-		}
-		if len(roles) > 0 && !slices.Contains(roles, role.Name) {
-			continue
 		}
 		role.Name = user + "-" + role.Name
 		switch role.Kind {

@@ -74,11 +74,11 @@ func (w *world) userRoles() (all []*rbacv1.ClusterRole) {
 	}
 	for _, document := range strings.Split(string(text), "\n---\n") {
 		role := &rbacv1.ClusterRole{}
+		if !strings.Contains(document, "\nkind: ClusterRole\n") {
+			continue
+		}
 		if err := yaml.UnmarshalStrict([]byte(document), role); err != nil {
 			w.Fatal(err)
-		}
-		if role.Kind != "ClusterRole" {
-			continue
 		}
 		w.create(role)
 		all = append(all, role)

@@ -74,7 +74,14 @@ rules:
   verbs: [list, watch, create, patch, delete]
 - apiGroups: [rbac.authorization.k8s.io]
   resources: [roles, rolebindings]
-  verbs: [list, watch, create, patch, delete]
+  verbs: [get, list, watch, create, patch, delete]
+- apiGroups: [""]
+  resources: [pods/proxy]  # only to grant it to users, for the admin ports
+  verbs: [get, create]
+- apiGroups: [""]
+  resources: [serviceaccounts/token]  # to read the state of protected enforcers
+  resourceNames: [sluice-observer]
+  verbs: [create]
 - apiGroups: [""]
   resources: [secrets]  # gossip keys: create and rotate, never delete; spec.tls: read
   verbs: [get, list, watch, create, update]

@@ -1,0 +1,115 @@
+package plugin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+)
+
+const (
+	// tokenLifetime is the shortest one that the API server grants. A token is replaced after half of it.
+	tokenLifetime = 10 * time.Minute
+
+	// teamAccount is the ServiceAccount whose token shows a namespace. Every namespace has it.
+	teamAccount = "default"
+)
+
+// tokens creates the tokens for protected enforcers, with the permissions of the user. The user's own
+// credentials never reach an enforcer. It is safe for concurrent use.
+type tokens struct {
+	cluster func() (*cluster, error)
+
+	mu      sync.Mutex
+	created map[purpose]token
+	user    *string // nil: not asked yet
+}
+
+// purpose selects the ServiceAccount of a token.
+type purpose struct {
+	write bool // for a reset, a backup or a restore
+	team  bool // a token for the namespace of the policies is enough
+}
+
+type token struct {
+	text string
+	at   time.Time
+}
+
+// get returns a token for a purpose.
+func (t *tokens) get(ctx context.Context, p purpose) (string, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if old, ok := t.created[p]; ok && time.Now().Round(0).Sub(old.at) < tokenLifetime/2 { // the wall clock includes a suspend
+		return old.text, nil
+	}
+	c, err := t.cluster()
+	if err != nil {
+		return "", fmt.Errorf("the pool is protected, so the plugin needs a token from its API server: %w", err)
+	}
+	account := inspect.ObserverAccount
+	if p.write {
+		account = inspect.ResetterAccount
+	}
+	text, err := c.createToken(ctx, c.pools, account)
+	if forbidden(err) && p.team && !p.write {
+		text, err = c.createToken(ctx, c.namespace, teamAccount)
+	}
+	if err != nil {
+		return "", fmt.Errorf("the pool is protected, and needs a token: %w", err)
+	}
+	if t.created == nil {
+		t.created = map[purpose]token{}
+	}
+	t.created[p] = token{text, time.Now()}
+	return text, nil
+}
+
+// userName returns the user's name at the API server, or "". It only serves the log of enforcers.
+func (t *tokens) userName(ctx context.Context) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.user == nil {
+		var review authenticationv1.SelfSubjectReview
+		if c, err := t.cluster(); err == nil {
+			_ = c.create(ctx, &review, "apis/authentication.k8s.io/v1/selfsubjectreviews")
+		}
+		t.user = &review.Status.UserInfo.Username
+	}
+	return *t.user
+}
+
+func (c *cluster) createToken(ctx context.Context, namespace, account string) (string, error) {
+	request := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{
+		Audiences: []string{inspect.TokenAudience}, ExpirationSeconds: new(int64(tokenLifetime / time.Second)),
+	}}
+	err := c.create(ctx, request, "api/v1/namespaces", namespace, "serviceaccounts", account, "token")
+	return request.Status.Token, err
+}
+
+// send is the function send for an enforcer. It adds a token if the enforcer needs one.
+func (e enforcer) send(ctx context.Context, method, path string, body any) (*http.Response, error) {
+	header, write := http.Header{}, method == http.MethodPut
+	if e.protected {
+		token, err := e.tokens.get(ctx, purpose{write, e.team})
+		if err != nil {
+			return nil, err
+		}
+		header.Set(inspect.TokenHeader, token)
+	}
+	if write && (e.protected || e.proxied) {
+		header.Set(inspect.UserHeader, printable(e.tokens.userName(ctx)))
+	}
+	resp, err := send(ctx, e.client, method, e.url+path, header, body)
+	if r, ok := errors.AsType[*refusal](err); ok && !e.protected && !r.apiServer && r.code == http.StatusUnauthorized {
+		e.protected = true
+		return e.send(ctx, method, path, body)
+	}
+	return resp, err
+}

@@ -1,0 +1,280 @@
+package integration
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	corev1 "k8s.io/api/core/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
+	rbacv1 "k8s.io/api/rbac/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/rest"
+	"sigs.k8s.io/controller-runtime/pkg/envtest"
+	"sigs.k8s.io/yaml"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers"
+	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/plugin"
+)
+
+// rolesWorld has the roles of config/rbac, a manager with its own rights, and an open pool of one real
+// enforcer. The namespaces shop and bank each have a policy.
+type rolesWorld struct {
+	*world
+	bank     string
+	epool    *v1alpha1.EnforcerPool
+	enforcer *pool
+	log      *syncBuffer // of the enforcer
+	policies []*v1alpha1.RateLimitPolicy
+}
+
+func newRolesWorld(t *testing.T) *rolesWorld {
+	t.Helper()
+	w := &rolesWorld{world: newEmptyWorld(t), log: &syncBuffer{}}
+	w.bank, w.epool = w.createNamespace("bank"), w.createPool("default")
+	w.install("users.yaml", "")
+	w.install("manager.yaml", "sluice-reviewer")
+	w.enforcer = newPool(w.world, 1)
+	w.startManagerAs(w.managerUser(), false, controllers.Options{Discover: func(string, string) discovery.Source { return w.enforcer.admins() }})
+	for _, of := range [][2]string{{w.shop, "storefront"}, {w.bank, "accounts"}} {
+		w.create(&corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: of[0], Name: "default"}})
+		p := w.newPolicy(of[0], of[1], of[1], byKey)
+		p.Spec.Limits[0].Rate, p.Spec.Limits[0].Algorithm = v1alpha1.Rate{Requests: 100, Per: "Month"}, "FixedWindow"
+		w.create(p)
+		w.policies = append(w.policies, p)
+	}
+	w.awaitPolicies()
+	w.create(w.pod())
+	w.create(endpointSlice(w.operator, w.epool.Service(), []discoveryv1.Endpoint{
+		{Addresses: []string{"10.1.0.1"}, TargetRef: &corev1.ObjectReference{Kind: "Pod", Name: "sluice-0"}},
+	}))
+	return w
+}
+
+func (w *rolesWorld) awaitPolicies() {
+	w.Helper()
+	for _, p := range w.policies {
+		w.awaitPolicy(p, v1alpha1.ConditionProgrammed, isTrue, fmt.Sprintf("generation %d runs on 1 of 1 enforcers", p.Generation))
+	}
+	w.enforcer.awaitReady(0)
+}
+
+// pod returns the pod that stands for the enforcer. It has no address, so the API server connects to nothing.
+func (w *rolesWorld) pod(args ...string) *corev1.Pod {
+	return &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "sluice-0", Labels: map[string]string{v1alpha1.LabelPool: "default"}},
+		Spec:       corev1.PodSpec{Containers: []corev1.Container{{Name: "enforcer", Image: "enforcer:test", Args: args}}},
+	}
+}
+
+// replaceEnforcer replaces the open enforcer by a protected one, as a rollout does.
+func (w *rolesWorld) replaceEnforcer() {
+	w.Helper()
+	name := "system:serviceaccount:" + w.operator + ":default-enforcers"
+	account, err := controlPlane.AddUser(envtest.User{Name: name, Groups: []string{"system:serviceaccounts:" + w.operator}}, nil)
+	w.must(err)
+	kubeconfig, err := account.KubeConfig()
+	w.must(err)
+	w.enforcer.members[0].stop()
+	o := &w.enforcer.members[0].options
+	o.Protection, o.Kubeconfig, o.Log = v1alpha1.ProtectionBaseline, w.writeFile(kubeconfig), slog.New(slog.NewTextHandler(w.log, nil))
+	w.enforcer.start(0)
+	w.delete(w.pod())
+	w.create(w.pod("--protection=Baseline"))
+}
+
+func (w *rolesWorld) must(err error) {
+	w.Helper()
+	if err != nil {
+		w.Fatal(err)
+	}
+}
+
+func (w *rolesWorld) writeFile(text []byte) string {
+	w.Helper()
+	path := filepath.Join(w.TempDir(), "file")
+	w.must(os.WriteFile(path, text, 0o600))
+	return path
+}
+
+// install creates the objects of a file in config/rbac, for this world's namespace. A name selects some.
+func (w *rolesWorld) install(file, name string) {
+	w.Helper()
+	text, err := os.ReadFile(filepath.Join("..", "..", "config", "rbac", file))
+	w.must(err)
+	for document := range strings.SplitSeq(strings.ReplaceAll(string(text), "sluice-system", w.operator), "\n---\n") {
+		o := &unstructured.Unstructured{}
+		w.must(yaml.Unmarshal([]byte(document), &o.Object))
+		if name == "" || o.GetName() == name {
+			w.create(o)
+			w.Cleanup(func() { w.must(w.client.Delete(context.Background(), o)) })
+		}
+	}
+}
+
+// token creates a token for a ServiceAccount. Without an audience, it is one for the API server.
+func (w *rolesWorld) token(namespace, account string, seconds int64, audiences ...string) string {
+	w.Helper()
+	request := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{Audiences: audiences, ExpirationSeconds: &seconds}}
+	w.must(w.client.SubResource("token").Create(w.Context(), &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: account}}, request))
+	return request.Status.Token
+}
+
+// person is a user with a client certificate, and no token.
+type person struct {
+	w          *rolesWorld
+	name       string
+	url        string // of the API server, with the credentials of this user
+	kubeconfig string
+}
+
+// person creates a user with a Role in the operator's namespace.
+func (w *rolesWorld) person(role string) *person {
+	w.Helper()
+	p := w.stranger(role)
+	w.bind(p.name, role)
+	return p
+}
+
+// team creates a user with what the role edit has for the plugin, in the namespace shop. The test's API
+// server has no controller that aggregates roles.
+func (w *rolesWorld) team() *person {
+	w.Helper()
+	p := w.stranger("team")
+	for _, role := range []string{"system:aggregate-to-edit", "sluice-policy-editor"} {
+		w.create(&rbacv1.RoleBinding{
+			ObjectMeta: metav1.ObjectMeta{Namespace: w.shop, GenerateName: "team-"},
+			Subjects:   []rbacv1.Subject{{Kind: "User", APIGroup: rbacv1.GroupName, Name: p.name}},
+			RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: role},
+		})
+	}
+	return p
+}
+
+// stranger creates a user without any role.
+func (w *rolesWorld) stranger(name string) *person {
+	w.Helper()
+	p := &person{w: w, name: name + "-of-" + w.operator}
+	account, err := controlPlane.AddUser(envtest.User{Name: p.name}, nil)
+	w.must(err)
+	transport, err := rest.TransportFor(account.Config())
+	w.must(err)
+	api, err := url.Parse(account.Config().Host)
+	w.must(err)
+	front := httptest.NewServer(&httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) { r.SetURL(api) }, Transport: podProxy{transport, w.enforcer.members[0].options.AdminListen},
+	})
+	w.Cleanup(front.Close)
+	p.url = front.URL
+	p.kubeconfig = w.writeFile(fmt.Appendf(nil, `{apiVersion: v1, kind: Config, current-context: c,
+clusters: [{name: c, cluster: {server: %q}}], contexts: [{name: c, context: {cluster: c}}]}`, front.URL))
+	return p
+}
+
+// podProxy does the last step of pods/proxy, which the API server refuses for a pod on loopback. The API
+// server still decides whether the user may make the request.
+type podProxy struct {
+	apiServer http.RoundTripper
+	admin     string
+}
+
+// RoundTrip implements http.RoundTripper.
+func (p podProxy) RoundTrip(r *http.Request) (*http.Response, error) {
+	_, path, ok := strings.Cut(r.URL.Path, "/pods/sluice-0:9090/proxy")
+	if !ok {
+		return p.apiServer.RoundTrip(r)
+	}
+	probe := r.Clone(r.Context())
+	probe.Body, probe.ContentLength = nil, 0
+	verdict, err := p.apiServer.RoundTrip(probe)
+	if err != nil || verdict.StatusCode != http.StatusBadRequest { // the pod has no address
+		return verdict, err
+	}
+	_ = verdict.Body.Close()
+	out := r.Clone(r.Context())
+	out.URL = &url.URL{Scheme: "http", Host: p.admin, Path: path, RawQuery: r.URL.RawQuery}
+	out.Header.Del("Authorization")
+	out.Header.Set("X-Forwarded-Uri", r.URL.Path)
+	return http.DefaultTransport.RoundTrip(out)
+}
+
+func (p *person) options(namespace string, out io.Writer) plugin.Options {
+	return plugin.Options{Kubeconfig: p.kubeconfig, Namespace: namespace, PoolNamespace: p.w.operator, Pool: "default", Out: out}
+}
+
+// run runs a command of the plugin, and returns its output or its error.
+func (p *person) run(namespace string, c plugin.Command) string {
+	var out strings.Builder
+	if err := plugin.Run(p.w.Context(), p.options(namespace, &out), c); err != nil {
+		return "error: " + err.Error()
+	}
+	return out.String()
+}
+
+// gets waits until the result of a command has a text, and returns that result. RBAC takes a moment.
+func (p *person) gets(namespace string, c plugin.Command, want string) (got string) {
+	p.w.Helper()
+	p.w.eventually(fmt.Sprintf("%T of %s has %q", c, p.name, want), func() error {
+		if got = p.run(namespace, c); !strings.Contains(got, want) {
+			return fmt.Errorf("it has %s", got)
+		}
+		return nil
+	})
+	return got
+}
+
+// proxy calls a port of the enforcer's pod through the API server.
+func (p *person) proxy(method, port, path string) (int, string) {
+	p.w.Helper()
+	return p.w.call(method, p.url+"/api/v1/namespaces/"+p.w.operator+"/pods/sluice-0:"+port+"/proxy"+path, "{}", nil)
+}
+
+// call makes an HTTP request with a JSON body.
+func (w *rolesWorld) call(method, url, body string, header http.Header) (int, string) {
+	w.Helper()
+	req, err := http.NewRequestWithContext(w.Context(), method, url, strings.NewReader(body))
+	w.must(err)
+	maps.Copy(req.Header, header)
+	req.Host = header.Get("Host")
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := http.DefaultClient.Do(req)
+	w.must(err)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	w.must(err)
+	return resp.StatusCode, string(text)
+}
+
+// syncBuffer is a buffer that is safe for concurrent use.
+type syncBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (b *syncBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *syncBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
+}
