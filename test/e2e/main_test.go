@@ -37,5 +37,6 @@ func (c *cluster) runLongScenarios(t *testing.T, r *results, current release) {
 		t.Run(s.name, func(t *testing.T) { c.run(t, &s, r) })
 	}
 	t.Run("storage", c.storeCounts)
+	t.Run("teams", c.shareThePool)
 	t.Run("TLS", func(t *testing.T) { c.runWithTLS(t, r) })
 }
