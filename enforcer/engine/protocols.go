@@ -180,7 +180,7 @@ func (e *Engine) carry(now limit.Instant, out gossip.Outbox) pool.Outbox {
 	return &e.carrier
 }
 
-// Minority returns Report.Minority without the cost of a Report, which visits every counter and hold.
+// Minority returns Report.Minority without the cost of a Report, which visits every counter.
 func (e *Engine) Minority() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

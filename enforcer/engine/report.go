@@ -81,11 +81,11 @@ func (e *Engine) Report() Report {
 	})
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.holds.Counters(func(id uint64) {
+	for id, counters := range e.holds.CountersByLimit() {
 		u := r.Usage[id]
-		u.Active++
+		u.Active += int64(counters)
 		r.Usage[id] = u
-	})
+	}
 	for id, u := range e.uncounted {
 		if n := u.tokens.Load(); n > 0 {
 			r.Uncounted[id] = n

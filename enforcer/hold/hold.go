@@ -157,7 +157,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		n.seedTag = v.SeedTag
 		n.forget()
 	}
-	old, oldPeers := n.owners, n.peers
+	old, oldPeers, oldDigest, wasMinority := n.owners, n.peers, n.digest, n.minority
 	wasApart := n.minority || len(oldPeers) == 0 // other nodes may have decided meanwhile
 	n.peers, n.byAddr, n.sorted = map[int32]*peer{}, map[string]*peer{}, nil
 	for _, m := range v.Peers {
@@ -167,6 +167,9 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.owners, n.digest, n.minority, n.poolSize = pool.Alone().Table(), v.Digest(), v.Minority, limit.Amount(max(1, v.Expected))
 	if len(v.Peers) > 0 {
 		n.owners = v.Table()
+	}
+	if n.digest != oldDigest || n.minority != wasMinority || len(n.peers) != len(oldPeers) {
+		n.recountOwned()
 	}
 	if n.missesNodes(oldPeers) {
 		for _, r := range n.expiries {

@@ -128,27 +128,6 @@ func (n *Node) answerAsker(now limit.Instant, r *record) {
 	r.number = 0
 }
 
-// Counters calls f for each counter with slots in use whose owner is this node.
-func (n *Node) Counters(f func(limit uint64)) {
-	seen := map[uint64]bool{}
-	for _, r := range n.expiries {
-		if r.slot && len(r.parts) > 0 && !seen[r.id.Hi] && n.owns(r.id) {
-			seen[r.id.Hi] = true
-			f(r.parts[0].Counter.Limit)
-		}
-	}
-}
-
-// Reservations returns the number of open holds with tokens that this node owns, and how many have expired here.
-func (n *Node) Reservations() (open int, expired uint64) {
-	for _, r := range n.expiries {
-		if r.hasTokens() && n.owns(r.id) {
-			open++
-		}
-	}
-	return open, n.expiredHolds
-}
-
 // ReturnSlots ends all slots of a client, if this node is their owner.
 func (n *Node) ReturnSlots(now limit.Instant, counter limit.Key) {
 	for _, r := range slices.Clone(n.expiries) {

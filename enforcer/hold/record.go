@@ -23,8 +23,9 @@ type record struct {
 	heapIndex int // in Node.expiries, while it is open
 
 	// What it occupies while it is open.
-	room   *room.Limit
-	weight uint8
+	room       *room.Limit
+	weight     uint8
+	withTokens bool // hasTokens when it was opened
 
 	// The node that has to have the record, see Node.target.
 	sentTo     int32
@@ -68,10 +69,11 @@ type table struct {
 
 	slots map[uint64]int // in use, by the first half of their IDs
 	alone map[uint64]int // slots with record.alone
+	owned owned
 }
 
 func newTable() table {
-	return table{records: map[ID]*record{}, slots: map[uint64]int{}, alone: map[uint64]int{}}
+	return table{records: map[ID]*record{}, slots: map[uint64]int{}, alone: map[uint64]int{}, owned: owned{counters: map[uint64]int{}}}
 }
 
 // store adds a record, or replaces the content of the one with its ID. It sends the result to the node

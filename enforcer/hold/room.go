@@ -34,15 +34,18 @@ func (n *Node) roomOf(parts []Part) *room.Limit {
 	return n.room.Of(parts[0].Counter.Limit, parts[0].Counter.Variant)
 }
 
-// occupy counts the room of a record that has just been opened.
+// occupy counts a record that is being opened. Call it before count.
 func (n *Node) occupy(r *record) {
+	r.withTokens = r.hasTokens()
+	n.countOwned(r, 1, n.slots[r.id.Hi] == 0)
 	r.room, r.weight = n.roomOf(r.parts), uint8(1+len(r.parts)/partsPerHold)
 	r.room.Add(int(r.weight))
 	n.occupied += int(r.weight)
 }
 
-// vacate undoes occupy.
+// vacate undoes occupy. Call it before count.
 func (n *Node) vacate(r *record) {
+	n.countOwned(r, -1, n.slots[r.id.Hi] == 1)
 	r.room.Add(-int(r.weight))
 	n.occupied -= int(r.weight)
 }

@@ -90,7 +90,10 @@ func (n *neighbourClients) during(t *testing.T, c *cluster, flood func()) {
 func (n *neighbourClients) add(ctx context.Context, answers map[int]int) {
 	n.started++
 	for _, path := range neighbourCalls {
-		body := fmt.Sprintf(`{"headers": {"k": "client %d"}, "cost": 60, "timeout": "1h"}`, n.started)
+		body := fmt.Sprintf(`{"headers": {"k": "client %d"}, "cost": 60}`, n.started)
+		if strings.HasPrefix(path, "/v1/reserve") {
+			body = `{"timeout": "1h", ` + body[1:]
+		}
 		code, _ := post(ctx, n.url+path, body)
 		if answers[code]++; code == http.StatusOK {
 			n.admitted = append(n.admitted, [2]string{path, body})

@@ -55,26 +55,6 @@ func ParseTickets(b []byte) (all []Ticket, err error) {
 	return all, nil
 }
 
-// AdmitsHold reports whether this node has room for a hold of a limit that it has just made. Otherwise it counts a refusal.
-func (n *Node) AdmitsHold(now limit.Instant, rule *Rule) bool {
-	holds := n.holds.Load()
-	if holds <= n.maxRecords {
-		return true
-	}
-	part := n.holdRoom.Of(rule.Limit, rule.Variant)
-	admits := n.holdRoom.Admits(now, part, int(holds), int(n.maxRecords))
-	if !admits {
-		part.NoteRefused(now)
-	}
-	return admits
-}
-
-// countHold adds open holds of this process, or subtracts them.
-func (n *Node) countHold(rule *Rule, by int) {
-	n.holds.Add(int64(by))
-	n.holdRoom.Of(rule.Limit, rule.Variant).Add(by)
-}
-
 // Hold says that a charge is a reservation. The tokens enter the record as a hold in one step: if a copy had them as
 // used tokens, a settlement would add its cost to them.
 type Hold struct {
@@ -103,7 +83,7 @@ func (n *Node) addHold(now limit.Instant, sh *shard, r *record, rule *Rule, esti
 	r.cached.state, r.cached.validUntil = rule.Params.Move(r.cached.state, now, estimate), min(r.cached.validUntil, h.Deadline)
 	h.Ticket = newTicket(r.key, c, &c.holds[len(c.holds)-1], min(now, c.end-1))
 	n.changed(now, sh, r, c, estimate)
-	n.countHold(rule, 1)
+	n.countHold(sh, rule, 1)
 }
 
 func newTicket(key limit.Key, c *row, h *hold, reservedAt limit.Instant) *Ticket {
@@ -170,7 +150,7 @@ func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row, tokens l
 	}
 	c.holds = slices.DeleteFunc(c.holds, func(h hold) bool { return h.number == in.number })
 	c.version, c.charged = c.version+1, min(c.charged.Add(in.charged), maxTokens)
-	n.countHold(c.rule, -1)
+	n.countHold(sh, c.rule, -1)
 	n.changed(now, sh, r, c, tokens)
 	i, _ := r.rows.find(c)
 	r.rows.dropAbsorbed(i)
@@ -237,44 +217,6 @@ func (rs rows) withoutOpenHolds(now limit.Instant) rows {
 		}
 	}
 	return out
-}
-
-// countHolds counts the open holds of this process and of the records that this node owns, and those that have
-// expired since its last call.
-func (n *Node) countHolds(now limit.Instant, v *view) {
-	own, owned := map[*Rule]int{}, 0
-	crowded := n.holds.Load() > n.maxRecords // AdmitsHold does not count the holds of deleted limits
-	for i := range n.shards {
-		sh := &n.shards[i]
-		sh.mu.Lock()
-		sh.holding = slices.DeleteFunc(sh.holding, func(r *record) bool {
-			if crowded && r.index >= 0 && r.room.Deleted() {
-				n.remove(sh, r)
-			}
-			r.holding = false
-			for c, h := range r.rows.unsettled {
-				open := now < h.deadline
-				if r.holding = r.holding || open; c.own && open {
-					own[c.rule]++
-				}
-				switch {
-				case !v.owns(r.key):
-				case open:
-					owned++
-				case h.deadline > n.countedAt && n.countedAt != 0:
-					n.stats.ExpiredHolds++
-				}
-			}
-			return !r.holding
-		})
-		sh.mu.Unlock()
-	}
-	n.holdRoom.Clear()
-	n.holds.Store(0)
-	for rule, holds := range own {
-		n.countHold(rule, holds)
-	}
-	n.stats.OpenHolds, n.countedAt = owned, now
 }
 
 // unsettled yields each hold that is not settled, with its cell and its latest deadline.

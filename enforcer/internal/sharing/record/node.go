@@ -61,13 +61,12 @@ type Node struct {
 	changedAt limit.Instant
 	synced    bool // all enforcers have answered Sync in this view
 
-	queries   queries
-	sweeper   sweeper
-	countedAt limit.Instant
-	decoder   decoder
-	received  frame
-	buffer    []byte
-	stats     Stats
+	queries  queries
+	sweeper  sweeper
+	decoder  decoder
+	received frame
+	buffer   []byte
+	stats    Stats
 }
 
 // Stats describe a Node.

@@ -8,12 +8,12 @@ import (
 
 // sweeper is the progress of the sweep.
 type sweeper struct {
-	activeAt, recordsAt limit.Instant // when the last shard was due
-	active, records     int           // the next shards
+	activeAt, recordsAt, holdsAt limit.Instant // when the last shard was due
+	active, records, holds       int           // the next shards
 }
 
-// sweep visits the shards in turn. It releases the activities of quiet records twice a second, and looks at each
-// record once in sweepTime.
+// sweep visits the shards in turn. It releases the activities of quiet records twice a second, counts the holds
+// once a second, and looks at each record once in sweepTime.
 func (n *Node) sweep(now limit.Instant, v *view) {
 	s := &n.sweeper
 	visit := func(at *limit.Instant, next *int, period limit.Span, f func(limit.Instant, *view, *shard)) {
@@ -26,9 +26,7 @@ func (n *Node) sweep(now limit.Instant, v *view) {
 	}
 	visit(&s.activeAt, &s.active, refundTime/2, n.sweepActive)
 	visit(&s.recordsAt, &s.records, sweepTime, n.sweepRecords)
-	if now.Sub(n.countedAt) >= limit.Second {
-		n.countHolds(now, v)
-	}
+	visit(&s.holdsAt, &s.holds, limit.Second, n.countHolds)
 }
 
 func (n *Node) sweepActive(now limit.Instant, v *view, sh *shard) {

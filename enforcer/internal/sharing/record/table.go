@@ -75,6 +75,7 @@ type shard struct {
 	saved   uint64       // stamp up to which AppendChanges has returned the rows
 	dueAt   atomic.Int64 // when to send the dirty records; limit.Never without any
 
+	holds   holdCount
 	evicted uint64
 }
 

@@ -1,0 +1,77 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// holdCount has the numbers of open holds in a shard. Holds expire without an event, so the sweep counts them again.
+type holdCount struct {
+	own       map[*room.Limit]int // of this process
+	owned     int                 // of the records that this node owns
+	countedAt limit.Instant
+}
+
+// AdmitsHold reports whether this node has room for a hold of a limit that it has just made. Otherwise it counts a refusal.
+func (n *Node) AdmitsHold(now limit.Instant, rule *Rule) bool {
+	holds := n.holds.Load()
+	if holds <= n.maxRecords {
+		return true
+	}
+	part := n.holdRoom.Of(rule.Limit, rule.Variant)
+	admits := n.holdRoom.Admits(now, part, int(holds), int(n.maxRecords))
+	if !admits {
+		part.NoteRefused(now)
+	}
+	return admits
+}
+
+// countHold adds open holds of this process, or subtracts them.
+func (n *Node) countHold(sh *shard, rule *Rule, by int) {
+	if sh.holds.own == nil {
+		sh.holds.own = map[*room.Limit]int{}
+	}
+	part := n.holdRoom.Of(rule.Limit, rule.Variant)
+	sh.holds.own[part] += by
+	part.Add(by)
+	n.holds.Add(int64(by))
+}
+
+// countHolds counts the open holds of a shard, and those that have expired since its last call.
+func (n *Node) countHolds(now limit.Instant, v *view, sh *shard) {
+	crowded := n.holds.Load() > n.maxRecords // AdmitsHold does not count the holds of deleted limits, so they have to go
+	for part, holds := range sh.holds.own {
+		part.Add(-holds)
+		n.holds.Add(int64(-holds))
+	}
+	clear(sh.holds.own)
+	n.stats.OpenHolds, sh.holds.owned = n.stats.OpenHolds-sh.holds.owned, 0
+	sh.holding = slices.DeleteFunc(sh.holding, func(r *record) bool {
+		if crowded && r.index >= 0 && r.room.Deleted() {
+			n.remove(sh, r)
+		}
+		r.holding = n.countHoldsOf(now, sh, r, v.owns(r.key))
+		return !r.holding
+	})
+	n.stats.OpenHolds, sh.holds.countedAt = n.stats.OpenHolds+sh.holds.owned, now
+}
+
+// countHoldsOf is countHolds for one record. It reports whether the record has an open hold.
+func (n *Node) countHoldsOf(now limit.Instant, sh *shard, r *record, owned bool) (holding bool) {
+	for c, h := range r.rows.unsettled {
+		open := now < h.deadline
+		if holding = holding || open; c.own && open {
+			n.countHold(sh, c.rule, 1)
+		}
+		switch {
+		case !owned:
+		case open:
+			sh.holds.owned++
+		case h.deadline > sh.holds.countedAt && sh.holds.countedAt != 0:
+			n.stats.ExpiredHolds++
+		}
+	}
+	return holding
+}
