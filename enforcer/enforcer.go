@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/apiserver"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/caller"
 	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
 	"github.com/sluice-dev/sluice/enforcer/internal/clock"
 	"github.com/sluice-dev/sluice/enforcer/internal/console"
@@ -65,7 +66,8 @@ type Enforcer struct {
 	listeners listeners
 	tls       *certificate.Files // nil: the servers use plain text
 	rls       *rls.Server
-	limits    *limitsgrpc.Service
+	callers   *caller.Guard
+	limits    *limitsgrpc.Service // for calls from this process
 	grpc      *grpc.Server
 	http      *http.Server
 	admin     *http.Server

@@ -370,7 +370,11 @@ func TestErrorsNameTheWrongOptions(t *testing.T) {
 		"a protected drop-in": {
 			enforcer.Options{Ratelimit: enforcer.RatelimitOptions{Config: good}, Protection: "Baseline"}, []string{"--protection Baseline needs RateLimitPolicies"},
 		},
-		"too few keys": {enforcer.Options{Policies: good, MaxKeys: 1}, []string{"--max-keys 1: write a number from "}},
+		"an invalid caller":           {enforcer.Options{Policies: good, Callers: []string{"shop/web=shop"}}, []string{`--callers "shop/web=shop": write serviceaccount:`}},
+		"callers of an open enforcer": {enforcer.Options{Policies: good, Callers: []string{"certificate:edge=*"}}, []string{"--callers needs --protection"}},
+		"callers without authorities": {enforcer.Options{Policies: good, Protection: "Baseline", Callers: []string{"certificate:edge=*"}}, []string{"needs --tls-client-ca-file"}},
+		"callers without a cluster":   {enforcer.Options{Policies: good, Protection: "Baseline", Callers: []string{"serviceaccount:edge/envoy=*"}}, []string{"add --kubeconfig"}},
+		"too few keys":                {enforcer.Options{Policies: good, MaxKeys: 1}, []string{"--max-keys 1: write a number from "}},
 		"no kubeconfig outside of a pod": {
 			enforcer.Options{PoolNamespace: "n"}, []string{"not in a pod", "--kubeconfig FILE"},
 		},

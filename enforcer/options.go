@@ -107,6 +107,11 @@ type Options struct {
 	// Protection says whom the ports trust, as spec.protection of an EnforcerPool does. The default is Open.
 	Protection v1alpha1.Protection
 
+	// Callers bind callers to namespaces, as spec.callers of an EnforcerPool does. Each is
+	// serviceaccount:NAMESPACE/NAME=NAMESPACES or certificate:NAME=NAMESPACES. Namespaces are separated
+	// by commas, and * stands for all. Calls from this process need no credentials.
+	Callers []string
+
 	// TrustedProxies are the networks of proxies whose X-Forwarded-* and X-Original-* headers
 	// are trusted. The default is loopback, link-local and private networks.
 	TrustedProxies []netip.Prefix
@@ -146,6 +151,7 @@ func (o *Options) validate() error {
 	o.validateSource(wrong)
 	o.validateRatelimit(wrong)
 	o.validateProtection(wrong)
+	o.validateCallers(wrong)
 	if o.PoolNamespace == "" && o.PoolName != "" {
 		wrong("--pool-name needs --pool-namespace: add it, or remove --pool-name")
 	}

@@ -40,7 +40,7 @@ func (m policyMode) openSources(ctx context.Context) (err error) {
 	if o.Journal != "" {
 		m.cache = journal.Open(o.Journal, o.Log)
 	}
-	l := &loader.Loader{Engine: m.engine, Now: m.clock.Now, Cache: m.cache, Log: o.Log}
+	l := &loader.Loader{Engine: m.engine, Now: m.clock.Now, Cache: m.cache, Protection: o.Protection, Log: o.Log}
 	m.limitsLoader, m.hostsGuests = l, !o.PoliciesFromPeers
 	switch {
 	case o.PoliciesFromPeers:
@@ -75,8 +75,9 @@ func (m policyMode) watchAPIServer(l *loader.Loader) error {
 func (m policyMode) newServers() error {
 	calls := gate.New()
 	m.newRLS(calls, nil)
-	limitsv1.RegisterLimitsServer(m.grpc, m.limits)
-	limitsv1.RegisterBalancesServer(m.grpc, m.limits)
+	limits := m.newLimits(m.callers.Frontend("client"))
+	limitsv1.RegisterLimitsServer(m.grpc, limits)
+	limitsv1.RegisterBalancesServer(m.grpc, limits)
 	m.http = m.newHTTP(calls)
 	// The admin port requires no client certificate, because probes and the API server's proxy
 	// have none.

@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
 	"github.com/sluice-dev/sluice/enforcer/internal/admission"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/caller"
 	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
 	"github.com/sluice-dev/sluice/enforcer/internal/gate"
 	"github.com/sluice-dev/sluice/enforcer/internal/limitsgrpc"
@@ -24,8 +25,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/rls"
 )
 
-// These say whether a port with TLS asks clients for a certificate.
-const mutual, oneWay = true, false
+// oneWay says that a port with TLS asks clients for no certificate.
+const oneWay = false
 
 // newServers creates the servers of all ports except gossip.
 func (e *Enforcer) newServers() (err error) {
@@ -33,9 +34,12 @@ func (e *Enforcer) newServers() (err error) {
 	if e.observer, err = observe.New(e.engine, e.clock.Now, e.registry, e.opts.Log); err != nil {
 		return err
 	}
+	if e.callers, err = e.newCallers(); err != nil {
+		return err
+	}
 	e.reporter = e.newReporter()
 	e.console = e.reporter.NewConsole()
-	e.limits = limitsgrpc.New(e.frontend("client"), e.observer.Latency.Observer("client"))
+	e.limits = e.newLimits(nil)
 	return errors.Join(
 		e.mode.newServers(), e.reporter.Register(e.registry),
 		e.registry.Register(collectors.NewGoCollector()),
@@ -61,6 +65,11 @@ func (e *Enforcer) frontend(name string) *call.Frontend {
 	return &call.Frontend{Engine: e.engine, Runner: e.runner, Record: e.observer.Recorder(name)}
 }
 
+// newLimits returns the gRPC service Limits. With nil for callers it trusts all.
+func (e *Enforcer) newLimits(callers *caller.Frontend) *limitsgrpc.Service {
+	return limitsgrpc.New(e.frontend("client"), callers, e.observer.Latency.Observer("client"))
+}
+
 func (e *Enforcer) admission(frontend string) *admission.Filter {
 	return admission.New(&e.opened, e.observer.Refused, frontend)
 }
@@ -68,7 +77,8 @@ func (e *Enforcer) admission(frontend string) *admission.Filter {
 // newRLS creates the gRPC server behind a gate. A non-nil service answers Envoy in place of the policies.
 func (e *Enforcer) newRLS(calls *gate.Gate, service rlsv3.RateLimitServiceServer) {
 	o := rls.Options{
-		Decider: e.frontend("rls"), Service: service, TLS: e.tls.Config(mutual, "h2"), OmitXRateLimit: e.opts.OmitXRateLimit,
+		Decider: e.frontend("rls"), Service: service, TLS: e.callerTLS("h2"), OmitXRateLimit: e.opts.OmitXRateLimit,
+		Authorizer:    e.callers.Frontend("rls"),
 		Observe:       e.observer.Latency.Observer("rls"),
 		Report:        func(p rls.Problem, proxy netip.Addr) { e.observer.Problem(httpcheck.Problem(p), proxy) },
 		ServerOptions: []grpc.ServerOption{grpc.InTapHandle(e.admission("rls").Tap)},
@@ -85,16 +95,17 @@ func (e *Enforcer) newRLS(calls *gate.Gate, service rlsv3.RateLimitServiceServer
 
 // newHTTP returns the server of the HTTP port, behind a gate.
 func (e *Enforcer) newHTTP(calls *gate.Gate) *http.Server {
-	config := e.tls.Config(mutual, "h2", "http/1.1")
+	config := e.callerTLS("h2", "http/1.1")
 	if e.listeners.http != nil {
 		e.listeners.http = calls.Listen(e.listeners.http)
 		if e.opts.TLSPermissive {
-			e.listeners.http, config = certificate.Either(e.listeners.http, e.tls.Config(mutual, "http/1.1")), nil
+			e.listeners.http, config = certificate.Either(e.listeners.http, e.callerTLS("http/1.1")), nil
 		}
 	}
 	front := e.frontend("http")
 	checks := httpcheck.New(httpcheck.Options{
 		Decider: front, Holder: httpHolder{front}, Balances: httpHolder{front}.Balances, Node: e.opts.Node,
+		Authorizer:     e.callers.Frontend("http"),
 		TrustedProxies: e.opts.TrustedProxies, TrustedHops: e.opts.TrustedHops, Headers: httpcheck.Headers(e.opts.AuthHeaders),
 		Report: e.observer.Problem, Observe: e.observer.Latency.Observer("http"),
 	})

@@ -9,9 +9,10 @@ import (
 // enforcers with default settings. With serviceName, you run the enforcers
 // yourself.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling) || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets) || has(self.resources) || has(self.nodeSelector) || has(self.tolerations) || has(self.affinity) || has(self.topologySpreadConstraints) || has(self.priorityClassName) || has(self.podLabels) || has(self.podAnnotations) || has(self.podSecurityContext) || has(self.securityContext) || has(self.env) || has(self.maxKeys) || has(self.trustedProxies) || has(self.gossipKeyRotation) || has(self.allowedClients) || has(self.guests) || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation) || has(self.tls.mode))))",message="serviceName means that you run the enforcers yourself, so only allowedNamespaces, domains, defaults and tls.secretName may stand beside it: remove serviceName, or the other fields"
+// +kubebuilder:validation:XValidation:rule="!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling) || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets) || has(self.resources) || has(self.nodeSelector) || has(self.tolerations) || has(self.affinity) || has(self.topologySpreadConstraints) || has(self.priorityClassName) || has(self.podLabels) || has(self.podAnnotations) || has(self.podSecurityContext) || has(self.securityContext) || has(self.env) || has(self.maxKeys) || has(self.trustedProxies) || has(self.gossipKeyRotation) || has(self.allowedClients) || has(self.guests) || has(self.callers) || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation) || has(self.tls.mode))))",message="serviceName means that you run the enforcers yourself, so only allowedNamespaces, domains, protection, defaults and tls.secretName may stand beside it: remove serviceName, or the other fields"
 // +kubebuilder:validation:XValidation:rule="!(has(self.replicas) && has(self.autoscaling))",message="replicas and autoscaling exclude each other: remove replicas, and set autoscaling.minReplicas and maxReplicas"
 // +kubebuilder:validation:XValidation:rule="!has(self.autoscaling) || !has(self.resources) || (has(self.resources.requests) && 'cpu' in self.resources.requests) || (has(self.resources.limits) && 'cpu' in self.resources.limits)",message="autoscaling compares the used CPU with the requested CPU: set resources.requests.cpu, such as 500m, or remove resources"
+// +kubebuilder:validation:XValidation:rule="!has(self.callers) || (has(self.tls) && has(self.tls.clientValidation)) || !self.callers.exists(c, has(c.certificateName))",message="certificateName in callers needs tls.clientValidation, which says whose certificates are valid: set it, or use serviceAccount"
 type EnforcerPoolSpec struct {
 	// AllowedNamespaces selects the namespaces whose policies may use the pool.
 	// By default all may. A policy of another namespace is Accepted=False with
@@ -48,8 +49,21 @@ type EnforcerPoolSpec struct {
 	// token or a client certificate, and reaches only the domains of the
 	// caller's namespaces.
 	//
+	// With serviceName, also start the enforcers with --protection.
+	//
 	// +optional
 	Protection Protection `json:"protection,omitempty"`
+
+	// Callers bind proxies and applications to namespaces, for protection
+	// Restricted. A ServiceAccount needs no entry for its own namespace. With
+	// Baseline, the metric sluice_requests_unauthorized_total counts the calls
+	// that Restricted would refuse. A change restarts the enforcers one by one.
+	// The section Credentials of docs/proxies.md has examples.
+	//
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=128
+	Callers []Caller `json:"callers,omitempty"`
 
 	// Defaults apply to the limits of the pool's policies, in fields that a limit
 	// leaves out. The condition Accepted of a policy lists the defaults that it

@@ -69,12 +69,12 @@ type EnforcerPoolStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
 	// Conditions are Published, Available, Progressing, Scaling, Stalled,
-	// CountsStored and Ready.
+	// CountsStored, Protected and Ready.
 	//
 	// +optional
 	// +listType=map
 	// +listMapKey=type
-	// +kubebuilder:validation:MaxItems=8
+	// +kubebuilder:validation:MaxItems=16
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
 	// Service is the name of the Service that proxies call.

@@ -12,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
-	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
 
 // Container is the name of the container with the enforcer.
@@ -136,16 +135,13 @@ func (in Input) args() []string {
 	if networks := in.Pool.Spec.TrustedProxies; networks != nil {
 		args = append(args, "--trusted-proxies="+join(networks))
 	}
-	if p := in.Pool.Spec.Protection; p.AtLeastBaseline() {
-		args = append(args, "--protection="+string(p))
-	}
-	return slices.Concat(args, in.tlsArgs(), in.storageArgs())
+	return slices.Concat(args, in.protectionArgs(), in.tlsArgs(), in.storageArgs())
 }
 
-func join(networks []v1alpha1.Network) string {
-	texts := make([]string, len(networks))
-	for i, n := range networks {
-		texts[i] = string(n)
+func join[T ~string](values []T) string {
+	texts := make([]string, len(values))
+	for i, v := range values {
+		texts[i] = string(v)
 	}
 	return strings.Join(texts, ",")
 }

@@ -91,7 +91,9 @@ func writeAuth(w http.ResponseWriter, s *scratch) {
 		w.WriteHeader(http.StatusOK)
 		return
 	}
-	if s.denial != http.StatusTooManyRequests {
+	if s.ans.RefundRefused {
+		s.denial = http.StatusForbidden
+	} else if s.denial != http.StatusTooManyRequests {
 		w.Header().Set("X-RateLimit-Status", "429")
 	}
 	s.body = quotafields.AppendProblem(s.body[:0], &s.ans, s.denial)

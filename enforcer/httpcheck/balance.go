@@ -42,6 +42,10 @@ func balanceOf(b *request.Balance) balanceJSON {
 
 // balance answers POST /v1/balance/{domain}. It is no decision, so Options.Observe does not see it.
 func (h *handler) balance(w http.ResponseWriter, r *http.Request, domain string) {
+	if _, err := h.options.Authorizer.AuthorizeDomain(r, domain); err != nil {
+		refuse(w, err)
+		return
+	}
 	s := &scratch{req: request.Request{Domain: domain, Cost: 1, Caller: r.Context()}}
 	if err := readCheck(r, s); err != nil {
 		jsonhttp.Problem(w, jsonhttp.CodeOf(err), err.Error())

@@ -22,7 +22,7 @@ func readCheck(r *http.Request, s *scratch) error {
 	return c.Fill(&s.req, &s.http)
 }
 
-// writeCheck writes 200 with the answer, or 429 or 503 with the answer as a problem.
+// writeCheck writes 200 with the answer, or 429, 403 or 503 with the answer as a problem.
 func writeCheck(w http.ResponseWriter, s *scratch) {
 	writeAnswer(w, s, func(body []byte) []byte { return body })
 }

@@ -33,6 +33,9 @@ type Options struct {
 	// an error. It may be nil: then the handler knows no balances.
 	Balances func(*request.Request) ([]request.Balance, error)
 
+	// Authorizer decides who may make a call. By default all callers may.
+	Authorizer Authorizer
+
 	// Node is the name of this enforcer, which answers have in X-Sluice-Node.
 	Node string
 
@@ -123,6 +126,9 @@ func New(o Options) http.Handler {
 	if o.TrustedProxies == nil {
 		o.TrustedProxies = DefaultTrustedProxies()
 	}
+	if o.Authorizer == nil {
+		o.Authorizer = trustAll{}
+	}
 	h := &handler{options: o}
 	h.scratch.New = func() any { return new(scratch) }
 	return h
@@ -191,6 +197,11 @@ func (h *handler) serve(
 	w http.ResponseWriter, r *http.Request, began time.Time, domain, path string,
 	read func(*http.Request, *scratch) error, write func(http.ResponseWriter, *scratch),
 ) {
+	namespace, err := h.options.Authorizer.AuthorizeDomain(r, domain)
+	if err != nil {
+		refuse(w, err)
+		return
+	}
 	s := h.scratch.Get().(*scratch)
 	defer h.scratch.Put(s)
 	s.http, s.path, s.timeout, s.hold = request.HTTP{}, path, 0, ""
@@ -205,19 +216,26 @@ func (h *handler) serve(
 	}
 	if s.timeout == 0 {
 		h.options.Decider.Decide(&s.req, &s.ans)
-	} else if err := h.reserve(s); err != nil {
+	} else if err := h.reserve(s, namespace); err != nil {
 		jsonhttp.Problem(w, http.StatusServiceUnavailable, err.Error())
 		h.observe("invalid", began)
 		return
 	}
+	h.answer(w, s, write)
+	h.observe(s.ans.Outcome.String(), began)
+}
+
+// answer writes the answer to a decided request.
+func (h *handler) answer(w http.ResponseWriter, s *scratch, write func(http.ResponseWriter, *scratch)) {
 	if s.ans.Outcome == request.Abandoned {
 		// A caller that closed only its sending side still reads this answer, and must try again.
 		jsonhttp.Problem(w, http.StatusServiceUnavailable, "the caller closed the connection before the decision: keep it open until the answer")
-		h.observe(s.ans.Outcome.String(), began)
 		return
 	}
-	for _, f := range s.quota.Of(&s.ans) {
-		w.Header().Set(f.Name, f.Value)
+	if !s.ans.RefundRefused { // the fields would claim that the quota is used up
+		for _, f := range s.quota.Of(&s.ans) {
+			w.Header().Set(f.Name, f.Value)
+		}
 	}
 	if h.options.Node != "" {
 		w.Header().Set("X-Sluice-Node", h.options.Node)
@@ -226,12 +244,12 @@ func (h *handler) serve(
 		w.Header().Set("X-Sluice-Domain", "unknown")
 	}
 	write(w, s)
-	h.observe(s.ans.Outcome.String(), began)
 }
 
 // reserve decides the request in the scratch, and keeps its charges.
-func (h *handler) reserve(s *scratch) (err error) {
-	s.hold, err = h.options.Holder.Reserve(&s.req, &s.ans, s.timeout)
+func (h *handler) reserve(s *scratch, namespace string) error {
+	hold, err := h.options.Holder.Reserve(&s.req, &s.ans, s.timeout)
+	s.hold = h.options.Authorizer.Bind(hold, namespace)
 	return err
 }
 

@@ -118,7 +118,15 @@ func writeReserve(w http.ResponseWriter, s *scratch) {
 // hold answers POST /v1/settle/{hold} and /v1/renew/{hold}.
 func (h *handler) hold(w http.ResponseWriter, r *http.Request) {
 	began := time.Now()
-	if err := h.endOrRenew(r); err != nil {
+	hold, settles := strings.CutPrefix(r.URL.Path, settlePath)
+	if !settles {
+		hold = strings.TrimPrefix(r.URL.Path, renewPath)
+	}
+	if err := h.options.Authorizer.AuthorizeHold(r, hold); err != nil {
+		refuse(w, err)
+		return
+	}
+	if err := h.endOrRenew(r, hold, settles); err != nil {
 		writeError(w, err)
 		h.observe("invalid", began)
 		return
@@ -127,11 +135,7 @@ func (h *handler) hold(w http.ResponseWriter, r *http.Request) {
 	h.observe("admitted", began)
 }
 
-func (h *handler) endOrRenew(r *http.Request) error {
-	settle, hold := strings.CutPrefix(r.URL.Path, settlePath)
-	if !hold {
-		settle = strings.TrimPrefix(r.URL.Path, renewPath)
-	}
+func (h *handler) endOrRenew(r *http.Request, hold string, settles bool) error {
 	var c struct {
 		Cost    *int64 `json:"cost,omitempty"`
 		Timeout string `json:"timeout,omitempty"`
@@ -140,16 +144,16 @@ func (h *handler) endOrRenew(r *http.Request) error {
 		return fmt.Errorf("the body is not valid: %w", err)
 	}
 	switch {
-	case hold && (c.Cost == nil || *c.Cost < 0):
+	case settles && (c.Cost == nil || *c.Cost < 0):
 		return errors.New(`send the real cost, such as {"cost": 123}; 0 returns the slots, or cancels a hold that has none`)
-	case hold:
-		return h.options.Holder.Settle(r.Context(), settle, *c.Cost)
+	case settles:
+		return h.options.Holder.Settle(r.Context(), hold, *c.Cost)
 	}
 	timeout, err := (&holdCall{Timeout: c.Timeout}).timeout()
 	if err != nil {
 		return err
 	}
-	return h.options.Holder.Renew(r.Context(), settle, timeout)
+	return h.options.Holder.Renew(r.Context(), hold, timeout)
 }
 
 const (

@@ -54,6 +54,18 @@ func Problem(w http.ResponseWriter, code int, detail string) {
 	}{http.StatusText(code), code, detail})
 }
 
+// Refuse writes a problem for a caller without the right to its call. HTTP requires a challenge with 401.
+// Browsers do not know this one, so they ask for no password if a proxy passes it on.
+func Refuse(w http.ResponseWriter, code int, detail string) {
+	switch code {
+	case http.StatusUnauthorized:
+		w.Header().Set("WWW-Authenticate", "Sluice-Token")
+	case http.StatusServiceUnavailable:
+		w.Header().Set("Retry-After", "1")
+	}
+	Problem(w, code, detail)
+}
+
 // CodeOf returns the status code for a body that could not be read because of err. It is 413 if the
 // body is longer than an http.MaxBytesReader allows, and otherwise 400.
 func CodeOf(err error) int {

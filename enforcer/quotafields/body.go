@@ -21,9 +21,11 @@ func AppendProblem(b []byte, ans *request.Answer, status int) []byte {
 	head := quotaExceeded
 	if ans.Unavailable() {
 		head = reducedCapacity
+	} else if ans.RefundRefused {
+		head = refundRefused
 	}
 	b = strconv.AppendInt(append(b, head...), int64(status), 10)
-	b = appendDetail(append(b, `,"detail":"`...), &ans.Verdict)
+	b = appendDetail(append(b, `,"detail":"`...), ans)
 	b = appendViolated(append(b, '"'), ans.Applied)
 	return append(appendAnswer(append(b, ','), ans), '}')
 }
@@ -50,11 +52,15 @@ func AppendLimits(b []byte, ans *request.Answer) []byte {
 }
 
 // appendDetail appends the explanation of a denial.
-func appendDetail(b []byte, v *request.Verdict) []byte {
+func appendDetail(b []byte, ans *request.Answer) []byte {
+	v := &ans.Verdict
 	if v.Quota == nil {
 		b = append(b, "the rate limit"...)
 	} else {
 		b = appendName(append(b, "limit "...), v.Quota)
+	}
+	if ans.RefundRefused {
+		return append(b, refundAdvice...)
 	}
 	if v.Unavailable {
 		return appendWait(append(b, " cannot be checked now: retry after "...), WaitSeconds(v))
@@ -161,11 +167,14 @@ func appendText(b []byte, s string) []byte {
 	return append(b, s...)
 }
 
-// Status returns the HTTP status of a denial: 429, or 503 if a limit could not be checked. Don't send 503
-// to a proxy that fails open, because it would admit the request.
+// Status returns the HTTP status of a denial: 429, 403 for a refused refund, or 503 if a limit could not be
+// checked. Don't send 503 to a proxy that fails open, because it would admit the request.
 func Status(ans *request.Answer) int {
-	if ans.Unavailable() {
+	switch {
+	case ans.Unavailable():
 		return http.StatusServiceUnavailable
+	case ans.RefundRefused:
+		return http.StatusForbidden
 	}
 	return http.StatusTooManyRequests
 }

@@ -5,6 +5,7 @@ package rls
 import (
 	"context"
 	"crypto/tls"
+	"net/http"
 	"net/netip"
 	"sync"
 	"time"
@@ -47,11 +48,24 @@ type Decider interface {
 	Decide(req *request.Request, ans *request.Answer)
 }
 
+// Authorizer decides who may use which domain. It must be safe for concurrent use. Its errors have a gRPC
+// status: Unauthenticated, PermissionDenied or Unavailable.
+type Authorizer interface {
+	// AuthorizeGRPC returns an error unless the caller of a gRPC call may use a domain.
+	AuthorizeGRPC(ctx context.Context, domain string) error
+
+	// AuthorizeDomain does the same for a call in JSON. The Server does not use the namespace.
+	AuthorizeDomain(r *http.Request, domain string) (namespace string, err error)
+}
+
 // Options configure a Server.
 type Options struct {
 	// Decider is required, unless Service answers the calls in its place.
 	Decider Decider
 	Service rlsv3.RateLimitServiceServer
+
+	// Authorizer decides who may ask the Decider. By default all callers may.
+	Authorizer Authorizer
 
 	// TLS is the configuration for TLS. If it is nil, the server uses plain text.
 	TLS *tls.Config
@@ -174,6 +188,17 @@ func (s *Server) service() rlsv3.RateLimitServiceServer {
 // the others are decided. If all are invalid, the error is InvalidArgument. It is never UNKNOWN,
 // for which Envoy admits the request whatever its failure mode is.
 func (s *Server) ShouldRateLimit(ctx context.Context, in *rlsv3.RateLimitRequest) (*rlsv3.RateLimitResponse, error) {
+	if a := s.options.Authorizer; a != nil {
+		if err := a.AuthorizeGRPC(ctx, in.GetDomain()); err != nil {
+			return nil, err
+		}
+	}
+	return s.decide(ctx, in, false)
+}
+
+// decide answers the call of an authorized caller. A refused refund is an error only in JSON. Envoy gets
+// OVER_LIMIT, because after an error it would admit a request whose other costs are not charged.
+func (s *Server) decide(ctx context.Context, in *rlsv3.RateLimitRequest, inJSON bool) (*rlsv3.RateLimitResponse, error) {
 	began := time.Now()
 	w := s.scratch.Get().(*scratch)
 	defer s.scratch.Put(w)
@@ -190,6 +215,9 @@ func (s *Server) ShouldRateLimit(ctx context.Context, in *rlsv3.RateLimitRequest
 	w.req.Caller = ctx
 	s.options.Decider.Decide(&w.req, &w.ans)
 	s.observe(w.ans.Outcome.String(), began)
+	if w.ans.RefundRefused && inJSON {
+		return nil, status.Error(codes.PermissionDenied, quotafields.RefusedRefund(&w.ans))
+	}
 	return w.response(), nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"encoding/pem"
 	"math/big"
 	"net"
+	"net/url"
 	"testing"
 	"time"
 )
@@ -46,7 +47,7 @@ func New(t testing.TB) *Authority {
 	return a
 }
 
-// Issue makes a certificate for names, which may be IP addresses, that lasts until an
+// Issue makes a certificate for names, which may be IP addresses or URIs, that lasts until an
 // hour from now. It serves servers and clients.
 func (a *Authority) Issue(names ...string) Pair {
 	return a.IssueUntil(time.Now().Add(time.Hour), names...)
@@ -61,6 +62,8 @@ func (a *Authority) IssueUntil(end time.Time, names ...string) Pair {
 	for _, name := range names {
 		if ip := net.ParseIP(name); ip != nil {
 			leaf.IPAddresses = append(leaf.IPAddresses, ip)
+		} else if uri, err := url.Parse(name); err == nil && uri.Host != "" {
+			leaf.URIs = append(leaf.URIs, uri)
 		} else {
 			leaf.DNSNames = append(leaf.DNSNames, name)
 		}

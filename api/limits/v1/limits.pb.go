@@ -277,9 +277,12 @@ type Decision struct {
 	// The slots that Request.take_slots took, for Settle and Renew. It is empty without slots. The
 	// hold ends after 5 seconds unless it is renewed, because this answer may never reach the caller.
 	// It has no tokens: the cost of the request is final, and Settle only returns the slots.
-	Hold          string `protobuf:"bytes,12,opt,name=hold,proto3" json:"hold,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Hold string `protobuf:"bytes,12,opt,name=hold,proto3" json:"hold,omitempty"`
+	// Set together with error if the request is not allowed: the caller may not use the domain, or a
+	// limit refuses refunds. Calls with a single request get PERMISSION_DENIED instead.
+	PermissionDenied bool `protobuf:"varint,13,opt,name=permission_denied,json=permissionDenied,proto3" json:"permission_denied,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Decision) Reset() {
@@ -394,6 +397,13 @@ func (x *Decision) GetHold() string {
 		return x.Hold
 	}
 	return ""
+}
+
+func (x *Decision) GetPermissionDenied() bool {
+	if x != nil {
+		return x.PermissionDenied
+	}
+	return false
 }
 
 // Rate is the quota of a client.
@@ -1145,7 +1155,7 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\aentries\x18\x01 \x03(\v2\x17.sluice.limits.v1.EntryR\aentries\"/\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x9f\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xcc\x03\n" +
 	"\bDecision\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\rR\arequest\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1a\n" +
@@ -1159,7 +1169,8 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\x04http\x18\n" +
 	" \x01(\v2\x1c.sluice.limits.v1.HTTPAnswerR\x04http\x12 \n" +
 	"\vunavailable\x18\v \x01(\bR\vunavailable\x12\x12\n" +
-	"\x04hold\x18\f \x01(\tR\x04holdB\x11\n" +
+	"\x04hold\x18\f \x01(\tR\x04hold\x12+\n" +
+	"\x11permission_denied\x18\r \x01(\bR\x10permissionDeniedB\x11\n" +
 	"\x0f_retry_after_us\"e\n" +
 	"\x04Rate\x12\x1a\n" +
 	"\brequests\x18\x01 \x01(\x03R\brequests\x12+\n" +

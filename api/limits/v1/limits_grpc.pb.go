@@ -34,6 +34,10 @@ const (
 //
 // Limits decides requests, and keeps what they have reserved. Any enforcer of a pool answers each
 // call.
+//
+// In a pool with protection Restricted, a call needs a ServiceAccount token in the metadata
+// sluice-token, or a client certificate. Otherwise the error is UNAUTHENTICATED. For a domain or a
+// hold of another namespace it is PERMISSION_DENIED.
 type LimitsClient interface {
 	// Check decides several requests, each on its own. A request whose count another enforcer owns may
 	// take longer, and its decision then follows in a later message.
@@ -112,6 +116,10 @@ func (c *limitsClient) Renew(ctx context.Context, in *RenewRequest, opts ...grpc
 //
 // Limits decides requests, and keeps what they have reserved. Any enforcer of a pool answers each
 // call.
+//
+// In a pool with protection Restricted, a call needs a ServiceAccount token in the metadata
+// sluice-token, or a client certificate. Otherwise the error is UNAUTHENTICATED. For a domain or a
+// hold of another namespace it is PERMISSION_DENIED.
 type LimitsServer interface {
 	// Check decides several requests, each on its own. A request whose count another enforcer owns may
 	// take longer, and its decision then follows in a later message.

@@ -58,6 +58,7 @@ var errForeignHandle = malformedHandle{errors.New(`this hold is incomplete, or f
 // ParseHandle returns the holds of a handle. Its error is ErrHoldUnknown, or ErrNoAnswer if this node may be about to
 // get the hash seed that has signed the handle.
 func ParseHandle(now limit.Instant, e *engine.Engine, text string) (Holds, error) {
+	text, _, _ = strings.Cut(text, boundSeparator)
 	text, encoded, hasTickets := strings.Cut(text, ".")
 	handle, err := hold.ParseHandle(text)
 	if err != nil {
@@ -67,11 +68,14 @@ func ParseHandle(now limit.Instant, e *engine.Engine, text string) (Holds, error
 		return holdsOf(handle, true, nil), nil
 	}
 	signed, err := base64.RawURLEncoding.DecodeString(encoded)
-	b, valid := e.Verify(signed)
-	if err == nil && !valid && (e.Minority() || e.HandingOver(now)) {
-		return Holds{}, ErrNoAnswer
+	if err != nil {
+		return Holds{}, errForeignHandle
 	}
-	if err != nil || !valid || len(b) == 0 {
+	b, err := verify(now, e, signed)
+	if err != nil {
+		return Holds{}, err
+	}
+	if len(b) == 0 || b[0] >= boundTag {
 		return Holds{}, errForeignHandle
 	}
 	tickets, err := record.ParseTickets(b[1:])

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync/atomic"
 	"time"
 
@@ -106,6 +107,31 @@ func (f *Files) Config(validate bool, protocols ...string) *tls.Config {
 		c := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: protocols, Certificates: []tls.Certificate{now.pair}}
 		if validate && now.clientCAs != nil {
 			c.ClientAuth, c.ClientCAs = tls.RequireAndVerifyClientCert, now.clientCAs
+		}
+		return c, nil
+	}
+	return config
+}
+
+// Mutual is Config with validate. During each handshake with a valid client certificate, it calls verified
+// with the local address of the connection. The handshake can still fail afterwards.
+func (f *Files) Mutual(verified func(local net.Addr, leaf *x509.Certificate), protocols ...string) *tls.Config {
+	config := f.Config(true, protocols...)
+	if config == nil {
+		return nil
+	}
+	forClient := config.GetConfigForClient
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		c, err := forClient(hello)
+		if err != nil {
+			return nil, err
+		}
+		local := hello.Conn.LocalAddr()
+		c.VerifyConnection = func(s tls.ConnectionState) error { // also called for a resumed session
+			if len(s.VerifiedChains) > 0 {
+				verified(local, s.VerifiedChains[0][0])
+			}
+			return nil
 		}
 		return c, nil
 	}

@@ -38,6 +38,8 @@ type conn struct {
 	emptyAt time.Time
 	stale   int // bytes in the socket that have waited too long
 	late    atomic.Bool
+
+	attached atomic.Value
 }
 
 // Read implements net.Conn.
@@ -85,4 +87,20 @@ type address struct {
 func Late(local net.Addr) bool {
 	a, ok := local.(*address)
 	return ok && a.conn.late.Load()
+}
+
+// Attach stores a value with the connection that has this local address, such as the identity of its
+// client. All values must have the same type.
+func Attach(local net.Addr, value any) {
+	if a, ok := local.(*address); ok {
+		a.conn.attached.Store(value)
+	}
+}
+
+// Attached returns the value of Attach, or nil.
+func Attached(local net.Addr) any {
+	if a, ok := local.(*address); ok {
+		return a.conn.attached.Load()
+	}
+	return nil
 }

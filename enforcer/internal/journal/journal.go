@@ -43,6 +43,8 @@ type Record string
 const (
 	Document Record = "document" // an encoded policy document
 	Peers    Record = "peers"    // one address per line
+
+	TokenKeys Record = "token-keys" // the public keys of ServiceAccount tokens, as a JSON Web Key Set
 )
 
 func (j *Journal) path(r Record) string { return filepath.Join(j.dir, string(r)) }

@@ -14,6 +14,9 @@ import (
 
 // Balance implements limitsv1.BalancesServer.
 func (s *Service) Balance(ctx context.Context, in *limitsv1.BalanceRequest) (*limitsv1.BalanceResponse, error) {
+	if err := s.callers.AuthorizeGRPC(ctx, in.GetRequest().GetDomain()); err != nil {
+		return nil, err
+	}
 	c := s.checks.Get().(*check)
 	defer s.checks.Put(c)
 	if err := c.read(ctx, in.GetRequest()); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/caller"
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
@@ -29,19 +30,22 @@ type Service struct {
 	limitsv1.UnimplementedLimitsServer
 	limitsv1.UnimplementedBalancesServer
 	frontend *call.Frontend
+	callers  *caller.Frontend
 	observe  func(outcome string, took time.Duration)
 	checks   sync.Pool // of *check
 }
 
-// New returns a Service. It calls observe with the outcome and the latency of each request.
-func New(f *call.Frontend, observe func(string, time.Duration)) *Service {
-	return &Service{frontend: f, observe: observe, checks: sync.Pool{New: func() any { return new(check) }}}
+// New returns a Service. It calls observe with the outcome and the latency of each request. With
+// nil for callers, it trusts all.
+func New(f *call.Frontend, callers *caller.Frontend, observe func(string, time.Duration)) *Service {
+	return &Service{frontend: f, callers: callers, observe: observe, checks: sync.Pool{New: func() any { return new(check) }}}
 }
 
 // check is the working memory of one request.
 type check struct {
 	in      *limitsv1.Request
 	invalid error
+	refused error // the caller may not use the domain
 	req     request.Request
 	http    request.HTTP
 	ans     request.Answer
@@ -49,6 +53,8 @@ type check struct {
 	names   request.PerQuota[string]
 	began   time.Time
 	hold    string // of the slots that Check took
+
+	namespace string // to which the hold is bound
 }
 
 // Check implements limitsv1.LimitsServer.
@@ -57,9 +63,13 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 		return status.Errorf(codes.InvalidArgument, "the call has %d requests: send at most %d", n, maxRequests)
 	}
 	ctx := stream.Context()
+	from := s.callers.GRPC(ctx)
+	if err := from.Identified(); err != nil {
+		return err
+	}
 	out, late, waiting := &limitsv1.CheckResponse{}, (chan *limitsv1.Decision)(nil), 0
 	for i, r := range in.GetRequests() {
-		c, pending := s.begin(ctx, r)
+		c, pending := s.begin(ctx, &from, r)
 		if pending == nil {
 			out.Decisions = append(out.Decisions, s.end(c, i))
 			continue
@@ -109,7 +119,8 @@ func (s *Service) discard(unsent []*limitsv1.Decision, late <-chan *limitsv1.Dec
 
 // CheckOne decides one request.
 func (s *Service) CheckOne(ctx context.Context, in *limitsv1.Request) *limitsv1.Decision {
-	c, pending := s.begin(ctx, in)
+	from := s.callers.GRPC(ctx)
+	c, pending := s.begin(ctx, &from, in)
 	if pending != nil {
 		c.hold = s.frontend.Finish(pending)
 	}
@@ -118,8 +129,11 @@ func (s *Service) CheckOne(ctx context.Context, in *limitsv1.Request) *limitsv1.
 
 // begin decides a request. If another enforcer owns a count, the request is pending: the
 // caller must finish it before end.
-func (s *Service) begin(ctx context.Context, in *limitsv1.Request) (*check, *call.Pending) {
+func (s *Service) begin(ctx context.Context, from *caller.Caller, in *limitsv1.Request) (*check, *call.Pending) {
 	c := s.checks.Get().(*check)
+	if c.namespace, c.refused = from.Domain(in.GetDomain()); c.refused != nil {
+		return c, nil
+	}
 	if c.invalid = c.read(ctx, in); c.invalid != nil {
 		return c, nil
 	}
@@ -134,13 +148,19 @@ func (s *Service) begin(ctx context.Context, in *limitsv1.Request) (*check, *cal
 // end returns the decision for the request at a position in the call.
 func (s *Service) end(c *check, position int) *limitsv1.Decision {
 	defer s.checks.Put(c)
+	if c.refused != nil {
+		return &limitsv1.Decision{Request: uint32(position), Error: c.refused.Error(), PermissionDenied: true}
+	}
 	if c.invalid != nil {
 		s.observe("invalid", time.Since(c.began))
 		return &limitsv1.Decision{Request: uint32(position), Error: c.invalid.Error()}
 	}
 	s.observe(c.ans.Outcome.String(), time.Since(c.began))
+	if c.ans.RefundRefused {
+		return &limitsv1.Decision{Request: uint32(position), Error: quotafields.RefusedRefund(&c.ans), PermissionDenied: true}
+	}
 	d := c.decision()
-	d.Request, d.Hold = uint32(position), c.hold
+	d.Request, d.Hold = uint32(position), s.callers.Bind(c.hold, c.namespace)
 	return d
 }
 

@@ -34,7 +34,7 @@ func withOneSlot(t *testing.T) *Service {
 	e.SetView(now(), gossip.View{Expected: 1})
 	e.SetPolicy(now(), snapshot)
 	f := &call.Frontend{Engine: e, Runner: call.NewRunner(now), Record: func(*request.Request, *request.Answer) {}}
-	return New(f, func(string, time.Duration) {})
+	return New(f, nil, func(string, time.Duration) {})
 }
 
 // brokenStream belongs to a caller that leaves just before the answer.

@@ -13,11 +13,17 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Reserve implements limitsv1.LimitsServer.
 func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
+	from := s.callers.GRPC(ctx)
+	namespace, err := from.Domain(in.GetRequest().GetDomain())
+	if err != nil {
+		return nil, err
+	}
 	timeout, err := timeoutOf(in.GetTimeout())
 	if err != nil {
 		return nil, err
@@ -42,11 +48,18 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 	if c.ans.Outcome == request.Abandoned {
 		return nil, status.FromContextError(ctx.Err()).Err()
 	}
-	return &limitsv1.ReserveResponse{Decision: c.decision(), Hold: hold}, nil
+	if c.ans.RefundRefused {
+		return nil, status.Error(codes.PermissionDenied, quotafields.RefusedRefund(&c.ans))
+	}
+	return &limitsv1.ReserveResponse{Decision: c.decision(), Hold: s.callers.Bind(hold, namespace)}, nil
 }
 
 // Settle implements limitsv1.LimitsServer.
 func (s *Service) Settle(ctx context.Context, in *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
+	from := s.callers.GRPC(ctx)
+	if err := from.Hold(in.GetHold()); err != nil {
+		return nil, err
+	}
 	if in.GetCost() < 0 {
 		return nil, status.Error(codes.InvalidArgument, "cost is negative: send the real cost; 0 returns the slots, or cancels a hold that has none")
 	}
@@ -55,6 +68,10 @@ func (s *Service) Settle(ctx context.Context, in *limitsv1.SettleRequest) (*limi
 
 // Renew implements limitsv1.LimitsServer.
 func (s *Service) Renew(ctx context.Context, in *limitsv1.RenewRequest) (*limitsv1.RenewResponse, error) {
+	from := s.callers.GRPC(ctx)
+	if err := from.Hold(in.GetHold()); err != nil {
+		return nil, err
+	}
 	timeout, err := timeoutOf(in.GetTimeout())
 	if err != nil {
 		return nil, err

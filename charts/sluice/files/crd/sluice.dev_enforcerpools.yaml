@@ -1419,6 +1419,78 @@ spec:
                 - message: 'maxReplicas is below minReplicas, which is 3 by default:
                     raise maxReplicas, or set a lower minReplicas'
                   rule: self.maxReplicas >= self.minReplicas
+              callers:
+                description: |-
+                  Callers bind proxies and applications to namespaces, for protection
+                  Restricted. A ServiceAccount needs no entry for its own namespace. With
+                  Baseline, the metric sluice_requests_unauthorized_total counts the calls
+                  that Restricted would refuse. A change restarts the enforcers one by one.
+                  The section Credentials of docs/proxies.md has examples.
+                items:
+                  description: |-
+                    Caller binds a proxy or an application to the namespaces whose domains it may
+                    use.
+                  properties:
+                    certificateName:
+                      description: |-
+                        CertificateName selects the callers whose client certificate has exactly
+                        this DNS name or URI among its subject alternative names. It needs
+                        tls.clientValidation. Whoever can get a certificate with this name from
+                        those authorities is this caller.
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                      x-kubernetes-validations:
+                      - message: write a DNS name such as gateway.example.org, or
+                          a URI such as spiffe://example.org/gateway, without wildcards
+                        rule: self.matches('^[A-Za-z0-9][-A-Za-z0-9._~:/@%+=]*$')
+                    namespaces:
+                      description: |-
+                        Namespaces whose domains the caller may use. They need not exist yet. '*'
+                        stands for all, as a shared gateway needs.
+                      items:
+                        description: CallerNamespace is the name of a namespace, or
+                          '*'.
+                        maxLength: 63
+                        pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                        type: string
+                      maxItems: 64
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: set
+                    serviceAccount:
+                      description: ServiceAccount selects the callers with a token
+                        of this ServiceAccount.
+                      properties:
+                        name:
+                          description: Name of the ServiceAccount.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                          - message: the name of a ServiceAccount is made of lower
+                              case letters, digits, '-' and '.'
+                            rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                        namespace:
+                          description: Namespace of the ServiceAccount.
+                          maxLength: 63
+                          type: string
+                          x-kubernetes-validations:
+                          - message: the name of a namespace is made of lower case
+                              letters, digits and '-'
+                            rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                      required:
+                      - name
+                      - namespace
+                      type: object
+                  required:
+                  - namespaces
+                  type: object
+                  x-kubernetes-validations:
+                  - message: set either serviceAccount or certificateName
+                    rule: has(self.serviceAccount) != has(self.certificateName)
+                maxItems: 128
+                type: array
+                x-kubernetes-list-type: atomic
               defaults:
                 description: |-
                   Defaults apply to the limits of the pool's policies, in fields that a limit
@@ -2071,6 +2143,8 @@ spec:
                   Restricted: as Baseline. In addition, each call needs a ServiceAccount
                   token or a client certificate, and reaches only the domains of the
                   caller's namespaces.
+
+                  With serviceName, also start the enforcers with --protection.
                 enum:
                 - Open
                 - Baseline
@@ -2711,8 +2785,8 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'serviceName means that you run the enforcers yourself, so
-                only allowedNamespaces, domains, defaults and tls.secretName may stand
-                beside it: remove serviceName, or the other fields'
+                only allowedNamespaces, domains, protection, defaults and tls.secretName
+                may stand beside it: remove serviceName, or the other fields'
               rule: '!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling)
                 || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets)
                 || has(self.resources) || has(self.nodeSelector) || has(self.tolerations)
@@ -2720,8 +2794,8 @@ spec:
                 || has(self.podLabels) || has(self.podAnnotations) || has(self.podSecurityContext)
                 || has(self.securityContext) || has(self.env) || has(self.maxKeys)
                 || has(self.trustedProxies) || has(self.gossipKeyRotation) || has(self.allowedClients)
-                || has(self.guests) || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation)
-                || has(self.tls.mode))))'
+                || has(self.guests) || has(self.callers) || has(self.storage) || (has(self.tls)
+                && (has(self.tls.clientValidation) || has(self.tls.mode))))'
             - message: 'replicas and autoscaling exclude each other: remove replicas,
                 and set autoscaling.minReplicas and maxReplicas'
               rule: '!(has(self.replicas) && has(self.autoscaling))'
@@ -2730,6 +2804,10 @@ spec:
               rule: '!has(self.autoscaling) || !has(self.resources) || (has(self.resources.requests)
                 && ''cpu'' in self.resources.requests) || (has(self.resources.limits)
                 && ''cpu'' in self.resources.limits)'
+            - message: 'certificateName in callers needs tls.clientValidation, which
+                says whose certificates are valid: set it, or use serviceAccount'
+              rule: '!has(self.callers) || (has(self.tls) && has(self.tls.clientValidation))
+                || !self.callers.exists(c, has(c.certificateName))'
           status:
             default:
               observedGeneration: -1
@@ -2738,7 +2816,7 @@ spec:
               conditions:
                 description: |-
                   Conditions are Published, Available, Progressing, Scaling, Stalled,
-                  CountsStored and Ready.
+                  CountsStored, Protected and Ready.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -2793,7 +2871,7 @@ spec:
                   - status
                   - type
                   type: object
-                maxItems: 8
+                maxItems: 16
                 type: array
                 x-kubernetes-list-map-keys:
                 - type

@@ -1,0 +1,5 @@
+# want: certificateName in callers needs tls.clientValidation
+apiVersion: sluice.dev/v1alpha1
+kind: EnforcerPool
+metadata: {name: invalid}
+spec: {callers: [{certificateName: edge.example.org, namespaces: [shop]}]}
