@@ -57,7 +57,7 @@ func (c *Client) Balance(ctx context.Context, r Request) ([]Balance, error) {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case err != nil:
-		return nil, fmt.Errorf("read the balance: %w", err)
+		return nil, fmt.Errorf("read the balance: %w", markRefusal(err))
 	}
 	var all []Balance
 	for _, m := range answer.GetBalances() {

@@ -43,6 +43,7 @@ type batcher struct {
 type question struct {
 	request *limitsv1.Request
 	answer  chan *limitsv1.Decision // has room for one; nil means that the batch failed
+	failure error                   // why it failed; read it after the answer
 	timeout *time.Timer
 }
 
@@ -71,9 +72,9 @@ func (b *batcher) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Dec
 	select {
 	case d := <-q.answer:
 		q.timeout.Stop()
-		questions.Put(q)
+		defer questions.Put(q)
 		if d == nil {
-			return nil, errNoAnswer
+			return nil, q.failure
 		}
 		return d, nil
 	case <-q.timeout.C:
@@ -169,6 +170,7 @@ func (b *batcher) send(batch []*question) {
 		}
 		for _, q := range batch {
 			if q != nil {
+				q.failure = err
 				q.answer <- nil
 			}
 		}

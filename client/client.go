@@ -5,9 +5,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 )
@@ -30,11 +35,19 @@ type Options struct {
 	// TLS is the configuration for TLS. If it is nil, the client uses plain text.
 	TLS *tls.Config
 
+	// TokenFile is a file with a ServiceAccount token of the audience "sluice", for a pool with
+	// protection Restricted. The client reads it again when the kubelet replaces it. It needs Target.
+	TokenFile string
+
 	// Timeout is how long Allow waits for an answer. The default is DefaultTimeout.
 	Timeout time.Duration
 
 	// Fallback decides when no enforcer answers in time. The default is Admit.
 	Fallback Fallback
+
+	// Log receives each ErrRefused that no function can return, at most one a minute: those of Handler,
+	// of the interceptors, and of holds in the background. The default is slog.Default.
+	Log *slog.Logger
 }
 
 // Enforcer decides requests. The methods are those of the gRPC service sluice.limits.v1.Limits, but
@@ -53,7 +66,8 @@ type Client struct {
 	enforcer Enforcer
 	close    func() error
 
-	releasing sync.RWMutex // each release in the background has a read lock, so that Close can wait
+	releasing  sync.RWMutex // each release in the background has a read lock, so that Close can wait
+	refusalLog rate.Sometimes
 }
 
 // New returns a Client. It connects in the background.
@@ -69,16 +83,20 @@ func New(o Options) (*Client, error) {
 		return nil, errors.New("set either Options.Target, the address of the enforcers, or Options.Enforcer")
 	case o.Timeout < 0:
 		return nil, fmt.Errorf("Options.Timeout is %v: set a positive time", o.Timeout)
-	case o.Enforcer != nil:
-		return &Client{options: o, enforcer: local{o.Enforcer, o.Timeout}, close: func() error { return nil }}, nil
+	case o.Enforcer != nil && o.TokenFile != "":
+		return nil, errors.New("an Options.Enforcer in this process needs no credentials: remove Options.TokenFile")
+	}
+	c := &Client{options: o, refusalLog: rate.Sometimes{Interval: time.Minute}}
+	if o.Enforcer != nil {
+		c.enforcer, c.close = local{o.Enforcer, o.Timeout}, func() error { return nil }
+		return c, nil
 	}
 	conn, err := connect(&o)
 	if err != nil {
-		return nil, fmt.Errorf("Options.Target %q: %w", o.Target, err)
+		return nil, err
 	}
 	conn.Connect() // otherwise the first request would wait for it
-	c := &Client{options: o, close: conn.Close}
-	c.enforcer = newBatcher(conn, o.Timeout, c.discard)
+	c.enforcer, c.close = newBatcher(conn, o.Timeout, c.discard), conn.Close
 	return c, nil
 }
 
@@ -105,7 +123,7 @@ func (c *Client) Close() error {
 }
 
 // Ready waits until an enforcer answers, or until ctx ends. A program can call it at its start, so that
-// Options.Fallback does not decide the first requests.
+// Options.Fallback does not decide the first requests. Without valid credentials it returns an ErrRefused.
 func (c *Client) Ready(ctx context.Context) error {
 	for {
 		d, err := c.AllowN(ctx, Request{}, 0)
@@ -119,12 +137,12 @@ func (c *Client) Ready(ctx context.Context) error {
 }
 
 // Allow asks whether the limits admit a request, and charges one token if they do. The error
-// describes an invalid request, or is that of ctx. If no enforcer answers within Options.Timeout,
-// Options.Fallback decides.
+// describes an invalid request, or is an ErrRefused or that of ctx. If no enforcer answers within
+// Options.Timeout, Options.Fallback decides.
 func (c *Client) Allow(ctx context.Context, r Request) (Decision, error) { return c.AllowN(ctx, r, 1) }
 
 // AllowN is Allow for a cost of n tokens. With 0 it only asks whether any token is left. A negative
-// cost returns tokens.
+// cost returns tokens, or an ErrRefused if a limit refuses refunds.
 func (c *Client) AllowN(ctx context.Context, r Request, n int64) (Decision, error) {
 	d, _, err := c.check(ctx, &r, r.message(), n)
 	return d, err
@@ -142,6 +160,10 @@ func (c *Client) check(ctx context.Context, r *Request, m *limitsv1.Request, n i
 	case ctx.Err() != nil:
 		c.discard(answer)
 		return Decision{}, nil, ctx.Err()
+	case refused(err):
+		return Decision{}, nil, markRefusal(err)
+	case answer.GetPermissionDenied():
+		return Decision{}, nil, fmt.Errorf("domain %q: %w", r.Domain, refusedError{status.New(codes.PermissionDenied, answer.GetError())})
 	case err != nil:
 		c.discard(answer) // an enforcer in this process may decide just after the timeout
 		return c.options.Fallback.decide(r, n), nil, nil

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -39,6 +40,13 @@ func connect(o *Options) (*grpc.ClientConn, error) {
 		}),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: time.Second, PermitWithoutStream: true}),
 	}
+	if o.TokenFile != "" {
+		token, err := openTokenFile(o.TokenFile)
+		if err != nil {
+			return nil, fmt.Errorf("Options.TokenFile: %w", err)
+		}
+		options = append(options, grpc.WithPerRPCCredentials(token))
+	}
 	target := o.Target
 	if list := addresses(target); list != nil {
 		r := manual.NewBuilderWithScheme("list")
@@ -49,7 +57,11 @@ func connect(o *Options) (*grpc.ClientConn, error) {
 		r.InitialState(state)
 		options, target = append(options, grpc.WithResolvers(r)), "list:///"
 	}
-	return grpc.NewClient(target, options...)
+	conn, err := grpc.NewClient(target, options...)
+	if err != nil {
+		return nil, fmt.Errorf("Options.Target %q: %w", o.Target, err)
+	}
+	return conn, nil
 }
 
 // addresses returns the list in a target, or nil if it is a target of gRPC.

@@ -58,12 +58,19 @@ spec:
 // start runs an enforcer until the test ends or stop is called. It listens for gRPC at an address.
 func start(t testing.TB, address string) (e *enforcer.Enforcer, stop func()) {
 	t.Helper()
+	return startWith(t, enforcer.Options{RLSListen: address})
+}
+
+// startWith is start with more options.
+func startWith(t testing.TB, o enforcer.Options) (e *enforcer.Enforcer, stop func()) {
+	t.Helper()
 	path := filepath.Join(t.TempDir(), "policies.yaml")
 	if err := os.WriteFile(path, []byte(policies), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	const any = "127.0.0.1:0"
-	e, err := enforcer.New(t.Context(), enforcer.Options{Node: "node", Policies: path, RLSListen: address, HTTPListen: any, GossipListen: any, AdminListen: any})
+	o.Node, o.Policies, o.HTTPListen, o.GossipListen, o.AdminListen = "node", path, any, any, any
+	e, err := enforcer.New(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -82,8 +82,8 @@ func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, De
 	switch {
 	case ctx.Err() != nil:
 		return nil, Decision{}, ctx.Err()
-	case invalid(err):
-		return nil, Decision{}, err
+	case invalid(err), refused(err):
+		return nil, Decision{}, markRefusal(err)
 	case err != nil:
 		d := c.options.Fallback.decide(r, max(cost, 1))
 		return &Hold{client: c}, d, nil
@@ -138,6 +138,9 @@ func (h *Hold) again() {
 	ctx, cancel := context.WithTimeout(context.Background(), holdTimeout/3)
 	defer cancel()
 	_, err := h.client.enforcer.Renew(ctx, &limitsv1.RenewRequest{Hold: h.id, Timeout: durationpb.New(holdTimeout)})
+	if refused(err) {
+		h.client.logRefusal(markRefusal(err))
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if err == nil {
@@ -173,7 +176,7 @@ func (h *Hold) Settle(ctx context.Context, cost int64) error {
 		return nil // granted without an enforcer
 	}
 	_, err := h.client.enforcer.Settle(ctx, &limitsv1.SettleRequest{Hold: h.id, Cost: cost})
-	return err
+	return markRefusal(err)
 }
 
 // Release returns the slot. Limits on tokens keep the reserved cost. If no enforcer answers, the hold
@@ -181,5 +184,7 @@ func (h *Hold) Settle(ctx context.Context, cost int64) error {
 func (h *Hold) Release() {
 	ctx, cancel := context.WithTimeout(context.Background(), holdPatience)
 	defer cancel()
-	_ = h.Settle(ctx, h.cost)
+	if err := h.Settle(ctx, h.cost); refused(err) {
+		h.client.logRefusal(err)
+	}
 }

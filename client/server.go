@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -16,6 +17,7 @@ import (
 // Handler limits the requests to next by the policies of a domain. A denied request gets status 429
 // with Retry-After, and all answers have the RateLimit headers. If a limit cannot be checked, the
 // status is 503. A request keeps the slots of limits on requests in flight until next returns.
+// After an ErrRefused the status is 500, and Options.Log gets the reason.
 //
 // The limits see http.Request.RemoteAddr as source.address. Behind a proxy, set it from
 // X-Forwarded-For first.
@@ -33,6 +35,11 @@ func (c *Client) Handler(domain string, next http.Handler) http.Handler {
 		if r.Context().Err() != nil {
 			return // the caller has left
 		}
+		if errors.Is(err, ErrRefused) {
+			c.logRefusal(err)
+			http.Error(w, misconfigured, http.StatusInternalServerError)
+			return
+		}
 		for name, value := range d.answer.GetFields() {
 			w.Header().Set(name, value)
 		}
@@ -43,6 +50,9 @@ func (c *Client) Handler(domain string, next http.Handler) http.Handler {
 		writeDenial(w, &d)
 	})
 }
+
+// misconfigured is what the clients of a server see of an ErrRefused. Their own credentials are not at fault.
+const misconfigured = "the server cannot check its rate limits"
 
 func writeDenial(w http.ResponseWriter, d *Decision) {
 	code, fallback := http.StatusTooManyRequests, `{"title":"Too many requests","status":429}`
@@ -65,7 +75,8 @@ const unavailableProblem = `{"type":"https://iana.org/assignments/http-problem-t
 // UnaryServerInterceptor limits the calls of a gRPC server by the policies of a domain. Limits see
 // the method as request.path, such as /shop.v1.Orders/List, and the metadata as request.headers. A
 // denied call gets RESOURCE_EXHAUSTED, with RetryInfo, or UNAVAILABLE if a limit cannot be checked.
-// A call keeps the slots of limits on requests in flight until its handler returns.
+// A call keeps the slots of limits on requests in flight until its handler returns. After an
+// ErrRefused the code is INTERNAL, and Options.Log gets the reason.
 func (c *Client) UnaryServerInterceptor(domain string) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 		slots, err := c.admit(ctx, domain, info.FullMethod)
@@ -107,6 +118,10 @@ func (c *Client) admit(ctx context.Context, domain, method string) (slots *Hold,
 	d, slots, err := c.check(ctx, &ask, m, 1)
 	if ctx.Err() != nil {
 		return slots, status.FromContextError(ctx.Err()).Err()
+	}
+	if errors.Is(err, ErrRefused) {
+		c.logRefusal(err)
+		return nil, status.Error(codes.Internal, misconfigured)
 	}
 	if err != nil || d.Admitted {
 		return slots, nil //nolint:nilerr // an invalid request has no limits

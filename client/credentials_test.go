@@ -1,0 +1,73 @@
+package client_test
+
+import (
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/sluice-dev/sluice/client"
+	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/tokentest"
+)
+
+func fileWith(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestARefusalIsAnErrorAndNoOutage(t *testing.T) {
+	issuer := tokentest.New()
+	server := httptest.NewServer(issuer)
+	defer server.Close()
+	e, _ := startWith(t, enforcer.Options{RLSListen: "127.0.0.1:0", Protection: "Restricted", Kubeconfig: fileWith(t, tokentest.Kubeconfig(server.URL))})
+	ctx, target, alice := t.Context(), e.Addresses().RLS, user("web", "alice")
+
+	for code, file := range map[codes.Code]string{codes.Unauthenticated: "", codes.PermissionDenied: fileWith(t, issuer.Token("bank", "api"))} {
+		var log strings.Builder
+		c := connect(t, client.Options{Target: target, TokenFile: file, Log: slog.New(slog.NewTextHandler(&log, nil))})
+		_, allow := c.Allow(ctx, alice)
+		_, reserve := c.Reserve(ctx, alice, 1)
+		_, balance := c.Balance(ctx, alice)
+		for name, err := range map[string]error{"Allow": allow, "Reserve": reserve, "Balance": balance, "Wait": c.Wait(ctx, alice)} {
+			if !errors.Is(err, client.ErrRefused) || status.Code(err) != code {
+				t.Errorf("%s: %v, want ErrRefused with %v", name, err, code)
+			}
+		}
+		if err := c.Ready(ctx); errors.Is(err, client.ErrRefused) != (file == "") {
+			t.Errorf("Ready with the token %q: %v", file, err)
+		}
+		answer := httptest.NewRecorder()
+		c.Handler("web", http.NotFoundHandler()).ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/", nil))
+		_, err := c.UnaryServerInterceptor("web")(ctx, nil, &grpc.UnaryServerInfo{FullMethod: "/a/b"}, nil)
+		if answer.Code != http.StatusInternalServerError || status.Code(err) != codes.Internal || strings.Count(log.String(), "refuses the call") != 1 {
+			t.Errorf("%v: Handler answers %d, the interceptor %v, and the log has %q", code, answer.Code, err, &log)
+		}
+	}
+
+	for name, o := range map[string]client.Options{"token": {Target: target, TokenFile: fileWith(t, issuer.Token("shop", "web"))}, "in process": {Enforcer: e}} {
+		c := connect(t, o)
+		hold, err := c.Reserve(ctx, alice, 1)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if err := hold.Settle(ctx, 2); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		if _, err := c.AllowN(ctx, alice, -1); !errors.Is(err, client.ErrRefused) || !strings.Contains(err.Error(), "refuses refunds") {
+			t.Errorf("%s, a refund: %v", name, err)
+		}
+	}
+}
