@@ -1,4 +1,4 @@
-# want: without wildcards
+# want: write a DNS name such as gateway.example.org, or a URI such as spiffe://example.org/gateway, without wildcards
 apiVersion: sluice.dev/v1alpha1
 kind: EnforcerPool
 metadata: {name: invalid}

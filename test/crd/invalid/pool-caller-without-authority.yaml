@@ -1,4 +1,4 @@
-# want: certificateName in callers needs tls.clientValidation
+# want: certificateName in callers needs tls.clientValidation, which says whose certificates are valid: set it, or use serviceAccount
 apiVersion: sluice.dev/v1alpha1
 kind: EnforcerPool
 metadata: {name: invalid}
