@@ -8,7 +8,8 @@ const (
 	// the other policies. It does not say whether enforcers run it.
 	//
 	// Reasons for True: Accepted.
-	// Reasons for False: Invalid, DomainConflict, PoolNotFound, NotAllowedByPool.
+	// Reasons for False: Invalid, DomainConflict, BudgetExceeded, EnforcersTooOld,
+	// PoolNotFound, NotAllowedByPool.
 	ConditionAccepted = "Accepted"
 
 	// ConditionProgrammed says whether every ready enforcer of the pool runs this
@@ -95,7 +96,8 @@ const (
 // Reasons of conditions.
 const (
 	// ReasonAccepted: the policy compiles, and its domain belongs to its
-	// namespace.
+	// namespace. The message has a warning if the policy stays in force although
+	// it is above a budget, or too new for an enforcer.
 	ReasonAccepted = "Accepted"
 
 	// ReasonInvalid: an expression does not compile, or a value is out of range.
@@ -104,10 +106,21 @@ const (
 	ReasonInvalid = "Invalid"
 
 	// ReasonDomainConflict: the domain belongs to another namespace, by
-	// spec.domains of the pool or by an older policy. The last accepted version,
-	// if any, stays in force, unless its domain now belongs to another namespace
-	// too.
+	// spec.domains of the pool, by its name or by an older policy. The last
+	// accepted version, if any, stays in force, unless its domain now belongs to
+	// another namespace too.
 	ReasonDomainConflict = "DomainConflict"
+
+	// ReasonBudgetExceeded: the policy needs more memory than an expression, its
+	// namespace or its pool may have, or it makes calls too expensive. The message
+	// has the figure and the remedy. The last accepted version, if any, stays in
+	// force.
+	ReasonBudgetExceeded = "BudgetExceeded"
+
+	// ReasonEnforcersTooOld: an enforcer or guest of the pool could not load the
+	// policy. The message names it and the field. The last accepted version, if
+	// any, stays in force.
+	ReasonEnforcersTooOld = "EnforcersTooOld"
 
 	// ReasonPoolNotFound: spec.poolRef names an EnforcerPool that does not exist.
 	ReasonPoolNotFound = "PoolNotFound"

@@ -1,12 +1,13 @@
 // Package assemble builds the document of a pool from RateLimitPolicy resources. It checks
-// every policy, decides which namespace owns which domain, and keeps the last good version of
-// an invalid policy. The manager and the standalone enforcer both use it, so they treat the
-// same YAML alike.
+// every policy and the budgets, decides which namespace owns which domain, and keeps the last
+// good version of a rejected policy. The manager and the standalone enforcer both use it, so they
+// treat the same YAML alike.
 package assemble
 
 import (
 	"cmp"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,14 @@ type Input struct {
 	// Domains say which namespace may use which domain, as in spec.domains of the pool.
 	Domains []v1alpha1.DomainOwner
 
+	// Namespaces has the namespaces that exist, or at least those with whose name and a dot a
+	// domain begins. They own these domains. With nil, a namespace owns only those of them that
+	// its own policies have.
+	Namespaces map[string]bool
+
+	// Oldest limits the fields that policies may begin to use.
+	Oldest Reader
+
 	// Defaults are the pool's defaults for fields that limits leave out. It may be nil.
 	Defaults *v1alpha1.LimitDefaults
 
@@ -54,12 +63,16 @@ type Result struct {
 
 // Outcome says whether a policy was accepted, and which version is in force.
 type Outcome struct {
-	// Reason is one of v1alpha1.ReasonAccepted, ReasonInvalid, ReasonDomainConflict
-	// and ReasonNotAllowedByPool.
+	// Reason is one of v1alpha1.ReasonAccepted, ReasonInvalid, ReasonDomainConflict,
+	// ReasonBudgetExceeded, ReasonEnforcersTooOld and ReasonNotAllowedByPool.
 	Reason string
 
 	// Message explains the reason to the policy's author.
 	Message string
+
+	// Warning says why an accepted policy would be rejected if it were new, or is "". Message
+	// includes it.
+	Warning string
 
 	// Domain is the domain of the policy's new version.
 	Domain string
@@ -73,15 +86,29 @@ func (o Outcome) Accepted() bool { return o.Reason == v1alpha1.ReasonAccepted }
 
 // candidate is a policy that may get into the document.
 type candidate struct {
-	name    types.NamespacedName
-	created time.Time
-	version *policy.Policy // the version for the document: the new one, the last good one, or nil
-	last    *policy.Policy // the last good version, or nil
-	outcome Outcome
+	name      types.NamespacedName
+	created   time.Time
+	version   *measured // the version for the document: the new one, the last good one, or nil
+	last      *measured // the last good version, or nil
+	unchanged bool      // the new version is the last good one, apart from the pool's defaults
+	outcome   Outcome
 }
 
 // Document builds the document of a pool. The result depends only on the input.
 func Document(in Input) Result {
+	if in.Cache == nil {
+		in.Cache = NewCache()
+	}
+	result, again := in.assemble()
+	if again {
+		in.Previous = result.Document
+		result, _ = in.assemble()
+	}
+	return result
+}
+
+// assemble is one pass of Document. Again is as for admit.
+func (in *Input) assemble() (_ Result, again bool) {
 	candidates := make([]*candidate, 0, len(in.Policies))
 	previous := byName(in.Previous)
 	for i := range in.Policies {
@@ -93,20 +120,23 @@ func Document(in Input) Result {
 		}
 	}
 	in.Cache.sweep()
-	in.settleDomains(candidates)
+	again = in.admit(candidates)
 
 	policies, outcomes := make([]policy.Policy, 0, len(candidates)), make(map[types.NamespacedName]Outcome, len(candidates))
 	for _, c := range candidates {
 		if c.version != nil {
 			c.outcome.InForce = c.version.Generation
-			policies = append(policies, *c.version)
+			policies = append(policies, *c.version.Policy)
 			if !c.outcome.Accepted() {
 				c.outcome.Message = fmt.Sprintf("%s; generation %d stays in force", c.outcome.Message, c.version.Generation)
 			}
 		}
+		if c.outcome.Warning != "" {
+			c.outcome.Message += "; warning: it stays in force only because it was accepted earlier: " + c.outcome.Warning
+		}
 		outcomes[c.name] = c.outcome
 	}
-	return Result{policy.New(in.Pool, policies), outcomes}
+	return Result{policy.New(in.Pool, policies), outcomes}, again
 }
 
 // refused returns the candidate for a policy that may not use the pool. No version of it is
@@ -123,16 +153,27 @@ func refused(p *v1alpha1.RateLimitPolicy, why string) *candidate {
 func (in *Input) check(p *v1alpha1.RateLimitPolicy, previous map[types.NamespacedName]*policy.Policy) *candidate {
 	name := types.NamespacedName{Namespace: p.Namespace, Name: p.Name}
 	next := in.Cache.policy(p, settingsOf(in.Defaults, in.Protection))
-	c := &candidate{name: name, created: p.CreationTimestamp.Time, version: next}
-	if last := previous[name]; last != nil && last.UID == next.UID && in.Cache.compile(last) == nil {
-		c.last = last
-	}
+	c := &candidate{name: name, created: p.CreationTimestamp.Time}
 	c.outcome = Outcome{Reason: v1alpha1.ReasonAccepted, Message: "the policy is valid" + in.taken(p), Domain: next.Domain}
-	if err := in.Cache.compile(next); err != nil {
+	var err error
+	c.version, err = in.Cache.measure(next)
+	switch last := previous[name]; {
+	case last == nil || last.UID != next.UID:
+	case err == nil && sameVersion(last, next):
+		c.last, c.unchanged = &measured{last, c.version.size}, true
+	default:
+		c.last, _ = in.Cache.measure(last) // nil if this release cannot compile it
+	}
+	if err != nil {
 		c.outcome.Reason, c.outcome.Message = v1alpha1.ReasonInvalid, explain(err)
 		c.version = c.last
 	}
 	return c
+}
+
+// sameVersion reports whether two policies with the same UID have the same spec. A file can change without a new generation.
+func sameVersion(a, b *policy.Policy) bool {
+	return a.Generation == b.Generation && (a.UID != "" || reflect.DeepEqual(a, b))
 }
 
 // taken lists the pool's defaults that a policy uses, as text for its author. It may be empty.

@@ -7,9 +7,16 @@ import (
 
 // Cache keeps the wire form of policies and the result of compiling them. So after a change,
 // only the changed policy is compiled. It keeps the policies of the last Document. It is not
-// safe for concurrent use. A nil Cache keeps nothing.
+// safe for concurrent use.
 type Cache struct {
-	checks map[version]*checked
+	checks   map[version]*checked
+	measurer policy.Measurer
+}
+
+// measured is a valid version of a policy.
+type measured struct {
+	*policy.Policy
+	size policy.Size
 }
 
 // version identifies the text of a policy. Policies from files have no UID, so they are
@@ -23,28 +30,33 @@ type checked struct {
 	policy   *policy.Policy // nil: not converted here yet, because the document came from an earlier run
 	settings settings
 	compiled bool
-	err      error // result of compiling
+	size     policy.Size // results of compiling
+	err      error
 	used     bool
 }
 
 // NewCache returns an empty Cache.
 func NewCache() *Cache { return &Cache{checks: map[version]*checked{}} }
 
-// compile returns the result of policy.CompilePolicy for p.
-func (c *Cache) compile(p *policy.Policy) error {
-	if c == nil || p.UID == "" {
-		return policy.CompilePolicy(p)
+// measure checks and measures a policy. With an error the result is nil.
+func (c *Cache) measure(p *policy.Policy) (*measured, error) {
+	known := &checked{}
+	if p.UID != "" {
+		known = c.of(version{p.UID, p.Generation})
 	}
-	known := c.of(version{p.UID, p.Generation})
 	if !known.compiled {
-		known.compiled, known.err = true, policy.CompilePolicy(p)
+		known.compiled = true
+		known.size, known.err = c.measurer.Measure(p)
 	}
-	return known.err
+	if known.err != nil {
+		return nil, known.err
+	}
+	return &measured{p, known.size}, nil
 }
 
 // policy returns the wire form of a resource.
 func (c *Cache) policy(p *v1alpha1.RateLimitPolicy, with settings) *policy.Policy {
-	if c == nil || p.UID == "" {
+	if p.UID == "" {
 		return with.policy(p)
 	}
 	known := c.of(version{string(p.UID), p.Generation})
@@ -67,9 +79,6 @@ func (c *Cache) of(v version) *checked {
 
 // sweep removes entries that were not used since the last sweep.
 func (c *Cache) sweep() {
-	if c == nil {
-		return
-	}
 	for v, known := range c.checks {
 		if !known.used {
 			delete(c.checks, v)

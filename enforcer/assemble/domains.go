@@ -1,44 +1,66 @@
 package assemble
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
+	"strings"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
 
-// owners says which namespace a domain belongs to.
+// owners says which namespace a domain belongs to: that in Input.Domains, or else the one that the domain is named
+// after, or else that of its oldest policy.
 type owners struct {
 	pool     string
 	reserved map[string]string     // namespaces by the names in Input.Domains
+	named    map[string]string     // namespaces by the domains that are named after an existing one
 	oldest   map[string]*candidate // oldest policy of each domain that is not reserved
 }
 
-// settleDomains gives each domain to the namespace in Input.Domains, or else to that of its
-// oldest policy. It removes the policies of other namespaces from the domain. A removed policy
-// keeps its last good version if that has another domain.
-func (in *Input) settleDomains(candidates []*candidate) {
-	slices.SortFunc(candidates, func(a, b *candidate) int {
-		return cmp.Or(a.created.Compare(b.created), cmp.Compare(a.name.String(), b.name.String()))
-	})
-	o := owners{in.Pool, make(map[string]string, len(in.Domains)), map[string]*candidate{}}
+// NamespaceIn returns the namespace that a domain is named after, which may not exist. It is "" for a domain without a dot.
+func NamespaceIn(domain string) string {
+	if namespace, _, found := strings.Cut(domain, "."); found {
+		return namespace
+	}
+	return ""
+}
+
+// newOwners returns the owners of the domains of some candidates. A namespace keeps a domain that it has in force, even if it is
+// named after another one: otherwise a new namespace api would end the policies of api.example.com.
+func (in *Input) newOwners(candidates []*candidate) *owners {
+	o := &owners{in.Pool, make(map[string]string, len(in.Domains)), map[string]string{}, map[string]*candidate{}}
 	for _, d := range in.Domains {
 		o.reserved[d.Name] = d.Namespace
 	}
 	for _, c := range candidates {
-		if c.version == nil {
-			continue
+		if v := c.version; v != nil && (NamespaceIn(v.Domain) == v.Namespace || in.Namespaces[NamespaceIn(v.Domain)]) {
+			o.named[v.Domain] = NamespaceIn(v.Domain)
 		}
-		if why := o.conflict(c.version.Domain, c); why != "" {
-			c.refuse(why)
-			if c.last != nil && o.conflict(c.last.Domain, c) == "" {
-				c.version = c.last
-			}
+	}
+	for _, c := range candidates {
+		if v := c.last; v != nil && o.named[v.Domain] != "" && c.keeps(v.Domain) {
+			o.named[v.Domain] = v.Namespace
 		}
-		if c.version != nil && o.oldest[c.version.Domain] == nil {
-			o.oldest[c.version.Domain] = c
+	}
+	return o
+}
+
+// keeps reports whether the version of a candidate still has a domain.
+func (c *candidate) keeps(domain string) bool { return c.version != nil && c.version.Domain == domain }
+
+// settle removes the version of a candidate if its domain belongs to another namespace. The candidate keeps its last good
+// version if that has another domain. Call it for the oldest policy first.
+func (o *owners) settle(c *candidate) {
+	if c.version == nil {
+		return
+	}
+	if why := o.conflict(c.version.Domain, c); why != "" {
+		c.refuse(why)
+		if c.last != nil && o.conflict(c.last.Domain, c) == "" {
+			c.version = c.last
 		}
+	}
+	if c.version != nil && o.oldest[c.version.Domain] == nil {
+		o.oldest[c.version.Domain] = c
 	}
 }
 
@@ -49,6 +71,13 @@ func (o *owners) conflict(domain string, c *candidate) string {
 			return ""
 		}
 		return fmt.Sprintf("the domain %q belongs to namespace %s, by the entry %q in spec.domains of EnforcerPool %s", domain, namespace, entry, o.pool)
+	}
+	switch namespace := o.named[domain]; {
+	case namespace == "", namespace == c.name.Namespace, c.last != nil && c.last.Domain == domain:
+	case namespace == NamespaceIn(domain):
+		return fmt.Sprintf("the domain %q belongs to namespace %s, like all that begin with %q and are not in spec.domains of EnforcerPool %s", domain, namespace, namespace+".", o.pool)
+	default:
+		return fmt.Sprintf("the domain %q belongs to namespace %s, which already has it in force, unless spec.domains of EnforcerPool %s names another one", domain, namespace, o.pool)
 	}
 	if oldest := o.oldest[domain]; oldest != nil && oldest.name.Namespace != c.name.Namespace {
 		return fmt.Sprintf("the domain %q belongs to namespace %s, by the older policy %s", domain, oldest.name.Namespace, oldest.name)

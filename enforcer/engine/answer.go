@@ -34,7 +34,7 @@ func (s *scratch) applied(ans *request.Answer) []request.Verdict {
 
 // summarize sets the outcome and the deciding verdicts from ans.Applied.
 func (s *scratch) summarize(admitted bool, ans *request.Answer) {
-	strictest := (*request.Verdict)(nil)
+	strictest, ofAll := (*request.Verdict)(nil), (*request.Verdict)(nil)
 	for i := range s.matched {
 		v := &ans.Applied[i]
 		if s.matched[i].Quota.Shadow {
@@ -45,10 +45,13 @@ func (s *scratch) summarize(admitted bool, ans *request.Answer) {
 		}
 		if at := s.matched[i].Descriptor; at != match.AllDescriptors {
 			updateStrictest(&ans.Descriptors[at], v)
-			continue
+		} else {
+			ofAll = strictest // the matches of the whole request come first
 		}
-		for d := range ans.Descriptors {
-			updateStrictest(&ans.Descriptors[d], v)
+	}
+	for d := 0; ofAll != nil && d < len(ans.Descriptors); d++ {
+		if v := &ans.Descriptors[d]; v.Quota == nil || !stricter(v, ofAll) {
+			copyVerdict(v, ofAll)
 		}
 	}
 	switch {

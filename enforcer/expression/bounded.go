@@ -2,7 +2,6 @@ package expression
 
 import (
 	"fmt"
-	"regexp/syntax"
 	"strings"
 
 	"github.com/google/cel-go/checker"
@@ -12,10 +11,6 @@ import (
 	"github.com/google/cel-go/common/types"
 	"github.com/google/cel-go/parser"
 )
-
-// maxPattern is the maximum size of a regular expression, in instructions of its program. The
-// time of a match is at most proportional to this size and to the length of the text.
-const maxPattern = 512
 
 // named lists the functions that an expression may call by name. The interpreter checks the cost
 // of a call only after it, so no function may return much more than its arguments. This excludes
@@ -97,34 +92,28 @@ func isOperator(function string) bool {
 
 // checkPattern requires that the pattern of matches is a literal, so that no client can send one.
 func checkPattern(tree *ast.AST, e ast.Expr) error {
-	args := e.AsCall().Args()
-	arg := args[len(args)-1]
+	arg := patternOf(e.AsCall())
 	pattern, ok := literalString(arg)
 	if !ok {
 		return errorAt(tree, arg, "the pattern of matches must be a literal: write it in quotes")
 	}
-	parsed, err := syntax.Parse(pattern, syntax.Perl)
-	if err != nil {
+	if _, err := parsePattern(pattern); err != nil {
 		return errorAt(tree, arg, "%s", err)
-	}
-	program, err := syntax.Compile(parsed.Simplify())
-	if err != nil {
-		return errorAt(tree, arg, "%s", err)
-	}
-	if n := len(program.Inst); n > maxPattern {
-		return errorAt(tree, arg, "the pattern has %d steps: simplify it to %d or fewer", n, maxPattern)
 	}
 	return nil
 }
 
-// sizes tells the cost estimate of CEL that variables can have any size. So its lower bound holds
-// for every request.
-type sizes struct{}
+// sizes tells the cost estimate of CEL the size of all variables. With nil they can have any size, so
+// its lower bound holds for every request.
+type sizes struct{ all *checker.SizeEstimate }
 
 // EstimateSize implements checker.CostEstimator.
-func (sizes) EstimateSize(checker.AstNode) *checker.SizeEstimate { return nil }
+func (s sizes) EstimateSize(checker.AstNode) *checker.SizeEstimate { return s.all }
 
 // EstimateCallCost implements checker.CostEstimator.
-func (sizes) EstimateCallCost(string, string, *checker.AstNode, []checker.AstNode) *checker.CallEstimate {
+func (s sizes) EstimateCallCost(function, _ string, _ *checker.AstNode, _ []checker.AstNode) *checker.CallEstimate {
+	if s.all != nil && function == overloads.Matches { // sizeOf has a better estimate
+		return &checker.CallEstimate{CostEstimate: checker.FixedCostEstimate(1)}
+	}
 	return nil
 }

@@ -15,12 +15,15 @@ import (
 const MaxSource = 1024
 
 // MaxCost is the maximum cost of one evaluation in the interpreter, in cost units of CEL. It
-// takes about a millisecond.
+// takes about a millisecond. MaxCallCost bounds all evaluations of a call together.
 const MaxCost = 10_000
 
 // Compiler compiles expressions. The zero value is ready to use. A Compiler for many expressions
 // is cheaper than one for each. It is not safe for concurrent use.
 type Compiler struct {
+	// DryRun checks and measures expressions without spending their memory. They cannot be evaluated.
+	DryRun bool
+
 	env *cel.Env // nil until the first expression
 }
 
@@ -58,13 +61,18 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 	if err != nil {
 		return compiled[T]{}, nil, err
 	}
-	e := compiled[T]{source: source, reads: reads}
-	root := tree.NativeRep().Expr()
-	e.native = native(root)
-	if e.native != nil {
-		return e, root, nil
+	e := compiled[T]{source: source, reads: reads, size: sizeOf(tree)}
+	if c.DryRun {
+		dropPatterns(tree)
 	}
-	e.cel, err = interpret[T](c.env, tree)
+	root := tree.NativeRep().Expr()
+	if e.native = native(root); e.native == nil {
+		e.size.interpreted(c.env, tree)
+		e.cel, err = interpret[T](c.env, tree)
+	}
+	if c.DryRun {
+		e.native, e.cel = nil, nil
+	}
 	return e, root, err
 }
 

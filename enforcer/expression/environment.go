@@ -29,26 +29,6 @@ func newEnvironment() (*cel.Env, error) {
 	)
 }
 
-// interpret creates a program for the CEL interpreter, with a bounded cost.
-func interpret[T any](env *cel.Env, tree *cel.Ast) (func(*Input) (T, error), error) {
-	program, err := env.Program(tree, cel.EvalOptions(cel.OptOptimize), cel.CostLimit(MaxCost), valuesCost())
-	if err != nil {
-		return nil, &Error{Line: 1, Column: 1, Message: err.Error()}
-	}
-	return func(in *Input) (T, error) {
-		var zero T
-		out, _, err := program.Eval(activation{in})
-		if err != nil {
-			return zero, err
-		}
-		value, ok := out.Value().(T)
-		if !ok {
-			return zero, fmt.Errorf("the expression yielded a %s", out.Type().TypeName())
-		}
-		return value, nil
-	}, nil
-}
-
 // activation gives CEL the values of variables from an Input.
 type activation struct{ in *Input }
 
@@ -61,7 +41,19 @@ func (a activation) ResolveName(name string) (any, bool) {
 	case place.named():
 		return lookups{place, a.in}, true
 	}
-	return Lookup{From: place}.Get(a.in), true
+	return read(a.in, Lookup{From: place}), true
+}
+
+// read returns the value of a variable for the interpreter, and charges the budget for it. Without the budget the
+// expression fails, so the value does not matter.
+func read(in *Input, l Lookup) types.String {
+	if cost := CostOf(l.From); !in.spend(cost.Steps(in)) {
+		return ""
+	}
+	if text := l.Get(in); in.spendOn(len(text)) {
+		return types.String(text)
+	}
+	return ""
 }
 
 // Parent implements cel.Activation.
@@ -80,9 +72,12 @@ func (l lookups) get(key ref.Val) Lookup {
 }
 
 func (l lookups) Find(key ref.Val) (ref.Val, bool) { return l.Get(key), true }
-func (l lookups) Get(key ref.Val) ref.Val          { return types.String(l.get(key).Get(l.in)) }
-func (l lookups) Contains(key ref.Val) ref.Val     { return types.Bool(l.get(key).Present(l.in)) }
-func (l lookups) Size() ref.Val                    { return types.IntZero }
+func (l lookups) Get(key ref.Val) ref.Val          { return read(l.in, l.get(key)) }
+func (l lookups) Contains(key ref.Val) ref.Val {
+	cost := CostOf(l.from)
+	return types.Bool(l.in.spend(cost.Steps(l.in)) && l.get(key).Present(l.in))
+}
+func (l lookups) Size() ref.Val { return types.IntZero }
 func (l lookups) Iterator() traits.Iterator {
 	return types.NewDynamicMap(types.DefaultTypeAdapter, map[string]string{}).(traits.Iterable).Iterator()
 }

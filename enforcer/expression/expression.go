@@ -17,7 +17,12 @@ type Input struct {
 	HTTP       *request.HTTP
 	Descriptor *request.Descriptor
 
-	networks *[]byte // results of network() since the last Reuse; nil before the first Reuse
+	// Budget bounds the work of all evaluations for one call. With nil, only each evaluation in the
+	// interpreter has a bound.
+	Budget *Budget
+
+	overBudget bool    // the current evaluation has skipped some work, so its value is wrong
+	networks   *[]byte // results of network() since the last Reuse; nil before the first Reuse
 }
 
 // Reuse invalidates the texts that expressions returned for this Input, and uses their memory
@@ -101,6 +106,7 @@ func CompileInt(source string) (*Int, error) { return new(Compiler).Int(source) 
 type compiled[T any] struct {
 	source string
 	reads  Reads
+	size   Size
 	native func(*Input) T          // reads the input directly; may be nil
 	cel    func(*Input) (T, error) // CEL interpreter, if native is nil
 }
@@ -108,12 +114,22 @@ type compiled[T any] struct {
 // Eval returns the value for an input. It returns an error and the zero value if the expression
 // has no value for this input, or costs too much. A missing part of the input is "", and no
 // error.
-func (c *compiled[T]) Eval(in *Input) (T, error) {
+func (c *compiled[T]) Eval(in *Input) (value T, err error) {
 	if c.native != nil {
-		return c.native(in), nil
+		value = c.native(in)
+	} else {
+		value, err = c.cel(in)
 	}
-	return c.cel(in)
+	if in.overBudget {
+		var zero T
+		in.overBudget = false
+		return zero, ErrBudget
+	}
+	return value, err
 }
+
+// Size returns what the expression needs from an enforcer.
+func (c *compiled[T]) Size() Size { return c.size }
 
 // Reads returns which parts of an input the expression reads.
 func (c *compiled[T]) Reads() Reads { return c.reads }

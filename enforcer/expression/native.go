@@ -1,7 +1,6 @@
 package expression
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -13,9 +12,8 @@ import (
 )
 
 // These functions compile expressions with common shapes to native functions. They return nil for
-// other shapes. A native function has no errors, so the order in which && and
-//
-// evaluate their operands does not matter.
+// other shapes. A native function fails only for lack of budget, and then the whole expression does.
+// So the order in which && and || evaluate their operands does not matter.
 
 func nativeString(e ast.Expr) func(*Input) string {
 	if s, ok := literalString(e); ok {
@@ -32,7 +30,7 @@ func nativeString(e ast.Expr) func(*Input) string {
 	case operators.Conditional:
 		return nativeChoice(args, nativeString)
 	case operators.Add:
-		return nativeInfix(args, nativeString, func(a, b string) string { return a + b })
+		return nativeTexts(nativeString(args[0]), args[1], func(a, b string) string { return a + b })
 	case "lowerAscii":
 		return nativeMap(call.Target(), lowerASCII)
 	case "upperAscii":
@@ -125,11 +123,7 @@ func nativeTest(c ast.CallExpr) func(*Input) bool {
 	case overloads.Contains:
 		test = strings.Contains
 	case overloads.Matches:
-		pattern, _ := literalString(c.Args()[0])
-		if compiled, err := regexp.Compile(pattern); err == nil {
-			return nativeMap(c.Target(), compiled.MatchString)
-		}
-		return nil
+		return nativeMatches(c)
 	default:
 		return nil
 	}
@@ -137,14 +131,31 @@ func nativeTest(c ast.CallExpr) func(*Input) bool {
 	if text == nil {
 		return nil
 	}
-	if part, ok := literalString(c.Args()[0]); ok {
+	switch part, literal := literalString(c.Args()[0]); {
+	case !literal:
+		return nativeTexts(text, c.Args()[0], test)
+	case c.FunctionName() == overloads.Contains:
+		return func(in *Input) bool {
+			s := text(in)
+			return in.spendOn(len(s)) && strings.Contains(s, part)
+		}
+	default:
 		return func(in *Input) bool { return test(text(in), part) }
 	}
-	part := nativeString(c.Args()[0])
-	if part == nil {
+}
+
+// nativeMatches compiles text.matches(pattern).
+func nativeMatches(c ast.CallExpr) func(*Input) bool {
+	text := nativeString(c.Target())
+	if text == nil {
 		return nil
 	}
-	return func(in *Input) bool { return test(text(in), part(in)) }
+	source, _ := literalString(patternOf(c))
+	p, err := compilePattern(source)
+	if err != nil {
+		return nil
+	}
+	return func(in *Input) bool { return p.match(in, text(in)) }
 }
 
 func nativeEquals(args []ast.Expr) func(*Input) bool {
@@ -156,7 +167,7 @@ func nativeEquals(args []ast.Expr) func(*Input) bool {
 		if value, ok := literalString(right); ok {
 			return func(in *Input) bool { return a(in) == value }
 		}
-		return nativeInfix(args, nativeString, func(a, b string) bool { return a == b })
+		return nativeTexts(a, right, func(a, b string) bool { return a == b })
 	}
 	return nativeInfix(args, nativeInt, func(a, b int64) bool { return a == b })
 }
@@ -188,7 +199,11 @@ func nativeIn(element, list ast.Expr) func(*Input) bool {
 		set[v] = struct{}{}
 	}
 	return func(in *Input) bool {
-		_, found := set[text(in)]
+		s := text(in)
+		if len(s) > utf8.UTFMax*MaxSource { // longer than any literal, and slow to hash
+			return false
+		}
+		_, found := set[s]
 		return found
 	}
 }
@@ -208,10 +223,15 @@ func nativePair(args []ast.Expr, join func(a, b func(*Input) bool) func(*Input) 
 	return join(a, b)
 }
 
-// nativeChoice compiles condition ? yes : no.
+// nativeChoice compiles condition ? yes : no. It compiles the condition last, because nativeEquals tries two types:
+// otherwise the time would double with each nested choice.
 func nativeChoice[T any](args []ast.Expr, native func(ast.Expr) func(*Input) T) func(*Input) T {
-	condition, yes, no := nativeBool(args[0]), native(args[1]), native(args[2])
-	if condition == nil || yes == nil || no == nil {
+	yes, no := native(args[1]), native(args[2])
+	if yes == nil || no == nil {
+		return nil
+	}
+	condition := nativeBool(args[0])
+	if condition == nil {
 		return nil
 	}
 	return func(in *Input) T {
@@ -231,13 +251,32 @@ func nativeInfix[A, T any](args []ast.Expr, native func(ast.Expr) func(*Input) A
 	return func(in *Input) T { return operator(a(in), b(in)) }
 }
 
-// nativeMap compiles a function from text to text.
+// nativeTexts compiles a function that reads all of two texts. A may be nil.
+func nativeTexts[T any](a func(*Input) string, second ast.Expr, function func(a, b string) T) func(*Input) T {
+	b := nativeString(second)
+	if a == nil || b == nil {
+		return nil
+	}
+	return func(in *Input) (value T) {
+		if x, y := a(in), b(in); in.spendOn(len(x) + len(y)) {
+			value = function(x, y)
+		}
+		return value
+	}
+}
+
+// nativeMap compiles a function that reads all of a text.
 func nativeMap[T any](text ast.Expr, function func(string) T) func(*Input) T {
 	f := nativeString(text)
 	if f == nil {
 		return nil
 	}
-	return func(in *Input) T { return function(f(in)) }
+	return func(in *Input) (value T) {
+		if s := f(in); in.spendOn(len(s)) {
+			value = function(s)
+		}
+		return value
+	}
 }
 
 func countRunes(s string) int64 { return int64(utf8.RuneCountInString(s)) }

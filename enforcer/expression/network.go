@@ -103,6 +103,9 @@ func withoutPort(text string, colon int) string {
 
 // network returns the network of an address. The text is valid until Input.Reuse.
 func (in *Input) network(n network, text string) string {
+	if !in.spendOn(len(text)) {
+		return ""
+	}
 	if in.networks == nil {
 		in.networks = new([]byte)
 	}

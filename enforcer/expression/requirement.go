@@ -79,9 +79,7 @@ func allOf(left, right []Requirement) []Requirement {
 	return left
 }
 
-// oneOf returns the requirements of
-//
-// . Only a Lookup with a requirement in both operands has one.
+// oneOf returns the requirements of ||. Only a Lookup with a requirement in both operands has one.
 func oneOf(left, right []Requirement) []Requirement {
 	var both []Requirement
 	for _, l := range left {

@@ -60,6 +60,9 @@ func nativeInValues(text func(*Input) string, name string) func(*Input) bool {
 			return false
 		}
 		value := text(in)
+		if len(value) > shortText && !in.spendOn(len(value)*len(in.Descriptor.Entries)/shortText) { // comparing is fast
+			return false
+		}
 		for i := range in.Descriptor.Entries {
 			if e := &in.Descriptor.Entries[i]; e.Key == name && e.Value == value {
 				return true
@@ -75,7 +78,7 @@ func declareValues() cel.EnvOption {
 		valuesOverload, []*cel.Type{cel.MapType(cel.StringType, cel.StringType), cel.StringType}, cel.ListType(cel.StringType),
 		cel.BinaryBinding(func(variable, name ref.Val) ref.Val {
 			var found []string
-			if l, ok := variable.(lookups); ok && l.in.Descriptor != nil {
+			if l, ok := variable.(lookups); ok && l.in.Descriptor != nil && l.in.spend(int64(len(l.in.Descriptor.Entries))) {
 				for _, e := range l.in.Descriptor.Entries {
 					if types.String(e.Key) == name {
 						found = append(found, e.Value)

@@ -15,7 +15,8 @@ import (
 )
 
 // Load compiles the policies in a file, or in the files of a folder. The error names every
-// invalid file, document and field. If no policy is found, it lists what was skipped.
+// invalid file, document and field, and every policy above a budget. If no policy is found, it lists
+// what was skipped.
 func Load(ctx context.Context, path string) (*policy.Snapshot, error) {
 	read, err := source.NewFiles(path, v1alpha1.DefaultPool, crd.RateLimitPolicies, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -23,6 +24,9 @@ func Load(ctx context.Context, path string) (*policy.Snapshot, error) {
 	}
 	document, err := read.Load(ctx)
 	if err != nil {
+		return nil, err
+	}
+	if err := read.OverBudget(); err != nil {
 		return nil, err
 	}
 	if len(document.Policies) == 0 {

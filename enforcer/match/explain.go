@@ -52,9 +52,11 @@ type Value[T any] struct {
 //
 // Limits that read a descriptor have a Finding for each descriptor. If the request has none,
 // they have one Finding in which the descriptor is missing. Explain skips descriptors with
-// their own limit.
+// their own limit. It has a budget for expressions as a call has, but it also evaluates limits that a call
+// skips, so it can use up that budget earlier.
 func Explain(domain *policy.Domain, req *request.Request) []Finding {
 	var m Matcher
+	m.init()
 	var out []Finding
 	each := func(perDescriptor bool, cost limit.Amount, descriptor int) {
 		for _, l := range domain.Limits {
@@ -70,13 +72,9 @@ func Explain(domain *policy.Domain, req *request.Request) []Finding {
 	}
 	for i := range req.Descriptors {
 		d := &req.Descriptors[i]
-		cost := req.Cost
-		if d.HasCost {
-			cost = d.Cost
-		}
 		m.in.Descriptor = d
 		if d.Own == nil {
-			each(true, cost, i)
+			each(true, costOf(req, d), i)
 		}
 	}
 	return out
@@ -89,11 +87,14 @@ func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor
 	if len(f.Missing) > 0 {
 		return f
 	}
+	before := m.budget
 	for _, when := range l.When {
 		holds, err := when.Eval(in)
 		f.When = append(f.When, Value[bool]{when.Source(), holds || err != nil, err})
 	}
+	m.budget, m.spent = before, 0 // apply evaluates the conditions again
 	charges := m.apply(l, cost, descriptor, nil)
+	defer func(after expression.Budget) { m.budget = after }(m.budget)
 	if len(charges) == 0 {
 		return f
 	}

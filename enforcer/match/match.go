@@ -56,6 +56,14 @@ type Matcher struct {
 	keys      hasher
 	failed    int
 
+	// The two halves of the call's budget, see budget.go.
+	budget expression.Budget
+	spent  int64
+	short  bool // the call could not afford something
+
+	first int      // position in the result of the first charge of this request
+	owns  []Charge // of the limits that the caller sent
+
 	returnsSlot bool // the request has a negative cost for a slot that it names
 
 	// room is the initial memory of the slices.
@@ -71,41 +79,59 @@ type Matcher struct {
 // Within these they have the order of the policies' names, and of the limits in each policy.
 //
 // If an expression fails, the limit still applies: a condition counts as true, a part of a key
-// as "", and a cost as 1.
+// as "", and a cost as 1. Expressions also fail if the call has no budget for them, see expression.MaxCallCost.
 //
 // In a request that returns a slot, negative costs apply only to slots, even if that slot is not held.
 func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, out []Charge) ([]Charge, int) {
-	if m.parts == nil {
-		m.positions, m.parts, m.keys.text = m.room.positions[:0], m.room.parts[:0], m.room.text[:0]
+	if m.in.Budget == nil {
+		m.init()
 	}
-	m.failed, m.returnsSlot = 0, false
-	first := len(out)
+	m.failed, m.returnsSlot, m.first, m.parts = 0, false, len(out), m.parts[:0]
+	m.budget, m.spent, m.short = expression.Budget{}, 0, false
 	m.keys.begin(seed)
 	in := &m.in
 	in.HTTP, in.Descriptor = req.HTTP, nil
-	for _, at := range domain.PerRequest(in, &m.positions) {
-		out = m.apply(domain.Limits[at], req.Cost, AllDescriptors, out)
+	if domain.PerRequestCost.Fixed <= unchecked || m.affords(&domain.PerRequestCost, out) {
+		for _, at := range domain.PerRequest(in, &m.positions) {
+			out = m.apply(domain.Limits[at], req.Cost, AllDescriptors, out)
+		}
+	} else {
+		out = m.failRequest(domain, req.Cost, out)
 	}
-	for i := range req.Descriptors {
+	m.owns = m.owns[:0]
+	for i, exhausted := 0, false; i < len(req.Descriptors); i++ {
 		d := &req.Descriptors[i]
-		cost := req.Cost
-		if d.HasCost {
-			cost = d.Cost
-		}
-		if d.Own != nil {
-			out = m.applyOwn(req.Domain, d, cost, i, out)
-			continue
-		}
 		in.Descriptor = d
-		for _, at := range domain.PerDescriptor(in, &m.positions) {
-			out = m.apply(domain.Limits[at], cost, i, out)
+		switch cost := costOf(req, d); {
+		case d.Own != nil:
+			out = m.applyOwn(req, cost, i, out)
+		case exhausted:
+		case !m.short && domain.PerDescriptorCost.Fixed == 0, m.affords(&domain.PerDescriptorCost, out):
+			for _, at := range domain.PerDescriptor(in, &m.positions) {
+				out = m.apply(domain.Limits[at], cost, i, out)
+			}
+		default:
+			out, exhausted = m.failDescriptors(domain, req, i, out), true
 		}
 	}
 	in.HTTP, in.Descriptor = nil, nil // the caller may reuse the request
 	if m.returnsSlot {
-		out = out[:first+len(withoutRefunds(req, out[first:]))]
+		out = out[:m.first+len(withoutRefunds(req, out[m.first:]))]
 	}
 	return out, m.failed
+}
+
+func (m *Matcher) init() {
+	m.positions, m.parts, m.keys.text = m.room.positions[:0], m.room.parts[:0], m.room.text[:0]
+	m.in.Budget = &m.budget
+}
+
+// costOf returns the cost that the caller sent for a descriptor.
+func costOf(req *request.Request, d *request.Descriptor) limit.Amount {
+	if d.HasCost {
+		return d.Cost
+	}
+	return req.Cost
 }
 
 // withoutRefunds removes the charges for which the caller sent a negative cost, unless they name a slot. That
@@ -123,6 +149,9 @@ func withoutRefunds(req *request.Request, charges []Charge) []Charge {
 // apply appends the charge of a limit to out, if the limit applies.
 func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor int, out []Charge) []Charge {
 	in := &m.in
+	if !m.affordsQuickly(&l.Work) && !m.affords(&l.Work, out) {
+		return m.failLimit(l, cost, descriptor, out)
+	}
 	if l.Reads.HTTP && in.HTTP == nil || !hasEntries(in.Descriptor, l.Reads.Entries) {
 		return out
 	}
@@ -155,8 +184,8 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 		c.Slot = m.slotOf(l)
 		m.returnsSlot = m.returnsSlot || c.Slot != 0 && cost < 0
 	}
-	if e, ok := l.Override(m.parts); ok {
-		c.Quota, c.Meter, c.Deny, c.Unlimited = e.Quota, e.Meter, e.Deny, e.Unlimited
+	if l.HasOverrides() {
+		c.override(l, m.parts)
 	}
 	if (c.Deny || c.Unlimited) && descriptor == AllDescriptors {
 		c.Key = limit.Key{}
@@ -164,6 +193,13 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 		c.Key = m.keys.hash(l.ID, m.parts)
 	}
 	return out
+}
+
+// override applies the override of a limit that matches the parts of a key, if any.
+func (c *Charge) override(l *policy.CompiledLimit, parts []string) {
+	if e, ok := l.Override(parts); ok {
+		c.Quota, c.Meter, c.Deny, c.Unlimited = e.Quota, e.Meter, e.Deny, e.Unlimited
+	}
 }
 
 // next extends out by one Charge. The caller must set all its fields, because they may have
@@ -186,6 +222,7 @@ func (m *Matcher) slotOf(l *policy.CompiledLimit) uint64 {
 	if value == "" {
 		return 0
 	}
+	m.spent += int64(len(value) / keyBytesPerStep)
 	return m.keys.compute(l.ID, []string{value}).Lo
 }
 
@@ -222,20 +259,25 @@ func hasEntries(d *request.Descriptor, names []string) bool {
 
 // applyOwn appends the charge of a limit that the caller sent. Its counter depends on the
 // entries of the descriptor.
-func (m *Matcher) applyOwn(domain string, d *request.Descriptor, cost limit.Amount, at int, out []Charge) []Charge {
-	m.parts = append(m.parts[:0], domain)
+func (m *Matcher) applyOwn(req *request.Request, cost limit.Amount, at int, out []Charge) []Charge {
+	d := &req.Descriptors[at]
+	m.parts = append(m.parts[:0], req.Domain)
 	for i := range d.Entries {
 		m.parts = append(m.parts, d.Entries[i].Key, d.Entries[i].Value)
 	}
-	key := ownKey(m.keys.hash(ownLimits, m.parts), &d.Own.Quota, out)
+	key := ownKey(m.keys.hash(ownLimits, m.parts), &d.Own.Quota, m.owns)
 	out, c := next(out)
 	*c = Charge{Quota: &d.Own.Quota, Meter: OwnMeter, Own: d.Own, Cost: cost, Descriptor: at, Key: key}
 	c.Unlimited = d.Own.Quota.Requests == limit.MaxAmount
+	if at < len(req.Descriptors)-1 {
+		m.owns = append(m.owns, *c)
+	}
 	return out
 }
 
 // ownKey returns the counter's key for a limit that the caller sent. Hash is the hash of its
-// descriptor. A client may have several such limits in one request, such as 10 per second and
+// descriptor, and charges are those of earlier such limits. A client may have several in one request,
+// such as 10 per second and
 // 1000 per day. The first uses the hash itself, the next one the hash + 1, and so on. So a
 // limit keeps its counter if its rate changes.
 func ownKey(hash limit.Key, q *request.Quota, charges []Charge) limit.Key {
@@ -243,7 +285,7 @@ func ownKey(hash limit.Key, q *request.Quota, charges []Charge) limit.Key {
 	for i := range charges {
 		c := &charges[i]
 		after := c.Key.Lo - hash.Lo // wraps around, like the sum below
-		if c.Meter != OwnMeter || c.Key.Hi != hash.Hi || after >= request.MaxDescriptors {
+		if c.Key.Hi != hash.Hi || after >= request.MaxDescriptors {
 			continue
 		}
 		if c.Quota.Requests == q.Requests && c.Quota.Per == q.Per && c.Quota.Calendar == q.Calendar {

@@ -63,8 +63,8 @@ func (r *Compiler) Compile(d *Document) (*Snapshot, error) {
 
 // CompilePolicy returns the errors that Compile would report for a policy.
 func CompilePolicy(p *Policy) error {
-	c := compiler{snapshot: &Snapshot{domains: map[string]*Domain{}}, expressions: &expressions{}}
-	return c.add(p)
+	_, err := new(Measurer).Measure(p)
+	return err
 }
 
 // compiler adds policies to a snapshot.
@@ -123,6 +123,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 		c.divide(f, field, l, out.Meter)
 	}
 	c.overrides(f, field, out, p, l)
+	out.Work = out.work()
 	return out
 }
 

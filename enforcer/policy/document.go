@@ -160,29 +160,9 @@ func New(pool string, policies []Policy) *Document {
 	d := &Document{Version: 1, Pool: pool, Policies: policies}
 	slices.SortFunc(d.Policies, func(a, b Policy) int { return a.Compare(&b) })
 	for i := range d.Policies {
-		for j := range d.Policies[i].Limits {
-			d.Version = max(d.Version, d.Policies[i].Limits[j].version())
-		}
+		d.Version = max(d.Version, d.Policies[i].newestFeature().version)
 	}
 	return d
-}
-
-// version returns the lowest version that supports all fields of the limit.
-func (l *Limit) version() int {
-	hasSlots := func(o Override) bool { return o.InFlight != nil }
-	switch {
-	case l.Refunds == RefundsDeny:
-		return 6
-	case l.InFlight != nil && l.OnUnreachable != "", slices.ContainsFunc(l.Overrides, hasSlots):
-		return 5
-	case l.Algorithm == FairShare:
-		return 4
-	case l.Charge != "" || l.InFlight != nil:
-		return 3
-	case l.Sharing != "":
-		return 2
-	}
-	return 1
 }
 
 // Digests identify the content of a document. Fields that a reader does not know are missing in

@@ -145,6 +145,20 @@ func requirements(l *CompiledLimit) (all []*expression.Requirement) {
 	return all
 }
 
+// cost returns the work of candidates, apart from copying its result.
+func (x *index) cost() expression.Cost {
+	const probeSteps = 4 // a look-up in a map
+	var c expression.Cost
+	for i := range x.byLookup {
+		c.Add(expression.CostOf(x.byLookup[i].lookup.From))
+		c.Fixed += probeSteps * int64(1+len(x.byLookup[i].lengths))
+	}
+	for _, e := range x.byEntry {
+		c.Fixed += probeSteps * int64(len(e.value.lengths))
+	}
+	return c
+}
+
 // candidates returns the positions of the limits that may apply, in order. The result is in
 // room, which may grow, or belongs to the index. Don't change it.
 func (x *index) candidates(in *expression.Input, room *[]int) []int {
@@ -157,7 +171,11 @@ func (x *index) candidates(in *expression.Input, room *[]int) []int {
 		out, sources = x.byLookup[i].find(x.byLookup[i].lookup.Get(in), out, sources)
 	}
 	if in.Descriptor != nil && len(x.byEntry) > 0 {
-		out, sources = x.findEntries(in.Descriptor.Entries, out, sources)
+		entries := in.Descriptor.Entries
+		if len(entries) > fewEntries {
+			entries = x.firstEntries(entries)
+		}
+		out, sources = x.findEntries(entries, out, sources)
 	}
 	if sources > 1 {
 		slices.Sort(out)
@@ -166,12 +184,26 @@ func (x *index) candidates(in *expression.Input, room *[]int) []int {
 	return out
 }
 
+// fewEntries is the highest number of entries for which a search for repeated keys is faster than a map.
+const fewEntries = 32
+
+// firstEntries returns the first entry with each key of the index.
+func (x *index) firstEntries(entries []request.Entry) (firsts []request.Entry) {
+	seen := map[*entryIndex]bool{nil: true}
+	for _, entry := range entries {
+		if e := x.byEntry[entry.Key]; !seen[e] {
+			seen[e], firsts = true, append(firsts, entry)
+		}
+	}
+	return firsts
+}
+
 // findEntries appends the positions for the entries of a descriptor. If several entries have
-// the same key, only the first counts.
+// the same key, only the first counts. More than fewEntries must come from firstEntries.
 func (x *index) findEntries(entries []request.Entry, out []int, sources int) ([]int, int) {
 	for i := range entries {
 		e := x.byEntry[entries[i].Key]
-		if e == nil || i > 0 && hasKey(entries[:i], entries[i].Key) {
+		if e == nil || i > 0 && len(entries) <= fewEntries && hasKey(entries[:i], entries[i].Key) {
 			continue
 		}
 		if len(e.any) > 0 {

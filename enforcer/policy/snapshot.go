@@ -98,6 +98,9 @@ type Domain struct {
 	Name   string
 	Limits []*CompiledLimit
 
+	// PerRequestCost and PerDescriptorCost are the work of the methods PerRequest and PerDescriptor.
+	PerRequestCost, PerDescriptorCost expression.Cost
+
 	perRequest, perDescriptor index
 	hasSlots, refusesRefunds  bool
 }
@@ -120,12 +123,16 @@ func (d *Domain) buildIndexes() {
 		}
 	}
 	d.perRequest, d.perDescriptor = newIndex(d.Limits, perRequest), newIndex(d.Limits, perDescriptor)
+	d.PerRequestCost, d.PerDescriptorCost = d.perRequest.cost(), d.perDescriptor.cost()
 }
 
 // PerRequest returns the positions of limits that may apply to a request as a whole, in order.
 // These limits read no descriptor. The caller must still check their When. Don't change the
 // result; it is valid until room is used again.
 func (d *Domain) PerRequest(in *expression.Input, room *[]int) []int {
+	if len(d.perRequest.byLookup) == 0 { // saves a call
+		return d.perRequest.always
+	}
 	return d.perRequest.candidates(in, room)
 }
 
@@ -156,6 +163,9 @@ type CompiledLimit struct {
 	// Reads is what all its expressions read, except Slot.
 	Reads expression.Reads
 
+	// Work is what it costs to check a request against the limit, apart from what an expression.Budget counts.
+	Work expression.Cost
+
 	overrides overrides
 }
 
@@ -168,6 +178,9 @@ type Exception struct {
 	Quota           *request.Quota
 	Unlimited, Deny bool
 }
+
+// HasOverrides reports whether the limit has any.
+func (l *CompiledLimit) HasOverrides() bool { return len(l.overrides.all) > 0 }
 
 // Override returns the first override whose patterns match the key parts.
 func (l *CompiledLimit) Override(parts []string) (Exception, bool) {

@@ -87,6 +87,14 @@ type Lister interface {
 	All() iter.Seq2[string, string]
 }
 
+// Scanner is a Lookup that searches a text for each name, so its time grows with that text.
+type Scanner interface {
+	Lookup
+
+	// Len returns the length of the text in bytes.
+	Len() int
+}
+
 // Find returns the value of name in l, or "" if it is missing or l is nil.
 func Find(l Lookup, name string) string {
 	if l == nil {

@@ -180,6 +180,9 @@ func (p parameters) Get(name string) string {
 	return p.path.Get(name)
 }
 
+// Len implements request.Scanner.
+func (p parameters) Len() int { return p.path.Len() }
+
 // describesHTTP reports whether the request has more than descriptors.
 func (r *Request) describesHTTP() bool {
 	return len(r.Descriptors) == 0 || r.Method+r.Path+r.Host+r.Source.Address != "" || r.Query != nil || r.Headers != nil

@@ -32,6 +32,9 @@ func (q Query) Get(name string) string {
 	return ""
 }
 
+// Len implements request.Scanner.
+func (q Query) Len() int { return len(q) }
+
 // All lists the parameters with their first values.
 func (q Query) All() iter.Seq2[string, string] {
 	return func(yield func(name, value string) bool) {

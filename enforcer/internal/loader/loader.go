@@ -63,7 +63,18 @@ func (l *Loader) FromFiles(ctx context.Context, path, pool string) error {
 		return err
 	}
 	l.announce(document)
+	l.noteOverBudget(files.OverBudget())
 	return nil
+}
+
+// noteOverBudget reports the policies that the document in force lacks. Err is nil if it has all of them.
+func (l *Loader) noteOverBudget(err error) {
+	if err == nil {
+		l.setRejected("")
+		return
+	}
+	l.setRejected(err.Error())
+	l.Log.Error("some policies are above a budget, and keep their last good version if they have one; the others are in force", "error", err)
 }
 
 // announce logs the number of policies in force. In standalone mode it warns if that is zero,
@@ -114,8 +125,8 @@ func (l *Loader) update(u source.Update) {
 		l.Log.Error("the new policies were rejected; the last good ones stay in force", "error", err)
 		return
 	}
-	l.setRejected("")
 	l.announce(u.Document)
+	l.noteOverBudget(u.OverBudget)
 	l.save(u.Document)
 }
 
@@ -148,7 +159,7 @@ func (l *Loader) setRejected(reason string) {
 	l.rejected = reason
 }
 
-// Rejected returns why the newest document was rejected, or "" if it is in force.
+// Rejected returns why the newest document or a part of it was rejected, or "" if it is in force.
 func (l *Loader) Rejected() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

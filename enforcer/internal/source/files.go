@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
@@ -36,7 +37,7 @@ const (
 // Make one with NewFiles.
 //
 // All policies belong to one pool, and spec.poolRef is ignored. If any policy is invalid,
-// nothing changes.
+// nothing changes. A policy above a budget is left out, or keeps its last version: see OverBudget.
 type Files struct {
 	// Protection sets the default of refunds, as in a pool. Set it before the first Load.
 	Protection v1alpha1.Protection
@@ -48,11 +49,15 @@ type Files struct {
 	poll   time.Duration
 
 	// The state at the last Load: the names, sizes and dates of the files before it read them,
-	// and the digest of its document or the text of its error.
+	// the digest of its document, and the text of its error or of OverBudget.
 	last                  []file
 	lastDigest, lastError string
 
 	leftOut []leftOut // by the last Load
+
+	// Of the last Load without an error.
+	document   *policy.Document
+	overBudget error
 }
 
 // NewFiles returns a source of the policies at path. Crd is the CustomResourceDefinition of
@@ -80,6 +85,9 @@ func (f *Files) Load(ctx context.Context) (*policy.Document, error) {
 		return nil, err
 	}
 	f.lastDigest, f.lastError = document.Digest(), ""
+	if f.overBudget != nil {
+		f.lastError = f.overBudget.Error()
+	}
 	return document, nil
 }
 
@@ -110,23 +118,34 @@ func (f *Files) load(ctx context.Context) (*policy.Document, error) {
 
 // assemble returns one document with all policies, or an error for each invalid one.
 func (f *Files) assemble(policies []located) (*policy.Document, error) {
-	in := assemble.Input{Pool: f.pool, Protection: f.Protection}
+	in := assemble.Input{Pool: f.pool, Protection: f.Protection, Previous: f.document}
 	for i := range policies {
 		in.Policies = append(in.Policies, policies[i].RateLimitPolicy)
 	}
 	result := assemble.Document(in)
-	var errs []error
+	var errs, overBudget []error
 	for i := range policies {
 		outcome := result.Outcomes[nameOf(&policies[i])]
-		if !outcome.Accepted() {
-			errs = append(errs, fmt.Errorf("%s: %s: %s", policies[i].at, outcome.Reason, outcome.Message))
+		if outcome.Accepted() {
+			continue
+		}
+		message, _, _ := strings.Cut(outcome.Message, "; generation ") // files have none
+		if err := fmt.Errorf("%s: %s: %s", policies[i].at, outcome.Reason, message); outcome.Reason == v1alpha1.ReasonBudgetExceeded {
+			overBudget = append(overBudget, err)
+		} else {
+			errs = append(errs, err)
 		}
 	}
-	if err := errors.Join(errs...); err != nil {
-		return nil, err
+	if len(errs) > 0 {
+		return nil, errors.Join(append(errs, overBudget...)...)
 	}
+	f.document, f.overBudget = result.Document, errors.Join(overBudget...)
 	return result.Document, nil
 }
+
+// OverBudget returns an error for each policy whose current version is not in the document of the last Load, because it is
+// above a budget. It is nil if there is none.
+func (f *Files) OverBudget() error { return f.overBudget }
 
 // LeftOut returns the files and objects that the last Load skipped, with reasons.
 func (f *Files) LeftOut() []string {
@@ -170,8 +189,8 @@ func (f *Files) check(ctx context.Context, update func(Update)) {
 	case ctx.Err() != nil:
 	case err != nil && f.lastError != errorBefore:
 		update(Update{Err: err})
-	case err == nil && f.lastDigest != digestBefore:
-		update(Update{Document: document})
+	case err == nil && (f.lastDigest != digestBefore || f.lastError != errorBefore):
+		update(Update{Document: document, OverBudget: f.overBudget})
 	}
 }
 

@@ -5,10 +5,13 @@ package source
 
 import "github.com/sluice-dev/sluice/enforcer/policy"
 
-// Update is a change that a source found. Exactly one of its fields is set.
+// Update is a change that a source found. It has either a Document or an Err.
 type Update struct {
 	// Document holds the new policies. It is immutable.
 	Document *policy.Document
+
+	// OverBudget names the policies that Document lacks, or has an earlier version of. It may be nil.
+	OverBudget error
 
 	// Err says why the current policies cannot be used. The next Update with a Document
 	// resolves it.

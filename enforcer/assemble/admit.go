@@ -1,0 +1,76 @@
+package assemble
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+)
+
+// Reader describes the enforcer or guest of a pool that reads the fewest versions of a document. The zero value reads
+// all versions.
+type Reader struct {
+	// MaxVersion is its policy.MaxVersion.
+	MaxVersion int
+
+	// Problem says who that is, and Remedy how to change that. Both are for the authors of policies.
+	Problem, Remedy string
+}
+
+// admit selects the version of each candidate that fits the domains, the budgets and the enforcers of the pool. What is in
+// force keeps its part of the budgets. New versions get the rest, the oldest policy first.
+//
+// It reports whether a version was refused before another one made room, so that it may fit now.
+func (in *Input) admit(candidates []*candidate) (again bool) {
+	slices.SortFunc(candidates, func(a, b *candidate) int {
+		return cmp.Or(a.created.Compare(b.created), cmp.Compare(a.name.String(), b.name.String()))
+	})
+	domains, used := in.newOwners(candidates), newLedger(in.Pool)
+	for _, c := range candidates {
+		used.add(c.last, 1)
+	}
+	refused := false
+	for _, c := range candidates {
+		used.add(c.last, -1)
+		if c.version != nil && domains.conflict(c.version.Domain, c) == "" && c.outcome.Accepted() {
+			in.checkFit(c, used)
+		}
+		domains.settle(c)
+		used.add(c.version, 1)
+		again = again || refused && c.last != nil && c.version != c.last && !c.unchanged
+		refused = refused || c.outcome.Reason == v1alpha1.ReasonBudgetExceeded
+	}
+	for _, c := range candidates {
+		if c.outcome.Accepted() {
+			c.outcome.Warning = cmp.Or(c.outcome.Warning, used.warning(c.version))
+		}
+	}
+	return again
+}
+
+// checkFit goes back to the last version of a candidate if the new one is above a budget, or too new for the enforcers. The
+// ledger has neither version.
+func (in *Input) checkFit(c *candidate, used *ledger) {
+	if !c.unchanged {
+		used.add(c.version, 1)
+		why := used.excess(c.version, c.last)
+		used.add(c.version, -1)
+		if why != "" {
+			c.outcome.Reason, c.outcome.Message, c.version = v1alpha1.ReasonBudgetExceeded, why, c.last
+			return
+		}
+	}
+	needs, part := c.version.Needs(c.version.size)
+	if in.Oldest.MaxVersion == 0 || needs <= in.Oldest.MaxVersion {
+		return
+	}
+	why := fmt.Sprintf("%s needs enforcers that read version %d of the policy document, but %s: %s, or do without it", part, needs, in.Oldest.Problem, in.Oldest.Remedy)
+	if c.last != nil {
+		if needed, _ := c.last.Needs(c.last.size); needs <= needed { // taking it back would not help any enforcer
+			c.outcome.Warning = why
+			return
+		}
+	}
+	c.outcome.Reason, c.outcome.Message, c.version = v1alpha1.ReasonEnforcersTooOld, why, c.last
+}

@@ -1,0 +1,190 @@
+package policy
+
+import (
+	"encoding/json"
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/expression"
+)
+
+// Budgets for the memory of policies in an enforcer, in bytes as in Size.Memory. Ten thousand ordinary policies fit into
+// one namespace. An enforcer holds two documents while it loads one, and its default memory limit has 256 MiB beside that
+// of its counters.
+const (
+	MaxExpressionMemory = 4 << 20
+	MaxNamespaceMemory  = 80 << 20
+	MaxPoolMemory       = 120 << 20
+)
+
+// Budgets for Size.Rates.
+const (
+	MaxNamespaceRates = 24_000
+	MaxPoolRates      = 36_000
+)
+
+// MaxCallCost is the budget of one call, in steps.
+const MaxCallCost = expression.MaxCallCost
+
+// Bytes that an enforcer keeps, in the document, the snapshot and the engine. TestMemoryIsNotUnderestimated in package
+// engine compares them with the heap.
+const (
+	policyBytes   = 768 // with a domain of its own
+	limitBytes    = 704
+	overrideBytes = 320
+	meterBytes    = 832
+	partBytes     = 96  // an expression of a limit, a pattern of an override, or an entry that a limit reads
+	requireBytes  = 448 // the maps of an index for one look-up
+	valueBytes    = 96  // a value in these maps
+
+	// jsonBytes is the least memory for each byte of JSON. So MaxPoolMemory also keeps a document below MaxDocument, and
+	// within its ConfigMaps, even if it cannot be compressed.
+	jsonBytes = 4
+)
+
+// Size is what a policy needs from an enforcer.
+type Size struct {
+	// Memory is an upper bound on the bytes of the policy in an enforcer, without its counters.
+	Memory int64
+
+	// Rates counts the limits, and the overrides with a rate or share for a pattern. Each can have many clients, and then
+	// takes kilobytes for its statistics and metrics.
+	Rates int64
+
+	// Largest is the highest memory of one expression, and LargestField the field of that expression.
+	Largest      int64
+	LargestField string
+
+	// EveryCall is the cost of the limits that each call of the domain is checked against, for a request with short texts and
+	// one descriptor. SomeCalls is the highest cost of further limits that an index selects together. Both are in steps.
+	EveryCall, SomeCalls int64
+
+	// Extended is true if an expression is, see expression.Size.
+	Extended bool
+}
+
+// Measurer checks and measures policies without spending their memory. The zero value is ready. It is not safe for
+// concurrent use.
+type Measurer struct{ expressions expressions }
+
+// Measure returns the size of a policy, or the errors that Compile would report for it.
+func (m *Measurer) Measure(p *Policy) (Size, error) {
+	m.expressions.compiler.DryRun = true
+	m.expressions.begin()
+	c := compiler{snapshot: &Snapshot{domains: map[string]*Domain{}}, expressions: &m.expressions}
+	if err := c.add(p); err != nil {
+		return Size{}, err
+	}
+	s := Size{Memory: policyBytes + meterBytes*int64(len(c.snapshot.Meters))}
+	counted, selected := map[any]bool{}, map[string]int64{}
+	for i, l := range c.snapshot.domains[p.Domain].Limits {
+		cost := s.addLimit(l, i, counted)
+		if by := l.selector(); by == "" {
+			s.EveryCall += cost
+		} else {
+			selected[by] += cost
+			s.SomeCalls = max(s.SomeCalls, selected[by])
+		}
+	}
+	text, _ := json.Marshal(p) // JSON can represent all its types
+	s.Memory = max(s.Memory+int64(len(text)), jsonBytes*int64(len(text)))
+	return s, nil
+}
+
+// addLimit adds the memory of the limit with an index, and returns its cost. Limits share equal expressions, so counted has
+// those that s includes already.
+func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost int64) {
+	s.Memory += limitBytes + partBytes*int64(len(l.Reads.Entries)) + int64(len(l.overrides.all))*(overrideBytes+partBytes*int64(len(l.Key)))
+	s.Rates++
+	for _, at := range slices.Concat(l.overrides.patterns, l.overrides.networks) {
+		if e := l.overrides.all[at].exception; !e.Deny && !e.Unlimited {
+			s.Rates++
+		}
+	}
+	for _, o := range l.overrides.all {
+		for _, p := range o.parts {
+			s.Memory += 2 * int64(len(p.text)) // the key in the map, and what the allocator adds to both
+		}
+	}
+	mostValues := -1 // the index has one requirement of each limit
+	for _, r := range requirements(l) {
+		mostValues = max(mostValues, len(r.Values))
+	}
+	if mostValues >= 0 || len(l.Reads.Entries) > 0 {
+		s.Memory += requireBytes + valueBytes*int64(mostValues)
+	}
+	for field, e := range l.expressions() {
+		size := e.Size()
+		s.Memory += partBytes
+		if !counted[e] {
+			counted[e] = true
+			s.Memory += size.Memory
+		}
+		if size.Memory > s.Largest {
+			s.Largest, s.LargestField = size.Memory, fmt.Sprintf("spec.limits[%d].%s", index, field)
+		}
+		s.Extended = s.Extended || size.Extended
+		cost += size.Typical
+	}
+	return cost + l.Work.Fixed
+}
+
+// sized is an expression of any type.
+type sized interface{ Size() expression.Size }
+
+// field is the place of an expression in a limit. Index is -1 if the field is not a list.
+type field struct {
+	name  string
+	index int
+}
+
+func (f field) String() string {
+	if f.index < 0 {
+		return f.name
+	}
+	return fmt.Sprintf("%s[%d]", f.name, f.index)
+}
+
+// expressions yields all expressions of a limit.
+func (l *CompiledLimit) expressions() iter.Seq2[field, sized] {
+	return func(yield func(field, sized) bool) {
+		more := true
+		for i, e := range l.When {
+			more = more && yield(field{"when", i}, e)
+		}
+		for i, e := range l.Key {
+			more = more && yield(field{"key", i}, e)
+		}
+		if more && l.Cost != nil {
+			more = yield(field{"cost", -1}, l.Cost)
+		}
+		if more && l.Slot != nil {
+			yield(field{"inFlight.slot", -1}, l.Slot)
+		}
+	}
+}
+
+// work returns the value for CompiledLimit.Work.
+func (l *CompiledLimit) work() expression.Cost {
+	const limitSteps, patternSteps = 16, 2
+	c := expression.Cost{
+		Fixed:   limitSteps + patternSteps*int64(len(l.overrides.patterns)+len(l.overrides.networks)),
+		Entries: int32(len(l.Reads.Entries)),
+	}
+	for _, e := range l.expressions() {
+		c.Add(e.Size().Cost)
+	}
+	return c
+}
+
+// selector returns a text that is equal for limits that the same requests select, or "" if no index can skip the limit.
+func (l *CompiledLimit) selector() (text string) {
+	for _, r := range requirements(l) {
+		text += fmt.Sprint(*r)
+	}
+	if text == "" && len(l.Reads.Entries) > 0 {
+		return l.Reads.Entries[0]
+	}
+	return text
+}

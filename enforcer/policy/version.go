@@ -1,0 +1,49 @@
+package policy
+
+import "slices"
+
+// feature is a part of a limit that earlier enforcers would count wrongly.
+type feature struct {
+	version int    // of the document
+	name    string // for the author of a policy
+	in      func(*Limit) bool
+}
+
+// features are ordered from the newest to the oldest.
+var features = []feature{
+	{6, "refunds: Deny", func(l *Limit) bool { return l.Refunds == RefundsDeny }},
+	{5, "onUnreachable with inFlight", func(l *Limit) bool { return l.InFlight != nil && l.OnUnreachable != "" }},
+	{5, "inFlight in an override", func(l *Limit) bool {
+		return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.InFlight != nil })
+	}},
+	{4, "algorithm: FairShare", func(l *Limit) bool { return l.Algorithm == FairShare }},
+	{3, "charge: Always", func(l *Limit) bool { return l.Charge != "" }},
+	{3, "inFlight", func(l *Limit) bool { return l.InFlight != nil }},
+	{2, "sharing", func(l *Limit) bool { return l.Sharing != "" }},
+}
+
+// extendedVersion is the lowest version whose readers all know the expressions of Size.Extended. Those have no version of
+// their own: an enforcer that does not know them cannot compile the document.
+const extendedVersion = 3
+
+// newestFeature returns the feature of a policy that needs the highest version.
+func (p *Policy) newestFeature() feature {
+	for _, f := range features {
+		for i := range p.Limits {
+			if f.in(&p.Limits[i]) {
+				return f
+			}
+		}
+	}
+	return feature{version: 1}
+}
+
+// Needs returns the MaxVersion that an enforcer must have to load a policy, and the part of the policy that needs it. Size
+// is that of the policy.
+func (p *Policy) Needs(size Size) (version int, part string) {
+	f := p.newestFeature()
+	if size.Extended && f.version < extendedVersion {
+		return extendedVersion, "network(), values() or request.rawPath"
+	}
+	return f.version, f.name
+}
