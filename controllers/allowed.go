@@ -8,11 +8,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/assemble"
 )
 
 // rejectedNamespaces returns the namespaces whose policies may not use a pool. The value is the
@@ -44,6 +46,25 @@ func (r *poolReconciler) rejectedNamespaces(ctx context.Context, pool *v1alpha1.
 	return rejected, nil
 }
 
+// namespacesInDomains returns which of the namespaces exist that the policies of other namespaces name in their domains.
+func (r *poolReconciler) namespacesInDomains(ctx context.Context, policies []v1alpha1.RateLimitPolicy) (map[string]bool, error) {
+	exists := map[string]bool{}
+	for i := range policies {
+		name := assemble.NamespaceIn(policies[i].Spec.Domain)
+		if _, checked := exists[name]; checked || name == policies[i].Namespace || len(validation.IsDNS1123Label(name)) > 0 {
+			continue
+		}
+		namespace := &metav1.PartialObjectMetadata{}
+		namespace.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Namespace"))
+		err := r.client.Get(ctx, types.NamespacedName{Name: name}, namespace) // only the cache: most do not exist
+		if client.IgnoreNotFound(err) != nil {
+			return nil, fmt.Errorf("read namespace %s: %w", name, err)
+		}
+		exists[name] = err == nil
+	}
+	return exists, nil
+}
+
 // rejection returns why the policies of a namespace may not use a pool, or "" if they may.
 func rejection(pool *v1alpha1.EnforcerPool, namespace *metav1.PartialObjectMetadata) string {
 	why := ""
@@ -65,8 +86,9 @@ func rejection(pool *v1alpha1.EnforcerPool, namespace *metav1.PartialObjectMetad
 	return fmt.Sprintf("EnforcerPool %s %s: name another pool in spec.poolRef, or ask its administrator to change spec.allowedNamespaces", pool.Name, why)
 }
 
-// poolsWithSelector returns a request for each pool that selects namespaces by labels.
-func (r *poolReconciler) poolsWithSelector(ctx context.Context, _ client.Object) (requests []reconcile.Request) {
+// poolsWithSelector returns a request for each pool that selects namespaces by labels, or has rejected a domain that
+// is named after the namespace.
+func (r *poolReconciler) poolsWithSelector(ctx context.Context, namespace client.Object) (requests []reconcile.Request) {
 	var list v1alpha1.EnforcerPoolList
 	if err := r.client.List(ctx, &list, client.InNamespace(r.collector.namespace), client.UnsafeDisableDeepCopy); err != nil {
 		ctrl.LoggerFrom(ctx).Error(err, "Cannot list the pools that select namespaces")
@@ -74,9 +96,23 @@ func (r *poolReconciler) poolsWithSelector(ctx context.Context, _ client.Object)
 	}
 	for i := range list.Items {
 		pool := &list.Items[i]
-		if allowed := pool.Spec.AllowedNamespaces; allowed != nil && allowed.From == v1alpha1.NamespacesFromSelector {
+		allowed := pool.Spec.AllowedNamespaces
+		if allowed != nil && allowed.From == v1alpha1.NamespacesFromSelector || r.cache.get(pool.Name).result.hasConflictIn(namespace.GetName()) {
 			requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(pool)})
 		}
 	}
 	return requests
+}
+
+// hasConflictIn reports whether a policy was rejected for a domain that is named after a namespace. The result may be nil.
+func (r *poolResult) hasConflictIn(namespace string) bool {
+	if r == nil {
+		return false
+	}
+	for _, p := range r.policies {
+		if p.outcome.Reason == v1alpha1.ReasonDomainConflict && assemble.NamespaceIn(p.outcome.Domain) == namespace {
+			return true
+		}
+	}
+	return false
 }

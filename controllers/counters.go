@@ -39,6 +39,7 @@ type policyReports struct {
 	policies []reportedPolicy
 	limits   []limitID
 	counts   []limitCounters // in the order of limits
+	hasCalls bool            // the enforcer counts calls
 }
 
 type reportedPolicy struct {
@@ -54,7 +55,7 @@ func (r *policyReports) add(p *report.Policy) {
 		r.limits = append(r.limits, limitID{types.UID(p.UID), l.Name})
 		calls := report.Calls{Admitted: l.Admitted, Limited: l.Limited} // of an older enforcer: tokens
 		if l.Calls != nil {
-			calls = *l.Calls
+			calls, r.hasCalls = *l.Calls, true
 		}
 		r.counts = append(r.counts, limitCounters{l.ActiveKeys, l.Admitted, l.Limited, l.OverAdmitted, calls, l.Apart, l.Uncounted > 0, l.Full, l.Shares})
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -31,16 +32,19 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 	if err != nil {
 		return err
 	}
-	rejected, err := r.rejectedNamespaces(ctx, s.pool, policies)
+	observed := r.cache.get(s.pool.Name).observation
+	assembled, err := r.assemble(ctx, s, policies, observed)
 	if err != nil {
 		return err
 	}
-	assembled := assemble.Document(assemble.Input{
-		Pool: s.pool.Name, Policies: policies, Barred: rejected, Domains: s.pool.Spec.Domains, Defaults: s.pool.Spec.Defaults,
-		Protection: s.pool.Spec.Protection, Previous: s.memory.document(), Cache: s.memory.compiled,
-	})
 	// Copied, so that the list of policies, which takes megabytes, is free during publishing.
 	results := policyResults(policies, assembled.Outcomes)
+	if observed == nil && dropUndecided(results) && s.memory.published == nil {
+		// The ConfigMaps may have been deleted while enforcers run these policies. The first poll starts another pass.
+		r.cache.setResult(s.pool.Name, &poolResult{})
+		r.collector.poll(ctx, s.pool.Name, s.pool.Service())
+		return nil
+	}
 	before := s.memory.document()
 	err = r.publish(ctx, s.pool, s.memory, assembled.Document)
 	if err == nil && before != s.memory.document() {
@@ -50,6 +54,33 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 	r.policyRequests.enqueue(r.cache.setResult(s.pool.Name, newPoolResult(results, s.memory, err))...)
 	r.collector.poll(ctx, s.pool.Name, s.pool.Service())
 	return err
+}
+
+// assemble builds the next document of a pool.
+func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []v1alpha1.RateLimitPolicy, observed *observation) (assemble.Result, error) {
+	rejected, err := r.rejectedNamespaces(ctx, s.pool, policies)
+	if err != nil {
+		return assemble.Result{}, err
+	}
+	named, err := r.namespacesInDomains(ctx, policies)
+	if err != nil {
+		return assemble.Result{}, err
+	}
+	return assemble.Document(assemble.Input{
+		Pool: s.pool.Name, Policies: policies, Barred: rejected, Domains: s.pool.Spec.Domains, Namespaces: named,
+		Defaults: s.pool.Spec.Defaults, Protection: s.pool.Spec.Protection, Oldest: oldestOf(s.pool, observed, r.applier.image),
+		Previous: s.memory.document(), Cache: s.memory.compiled,
+	}), nil
+}
+
+// dropUndecided removes the results that the first poll of the enforcers may change, so that their status stays until then.
+// It reports whether there were any.
+func dropUndecided(results map[types.NamespacedName]policyResult) bool {
+	before := len(results)
+	maps.DeleteFunc(results, func(_ types.NamespacedName, r policyResult) bool {
+		return r.outcome.Reason == v1alpha1.ReasonEnforcersTooOld || r.outcome.Warning != ""
+	})
+	return len(results) < before
 }
 
 // loadPublished reads the published document from the API server, once after a start of the

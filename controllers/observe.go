@@ -40,6 +40,7 @@ type observation struct {
 	enforcers []enforcer // the ready ones, in the order of discovery
 	guests    []enforcer // those outside the pool's pods, ordered by name
 	usage     map[types.UID]policyUsage
+	oldest    reader // of the enforcers and guests
 }
 
 // enforcer is the last known state of one enforcer.
@@ -47,6 +48,8 @@ type enforcer struct {
 	name         string
 	problem      string // why its state is unknown; "" if it is known
 	version      string // of its program
+	maxVersion   int    // of the documents that it reads; 0 if it has never answered
+	namespace    string // of a guest, as it says itself; may be ""
 	digest       string // of the document it runs; "" for none
 	rejected     string // why it does not run a newer document; "" if it did not reject one
 	notStored    string // why its newest counts are only in its memory; "" if they are stored
@@ -101,6 +104,7 @@ type tracker struct {
 	published string                     // digest of the published document
 	limits    []limitID                  // of the last counters, to share the slice
 	meter     usageMeter
+	oldest    oldestReader
 }
 
 // enforcerRecord is the history of one enforcer.
@@ -108,6 +112,7 @@ type enforcerRecord struct {
 	lastAnswer        time.Time     // zero: it never answered
 	disconnectedSince time.Time     // zero: it is connected to all others
 	state             *report.State // of the last answer
+	maxVersion        int           // see maxVersionOf
 	counters          *counters     // of the last answer with policies
 }
 
@@ -147,7 +152,7 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 		if r.state != nil {
 			t.record(record, now, r)
 		}
-		e := enforcer{name: displayName(m, record.state)}
+		e := enforcer{name: displayName(m, record.state), maxVersion: record.maxVersion}
 		if record.state != nil && now.Sub(record.lastAnswer) < r.grace() {
 			unanswered = unanswered || r.state == nil
 			complete = complete && r.policies != nil
@@ -162,6 +167,8 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 		o.enforcers[i].setPeers(now, records[m.Name], states)
 	}
 	o.guests = guestsOf(states)
+	setMaxVersions(o.guests, states)
+	o.oldest = t.oldest.update(now, o.enforcers, o.guests)
 	t.enforcers = records // without members that left
 	t.dropDocuments()
 	o.usage = t.meter.view
@@ -173,7 +180,10 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 
 // record stores an answer in the history of an enforcer.
 func (t *tracker) record(e *enforcerRecord, now time.Time, r response) {
-	e.lastAnswer, e.state = now, r.state
+	if e.state != nil && !e.state.Started.Equal(r.state.Started) {
+		e.maxVersion = 0 // it may be another release now
+	}
+	e.lastAnswer, e.state, e.maxVersion = now, r.state, max(e.maxVersion, maxVersionOf(r))
 	if r.policies == nil {
 		return
 	}
@@ -263,7 +273,7 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 		return a.name == b.name && a.problem == b.problem && a.digest == b.digest && a.rejected == b.rejected &&
 			a.keys == b.keys && a.notStored == b.notStored && a.members == b.members && a.disconnected == b.disconnected
 	}
-	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same)
+	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest
 	for name, policy := range all {
 		runsDifferently := pool && !slices.EqualFunc(o.enforcers, next.enforcers, func(a, b enforcer) bool {
 			return a.name == b.name && a.problem == b.problem && a.rejected == b.rejected && a.versions[name] == b.versions[name]

@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/assemble"
 )
 
 // policyReconciler writes the status of policies. Other parts of the manager check the policies
@@ -102,10 +104,10 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 func (r *policyReconciler) recordEvents(policy *v1alpha1.RateLimitPolicy, before *v1alpha1.RateLimitPolicyStatus) {
 	accepted := meta.FindStatusCondition(policy.Status.Conditions, v1alpha1.ConditionAccepted)
 	was := meta.FindStatusCondition(before.Conditions, v1alpha1.ConditionAccepted)
-	valid := accepted.Status == metav1.ConditionTrue
-	if was == nil && !valid || was != nil && (was.Status != accepted.Status || was.Reason != accepted.Reason || was.Message != accepted.Message) {
+	fine := accepted.Status == metav1.ConditionTrue && !strings.Contains(accepted.Message, assemble.WarningPrefix)
+	if was == nil && !fine || was != nil && (was.Status != accepted.Status || was.Reason != accepted.Reason || was.Message != accepted.Message) {
 		kind := corev1.EventTypeWarning
-		if valid {
+		if fine {
 			kind = corev1.EventTypeNormal
 		}
 		r.events.Eventf(policy, nil, kind, accepted.Reason, "Check", "%s", shorten(accepted.Message, maxEventNote))

@@ -118,8 +118,8 @@ const (
 	ReasonBudgetExceeded = "BudgetExceeded"
 
 	// ReasonEnforcersTooOld: an enforcer or guest of the pool could not load the
-	// policy. The message names it and the field. The last accepted version, if
-	// any, stays in force.
+	// policy. The message names its release and the field. The last accepted
+	// version, if any, stays in force.
 	ReasonEnforcersTooOld = "EnforcersTooOld"
 
 	// ReasonPoolNotFound: spec.poolRef names an EnforcerPool that does not exist.

@@ -81,6 +81,9 @@ type Outcome struct {
 	InForce int64
 }
 
+// WarningPrefix comes before the Warning in the Message of an Outcome.
+const WarningPrefix = "; warning: it stays in force only because it was accepted earlier: "
+
 // Accepted reports whether the document has this generation of the policy.
 func (o Outcome) Accepted() bool { return o.Reason == v1alpha1.ReasonAccepted }
 
@@ -132,7 +135,7 @@ func (in *Input) assemble() (_ Result, again bool) {
 			}
 		}
 		if c.outcome.Warning != "" {
-			c.outcome.Message += "; warning: it stays in force only because it was accepted earlier: " + c.outcome.Warning
+			c.outcome.Message += WarningPrefix + c.outcome.Warning
 		}
 		outcomes[c.name] = c.outcome
 	}

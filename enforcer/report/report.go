@@ -17,6 +17,10 @@ type State struct {
 	Started time.Time `json:"started"` // identifies this run of the enforcer
 	Now     time.Time `json:"now"`     // time of the answer, by the enforcer's clock
 
+	// MaxVersion is the highest version of the policy document that the enforcer reads. Releases
+	// before version 6 do not report it.
+	MaxVersion int `json:"maxVersion,omitempty"`
+
 	// Ready reports whether the enforcer has a document, and its peers' counts.
 	Ready bool `json:"ready"`
 
@@ -206,6 +210,12 @@ type Guest struct {
 	Document   string   `json:"document,omitempty"`   // digest of the policies in force; empty: none yet
 	Refused    string   `json:"refused,omitempty"`    // why the newest policies are not in force
 	GossipKeys []string `json:"gossipKeys,omitempty"` // as in State
+
+	// Namespace is that of the guest's pod. It is empty if the guest does not know it, or is of an older release.
+	Namespace string `json:"namespace,omitempty"`
+
+	// MaxVersion is as in State. For an older guest, its host may report a lower bound.
+	MaxVersion int `json:"maxVersion,omitempty"`
 
 	// LastHeard is the time of its last message to the enforcer that reports it.
 	LastHeard time.Time `json:"lastHeard,omitzero"`

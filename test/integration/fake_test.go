@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -30,15 +31,16 @@ type fakeEnforcer struct {
 
 	loading sync.Mutex // held during load; locked before mu
 
-	mu       sync.Mutex
-	server   *http.Server // nil while stopped
-	started  time.Time
-	lagging  bool
-	document *policy.Document
-	digests  policy.Digests
-	usage    report.Usage // of every limit
-	keys     []string     // fingerprints of its gossip keys
-	old      bool         // like a release without the field cost
+	mu         sync.Mutex
+	server     *http.Server // nil while stopped
+	started    time.Time
+	lagging    bool
+	document   *policy.Document
+	digests    policy.Digests
+	usage      report.Usage // of every limit
+	keys       []string     // fingerprints of its gossip keys
+	old        bool         // like a release without the field cost
+	maxVersion int          // of the documents that it says it reads; 0 for that of this release
 }
 
 // startFake starts an enforcer that lives until the test ends.
@@ -199,6 +201,7 @@ func (e *fakeEnforcer) ServeHTTP(resp http.ResponseWriter, req *http.Request) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	state := report.State{Node: e.name, Version: "v0.9.0", Started: e.started, Now: time.Now(), Ready: e.document != nil, GossipKeys: e.keys}
+	state.MaxVersion = cmp.Or(e.maxVersion, policy.MaxVersion)
 	if e.document != nil {
 		state.Document = &report.Document{Digest: e.digests.Document}
 	}

@@ -122,7 +122,7 @@ func TestErrorsNameFileDocumentAndField(t *testing.T) {
 		{"mistakes in two files", map[string]string{"a.yaml": rlp("shop", "a", 0), "b.yaml": rlp("shop", "b", -1)}, []string{"a.yaml, document 1 (shop/a)", "b.yaml, document 1 (shop/b)"}},
 		{"an unknown field", map[string]string{"a.yaml": strings.Replace(good, "per:", "perr: 1s, per:", 1)}, []string{`a.yaml, document 1 (shop/web): unknown field "spec.limits[0].rate.perr"`}},
 		{"an expression that does not compile", map[string]string{"a.yaml": strings.Replace(good, "name: all,", `name: all, when: ["request.pth == 'x'"],`, 1)}, []string{"a.yaml, document 1 (shop/web): Invalid: spec.limits[0].when[0]: 1:"}},
-		{"a domain of another namespace", map[string]string{"a.yaml": good + "---\n" + strings.Replace(rlp("bank", "web", 1), "spec: {", "spec: {domain: shop.web, ", 1)}, []string{"(shop/web): DomainConflict: the domain \"shop.web\" belongs to namespace bank"}},
+		{"a domain of another namespace", map[string]string{"a.yaml": good + "---\n" + strings.Replace(rlp("bank", "web", 1), "spec: {", "spec: {domain: shop.web, ", 1)}, []string{"(bank/web): DomainConflict: the domain \"shop.web\" belongs to namespace shop"}},
 		{"a duplicate policy", map[string]string{"a.yaml": good, "b.yaml": good}, []string{"b.yaml, document 1 (shop/web): this policy is also in ", "a.yaml, document 1 (shop/web): keep one of them"}},
 		{"invalid YAML", map[string]string{"a.yaml": "a: [b"}, []string{"a.yaml, document 1: "}},
 		{"a duplicate key", map[string]string{"a.yaml": "kind: a\nkind: b"}, []string{"a.yaml, document 1: ", "already"}},

@@ -1,9 +1,13 @@
 package state
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/guest"
+	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
 // GuestUsage returns what the enforcer has decided since its start, for its host.
@@ -17,6 +21,18 @@ func (e *Reporter) GuestUsage() guest.Usage {
 		}
 	}
 	return out
+}
+
+// withVersions fills in MaxVersion for older guests whose gossip proves one.
+func withVersions(guests []report.Guest, r *engine.Report) []report.Guest {
+	const versionOfRevision1 = 5
+	for i := range guests {
+		g := &guests[i]
+		if g.MaxVersion == 0 && slices.ContainsFunc(r.Peers, func(p gossip.Peer) bool { return string(p.Name) == g.Node && p.Revision >= 1 }) {
+			g.MaxVersion = versionOfRevision1
+		}
+	}
+	return guests
 }
 
 // Shares returns the sampled clients of all capacities, at this enforcer and at its guests.

@@ -67,7 +67,7 @@ func (e *Reporter) State(known []string) report.State { return e.stateOf(e.repor
 func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	now := e.Now()
 	s := report.State{
-		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(),
+		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(), MaxVersion: policy.MaxVersion,
 		Ready: e.Ready() == nil, Refused: e.Rejected(), APIServer: e.APIServer.Problem(),
 		Minority: r.Minority, Warnings: e.Observer.Warnings(), Peers: []report.Peer{},
 	}
@@ -76,7 +76,7 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	}
 	s.GossipKeys = e.keyNames()
 	if e.Host != nil {
-		s.Guests = e.Host.Guests()
+		s.Guests = withVersions(e.Host.Guests(), &r)
 	}
 	if e.Store != nil {
 		s.Storage = e.Store.Report()
@@ -97,7 +97,7 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 
 // Guest describes the enforcer to its host.
 func (e *Reporter) Guest() report.Guest {
-	g := report.Guest{Node: e.Node, Version: e.Version, Refused: e.Rejected(), GossipKeys: e.keyNames()}
+	g := report.Guest{Node: e.Node, Version: e.Version, MaxVersion: policy.MaxVersion, Refused: e.Rejected(), GossipKeys: e.keyNames()}
 	if s := e.Engine.Snapshot(); s != nil {
 		g.Document = s.Digest
 	}

@@ -87,11 +87,13 @@ spec:
                   default is "<namespace>.<name>" of the policy.
 
                   Policies of one namespace may share a domain: all their limits apply. A
-                  domain belongs to the namespace that spec.domains of the pool names, or
-                  else to that of its oldest policy. If two are equally old, the first by
-                  namespace/name counts as older. A policy of another namespace is
-                  Accepted=False with the reason DomainConflict. Its last accepted version
-                  stays in force if that has another domain.
+                  domain belongs to the namespace that spec.domains of the pool names. Else a
+                  domain "<namespace>.*" belongs to that namespace if it exists, unless another
+                  one already has the domain in force. Else a domain belongs to the namespace
+                  of its oldest policy. If two are equally old, the first by namespace/name
+                  counts as older. A policy of another namespace is Accepted=False with the
+                  reason DomainConflict. Its last accepted version stays in force if that has
+                  another domain.
                 maxLength: 253
                 minLength: 1
                 type: string
