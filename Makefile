@@ -56,8 +56,8 @@ module: ## Build the module for Envoy, bin/module/ARCH/libsluice.so; MODULE='amd
 ##@ Install and release (IMAGES=--help lists the flags)
 
 .PHONY: deploy
-deploy: bin/local/release ## Build the images and install them: REGISTRY=HOST/PATH pushes them, KIND=NAME loads them into a kind cluster
-	@exec $(RELEASE) --kind '$(KIND)' deploy
+deploy: bin/local/release ## Build the images and install them: REGISTRY=HOST/PATH pushes them, KIND=NAME loads them into a kind cluster; PROTECTION=Baseline protects the pool
+	@exec $(RELEASE) --kind '$(KIND)' --protection '$(PROTECTION)' deploy
 
 .PHONY: images
 images: bin/local/release ## Build the images of manager and enforcer in bin/images, for amd64 and arm64

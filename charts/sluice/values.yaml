@@ -14,6 +14,7 @@ defaultPool: true
 # Settings of the pool "default": any fields of an EnforcerPool's spec, such as
 # {replicas: 5, storage: {}, podLabels: {team: edge}}. docs/pools.md describes them. A field that you
 # remove here is removed from the pool. Fields that others set in the pool stay.
+# Write {protection: Baseline} in a new installation: see docs/security.md.
 defaultPoolSpec: {}
 
 # A hook that waits until the pools run the enforcer image of this release and are ready. Without

@@ -67,6 +67,9 @@ func TestDeployToKind(t *testing.T) {
 kind load image-archive bin/images/enforcer.tar --name dev
 kubectl --context kind-dev apply --server-side -f bin/install.yaml
 `)
+	if strings.Contains(read(t, "calls"), "protection") {
+		t.Error("deploy changed the protection without being asked")
+	}
 	for _, program := range []string{"manager", "enforcer"} {
 		name, images := imagesIn(t, "bin/images/"+program+".tar")
 		wantInFile(t, "bin/install.yaml", name+"\n")
@@ -74,6 +77,17 @@ kubectl --context kind-dev apply --server-side -f bin/install.yaml
 			t.Errorf("%s has %d images, want only %s", name, len(images), native)
 		}
 	}
+}
+
+func TestDeployWithProtection(t *testing.T) {
+	withCluster(t, defaultRegistry, isReady)
+	wantError(t, release(t, "deploy --kind dev --protection baseline"), "write Open, Baseline or Restricted")
+	check(t, release(t, "deploy --kind dev --protection Baseline"))
+	wantInFile(t, "calls", `-f bin/install.yaml
+kubectl --context kind-dev wait --for=condition=Established crd/enforcerpools.sluice.dev
+kubectl --context kind-dev apply --server-side --force-conflicts --field-manager=sluice-deploy -f bin/protection.yaml
+`)
+	wantInFile(t, "bin/protection.yaml", "metadata: {name: default, namespace: sluice-system}\nspec: {protection: Baseline}\n")
 }
 
 func TestDeployToARegistryWithAPassword(t *testing.T) {
@@ -126,8 +140,11 @@ func TestRolledOut(t *testing.T) {
 		"no pool":                      {[]string{newManager}, "has not created the pool"},
 		"before the election":          {[]string{newManager, oldPool}, "not all enforcers run r/enforcer:2"},
 		"during the rollout":           {[]string{newManager, defaultPool("", "r/enforcer:1", rolling)}, "1 of 3 are new"},
-		"complete":                     {[]string{newManager, oldManager, defaultPool("", "r/enforcer:2", isReady)}, "<nil>"},
-		"a pool with its own image":    {[]string{newManager, defaultPool(`"image": "mine"`, "mine", isReady)}, "<nil>"},
+		"before the manager sees a change": {
+			[]string{newManager, strings.Replace(defaultPool("", "r/enforcer:2", isReady), `"name"`, `"generation": 2, "name"`, 1)}, "has not seen the last change",
+		},
+		"complete":                  {[]string{newManager, oldManager, defaultPool("", "r/enforcer:2", isReady)}, "<nil>"},
+		"a pool with its own image": {[]string{newManager, defaultPool(`"image": "mine"`, "mine", isReady)}, "<nil>"},
 	} {
 		var objects []object
 		check(t, json.Unmarshal([]byte("["+strings.Join(tc.objects, ",")+"]"), &objects))

@@ -13,17 +13,19 @@ const namespace = "sluice-system"
 type object struct {
 	Kind     string
 	Metadata struct {
-		Name   string
-		Labels map[string]string
+		Name       string
+		Labels     map[string]string
+		Generation int64
 	}
 	Spec struct {
 		Containers         []struct{ Image string }
 		Image, ServiceName string
 	}
 	Status struct {
-		Image             string
-		Conditions        []struct{ Type, Status, Message string }
-		ContainerStatuses []struct {
+		Image              string
+		ObservedGeneration int64
+		Conditions         []struct{ Type, Status, Message string }
+		ContainerStatuses  []struct {
 			State struct {
 				Waiting struct{ Reason, Message string }
 			}
@@ -73,6 +75,9 @@ func (o *options) rolledOut(objects []object) error {
 			followsManager := it.Spec.Image == "" && it.Spec.ServiceName == ""
 			if pool = it.ready(); pool == nil && followsManager && it.Status.Image != o.image("enforcer") {
 				pool = fmt.Errorf("not all enforcers run %s", o.image("enforcer"))
+			}
+			if pool == nil && it.Status.ObservedGeneration < it.Metadata.Generation {
+				pool = errors.New(`the manager has not seen the last change of the pool "default"`)
 			}
 		}
 	}
