@@ -20,7 +20,6 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers/workload"
-	"github.com/sluice-dev/sluice/enforcer/inspect"
 )
 
 // accessReconciler lets users reach the admin ports of a pool through the API server's proxy, and no
@@ -145,7 +144,7 @@ func adminPorts(all []discoveryv1.EndpointSlice) (ports []adminPort) {
 // observersIn returns the subjects of the Roles for observers and resetters, in a fixed order.
 func observersIn(bindings []rbacv1.RoleBinding) (subjects []rbacv1.Subject) {
 	for i := range bindings {
-		if ref := bindings[i].RoleRef; ref.Kind == "Role" && (ref.Name == inspect.ObserverAccount || ref.Name == inspect.ResetterAccount) {
+		if ref := bindings[i].RoleRef; ref.Kind == "Role" && (ref.Name == v1alpha1.ObserverAccount || ref.Name == v1alpha1.ResetterAccount) {
 			subjects = append(subjects, bindings[i].Subjects...)
 		}
 	}

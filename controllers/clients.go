@@ -12,7 +12,6 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/enforcer/inspect"
 )
 
 // clients has the HTTP clients for requests to enforcers. Enforcers with a TLS port are asked
@@ -112,7 +111,7 @@ func (c *clients) fetchWithToken(ctx context.Context, pool string, client *http.
 	next, err := c.token.get(ctx, token)
 	switch {
 	case apierrors.IsForbidden(err) || apierrors.IsNotFound(err):
-		return response{problem: "needs a token, and the manager cannot create one for ServiceAccount " + inspect.ObserverAccount + ": apply config/rbac"}
+		return response{problem: "needs a token, and the manager cannot create one for ServiceAccount " + v1alpha1.ObserverAccount + ": apply config/rbac"}
 	case err != nil:
 		return response{problem: "needs a token, and the API server has not given the manager one"}
 	case next == token:

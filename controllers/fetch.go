@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
@@ -49,7 +49,7 @@ func fetchState(ctx context.Context, client *http.Client, base, token string, kn
 		return response{problem: "has no usable address: " + base}
 	}
 	if token != "" {
-		req.Header.Set(inspect.TokenHeader, token)
+		req.Header.Set(v1alpha1.AdminTokenHeader, token)
 	}
 	resp, err := client.Do(req)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
 
 const (
@@ -36,9 +36,9 @@ type stateToken struct {
 // observerTokens returns a function that creates a token of the ServiceAccount for observers.
 func observerTokens(c client.Client, namespace string) func(context.Context) (string, error) {
 	return func(ctx context.Context) (string, error) {
-		account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: inspect.ObserverAccount}}
+		account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: v1alpha1.ObserverAccount}}
 		request := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{
-			Audiences: []string{inspect.TokenAudience}, ExpirationSeconds: new(int64(tokenLifetime / time.Second)),
+			Audiences: []string{v1alpha1.AdminTokenAudience}, ExpirationSeconds: new(int64(tokenLifetime / time.Second)),
 		}}
 		err := c.SubResource("token").Create(ctx, account, request)
 		return request.Status.Token, err

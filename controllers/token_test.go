@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
 
 func TestTheManagerSendsATokenOnlyWhereOneIsNeeded(t *testing.T) {
@@ -23,7 +23,7 @@ func TestTheManagerSendsATokenOnlyWhereOneIsNeeded(t *testing.T) {
 	}})
 	accepted, sent := make(chan string, 1), make(chan string, 2)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		token, want := r.Header.Get(inspect.TokenHeader), <-accepted
+		token, want := r.Header.Get(v1alpha1.AdminTokenHeader), <-accepted
 		accepted <- want
 		if sent <- token; want != "" && token != want {
 			w.WriteHeader(http.StatusUnauthorized)

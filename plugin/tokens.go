@@ -10,7 +10,7 @@ import (
 
 	authenticationv1 "k8s.io/api/authentication/v1"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
 
 const (
@@ -53,9 +53,9 @@ func (t *tokens) get(ctx context.Context, p purpose) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("the pool is protected, so the plugin needs a token from its API server: %w", err)
 	}
-	account := inspect.ObserverAccount
+	account := v1alpha1.ObserverAccount
 	if p.write {
-		account = inspect.ResetterAccount
+		account = v1alpha1.ResetterAccount
 	}
 	text, err := c.createToken(ctx, c.pools, account)
 	if forbidden(err) && p.team && !p.write {
@@ -87,7 +87,7 @@ func (t *tokens) userName(ctx context.Context) string {
 
 func (c *cluster) createToken(ctx context.Context, namespace, account string) (string, error) {
 	request := &authenticationv1.TokenRequest{Spec: authenticationv1.TokenRequestSpec{
-		Audiences: []string{inspect.TokenAudience}, ExpirationSeconds: new(int64(tokenLifetime / time.Second)),
+		Audiences: []string{v1alpha1.AdminTokenAudience}, ExpirationSeconds: new(int64(tokenLifetime / time.Second)),
 	}}
 	err := c.create(ctx, request, "api/v1/namespaces", namespace, "serviceaccounts", account, "token")
 	return request.Status.Token, err
@@ -101,10 +101,10 @@ func (e enforcer) send(ctx context.Context, method, path string, body any) (*htt
 		if err != nil {
 			return nil, err
 		}
-		header.Set(inspect.TokenHeader, token)
+		header.Set(v1alpha1.AdminTokenHeader, token)
 	}
 	if write && (e.protected || e.proxied) {
-		header.Set(inspect.UserHeader, printable(e.tokens.userName(ctx)))
+		header.Set(v1alpha1.AdminUserHeader, printable(e.tokens.userName(ctx)))
 	}
 	resp, err := send(ctx, e.client, method, e.url+path, header, body)
 	if r, ok := errors.AsType[*refusal](err); ok && !e.protected && !r.apiServer && r.code == http.StatusUnauthorized {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 )
 
@@ -44,7 +45,7 @@ func entryOf(r *http.Request, message string) entry {
 		value := r.Header.Get(name)
 		return value[max(0, len(value)-maxLogged):]
 	}
-	return entry{message, address, c.User, c.Credential, tail("X-Forwarded-For"), tail(inspect.UserHeader)}
+	return entry{message, address, c.User, c.Credential, tail("X-Forwarded-For"), tail(v1alpha1.AdminUserHeader)}
 }
 
 // took reports whether a call with this result took effect, at least on this enforcer.

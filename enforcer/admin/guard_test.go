@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/backup"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
@@ -126,9 +127,9 @@ func TestAnOpenPoolLogsCallers(t *testing.T) {
 	o := twoTeams(nil)
 	o.Log = slog.New(slog.NewTextHandler(&log, nil))
 	h := admin.New(o)
-	serve(h, "PUT /v1/keys", `{"namespace": "shop", "policy": "web", "limit": "l", "key": ["secret"]}`, "X-Forwarded-For", "10.0.0.7", inspect.UserHeader, "jane")
+	serve(h, "PUT /v1/keys", `{"namespace": "shop", "policy": "web", "limit": "l", "key": ["secret"]}`, "X-Forwarded-For", "10.0.0.7", v1alpha1.AdminUserHeader, "jane")
 	for _, user := range []string{"jane", "jane", "joe"} {
-		serve(h, "PUT /v1/records", "{}", inspect.UserHeader, user)
+		serve(h, "PUT /v1/records", "{}", v1alpha1.AdminUserHeader, user)
 	}
 	want := []string{
 		`reset a client's counter" limit=shop/web/l claimedUser=jane address=192.0.2.1 forwardedFor=10.0.0.7`,

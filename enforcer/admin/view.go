@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -91,7 +92,7 @@ func (v view) try(r *inspect.Request) (*inspect.Answer, error) {
 
 func (v view) look(c *inspect.Client) (*inspect.Counter, error) {
 	if v.namespace != "" && c.Namespace != v.namespace {
-		return nil, forbidden(fmt.Sprintf("this token shows only namespace %s: other namespaces need the Role %s", v.namespace, inspect.ObserverAccount))
+		return nil, forbidden(fmt.Sprintf("this token shows only namespace %s: other namespaces need the Role %s", v.namespace, v1alpha1.ObserverAccount))
 	}
 	return v.o.Inspect.Look(c)
 }

@@ -32,7 +32,7 @@ var (
 // rollout that protects a pool.
 func TestRolesInAnOpenAndAProtectedPool(t *testing.T) {
 	w := newRolesWorld(t)
-	observer, resetter, team := w.person(inspect.ObserverAccount), w.person(inspect.ResetterAccount), w.team()
+	observer, resetter, team := w.person(v1alpha1.ObserverAccount), w.person(v1alpha1.ResetterAccount), w.team()
 	w.checkObserver(observer)
 	w.checkResetter(resetter)
 	team.gets(w.shop, explainShop, "if their pool has spec.protection Baseline or Restricted, but not in an Open pool")
@@ -62,7 +62,7 @@ func TestRolesInAnOpenAndAProtectedPool(t *testing.T) {
 		}
 	}
 
-	w.delete(&rbacv1.RoleBinding{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: observer.name + "-" + inspect.ObserverAccount}})
+	w.delete(&rbacv1.RoleBinding{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: observer.name + "-" + v1alpha1.ObserverAccount}})
 	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = "" })
 	for _, p := range []*person{observer, team} {
 		w.eventually(p.name+" no longer reaches the admin port", func() error {
@@ -186,9 +186,9 @@ func (w *rolesWorld) checkTokens() {
 	}
 	w.create(binding)
 	defer w.delete(binding)
-	own := func(token string) http.Header { return http.Header{inspect.TokenHeader: {token}} }
+	own := func(token string) http.Header { return http.Header{v1alpha1.AdminTokenHeader: {token}} }
 	bearer := func(token string) http.Header { return http.Header{"Authorization": {"Bearer " + token}} }
-	observer, pod := w.token(w.operator, inspect.ObserverAccount, 3600, inspect.TokenAudience), w.token(w.shop, "default", 600)
+	observer, pod := w.token(w.operator, v1alpha1.ObserverAccount, 3600, v1alpha1.AdminTokenAudience), w.token(w.shop, "default", 600)
 	alice := fmt.Sprintf(`{"namespace": %q, "policy": "accounts", "limit": "per-client", "key": ["alice"]}`, w.bank)
 	for _, c := range []struct {
 		who                string
@@ -200,10 +200,10 @@ func (w *rolesWorld) checkTokens() {
 		{"an invalid bearer token", bearer("x"), 401, 401, 401},
 		{"the token of a pod", bearer(pod), 403, 403, 403},
 		{"the token of a pod, in the plugin's header", own(pod), 401, 401, 401},
-		{"another team", own(w.token(w.shop, "default", 600, inspect.TokenAudience)), 200, 403, 403},
-		{"its own team", own(w.token(w.bank, "default", 600, inspect.TokenAudience)), 200, 200, 403},
+		{"another team", own(w.token(w.shop, "default", 600, v1alpha1.AdminTokenAudience)), 200, 403, 403},
+		{"its own team", own(w.token(w.bank, "default", 600, v1alpha1.AdminTokenAudience)), 200, 200, 403},
 		{"an observer", own(observer), 200, 200, 403},
-		{"an observer's token for a day", own(w.token(w.operator, inspect.ObserverAccount, 86400, inspect.TokenAudience)), 401, 401, 401},
+		{"an observer's token for a day", own(w.token(w.operator, v1alpha1.ObserverAccount, 86400, v1alpha1.AdminTokenAudience)), 401, 401, 401},
 		{"a program that may only write", bearer(w.token(w.bank, "support", 600)), 403, 403, 200},
 	} {
 		for route, want := range map[string]int{"GET /v1/state": c.state, "POST /v1/keys": c.look, "PUT /v1/keys": c.reset} {

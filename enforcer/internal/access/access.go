@@ -3,7 +3,7 @@
 // A permission is a method on a path, written as a rule with nonResourceURLs. A caller shows one of two
 // kinds of token:
 //
-//   - In inspect.TokenHeader, a token of a ServiceAccount for inspect.TokenAudience. The plugin and the
+//   - In v1alpha1.AdminTokenHeader, a token of a ServiceAccount for v1alpha1.AdminTokenAudience. The plugin and the
 //     manager send these. Without the permission, the ServiceAccount may still read about its own namespace.
 //   - In Authorization, any token that the API server accepts. The filter of controller-runtime decides,
 //     as for the metrics of other operators.
@@ -29,8 +29,8 @@ import (
 	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/metrics/filters"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/admin"
-	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 )
 
@@ -85,7 +85,7 @@ func New(config *rest.Config, log *slog.Logger) (*Guard, error) {
 
 // Admit implements admin.Guard.
 func (g *Guard) Admit(w http.ResponseWriter, r *http.Request, namespaced bool) (admin.Caller, bool) {
-	token, audience := r.Header.Get(inspect.TokenHeader), inspect.TokenAudience
+	token, audience := r.Header.Get(v1alpha1.AdminTokenHeader), v1alpha1.AdminTokenAudience
 	if scheme, bearer, _ := strings.Cut(r.Header.Get("Authorization"), " "); token == "" && strings.EqualFold(scheme, "Bearer") {
 		token, audience = bearer, ""
 	}
@@ -119,12 +119,12 @@ func (g *Guard) authorize(r *http.Request, who *user.DefaultInfo, namespaced boo
 	}
 	// If the accounts of the roles lack their bindings, an error is better than a part of the answer.
 	namespace, name, err := serviceaccount.SplitUsername(who.Name)
-	if err == nil && namespaced && name != inspect.ObserverAccount && name != inspect.ResetterAccount {
+	if err == nil && namespaced && name != v1alpha1.ObserverAccount && name != v1alpha1.ResetterAccount {
 		return namespace, nil
 	}
-	role := inspect.ObserverAccount
+	role := v1alpha1.ObserverAccount
 	if r.Method == http.MethodPut {
-		role = inspect.ResetterAccount
+		role = v1alpha1.ResetterAccount
 	}
 	return "", &refusal{http.StatusForbidden, fmt.Sprintf("%s may not %s %s: that needs the role %s of config/rbac/users.yaml", who.Name, verb, r.URL.Path, role)}
 }

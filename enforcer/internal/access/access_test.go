@@ -12,8 +12,8 @@ import (
 
 	"k8s.io/client-go/rest"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/admin"
-	"github.com/sluice-dev/sluice/enforcer/inspect"
 )
 
 // test/integration checks the permissions with a real API server.
@@ -62,7 +62,7 @@ func accepts(account, audience string) *string {
 func admit(g admin.Guard, from, token string) int {
 	w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/state", nil)
 	r.RemoteAddr = from + ":1"
-	r.Header.Set(inspect.TokenHeader, token)
+	r.Header.Set(v1alpha1.AdminTokenHeader, token)
 	if _, ok := g.Admit(w, r, true); ok != (w.Code == http.StatusOK) {
 		return 0
 	}
@@ -76,8 +76,8 @@ func TestAnswersOfTheAPIServer(t *testing.T) {
 		status *string
 		want   int
 	}{
-		"a team":                          {accepts("default", inspect.TokenAudience), 200},
-		"an observer without its binding": {accepts(inspect.ObserverAccount, inspect.TokenAudience), 403},
+		"a team":                          {accepts("default", v1alpha1.AdminTokenAudience), 200},
+		"an observer without its binding": {accepts(v1alpha1.ObserverAccount, v1alpha1.AdminTokenAudience), 403},
 		"it ignores the audience":         {accepts("default", "other"), 401},
 		"it fails":                        {nil, 503},
 	} {
@@ -95,7 +95,7 @@ func TestInvalidTokensDelayOnlyTheirSender(t *testing.T) {
 			t.Fatalf("%d tokens of one address caused %d reviews", i, api.reviews.Load())
 		}
 	}
-	api.status.Store(accepts("default", inspect.TokenAudience))
+	api.status.Store(accepts("default", v1alpha1.AdminTokenAudience))
 	api.reviews.Store(0)
 	for _, from := range []string{"192.0.2.2", "192.0.2.2", "192.0.2.1"} {
 		if got := admit(g, from, valid); got != http.StatusOK || api.reviews.Load() != 1 {

@@ -20,7 +20,7 @@ import (
 	"k8s.io/apiserver/pkg/authentication/user"
 	authenticationclient "k8s.io/client-go/kubernetes/typed/authentication/v1"
 
-	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
 
 const (
@@ -35,8 +35,8 @@ const (
 
 var (
 	errNoToken = &refusal{http.StatusUnauthorized, "this pool is protected, and the request has no token: use the newest kubectl sluice, " +
-		"or send a token in the header " + inspect.TokenHeader + ", as docs/security.md shows"}
-	errLongLived = &refusal{http.StatusUnauthorized, fmt.Sprintf("the token is valid for too long: create one for at most %.0f minutes", inspect.MaxTokenLifetime.Minutes())}
+		"or send a token in the header " + v1alpha1.AdminTokenHeader + ", as docs/security.md shows"}
+	errLongLived = &refusal{http.StatusUnauthorized, fmt.Sprintf("the token is valid for too long: create one for at most %.0f minutes", v1alpha1.MaxAdminTokenLifetime.Minutes())}
 	errTooMany   = &refusal{http.StatusTooManyRequests, "your address has sent too many new tokens: try again in a second"}
 )
 
@@ -110,7 +110,7 @@ func userOf(u *authenticationv1.UserInfo) *user.DefaultInfo {
 	return who
 }
 
-// shortLived reports whether a JWT is valid for at most inspect.MaxTokenLifetime. It does not check the signature.
+// shortLived reports whether a JWT is valid for at most v1alpha1.MaxAdminTokenLifetime. It does not check the signature.
 func shortLived(token string) bool {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {
@@ -121,5 +121,5 @@ func shortLived(token string) bool {
 	if err != nil || json.Unmarshal(text, &claims) != nil {
 		return false
 	}
-	return 0 < claims.Iat && claims.Iat < claims.Exp && claims.Exp-claims.Iat <= int64(inspect.MaxTokenLifetime/time.Second)
+	return 0 < claims.Iat && claims.Iat < claims.Exp && claims.Exp-claims.Iat <= int64(v1alpha1.MaxAdminTokenLifetime/time.Second)
 }
