@@ -19,7 +19,6 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers/workload"
-	"github.com/sluice-dev/sluice/enforcer/gossipkey"
 )
 
 // applier applies the objects that run the enforcers of pools. It owns the fields that package
@@ -49,12 +48,12 @@ type appliedVersion struct {
 
 // applyAll applies the objects of a pool, and deletes those that its spec no longer needs. It
 // also takes the next step of a rotation of the gossip keys, if the enforcers are ready for it.
-// It returns the state of the pods, or nil before the first pass, and the last complete rotation.
+// It returns the state of the pods, or nil before the first pass, and that of the keys.
 // After an error it continues with the next object.
-func (a *applier) applyAll(ctx context.Context, pool *v1alpha1.EnforcerPool, applied appliedObjects, enforcers, guests []enforcer) (state *workloadState, rotation string, err error) {
+func (a *applier) applyAll(ctx context.Context, pool *v1alpha1.EnforcerPool, applied appliedObjects, users keyUsers) (state *workloadState, keys keyProgress, err error) {
 	current, replaced, err := a.workloads(ctx, pool)
 	if err != nil {
-		return nil, pool.Status.GossipKeyRotation, err
+		return nil, unchangedKeys(pool), err
 	}
 	in := workload.Input{Pool: pool, Image: a.image, PullPolicy: a.pullPolicy, New: current == nil, Replaced: replaced.asReplaced(pool)}
 	wanted, obsolete := workload.Objects(in)
@@ -64,7 +63,8 @@ func (a *applier) applyAll(ctx context.Context, pool *v1alpha1.EnforcerPool, app
 	}
 	if len(wanted) > 0 {
 		state = current.with(replaced)
-		rotation, err = a.reconcileKeys(ctx, pool, func(keys []gossipkey.Key) bool { return allHaveKeys(state, enforcers, guests, keys) })
+		users.workload = state
+		keys, err = a.reconcileKeys(ctx, pool, users)
 		errs = append(errs, err)
 	}
 	for _, o := range wanted {
@@ -78,9 +78,9 @@ func (a *applier) applyAll(ctx context.Context, pool *v1alpha1.EnforcerPool, app
 	}
 	errs = append(errs, a.scaleReplaced(ctx, pool, current, replaced))
 	if err := errors.Join(errs...); err != nil || replaced == nil || len(wanted) > 0 && !current.complete() {
-		return state, rotation, err
+		return state, keys, err
 	}
-	return state, rotation, a.prune(ctx, pool, replaced.object)
+	return state, keys, a.prune(ctx, pool, replaced.object)
 }
 
 // find reads an object from the cache or, if it is not there, from the API server. Use it where

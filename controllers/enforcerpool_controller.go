@@ -53,6 +53,7 @@ type poolScope struct {
 	pool        *v1alpha1.EnforcerPool
 	memory      *poolMemory
 	facts       poolFacts
+	keys        keyProgress
 	certificate *x509.Certificate // of the enforcers; nil without a usable one
 }
 
@@ -110,7 +111,9 @@ func (r *poolReconciler) newScope(ctx context.Context, name types.NamespacedName
 // error it continues with the next step.
 func (r *poolReconciler) reconcileWorkload(ctx context.Context, s *poolScope) error {
 	var applyErr, autoscalerErr, podsErr error
-	s.facts.workload, s.facts.rotation, applyErr = r.applier.applyAll(ctx, s.pool, s.memory.applied, s.facts.enforcers, s.facts.guests)
+	users := keyUsers{enforcers: s.facts.enforcers, guests: s.facts.guests, now: r.now()}
+	s.facts.workload, s.keys, applyErr = r.applier.applyAll(ctx, s.pool, s.memory.applied, users)
+	s.facts.rotation = s.keys.rotation
 	keysErr := r.copyKeys(ctx, s)
 	certificate, trustErr := r.trustCertificates(ctx, s.pool)
 	s.certificate = certificate

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	logf "sigs.k8s.io/controller-runtime/pkg/log"
@@ -18,108 +20,86 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossipkey"
 )
 
-// Annotations of the Secret with the gossip keys of a pool.
-const (
-	// rotationAnnotation is the value of spec.gossipKeyRotation for which the newest key was
-	// created.
-	rotationAnnotation = "sluice.dev/gossip-key-rotation"
+// guestDeadline is how long a step of a rotation waits for guests. Pods see a change of a Secret within
+// two minutes. A guest that is later loses contact with the pool until it has the keys.
+const guestDeadline = 3 * time.Minute
 
-	// stepAnnotation is the last step of a rotation. It is absent between rotations.
-	stepAnnotation = "sluice.dev/gossip-key-step"
-)
-
-// Steps of a rotation. Each step waits until every enforcer has the keys of the previous one. So
-// all enforcers can always open the messages of each other.
-const (
-	stepNone  = ""
-	stepAdded = "Added" // the new key is the last one, and only opens messages
-	stepSeals = "Seals" // the new key is the first one, and seals messages; the old ones still open them
-)
-
-// keyring is the content of the Secret with the gossip keys of a pool.
-type keyring struct {
-	keys     []gossipkey.Key // the first one seals messages
-	rotation string          // value of rotationAnnotation
-	step     string          // value of stepAnnotation
+// keyUsers describes the members of a pool at one time.
+type keyUsers struct {
+	workload          *workloadState
+	enforcers, guests []enforcer
+	now               time.Time
 }
 
-// idle reports whether there is nothing to do for a value of spec.gossipKeyRotation. An empty
-// value asks for no rotation.
-func (k keyring) idle(asked string) bool {
-	return k.step == stepNone && (asked == "" || asked == k.rotation)
+// keyProgress is the state of a pool's gossip keys, for its status.
+type keyProgress struct {
+	rotation string            // the last complete one, as in spec.gossipKeyRotation
+	current  *metav1.Condition // RotatingKey; nil between rotations
 }
 
-// next returns the keyring after the next step. It completes a rotation before it starts another
-// one.
-func (k keyring) next(asked string, fresh func() (gossipkey.Key, error)) (keyring, error) {
-	switch k.step {
-	case stepAdded:
-		last := len(k.keys) - 1
-		return keyring{slices.Insert(k.keys[:last:last], 0, k.keys[last]), k.rotation, stepSeals}, nil
-	case stepSeals:
-		return keyring{k.keys[:1], k.rotation, stepNone}, nil
-	default:
-		if len(k.keys) == gossipkey.Max {
-			return k, fmt.Errorf("it has %d keys, which is the maximum, and a rotation adds one: remove all but the first key", len(k.keys))
-		}
-		key, err := fresh()
-		return keyring{append(slices.Clip(k.keys), key), asked, stepAdded}, err
+// unchangedKeys returns the progress that the status of a pool already has.
+func unchangedKeys(pool *v1alpha1.EnforcerPool) keyProgress {
+	return keyProgress{pool.Status.GossipKeyRotation, meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionRotatingKey)}
+}
+
+// setCondition sets or removes the condition RotatingKey.
+func (p keyProgress) setCondition(pool *v1alpha1.EnforcerPool, now time.Time) {
+	if p.current == nil {
+		meta.RemoveStatusCondition(&pool.Status.Conditions, v1alpha1.ConditionRotatingKey)
+		return
 	}
+	setConditions(&pool.Status.Conditions, pool.Generation, now, *p.current)
 }
 
 // reconcileKeys creates the Secret with the gossip keys of a pool, or takes the next step of a
-// rotation. It returns the last complete rotation. It changes an existing Secret only for a
-// rotation, and only if the operator created it.
-//
-// Have reports whether every enforcer has exactly some keys.
-func (a *applier) reconcileKeys(ctx context.Context, pool *v1alpha1.EnforcerPool, have func([]gossipkey.Key) bool) (rotation string, err error) {
+// rotation. It changes an existing Secret only if the operator created it.
+func (a *applier) reconcileKeys(ctx context.Context, pool *v1alpha1.EnforcerPool, users keyUsers) (keyProgress, error) {
 	name := client.ObjectKey{Namespace: pool.Namespace, Name: workload.KeySecret(pool)}
-	stored, asked := a.stored(corev1.SchemeGroupVersion.WithKind("Secret")), pool.Spec.GossipKeyRotation
+	stored, progress := a.stored(corev1.SchemeGroupVersion.WithKind("Secret")), unchangedKeys(pool)
 	if err := a.find(ctx, name, stored); apierrors.IsNotFound(err) {
 		if err := a.createKey(ctx, pool); err != nil {
-			return pool.Status.GossipKeyRotation, err
+			return progress, err
 		}
-		return asked, nil
+		return keyProgress{rotation: pool.Spec.GossipKeyRotation}, nil
 	} else if err != nil {
-		return pool.Status.GossipKeyRotation, err
+		return progress, err
 	}
-	ring := keyring{rotation: stored.GetAnnotations()[rotationAnnotation], step: stored.GetAnnotations()[stepAnnotation]}
-	if ring.idle(asked) {
-		return ring.rotation, nil
+	if ring := keyringOf(stored); ring.idle(&pool.Spec) {
+		return keyProgress{rotation: ring.rotation}, nil
 	}
-	err = errors.New("the operator did not create this Secret: rotate the keys at their source, and remove spec.gossipKeyRotation")
+	err := errors.New("the operator did not create this Secret: rotate the keys at their source, and remove spec.gossipKeyRotation")
 	if metav1.IsControlledBy(stored, pool) {
-		err = a.rotate(ctx, name, asked, have)
+		var ring keyring
+		if ring, err = a.rotate(ctx, pool, name, users); err == nil {
+			progress.current = users.condition(ring, &pool.Spec)
+		}
 	}
 	if err != nil {
 		err = fmt.Errorf("rotate the keys in Secret %s: %w", name.Name, err)
 	}
-	return pool.Status.GossipKeyRotation, err
+	return progress, err
 }
 
-// rotate takes the next step of a rotation if every enforcer has the current keys.
-func (a *applier) rotate(ctx context.Context, name client.ObjectKey, asked string, have func([]gossipkey.Key) bool) error {
+// rotate takes the next step of a rotation, unless it has to wait. It returns the resulting keyring.
+func (a *applier) rotate(ctx context.Context, pool *v1alpha1.EnforcerPool, name client.ObjectKey, users keyUsers) (keyring, error) {
 	secret := &corev1.Secret{}
 	if err := a.live.Get(ctx, name, secret); err != nil {
-		return err
+		return keyring{}, err
 	}
-	ring := keyring{rotation: secret.Annotations[rotationAnnotation], step: secret.Annotations[stepAnnotation]}
-	var err error
-	if ring.keys, err = gossipkey.Parse(secret.Data[workload.KeyFile]); err != nil {
-		return err
+	ring, err := readKeyring(secret)
+	if err != nil || ring.idle(&pool.Spec) || users.waitsFor(ring, &pool.Spec) != "" {
+		return ring, err
 	}
-	if ring.idle(asked) || !have(ring.keys) {
-		return nil
-	}
-	if ring, err = ring.next(asked, func() (gossipkey.Key, error) { return gossipkey.New(a.random) }); err != nil {
-		return err
+	if ring, err = ring.next(&pool.Spec, users.now, func() (gossipkey.Key, error) { return gossipkey.New(a.random) }); err != nil {
+		return ring, err
 	}
 	ring.write(secret)
 	if err := a.client.Update(ctx, secret, client.FieldOwner(fieldManager)); err != nil {
-		return err
+		return ring, err
 	}
-	logf.FromContext(ctx).Info("Rotating the gossip key", "rotation", ring.rotation, "step", ring.step, "keys", len(ring.keys), "seals", ring.keys[0].String())
-	return nil
+	logf.FromContext(ctx).Info("Rotating the gossip key", "rotation", ring.rotation, "step", ring.step, "keys", len(ring.keys),
+		"seals", ring.keys[0].String(), "removedGuests", formatGuests(ring.removed))
+	return ring, nil
 }
 
 // createKey creates the Secret with a first key.
@@ -137,29 +117,64 @@ func (a *applier) createKey(ctx context.Context, pool *v1alpha1.EnforcerPool) er
 	return nil
 }
 
-// write stores a keyring in a Secret.
-func (k keyring) write(secret *corev1.Secret) {
-	secret.Data = map[string][]byte{workload.KeyFile: gossipkey.Format(k.keys)}
-	for name, value := range map[string]string{rotationAnnotation: k.rotation, stepAnnotation: k.step} {
-		if value == "" {
-			delete(secret.Annotations, name)
-		} else {
-			metav1.SetMetaDataAnnotation(&secret.ObjectMeta, name, value)
-		}
+// condition returns the condition RotatingKey, or nil if the pool needs no rotation.
+func (u keyUsers) condition(ring keyring, spec *v1alpha1.EnforcerPoolSpec) *metav1.Condition {
+	if ring.idle(spec) {
+		return nil
 	}
+	c := &metav1.Condition{Type: v1alpha1.ConditionRotatingKey, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonRequested}
+	step := slices.Index([]string{stepNone, stepAdded, stepSeals}, ring.step) + 1
+	c.Message = fmt.Sprintf("step %d of 3 is next", step)
+	if waits := u.waitsFor(ring, spec); waits != "" {
+		c.Message = fmt.Sprintf("step %d of 3 waits %s", step, waits)
+	}
+	var namespaces []string
+	for _, g := range ring.unwanted(spec) {
+		namespaces = append(namespaces, g.Namespace)
+	}
+	if len(namespaces) > 0 {
+		c.Reason = v1alpha1.ReasonGuestRemoved
+		c.Message = fmt.Sprintf("the removed guests in %s still know a valid key; %s", strings.Join(namespaces, ", "), c.Message)
+	}
+	return c
 }
 
-// allHaveKeys reports whether every pod of a pool and every guest has exactly these keys. It is
-// false during a rollout, and while a pod does not answer.
-func allHaveKeys(w *workloadState, enforcers, guests []enforcer, keys []gossipkey.Key) bool {
-	if w == nil || !w.rolledOut() || int(w.replicas) != len(enforcers) {
-		return false
+// waitsFor describes what the next step of a rotation waits for, or returns "". Every pod of the pool
+// must have exactly the current keys, because the pool would split otherwise.
+func (u keyUsers) waitsFor(ring keyring, spec *v1alpha1.EnforcerPoolSpec) string {
+	if w := u.workload; w == nil || !w.rolledOut() || int(w.replicas) != len(u.enforcers) {
+		return "until all enforcers are up to date and ready"
 	}
+	if names := lacking(u.enforcers, ring.keys); len(names) > 0 {
+		return "for these enforcers to load the keys: " + enumerate(names)
+	}
+	deadline := ring.since.Add(guestDeadline)
+	if ring.step == stepNone || !u.now.Before(deadline) { // the first step only adds a key
+		return ""
+	}
+	unwanted := ring.unwanted(spec)
+	wanted := slices.DeleteFunc(slices.Clone(u.guests), func(g enforcer) bool {
+		if g.namespace == "" { // of an older release
+			return len(unwanted) > 0 && len(spec.Guests) == 0
+		}
+		return hasNamespace(unwanted, g.namespace)
+	})
+	if names := lacking(wanted, ring.keys); len(names) > 0 {
+		return fmt.Sprintf("until %s for these guests to load the keys: %s", deadline.UTC().Format(time.RFC3339), enumerate(names))
+	}
+	return ""
+}
+
+// lacking returns the names of the members that do not answer, or do not have exactly some keys.
+func lacking(members []enforcer, keys []gossipkey.Key) (names []string) {
 	want := make([]string, len(keys))
 	for i, k := range keys {
 		want[i] = k.String()
 	}
-	return !slices.ContainsFunc(slices.Concat(enforcers, guests), func(e enforcer) bool {
-		return e.problem != "" || e.keys != strings.Join(want, " ")
-	})
+	for _, m := range members {
+		if m.problem != "" || m.keys != strings.Join(want, " ") {
+			names = append(names, strings.TrimPrefix(m.namespace+"/"+m.name, "/"))
+		}
+	}
+	return names
 }

@@ -2,14 +2,21 @@ package enforcer
 
 import (
 	"context"
+	"os"
+	"path/filepath"
+	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/admin"
+	"github.com/sluice-dev/sluice/enforcer/gossipkey"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/guest"
 	"github.com/sluice-dev/sluice/enforcer/internal/source"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
+
+// podNamespaceFile has the namespace of a pod with a ServiceAccount token.
+const podNamespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 
 // fromHost is the source of the policies of a guest.
 type fromHost struct{ enforcer *Enforcer }
@@ -31,7 +38,7 @@ func (e *Enforcer) newGuest() *guest.Guest {
 		received = s.Digest
 	}
 	return guest.NewGuest(guest.Options{
-		State: func() report.Guest { return e.reporter.Guest() }, Log: e.opts.Log,
+		State: e.guestState, Log: e.opts.Log,
 		Usage:   func() guest.Usage { return e.reporter.GuestUsage() },
 		Clients: func() []inspect.Share { return e.observer.Shares().Clients },
 		Enforcers: func() []string {
@@ -42,6 +49,22 @@ func (e *Enforcer) newGuest() *guest.Guest {
 		},
 		Send: func(node string, message []byte) error { return e.membership.Send(node, message) },
 	}, received)
+}
+
+// guestState describes this guest to its host.
+func (e *Enforcer) guestState() report.Guest {
+	state := e.reporter.Guest()
+	if e.opts.GossipKeyFile == "" {
+		return state
+	}
+	// The first file can appear later: a manager of an earlier release does not write it.
+	for _, path := range []string{filepath.Join(filepath.Dir(e.opts.GossipKeyFile), gossipkey.NamespaceFile), podNamespaceFile} {
+		if text, err := os.ReadFile(path); err == nil {
+			state.Namespace = strings.TrimSpace(string(text))
+			break
+		}
+	}
+	return state
 }
 
 // newHost returns what answers the guests of the pool.
