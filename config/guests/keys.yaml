@@ -2,6 +2,8 @@
 # the module. Replace edge by this namespace. Then add it to the pool:
 #
 #   kubectl patch epool default -n sluice-system --type merge -p '{"spec": {"guests": [{"namespace": "edge"}]}}'
+#
+# Guests are trusted with all policies and counts of the pool: see docs/security.md.
 apiVersion: v1
 kind: Secret
 metadata: {name: sluice-gossip-keys, namespace: edge}
