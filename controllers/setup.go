@@ -138,7 +138,7 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 		namespace:      o.Namespace,
 		cache:          states,
 		discover:       o.Discover,
-		fetch:          clients.fetch,
+		fetch:          newVersionProbe(clients, o.Now).fetch,
 		now:            o.Now,
 		policyRequests: policyRequests,
 		poolRequests:   poolRequests,
