@@ -25,6 +25,7 @@ const (
 // credentials never reach an enforcer. It is safe for concurrent use.
 type tokens struct {
 	cluster func() (*cluster, error)
+	asked   sync.Map // has the URLs of the enforcers that have answered 401
 
 	mu      sync.Mutex
 	created map[purpose]token
@@ -96,7 +97,8 @@ func (c *cluster) createToken(ctx context.Context, namespace, account string) (s
 // send is the function send for an enforcer. It adds a token if the enforcer needs one.
 func (e enforcer) send(ctx context.Context, method, path string, body any) (*http.Response, error) {
 	header, write := http.Header{}, method == http.MethodPut
-	if e.protected {
+	if _, asked := e.tokens.asked.Load(e.url); asked || e.protected {
+		e.protected = true
 		token, err := e.tokens.get(ctx, purpose{write, e.team})
 		if err != nil {
 			return nil, err
@@ -108,7 +110,7 @@ func (e enforcer) send(ctx context.Context, method, path string, body any) (*htt
 	}
 	resp, err := send(ctx, e.client, method, e.url+path, header, body)
 	if r, ok := errors.AsType[*refusal](err); ok && !e.protected && !r.apiServer && r.code == http.StatusUnauthorized {
-		e.protected = true
+		e.tokens.asked.Store(e.url, true)
 		return e.send(ctx, method, path, body)
 	}
 	return resp, err
