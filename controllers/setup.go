@@ -19,6 +19,7 @@ import (
 	"k8s.io/apimachinery/pkg/selection"
 	"k8s.io/apimachinery/pkg/types"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
+	"k8s.io/client-go/util/workqueue"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -229,7 +230,11 @@ func (r *poolReconciler) setup(mgr ctrl.Manager, namespace string, requests *req
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(poolOfPod), builder.WithPredicates(podProblemChanges)).
 		WatchesMetadata(&corev1.Namespace{}, handler.EnqueueRequestsFromMapFunc(r.poolsWithSelector), builder.WithPredicates(predicate.LabelChangedPredicate{})).
 		WatchesRawSource(requests).
-		WithOptions(controller.Options{MaxConcurrentReconciles: 2}).
+		WithOptions(controller.Options{
+			MaxConcurrentReconciles: 2,
+			// The default grows to 17 minutes. A guest's Secret that cannot be written would delay the deadline of a rotation so long.
+			RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](5*time.Millisecond, copyInterval),
+		}).
 		Complete(r)
 }
 
