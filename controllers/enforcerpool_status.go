@@ -51,6 +51,7 @@ func (r *poolReconciler) writeStatus(ctx context.Context, s *poolScope) (again t
 	}
 	before := s.pool.Status
 	s.pool.Status = poolStatus(s.pool, *f, r.now())
+	s.keys.setCondition(s.pool, r.now())
 	if equality.Semantic.DeepEqual(before, s.pool.Status) {
 		return again, nil
 	}

@@ -280,7 +280,8 @@ type EnforcerPoolSpec struct {
 	AllowedClients *AllowedClients `json:"allowedClients,omitempty"`
 
 	// Guests are namespaces with enforcers outside the pool's pods, such as those
-	// inside Envoy. docs/envoy.md describes them.
+	// inside Envoy. docs/envoy.md describes them. Removing a namespace deletes its
+	// key, and rotates the key of the pool.
 	//
 	// +optional
 	// +listType=map

@@ -69,7 +69,7 @@ type EnforcerPoolStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
 	// Conditions are Published, Available, Progressing, Scaling, Stalled,
-	// CountsStored, Protected and Ready.
+	// CountsStored, Protected, RotatingKey and Ready.
 	//
 	// +optional
 	// +listType=map

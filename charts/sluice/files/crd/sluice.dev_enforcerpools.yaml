@@ -1766,7 +1766,8 @@ spec:
               guests:
                 description: |-
                   Guests are namespaces with enforcers outside the pool's pods, such as those
-                  inside Envoy. docs/envoy.md describes them.
+                  inside Envoy. docs/envoy.md describes them. Removing a namespace deletes its
+                  key, and rotates the key of the pool.
                 items:
                   description: |-
                     GuestNamespace lets enforcers outside the pool's pods join the pool, such as
@@ -2816,7 +2817,7 @@ spec:
               conditions:
                 description: |-
                   Conditions are Published, Available, Progressing, Scaling, Stalled,
-                  CountsStored, Protected and Ready.
+                  CountsStored, Protected, RotatingKey and Ready.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
