@@ -1,6 +1,7 @@
 package call
 
 import (
+	"crypto/subtle"
 	"encoding/base64"
 	"strings"
 
@@ -8,51 +9,34 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// A bound handle is HANDLE~NAMESPACE~SIGNATURE. The pool's hash seed signs the text before the signature,
-// so every enforcer can check it, and no caller can change it.
+// A bound handle is HANDLE~NAMESPACE~TAG. The tag is that of the text before it, so every enforcer can
+// check the handle, and no caller can change it.
 const boundSeparator = "~"
 
-// boundTag begins the signed bytes of a bound handle. Those of tickets begin with 0 or 1.
-const boundTag = 2
+// usualBound is room for most bound handles, in bytes. Longer ones cost an allocation.
+const usualBound = 256
 
 // BindHandle returns a handle that names the namespace of its hold. ParseHandle accepts both forms.
 func BindHandle(e *engine.Engine, handle, namespace string) string {
-	text := handle + boundSeparator + namespace + boundSeparator
-	signed := e.Sign(tagged(text))
-	return text + base64.RawURLEncoding.EncodeToString(signed[1+len(text):])
+	return string(appendBound(make([]byte, 0, usualBound), e, handle, namespace))
+}
+
+func appendBound(empty []byte, e *engine.Engine, handle, namespace string) []byte {
+	b := append(append(empty, handle...), boundSeparator...)
+	b = append(append(b, namespace...), boundSeparator...)
+	tag := e.Tag(b)
+	return base64.RawURLEncoding.AppendEncode(b, tag[:])
 }
 
 // NamespaceOf returns the namespace of a bound handle. Its errors are those of ParseHandle.
 func NamespaceOf(now limit.Instant, e *engine.Engine, bound string) (string, error) {
-	end := strings.LastIndex(bound, boundSeparator)
-	_, namespace, ok := strings.Cut(bound[:max(end, 0)], boundSeparator)
-	if !ok {
-		return "", errForeignHandle
-	}
-	signed, err := base64.RawURLEncoding.AppendDecode(tagged(bound[:end+1]), []byte(bound[end+1:]))
-	if err != nil {
-		return "", errForeignHandle
-	}
-	b, err := verify(now, e, signed)
-	if err == nil && len(b) != 1+end+1 {
-		err = errForeignHandle
-	}
-	return namespace, err
-}
-
-func tagged(text string) []byte {
-	const signatureRoom = 32
-	return append(append(make([]byte, 0, 1+len(text)+signatureRoom), boundTag), text...)
-}
-
-// verify returns the content of signed bytes. Its errors are those of ParseHandle.
-func verify(now limit.Instant, e *engine.Engine, signed []byte) ([]byte, error) {
-	b, valid := e.Verify(signed)
+	handle, rest, _ := strings.Cut(bound, boundSeparator)
+	namespace, _, hasTag := strings.Cut(rest, boundSeparator)
 	switch {
-	case valid:
-		return b, nil
-	case e.Minority() || e.HandingOver(now):
-		return nil, ErrNoAnswer
+	case subtle.ConstantTimeCompare(appendBound(make([]byte, 0, usualBound), e, handle, namespace), []byte(bound)) == 1:
+		return namespace, nil
+	case hasTag && (e.Minority() || e.HandingOver(now)):
+		return "", ErrNoAnswer
 	}
-	return nil, errForeignHandle
+	return "", errForeignHandle
 }

@@ -68,14 +68,11 @@ func ParseHandle(now limit.Instant, e *engine.Engine, text string) (Holds, error
 		return holdsOf(handle, true, nil), nil
 	}
 	signed, err := base64.RawURLEncoding.DecodeString(encoded)
-	if err != nil {
-		return Holds{}, errForeignHandle
+	b, valid := e.Verify(signed)
+	if err == nil && !valid && (e.Minority() || e.HandingOver(now)) {
+		return Holds{}, ErrNoAnswer
 	}
-	b, err := verify(now, e, signed)
-	if err != nil {
-		return Holds{}, err
-	}
-	if len(b) == 0 || b[0] >= boundTag {
+	if err != nil || !valid || len(b) == 0 {
 		return Holds{}, errForeignHandle
 	}
 	tickets, err := record.ParseTickets(b[1:])
