@@ -18,6 +18,9 @@ const ownPage = "nginx answers with its own HTML page"
 // decidesItself is the reason why the module never fails closed after its start.
 const decidesItself = "it goes on deciding, with the last policies and its own counts"
 
+// makesNoCall is the reason why the module needs no credentials.
+const makesNoCall = "it makes no call: with the gossip key it is a member of the pool"
+
 // proxies are the proxies of docs/proxies.md that run here.
 var proxies = []proxy{
 	{
@@ -57,7 +60,8 @@ var proxies = []proxy{
 		place: func(at site) []string {
 			return append(at.enforcerHTTP(), "app:8080", at.app, "\n:80 {", "\n:"+at.port()+" {")
 		},
-		closed: [2]string{"handle_errors 502 503 504 {", "handle_errors 599 {"},
+		closed:  [2]string{"handle_errors 502 503 504 {", "handle_errors 599 {"},
+		rotates: true,
 		wrapper: func(at site, file string) (string, error) {
 			return fmt.Sprintf("{\n\tadmin off\n\tdefault_bind 127.0.0.1 %s\n\tservers {\n\t\tprotocols h1 h2c\n\t}\n}\nimport %s\n", ifAny("%.0s::1", at.v6), file), nil
 		},
@@ -79,6 +83,7 @@ var proxies = []proxy{
 		name: "Envoy", program: "envoy", files: []string{"envoy.yaml"},
 		place:   placeEnvoy,
 		closed:  [2]string{"failure_mode_deny: false", "failure_mode_deny: true"},
+		rotates: true, hidesRefusals: true,
 		command: envoyCommand,
 		lacks:   map[string]string{factQuotaOn200: "Envoy's filter has fields of its own: enable_x_ratelimit_headers"},
 	},
@@ -95,7 +100,10 @@ var proxies = []proxy{
 		},
 		closed:  [2]string{"onFailure: Admit", "onFailure: Deny"},
 		command: envoyCommand,
-		lacks:   map[string]string{factHangClosed: decidesItself, factGoneClosed: decidesItself},
+		lacks: map[string]string{
+			factHangClosed: decidesItself, factGoneClosed: decidesItself,
+			factCredentials: makesNoCall, factForeign: makesNoCall, factAnonymous: makesNoCall,
+		},
 	},
 	{
 		name: "Istio", program: "envoy", files: []string{"istio-values.yaml", "envoy-ext-authz.yaml"},

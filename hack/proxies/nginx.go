@@ -41,7 +41,8 @@ func ingressMain(at site, file string) (string, error) {
 		return "", err
 	}
 	first, second, _ := strings.Cut(string(text), "\n---\n")
-	var config corev1.ConfigMap
+	second, third, _ := strings.Cut(second, "\n---\n")
+	var config, headers corev1.ConfigMap
 	if err := yaml.UnmarshalStrict([]byte(first), &config); err != nil {
 		return "", fmt.Errorf("the ConfigMap in %s: %w", file, err)
 	}
@@ -50,7 +51,11 @@ func ingressMain(at site, file string) (string, error) {
 		return "", fmt.Errorf("the Ingress in %s: %w", file, err)
 	}
 	const prefix = "nginx.ingress.kubernetes.io/"
+	if err := yaml.UnmarshalStrict([]byte(third), &headers); err != nil {
+		return "", fmt.Errorf("the second ConfigMap in %s: %w", file, err)
+	}
 	rendered := strings.NewReplacer(
+		"AUTH-HEADERS", setHeaders(&headers, ingress.Annotations[prefix+"auth-proxy-set-headers"]),
 		"LISTEN", "listen "+at.v4+"; listen "+at.h2+" http2; "+ifAny("listen %s;", at.v6),
 		"HTTP-SNIPPET", config.Data["http-snippet"],
 		"SERVER-SNIPPET", config.Data["server-snippet"],
@@ -58,7 +63,26 @@ func ingressMain(at site, file string) (string, error) {
 		"AUTH-SNIPPET", ingress.Annotations[prefix+"auth-snippet"],
 		"AUTH-URL", ingress.Annotations[prefix+"auth-url"],
 		"APP", at.app,
-	).Replace(`HTTP-SNIPPET
+	).Replace(ingressTemplate)
+	server := strings.TrimSuffix(file, ".yaml") + "-server.conf"
+	if err := os.WriteFile(server, []byte(rendered), 0o644); err != nil {
+		return "", err
+	}
+	return nginxMain(at, server)
+}
+
+// setHeaders returns the directives for a ConfigMap, if the annotation auth-proxy-set-headers names it.
+func setHeaders(headers *corev1.ConfigMap, annotation string) string {
+	var lines strings.Builder
+	if annotation == headers.Namespace+"/"+headers.Name {
+		for name, value := range headers.Data {
+			fmt.Fprintf(&lines, "proxy_set_header '%s' '%s';\n", name, value)
+		}
+	}
+	return lines.String()
+}
+
+const ingressTemplate = `HTTP-SNIPPET
 map $http_upgrade $connection_upgrade { default upgrade; '' close; }
 server {
   LISTEN
@@ -72,6 +96,7 @@ server {
     proxy_set_header X-Original-URL $scheme://$http_host$request_uri;
     proxy_set_header X-Original-Method $request_method;
     proxy_set_header X-Forwarded-For $remote_addr;
+    AUTH-HEADERS
     AUTH-SNIPPET
     set $target "AUTH-URL";
     proxy_pass $target;
@@ -88,10 +113,4 @@ server {
     LOCATION-SNIPPET
   }
 }
-`)
-	server := strings.TrimSuffix(file, ".yaml") + "-server.conf"
-	if err := os.WriteFile(server, []byte(rendered), 0o644); err != nil {
-		return "", err
-	}
-	return nginxMain(at, server)
-}
+`

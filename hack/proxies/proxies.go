@@ -35,6 +35,15 @@ type proxy struct {
 	// ownH2 means that HTTP/2 without TLS needs a port of its own.
 	ownH2 bool
 
+	// edit, unless nil, changes the text of a file before place does.
+	edit func(file, text string) (string, error)
+
+	// rotates means that the proxy follows the file of its token.
+	rotates bool
+
+	// hidesRefusals means that the proxy treats a refusal by the enforcer as an outage.
+	hidesRefusals bool
+
 	// lacks has the facts that do not hold for this proxy, with the reason.
 	lacks map[string]string
 }
@@ -168,6 +177,11 @@ func (p proxy) configure(at site, from string, closed bool) (string, error) {
 			return "", err
 		}
 		changed := string(text)
+		if p.edit != nil {
+			if changed, err = p.edit(file, changed); err != nil {
+				return "", err
+			}
+		}
 		if closed {
 			changed = strings.ReplaceAll(changed, p.closed[0], p.closed[1])
 		}

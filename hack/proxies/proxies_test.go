@@ -60,3 +60,17 @@ func TestThePageLinksEveryFile(t *testing.T) {
 		}
 	}
 }
+
+// TestTheDiffsOfThePageApply also covers the proxies that make proxies does not run.
+func TestTheDiffsOfThePageApply(t *testing.T) {
+	all, err := readDiffs(config)
+	if err != nil || len(all) == 0 {
+		t.Fatalf("%d diffs: %v", len(all), err)
+	}
+	for file := range all {
+		text, _ := os.ReadFile(filepath.Join(config, file)) // a diff may create its file
+		if _, err := all.apply(file, string(text)); err != nil {
+			t.Error(err)
+		}
+	}
+}

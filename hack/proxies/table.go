@@ -46,7 +46,7 @@ func (t *table) print(out io.Writer) error {
 	fmt.Fprintln(w)
 	var notes []string
 	wrong, right := 0, 0
-	for _, fact := range slices.Concat(rows, outages) {
+	for _, fact := range slices.Concat(rows, restrictions, outages) {
 		fmt.Fprint(w, fact)
 		for _, l := range t.lanes {
 			mark, note := t.mark(fact, l)

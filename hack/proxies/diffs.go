@@ -1,0 +1,60 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+)
+
+// hunk replaces some lines of a file.
+type hunk struct{ before, after string }
+
+// diffs are the changes that add credentials, by the name of the file.
+type diffs map[string][]hunk
+
+var diffBlock = regexp.MustCompile("(?s)```diff\n(.*?)```")
+
+// readDiffs returns the diffs of docs/proxies.md, so the lines that are checked are those that readers copy.
+func readDiffs(config string) (diffs, error) {
+	page, err := os.ReadFile(filepath.Join(config, "../../docs/proxies.md"))
+	if err != nil {
+		return nil, err
+	}
+	all, file := diffs{}, ""
+	for _, block := range diffBlock.FindAllStringSubmatch(string(page), -1) {
+		for line := range strings.Lines(block[1]) {
+			name, begins := strings.CutPrefix(line, "--- ")
+			if begins {
+				file = strings.TrimSpace(name)
+			}
+			if begins || line == "@@\n" {
+				all[file] = append(all[file], hunk{})
+				continue
+			}
+			if file == "" {
+				return nil, fmt.Errorf("docs/proxies.md: begin the diff of %q with --- FILE", line)
+			}
+			h := &all[file][len(all[file])-1]
+			if line[0] != '+' {
+				h.before += line[1:]
+			}
+			if line[0] != '-' {
+				h.after += line[1:]
+			}
+		}
+	}
+	return all, nil
+}
+
+// apply returns the text of a file with its changes. A new file has the text "".
+func (d diffs) apply(file, text string) (string, error) {
+	for _, h := range d[file] {
+		if n := strings.Count(text, h.before); n != 1 {
+			return "", fmt.Errorf("docs/proxies.md: %s has %q %d times, not once", file, h.before, n)
+		}
+		text = strings.Replace(text, h.before, h.after, 1)
+	}
+	return text, nil
+}
