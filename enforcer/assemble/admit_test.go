@@ -83,20 +83,20 @@ func TestBudgets(t *testing.T) {
 			nil, resources{heavy("a/old", 1, 3, 30), heavy("a/young", 1, 2, 30), resource("a/small", 1, 1, "", good), resource("b/x", 1, 0, "", good)},
 			wants{
 				"a/old": {accepted, "", "", 1}, "a/small": {accepted, "", "", 1}, "b/x": {accepted, "", "", 1},
-				"a/young": {overBudget, "but a namespace may have 80 MiB of memory: spec.limits[", "", 0},
+				"a/young": {overBudget, "but a namespace may have 90 MiB of memory: spec.limits[", "", 0},
 			},
 		},
 		"what is in force comes before an older policy that grows": {
-			resources{heavy("a/old", 1, 2, 1), heavy("b/young", 1, 1, 30)}, resources{heavy("a/old", 2, 2, 30), heavy("b/young", 1, 1, 30)},
-			wants{"a/old": {overBudget, "EnforcerPool default is full: namespace a may fill it up to 105 MiB", "", 1}, "b/young": {accepted, "", "", 1}},
+			resources{heavy("a/old", 1, 2, 1), heavy("b/young", 1, 1, 30)}, resources{heavy("a/old", 2, 2, 35), heavy("b/young", 1, 1, 30)},
+			wants{"a/old": {overBudget, "EnforcerPool default is full: namespace a may fill it up to 112 MiB", "", 1}, "b/young": {accepted, "", "", 1}},
 		},
 		"a small namespace fits into a pool that is full for large ones": {
-			resources{heavy("a/x", 1, 3, 40), heavy("b/x", 1, 2, 20)},
-			resources{heavy("a/x", 1, 3, 40), heavy("b/x", 1, 2, 20), resource("b/y", 1, 1, "", good), resource("c/x", 1, 0, "", good)},
+			resources{heavy("a/x", 1, 3, 40), heavy("b/x", 1, 2, 25)},
+			resources{heavy("a/x", 1, 3, 40), heavy("b/x", 1, 2, 25), resource("b/y", 1, 1, "", good), resource("c/x", 1, 0, "", good)},
 			wants{"a/x": {accepted, "", "", 1}, "b/x": {accepted, "", "", 1}, "b/y": {overBudget, "is full", "", 0}, "c/x": {accepted, "", "", 1}},
 		},
 		"the room of a younger policy is free at once": {
-			resources{heavy("a/young", 1, 1, 40)}, resources{heavy("a/old", 1, 2, 10), heavy("a/young", 2, 1, 1)},
+			resources{heavy("a/young", 1, 1, 40)}, resources{heavy("a/old", 1, 2, 15), heavy("a/young", 2, 1, 1)},
 			wants{"a/old": {accepted, "", "", 1}, "a/young": {accepted, "", "", 2}},
 		},
 		"a rejected policy owns no domain": {
@@ -104,13 +104,17 @@ func TestBudgets(t *testing.T) {
 			wants{"a/x": {overBudget, "", "", 0}, "b/x": {accepted, "", "", 1}},
 		},
 		"policies from before the budgets stay, and can shrink but not grow": {
-			resources{huge, heavy("b/same", 1, 1, 45), heavy("b/less", 1, 1, 2), heavy("b/more", 1, 1, 1), resource("c/x", 1, 1, "", good)},
-			resources{huge, heavy("b/same", 1, 1, 45), heavy("b/less", 2, 1, 1), heavy("b/more", 2, 1, 2), resource("c/x", 1, 1, "", good)},
+			resources{huge, heavy("b/same", 1, 1, 50), heavy("b/less", 1, 1, 2), heavy("b/more", 1, 1, 1), resource("c/x", 1, 1, "", good)},
+			resources{huge, heavy("b/same", 1, 1, 50), heavy("b/less", 2, 1, 1), heavy("b/more", 2, 1, 2), resource("c/x", 1, 1, "", good)},
 			wants{
 				"a/x":    {accepted, "warning: it stays in force only because it was accepted earlier: spec.limits[0].when[1] needs", "", 2},
 				"b/same": {accepted, "a namespace may have", "", 1}, "b/less": {accepted, "a namespace may have", "", 2},
 				"b/more": {overBudget, "a namespace may have", "", 1}, "c/x": {accepted, "", "", 1},
 			},
+		},
+		"a namespace from before the budgets does not fill the pool": {
+			resources{heavy("a/x", 1, 1, 64), heavy("a/y", 1, 1, 64)}, resources{heavy("a/x", 1, 1, 64), heavy("a/y", 1, 1, 64), heavy("b/x", 1, 0, 5)},
+			wants{"a/x": {accepted, "warning", "", 1}, "a/y": {accepted, "warning", "", 1}, "b/x": {accepted, "", "", 1}},
 		},
 		"the cost of a call": {
 			nil, resources{withLimits("a/x", 1, 1, 16, loops, loops), withLimits("a/routes", 1, 1, 16, "request.path == '/#'", loops, loops)},
@@ -145,12 +149,13 @@ func TestAFullPoolFitsIntoItsConfigMaps(t *testing.T) {
 	p := resource("a/x", 1, 1, "", good)
 	long := v1alpha1.Override{Key: []v1alpha1.KeyPattern{v1alpha1.KeyPattern(strings.Repeat("<", 253))}, Deny: true}
 	p.Spec.Limits[0].Overrides = slices.Repeat([]v1alpha1.Override{long}, policy.MaxOverrides)
+	const guestMessage = 20 << 20 // the most that memberlist accepts
 	wire := Policy(&p, nil)
 	size, err := new(policy.Measurer).Measure(&wire)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text := policy.MaxPoolMemory / size.Memory * 6 * 253 * policy.MaxOverrides; text > min(policy.MaxDocument, configmap.ChunkSize*configmap.MaxChunks) {
+	if text := policy.MaxPoolMemory / size.Memory * 6 * 253 * policy.MaxOverrides; text > min(policy.MaxDocument, configmap.ChunkSize*configmap.MaxChunks, guestMessage) {
 		t.Errorf("a full pool has %d bytes of JSON, which is too much for a document", text)
 	}
 }

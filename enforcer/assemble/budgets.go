@@ -12,12 +12,16 @@ const (
 	// namespaces cannot keep the others out.
 	reservedPart, smallPart = 8, 64
 
+	// largePattern is the memory from which an expression is the likely cause of a full namespace.
+	largePattern = 512 << 10
+
 	smallerPatterns = `use a small class such as [^/] instead of one such as \pL, and + instead of a count such as {1,64}`
 )
 
 // budget is something of which each namespace and the pool have a budget.
 type budget struct {
 	namespace, pool int64
+	unit            int64 // to which sums are rounded
 	of              func(*policy.Size) int64
 	format          func(int64) string
 	remedy          string
@@ -25,12 +29,12 @@ type budget struct {
 
 var budgets = [...]budget{
 	{
-		policy.MaxNamespaceMemory, policy.MaxPoolMemory, func(s *policy.Size) int64 { return s.Memory },
+		policy.MaxNamespaceMemory, policy.MaxPoolMemory, 1 << 20, func(s *policy.Size) int64 { return s.Memory },
 		func(n int64) string { return bytesText(n) + " of memory" },
 		"remove policies, overrides or regular expressions",
 	},
 	{
-		policy.MaxNamespaceRates, policy.MaxPoolRates, func(s *policy.Size) int64 { return s.Rates },
+		policy.MaxNamespaceRates, policy.MaxPoolRates, 1, func(s *policy.Size) int64 { return s.Rates },
 		func(n int64) string { return fmt.Sprint(n, " rates") },
 		"remove limits, or overrides that have a pattern and a rate",
 	},
@@ -42,7 +46,7 @@ type usage [len(budgets)]int64
 // ledger has what the policies of a document use.
 type ledger struct {
 	poolName   string
-	pool       usage
+	pool       usage // without what namespaces have above their budgets, so that none fills the pool alone
 	namespaces map[string]usage
 	everyCall  map[string]int64 // by domain, see policy.Size
 }
@@ -58,8 +62,9 @@ func (l *ledger) add(v *measured, times int64) {
 	}
 	used := l.namespaces[v.Namespace]
 	for i := range budgets {
-		n := times * budgets[i].of(&v.size)
-		used[i], l.pool[i] = used[i]+n, l.pool[i]+n
+		b, before := &budgets[i], used[i]
+		used[i] += times * b.of(&v.size)
+		l.pool[i] += min(used[i], b.namespace) - min(before, b.namespace)
 	}
 	l.namespaces[v.Namespace] = used
 	l.everyCall[v.Domain] += times * v.size.EveryCall
@@ -87,7 +92,7 @@ func (l *ledger) excess(v, before *measured) string {
 	if cost := l.everyCall[v.Domain] + size.SomeCalls; cost > policy.MaxCallCost && grows && size.EveryCall+size.SomeCalls > 0 {
 		return fmt.Sprintf("a call of domain %q costs about %d steps, %d of them for this policy, but it may cost %d: "+
 			"remove loops such as all() and exists(), or begin conditions with == or startsWith so that calls skip most limits",
-			v.Domain, rounded(cost), size.EveryCall+size.SomeCalls, policy.MaxCallCost)
+			v.Domain, rounded(cost, 1), size.EveryCall+size.SomeCalls, policy.MaxCallCost)
 	}
 	return ""
 }
@@ -102,11 +107,11 @@ func (l *ledger) excessOf(i int, v *measured) string {
 	switch {
 	case used > b.namespace:
 		remedy := b.remedy
-		if v.size.Largest > policy.MaxExpressionMemory/reservedPart && b.of(&v.size) == v.size.Memory {
+		if v.size.Largest > largePattern && b.of(&v.size) == v.size.Memory {
 			remedy = fmt.Sprintf("%s alone needs %s, so %s", v.size.LargestField, bytesText(v.size.Largest), smallerPatterns)
 		}
 		return fmt.Sprintf("this policy needs %s, and with it namespace %s needs about %s, but a namespace may have %s: %s",
-			b.format(b.of(&v.size)), v.Namespace, b.format(rounded(used)), b.format(b.namespace), remedy)
+			b.format(b.of(&v.size)), v.Namespace, b.format(rounded(used, b.unit)), b.format(b.namespace), remedy)
 	case l.pool[i] > pool:
 		return fmt.Sprintf("this policy needs %s, but EnforcerPool %s is full: namespace %s may fill it up to %s; %s, or name another pool in spec.poolRef",
 			b.format(b.of(&v.size)), l.poolName, v.Namespace, b.format(pool), b.remedy)
@@ -129,9 +134,8 @@ func (l *ledger) warning(v *measured) string {
 	return ""
 }
 
-// rounded rounds a positive sum up to two digits. It is part of the status of many policies, and each change is a write.
-func rounded(n int64) int64 {
-	unit := int64(1)
+// rounded rounds a positive sum up to two digits of a unit. It is part of the status of many policies, and each change is a write.
+func rounded(n, unit int64) int64 {
 	for n/unit >= 100 {
 		unit *= 10
 	}

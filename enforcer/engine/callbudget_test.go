@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
+	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -80,7 +81,12 @@ func TestACallIsBoundedAndEscapesNoLimit(t *testing.T) {
 			e.Decide(start, c.req, &ans)
 			fastest = min(fastest, time.Since(began))
 		}
-		t.Logf("%s: %v", name, fastest)
+		began, domain := time.Now(), e.Snapshot().Domain("web")
+		findings := len(match.Explain(domain, c.req)) + len(match.Applied(domain, c.req))
+		if took := time.Since(began); findings > 50_000 || took > 3*time.Second {
+			t.Errorf("%s: explaining the call takes %v, and has %d findings", name, took, findings)
+		}
+		t.Logf("%s: %v, and %v to explain it", name, fastest, time.Since(began))
 		if fastest > 250*time.Millisecond || ans.Outcome != request.Denied || e.Report().Failed == 0 {
 			t.Errorf("%s: %v after %v with %d failed expressions, want a denial within milliseconds, and failures", name, ans.Outcome, fastest, e.Report().Failed)
 		}

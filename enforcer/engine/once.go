@@ -34,13 +34,14 @@ func (f *firsts) of(matched []match.Charge, i int) int {
 			f.byKey = map[limit.Key]int{}
 		}
 	}
+	first := i
 	for ; f.indexed <= i; f.indexed++ {
-		k := matched[f.indexed].Key
-		if _, ok := f.byKey[k]; !ok {
-			f.byKey[k] = f.indexed
+		k, found := matched[f.indexed].Key, false
+		if first, found = f.byKey[k]; !found {
+			first, f.byKey[k] = f.indexed, f.indexed
 		}
 	}
-	return f.byKey[key]
+	return first
 }
 
 // join makes a match share the charge of the first match on the same counter.

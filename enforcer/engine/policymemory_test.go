@@ -106,8 +106,8 @@ func TestMemoryIsNotUnderestimated(t *testing.T) {
 		if estimate < heap {
 			t.Errorf("%s: the estimate is %d bytes, but the heap has grown by %d", name, estimate, heap)
 		}
-		if name == "ordinary" && estimate/int64(c.policies)*10_000 > policy.MaxNamespaceMemory {
-			t.Errorf("10,000 ordinary policies of %d bytes do not fit into one namespace", estimate/int64(c.policies))
+		if name == "ordinary" && estimate/int64(c.policies)*11_000 > policy.MaxNamespaceMemory {
+			t.Errorf("11,000 ordinary policies of %d bytes do not fit into one namespace", estimate/int64(c.policies))
 		}
 	}
 }

@@ -26,3 +26,15 @@ func TestAFolderWithoutPoliciesIsAnError(t *testing.T) {
 		}
 	}
 }
+
+func TestAPolicyAboveABudgetIsAnError(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "web.yaml")
+	text := `{apiVersion: sluice.dev/v1alpha1, kind: RateLimitPolicy, metadata: {name: web},
+  spec: {limits: [{name: l, rate: {requests: 1, per: 1s}, when: ["request.path.matches(r'^[\\pL\\pN]{1,200}$')"]}]}}`
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := files.Load(t.Context(), path); err == nil || !strings.Contains(err.Error(), "(default/web): BudgetExceeded: spec.limits[0].when[0] needs") {
+		t.Errorf("error %v, want one with the budget", err)
+	}
+}

@@ -110,8 +110,8 @@ func (m *Matcher) applyFailed(l *policy.CompiledLimit, cost limit.Amount, descri
 	var empty [policy.MaxKey]string
 	parts := empty[:len(l.Key)]
 	c := Charge{Quota: l.Quota, Meter: l.Meter, Cost: max(0, cost), Descriptor: descriptor, Limit: l.ID, Group: l.Group, Deny: full}
-	if !full {
-		c.override(l, parts)
+	if e, ok := l.Override(parts); ok && !full {
+		c.apply(&e)
 	}
 	c.Key = m.keys.compute(l.ID, parts)
 	return append(out, c)

@@ -1,6 +1,7 @@
 package match
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
@@ -47,13 +48,19 @@ type Value[T any] struct {
 	Err    error
 }
 
+const (
+	// maxFindings bounds the memory of Explain for a request with many descriptors, and maxApplied the work of Applied.
+	maxFindings = 20_000
+	maxApplied  = 256
+)
+
 // Explain returns for every limit of a domain whether it applies to a request. The Findings
 // with a Charge correspond to the result of Match, in the same order.
 //
 // Limits that read a descriptor have a Finding for each descriptor. If the request has none,
 // they have one Finding in which the descriptor is missing. Explain skips descriptors with
-// their own limit. It has a budget for expressions as a call has, but it also evaluates limits that a call
-// skips, so it can use up that budget earlier.
+// their own limit, and those after maxFindings. It has the budget of a call, but it also evaluates limits that
+// a call skips, so it can use up that budget earlier.
 func Explain(domain *policy.Domain, req *request.Request) []Finding {
 	var m Matcher
 	m.init()
@@ -73,7 +80,7 @@ func Explain(domain *policy.Domain, req *request.Request) []Finding {
 	for i := range req.Descriptors {
 		d := &req.Descriptors[i]
 		m.in.Descriptor = d
-		if d.Own == nil {
+		if d.Own == nil && len(out) < maxFindings {
 			each(true, costOf(req, d), i)
 		}
 	}
@@ -87,29 +94,79 @@ func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor
 	if len(f.Missing) > 0 {
 		return f
 	}
+	if !m.affords(&l.Work, nil) {
+		return m.explainFailed(f, cost)
+	}
 	before := m.budget
 	for _, when := range l.When {
 		holds, err := when.Eval(in)
 		f.When = append(f.When, Value[bool]{when.Source(), holds || err != nil, err})
 	}
-	m.budget, m.spent = before, 0 // apply evaluates the conditions again
+	spent := m.spent
+	m.budget, m.spent = before, 0 // apply counts the same work again
 	charges := m.apply(l, cost, descriptor, nil)
-	defer func(after expression.Budget) { m.budget = after }(m.budget)
-	if len(charges) == 0 {
+	if m.spent = spent; len(charges) == 0 {
 		return f
 	}
-	f.Charge = &charges[0]
+	f.Charge, f.Key = &charges[0], m.keyOf(l)
 	f.Charge.Key = limit.Key{}
-	for _, key := range l.Key {
-		part, err := key.Eval(in)
-		f.Key = append(f.Key, Value[string]{key.Source(), strings.Clone(part), err}) // part is valid only until in is reused
-	}
 	if l.Slot != nil {
 		value, err := m.slotValue(l.Slot)
+		m.spent += int64(len(value) / keyBytesPerStep)
 		f.Slot = &Value[string]{l.Slot.Source(), strings.Clone(value), err}
 	}
 	f.Override, f.Patterns = l.OverrideAt(m.parts)
 	return f
+}
+
+// explainFailed completes the Finding of a limit that the call cannot afford.
+func (m *Matcher) explainFailed(f Finding, cost limit.Amount) Finding {
+	for _, when := range f.Limit.When {
+		f.When = append(f.When, Value[bool]{when.Source(), true, expression.ErrBudget})
+	}
+	for _, key := range f.Limit.Key {
+		f.Key = append(f.Key, Value[string]{key.Source(), "", expression.ErrBudget})
+	}
+	f.Charge = &m.applyFailed(f.Limit, cost, f.Descriptor, nil)[0]
+	f.Charge.Key = limit.Key{}
+	f.Override, f.Patterns = f.Limit.OverrideAt(make([]string, len(f.Key)))
+	return f
+}
+
+// keyOf returns the parts of a limit's key.
+func (m *Matcher) keyOf(l *policy.CompiledLimit) (parts []Value[string]) {
+	for _, key := range l.Key {
+		part, err := key.Eval(&m.in)
+		parts = append(parts, Value[string]{key.Source(), strings.Clone(part), err}) // part is valid only until the input is reused
+	}
+	return parts
+}
+
+// Applied returns Findings for the first limits that apply to a request, with only Limit, Descriptor, Key and Charge. Unlike
+// Explain it skips the limits that a call skips, so it can run for requests of clients.
+func Applied(domain *policy.Domain, req *request.Request) (out []Finding) {
+	var m Matcher
+	charges, _ := m.Match(domain, Seed{}, req, nil)
+	m.in.HTTP, m.budget, m.spent = req.HTTP, expression.Budget{}, 0
+	for i := range charges[:min(len(charges), maxApplied)] {
+		c := &charges[i]
+		if c.Meter == OwnMeter {
+			continue
+		}
+		if c.Descriptor != AllDescriptors {
+			m.in.Descriptor = &req.Descriptors[c.Descriptor]
+		}
+		l := domain.Limits[slices.IndexFunc(domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == c.Limit })]
+		if !m.affords(&l.Work, nil) {
+			continue
+		}
+		f := Finding{Limit: l, Descriptor: c.Descriptor, Key: m.keyOf(l), Charge: c, Override: -1}
+		for _, part := range f.Key {
+			m.parts = append(m.parts, part.Value) // affords counts them
+		}
+		out = append(out, f)
+	}
+	return out
 }
 
 // missing lists what expressions read and the request does not have.

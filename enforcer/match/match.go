@@ -185,7 +185,9 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 		m.returnsSlot = m.returnsSlot || c.Slot != 0 && cost < 0
 	}
 	if l.HasOverrides() {
-		c.override(l, m.parts)
+		if e, ok := l.Override(m.parts); ok {
+			c.apply(&e)
+		}
 	}
 	if (c.Deny || c.Unlimited) && descriptor == AllDescriptors {
 		c.Key = limit.Key{}
@@ -195,11 +197,9 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	return out
 }
 
-// override applies the override of a limit that matches the parts of a key, if any.
-func (c *Charge) override(l *policy.CompiledLimit, parts []string) {
-	if e, ok := l.Override(parts); ok {
-		c.Quota, c.Meter, c.Deny, c.Unlimited = e.Quota, e.Meter, e.Deny, e.Unlimited
-	}
+// apply gives the charge the effect of an override.
+func (c *Charge) apply(e *policy.Exception) {
+	c.Quota, c.Meter, c.Deny, c.Unlimited = e.Quota, e.Meter, e.Deny, e.Unlimited
 }
 
 // next extends out by one Charge. The caller must set all its fields, because they may have
@@ -265,7 +265,10 @@ func (m *Matcher) applyOwn(req *request.Request, cost limit.Amount, at int, out 
 	for i := range d.Entries {
 		m.parts = append(m.parts, d.Entries[i].Key, d.Entries[i].Value)
 	}
-	key := ownKey(m.keys.hash(ownLimits, m.parts), &d.Own.Quota, m.owns)
+	key := m.keys.hash(ownLimits, m.parts)
+	if len(m.owns) > 0 {
+		key = ownKey(key, &d.Own.Quota, m.owns)
+	}
 	out, c := next(out)
 	*c = Charge{Quota: &d.Own.Quota, Meter: OwnMeter, Own: d.Own, Cost: cost, Descriptor: at, Key: key}
 	c.Unlimited = d.Own.Quota.Requests == limit.MaxAmount

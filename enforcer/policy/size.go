@@ -14,8 +14,8 @@ import (
 // of its counters.
 const (
 	MaxExpressionMemory = 4 << 20
-	MaxNamespaceMemory  = 80 << 20
-	MaxPoolMemory       = 120 << 20
+	MaxNamespaceMemory  = 90 << 20
+	MaxPoolMemory       = 128 << 20
 )
 
 // Budgets for Size.Rates.
@@ -38,9 +38,9 @@ const (
 	requireBytes  = 448 // the maps of an index for one look-up
 	valueBytes    = 96  // a value in these maps
 
-	// jsonBytes is the least memory for each byte of JSON. So MaxPoolMemory also keeps a document below MaxDocument, and
-	// within its ConfigMaps, even if it cannot be compressed.
-	jsonBytes = 4
+	// jsonBytes is the least memory for each byte of JSON. So MaxPoolMemory also keeps a document that cannot be compressed below
+	// MaxDocument, within its ConfigMaps, and within the 20 MiB of a message to a guest.
+	jsonBytes = 7
 )
 
 // Size is what a policy needs from an enforcer.

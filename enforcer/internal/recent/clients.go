@@ -25,7 +25,7 @@ const (
 
 	// sampleEvery is the average time between two sampled requests, and sampleBurst how many may
 	// follow each other at once. Fewer requests than that are all counted. A sampled request
-	// takes a few microseconds for each limit of its domain.
+	// takes a few microseconds for each limit that applies to it.
 	sampleEvery = 10 * limit.Millisecond
 	sampleBurst = 100
 
@@ -80,10 +80,7 @@ func (c *Clients) Add(req *request.Request, ans *request.Answer, now func() limi
 	if domain == nil {
 		return
 	}
-	for _, f := range match.Explain(domain, req) {
-		if f.Charge == nil {
-			continue
-		}
+	for _, f := range match.Applied(domain, req) {
 		q := f.Limit.Quota
 		denied := slices.ContainsFunc(ans.Applied, func(v request.Verdict) bool { return v.Denied && v.Quota == f.Charge.Quota })
 		v := visit{at, inspect.Client{Name: inspect.Name{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit}}, weight, denied}
