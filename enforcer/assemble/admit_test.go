@@ -76,18 +76,21 @@ func TestBudgets(t *testing.T) {
 		want               wants
 	}{
 		"an expression": {
-			resources{resource("a/x", 1, 1, "", good)}, resources{huge},
+			resources{resource("a/x", 1, 1, "", good)},
+			resources{huge},
 			wants{"a/x": {overBudget, `spec.limits[0].when[1] needs 5.8 MiB of memory, but an expression may have 4 MiB: use a small class`, "", 1}},
 		},
 		"a namespace": {
-			nil, resources{heavy("a/old", 1, 3, 30), heavy("a/young", 1, 2, 30), resource("a/small", 1, 1, "", good), resource("b/x", 1, 0, "", good)},
+			nil,
+			resources{heavy("a/old", 1, 3, 30), heavy("a/young", 1, 2, 30), resource("a/small", 1, 1, "", good), resource("b/x", 1, 0, "", good)},
 			wants{
 				"a/old": {accepted, "", "", 1}, "a/small": {accepted, "", "", 1}, "b/x": {accepted, "", "", 1},
 				"a/young": {overBudget, "but a namespace may have 90 MiB of memory: spec.limits[", "", 0},
 			},
 		},
 		"what is in force comes before an older policy that grows": {
-			resources{heavy("a/old", 1, 2, 1), heavy("b/young", 1, 1, 30)}, resources{heavy("a/old", 2, 2, 35), heavy("b/young", 1, 1, 30)},
+			resources{heavy("a/old", 1, 2, 1), heavy("b/young", 1, 1, 30)},
+			resources{heavy("a/old", 2, 2, 35), heavy("b/young", 1, 1, 30)},
 			wants{"a/old": {overBudget, "EnforcerPool default is full: namespace a may fill it up to 112 MiB", "", 1}, "b/young": {accepted, "", "", 1}},
 		},
 		"a small namespace fits into a pool that is full for large ones": {
@@ -96,11 +99,13 @@ func TestBudgets(t *testing.T) {
 			wants{"a/x": {accepted, "", "", 1}, "b/x": {accepted, "", "", 1}, "b/y": {overBudget, "is full", "", 0}, "c/x": {accepted, "", "", 1}},
 		},
 		"the room of a younger policy is free at once": {
-			resources{heavy("a/young", 1, 1, 40)}, resources{heavy("a/old", 1, 2, 15), heavy("a/young", 2, 1, 1)},
+			resources{heavy("a/young", 1, 1, 40)},
+			resources{heavy("a/old", 1, 2, 15), heavy("a/young", 2, 1, 1)},
 			wants{"a/old": {accepted, "", "", 1}, "a/young": {accepted, "", "", 2}},
 		},
 		"a rejected policy owns no domain": {
-			nil, resources{inDomain(huge), resource("b/x", 1, 0, "web", good)},
+			nil,
+			resources{inDomain(huge), resource("b/x", 1, 0, "web", good)},
 			wants{"a/x": {overBudget, "", "", 0}, "b/x": {accepted, "", "", 1}},
 		},
 		"policies from before the budgets stay, and can shrink but not grow": {
@@ -113,15 +118,18 @@ func TestBudgets(t *testing.T) {
 			},
 		},
 		"a namespace from before the budgets does not fill the pool": {
-			resources{heavy("a/x", 1, 1, 64), heavy("a/y", 1, 1, 64)}, resources{heavy("a/x", 1, 1, 64), heavy("a/y", 1, 1, 64), heavy("b/x", 1, 0, 5)},
+			resources{heavy("a/x", 1, 1, 64), heavy("a/y", 1, 1, 64)},
+			resources{heavy("a/x", 1, 1, 64), heavy("a/y", 1, 1, 64), heavy("b/x", 1, 0, 5)},
 			wants{"a/x": {accepted, "warning", "", 1}, "a/y": {accepted, "warning", "", 1}, "b/x": {accepted, "", "", 1}},
 		},
 		"the cost of a call": {
-			nil, resources{withLimits("a/x", 1, 1, 16, loops, loops), withLimits("a/routes", 1, 1, 16, "request.path == '/#'", loops, loops)},
+			nil,
+			resources{withLimits("a/x", 1, 1, 16, loops, loops), withLimits("a/routes", 1, 1, 16, "request.path == '/#'", loops, loops)},
 			wants{"a/x": {overBudget, `a call of domain "a.x" costs about`, "", 0}, "a/routes": {accepted, "", "", 1}},
 		},
 		"the policies of a domain share the cost of a call": {
-			nil, resources{inDomain(withLimits("a/x", 1, 2, 8, loops)), inDomain(withLimits("a/y", 1, 1, 8, loops)), withLimits("a/z", 1, 0, 8, loops)},
+			nil,
+			resources{inDomain(withLimits("a/x", 1, 2, 8, loops)), inDomain(withLimits("a/y", 1, 1, 8, loops)), withLimits("a/z", 1, 0, 8, loops)},
 			wants{"a/x": {accepted, "", "", 1}, "a/y": {overBudget, "but it may cost 2000000: remove loops", "", 0}, "a/z": {accepted, "", "", 1}},
 		},
 	} {
@@ -174,22 +182,30 @@ func TestEnforcersThatAreTooOld(t *testing.T) {
 		want               wants
 	}{
 		"new fields and functions wait": {
-			2, "", resources{plain}, resources{always("a/x", 2), network, resource("b/x", 1, 1, "", good)},
+			2, "",
+			resources{plain},
+			resources{always("a/x", 2), network, resource("b/x", 1, 1, "", good)},
 			wants{
 				"a/x":       {tooOld, "charge: Always needs enforcers that read version 3 of the policy document, but one is old: replace it, or do without it; generation 1 stays", "", 1},
 				"a/network": {tooOld, "network(), values() or request.rawPath needs", "", 0}, "b/x": {accepted, "", "", 1},
 			},
 		},
 		"until the enforcers read them": {
-			3, "", resources{plain}, resources{always("a/x", 2), network},
+			3, "",
+			resources{plain},
+			resources{always("a/x", 2), network},
 			wants{"a/x": {accepted, "", "", 2}, "a/network": {accepted, "", "", 1}},
 		},
 		"a rollback ends no policy": {
-			2, "", resources{always("a/x", 1), always("a/y", 1)}, resources{always("a/x", 1), always("a/y", 2), always("a/z", 1)},
+			2, "",
+			resources{always("a/x", 1), always("a/y", 1)},
+			resources{always("a/x", 1), always("a/y", 2), always("a/z", 1)},
 			wants{"a/x": {accepted, "one is old", "", 1}, "a/y": {accepted, "one is old", "", 2}, "a/z": {tooOld, "", "", 0}},
 		},
 		"the default of a protected pool waits too": {
-			5, v1alpha1.ProtectionBaseline, resources{plain}, resources{plain},
+			5, v1alpha1.ProtectionBaseline,
+			resources{plain},
+			resources{plain},
 			wants{"a/x": {tooOld, "refunds: Deny needs enforcers that read version 6", "", 1}},
 		},
 	} {
@@ -212,23 +228,33 @@ func TestDomainsThatAreNamedAfterANamespace(t *testing.T) {
 		want               wants
 	}{
 		"wait for their namespace": {
-			nil, resources{squatter, resource("a/y", 1, 1, "api.example.com", good), resource("a/z", 1, 1, "shop", good)}, nil,
+			nil,
+			resources{squatter, resource("a/y", 1, 1, "api.example.com", good), resource("a/z", 1, 1, "shop", good)},
+			nil,
 			wants{"a/x": {conflict, `belongs to namespace shop, like all that begin with "shop."`, "", 0}, "a/y": {accepted, "", "", 1}, "a/z": {accepted, "", "", 1}},
 		},
 		"cannot be taken by an older policy": {
-			resources{resource("a/x", 1, 2, "mine", good), orders}, resources{resource("a/x", 2, 2, "shop.orders", good), orders}, nil,
+			resources{resource("a/x", 1, 2, "mine", good), orders},
+			resources{resource("a/x", 2, 2, "shop.orders", good), orders},
+			nil,
 			wants{"a/x": {conflict, "namespace shop", "", 1}, "shop/orders": {accepted, "", "", 1}},
 		},
 		"stay with a namespace that has them in force": {
-			resources{squatter}, resources{resource("a/x", 2, 2, "shop.orders", good), resource("a/y", 1, 0, "shop.orders", good), resource("shop/orders", 1, 9, "", good)}, nil,
+			resources{squatter},
+			resources{resource("a/x", 2, 2, "shop.orders", good), resource("a/y", 1, 0, "shop.orders", good), resource("shop/orders", 1, 9, "", good)},
+			nil,
 			wants{"a/x": {accepted, "", "", 2}, "a/y": {accepted, "", "", 1}, "shop/orders": {conflict, "namespace a, which already has it in force", "", 0}},
 		},
 		"return when that namespace leaves": {
-			resources{squatter}, resources{resource("a/x", 2, 2, "mine", good), orders}, nil,
+			resources{squatter},
+			resources{resource("a/x", 2, 2, "mine", good), orders},
+			nil,
 			wants{"a/x": {accepted, "", "", 2}, "shop/orders": {accepted, "", "", 1}},
 		},
 		"follow spec.domains": {
-			nil, resources{squatter, orders}, []v1alpha1.DomainOwner{{Name: "shop.*", Namespace: "a"}},
+			nil,
+			resources{squatter, orders},
+			[]v1alpha1.DomainOwner{{Name: "shop.*", Namespace: "a"}},
 			wants{"a/x": {accepted, "", "", 1}, "shop/orders": {conflict, "by the entry", "", 0}},
 		},
 	} {

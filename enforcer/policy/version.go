@@ -9,17 +9,19 @@ type feature struct {
 	in      func(*Limit) bool
 }
 
-// features are ordered from the newest to the oldest.
-var features = []feature{
-	{6, "refunds: Deny", func(l *Limit) bool { return l.Refunds == RefundsDeny }},
-	{5, "onUnreachable with inFlight", func(l *Limit) bool { return l.InFlight != nil && l.OnUnreachable != "" }},
-	{5, "inFlight in an override", func(l *Limit) bool {
-		return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.InFlight != nil })
-	}},
-	{4, "algorithm: FairShare", func(l *Limit) bool { return l.Algorithm == FairShare }},
-	{3, "charge: Always", func(l *Limit) bool { return l.Charge != "" }},
-	{3, "inFlight", func(l *Limit) bool { return l.InFlight != nil }},
-	{2, "sharing", func(l *Limit) bool { return l.Sharing != "" }},
+// features returns all of them, from the newest to the oldest.
+func features() []feature {
+	return []feature{
+		{6, "refunds: Deny", func(l *Limit) bool { return l.Refunds == RefundsDeny }},
+		{5, "onUnreachable with inFlight", func(l *Limit) bool { return l.InFlight != nil && l.OnUnreachable != "" }},
+		{5, "inFlight in an override", func(l *Limit) bool {
+			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.InFlight != nil })
+		}},
+		{4, "algorithm: FairShare", func(l *Limit) bool { return l.Algorithm == FairShare }},
+		{3, "charge: Always", func(l *Limit) bool { return l.Charge != "" }},
+		{3, "inFlight", func(l *Limit) bool { return l.InFlight != nil }},
+		{2, "sharing", func(l *Limit) bool { return l.Sharing != "" }},
+	}
 }
 
 // extendedVersion is the lowest version whose readers all know the expressions of Size.Extended. Those have no version of
@@ -28,7 +30,7 @@ const extendedVersion = 3
 
 // newestFeature returns the feature of a policy that needs the highest version.
 func (p *Policy) newestFeature() feature {
-	for _, f := range features {
+	for _, f := range features() {
 		for i := range p.Limits {
 			if f.in(&p.Limits[i]) {
 				return f
