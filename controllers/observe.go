@@ -50,6 +50,7 @@ type enforcer struct {
 	version      string // of its program
 	maxVersion   int    // of the documents that it reads; 0 if it has never answered
 	namespace    string // of a guest, as it says itself; may be ""
+	protection   string // that it enforces; "" for Open
 	digest       string // of the document it runs; "" for none
 	rejected     string // why it does not run a newer document; "" if it did not reject one
 	notStored    string // why its newest counts are only in its memory; "" if they are stored
@@ -208,6 +209,7 @@ func (t *tracker) dropDocuments() {
 func (e *enforcer) setState(s *report.State, versions policyVersions) {
 	e.version, e.digest, e.rejected, e.versions = s.Version, digestOf(s), s.Refused, versions
 	e.keys, e.notStored = strings.Join(s.GossipKeys, " "), notStored(s.Storage)
+	e.protection = s.Protection
 }
 
 // setPeers counts the enforcers that e is connected to. States has the running enforcers of the
@@ -271,7 +273,8 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 	}
 	same := func(a, b enforcer) bool {
 		return a.name == b.name && a.problem == b.problem && a.digest == b.digest && a.rejected == b.rejected &&
-			a.keys == b.keys && a.notStored == b.notStored && a.members == b.members && a.disconnected == b.disconnected
+			a.keys == b.keys && a.notStored == b.notStored && a.members == b.members && a.disconnected == b.disconnected &&
+			a.protection == b.protection
 	}
 	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest
 	for name, policy := range all {

@@ -79,7 +79,8 @@ const (
 	// does not depend on it.
 	//
 	// Reasons for True: Restricted.
-	// Reasons for False: Open, Baseline.
+	// Reasons for False: Open, Baseline, Pending.
+	// Reasons for Unknown: Pending, NoEnforcers.
 	ConditionProtected = "Protected"
 
 	// ConditionReady summarizes the other conditions, for kstatus, Argo CD, Flux

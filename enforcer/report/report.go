@@ -21,6 +21,9 @@ type State struct {
 	// before version 6 do not report it.
 	MaxVersion int `json:"maxVersion,omitempty"`
 
+	// Protection is Baseline or Restricted. It is empty for Open, and for older releases.
+	Protection string `json:"protection,omitempty"`
+
 	// Ready reports whether the enforcer has a document, and its peers' counts.
 	Ready bool `json:"ready"`
 

@@ -34,6 +34,7 @@ const fullTime = 10 * limit.Minute
 // part.
 type Reporter struct {
 	Node, Version, Revision string
+	Protection              string // as in report.State
 	Started                 limit.Instant
 	Now                     func() limit.Instant
 	Log                     *slog.Logger
@@ -67,7 +68,7 @@ func (e *Reporter) State(known []string) report.State { return e.stateOf(e.repor
 func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	now := e.Now()
 	s := report.State{
-		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(), MaxVersion: policy.MaxVersion,
+		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(), MaxVersion: policy.MaxVersion, Protection: e.Protection,
 		Ready: e.Ready() == nil, Refused: e.Rejected(), APIServer: e.APIServer.Problem(),
 		Minority: r.Minority, Warnings: e.Observer.Warnings(), Peers: []report.Peer{},
 	}
