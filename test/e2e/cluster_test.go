@@ -8,8 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -203,18 +201,11 @@ func (c *cluster) spread(ctx context.Context) error {
 
 // stateOf returns the state that an enforcer reports at /v1/state.
 func stateOf(ctx context.Context, pod *corev1.Pod) (state report.State, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+net.JoinHostPort(pod.Status.PodIP, adminPort)+"/v1/state", nil)
+	answer, err := getAsObserver(ctx, pod, "/v1/state")
 	if err != nil {
 		return state, err
 	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return state, err
-	}
-	defer resp.Body.Close()
-	return state, json.NewDecoder(resp.Body).Decode(&state)
+	return state, json.Unmarshal([]byte(answer), &state)
 }
 
 // killProcess kills the program of a pod with SIGKILL. The nodes run on this machine, so their

@@ -10,12 +10,13 @@ import "testing"
 // TestSluiceOnACluster installs Sluice with the commands of the README. The scenarios use this
 // installation; the upgrade removes it and begins with the previous release. `make e2e
 // E2E='-test.run /kill'` runs only the scenarios whose name contains "kill". With -test.short it
-// runs the installation, kubectl sluice, the kill of an enforcer, and the upgrade.
+// runs the installation with its protection, kubectl sluice, the kill of an enforcer, and the upgrade.
 func TestSluiceOnACluster(t *testing.T) {
 	c := connect(t)
 	r := &results{}
 	defer r.print(t.Output())
 	current := c.install(t)
+	t.Run("Baseline", c.checkBaseline)
 	t.Run("kubectl sluice", c.checkUserRights)
 	c.applyLimits(t)
 	expect(t, "owns the count", "sluice keys exact per-client -n shop --key alice")
@@ -29,6 +30,9 @@ func TestSluiceOnACluster(t *testing.T) {
 }
 
 func (c *cluster) runLongScenarios(t *testing.T, r *results, current release) {
+	t.Run("removed guest", c.lockOutGuest)
+	t.Run("Restricted", c.checkRestricted)
+	c.protect(t, "Open")
 	t.Run("kind", func(t *testing.T) { c.deployToKind(t, current) }) // before Helm owns any field
 	t.Run("recovery", func(t *testing.T) { c.loseEach(t, current) })
 	t.Run("operators", c.tellOperators)
@@ -37,6 +41,6 @@ func (c *cluster) runLongScenarios(t *testing.T, r *results, current release) {
 		t.Run(s.name, func(t *testing.T) { c.run(t, &s, r) })
 	}
 	t.Run("storage", c.storeCounts)
-	t.Run("teams", c.shareThePool)
 	t.Run("TLS", func(t *testing.T) { c.runWithTLS(t, r) })
+	t.Run("teams", c.shareThePool) // last, because it leaves the pool full
 }

@@ -10,27 +10,29 @@ import (
 	"testing"
 )
 
-// checkUserRights runs kubectl sluice as a user with the ClusterRole "view" in one namespace
-// and the Role sluice-observer. The user must have no other rights.
+// checkUserRights runs kubectl sluice as three users of a protected pool: tom has the ClusterRole "edit" in one namespace, jane
+// the Role sluice-observer, and rita the Role sluice-key-resetter. They must have no other rights.
 func (c *cluster) checkUserRights(t *testing.T) {
-	grant := func(namespace, role string) {
-		if err := kubectl(t.Context(), "create", "rolebinding", "-n", namespace, "jane-"+role[strings.Index(role, "=")+1:], role, "--user=jane"); err != nil {
-			t.Fatal(err)
-		}
+	shell(t, "kubectl create rolebinding tom -n shop --clusterrole=edit --user=tom")
+	shell(t, "kubectl create rolebinding jane -n "+system+" --role=sluice-observer --user=jane")
+	shell(t, "kubectl create rolebinding rita -n "+system+" --role=sluice-key-resetter --user=rita")
+	const reset = "sluice keys reset storefront per-client -n shop --key alice --as="
+	file, proxy := filepath.Join(t.TempDir(), "usage.backup"), "/api/v1/namespaces/"+system+"/pods/"+c.anEnforcer(t).Name
+	for _, user := range []string{"jane", "tom"} {
+		ask(t, "--as="+user)
+		expect(t, "is forbidden", reset+user)
+		expect(t, "is forbidden", "sluice backup --as="+user+" "+file)
+		expect(t, `cannot get resource "pods/proxy"`, "get --raw "+proxy+":8080/proxy/v1/auth/storefront --as="+user)
+		expect(t, "You must be logged in", "get --raw "+proxy+":9090/proxy/v1/state --as="+user)
+		expect(t, `cannot list resource "secrets"`, "get secrets -n "+system+" --as="+user)
 	}
-	grant("shop", "--clusterrole=view")
-	grant(system, "--role=sluice-observer")
-	ask(t, "--as=jane")
-	reset := "sluice keys reset storefront per-client -n shop --key alice --as=jane"
-	expect(t, `User "jane" cannot update resource "pods/proxy"`, reset)
-	file := filepath.Join(t.TempDir(), "usage.backup")
-	expect(t, `User "jane" cannot update resource "pods/proxy"`, "sluice backup --as=jane "+file)
-	expect(t, `User "jane" cannot list resource "secrets"`, "get secrets -n "+system+" --as=jane")
-	expect(t, `User "jane" cannot patch resource "ratelimitpolicies"`, "label rlp storefront -n shop a=b --as=jane")
-	grant(system, "--role=sluice-key-resetter")
-	expect(t, "LEFT", reset)
-	expect(t, "Wrote", "sluice backup --as=jane "+file)
-	expect(t, "Restored", "sluice restore --as=jane "+file)
+	expect(t, "storefront", "sluice top -A --once --as=jane")
+	expect(t, `User "jane" cannot `, "patch rlp storefront -n shop --type=merge -p {} --as=jane")
+	expect(t, "is forbidden", "sluice top -A --once --as=tom")
+	expect(t, "LEFT", reset+"rita")
+	expect(t, "claimedUser=rita", "logs -n "+system+" --tail=-1 -l "+pool)
+	expect(t, "Wrote", "sluice backup --as=rita "+file)
+	expect(t, "Restored", "sluice restore --as=rita "+file)
 }
 
 // ask runs all commands of kubectl sluice that read. They reach the enforcers through the API

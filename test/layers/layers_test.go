@@ -55,7 +55,7 @@ var rows = []row{
 	{[]string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "enforcer/internal/...", "controllers/..."}, "edges do I/O; no edge imports another"},
 	{
 		[]string{
-			"enforcer/internal/admission", "enforcer/internal/dropin", "enforcer/internal/inspector", "enforcer/internal/lifecycle",
+			"enforcer/internal/access", "enforcer/internal/admission", "enforcer/internal/dropin", "enforcer/internal/inspector", "enforcer/internal/lifecycle",
 			"enforcer/internal/limitsgrpc", "enforcer/internal/loader", "enforcer/internal/observe",
 		},
 		"parts of an enforcer combine edges; no part imports another",
