@@ -227,3 +227,23 @@ func TestAMillionKeys(t *testing.T) {
 	}
 	runtime.KeepAlive(s)
 }
+
+func TestTheUsageOfManyMetersTakesBoundedMemory(t *testing.T) {
+	const meters, rounds = 20_000, 40
+	s := newStore(t, account.Options{MaxKeys: 1024, Shards: 4})
+	all := make([]account.Meter, meters)
+	for i := range all {
+		all[i] = account.Meter{Limit: uint64(i + 1), Params: bucket(1000, limit.Hour, 1000)}
+	}
+	refs := s.SetMeters(start, all)
+	for i := range uint64(meters * rounds / 8) {
+		take(s, start, key(i), refs[i*8%meters])
+	}
+	var sum account.Usage
+	s.Usage(func(_ uint64, u account.Usage) {
+		sum.Active, sum.Admitted = sum.Active+u.Active, sum.Admitted+u.Admitted
+	})
+	if stats := s.Stats(); stats.Bytes > 1<<20 || sum.Admitted != meters*rounds/8 || sum.Active != int64(stats.Keys) {
+		t.Errorf("%d bytes, want at most 1 MiB; the usage is %+v, with %d counters", stats.Bytes, sum, stats.Keys)
+	}
+}

@@ -226,33 +226,3 @@ func (s *Store) TallyCall(ref Ref, admitted bool, cost limit.Amount, call bool) 
 	defer sh.mu.Unlock()
 	sh.usage.of(ref).count(admitted, cost, call)
 }
-
-// usageByRef returns the usage of each meter, summed over the shards.
-func (s *Store) usageByRef() []Usage {
-	var total []Usage
-	for i := range s.shards {
-		sh := &s.shards[i]
-		sh.mu.Lock()
-		if more := len(sh.usage)*len(usageGroup{}) - len(total); more > 0 {
-			total = append(total, make([]Usage, more)...)
-		}
-		sh.usage.each(func(ref Ref, u *Usage) { total[ref].add(*u) })
-		sh.mu.Unlock()
-	}
-	return total
-}
-
-// takeUsage returns the usage of one meter, summed over the shards, and resets it.
-func (s *Store) takeUsage(ref Ref) Usage {
-	var total Usage
-	for i := range s.shards {
-		sh := &s.shards[i]
-		sh.mu.Lock()
-		if u := sh.usage.peek(ref); u != nil {
-			total.add(*u)
-			*u = Usage{}
-		}
-		sh.mu.Unlock()
-	}
-	return total
-}

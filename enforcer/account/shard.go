@@ -77,8 +77,8 @@ func (e *entry) setUsed(n int64) { e.usedOrPlace = uint32(min(max(0, n), math.Ma
 
 // shard is a part of the store with its own lock.
 //
-// Invariants: keys = entries reachable from index = entries in the wheel; usage[r].Active sums to
-// keys; estimates.used = entries with an estimate.
+// Invariants: keys = entries reachable from index = entries in the wheel; the changes of Active in
+// usage sum to keys; estimates.used = entries with an estimate.
 type shard struct {
 	mu     sync.Mutex
 	number int
@@ -97,7 +97,7 @@ type shard struct {
 	evicted, expired uint64
 	own              []ownTokens // since the last TakeOwn
 
-	_ [96]byte // keeps other data off the last cache line, and makes a shard whole cache lines
+	_ [56]byte // keeps other data off the last cache line, and makes a shard whole cache lines
 }
 
 // clear removes all counters. The generation and the usage stay.

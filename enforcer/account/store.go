@@ -80,6 +80,7 @@ type Store struct {
 	meters atomic.Pointer[meterTable]
 	expire atomic.Uint32 // number of the last shard that Expire examined
 	base   usageBase
+	totals usageTotals
 
 	maxShared        int64
 	sharing, changed bitmap // shards with shared counters, and with changed ones
@@ -135,7 +136,7 @@ func New(o Options) (*Store, error) {
 		counters: o.Room.NewTable(), estimates: o.Room.NewTable(),
 	}
 	for i := range s.shards {
-		s.shards[i].number = i
+		s.shards[i].number, s.shards[i].usage.totals = i, &s.totals
 		s.shards[i].clear()
 	}
 	s.visited = make([]estimate.Counter, o.Shards)
@@ -160,9 +161,9 @@ func (s *Store) Reset() {
 		for slot := range sh.slots {
 			if e := sh.at(slot); !e.key.IsZero() {
 				countRoom(rows, e, -1)
+				sh.usage.of(e.ref()).Active--
 			}
 		}
-		sh.usage.each(func(_ Ref, u *Usage) { u.Active = 0 })
 		s.shared.Add(-int64(sh.estimates.used))
 		sh.clear()
 		s.sharing.unset(i)
@@ -196,6 +197,6 @@ func (s *Store) maxBytes() int64 {
 	}
 	groups := len(s.meters.Load().rows)/len(usageGroup{}) + 1
 	each := shardSize + chunks*(chunkSlots*(entrySize+wordSize)+2*chunkHeader) +
-		index*wordSize + groups*(usageGroupSize+2*pointerSize)
+		index*wordSize + groups*2*pointerSize + min(groups, maxGroups)*(usageGroupSize+2*wordSize)
 	return int64(len(s.shards)) * int64(each)
 }

@@ -1,6 +1,8 @@
 package account
 
 import (
+	"slices"
+	"sync"
 	"unsafe"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -64,64 +66,101 @@ func deniedGroups(charges []Charge) (denied uint64) {
 	return denied
 }
 
-// usages has the usage of one shard by Ref. Groups are allocated at their first use, because most
+// usages has the recent usage of one shard by Ref. Groups are allocated at their first use, because most
 // shards never use most of the rates in a long list of overrides. A group is whole cache lines,
 // so that two shards never write to the same line.
-type usages []*usageGroup
+type usages struct {
+	groups    []*usageGroup
+	allocated []uint32 // their positions
+	oldest    int      // in allocated
+	totals    *usageTotals
+}
 
 type usageGroup [8]Usage
 
-const usageGroupSize = int(unsafe.Sizeof(usageGroup{}))
+const (
+	usageGroupSize = int(unsafe.Sizeof(usageGroup{}))
 
-// of returns the usage of a meter. It allocates the group if necessary.
+	// maxGroups bounds the groups of a shard, because each meter with many clients would get one in every shard.
+	// Larger: more memory. Smaller: with many meters in use, more requests take the lock of the totals.
+	maxGroups = 256
+)
+
+// usageTotals has the usage that all shards have passed on, by Ref.
+type usageTotals struct {
+	mu    sync.Mutex // taken after that of a shard
+	byRef []Usage
+}
+
+// of returns the usage of a meter. It is valid until the next call.
 func (us *usages) of(ref Ref) *Usage {
 	at := int(ref) / len(usageGroup{})
-	if at < len(*us) {
-		if g := (*us)[at]; g != nil {
+	if at < len(us.groups) {
+		if g := us.groups[at]; g != nil {
 			return &g[int(ref)%len(g)]
 		}
 	}
 	return us.grow(ref)
 }
 
+// grow gives a meter a group: a new one, or else the oldest.
 func (us *usages) grow(ref Ref) *Usage {
 	at := int(ref) / len(usageGroup{})
-	if more := at + 1 - len(*us); more > 0 {
-		*us = append(*us, make(usages, more)...)
+	if more := at + 1 - len(us.groups); more > 0 {
+		us.groups = append(us.groups, make([]*usageGroup, more)...)
 	}
-	g := new(usageGroup)
-	(*us)[at] = g
-	return &g[int(ref)%len(g)]
+	if len(us.allocated) < maxGroups {
+		us.groups[at], us.allocated = new(usageGroup), append(us.allocated, uint32(at))
+	} else {
+		old := us.allocated[us.oldest]
+		us.passOn(old)
+		us.groups[at], us.groups[old] = us.groups[old], nil
+		us.allocated[us.oldest], us.oldest = uint32(at), (us.oldest+1)%maxGroups
+	}
+	return &us.groups[at][int(ref)%len(usageGroup{})]
 }
 
-// peek returns the usage of a meter, or nil if its group is not allocated.
-func (us usages) peek(ref Ref) *Usage {
-	at := int(ref) / len(usageGroup{})
-	if at >= len(us) || us[at] == nil {
-		return nil
+// passOn moves the usage of some groups to the totals.
+func (us *usages) passOn(positions ...uint32) {
+	t := us.totals
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if more := len(us.groups)*len(usageGroup{}) - len(t.byRef); more > 0 {
+		t.byRef = append(t.byRef, make([]Usage, more)...)
 	}
-	return &us[at][int(ref)%len(us[at])]
-}
-
-// each calls f for each usage in an allocated group.
-func (us usages) each(f func(ref Ref, u *Usage)) {
-	for at, g := range us {
-		if g == nil {
-			continue
-		}
+	for _, at := range positions {
+		g := us.groups[at]
 		for i := range g {
-			f(Ref(at*len(g)+i), &g[i])
+			t.byRef[int(at)*len(g)+i].add(g[i])
 		}
+		*g = usageGroup{}
 	}
 }
 
 // bytes returns the memory of the usages.
-func (us usages) bytes() int64 {
-	total := int64(cap(us)) * int64(unsafe.Sizeof((*usageGroup)(nil)))
-	for _, g := range us {
-		if g != nil {
-			total += int64(usageGroupSize)
-		}
+func (us *usages) bytes() int64 {
+	return int64(cap(us.groups)*pointerSize + len(us.allocated)*usageGroupSize + cap(us.allocated)*wordSize)
+}
+
+// usageByRef returns the usage of each meter, summed over the shards.
+func (s *Store) usageByRef() []Usage {
+	for i := range s.shards {
+		sh := &s.shards[i]
+		sh.mu.Lock()
+		sh.usage.passOn(sh.usage.allocated...)
+		sh.mu.Unlock()
 	}
-	return total
+	s.totals.mu.Lock()
+	defer s.totals.mu.Unlock()
+	return slices.Clone(s.totals.byRef)
+}
+
+// takeUsage returns the usage of one meter as of the last usageByRef, and resets it.
+func (s *Store) takeUsage(ref Ref) (u Usage) {
+	s.totals.mu.Lock()
+	defer s.totals.mu.Unlock()
+	if int(ref) < len(s.totals.byRef) {
+		u, s.totals.byRef[ref] = s.totals.byRef[ref], Usage{}
+	}
+	return u
 }
