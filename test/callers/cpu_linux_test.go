@@ -45,7 +45,10 @@ spec:
 // callsInARound is small, so that a change of the machine's load affects all sides alike.
 const callsInARound = 100
 
-// BenchmarkProtection compares the CPU time of enforcer processes, one with Open and one with Restricted. An
+// pairs is the number of enforcers of each level. Two equal processes can differ by 2 %.
+const pairs = 8
+
+// BenchmarkProtection compares the CPU time of enforcer processes with Open and with Restricted. An
 // operation is one round of calls for each side, and each percentage is the median of all rounds:
 //
 //   - checks: Restricted against Open, both with a token
@@ -60,25 +63,34 @@ func BenchmarkProtection(b *testing.B) {
 		call func(*side) error
 	}{{"forward-auth", (*side).forwardAuth}, {"rls", (*side).rls}, {"reserve-settle", (*side).reserveAndSettle}} {
 		b.Run(route.name, func(b *testing.B) {
-			plain, carried, checked := connect(b, open, "", nil), connect(b, open, token, nil), connect(b, restricted, token, nil)
-			encrypted, certified := connect(b, open, "", mutual), connect(b, restricted, "", mutual)
-			// The last side only gives both processes the same number of rounds, and so equally warm caches.
-			sides := []*side{plain, carried, encrypted, checked, certified, connect(b, restricted, token, nil)}
-			for b.Loop() {
-				for _, i := range rand.Perm(len(sides)) {
-					sides[i].round(b, route.call)
+			var groups [pairs][]*side
+			for i := range groups {
+				groups[i] = []*side{
+					connect(b, open[i], "", nil), connect(b, open[i], token, nil), connect(b, open[i], "", mutual),
+					connect(b, restricted[i], token, nil), connect(b, restricted[i], "", mutual),
+					connect(b, restricted[i], token, nil), // only gives both processes equally warm caches
 				}
 			}
+			var base, checks, header, certificate []float64
+			for b.Loop() {
+				sides := groups[len(base)%pairs]
+				seconds := make([]float64, len(sides))
+				for _, i := range rand.Perm(len(sides)) {
+					seconds[i] = sides[i].round(b, route.call)
+				}
+				plain, carried, encrypted, checked, certified := seconds[0], seconds[1], seconds[2], seconds[3], seconds[4]
+				base, checks, header, certificate = append(base, plain), append(checks, checked/carried), append(header, carried/plain), append(certificate, certified/encrypted)
+			}
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(median(plain.seconds)*1e6/callsInARound, "open-µs/call")
-			b.ReportMetric(checked.above(carried), "checks-%")
-			b.ReportMetric(carried.above(plain), "header-%")
-			b.ReportMetric(certified.above(encrypted), "certificate-%")
+			b.ReportMetric(median(base)*1e6/callsInARound, "open-µs/call")
+			for unit, ratios := range map[string][]float64{"checks-%": checks, "header-%": header, "certificate-%": certificate} {
+				b.ReportMetric(100*(median(ratios)-1), unit)
+			}
 		})
 	}
 }
 
-func startEnforcers(b *testing.B, tokens *tokentest.Issuer, authority *certtest.Authority) (open, restricted *program.Enforcer) {
+func startEnforcers(b *testing.B, tokens *tokentest.Issuer, authority *certtest.Authority) (open, restricted program.Pool) {
 	dir, pair, apiServer := b.TempDir(), authority.Issue("sluice"), httptest.NewServer(tokens)
 	b.Cleanup(apiServer.Close)
 	file := func(name, text string) string {
@@ -103,8 +115,12 @@ func startEnforcers(b *testing.B, tokens *tokentest.Issuer, authority *certtest.
 		check(b, stage.Eventually(name+" to answer", connect(b, e, tokens.Token("shop", "web"), nil).forwardAuth))
 		return e
 	}
-	return start("open"), start("restricted", "--protection", "Restricted", "--callers", "certificate:proxy=shop",
-		"--kubeconfig", file("kubeconfig", tokentest.Kubeconfig(apiServer.URL)))
+	kubeconfig := file("kubeconfig", tokentest.Kubeconfig(apiServer.URL))
+	for i := range pairs {
+		open = append(open, start(fmt.Sprint("open-", i)))
+		restricted = append(restricted, start(fmt.Sprint("restricted-", i), "--protection", "Restricted", "--callers", "certificate:proxy=shop", "--kubeconfig", kubeconfig))
+	}
+	return open, restricted
 }
 
 func check(b *testing.B, err error) {
@@ -122,8 +138,6 @@ type side struct {
 	header   http.Header
 	http     *http.Client
 	envoy    rlsv3.RateLimitServiceClient
-
-	seconds []float64 // CPU time of the enforcer in each round
 }
 
 func connect(b *testing.B, e *program.Enforcer, token string, config *tls.Config) *side {
@@ -146,12 +160,13 @@ func connect(b *testing.B, e *program.Enforcer, token string, config *tls.Config
 	return s
 }
 
-func (s *side) round(b *testing.B, call func(*side) error) {
+// round returns the CPU time of the enforcer for some calls, in seconds.
+func (s *side) round(b *testing.B, call func(*side) error) float64 {
 	before := s.cpu(b)
 	for range callsInARound {
 		check(b, call(s))
 	}
-	s.seconds = append(s.seconds, (s.cpu(b) - before).Seconds())
+	return (s.cpu(b) - before).Seconds()
 }
 
 // cpu returns the CPU time of the enforcer so far.
@@ -159,15 +174,6 @@ func (s *side) cpu(b *testing.B) time.Duration {
 	var t unix.Timespec
 	check(b, unix.ClockGettime(int32(^s.enforcer.PID()<<3|2), &t)) // the result of clock_getcpuclockid
 	return time.Duration(t.Nano())
-}
-
-// above returns by how many percent s needs more CPU time than base.
-func (s *side) above(base *side) float64 {
-	var percent []float64
-	for i, seconds := range s.seconds {
-		percent = append(percent, 100*(seconds/base.seconds[i]-1))
-	}
-	return median(percent)
 }
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
