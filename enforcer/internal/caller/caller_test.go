@@ -109,3 +109,14 @@ func FuzzParseBindings(f *testing.F) {
 		}
 	})
 }
+
+func BenchmarkAKnownToken(b *testing.B) {
+	f, text := restricted(b)
+	r, values := httptest.NewRequest(http.MethodGet, "/", nil), []string{text}
+	for b.Loop() {
+		r.Header[Header] = values
+		if _, err := f.AuthorizeDomain(r, "shop.web"); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
