@@ -1,6 +1,7 @@
 package client_test
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -33,7 +35,9 @@ func TestARefusalIsAnErrorAndNoOutage(t *testing.T) {
 	server := httptest.NewServer(issuer)
 	defer server.Close()
 	e, _ := startWith(t, enforcer.Options{RLSListen: "127.0.0.1:0", Protection: "Restricted", Kubeconfig: fileWith(t, tokentest.Kubeconfig(server.URL))})
-	ctx, target, alice := t.Context(), e.Addresses().RLS, user("web", "alice")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // Ready would wait forever after a fallback
+	defer cancel()
+	target, alice := e.Addresses().RLS, user("web", "alice")
 
 	for code, file := range map[codes.Code]string{codes.Unauthenticated: "", codes.PermissionDenied: fileWith(t, issuer.Token("bank", "api"))} {
 		var log strings.Builder
