@@ -106,6 +106,7 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 		status.Image = ""
 	}
 	all = append(append(all, f.readyCondition(all, lagging)), f.optionalConditions(pool)...)
+	all = append(all, f.protectedCondition(pool))
 	for _, kind := range []string{v1alpha1.ConditionProgressing, v1alpha1.ConditionAvailable, v1alpha1.ConditionScaling, v1alpha1.ConditionStalled, v1alpha1.ConditionCountsStored} {
 		if !slices.ContainsFunc(all, func(c metav1.Condition) bool { return c.Type == kind }) {
 			meta.RemoveStatusCondition(&status.Conditions, kind)

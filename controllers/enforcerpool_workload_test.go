@@ -134,8 +134,8 @@ func TestWorkloadStatus(t *testing.T) {
 	// With spec.serviceName, the conditions about the Deployment disappear.
 	pool.Status, pool.Spec.ServiceName = s, "theirs"
 	s = poolStatus(pool, poolFacts{}, day)
-	if s.Workload != nil || len(s.Conditions) != 2 {
-		t.Errorf("workload %v, conditions %v; want Published and Ready only", s.Workload, s.Conditions)
+	if s.Workload != nil || len(s.Conditions) != 3 {
+		t.Errorf("workload %v, conditions %v; want Published, Ready and Protected only", s.Workload, s.Conditions)
 	}
 }
 

@@ -126,6 +126,19 @@ func TestBaselineCountsWhatRestrictedWouldRefuse(t *testing.T) {
 	}
 }
 
+func TestTheStateHasTheLevelAndTheRefusedCallers(t *testing.T) {
+	o := protected(t, v1alpha1.ProtectionRestricted, tokentest.New())
+	o.Kubeconfig, o.TLSPermissive = "", true // without an API server, the admin port trusts loopback
+	authority := certtest.New(t)
+	withCertificates(t, &o, authority)
+	e := launch(t, o).awaitOpen()
+	e.as("a token", nil).gets(401, "a token without an API server", domainRoutes, "web")
+	state, err := fetch(t, "https://"+e.Admin+"/v1/state", authority.Client(serverName))
+	if !strings.Contains(state, `"protection":"Restricted"`) || !strings.Contains(state, "is refused") {
+		t.Errorf("got %s, %v", state, err)
+	}
+}
+
 func TestAnOpenEnforcerHidesTheToken(t *testing.T) {
 	s := start(t, protected(t, v1alpha1.ProtectionOpen, tokentest.New())).as("secret", nil)
 	for range 2 { // the limit leak would deny the second round

@@ -54,6 +54,9 @@ func (e *Enforcer) newReporter() *state.Reporter {
 		Keys: e.keys, TLS: e.tls, APIServer: e.apiServer, Cache: e.cache,
 		Ready: e.ready, Rejected: e.limitsLoader.Rejected, Incomplete: e.incomplete.Load,
 	}
+	if p := e.opts.Protection; p.AtLeastBaseline() {
+		r.Protection = string(p)
+	}
 	if e.storage != nil {
 		r.Store = e.storage.store
 	}
