@@ -109,6 +109,13 @@ tests:
   - {series: 'sluice_unknown_domain_requests_total{pool="good"}', values: 7x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceUnknownDomain"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceUnknownDomain", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
+- name: SluiceCallersRefused
+  interval: 1m
+  input_series:
+  - {series: 'sluice_requests_unauthorized_total{pool="bad", action="refused", reason="forbidden"}', values: 0+1x20}
+  - {series: 'sluice_requests_unauthorized_total{pool="baseline", action="allowed", reason="no_credentials"}', values: 0+1x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceCallersRefused"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceCallersRefused", alertstate="firing", pool="bad", reason="forbidden", severity="warning"}', value: 1}]}
 - name: SluiceProxyProblem
   interval: 1m
   input_series:
