@@ -29,7 +29,7 @@ type row struct {
 
 // rows are the layers, lowest first.
 var rows = []row{
-	{[]string{"internal/certtest", "internal/loopback", "enforcer/internal/sim/memnet"}, "certificates, ports and networks for tests do not depend on Sluice"},
+	{[]string{"internal/certtest", "internal/tokentest", "internal/loopback", "enforcer/internal/sim/memnet"}, "certificates, tokens, ports and networks for tests do not depend on Sluice"},
 	{[]string{"internal/textfile"}, "all readers of files accept the same encodings"},
 	{[]string{"api/v1alpha1", "api/limits/v1", "config/crd"}, "clients of the API must not need the dependencies of the operator"},
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
@@ -53,6 +53,7 @@ var rows = []row{
 	{[]string{"enforcer/internal/follow"}, "watches files for changes"},
 	{[]string{"enforcer/report", "enforcer/discovery", "enforcer/assemble", "enforcer/backup", "enforcer/configmap", "enforcer/quotafields", "enforcer/inspect", "enforcer/jsonhttp", "enforcer/internal/schema", "enforcer/internal/seal", "internal/heap", "internal/logging", "internal/version"}, "packages that several edges use"},
 	{[]string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "enforcer/internal/...", "controllers/..."}, "edges do I/O; no edge imports another"},
+	{[]string{"enforcer/internal/caller"}, "identifies callers for all front ends, with tokens and the gate's connections"},
 	{
 		[]string{
 			"enforcer/internal/access", "enforcer/internal/admission", "enforcer/internal/dropin", "enforcer/internal/inspector", "enforcer/internal/lifecycle",
