@@ -72,13 +72,18 @@ func (e *Engine) Report() Report {
 		u.Active++
 		r.Usage[id] = u
 	})
-	e.records.Count(func(rule *record.Rule, owned bool) {
-		if (owned || !rule.Exact) && rules.records(rule.Limit, rule.Variant) {
-			u := r.Usage[rule.Limit]
-			u.Active++
-			r.Usage[rule.Limit] = u
+	for id, records := range e.records.Counts() {
+		u := r.Usage[id]
+		switch rule := rules.recordRuleOf[meterID{id, 0}]; {
+		case rule == nil:
+			continue
+		case rule.Exact:
+			u.Active += int64(records.Owned)
+		default:
+			u.Active += int64(records.All)
 		}
-	})
+		r.Usage[id] = u
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for id, counters := range e.holds.CountersByLimit() {

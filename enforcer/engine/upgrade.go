@@ -204,7 +204,7 @@ func (e *Engine) endRecordingLocked(now limit.Instant, ends func(limit uint64, v
 		return
 	}
 	joined := e.gossip.Joined()
-	for s := range e.records.All(now) {
+	for s := range e.records.AllOf(now, func(id uint64) bool { return id == 0 || ends(id, 0) }) {
 		if !s.Owned || !joined && !s.Written || !ends(s.Rule.Limit, s.Rule.Variant) {
 			continue
 		}

@@ -35,7 +35,7 @@ func (n *Node) admits(a Ask) bool {
 	if c, ok := clientOf(a.Hold, a.Parts); ok && n.capacities[c.Limit] != nil {
 		return n.sharesOf(c.Limit).Admits(n.capacities[c.Limit], c.Key, c.Variant)
 	}
-	return limit.Amount(n.slots[a.Hold.Hi]) < a.Most
+	return limit.Amount(n.slots[a.Hold.Hi].inUse) < a.Most
 }
 
 // unavailable returns the slots of a counter that a client cannot take: those in use, and those that
@@ -45,7 +45,7 @@ func (n *Node) unavailable(id ID, parts []Part) int {
 		rule := n.capacities[c.Limit]
 		return int(rule.Total) - n.sharesOf(c.Limit).Free(rule, c.Key, c.Variant)
 	}
-	return n.slots[id.Hi]
+	return n.slots[id.Hi].inUse
 }
 
 func (n *Node) expireShares(now limit.Instant) {

@@ -67,13 +67,19 @@ type table struct {
 	occupied int       // sum of the weights of the open records
 	ended    []*record // the oldest first; some are removed or open again
 
-	slots map[uint64]int // in use, by the first half of their IDs
-	alone map[uint64]int // slots with record.alone
+	slots map[uint64]slotCount // by the first half of their IDs
+	alone map[uint64]int       // slots with record.alone
 	owned owned
 }
 
+// slotCount has the slots of one counter.
+type slotCount struct {
+	inUse int
+	limit uint64
+}
+
 func newTable() table {
-	return table{records: map[ID]*record{}, slots: map[uint64]int{}, alone: map[uint64]int{}, owned: owned{counters: map[uint64]int{}}}
+	return table{records: map[ID]*record{}, slots: map[uint64]slotCount{}, alone: map[uint64]int{}, owned: owned{counters: map[uint64]int{}}}
 }
 
 // store adds a record, or replaces the content of the one with its ID. It sends the result to the node
@@ -124,7 +130,7 @@ func (n *Node) count(r *record, by int) {
 	if c, ok := clientOf(r.id, r.parts); ok {
 		n.sharesOf(c.Limit).Add(c.Key, c.Variant, by)
 	}
-	addTo(n.slots, r.id.Hi, by)
+	n.countSlot(r, by)
 	if r.alone {
 		addTo(n.alone, r.id.Hi, by)
 	}

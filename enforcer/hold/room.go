@@ -34,18 +34,18 @@ func (n *Node) roomOf(parts []Part) *room.Limit {
 	return n.room.Of(parts[0].Counter.Limit, parts[0].Counter.Variant)
 }
 
-// occupy counts a record that is being opened. Call it before count.
+// occupy counts a record that is being opened.
 func (n *Node) occupy(r *record) {
 	r.withTokens = r.hasTokens()
-	n.countOwned(r, 1, n.slots[r.id.Hi] == 0)
+	n.countReservation(r, 1)
 	r.room, r.weight = n.roomOf(r.parts), uint8(1+len(r.parts)/partsPerHold)
 	r.room.Add(int(r.weight))
 	n.occupied += int(r.weight)
 }
 
-// vacate undoes occupy. Call it before count.
+// vacate undoes occupy.
 func (n *Node) vacate(r *record) {
-	n.countOwned(r, -1, n.slots[r.id.Hi] == 1)
+	n.countReservation(r, -1)
 	r.room.Add(-int(r.weight))
 	n.occupied -= int(r.weight)
 }

@@ -9,26 +9,42 @@ type owned struct {
 	reservations int            // with tokens
 }
 
-// countOwned adds an open record, or subtracts it. Alone means that its counter has no other slot.
-func (n *Node) countOwned(r *record, by int, alone bool) {
-	switch {
-	case !n.owns(r.id):
-	case r.withTokens:
+// countSlot adds a slot to those of its counter, or subtracts it.
+func (n *Node) countSlot(r *record, by int) {
+	c, existed := n.slots[r.id.Hi]
+	if !existed && len(r.parts) > 0 {
+		c.limit = r.parts[0].Counter.Limit
+	}
+	if c.inUse += by; c.inUse > 0 {
+		n.slots[r.id.Hi] = c
+	} else {
+		delete(n.slots, r.id.Hi)
+	}
+	if !existed || c.inUse == 0 {
+		n.countCounter(r.id.Hi, c, by)
+	}
+}
+
+func (n *Node) countCounter(hi uint64, c slotCount, by int) {
+	if c.limit != 0 && n.owns(ID{Hi: hi}) {
+		addTo(n.owned.counters, c.limit, by)
+	}
+}
+
+func (n *Node) countReservation(r *record, by int) {
+	if r.withTokens && n.owns(r.id) {
 		n.owned.reservations += by
-	case r.slot && alone && len(r.parts) > 0:
-		addTo(n.owned.counters, r.parts[0].Counter.Limit, by)
 	}
 }
 
 // recountOwned counts again after a change of the owners.
 func (n *Node) recountOwned() {
 	n.owned = owned{counters: map[uint64]int{}}
-	seen := make(map[uint64]bool, len(n.slots))
+	for hi, c := range n.slots {
+		n.countCounter(hi, c, 1)
+	}
 	for _, r := range n.expiries {
-		n.countOwned(r, 1, !seen[r.id.Hi])
-		if r.slot {
-			seen[r.id.Hi] = true
-		}
+		n.countReservation(r, 1)
 	}
 }
 

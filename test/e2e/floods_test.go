@@ -105,11 +105,11 @@ func manyClients(t *testing.T, c *cluster) {
 
 func expensiveCalls(t *testing.T, c *cluster) {
 	const nested = `"request.path.split('').all(a, request.path.split('').all(b, a + b != 'limit %d of %d'))"`
-	for limits := 64; limits > 0; limits /= 4 { // the largest policy that is accepted
-		name := fmt.Sprint("heavy-", limits)
-		if !c.applyOther(t, name, otherPolicy(name, limits, func(i int) string {
+	for _, size := range [][2]int{{64, 16}, {1, 16}, {1, 8}, {1, 4}} { // up to the first policy that is accepted
+		name := fmt.Sprint("heavy-", size[0], "-", size[1])
+		if !c.applyOther(t, name, otherPolicy(name, size[0], func(i int) string {
 			var when []string
-			for j := range 16 {
+			for j := range size[1] {
 				when = append(when, fmt.Sprintf(nested, j, i))
 			}
 			return "rate: {requests: 1000, per: 1s}, when: [" + strings.Join(when, ", ") + "]"

@@ -62,7 +62,9 @@ func (i *Inspector) Status() (*backup.Status, error) {
 		Enforcers: max(m.Expected, len(m.Peers)+1), Reached: []string{}, Minority: m.Minority,
 		HandingOver: m.MovingRecords, Owns: backup.OwnedIn(m.Table, pool.Self),
 	}
-	i.Engine.Records().Count(func(*record.Rule, bool) { s.Records++ })
+	for _, records := range i.Engine.Records().CountAll() {
+		s.Records += records.All
+	}
 	for _, p := range m.Peers {
 		switch {
 		case p.Guest:

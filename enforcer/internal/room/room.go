@@ -91,11 +91,15 @@ type namespace struct {
 
 // Limit is the part of a table that one limit uses.
 type Limit struct {
+	id            uint64
 	size          atomic.Int64
 	namespace     atomic.Pointer[namespace] // nil if the limit is deleted
 	lost, refused atomic.Uint64
 	shortAt       atomic.Int64 // see Shortage.Last
 }
+
+// ID returns that of the limit, or 0 for the limits without a namespace.
+func (l *Limit) ID() uint64 { return l.id }
 
 // Add counts new entries, or removed ones if n is negative.
 func (l *Limit) Add(n int) { l.size.Add(int64(n)) }
@@ -144,7 +148,7 @@ func (t *Table) HasDeleted(id uint64) bool {
 
 // add adds a limit. mu must be held.
 func (t *Table) add(id uint64) *Limit {
-	l := &Limit{}
+	l := &Limit{id: id}
 	t.limits[id] = l
 	t.place(id, l)
 	return l
@@ -186,6 +190,17 @@ func (t *Table) setLimits(plan map[uint64]string) {
 		}
 	}
 	t.validFor.Store(0)
+}
+
+// Each calls f for the limits with entries. f must not call the Table.
+func (t *Table) Each(f func(l *Limit, entries int)) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, l := range t.limits {
+		if size := l.size.Load(); size > 0 {
+			f(l, int(size))
+		}
+	}
 }
 
 // Clear sets the number of entries of all limits to zero.

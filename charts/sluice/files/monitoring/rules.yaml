@@ -88,6 +88,14 @@ spec:
         summary: A proxy asks pool {{ $labels.pool }} for a domain without a policy
         description: "{{ $value | humanize }} requests a second pass without limits."
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluiceunknowndomain
+    - alert: SluiceCallersRefused
+      expr: sum by (pool, reason) (rate(sluice_requests_unauthorized_total{action="refused"}[5m])) > 0
+      for: 10m
+      labels: {severity: warning}
+      annotations:
+        summary: "Pool {{ $labels.pool }} refuses callers: {{ $labels.reason }}"
+        description: Their requests fail, or pass without limits if the proxy fails open.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluicecallersrefused
     - alert: SluiceProxyProblem
       expr: sum by (pool, problem) (rate(sluice_proxy_problems_total[5m])) > 0
       for: 10m

@@ -51,6 +51,7 @@ type Node struct {
 	view      atomic.Pointer[view]
 	watchdog  pool.Watchdog
 	inbox     inbox
+	census    census
 
 	// The rest belongs to the driver.
 	pool      *pool.View
@@ -92,6 +93,7 @@ func New(o Options) *Node {
 	for i := range n.shards {
 		n.shards[i].dueAt.Store(int64(limit.Never))
 	}
+	n.census.finishRound()
 	n.dueAt.Store(int64(limit.Never))
 	n.view.Store(&view{table: n.pool.Table(), nodes: 1, epoch: 1, complete: allPartitions()})
 	return n

@@ -105,10 +105,15 @@ type Summary struct {
 // All yields the records whose counters are not full. It copies one part at a time, so it holds no lock while it
 // yields.
 func (n *Node) All(now limit.Instant) iter.Seq[Summary] {
+	return n.AllOf(now, func(uint64) bool { return true })
+}
+
+// AllOf is All for some limits. It skips the other records quickly. The ID 0 stands for all limits that callers send.
+func (n *Node) AllOf(now limit.Instant, wanted func(limit uint64) bool) iter.Seq[Summary] {
 	return func(yield func(Summary) bool) {
 		var part []Summary
 		for i := range n.shards {
-			part = n.shards[i].summarize(now, n.view.Load(), part[:0])
+			part = n.shards[i].summarize(now, n.view.Load(), wanted, part[:0])
 			for _, s := range part {
 				if !yield(s) {
 					return
@@ -118,29 +123,17 @@ func (n *Node) All(now limit.Instant) iter.Seq[Summary] {
 	}
 }
 
-func (sh *shard) summarize(now limit.Instant, v *view, out []Summary) []Summary {
+func (sh *shard) summarize(now limit.Instant, v *view, wanted func(uint64) bool, out []Summary) []Summary {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	for _, r := range sh.list {
+		if !wanted(r.room.ID()) {
+			continue
+		}
 		if l := r.read(now); l.rule != nil && l.rule.Params.IdleAt(l.state) > now {
 			written := slices.ContainsFunc(r.rows, func(c row) bool { return c.own })
 			out = append(out, Summary{Written: written, Key: r.key, Rule: l.rule, State: l.state, Changed: l.at, Rows: len(r.rows), Owned: v.owns(r.key)})
 		}
 	}
 	return out
-}
-
-// Count calls f for each record with rows. It is much faster than All.
-func (n *Node) Count(f func(rule *Rule, owned bool)) {
-	v := n.view.Load()
-	for i := range n.shards {
-		sh := &n.shards[i]
-		sh.mu.Lock()
-		for _, r := range sh.list {
-			if last := len(r.rows) - 1; last >= 0 && r.rows[last].kind != reset {
-				f(r.rows[last].rule, v.owns(r.key))
-			}
-		}
-		sh.mu.Unlock()
-	}
 }

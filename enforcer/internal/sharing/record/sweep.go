@@ -51,8 +51,12 @@ func (n *Node) sweepActive(now limit.Instant, v *view, sh *shard) {
 
 func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 	stable := n.synced && !n.pool.Minority && now.Sub(n.changedAt) >= stableTime && !slices.ContainsFunc(n.peers, (*peer).lags)
+	if sh == &n.shards[0] {
+		n.census.finishRound()
+	}
 	for i := len(sh.list) - 1; i >= 0; i-- {
 		r := sh.list[i]
+		n.census.add(r, v.owns(r.key))
 		if now < r.checkAt && (r.epoch == v.epoch || !stable) {
 			continue
 		}

@@ -1,0 +1,77 @@
+package record
+
+import (
+	"sync/atomic"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
+)
+
+// maxCounted is the largest table that Counts examines. Operators and the manager call it every few seconds, and a pass
+// over a million records takes most of a second.
+const maxCounted = 10_000
+
+// Count is the number of records of a limit, and how many of them this node owns.
+type Count struct{ All, Owned int }
+
+// census has the counts of the sweep's rounds.
+type census struct {
+	current map[*room.Limit]*Count // belongs to the driver
+	last    atomic.Pointer[map[*room.Limit]*Count]
+}
+
+// add counts a record in the current round.
+func (c *census) add(r *record, owned bool) {
+	n := c.current[r.room]
+	if n == nil {
+		n = &Count{}
+		c.current[r.room] = n
+	}
+	if n.All++; owned {
+		n.Owned++
+	}
+}
+
+func (c *census) finishRound() {
+	done := c.current
+	c.last.Store(&done)
+	c.current = map[*room.Limit]*Count{}
+}
+
+// Counts returns the records with usage, by limit. For a large table it estimates them: it includes those without usage, and
+// takes the owned part from the last round of the sweep.
+func (n *Node) Counts() map[uint64]Count {
+	if n.Len() <= maxCounted {
+		return n.CountAll()
+	}
+	counts, last := map[uint64]Count{}, *n.census.last.Load()
+	n.recordRoom.Each(func(l *room.Limit, records int) {
+		owned := 1 / float64(min(2, n.view.Load().nodes)) // an owner and a backup have each record
+		if seen := last[l]; seen != nil {
+			owned = float64(seen.Owned) / float64(seen.All)
+		}
+		counts[l.ID()] = Count{records, int(owned*float64(records) + .5)}
+	})
+	return counts
+}
+
+// CountAll is Counts without estimates.
+func (n *Node) CountAll() map[uint64]Count {
+	counts, v := map[uint64]Count{}, n.view.Load()
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		for _, r := range sh.list {
+			last := len(r.rows) - 1
+			if last < 0 || r.rows[last].kind == reset {
+				continue
+			}
+			c := counts[r.rows[last].rule.Limit]
+			if c.All++; v.owns(r.key) {
+				c.Owned++
+			}
+			counts[r.rows[last].rule.Limit] = c
+		}
+		sh.mu.Unlock()
+	}
+	return counts
+}

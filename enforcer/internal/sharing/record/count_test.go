@@ -1,0 +1,21 @@
+package record
+
+import "testing"
+
+func TestTheRecordsOfALargeTableAreEstimated(t *testing.T) {
+	const many = 2 * maxCounted
+	c, large, small := newCluster(t, 1, 2, goodLink), monthly(1000), NewRule(99, 0, monthly(5).Params, true)
+	for i := range many {
+		c.members[0].Add(c.Now(), keyOf(i), large, 1)
+	}
+	for i := range 100 {
+		c.members[0].Add(c.Now(), keyOf(many+i), small, 1)
+	}
+	c.Run(2*sweepTime + sec)
+	for _, m := range c.members {
+		got, want := m.Counts(), m.CountAll()
+		if got[large.Limit] != want[large.Limit] || got[small.Limit] != want[small.Limit] || got[small.Limit].All != 100 {
+			t.Errorf("the estimates are %v, want %v", got, want)
+		}
+	}
+}
