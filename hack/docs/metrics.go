@@ -6,6 +6,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -29,6 +30,7 @@ import (
 
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 )
 
@@ -85,7 +87,7 @@ func enforcerMetrics(ctx context.Context) ([]metric, error) {
 	}
 	const free = "127.0.0.1:0"
 	e, err := enforcer.New(ctx, enforcer.Options{
-		Node: "docs", Policies: "config/samples/per-client.yaml", TLSCertFile: certificate, TLSPrivateKeyFile: key,
+		Node: "docs", Policies: "config/samples/per-client.yaml", TLSCertFile: certificate, TLSPrivateKeyFile: key, MaxKeys: account.MinKeys,
 		HTTPListen: free, RLSListen: free, GossipListen: free, AdminListen: free,
 	})
 	if err != nil {
@@ -94,7 +96,7 @@ func enforcerMetrics(ctx context.Context) ([]metric, error) {
 	running, stop := context.WithCancel(ctx)
 	done := make(chan error, 1)
 	go func() { done <- e.Run(running) }()
-	all, err := scrape(ctx, client, "https://"+e.Addresses().Admin)
+	all, err := scrape(ctx, client, "https://"+e.Addresses().Admin, func() error { return provoke(ctx, client, "https://"+e.Addresses().HTTP) })
 	stop()
 	return all, errors.Join(err, <-done)
 }
@@ -115,8 +117,27 @@ func certificateIn(dir string) (client *http.Client, certificate, key string, er
 	)
 }
 
-// scrape waits until an enforcer is ready, and reads its own metrics.
-func scrape(ctx context.Context, client *http.Client, url string) ([]metric, error) {
+// provoke fills an enforcer, and sends it a refund. A limit has some metrics only afterwards.
+func provoke(ctx context.Context, client *http.Client, url string) error {
+	for i := range 2 * account.MinKeys {
+		body := fmt.Sprintf(`{"headers": {"x-api-key": "%d"}, "cost": %d}`, i, min(10, 2*i-1))
+		req, err := http.NewRequestWithContext(ctx, http.MethodPost, url+"/v1/check/storefront", strings.NewReader(body))
+		if err != nil {
+			return err
+		}
+		req.Header.Set("Content-Type", "application/json")
+		resp, err := client.Do(req)
+		if err != nil {
+			return err
+		}
+		_, _ = io.Copy(io.Discard, resp.Body) // keeps the connection
+		_ = resp.Body.Close()
+	}
+	return nil
+}
+
+// scrape waits until an enforcer is ready, calls prepare, and reads the enforcer's own metrics.
+func scrape(ctx context.Context, client *http.Client, url string, prepare func() error) ([]metric, error) {
 	for {
 		resp, err := get(ctx, client, url+"/readyz")
 		if err != nil {
@@ -127,6 +148,9 @@ func scrape(ctx context.Context, client *http.Client, url string) ([]metric, err
 			break
 		}
 		time.Sleep(10 * time.Millisecond)
+	}
+	if err := prepare(); err != nil {
+		return nil, err
 	}
 	resp, err := get(ctx, client, url+"/metrics")
 	if err != nil {

@@ -122,7 +122,7 @@ func (c *cluster) checkRestricted(t *testing.T) {
 	wantAnswer(t, http.StatusUnauthorized, http.MethodPost, url, body)
 	wantAnswer(t, http.StatusForbidden, http.MethodPost, url, body, tokenHeader, other)
 	wantAnswer(t, http.StatusOK, http.MethodPost, url, body, tokenHeader, own)
-	ask(t, "--as=tom")
+	ask(t, "")
 }
 
 // lockOutGuest runs a guest on this machine, which never gets another key. Then it removes the guest's namespace from the pool.
