@@ -89,6 +89,7 @@ type Engine struct {
 	scratches              sync.Pool     // of *scratch, see scratchFor
 	failed                 atomic.Uint64 // expressions that failed on a request
 	refusedHolds           atomic.Uint64 // see HoldStats
+	busyUntil              atomic.Int64  // an Instant, see OwnersAreBusy
 	startedAt              atomic.Int64  // the Instant of the first SetPolicy
 
 	// mu serializes the calls of drivers. Decide needs it only for a limit that a caller sends

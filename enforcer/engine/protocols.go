@@ -199,6 +199,16 @@ func (e *Engine) HandingOver(now limit.Instant) bool {
 	return !e.protocols.view.Minority && now.Sub(e.protocols.changedAt) < handOverTime
 }
 
+// busyTime is how long owners count as busy after a slow answer. It must be above the time between two garbage collections
+// of a full enforcer.
+const busyTime = 30 * limit.Second
+
+// NoteSlowAnswer records that an owner has answered a request, but slowly.
+func (e *Engine) NoteSlowAnswer(now limit.Instant) { e.busyUntil.Store(int64(now.Add(busyTime))) }
+
+// OwnersAreBusy reports whether there was such an answer recently. A request should then wait longer than lease.Patience.
+func (e *Engine) OwnersAreBusy(now limit.Instant) bool { return int64(now) < e.busyUntil.Load() }
+
 // Flush sends the messages that requests wait for. A driver calls it after Receive, when there is
 // no other frame, and after Hurry. Tick sends them too.
 func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {

@@ -18,6 +18,11 @@ const (
 // pile up behind an owner that fails just then. Smaller: large hand-overs deny requests.
 const handOverTimeout = limit.Second
 
+// A busy owner answers late, for example while it collects the garbage of a flood. So after an answer that took
+// slowAnswer, requests wait up to busyTimeout for a while. Larger: requests pile up behind an owner that fails
+// just then. Smaller: the load of one namespace denies the requests of others.
+const slowAnswer, busyTimeout = 10 * limit.Millisecond, 400 * limit.Millisecond
+
 // Check is the Operation that decides a request and charges its limits. It never returns an error.
 type Check struct {
 	Engine  *engine.Engine
@@ -30,21 +35,34 @@ type Check struct {
 // Step implements Operation.
 func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	c.watch.start(now)
-	return c.Engine.DecideOrWait(now, c.Request, c.Answer, w), nil
+	pending = c.Engine.DecideOrWait(now, c.Request, c.Answer, w)
+	c.noteAnswer(now, pending)
+	return pending, nil
+}
+
+// noteAnswer tells the engine if a request has waited long for an owner that did answer.
+func (c *Check) noteAnswer(now limit.Instant, pending bool) {
+	if !pending && c.watch.remaining(now, slowAnswer) == 0 && !c.Answer.Verdict.Unavailable && !c.Engine.HandingOver(now) {
+		c.Engine.NoteSlowAnswer(now)
+	}
 }
 
 // Timeout implements Operation. A request waits for lease.Patience. While the pool hands over counters,
-// it keeps waiting in steps of that length, up to handOverTimeout. It never waits beyond its caller's
-// deadline.
+// it keeps waiting in steps of that length, up to handOverTimeout, and while owners are busy up to
+// busyTimeout. It never waits beyond its caller's deadline.
 func (c *Check) Timeout(now limit.Instant) limit.Span {
 	if left := c.watch.remaining(now, min(lease.Patience, c.callerTimeout())); left > 0 {
 		return left
 	}
-	left := c.watch.remaining(now, min(handOverTimeout, c.callerTimeout()))
-	if left == 0 || !c.Engine.HandingOver(now) {
-		return 0
+	longest := limit.Span(0)
+	switch {
+	case c.watch.remaining(now, c.callerTimeout()) == 0:
+	case c.Engine.HandingOver(now):
+		longest = handOverTimeout
+	case c.Engine.OwnersAreBusy(now):
+		longest = busyTimeout
 	}
-	return min(left, lease.Patience)
+	return min(c.watch.remaining(now, min(longest, c.callerTimeout())), lease.Patience)
 }
 
 // Expire implements Operation.

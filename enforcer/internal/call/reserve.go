@@ -29,6 +29,7 @@ func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 		r.Answer.Outcome, r.Answer.KnownDomain = request.Denied, true
 		r.Answer.Verdict = request.Verdict{Denied: true, Unavailable: true, RetryAfter: limit.Second}
 	}
+	r.noteAnswer(now, pending || w == nil)
 	r.granted = !pending && err == nil && r.Answer.Outcome != request.Denied
 	return pending, err
 }
