@@ -227,7 +227,7 @@ e2e: build bin/helm bin/local/release ## Test installation, failures and upgrade
 	go test -c -tags e2e -o bin/local/e2e.test ./test/e2e
 	for revision in $(FROM); do hack/previous.sh $$revision || exit; done >bin/local/previous
 	export PREVIOUS=$$(<bin/local/previous) && cd test/e2e && \
-		../../hack/cluster/cluster.sh run 3 ../../bin/local/e2e.test -test.v -test.timeout 40m $(E2E)
+		../../hack/cluster/cluster.sh run 3 ../../bin/local/e2e.test -test.v -test.timeout 70m $(E2E)
 
 ##@ Change
 
