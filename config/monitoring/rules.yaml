@@ -150,6 +150,7 @@ spec:
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluicememoryfull
     - alert: SluiceLimitFull
       expr: max by (pool, namespace, policy, limit) (sluice_limit_full) == 1
+      for: 1m
       labels: {severity: warning}
       annotations:
         summary: Limit {{ $labels.limit }} of {{ $labels.namespace }}/{{ $labels.policy }} has no room for more clients or holds
