@@ -72,6 +72,7 @@ type pendingAsk struct {
 	began   limit.Instant
 	sentTo  *peer // nil: it is not in the window of any peer
 	sentAt  limit.Instant
+	sends   int
 	doneAt  limit.Instant
 	result  Result
 	inUse   int // slots, according to the answer
@@ -140,13 +141,13 @@ func (n *Node) Drop(number uint64) {
 // number that of the Settle. Even after Full the owner may have granted the slot, to a repeated frame.
 // For a request that has waited, an earlier call of Do may have returned Done: pass that.
 func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64) {
-	asked := n.asks.byNumber[take.Number] != nil
-	if n.Drop(take.Number); !asked && result != Done && n.records[take.Hold] == nil {
+	asked := n.asks.byNumber[take.Number]
+	if n.Drop(take.Number); asked == nil && result != Done && n.records[take.Hold] == nil {
 		return
 	}
 	settle := Ask{Op: Settle, Hold: take.Hold, Number: number}
-	if result == Full {
-		settle = settle.WithoutMemory() // no Take is missing, so the owner need not remember this
+	if result == Full && (asked == nil || asked.sends <= 1) {
+		settle = settle.WithoutMemory() // no Take is on its way, so the owner need not remember this
 	}
 	n.Do(now, settle, nil)
 }
@@ -195,7 +196,7 @@ func (n *Node) sendAsks(now limit.Instant) {
 				n.finish(now, a, result, n.unavailable(a.Hold, a.Parts))
 			}
 		case p != nil && !n.minority && a.sentTo == nil && p.asks < askWindow:
-			a.sentTo, a.sentAt = p, now
+			a.sentTo, a.sentAt, a.sends = p, now, a.sends+1
 			p.asks++
 			p.backoff.Sent(now)
 			n.send(p, appendAsk(n.message[:0], &a.Ask))
