@@ -84,6 +84,11 @@ func (c *cluster) upgradeWithHelm(t *testing.T, previous, current release) {
 	if err := errors.Join(c.awaitImages(ctx, previous.manager, previous.enforcer), c.setPoolImage(ctx, "")); err != nil {
 		t.Fatal(err)
 	}
+	// kubectl apply has left the objects that only this release has. A user of the previous chart has none of them.
+	objects := func(r release) string {
+		return "<(kubectl get -o name -f " + strconv.Quote(filepath.Join(r.folder, "install.yaml")) + " | sort)"
+	}
+	shell(t, "comm -23 "+objects(current)+" "+objects(previous)+" | xargs -r kubectl delete -n "+system)
 	const upgrade = "helm upgrade sluice charts/sluice -n sluice-system --reuse-values --force-conflicts --wait --rollback-on-failure "
 	missing := current.enforcer + "-missing"
 	_, err := command(ctx, "", "bash", "-c", upgrade+"--set waitForPools.timeoutSeconds=20 "+imageValues(current.manager, missing))
