@@ -43,7 +43,7 @@ type Reservation struct {
 	parts   []hold.Part // the other charges that a settlement replaces; nil before the decision
 	final   []hold.Part // the other charges
 	slots   []uint64    // see hold.Handle
-	limit   uint64      // whose room a hold without parts takes; 0 in an unknown domain
+	limit   uint64      // a hold without parts takes the room of this limit; 0 in an unknown domain
 	waited  bool        // an attempt to decide it was pending
 }
 

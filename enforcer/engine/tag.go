@@ -6,7 +6,7 @@ import (
 	"github.com/dchest/siphash"
 )
 
-// Tag returns a keyed hash of some bytes. All enforcers of a pool compute the same one, and nobody else can.
+// Tag returns a keyed hash of some bytes. All enforcers of a pool compute the same one, and callers cannot.
 // It is cheaper than Sign, whose format earlier releases depend on.
 func (e *Engine) Tag(b []byte) (tag [16]byte) {
 	// Tags have their own key. The text of a counter's key is longer than this label, so none reveals it.

@@ -22,7 +22,7 @@ type record struct {
 	position  int // in Node.all; -1 after its removal
 	heapIndex int // in Node.expiries, while it is open
 
-	// What it occupies while it is open.
+	// The room that the hold takes while it is open.
 	room       *room.Limit
 	weight     uint8
 	withTokens bool // hasTokens when it was opened
