@@ -20,7 +20,7 @@ func TestSluiceOnACluster(t *testing.T) {
 	t.Run("kubectl sluice", c.checkUserRights)
 	c.applyLimits(t)
 	expect(t, "owns the count", "sluice keys exact per-client -n shop --key alice")
-	t.Run(killed.name, func(t *testing.T) { c.run(t, &killed, r) })
+	t.Run(killed.name, func(t *testing.T) { c.run(t, &killed, r, nil) })
 	if !testing.Short() {
 		c.runLongScenarios(t, r, current)
 	}
@@ -38,7 +38,7 @@ func (c *cluster) runLongScenarios(t *testing.T, r *results, current release) {
 	t.Run("operators", c.tellOperators)
 	t.Run("installation", func(t *testing.T) { c.changeInstallation(t, current) })
 	for _, s := range scenarios {
-		t.Run(s.name, func(t *testing.T) { c.run(t, &s, r) })
+		t.Run(s.name, func(t *testing.T) { c.run(t, &s, r, nil) })
 	}
 	t.Run("storage", c.storeCounts)
 	t.Run("TLS", func(t *testing.T) { c.runWithTLS(t, r) })

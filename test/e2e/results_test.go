@@ -114,6 +114,9 @@ type part struct {
 // resolution is the random error of a figure, which is based on a few thousand answers.
 const resolution = .01
 
+// maxStall is the largest miss that a stall excuses.
+const maxStall = .15
+
 // parts returns the figures with their goals. A stall shifts at most the calls of its duration,
 // and even a long one excuses only a limited miss. No stall excuses a wrong count.
 func (f *figures) parts(g goal) []part {
@@ -121,14 +124,30 @@ func (f *figures) parts(g goal) []part {
 	knownMiss := g.least - cmp.Or(g.leastFloor, g.least)
 	return []part{
 		{"failed", f.failed, 0, g.failed, percent, min(f.stalled.long, .02)},
-		{"admitted", f.average, g.atLeast, g.atMost, percent, min(overall, .15)},
-		{"above in 2 s", f.above, 0, g.above, percent, min(inStretch, .15)},
-		{"least in 2 s", f.least, g.least, math.Inf(1), percent, knownMiss + min(inStretch, .15)},
-		{"last 2 s", f.last, .98, 1.02, percent, min(inStretch, .15)},
+		{"admitted", f.average, g.atLeast, g.atMost, percent, min(overall, maxStall)},
+		{"above in 2 s", f.above, 0, g.above, percent, min(inStretch, maxStall)},
+		{"least in 2 s", f.least, g.least, math.Inf(1), percent, knownMiss + min(inStretch, maxStall)},
+		{"last 2 s", f.last, .98, 1.02, percent, min(inStretch, maxStall)},
 		{"quota", f.quota, 1, g.quota, percent, 0},
-		{"exact", f.exact, g.exact.atLeast, g.exact.atMost, percent, min(overall, .15)},
+		{"exact", f.exact, g.exact.atLeast, g.exact.atMost, percent, min(overall, maxStall)},
 		{"calls beyond", f.beyond, 0, g.exact.beyond, calls, 0},
 	}
+}
+
+// spoiled reports whether calls failed or were late while the machine stalled for longer than the tolerances allow. Such a
+// run says nothing about the pool. A run that admitted too much or changed a quota is never spoiled: its result is final.
+func (f *figures) spoiled(g goal, unsent int) bool {
+	missed := unsent > 0
+	for _, p := range f.parts(g) {
+		if !p.beyond(p.tolerance) {
+			continue
+		}
+		missed = true
+		if late := p.what == "failed" || p.what == "last 2 s" || p.what != "quota" && p.got < p.least; !late {
+			return false
+		}
+	}
+	return missed && f.stalled.worst > maxStall
 }
 
 // beyond reports whether a figure misses its bounds by more than a tolerance.
@@ -197,4 +216,24 @@ func calls(n float64) string {
 		return "-"
 	}
 	return fmt.Sprintf("%.0f", n)
+}
+
+func TestOnlyLateCallsInALongStallSpoilARun(t *testing.T) {
+	for name, c := range map[string]struct {
+		change  func(*figures)
+		spoiled bool
+	}{
+		"all goals are met":        {func(f *figures) { f.failed, f.least = 0, 1 }, false},
+		"calls were late":          {func(*figures) {}, true},
+		"the stall was short":      {func(f *figures) { f.stalled.worst = maxStall }, false},
+		"a quota was reset":        {func(f *figures) { f.quota = 1.4 }, false},
+		"usage counted twice":      {func(f *figures) { f.quota = .9 }, false},
+		"an exact limit escaped":   {func(f *figures) { f.beyond = 1 }, false},
+		"a gossiped limit escaped": {func(f *figures) { f.above = .2 }, false},
+	} {
+		f := figures{stalled: stalls{worst: .5}, failed: .009, average: 1, least: .55, last: 1, quota: 1, exact: 1}
+		if c.change(&f); f.spoiled(planned, 0) != c.spoiled {
+			t.Errorf("%s: spoiled is %v", name, !c.spoiled)
+		}
+	}
 }

@@ -5,8 +5,10 @@ package e2e
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -105,8 +107,30 @@ var scenarios = []scenario{
 	{"node lost", crashed, loseNode},
 }
 
-// run runs a scenario under load and compares the figures with its goal.
-func (c *cluster) run(t *testing.T, s *scenario, r *results) {
+// maxAttempts is how often a scenario runs if stalls of the machine spoil its figures.
+const maxAttempts = 3
+
+// run runs a scenario under load and compares the figures with its goal. If the scenario does not restore the pool by
+// itself, undo does that before another attempt.
+func (c *cluster) run(t *testing.T, s *scenario, r *results, undo func(context.Context, *cluster) error) {
+	f, unsent := c.measure(t, s)
+	for attempt, name := 2, s.name; attempt <= maxAttempts && f.spoiled(s.goal, unsent); attempt++ {
+		t.Logf("the machine stalled for %s of %v, so the scenario runs again", percent(f.stalled.worst), stretch)
+		r.lines = append(r.lines, line{s, f})
+		if undo != nil {
+			if err := undo(t.Context(), c); err != nil {
+				t.Fatal(err)
+			}
+		}
+		s = &scenario{fmt.Sprintf("%s, attempt %d", name, attempt), s.goal, s.happen} // the name selects new clients
+		f, unsent = c.measure(t, s)
+	}
+	r.judge(t, s, &f, unsent)
+}
+
+// measure runs a scenario once, between two checks of the quotas. Its results are those of during.
+func (c *cluster) measure(t *testing.T, s *scenario) (figures, int) {
+	syscall.Sync() // a virtual machine can stall while it writes the images of earlier steps to its disk
 	var used [clients]int
 	if err := errors.Join(c.awaitSettled(t.Context(), poolSize), c.spread(t.Context()), c.spend(t.Context(), "quota", s.name, spentBefore, pauseBefore, &used)); err != nil {
 		t.Fatal(err)
@@ -121,7 +145,7 @@ func (c *cluster) run(t *testing.T, s *scenario, r *results) {
 	}
 	f.quota = worstQuota(used)
 	t.Logf("used of quotas of %d: %v", quota, used)
-	r.judge(t, s, &f, unsent)
+	return f, unsent
 }
 
 // during offers a load while a scenario runs, and optionally the exact load too. It returns the

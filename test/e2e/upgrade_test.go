@@ -50,30 +50,39 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, step := range []struct {
-		name               string
-		manager, enforcers release
-		image              string // spec.image of the pool; empty: the image that the manager selects
-	}{
-		{"upgrade", current, current, ""},
-		{"only the manager goes back", previous, current, current.enforcer},
-		{"the enforcers go back, too", previous, previous, ""},
-		{"upgrade of the manager only", current, previous, previous.enforcer},
-	} {
-		s := scenario{previous.name() + ": " + step.name, planned, func(ctx context.Context, c *cluster) error {
-			if err := errors.Join(c.setPoolImage(ctx, step.image), step.manager.apply(ctx)); err != nil {
-				return err
-			}
-			if err := errors.Join(c.awaitImages(ctx, step.manager.manager, step.enforcers.enforcer), c.awaitInForce(ctx, len(before))); err != nil {
-				return err
-			}
-			// Another manager replaces the enforcers even if their image stays, because it has other defaults for their pods.
-			return errors.Join(kubectl(ctx, "rollout", "status", "deployment", "-n", system, "-l", pool, "--timeout=90s"), c.awaitSettled(ctx, poolSize))
-		}}
-		t.Run(step.name, func(t *testing.T) { c.run(t, &s, r) })
+	steps := []releases{
+		{"", previous, previous, "", len(before)},
+		{"upgrade", current, current, "", len(before)},
+		{"only the manager goes back", previous, current, current.enforcer, len(before)},
+		{"the enforcers go back, too", previous, previous, "", len(before)},
+		{"upgrade of the manager only", current, previous, previous.enforcer, len(before)},
+	}
+	for i, step := range steps[1:] {
+		s := scenario{previous.name() + ": " + step.name, planned, step.install}
+		t.Run(step.name, func(t *testing.T) { c.run(t, &s, r, steps[i].install) })
 	}
 	t.Run("kubectl sluice asks old enforcers", func(t *testing.T) { ask(t, "") })
 	t.Run("Helm", func(t *testing.T) { c.upgradeWithHelm(t, previous, current) })
+}
+
+// releases is a combination of manager and enforcers.
+type releases struct {
+	name               string // of the step that leads to it
+	manager, enforcers release
+	image              string // spec.image of the pool; empty: the image that the manager selects
+	policies           int    // that must stay in force
+}
+
+// install changes the cluster to the releases, and waits for the rollout.
+func (to releases) install(ctx context.Context, c *cluster) error {
+	if err := errors.Join(c.setPoolImage(ctx, to.image), to.manager.apply(ctx)); err != nil {
+		return err
+	}
+	if err := errors.Join(c.awaitImages(ctx, to.manager.manager, to.enforcers.enforcer), c.awaitInForce(ctx, to.policies)); err != nil {
+		return err
+	}
+	// Another manager replaces the enforcers even if their image stays, because it has other defaults for their pods.
+	return errors.Join(kubectl(ctx, "rollout", "status", "deployment", "-n", system, "-l", pool, "--timeout=90s"), c.awaitSettled(ctx, poolSize))
 }
 
 // upgradeWithHelm installs the previous chart, and upgrades with its values. Helm must fail and
