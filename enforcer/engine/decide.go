@@ -42,6 +42,9 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 		return false
 	}
 	ans.KnownDomain = true
+	if domain.EnforcesHeaders() && refuseConflict(domain, req, ans) {
+		return false
+	}
 	failed := 0
 	s.matched, failed = s.matcher.Match(domain, s.rules.seed, req, s.matched[:0])
 	if failed > 0 {
@@ -83,6 +86,9 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 		return nil
 	}
 	ans.KnownDomain = true
+	if refuseConflict(domain, req, ans) {
+		return nil
+	}
 	if s.matched, _ = s.matcher.Match(domain, s.rules.seed, req, s.matched); len(s.matched) > 0 {
 		s.answer(e.peek(now, s), ans)
 	}

@@ -61,7 +61,7 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 	if err != nil {
 		return compiled[T]{}, nil, err
 	}
-	e := compiled[T]{source: source, reads: reads, size: sizeOf(tree)}
+	e := compiled[T]{source: source, reads: reads, lookups: lookupsOf(tree.NativeRep()), size: sizeOf(tree)}
 	if c.DryRun {
 		dropPatterns(tree)
 	}

@@ -104,11 +104,12 @@ func CompileInt(source string) (*Int, error) { return new(Compiler).Int(source) 
 
 // compiled is an expression in one of two forms.
 type compiled[T any] struct {
-	source string
-	reads  Reads
-	size   Size
-	native func(*Input) T          // reads the input directly; may be nil
-	cel    func(*Input) (T, error) // CEL interpreter, if native is nil
+	source  string
+	reads   Reads
+	lookups Lookups
+	size    Size
+	native  func(*Input) T          // reads the input directly; may be nil
+	cel     func(*Input) (T, error) // CEL interpreter, if native is nil
 }
 
 // Eval returns the value for an input. It returns an error and the zero value if the expression
@@ -133,6 +134,9 @@ func (c *compiled[T]) Size() Size { return c.size }
 
 // Reads returns which parts of an input the expression reads.
 func (c *compiled[T]) Reads() Reads { return c.reads }
+
+// Lookups returns the values that the expression can read. Don't change the result.
+func (c *compiled[T]) Lookups() Lookups { return c.lookups }
 
 // Source returns the source of the expression.
 func (c *compiled[T]) Source() string { return c.source }

@@ -93,6 +93,8 @@ func writeAuth(w http.ResponseWriter, s *scratch) {
 	}
 	if s.ans.RefundRefused {
 		s.denial = http.StatusForbidden
+	} else if s.ans.Conflict != "" {
+		s.denial = conflictStatus(w, s.denial)
 	} else if s.denial != http.StatusTooManyRequests {
 		w.Header().Set("X-RateLimit-Status", "429")
 	}

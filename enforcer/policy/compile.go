@@ -57,6 +57,7 @@ func (r *Compiler) Compile(d *Document) (*Snapshot, error) {
 	}
 	for _, domain := range s.domains {
 		domain.buildIndexes()
+		domain.collectLookups()
 	}
 	return s, nil
 }

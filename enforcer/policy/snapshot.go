@@ -103,6 +103,9 @@ type Domain struct {
 
 	perRequest, perDescriptor index
 	hasSlots, refusesRefunds  bool
+
+	lookups, enforcedLookups expression.Lookups
+	headerReaders            map[string]*CompiledLimit // see HeaderReader; "" is for computed names
 }
 
 // RefusesRefunds reports whether any limit of the domain refuses refunds.

@@ -18,6 +18,9 @@ const (
 // AppendProblem appends the JSON body of a denial to b, a problem of RFC 9457. Status is the
 // HTTP status that the client receives.
 func AppendProblem(b []byte, ans *request.Answer, status int) []byte {
+	if ans.Conflict != "" {
+		return appendConflict(b, ans, status)
+	}
 	head := quotaExceeded
 	if ans.Unavailable() {
 		head = reducedCapacity
@@ -167,14 +170,16 @@ func appendText(b []byte, s string) []byte {
 	return append(b, s...)
 }
 
-// Status returns the HTTP status of a denial: 429, 403 for a refused refund, or 503 if a limit could not be
-// checked. Don't send 503 to a proxy that fails open, because it would admit the request.
+// Status returns the HTTP status of a denial: 429, 400 for conflicting headers, 403 for a refused refund, or 503 if a
+// limit could not be checked. Don't send 503 to a proxy that fails open, because it would admit the request.
 func Status(ans *request.Answer) int {
 	switch {
 	case ans.Unavailable():
 		return http.StatusServiceUnavailable
 	case ans.RefundRefused:
 		return http.StatusForbidden
+	case ans.Conflict != "":
+		return http.StatusBadRequest
 	}
 	return http.StatusTooManyRequests
 }

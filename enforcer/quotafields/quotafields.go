@@ -41,21 +41,22 @@ const maxInteger = 999_999_999_999_999
 const neverWait = limit.Day
 
 // Of returns the fields for an answer. They describe the limit that decided it. If there is no
-// such limit, or the client is unlimited, Of returns no fields. If the limit could not be checked,
+// such limit, the client is unlimited, or the request has conflicting headers, Of returns no fields. If the limit could not be checked,
 // it returns only Retry-After. The result is valid until the next call.
-func (w *Writer) Of(ans *request.Answer) []Field { return w.write(&ans.Verdict, false) }
+func (w *Writer) Of(ans *request.Answer) []Field { return w.write(ans, false) }
 
 // Borrow is like Of, but allocates no memory. The next call also overwrites the bytes of the
 // values, so copy them first.
-func (w *Writer) Borrow(ans *request.Answer) []Field { return w.write(&ans.Verdict, true) }
+func (w *Writer) Borrow(ans *request.Answer) []Field { return w.write(ans, true) }
 
-func (w *Writer) write(v *request.Verdict, borrow bool) []Field {
+func (w *Writer) write(ans *request.Answer, borrow bool) []Field {
+	v := &ans.Verdict
 	if v.Unavailable { // the state of the quota is unknown
 		wait, _ := RetryAfter(v)
 		w.fields = append(w.fields[:0], Field{"Retry-After", wait})
 		return w.fields
 	}
-	if v.Quota == nil || v.Quota.Requests == limit.MaxAmount {
+	if v.Quota == nil || v.Quota.Requests == limit.MaxAmount || ans.Conflict != "" {
 		return nil
 	}
 	q := w.quotas.Of(v.Quota, describe)

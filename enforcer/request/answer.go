@@ -49,6 +49,11 @@ type Answer struct {
 	// Outcome is then Denied, and Verdict is that limit's. Repeating the request does not help.
 	RefundRefused bool
 
+	// Conflict is the name of a header that a limit reads, if the request has different values for it. The
+	// application might use another value than the limit, so the request is invalid. Outcome is then Denied,
+	// Verdict is that limit's, and nothing is charged.
+	Conflict string
+
 	// Verdict is the verdict of the limit that decided. If limits denied the request, it is the
 	// one with the longest wait. Otherwise it is the one with the smallest fraction of its quota
 	// left. Its Quota is nil if Outcome is NotLimited.
@@ -71,7 +76,7 @@ type Answer struct {
 
 // Reset prepares a for a request with n descriptors. It keeps the memory of the slices.
 func (a *Answer) Reset(n int) {
-	a.Outcome, a.KnownDomain, a.RefundRefused = NotLimited, false, false
+	a.Outcome, a.KnownDomain, a.RefundRefused, a.Conflict = NotLimited, false, false, ""
 	a.Verdict = Verdict{} // a separate statement, because a tuple assignment would copy it once more
 	a.Applied = a.Applied[:0]
 	a.Descriptors = a.Descriptors[:0]

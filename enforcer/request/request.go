@@ -95,6 +95,15 @@ type Scanner interface {
 	Len() int
 }
 
+// Repeater is a Lookup of headers in which a name can have several values. Get returns the first one.
+type Repeater interface {
+	Lookup
+
+	// Conflicts returns the lower-case names of the headers that have different values, except for lists such as
+	// X-Forwarded-For. If a limit reads one of them, the request is refused, see Answer.Conflict.
+	Conflicts() []string
+}
+
 // Find returns the value of name in l, or "" if it is missing or l is nil.
 func Find(l Lookup, name string) string {
 	if l == nil {

@@ -38,6 +38,10 @@ type Request struct {
 	// Headers may have several spellings of one name only if their values are equal.
 	Headers map[string]string `json:"headers,omitempty"`
 
+	// Conflicts are the lower-case names of headers for which the original request had different values, see
+	// request.Repeater. JSON has no such field.
+	Conflicts []string `json:"-"`
+
 	Source      Source       `json:"source,omitzero"`
 	Descriptors []Descriptor `json:"descriptors,omitempty"`
 	Cost        *int64       `json:"cost,omitempty"`
@@ -160,11 +164,23 @@ func (r *Request) fillHTTP(http *request.HTTP) error {
 	received := canonical.Received{Method: r.Method, Host: r.Host, Target: r.Path, Client: r.Source.Address}
 	query, _ := received.Describe(http) // a decoded path may contain any '%'
 	http.Headers, http.Query = headers, request.Values(r.Query)
+	if len(r.Conflicts) > 0 {
+		http.Headers = repeated{headers, r.Conflicts}
+	}
 	if query != "" {
 		http.Query = parameters{r.Query, query}
 	}
 	return nil
 }
+
+// repeated are the headers of a request with Request.Conflicts.
+type repeated struct {
+	request.Values
+	conflicts []string
+}
+
+// Conflicts implements request.Repeater.
+func (r repeated) Conflicts() []string { return r.conflicts }
 
 // parameters looks up names in Request.Query first, and then in the query of Request.Path.
 type parameters struct {
@@ -185,7 +201,7 @@ func (p parameters) Len() int { return p.path.Len() }
 
 // describesHTTP reports whether the request has more than descriptors.
 func (r *Request) describesHTTP() bool {
-	return len(r.Descriptors) == 0 || r.Method+r.Path+r.Host+r.Source.Address != "" || r.Query != nil || r.Headers != nil
+	return len(r.Descriptors) == 0 || r.Method+r.Path+r.Host+r.Source.Address != "" || r.Query != nil || r.Headers != nil || len(r.Conflicts) > 0
 }
 
 // All implements request.Lister.

@@ -31,6 +31,7 @@ type row struct {
 var rows = []row{
 	{[]string{"internal/certtest", "internal/tokentest", "internal/loopback", "enforcer/internal/sim/memnet"}, "certificates, tokens, ports and networks for tests do not depend on Sluice"},
 	{[]string{"internal/textfile"}, "all readers of files accept the same encodings"},
+	{[]string{"internal/headers"}, "all front ends and the client have one rule for repeated headers"},
 	{[]string{"api/v1alpha1", "api/limits/v1", "config/crd"}, "clients of the API must not need the dependencies of the operator"},
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
 	{[]string{"enforcer/limit", "enforcer/gossipkey"}, "basic types that all other packages use"},
@@ -94,7 +95,7 @@ var only = []struct {
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},
 	{"enforcer/rls", []string{"enforcer/limit", "enforcer/request", "enforcer/quotafields"}, "a front end uses a Decider, not the engine"},
-	{"enforcer/httpcheck", []string{"enforcer/internal/canonical", "enforcer/limit", "enforcer/request", "enforcer/requestjson", "enforcer/jsonhttp", "enforcer/quotafields"}, "a front end uses a Decider, not the engine"},
+	{"enforcer/httpcheck", []string{"internal/headers", "enforcer/internal/canonical", "enforcer/limit", "enforcer/request", "enforcer/requestjson", "enforcer/jsonhttp", "enforcer/quotafields"}, "a front end uses a Decider, not the engine"},
 }
 
 // pure packages are functions of their arguments. So a simulation can run a thousand nodes in

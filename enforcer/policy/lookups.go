@@ -1,0 +1,72 @@
+package policy
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/expression"
+)
+
+// Lookups returns the values of a request that the limits of the domain can read. No other value affects a decision.
+// Don't change the result.
+func (d *Domain) Lookups() expression.Lookups { return d.lookups }
+
+// EnforcedLookups is like Lookups, without the limits in mode Shadow.
+func (d *Domain) EnforcedLookups() expression.Lookups { return d.enforcedLookups }
+
+// EnforcesHeaders reports whether any limit in mode Enforce can read a header.
+func (d *Domain) EnforcesHeaders() bool { return d.headerReaders != nil }
+
+// HeaderReader returns a limit in mode Enforce that can read a header, or nil. The name is in lower case.
+func (d *Domain) HeaderReader(name string) *CompiledLimit {
+	if l := d.headerReaders[name]; l != nil {
+		return l
+	}
+	return d.headerReaders[""]
+}
+
+// collectLookups notes what the limits read. Call it when the domain has all its limits.
+func (d *Domain) collectLookups() {
+	var all, enforced []expression.Lookup
+	for _, l := range d.Limits {
+		lookups := l.Lookups()
+		all = append(all, lookups...)
+		if l.Shadow() {
+			continue
+		}
+		enforced = append(enforced, lookups...)
+		for _, lookup := range lookups {
+			if lookup.From == expression.Header && d.headerReaders[lookup.Name] == nil {
+				if d.headerReaders == nil {
+					d.headerReaders = map[string]*CompiledLimit{}
+				}
+				d.headerReaders[lookup.Name] = l
+			}
+		}
+	}
+	// Most limits read the same values, so the copies are much smaller.
+	d.lookups, d.enforcedLookups = slices.Clone(expression.NewLookups(all)), slices.Clone(expression.NewLookups(enforced))
+}
+
+// Lookups returns the values of a request that the conditions, key, cost and slot of the limit can read.
+func (l *CompiledLimit) Lookups() expression.Lookups {
+	all := l.KeyLookups()
+	for _, when := range l.When {
+		all = append(all, when.Lookups()...)
+	}
+	if l.Cost != nil {
+		all = append(all, l.Cost.Lookups()...)
+	}
+	if l.Slot != nil {
+		all = append(all, l.Slot.Lookups()...)
+	}
+	return expression.NewLookups(all)
+}
+
+// KeyLookups returns the values of a request that identify a client of the limit.
+func (l *CompiledLimit) KeyLookups() expression.Lookups {
+	var all []expression.Lookup
+	for _, key := range l.Key {
+		all = append(all, key.Lookups()...)
+	}
+	return expression.NewLookups(all)
+}
