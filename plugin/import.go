@@ -47,6 +47,7 @@ func (c Import) run(ctx context.Context, o *Options) error {
 			return err
 		}
 	}
+	r.Finish()
 	if err := writeImport(o, r); err != nil || len(r.Policies) > 0 {
 		return err
 	}

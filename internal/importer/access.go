@@ -142,6 +142,7 @@ func (r *Result) adviseIngress(i limitedIngress) {
 		return
 	}
 	r.Notes = slices.DeleteFunc(r.Notes, func(n Note) bool { return n == usual })
+	delete(r.noted, usual)
 	r.noteConflicts(i.source, "keep its limit annotations and do not point auth-url at Sluice", i.domain, conflicts)
 }
 

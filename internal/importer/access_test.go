@@ -18,7 +18,8 @@ func checkAdvice(t *testing.T, usual, obstacle string, texts ...string) {
 		files = append(files, textfile.File{Path: fmt.Sprint("file", i), Text: []byte(text)})
 	}
 	r := importer.Result{Namespace: "shop"}
-	if err := r.AddFiles(files); err != nil || len(r.Policies) == 0 {
+	err := r.AddFiles(files)
+	if r.Finish(); err != nil || len(r.Policies) == 0 {
 		t.Fatalf("%d policies, error %v", len(r.Policies), err)
 	}
 	notes := fmt.Sprint(r.Notes)

@@ -18,6 +18,7 @@ func FuzzAddFiles(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text []byte) {
 		r := importer.Result{Namespace: "shop"}
 		r.AddFiles([]textfile.File{{Path: "file", Text: text}})
+		r.Finish()
 		for _, p := range r.Policies {
 			if err := policy.CompilePolicy(new(assemble.Policy(&p, nil))); err != nil {
 				t.Error(err)

@@ -21,7 +21,15 @@ type Result struct {
 	Policies  []v1alpha1.RateLimitPolicy
 	Notes     []Note
 
-	ingress ingressAccess
+	ingress   ingressAccess
+	ratelimit []ratelimitSource
+	noted     map[Note]bool
+	names     map[string]names // of the policies, by namespace
+}
+
+// Finish translates what depends on several sources. Call it once, after all of them are added.
+func (r *Result) Finish() {
+	r.finishRatelimit()
 }
 
 // Note is something that the user has to know about a source.
@@ -42,7 +50,11 @@ func (n Note) String() string {
 }
 
 func (r *Result) note(kind, source, format string, args ...any) {
-	if n := (Note{kind, source, fmt.Sprintf(format, args...)}); !slices.Contains(r.Notes, n) {
+	if r.noted == nil {
+		r.noted = map[Note]bool{}
+	}
+	if n := (Note{kind, source, fmt.Sprintf(format, args...)}); !r.noted[n] {
+		r.noted[n] = true
 		r.Notes = append(r.Notes, n)
 	}
 }
@@ -56,11 +68,10 @@ func (r *Result) noteGlobal(product string) {
 // NAMESPACE.NAME. It returns the domain, or "" if no limit is valid.
 func (r *Result) add(source, namespace, name, domain string, limits []v1alpha1.Limit) string {
 	var valid []v1alpha1.Limit
+	taken := names{}
 	for _, l := range limits {
 		original := l.Name
-		l.Name = uniqueName(l.Name, func(name string) bool {
-			return slices.ContainsFunc(valid, func(o v1alpha1.Limit) bool { return o.Name == name })
-		})
+		l.Name = taken.unique(l.Name)
 		alone := assemble.Policy(&v1alpha1.RateLimitPolicy{Spec: v1alpha1.RateLimitPolicySpec{Limits: []v1alpha1.Limit{l}}}, nil)
 		if errs := policy.Errors(policy.CompilePolicy(&alone)); len(errs) > 0 {
 			r.note(leftOut, source, "limit %s: %s: %s", original, strings.TrimPrefix(errs[0].Field, "spec.limits[0]."), errs[0].Message)
@@ -71,10 +82,14 @@ func (r *Result) add(source, namespace, name, domain string, limits []v1alpha1.L
 	if len(valid) == 0 {
 		return ""
 	}
+	if r.names == nil {
+		r.names = map[string]names{}
+	}
+	if r.names[namespace] == nil {
+		r.names[namespace] = names{}
+	}
 	for part := range slices.Chunk(valid, policy.MaxLimits) {
-		meta := metav1.ObjectMeta{Namespace: namespace, Name: uniqueName(name, func(name string) bool {
-			return slices.ContainsFunc(r.Policies, func(p v1alpha1.RateLimitPolicy) bool { return p.Namespace == namespace && p.Name == name })
-		})}
+		meta := metav1.ObjectMeta{Namespace: namespace, Name: r.names[namespace].unique(name)}
 		if domain == "" {
 			domain = meta.Namespace + "." + meta.Name
 		}
@@ -88,17 +103,22 @@ func (r *Result) add(source, namespace, name, domain string, limits []v1alpha1.L
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// uniqueName turns a text into a valid name that is not taken.
-func uniqueName(text string, taken func(string) bool) string {
+// names has the names that are taken, each with the last number that was appended to it.
+type names map[string]int
+
+// unique turns a text into a valid name that is not taken, and takes it.
+func (taken names) unique(text string) string {
 	const longest = 55 // of 63 characters, so that a number fits
 	base := notInNames.ReplaceAllString(strings.ToLower(text), "-")
 	if base = strings.Trim(base[:min(len(base), longest)], "-"); base == "" {
 		base = "imported"
 	}
 	name := base
-	for n := 2; taken(name); n++ {
-		name = fmt.Sprint(base, "-", n)
+	for taken[name] > 0 {
+		taken[base]++
+		name = fmt.Sprint(base, "-", taken[base])
 	}
+	taken[name] = 1
 	return name
 }
 

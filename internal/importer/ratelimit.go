@@ -126,3 +126,9 @@ func conditionsOf(n *ratelimit.Node, value v1alpha1.Expression) (all []v1alpha1.
 	}
 	return all
 }
+
+type ratelimitSource struct{}
+
+func (r *Result) finishRatelimit() {}
+
+func isRatelimit(text []byte) bool { return regexp.MustCompile(`(?m)^descriptors:`).Match(text) }

@@ -35,10 +35,7 @@ type Object struct {
 
 type middleware struct{ RateLimit, InFlightReq json.RawMessage }
 
-var (
-	ratelimitFile = regexp.MustCompile(`(?m)^descriptors:`)
-	nginxLimit    = regexp.MustCompile(`\blimit_(req|conn|rate)`)
-)
+var nginxLimit = regexp.MustCompile(`\blimit_(req|conn|rate)`)
 
 // AddFiles translates files. It reads all those of nginx together, because they share their zones.
 func (r *Result) AddFiles(files []textfile.File) error {
@@ -47,7 +44,7 @@ func (r *Result) AddFiles(files []textfile.File) error {
 		switch extension := strings.ToLower(filepath.Ext(f.Path)); {
 		case extension == ".toml":
 			r.note(leftOut, f.Path, "the import reads no TOML: convert the file to YAML")
-		case slices.Contains([]string{".yaml", ".yml", ".json"}, extension) || ratelimitFile.Match(f.Text) || bytes.Contains(f.Text, []byte("apiVersion")):
+		case slices.Contains([]string{".yaml", ".yml", ".json"}, extension) || isRatelimit(f.Text) || bytes.Contains(f.Text, []byte("apiVersion")):
 			if err := r.addYAML(f); err != nil {
 				return fmt.Errorf("%s: %w", f.Path, textfile.Explain(err, f.Text))
 			}
@@ -61,7 +58,7 @@ func (r *Result) AddFiles(files []textfile.File) error {
 }
 
 func (r *Result) addYAML(f textfile.File) error {
-	if ratelimitFile.Match(f.Text) {
+	if isRatelimit(f.Text) {
 		return r.addRatelimit(f.Path, r.Namespace, f.Text)
 	}
 	before := len(r.Policies) + len(r.Notes)
@@ -109,7 +106,7 @@ func (r *Result) AddObject(o *Object) {
 func (r *Result) addConfigMap(source, namespace string, data map[string]string) {
 	for _, key := range slices.Sorted(maps.Keys(data)) {
 		switch text := []byte(data[key]); {
-		case ratelimitFile.Match(text):
+		case isRatelimit(text):
 			if err := r.addRatelimit(source+" "+key, namespace, text); err != nil {
 				r.note(leftOut, source, "%s: %v", key, err)
 			}
