@@ -141,7 +141,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	s.hold, s.slotTimeout, s.waited = r.Hold, r.SlotTimeout, r.waited
 	s.maxDuration = cmp.Or(req.MaxDuration, limit.Forever)
 	if !r.SlotsOnly {
-		s.work = account.Reserved
+		s.work, s.matcher.Reserves = account.Reserved, true
 	}
 	var replaced []bool
 	if e.match(req, ans, s) {

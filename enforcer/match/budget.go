@@ -104,7 +104,7 @@ func (m *Matcher) applyFailed(l *policy.CompiledLimit, cost limit.Amount, descri
 	if full && (l.Shadow() || out[len(out)-1].Deny && !out[len(out)-1].Quota.Shadow) {
 		return out
 	}
-	if l.Cost != nil {
+	if m.hasOwnCost(l, cost) {
 		cost = 1
 	}
 	var empty [policy.MaxKey]string

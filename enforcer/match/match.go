@@ -50,6 +50,10 @@ const OwnMeter = -1
 // Matcher has the working memory for Match. Use one per goroutine. The zero value is ready.
 // Don't copy a Matcher after its first use.
 type Matcher struct {
+	// Reserves means that the requests are reservations. Their cost of 0 is an estimate, so cost expressions still count.
+	// In a check, it only asks whether tokens are left, and the caller sends the cost in a second check.
+	Reserves bool
+
 	in        expression.Input
 	positions []int
 	parts     []string
@@ -172,7 +176,7 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 		}
 		m.parts = append(m.parts, part)
 	}
-	if l.Cost != nil {
+	if m.hasOwnCost(l, cost) {
 		cost = m.costOf(l.Cost)
 	}
 	// Set each field on its own: a composite literal would be built elsewhere and copied.
@@ -234,6 +238,11 @@ func (m *Matcher) slotValue(slot *expression.String) (string, error) {
 		return "", nil
 	}
 	return slot.Eval(&m.in)
+}
+
+// hasOwnCost reports whether the expression of a limit replaces the cost that the caller sent.
+func (m *Matcher) hasOwnCost(l *policy.CompiledLimit, sent limit.Amount) bool {
+	return l.Cost != nil && (sent != 0 || m.Reserves)
 }
 
 func (m *Matcher) costOf(cost *expression.Int) limit.Amount {

@@ -1,0 +1,48 @@
+package engine_test
+
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// A caller asks with a cost of 0, and sends the tokens afterwards. A limit on its requests counts only one of these calls.
+func TestACostOfZeroSkipsCostExpressions(t *testing.T) {
+	for _, sharing := range []policy.Sharing{policy.Gossip, policy.Exact, policy.Local} {
+		for _, per := range []string{"1m", "1h"} {
+			requests, tokens := perClient("requests", 10, per, 10), perClient("tokens", 100_000, per, 100_000)
+			requests.Cost, requests.Sharing, tokens.Charge = "1", sharing.String(), policy.Always
+			e, served := newEngine(t, compile(t, requests, tokens)), 0
+			now := start.Add(limit.Second)
+			e.Tick(now, nil)
+			before, after := client("a"), client("a")
+			before.Cost, after.Cost = 0, 300
+			for range 20 {
+				if admitted(e, now, before, 1) == 1 {
+					served++
+					ask(e, now, after)
+				}
+			}
+			if served != 10 {
+				t.Errorf("%v per %s: %d requests are served, want 10", sharing, per, served)
+			}
+		}
+	}
+}
+
+// A reservation is the only call of its request that evaluates the expression.
+func TestAReservationOfZeroChargesCostExpressions(t *testing.T) {
+	requests := perClient("requests", 10, "1h", 10)
+	requests.Cost = "1"
+	e, req := newEngine(t, compile(t, requests)), client("a")
+	req.Cost = 0
+	var ans request.Answer
+	_, err := e.Reserve(start, req, &ans, &engine.Reservation{Hold: hold.ID{Hi: 1, Lo: 1}, Timeout: limit.Minute}, nil)
+	if err != nil || ans.Verdict.Remaining != 9 {
+		t.Errorf("%d requests are left, want 9: %v", ans.Verdict.Remaining, err)
+	}
+}
