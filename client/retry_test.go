@@ -6,9 +6,13 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/sluice-dev/sluice/client"
 )
@@ -166,6 +170,138 @@ func TestCircuitBreaker(t *testing.T) {
 			if err := get(); err != nil {
 				t.Errorf("the service works again: %v", err)
 			}
+		}
+	})
+}
+
+// statusOf sends a request without a body, and returns the status of the answer, or 0 after an error.
+func statusOf(ctx context.Context, transport http.RoundTripper, method string) int {
+	req, _ := http.NewRequestWithContext(ctx, method, "http://shop.example/", nil)
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return 0
+	}
+	defer resp.Body.Close()
+	return resp.StatusCode
+}
+
+// A POST without a deadline or an idempotency key always gets the same answer.
+func TestHeadersThatDecideAboutRepeating(t *testing.T) {
+	for name, c := range map[string]struct {
+		code     int
+		fields   []string
+		attempts int
+	}{
+		"403 with a time":          {403, []string{"Retry-After", "1"}, 4},
+		"403 with nothing left":    {403, []string{"X-RateLimit-Remaining", "0", "X-RateLimit-Reset", "1"}, 4},
+		"403 without a time":       {403, []string{"X-RateLimit-Remaining", "9", "X-RateLimit-Reset", "1"}, 1},
+		"Stripe says yes":          {409, []string{"Stripe-Should-Retry", "true"}, 4},
+		"Stripe says no":           {429, []string{"Stripe-Should-Retry", "false"}, 1},
+		"OpenAI says yes":          {500, []string{"X-Should-Retry", "true"}, 4},
+		"OpenAI says no":           {429, []string{"X-Should-Retry", "false"}, 1},
+		"a success is never again": {200, []string{"X-Should-Retry", "true"}, 1},
+		"MaxWait":                  {429, []string{"Retry-After", "60"}, 4},
+		"more than MaxWait":        {429, []string{"Retry-After", "86400"}, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			attempts := 0
+			got := statusOf(t.Context(), client.NewRetrier(client.RetryOptions{}).Transport(service(func(*http.Request) *http.Response {
+				attempts++
+				return answer(c.code, c.fields...)
+			})), http.MethodPost)
+			if got != c.code || attempts != c.attempts {
+				t.Errorf("%s: %d after %d attempts, want %d attempts", name, got, attempts, c.attempts)
+			}
+		})
+	}
+}
+
+// The random part of a pause never costs a call whose time fits into its deadline, even beyond MaxWait.
+func TestPauseFitsTheDeadline(t *testing.T) {
+	for range 40 {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), 401*time.Second)
+			defer cancel()
+			began := time.Now()
+			if got := statusOf(ctx, client.NewRetrier(client.RetryOptions{}).Transport(service(func(*http.Request) *http.Response {
+				if time.Since(began) < 400*time.Second {
+					return answer(429, "Retry-After", "400")
+				}
+				return answer(200)
+			})), http.MethodGet); got != 200 {
+				t.Errorf("%d after %v", got, time.Since(began))
+			}
+		})
+	}
+}
+
+// 100 calls begin together, and the service admits 20 a second. They may use the whole budget that they
+// have earned, and calls that ended earlier add nothing to it.
+func TestBudgetOfABurst(t *testing.T) {
+	for budget, want := range map[float64]struct{ leastAdmitted, mostAttempts int32 }{0.2: {40, 130}, 5: {100, 600}} {
+		synctest.Test(t, func(t *testing.T) {
+			limit := rate.NewLimiter(rate.Inf, 20)
+			var attempts, admitted atomic.Int32
+			transport := client.NewRetrier(client.RetryOptions{Budget: budget, Attempts: 10}).Transport(service(func(*http.Request) *http.Response {
+				attempts.Add(1)
+				time.Sleep(10 * time.Millisecond)
+				if !limit.Allow() {
+					return answer(429, "Retry-After", "1")
+				}
+				return answer(200)
+			}))
+			for range 1000 {
+				statusOf(t.Context(), transport, http.MethodGet)
+			}
+			attempts.Store(0)
+			limit = rate.NewLimiter(20, 20)
+			var all sync.WaitGroup
+			for range 100 {
+				all.Go(func() {
+					if statusOf(t.Context(), transport, http.MethodGet) == 200 {
+						admitted.Add(1)
+					}
+				})
+			}
+			if all.Wait(); admitted.Load() < want.leastAdmitted || attempts.Load() > want.mostAttempts {
+				t.Errorf("budget %v: %d admitted with %d attempts, want %+v", budget, admitted.Load(), attempts.Load(), want)
+			}
+		})
+	}
+}
+
+// The doubled backoff does not overflow.
+func TestManyAttempts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began, attempts := time.Now(), 0
+		statusOf(t.Context(), client.NewRetrier(client.RetryOptions{Attempts: 100, Budget: 100}).Transport(service(func(*http.Request) *http.Response {
+			attempts++
+			return answer(429)
+		})), http.MethodGet)
+		if took := time.Since(began); attempts != 100 || took < 300*time.Second || took > 1000*time.Second {
+			t.Errorf("%d attempts in %v, want 100 with pauses of about 5 s", attempts, took)
+		}
+	})
+}
+
+func TestOneCallTriesAServiceThatFailed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var attempts atomic.Int32
+		transport := client.NewRetrier(client.RetryOptions{}).Transport(service(func(*http.Request) *http.Response {
+			attempts.Add(1)
+			time.Sleep(time.Millisecond)
+			return answer(500)
+		}))
+		for statusOf(t.Context(), transport, http.MethodPost) != 0 {
+			attempts.Store(0)
+		}
+		time.Sleep(2 * time.Second)
+		var all sync.WaitGroup
+		for range 50 {
+			all.Go(func() { statusOf(t.Context(), transport, http.MethodPost) })
+		}
+		if all.Wait(); attempts.Load() != 1 {
+			t.Errorf("%d calls reached the service, want 1", attempts.Load())
 		}
 	})
 }

@@ -1,23 +1,21 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"net/http"
-	"strconv"
-	"time"
-
-	"github.com/dunglas/httpsfv"
 )
 
 // Transport returns an http.RoundTripper that repeats requests. Use it as http.Client.Transport. A
 // nil base means http.DefaultTransport.
 //
-// A request that the service denies with 429 was not processed, so it may be repeated. Other errors
-// are repeated only for the methods GET, HEAD, OPTIONS, TRACE, PUT and DELETE, and for requests with
-// an Idempotency-Key. A request with a body needs GetBody, which http.NewRequest sets for the usual
-// types.
+// A request that the service denies was not processed, so it may be repeated. A denial has the status
+// 429, or 403 with a time to wait. Other errors are repeated only for the methods GET, HEAD, OPTIONS,
+// TRACE, PUT and DELETE, and for requests with an Idempotency-Key. The headers Stripe-Should-Retry and
+// X-Should-Retry override these rules. A request with a body needs GetBody, which http.NewRequest sets
+// for the usual types.
 func (r *Retrier) Transport(base http.RoundTripper) http.RoundTripper {
 	if base == nil {
 		base = http.DefaultTransport
@@ -39,6 +37,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		if sent && req.Body != nil && req.Body != http.NoBody {
 			body, err := req.GetBody()
 			if err != nil {
+				resp = nil // it is discarded
 				return &attempt{err: err, discard: func() {}}
 			}
 			next = req.Clone(req.Context())
@@ -66,18 +65,29 @@ func send(base http.RoundTripper, req *http.Request) (*http.Response, *attempt) 
 		left := errors.Is(err, context.Canceled)
 		return resp, &attempt{err: err, failed: !left, repeatable: !left && replayable && idempotent(req), discard: func() {}}
 	}
-	a := &attempt{after: waitOf(resp), discard: func() {
+	a := &attempt{discard: func() {
 		_, _ = io.CopyN(io.Discard, resp.Body, 64<<10) // so that the connection can be used again
 		_ = resp.Body.Close()
 	}}
-	switch code := resp.StatusCode; {
-	case code == http.StatusTooManyRequests:
-		a.repeatable = replayable
-	case code == http.StatusServiceUnavailable && a.after > 0: // overloaded, but it works
-		a.repeatable = replayable && idempotent(req)
-	case code >= 500 && code != http.StatusNotImplemented:
-		a.failed, a.repeatable = true, replayable && idempotent(req)
+	if resp.StatusCode < 400 {
+		return resp, a
 	}
+	a.after, a.coarse = waitOf(resp)
+	switch code := resp.StatusCode; {
+	case code == http.StatusTooManyRequests, code == http.StatusForbidden && a.after > 0:
+		a.repeatable = true
+	case code == http.StatusServiceUnavailable && a.after > 0: // overloaded, but it works
+		a.repeatable = idempotent(req)
+	case code >= 500 && code != http.StatusNotImplemented:
+		a.failed, a.repeatable = true, idempotent(req)
+	}
+	switch cmp.Or(resp.Header.Get("Stripe-Should-Retry"), resp.Header.Get("X-Should-Retry")) {
+	case "true":
+		a.repeatable = true
+	case "false":
+		a.repeatable = false
+	}
+	a.repeatable = a.repeatable && replayable
 	return resp, a
 }
 
@@ -88,36 +98,4 @@ func idempotent(req *http.Request) bool {
 		return true
 	}
 	return req.Header.Get("Idempotency-Key") != "" || req.Header.Get("X-Idempotency-Key") != ""
-}
-
-// waitOf returns how long a service asks to wait: in Retry-After, or in the RateLimit field of an
-// exhausted quota. It returns 0 if it does not say.
-func waitOf(resp *http.Response) time.Duration {
-	if text := resp.Header.Get("Retry-After"); text != "" {
-		if seconds, err := strconv.ParseUint(text, 10, 31); err == nil {
-			return time.Duration(seconds) * time.Second
-		}
-		if at, err := http.ParseTime(text); err == nil {
-			return max(0, time.Until(at))
-		}
-	}
-	var wait time.Duration
-	list, err := httpsfv.UnmarshalList(resp.Header.Values("RateLimit"))
-	if err != nil {
-		return 0
-	}
-	for _, member := range list {
-		item, ok := member.(httpsfv.Item)
-		if !ok {
-			continue
-		}
-		for remaining, seconds := range map[string]string{"r": "t", "a": "w"} { // of older and newer drafts
-			left, _ := item.Params.Get(remaining)
-			until, _ := item.Params.Get(seconds)
-			if n, ok := until.(int64); ok && left == int64(0) && n > 0 && n < 1<<31 {
-				wait = max(wait, time.Duration(n)*time.Second)
-			}
-		}
-	}
-	return wait
 }
