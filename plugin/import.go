@@ -38,7 +38,7 @@ func (c Import) run(ctx context.Context, o *Options) error {
 		}
 		files = append(files, found...)
 	}
-	r := &importer.Result{Namespace: cmp.Or(o.Namespace, "default")}
+	r := &importer.Result{Namespace: cmp.Or(o.Namespace, "default"), FollowIncludes: true}
 	if err := r.AddFiles(files); err != nil {
 		return err
 	}
@@ -75,9 +75,9 @@ func (c Import) readCluster(ctx context.Context, o *Options, r *importer.Result)
 			if refused, ok := errors.AsType[*refusal](err); err != nil && (!ok || refused.code != http.StatusNotFound) {
 				return fmt.Errorf("list %s: %s", kind[1], err.Error()) // the roles of Sluice do not help here
 			}
-			r.AddObject(&list)
-			query.Set("continue", list.Metadata.Continue)
-			more = list.Metadata.Continue != ""
+			r.AddObject(list)
+			query.Set("continue", list.Continue())
+			more = list.Continue() != ""
 		}
 	}
 	return nil

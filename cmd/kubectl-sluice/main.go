@@ -19,10 +19,8 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
 	o := plugin.Options{Out: os.Stdout, Err: os.Stderr, Terminal: term.IsTerminal(int(os.Stdout.Fd()))}
-	os.Exit(run(ctx, os.Args[1:], o, os.Stderr))
+	os.Exit(run(context.Background(), os.Args[1:], o, os.Stderr))
 }
 
 // run runs one command and returns the exit code: 2 for an invalid command line, 1 for any other
@@ -38,6 +36,11 @@ func run(ctx context.Context, args []string, o plugin.Options, stderr io.Writer)
 	case c == nil:
 		fmt.Fprintln(o.Out, version.Line("kubectl-sluice"))
 		return 0
+	}
+	if _, isImport := c.(plugin.Import); !isImport { // an import has nothing to clean up, so a signal ends it at once
+		var stop context.CancelFunc
+		ctx, stop = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+		defer stop()
 	}
 	if err := plugin.Run(ctx, o, c); err != nil && (ctx.Err() == nil || mustFinish(c)) {
 		fmt.Fprintf(stderr, "kubectl sluice: %v\n", err)

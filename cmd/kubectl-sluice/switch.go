@@ -15,8 +15,11 @@ what is left out, what differs, and what to do in the proxy. It reads:
 
   envoyproxy/ratelimit   its YAML, also in ConfigMaps
   ingress-nginx          annotations of Ingresses
-  nginx                  limit_req in its configuration
-  Traefik                rateLimit in Middlewares, or in its dynamic configuration in YAML
+  nginx                  limit_req in its configuration with its includes, or in the output of nginx -T
+  Traefik                rateLimit in Middlewares, in YAML or TOML, and in labels, as in a Compose file
+
+It refuses more than 64 MiB of files, a file with more than 1 MiB of TOML, more than 2,000,000
+directives of nginx, and anything that is nested more than 100 levels deep.
 
 Usage:
   kubectl sluice import -f PATH [flags]

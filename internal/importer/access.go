@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -61,7 +60,7 @@ func (r *Result) noteConflicts(source, advice, domain string, conflicts []confli
 type nginxAccess struct {
 	all      []conflict
 	unplaced []conflict // those outside a server block
-	inParts  bool       // there is an include, or several files
+	inParts  bool       // an include was not found, or no include names a snippet
 }
 
 // inherited has the conflicts that are in force in a block, by directive.
@@ -75,8 +74,8 @@ func (in inherited) list() (all []conflict) {
 }
 
 // set applies a directive in accessEffects to a block, where it replaces the inherited one.
-func (a *nginxAccess) set(b *nginxBlock, directive, value string) {
-	found := conflictOf(directive, value, b.source)
+func (a *nginxAccess) set(b *nginxBlock, directive, value, where string) {
+	found := conflictOf(directive, value, where)
 	b.access = maps.Clone(b.access)
 	b.access[directive] = found
 	a.all = append(a.all, found...)
@@ -85,8 +84,8 @@ func (a *nginxAccess) set(b *nginxBlock, directive, value string) {
 	}
 }
 
-// possible returns the conflicts that may reach a block through an include. The import does not
-// follow includes, so anything outside a server block may belong to any server.
+// possible returns the conflicts that may reach a block through an include. If the place of a
+// file is unknown, anything outside a server block may belong to any server.
 func (a *nginxAccess) possible(b *nginxBlock) []conflict {
 	switch {
 	case !a.inParts:
@@ -97,23 +96,10 @@ func (a *nginxAccess) possible(b *nginxBlock) []conflict {
 	return a.all
 }
 
-// ingressAccess remembers Ingresses and the settings of their controller, which may be read in any
-// order.
-type ingressAccess struct {
-	ingresses  []limitedIngress
-	controller []conflict
-}
-
-// limitedIngress is an Ingress whose limits were imported.
-type limitedIngress struct {
-	source, domain string
-	annotations    map[string]string
-}
-
 const globalAuthURL = "global-auth-url"
 
 // conflicts returns the conflicts of the Ingress, and those of the controller that apply to it.
-func (i limitedIngress) conflicts(controller []conflict) (all []conflict) {
+func (i ingress) conflicts(controller []conflict) (all []conflict) {
 	const where = "its annotations"
 	for _, c := range []conflict{{"auth-url", where, replacesAuth}, {"auth-type", where, checkedFirst}} {
 		if i.annotations[ingressPrefix+c.setting] != "" {
@@ -133,33 +119,22 @@ func (i limitedIngress) conflicts(controller []conflict) (all []conflict) {
 	return all
 }
 
-// adviseIngress says how an Ingress can ask Sluice. With a conflict, it withdraws earlier advice.
-func (r *Result) adviseIngress(i limitedIngress) {
-	usual := Note{toDo, i.source, fmt.Sprintf("set auth-url to /v1/auth/%s, as in docs/switch/nginx.md", i.domain)}
-	conflicts := i.conflicts(r.ingress.controller)
-	if len(conflicts) == 0 {
-		r.note(usual.Kind, usual.Source, "%s", usual.Text)
-		return
+// adviseIngress says how an Ingress can ask Sluice.
+func (r *Result) adviseIngress(i ingress, domain string) {
+	if conflicts := i.conflicts(r.ingress.conflicts); len(conflicts) > 0 {
+		r.noteConflicts(i.source, "keep its limit annotations and do not point auth-url at Sluice", domain, conflicts)
+	} else {
+		r.note(toDo, i.source, "set auth-url to /v1/auth/%s, as in docs/switch/nginx.md", domain)
 	}
-	r.Notes = slices.DeleteFunc(r.Notes, func(n Note) bool { return n == usual })
-	delete(r.noted, usual)
-	r.noteConflicts(i.source, "keep its limit annotations and do not point auth-url at Sluice", i.domain, conflicts)
 }
 
-// addControllerSettings finds the conflicts in a ConfigMap of ingress-nginx.
-func (r *Result) addControllerSettings(source string, data map[string]string) {
-	var found []conflict
+// controllerConflicts returns the conflicts in a ConfigMap of ingress-nginx.
+func controllerConflicts(source string, data map[string]string) (found []conflict) {
 	if data[globalAuthURL] != "" {
 		found = append(found, conflict{globalAuthURL, source, replacesAuth})
 	}
 	for _, name := range []string{"http-snippet", "server-snippet", "location-snippet"} {
 		found = append(found, snippetConflicts(data[name], name+" of "+source)...)
 	}
-	if len(found) == 0 {
-		return
-	}
-	r.ingress.controller = append(r.ingress.controller, found...)
-	for _, i := range r.ingress.ingresses {
-		r.adviseIngress(i)
-	}
+	return found
 }

@@ -15,6 +15,12 @@ func FuzzAddFiles(f *testing.F) {
 	for _, file := range files {
 		f.Add(file.Text)
 	}
+	for _, c := range nginxKeys {
+		f.Add([]byte(withZone(c.definitions, c.key)))
+	}
+	f.Add([]byte("# configuration file a:\nhttp { include b; a_by_lua_block { --[[ } ]] '}' } }\n# configuration file b:\nlimit_req zone=z;"))
+	f.Add([]byte("[http.middlewares.a.rateLimit]\naverage = 1"))
+	f.Add([]byte("- traefik.http.middlewares.a.ratelimit.average=1"))
 	f.Fuzz(func(t *testing.T, text []byte) {
 		r := importer.Result{Namespace: "shop"}
 		r.AddFiles([]textfile.File{{Path: "file", Text: text}})

@@ -17,11 +17,14 @@ import (
 
 // Result collects the translation of several sources.
 type Result struct {
-	Namespace string // for sources without one
-	Policies  []v1alpha1.RateLimitPolicy
-	Notes     []Note
+	Namespace      string // for sources without one
+	FollowIncludes bool   // read the files that a configuration of nginx includes from the disk
 
-	ingress   ingressAccess
+	Policies []v1alpha1.RateLimitPolicy
+	Notes    []Note
+
+	findings  int // grows with each limit or setting that a source has
+	ingress   ingresses
 	ratelimit []ratelimitSource
 	noted     map[Note]bool
 	names     map[string]names // of the policies, by namespace
@@ -29,6 +32,9 @@ type Result struct {
 
 // Finish translates what depends on several sources. Call it once, after all of them are added.
 func (r *Result) Finish() {
+	for _, i := range r.ingress.all {
+		r.translateIngress(i)
+	}
 	r.finishRatelimit()
 }
 
@@ -50,6 +56,7 @@ func (n Note) String() string {
 }
 
 func (r *Result) note(kind, source, format string, args ...any) {
+	r.findings++
 	if r.noted == nil {
 		r.noted = map[Note]bool{}
 	}
@@ -72,9 +79,8 @@ func (r *Result) add(source, namespace, name, domain string, limits []v1alpha1.L
 	for _, l := range limits {
 		original := l.Name
 		l.Name = taken.unique(l.Name)
-		alone := assemble.Policy(&v1alpha1.RateLimitPolicy{Spec: v1alpha1.RateLimitPolicySpec{Limits: []v1alpha1.Limit{l}}}, nil)
-		if errs := policy.Errors(policy.CompilePolicy(&alone)); len(errs) > 0 {
-			r.note(leftOut, source, "limit %s: %s: %s", original, strings.TrimPrefix(errs[0].Field, "spec.limits[0]."), errs[0].Message)
+		if err := validate(&l); err != nil {
+			r.note(leftOut, source, "limit %s: %v", original, err)
 			continue
 		}
 		valid = append(valid, l)
@@ -99,6 +105,26 @@ func (r *Result) add(source, namespace, name, domain string, limits []v1alpha1.L
 		})
 	}
 	return domain
+}
+
+// validate returns the first error of a limit. It does not check the name.
+func validate(l *v1alpha1.Limit) error {
+	named := *l
+	named.Name = "imported"
+	alone := assemble.Policy(&v1alpha1.RateLimitPolicy{Spec: v1alpha1.RateLimitPolicySpec{Limits: []v1alpha1.Limit{named}}}, nil)
+	if errs := policy.Errors(policy.CompilePolicy(&alone)); len(errs) > 0 {
+		return fmt.Errorf("%s: %s", strings.TrimPrefix(errs[0].Field, "spec.limits[0]."), errs[0].Message)
+	}
+	return nil
+}
+
+// brief shortens a text for a note.
+func brief(text string) string {
+	const longest = 200
+	if len(text) > longest {
+		return strings.ToValidUTF8(text[:longest], "") + "…"
+	}
+	return text
 }
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/nginxconf"
+	"github.com/sluice-dev/sluice/internal/textfile"
 )
 
 const (
@@ -16,12 +18,64 @@ const (
 	// burstMultiplier is the default of limit-burst-multiplier.
 	burstMultiplier = 5
 
+	// keySetting sets the key of all limits of a controller, not only of those for connections.
+	keySetting = "limit-conn-zone-variable"
+
 	inFlightHint = "forward auth does not see the end of a request: keep it in the proxy"
 )
 
-// addIngress translates the annotations of ingress-nginx.
-func (r *Result) addIngress(source, namespace, name string, annotations map[string]string) {
-	rest := maps.Clone(annotations)
+// ingresses has the Ingresses with limits, and the settings of their controller, which may be read in any order.
+type ingresses struct {
+	all       []ingress
+	conflicts []conflict
+	keys      map[string]*definitions // by the value of keySetting
+}
+
+type ingress struct {
+	source, namespace, name string
+	annotations             map[string]string
+}
+
+// mayLimit reports whether an annotation of any controller looks like a limit.
+func mayLimit(name, value string) bool {
+	return strings.Contains(name, "/limit-") || strings.Contains(strings.ReplaceAll(name, "-", ""), "ratelimit") ||
+		strings.Contains(name, "snippet") && nginxLimit.MatchString(value)
+}
+
+func (r *Result) addIngress(i ingress) {
+	for name, value := range i.annotations {
+		if mayLimit(name, value) {
+			r.ingress.all = append(r.ingress.all, i)
+			r.findings++
+			return
+		}
+	}
+}
+
+// addControllerSettings reads a ConfigMap that may be that of ingress-nginx.
+func (r *Result) addControllerSettings(source string, data map[string]string) {
+	conflicts := controllerConflicts(source, data)
+	r.ingress.conflicts = append(r.ingress.conflicts, conflicts...)
+	r.findings += len(conflicts)
+	key := strings.TrimSpace(data[keySetting])
+	if key == "" {
+		return
+	}
+	r.findings++
+	defs := newDefinitions()
+	snippet, _ := nginxconf.Parse(textfile.File{Text: []byte(data["http-snippet"])}) // without it, its variables are unknown
+	defs.collect(snippet)
+	defs.underscores = defs.underscores || data["enable-underscores-in-headers"] == "true" || data["ignore-invalid-headers"] == "false"
+	defs.realIP = data["use-forwarded-headers"] == "true" || data["enable-real-ip"] == "true"
+	if r.ingress.keys == nil {
+		r.ingress.keys = map[string]*definitions{}
+	}
+	r.ingress.keys[strings.Trim(key, `"'`)] = defs
+}
+
+// translateIngress translates the annotations of ingress-nginx.
+func (r *Result) translateIngress(i ingress) {
+	rest := maps.Clone(i.annotations)
 	take := func(name string) string {
 		defer delete(rest, ingressPrefix+name)
 		return rest[ingressPrefix+name]
@@ -30,39 +84,66 @@ func (r *Result) addIngress(source, namespace, name string, annotations map[stri
 		text := take(name)
 		n, err := strconv.ParseUint(strings.TrimSpace(text), 10, 31)
 		if err != nil && text != "" {
-			r.note(leftOut, source, "%s is %q: write a whole number", name, text)
+			r.note(leftOut, i.source, "%s is %q: write a whole number", name, text)
 			return 0
 		}
 		return int64(n)
 	}
-	var exempt []v1alpha1.Override
-	for network := range strings.FieldsSeq(strings.ReplaceAll(cmp.Or(take("limit-allowlist"), take("limit-whitelist")), ",", " ")) {
-		exempt = append(exempt, v1alpha1.Override{Key: []v1alpha1.KeyPattern{v1alpha1.KeyPattern(network)}, Unlimited: true})
-	}
+	allowed := r.allowlist(i.source, cmp.Or(take("limit-allowlist"), take("limit-whitelist")))
 	var limits []v1alpha1.Limit
 	multiplier := cmp.Or(number("limit-burst-multiplier"), burstMultiplier)
 	for _, unit := range []string{"s", "m"} {
 		if n := number("limit-rp" + unit); n > 0 {
-			l := bucket("rp"+unit, []v1alpha1.Expression{clientAddress}, n, "1"+unit, n*multiplier+1)
-			l.Overrides = exempt
-			limits = append(limits, l)
+			for _, l := range r.withControllerKey(i.source, bucket("rp"+unit, nil, n, "1"+unit, n*multiplier+1)) {
+				limits = append(limits, restrict(l, [][]condition{{allowed.not()}}))
+			}
 		}
 	}
-	if domain := r.add(source, namespace, name, "", limits); domain != "" {
+	if domain := r.add(i.source, i.namespace, i.name, "", limits); domain != "" {
 		r.noteNginx("ingress-nginx")
-		r.note(toDo, "ingress-nginx", "an auth-url replaces the controller's global-auth-url: import the controller's ConfigMap too, so that the notes can warn of it")
-		i := limitedIngress{source, domain, annotations}
-		r.ingress.ingresses = append(r.ingress.ingresses, i)
-		r.adviseIngress(i)
+		r.note(toDo, "ingress-nginx", "the controller's global-auth-url and %s concern every Ingress: import its ConfigMap too", keySetting)
+		r.adviseIngress(i, domain)
 	}
-	for _, key := range slices.Sorted(maps.Keys(rest)) {
+	for _, name := range slices.Sorted(maps.Keys(rest)) {
 		switch {
-		case key == ingressPrefix+"limit-connections":
-			r.note(leftOut, source, "%s: %s", key, inFlightHint)
-		case strings.Contains(key, "/limit-") || strings.Contains(key, "rate-limit") || strings.Contains(key, "snippet") && nginxLimit.MatchString(rest[key]):
-			r.note(leftOut, source, "the import cannot translate %s: keep it, or write its limit by hand", key)
+		case name == ingressPrefix+"limit-connections":
+			r.note(leftOut, i.source, "%s: %s", name, inFlightHint)
+		case mayLimit(name, rest[name]):
+			r.note(leftOut, i.source, "the import cannot translate %s: keep it, or write its limit by hand", name)
 		}
 	}
+}
+
+func (r *Result) allowlist(source, list string) (c condition) {
+	for text := range strings.FieldsSeq(strings.ReplaceAll(list, ",", " ")) {
+		if network, ok := parseNetwork(text); ok {
+			c.networks = append(c.networks, network)
+		} else {
+			r.note(leftOut, source, "%q in its allowlist: write an address, or a network such as 10.0.0.0/8", text)
+		}
+	}
+	return c
+}
+
+// withControllerKey gives a limit the key that the controller uses. It returns nothing if that has no translation.
+func (r *Result) withControllerKey(source string, l v1alpha1.Limit) []v1alpha1.Limit {
+	key, defs := "$binary_remote_addr", newDefinitions()
+	if len(r.ingress.keys) > 1 {
+		r.note(leftOut, source, "several ConfigMaps set %s differently: import each controller with its own Ingresses", keySetting)
+		return nil
+	}
+	for set, its := range r.ingress.keys {
+		key, defs = set, its
+	}
+	if strings.Contains(key, "server_name") {
+		r.note(leftOut, source, "%s has $server_name: write a limit for each host by hand", keySetting)
+		return nil
+	}
+	limits, err := r.withKey(l, defs, keySetting, key, "")
+	if err != nil {
+		r.note(leftOut, source, "%s: %v", keySetting, err)
+	}
+	return limits
 }
 
 func (r *Result) noteNginx(product string) {

@@ -66,6 +66,7 @@ var rows = []row{
 	{[]string{"enforcer/internal/sim/..."}, "simulations assemble enforcers from the real parts"},
 	{[]string{"enforcer", "enforcer/files"}, "connects the edges with one engine, or loads policies like it"},
 	{[]string{"enforcer/module"}, "a program: an enforcer inside Envoy"},
+	{[]string{"internal/nginxconf"}, "the syntax of nginx does not depend on limits"},
 	{[]string{"internal/importer"}, "translates the limits of other products into policies"},
 	{[]string{"plugin"}, "a client of enforcers"},
 	{[]string{"internal/load", "internal/program"}, "load generator and process starter for programs and tests"},

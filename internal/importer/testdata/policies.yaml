@@ -1,12 +1,7 @@
-# differs: ingress-nginx: each replica counted alone, and Sluice counts for all: multiply the rates by the replicas to admit as much as before
-# differs: ingress-nginx: a denied request gets 429; the default of nginx is 503
-# to do: ingress-nginx: an auth-url replaces the controller's global-auth-url: import the controller's ConfigMap too, so that the notes can warn of it
-# to do: Ingress shop/app: set auth-url to /v1/auth/shop.app, as in docs/switch/nginx.md
-# left out: Ingress shop/app: the import cannot translate nginx.ingress.kubernetes.io/limit-rate: keep it, or write its limit by hand
 # differs: Traefik: each replica counted alone, and Sluice counts for all: multiply the rates by the replicas to admit as much as before
 # differs: Traefik: all routers of a middleware share its counts, and no request waits for a token
 # to do: Middleware edge/app: replace it by forwardAuth to /v1/auth/edge.app, as in docs/switch/traefik.md
-# left out: middleware misspelt: rateLimit: error unmarshaling JSON: while decoding JSON: json: unknown field "avarage"
+# left out: middleware misspelt: rateLimit: unknown field "avarage": write average, period, burst, sourceCriterion, redis
 # to do: middleware slow: ipStrategy selects the client's address: set the trusted hops or proxies, as in docs/proxies.md
 # to do: middleware slow: replace it by forwardAuth to /v1/auth/shop.slow, as in docs/switch/traefik.md
 # left out: sources/ratelimit.yaml: detailed_metric and value_to_metric: no metric has the values of clients, but the console shows the busiest
@@ -19,34 +14,12 @@
 # differs: nginx: a denied request gets 429; the default of nginx is 503
 # to do: sources/nginx.conf > http > server shop.example: replace limit_req by auth_request to /v1/auth/shop.clients, as in docs/switch/nginx.md
 # differs: sources/nginx.conf > http > server shop.example > location ~ ^/api/: nginx delayed the burst of zone keys, and Sluice admits it at once
-# left out: sources/nginx.conf > http > server shop.example > location ~ ^/api/: zone free: enforcers do not see $free: pass it in a header, and write this limit by hand
 # to do: sources/nginx.conf > http > server shop.example > location ~ ^/api/: replace limit_req by auth_request to /v1/auth/shop.keys, as in docs/switch/nginx.md
----
-apiVersion: sluice.dev/v1alpha1
-kind: RateLimitPolicy
-metadata:
-  name: app
-  namespace: shop
-spec:
-  domain: shop.app
-  limits:
-  - burst: 26
-    key:
-    - source.address
-    name: rps
-    overrides:
-    - key:
-      - 10.0.0.0/8
-      unlimited: true
-    - key:
-      - 192.0.2.1
-      unlimited: true
-    rate:
-      per: 1s
-      requests: 5
-    sharing: Exact
-  poolRef:
-    name: default
+# differs: ingress-nginx: each replica counted alone, and Sluice counts for all: multiply the rates by the replicas to admit as much as before
+# differs: ingress-nginx: a denied request gets 429; the default of nginx is 503
+# to do: ingress-nginx: the controller's global-auth-url and limit-conn-zone-variable concern every Ingress: import its ConfigMap too
+# to do: Ingress shop/app: set auth-url to /v1/auth/shop.app, as in docs/switch/nginx.md
+# left out: Ingress shop/app: the import cannot translate nginx.ingress.kubernetes.io/limit-rate: keep it, or write its limit by hand
 ---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
@@ -170,5 +143,42 @@ spec:
       requests: 600
     when:
     - request.headers['x-api-key'] != ''
+  - burst: 1
+    key:
+    - source.address
+    mode: Shadow
+    name: free
+    rate:
+      per: 1s
+      requests: 1
+    sharing: Exact
+    when:
+    - '!(request.headers[''x-plan''].lowerAscii() == ''gold'')'
+  poolRef:
+    name: default
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata:
+  name: app
+  namespace: shop
+spec:
+  domain: shop.app
+  limits:
+  - burst: 26
+    key:
+    - source.address
+    name: rps
+    overrides:
+    - key:
+      - 10.0.0.0/8
+      unlimited: true
+    - key:
+      - 192.0.2.1
+      unlimited: true
+    rate:
+      per: 1s
+      requests: 5
+    sharing: Exact
   poolRef:
     name: default
