@@ -40,11 +40,19 @@ type Request struct {
 	// The number of tokens to charge. Without it, Check charges 1, and Reserve charges what the recent
 	// requests of each limit took.
 	Cost     *int64 `protobuf:"varint,8,opt,name=cost,proto3,oneof" json:"cost,omitempty"`
-	WithRate bool   `protobuf:"varint,9,opt,name=with_rate,json=withRate,proto3" json:"with_rate,omitempty"`  // return Decision.rate too
+	WithRate bool   `protobuf:"varint,9,opt,name=with_rate,json=withRate,proto3" json:"with_rate,omitempty"`  // return Decision.rate and Decision.applied too
 	WithHttp bool   `protobuf:"varint,10,opt,name=with_http,json=withHttp,proto3" json:"with_http,omitempty"` // return Decision.http too
 	// Makes Check take a slot of each limit on requests in flight, see Decision.hold. Without it, Check
 	// only asks whether a slot is free. Reserve always takes slots.
-	TakeSlots     bool `protobuf:"varint,11,opt,name=take_slots,json=takeSlots,proto3" json:"take_slots,omitempty"`
+	TakeSlots bool `protobuf:"varint,11,opt,name=take_slots,json=takeSlots,proto3" json:"take_slots,omitempty"`
+	// The lower-case names of headers that the request has several times, with different values. The
+	// request is invalid if an enforced limit reads one of them.
+	ConflictingHeaders []string `protobuf:"bytes,12,rep,name=conflicting_headers,json=conflictingHeaders,proto3" json:"conflicting_headers,omitempty"`
+	// Asks for Decision.description. It is the digest of the description that the caller has, or 0.
+	KnownDescription *uint64 `protobuf:"fixed64,13,opt,name=known_description,json=knownDescription,proto3,oneof" json:"known_description,omitempty"`
+	// The caller has left out the headers that known_description does not list. If that description is
+	// outdated, the request is not decided, see Decision.send_again.
+	OmitsHeaders  bool `protobuf:"varint,14,opt,name=omits_headers,json=omitsHeaders,proto3" json:"omits_headers,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -152,6 +160,27 @@ func (x *Request) GetWithHttp() bool {
 func (x *Request) GetTakeSlots() bool {
 	if x != nil {
 		return x.TakeSlots
+	}
+	return false
+}
+
+func (x *Request) GetConflictingHeaders() []string {
+	if x != nil {
+		return x.ConflictingHeaders
+	}
+	return nil
+}
+
+func (x *Request) GetKnownDescription() uint64 {
+	if x != nil && x.KnownDescription != nil {
+		return *x.KnownDescription
+	}
+	return 0
+}
+
+func (x *Request) GetOmitsHeaders() bool {
+	if x != nil {
+		return x.OmitsHeaders
 	}
 	return false
 }
@@ -281,8 +310,16 @@ type Decision struct {
 	// Set together with error if the request is not allowed: the caller may not use the domain, or a
 	// limit refuses refunds. Calls with a single request get PERMISSION_DENIED instead.
 	PermissionDenied bool `protobuf:"varint,13,opt,name=permission_denied,json=permissionDenied,proto3" json:"permission_denied,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// One of these two answers Request.known_description. Enforcers of earlier releases set neither.
+	// A description that is repeated within one call has only its digest.
+	DescriptionIsCurrent bool         `protobuf:"varint,14,opt,name=description_is_current,json=descriptionIsCurrent,proto3" json:"description_is_current,omitempty"`
+	Description          *Description `protobuf:"bytes,15,opt,name=description,proto3" json:"description,omitempty"`
+	// The request is neither decided nor charged, because it may lack a header that a limit reads.
+	SendAgain bool `protobuf:"varint,16,opt,name=send_again,json=sendAgain,proto3" json:"send_again,omitempty"`
+	// The client's rate for each limit of the description that applies to the request.
+	Applied       []*AppliedLimit `protobuf:"bytes,17,rep,name=applied,proto3" json:"applied,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Decision) Reset() {
@@ -406,6 +443,416 @@ func (x *Decision) GetPermissionDenied() bool {
 	return false
 }
 
+func (x *Decision) GetDescriptionIsCurrent() bool {
+	if x != nil {
+		return x.DescriptionIsCurrent
+	}
+	return false
+}
+
+func (x *Decision) GetDescription() *Description {
+	if x != nil {
+		return x.Description
+	}
+	return nil
+}
+
+func (x *Decision) GetSendAgain() bool {
+	if x != nil {
+		return x.SendAgain
+	}
+	return false
+}
+
+func (x *Decision) GetApplied() []*AppliedLimit {
+	if x != nil {
+		return x.Applied
+	}
+	return nil
+}
+
+// Description says what the limits of a domain read. With it, a caller can send fewer headers, and
+// recognize its clients while no enforcer answers.
+type Description struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Digest        uint64                 `protobuf:"fixed64,1,opt,name=digest,proto3" json:"digest,omitempty"`                                  // changes with each policy of the domain; never 0
+	Reads         *Reads                 `protobuf:"bytes,2,opt,name=reads,proto3" json:"reads,omitempty"`                                      // of all limits
+	EnforcedReads *Reads                 `protobuf:"bytes,3,opt,name=enforced_reads,json=enforcedReads,proto3" json:"enforced_reads,omitempty"` // of the limits that are not in mode Shadow
+	// The enforced limits, except those on requests in flight.
+	Limits        []*DescribedLimit `protobuf:"bytes,4,rep,name=limits,proto3" json:"limits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Description) Reset() {
+	*x = Description{}
+	mi := &file_limits_v1_limits_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Description) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Description) ProtoMessage() {}
+
+func (x *Description) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Description.ProtoReflect.Descriptor instead.
+func (*Description) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Description) GetDigest() uint64 {
+	if x != nil {
+		return x.Digest
+	}
+	return 0
+}
+
+func (x *Description) GetReads() *Reads {
+	if x != nil {
+		return x.Reads
+	}
+	return nil
+}
+
+func (x *Description) GetEnforcedReads() *Reads {
+	if x != nil {
+		return x.EnforcedReads
+	}
+	return nil
+}
+
+func (x *Description) GetLimits() []*DescribedLimit {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
+// DescribedLimit is one limit of a Description.
+type DescribedLimit struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Limit string                 `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"` // policy/limit
+	Rate  *Rate                  `protobuf:"bytes,2,opt,name=rate,proto3" json:"rate,omitempty"`   // of clients without an override
+	Reads *Reads                 `protobuf:"bytes,3,opt,name=reads,proto3" json:"reads,omitempty"` // of all its expressions
+	Key   *Reads                 `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	When  *Reads                 `protobuf:"bytes,5,opt,name=when,proto3" json:"when,omitempty"` // absent if the limit has no conditions
+	// The limit applies only to descriptors with all these entries.
+	RequiredEntries []string `protobuf:"bytes,6,rep,name=required_entries,json=requiredEntries,proto3" json:"required_entries,omitempty"`
+	// The limit does not apply to a request that has only descriptors.
+	RequiresHttp bool `protobuf:"varint,7,opt,name=requires_http,json=requiresHttp,proto3" json:"requires_http,omitempty"`
+	// An expression computes the cost, so that of the request does not count.
+	ComputesCost  bool `protobuf:"varint,8,opt,name=computes_cost,json=computesCost,proto3" json:"computes_cost,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribedLimit) Reset() {
+	*x = DescribedLimit{}
+	mi := &file_limits_v1_limits_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribedLimit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribedLimit) ProtoMessage() {}
+
+func (x *DescribedLimit) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribedLimit.ProtoReflect.Descriptor instead.
+func (*DescribedLimit) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *DescribedLimit) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *DescribedLimit) GetRate() *Rate {
+	if x != nil {
+		return x.Rate
+	}
+	return nil
+}
+
+func (x *DescribedLimit) GetReads() *Reads {
+	if x != nil {
+		return x.Reads
+	}
+	return nil
+}
+
+func (x *DescribedLimit) GetKey() *Reads {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *DescribedLimit) GetWhen() *Reads {
+	if x != nil {
+		return x.When
+	}
+	return nil
+}
+
+func (x *DescribedLimit) GetRequiredEntries() []string {
+	if x != nil {
+		return x.RequiredEntries
+	}
+	return nil
+}
+
+func (x *DescribedLimit) GetRequiresHttp() bool {
+	if x != nil {
+		return x.RequiresHttp
+	}
+	return false
+}
+
+func (x *DescribedLimit) GetComputesCost() bool {
+	if x != nil {
+		return x.ComputesCost
+	}
+	return false
+}
+
+// Reads lists the parts of a Request that expressions read.
+type Reads struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Method        bool                   `protobuf:"varint,1,opt,name=method,proto3" json:"method,omitempty"`
+	Path          bool                   `protobuf:"varint,2,opt,name=path,proto3" json:"path,omitempty"` // without the query
+	Host          bool                   `protobuf:"varint,3,opt,name=host,proto3" json:"host,omitempty"`
+	SourceAddress bool                   `protobuf:"varint,4,opt,name=source_address,json=sourceAddress,proto3" json:"source_address,omitempty"`
+	Headers       *Names                 `protobuf:"bytes,5,opt,name=headers,proto3" json:"headers,omitempty"` // in lower case
+	Query         *Names                 `protobuf:"bytes,6,opt,name=query,proto3" json:"query,omitempty"`
+	Entries       *Names                 `protobuf:"bytes,7,opt,name=entries,proto3" json:"entries,omitempty"` // of descriptors
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Reads) Reset() {
+	*x = Reads{}
+	mi := &file_limits_v1_limits_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Reads) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Reads) ProtoMessage() {}
+
+func (x *Reads) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Reads.ProtoReflect.Descriptor instead.
+func (*Reads) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Reads) GetMethod() bool {
+	if x != nil {
+		return x.Method
+	}
+	return false
+}
+
+func (x *Reads) GetPath() bool {
+	if x != nil {
+		return x.Path
+	}
+	return false
+}
+
+func (x *Reads) GetHost() bool {
+	if x != nil {
+		return x.Host
+	}
+	return false
+}
+
+func (x *Reads) GetSourceAddress() bool {
+	if x != nil {
+		return x.SourceAddress
+	}
+	return false
+}
+
+func (x *Reads) GetHeaders() *Names {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
+func (x *Reads) GetQuery() *Names {
+	if x != nil {
+		return x.Query
+	}
+	return nil
+}
+
+func (x *Reads) GetEntries() *Names {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+// Names selects headers, query parameters or entries.
+type Names struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Names         []string               `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	All           bool                   `protobuf:"varint,2,opt,name=all,proto3" json:"all,omitempty"` // an expression computes a name
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Names) Reset() {
+	*x = Names{}
+	mi := &file_limits_v1_limits_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Names) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Names) ProtoMessage() {}
+
+func (x *Names) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Names.ProtoReflect.Descriptor instead.
+func (*Names) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Names) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *Names) GetAll() bool {
+	if x != nil {
+		return x.All
+	}
+	return false
+}
+
+// AppliedLimit is a limit that applies to a request.
+type AppliedLimit struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Limit         string                 `protobuf:"bytes,1,opt,name=limit,proto3" json:"limit,omitempty"` // policy/limit
+	Rate          *Rate                  `protobuf:"bytes,2,opt,name=rate,proto3" json:"rate,omitempty"`   // of the client; absent if an override admits or denies all its requests
+	Unlimited     bool                   `protobuf:"varint,3,opt,name=unlimited,proto3" json:"unlimited,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AppliedLimit) Reset() {
+	*x = AppliedLimit{}
+	mi := &file_limits_v1_limits_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AppliedLimit) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AppliedLimit) ProtoMessage() {}
+
+func (x *AppliedLimit) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AppliedLimit.ProtoReflect.Descriptor instead.
+func (*AppliedLimit) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *AppliedLimit) GetLimit() string {
+	if x != nil {
+		return x.Limit
+	}
+	return ""
+}
+
+func (x *AppliedLimit) GetRate() *Rate {
+	if x != nil {
+		return x.Rate
+	}
+	return nil
+}
+
+func (x *AppliedLimit) GetUnlimited() bool {
+	if x != nil {
+		return x.Unlimited
+	}
+	return false
+}
+
 // Rate is the quota of a client.
 type Rate struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -418,7 +865,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_limits_v1_limits_proto_msgTypes[4]
+	mi := &file_limits_v1_limits_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -430,7 +877,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[4]
+	mi := &file_limits_v1_limits_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -443,7 +890,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{4}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Rate) GetRequests() int64 {
@@ -478,7 +925,7 @@ type HTTPAnswer struct {
 
 func (x *HTTPAnswer) Reset() {
 	*x = HTTPAnswer{}
-	mi := &file_limits_v1_limits_proto_msgTypes[5]
+	mi := &file_limits_v1_limits_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -490,7 +937,7 @@ func (x *HTTPAnswer) String() string {
 func (*HTTPAnswer) ProtoMessage() {}
 
 func (x *HTTPAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[5]
+	mi := &file_limits_v1_limits_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -503,7 +950,7 @@ func (x *HTTPAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HTTPAnswer.ProtoReflect.Descriptor instead.
 func (*HTTPAnswer) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{5}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *HTTPAnswer) GetFields() map[string]string {
@@ -522,15 +969,18 @@ func (x *HTTPAnswer) GetProblem() []byte {
 
 // CheckRequest has up to 1,000 requests.
 type CheckRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Requests      []*Request             `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Requests []*Request             `protobuf:"bytes,1,rep,name=requests,proto3" json:"requests,omitempty"`
+	// An earlier deadline than that of the call, in microseconds. A request that waits for another
+	// enforcer is decided by then. Unlike the deadline of the call, it does not cancel a late answer.
+	AnswerWithinUs int64 `protobuf:"varint,2,opt,name=answer_within_us,json=answerWithinUs,proto3" json:"answer_within_us,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_limits_v1_limits_proto_msgTypes[6]
+	mi := &file_limits_v1_limits_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -542,7 +992,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[6]
+	mi := &file_limits_v1_limits_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -555,7 +1005,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{6}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *CheckRequest) GetRequests() []*Request {
@@ -565,17 +1015,26 @@ func (x *CheckRequest) GetRequests() []*Request {
 	return nil
 }
 
+func (x *CheckRequest) GetAnswerWithinUs() int64 {
+	if x != nil {
+		return x.AnswerWithinUs
+	}
+	return 0
+}
+
 // CheckResponse has some of the decisions, in any order.
 type CheckResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Decisions     []*Decision            `protobuf:"bytes,1,rep,name=decisions,proto3" json:"decisions,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Decisions []*Decision            `protobuf:"bytes,1,rep,name=decisions,proto3" json:"decisions,omitempty"`
+	// The call has answer_within_us, and the enforcer knows that field. Earlier releases do not.
+	KnowsAnswerWithin bool `protobuf:"varint,2,opt,name=knows_answer_within,json=knowsAnswerWithin,proto3" json:"knows_answer_within,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *CheckResponse) Reset() {
 	*x = CheckResponse{}
-	mi := &file_limits_v1_limits_proto_msgTypes[7]
+	mi := &file_limits_v1_limits_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -587,7 +1046,7 @@ func (x *CheckResponse) String() string {
 func (*CheckResponse) ProtoMessage() {}
 
 func (x *CheckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[7]
+	mi := &file_limits_v1_limits_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -600,7 +1059,7 @@ func (x *CheckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckResponse.ProtoReflect.Descriptor instead.
 func (*CheckResponse) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{7}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CheckResponse) GetDecisions() []*Decision {
@@ -610,6 +1069,13 @@ func (x *CheckResponse) GetDecisions() []*Decision {
 	return nil
 }
 
+func (x *CheckResponse) GetKnowsAnswerWithin() bool {
+	if x != nil {
+		return x.KnowsAnswerWithin
+	}
+	return false
+}
+
 // ReserveRequest asks for a hold.
 type ReserveRequest struct {
 	state   protoimpl.MessageState `protogen:"open.v1"`
@@ -617,14 +1083,15 @@ type ReserveRequest struct {
 	// When the hold ends by itself. The default is 30 seconds.
 	Timeout *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	// Leaves the reserved tokens charged if the hold expires. Otherwise they return.
-	KeepEstimate  bool `protobuf:"varint,3,opt,name=keep_estimate,json=keepEstimate,proto3" json:"keep_estimate,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	KeepEstimate   bool  `protobuf:"varint,3,opt,name=keep_estimate,json=keepEstimate,proto3" json:"keep_estimate,omitempty"`
+	AnswerWithinUs int64 `protobuf:"varint,4,opt,name=answer_within_us,json=answerWithinUs,proto3" json:"answer_within_us,omitempty"` // as in CheckRequest
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ReserveRequest) Reset() {
 	*x = ReserveRequest{}
-	mi := &file_limits_v1_limits_proto_msgTypes[8]
+	mi := &file_limits_v1_limits_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -636,7 +1103,7 @@ func (x *ReserveRequest) String() string {
 func (*ReserveRequest) ProtoMessage() {}
 
 func (x *ReserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[8]
+	mi := &file_limits_v1_limits_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -649,7 +1116,7 @@ func (x *ReserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveRequest.ProtoReflect.Descriptor instead.
 func (*ReserveRequest) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{8}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ReserveRequest) GetRequest() *Request {
@@ -673,18 +1140,27 @@ func (x *ReserveRequest) GetKeepEstimate() bool {
 	return false
 }
 
+func (x *ReserveRequest) GetAnswerWithinUs() int64 {
+	if x != nil {
+		return x.AnswerWithinUs
+	}
+	return 0
+}
+
 // ReserveResponse has the hold, if the request is admitted.
 type ReserveResponse struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Decision      *Decision              `protobuf:"bytes,1,opt,name=decision,proto3" json:"decision,omitempty"`
-	Hold          string                 `protobuf:"bytes,2,opt,name=hold,proto3" json:"hold,omitempty"` // for Settle and Renew; opaque, with up to 5,000 characters
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Decision *Decision              `protobuf:"bytes,1,opt,name=decision,proto3" json:"decision,omitempty"`
+	Hold     string                 `protobuf:"bytes,2,opt,name=hold,proto3" json:"hold,omitempty"` // for Settle and Renew; opaque, with up to 5,000 characters
+	// When the first slot of the hold returns unless it is renewed. It is absent without slots.
+	SlotTimeout   *durationpb.Duration `protobuf:"bytes,3,opt,name=slot_timeout,json=slotTimeout,proto3" json:"slot_timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReserveResponse) Reset() {
 	*x = ReserveResponse{}
-	mi := &file_limits_v1_limits_proto_msgTypes[9]
+	mi := &file_limits_v1_limits_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -696,7 +1172,7 @@ func (x *ReserveResponse) String() string {
 func (*ReserveResponse) ProtoMessage() {}
 
 func (x *ReserveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[9]
+	mi := &file_limits_v1_limits_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -709,7 +1185,7 @@ func (x *ReserveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveResponse.ProtoReflect.Descriptor instead.
 func (*ReserveResponse) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{9}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReserveResponse) GetDecision() *Decision {
@@ -726,19 +1202,28 @@ func (x *ReserveResponse) GetHold() string {
 	return ""
 }
 
+func (x *ReserveResponse) GetSlotTimeout() *durationpb.Duration {
+	if x != nil {
+		return x.SlotTimeout
+	}
+	return nil
+}
+
 // SettleRequest has the real cost of a request. 0 cancels a hold without a slot. If the hold has a
 // slot, 0 returns only the slot, and the estimate stays charged.
 type SettleRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Hold          string                 `protobuf:"bytes,1,opt,name=hold,proto3" json:"hold,omitempty"`
-	Cost          int64                  `protobuf:"varint,2,opt,name=cost,proto3" json:"cost,omitempty"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Hold  string                 `protobuf:"bytes,1,opt,name=hold,proto3" json:"hold,omitempty"`
+	Cost  int64                  `protobuf:"varint,2,opt,name=cost,proto3" json:"cost,omitempty"`
+	// Makes the estimate the real cost. Enforcers of earlier releases use cost instead.
+	KeepEstimate  bool `protobuf:"varint,3,opt,name=keep_estimate,json=keepEstimate,proto3" json:"keep_estimate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SettleRequest) Reset() {
 	*x = SettleRequest{}
-	mi := &file_limits_v1_limits_proto_msgTypes[10]
+	mi := &file_limits_v1_limits_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +1235,7 @@ func (x *SettleRequest) String() string {
 func (*SettleRequest) ProtoMessage() {}
 
 func (x *SettleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[10]
+	mi := &file_limits_v1_limits_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -763,7 +1248,7 @@ func (x *SettleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
 func (*SettleRequest) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{10}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SettleRequest) GetHold() string {
@@ -780,6 +1265,13 @@ func (x *SettleRequest) GetCost() int64 {
 	return 0
 }
 
+func (x *SettleRequest) GetKeepEstimate() bool {
+	if x != nil {
+		return x.KeepEstimate
+	}
+	return false
+}
+
 // SettleResponse is empty.
 type SettleResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -789,7 +1281,7 @@ type SettleResponse struct {
 
 func (x *SettleResponse) Reset() {
 	*x = SettleResponse{}
-	mi := &file_limits_v1_limits_proto_msgTypes[11]
+	mi := &file_limits_v1_limits_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -801,7 +1293,7 @@ func (x *SettleResponse) String() string {
 func (*SettleResponse) ProtoMessage() {}
 
 func (x *SettleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[11]
+	mi := &file_limits_v1_limits_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -814,7 +1306,7 @@ func (x *SettleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
 func (*SettleResponse) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{11}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{16}
 }
 
 // RenewRequest has a new timeout for a hold.
@@ -828,7 +1320,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_limits_v1_limits_proto_msgTypes[12]
+	mi := &file_limits_v1_limits_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +1332,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[12]
+	mi := &file_limits_v1_limits_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -853,7 +1345,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{12}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RenewRequest) GetHold() string {
@@ -879,7 +1371,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_limits_v1_limits_proto_msgTypes[13]
+	mi := &file_limits_v1_limits_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -891,7 +1383,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[13]
+	mi := &file_limits_v1_limits_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -904,7 +1396,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{13}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{18}
 }
 
 // BalanceRequest selects limits and their clients. The cost of the request is ignored.
@@ -917,7 +1409,7 @@ type BalanceRequest struct {
 
 func (x *BalanceRequest) Reset() {
 	*x = BalanceRequest{}
-	mi := &file_limits_v1_limits_proto_msgTypes[14]
+	mi := &file_limits_v1_limits_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -929,7 +1421,7 @@ func (x *BalanceRequest) String() string {
 func (*BalanceRequest) ProtoMessage() {}
 
 func (x *BalanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[14]
+	mi := &file_limits_v1_limits_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -942,7 +1434,7 @@ func (x *BalanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceRequest.ProtoReflect.Descriptor instead.
 func (*BalanceRequest) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{14}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *BalanceRequest) GetRequest() *Request {
@@ -962,7 +1454,7 @@ type BalanceResponse struct {
 
 func (x *BalanceResponse) Reset() {
 	*x = BalanceResponse{}
-	mi := &file_limits_v1_limits_proto_msgTypes[15]
+	mi := &file_limits_v1_limits_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -974,7 +1466,7 @@ func (x *BalanceResponse) String() string {
 func (*BalanceResponse) ProtoMessage() {}
 
 func (x *BalanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[15]
+	mi := &file_limits_v1_limits_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -987,7 +1479,7 @@ func (x *BalanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceResponse.ProtoReflect.Descriptor instead.
 func (*BalanceResponse) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{15}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *BalanceResponse) GetBalances() []*Balance {
@@ -1022,7 +1514,7 @@ type Balance struct {
 
 func (x *Balance) Reset() {
 	*x = Balance{}
-	mi := &file_limits_v1_limits_proto_msgTypes[16]
+	mi := &file_limits_v1_limits_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1034,7 +1526,7 @@ func (x *Balance) String() string {
 func (*Balance) ProtoMessage() {}
 
 func (x *Balance) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[16]
+	mi := &file_limits_v1_limits_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1047,7 +1539,7 @@ func (x *Balance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Balance.ProtoReflect.Descriptor instead.
 func (*Balance) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{16}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Balance) GetLimit() string {
@@ -1131,7 +1623,7 @@ var File_limits_v1_limits_proto protoreflect.FileDescriptor
 
 const file_limits_v1_limits_proto_rawDesc = "" +
 	"\n" +
-	"\x16limits/v1/limits.proto\x12\x10sluice.limits.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xc1\x03\n" +
+	"\x16limits/v1/limits.proto\x12\x10sluice.limits.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdf\x04\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06domain\x18\x01 \x01(\tR\x06domain\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x12\n" +
@@ -1145,17 +1637,21 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\twith_http\x18\n" +
 	" \x01(\bR\bwithHttp\x12\x1d\n" +
 	"\n" +
-	"take_slots\x18\v \x01(\bR\ttakeSlots\x1a:\n" +
+	"take_slots\x18\v \x01(\bR\ttakeSlots\x12/\n" +
+	"\x13conflicting_headers\x18\f \x03(\tR\x12conflictingHeaders\x120\n" +
+	"\x11known_description\x18\r \x01(\x06H\x01R\x10knownDescription\x88\x01\x01\x12#\n" +
+	"\romits_headers\x18\x0e \x01(\bR\fomitsHeaders\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
-	"\x05_cost\"?\n" +
+	"\x05_costB\x14\n" +
+	"\x12_known_description\"?\n" +
 	"\n" +
 	"Descriptor\x121\n" +
 	"\aentries\x18\x01 \x03(\v2\x17.sluice.limits.v1.EntryR\aentries\"/\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xcc\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x9c\x05\n" +
 	"\bDecision\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\rR\arequest\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1a\n" +
@@ -1170,8 +1666,42 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	" \x01(\v2\x1c.sluice.limits.v1.HTTPAnswerR\x04http\x12 \n" +
 	"\vunavailable\x18\v \x01(\bR\vunavailable\x12\x12\n" +
 	"\x04hold\x18\f \x01(\tR\x04hold\x12+\n" +
-	"\x11permission_denied\x18\r \x01(\bR\x10permissionDeniedB\x11\n" +
-	"\x0f_retry_after_us\"e\n" +
+	"\x11permission_denied\x18\r \x01(\bR\x10permissionDenied\x124\n" +
+	"\x16description_is_current\x18\x0e \x01(\bR\x14descriptionIsCurrent\x12?\n" +
+	"\vdescription\x18\x0f \x01(\v2\x1d.sluice.limits.v1.DescriptionR\vdescription\x12\x1d\n" +
+	"\n" +
+	"send_again\x18\x10 \x01(\bR\tsendAgain\x128\n" +
+	"\aapplied\x18\x11 \x03(\v2\x1e.sluice.limits.v1.AppliedLimitR\aappliedB\x11\n" +
+	"\x0f_retry_after_us\"\xce\x01\n" +
+	"\vDescription\x12\x16\n" +
+	"\x06digest\x18\x01 \x01(\x06R\x06digest\x12-\n" +
+	"\x05reads\x18\x02 \x01(\v2\x17.sluice.limits.v1.ReadsR\x05reads\x12>\n" +
+	"\x0eenforced_reads\x18\x03 \x01(\v2\x17.sluice.limits.v1.ReadsR\renforcedReads\x128\n" +
+	"\x06limits\x18\x04 \x03(\v2 .sluice.limits.v1.DescribedLimitR\x06limits\"\xce\x02\n" +
+	"\x0eDescribedLimit\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\tR\x05limit\x12*\n" +
+	"\x04rate\x18\x02 \x01(\v2\x16.sluice.limits.v1.RateR\x04rate\x12-\n" +
+	"\x05reads\x18\x03 \x01(\v2\x17.sluice.limits.v1.ReadsR\x05reads\x12)\n" +
+	"\x03key\x18\x04 \x01(\v2\x17.sluice.limits.v1.ReadsR\x03key\x12+\n" +
+	"\x04when\x18\x05 \x01(\v2\x17.sluice.limits.v1.ReadsR\x04when\x12)\n" +
+	"\x10required_entries\x18\x06 \x03(\tR\x0frequiredEntries\x12#\n" +
+	"\rrequires_http\x18\a \x01(\bR\frequiresHttp\x12#\n" +
+	"\rcomputes_cost\x18\b \x01(\bR\fcomputesCost\"\x83\x02\n" +
+	"\x05Reads\x12\x16\n" +
+	"\x06method\x18\x01 \x01(\bR\x06method\x12\x12\n" +
+	"\x04path\x18\x02 \x01(\bR\x04path\x12\x12\n" +
+	"\x04host\x18\x03 \x01(\bR\x04host\x12%\n" +
+	"\x0esource_address\x18\x04 \x01(\bR\rsourceAddress\x121\n" +
+	"\aheaders\x18\x05 \x01(\v2\x17.sluice.limits.v1.NamesR\aheaders\x12-\n" +
+	"\x05query\x18\x06 \x01(\v2\x17.sluice.limits.v1.NamesR\x05query\x121\n" +
+	"\aentries\x18\a \x01(\v2\x17.sluice.limits.v1.NamesR\aentries\"/\n" +
+	"\x05Names\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\x12\x10\n" +
+	"\x03all\x18\x02 \x01(\bR\x03all\"n\n" +
+	"\fAppliedLimit\x12\x14\n" +
+	"\x05limit\x18\x01 \x01(\tR\x05limit\x12*\n" +
+	"\x04rate\x18\x02 \x01(\v2\x16.sluice.limits.v1.RateR\x04rate\x12\x1c\n" +
+	"\tunlimited\x18\x03 \x01(\bR\tunlimited\"e\n" +
 	"\x04Rate\x12\x1a\n" +
 	"\brequests\x18\x01 \x01(\x03R\brequests\x12+\n" +
 	"\x03per\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03per\x12\x14\n" +
@@ -1182,21 +1712,26 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\aproblem\x18\x02 \x01(\fR\aproblem\x1a9\n" +
 	"\vFieldsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"E\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"o\n" +
 	"\fCheckRequest\x125\n" +
-	"\brequests\x18\x01 \x03(\v2\x19.sluice.limits.v1.RequestR\brequests\"I\n" +
+	"\brequests\x18\x01 \x03(\v2\x19.sluice.limits.v1.RequestR\brequests\x12(\n" +
+	"\x10answer_within_us\x18\x02 \x01(\x03R\x0eanswerWithinUs\"y\n" +
 	"\rCheckResponse\x128\n" +
-	"\tdecisions\x18\x01 \x03(\v2\x1a.sluice.limits.v1.DecisionR\tdecisions\"\x9f\x01\n" +
+	"\tdecisions\x18\x01 \x03(\v2\x1a.sluice.limits.v1.DecisionR\tdecisions\x12.\n" +
+	"\x13knows_answer_within\x18\x02 \x01(\bR\x11knowsAnswerWithin\"\xc9\x01\n" +
 	"\x0eReserveRequest\x123\n" +
 	"\arequest\x18\x01 \x01(\v2\x19.sluice.limits.v1.RequestR\arequest\x123\n" +
 	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\x12#\n" +
-	"\rkeep_estimate\x18\x03 \x01(\bR\fkeepEstimate\"]\n" +
+	"\rkeep_estimate\x18\x03 \x01(\bR\fkeepEstimate\x12(\n" +
+	"\x10answer_within_us\x18\x04 \x01(\x03R\x0eanswerWithinUs\"\x9b\x01\n" +
 	"\x0fReserveResponse\x126\n" +
 	"\bdecision\x18\x01 \x01(\v2\x1a.sluice.limits.v1.DecisionR\bdecision\x12\x12\n" +
-	"\x04hold\x18\x02 \x01(\tR\x04hold\"7\n" +
+	"\x04hold\x18\x02 \x01(\tR\x04hold\x12<\n" +
+	"\fslot_timeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vslotTimeout\"\\\n" +
 	"\rSettleRequest\x12\x12\n" +
 	"\x04hold\x18\x01 \x01(\tR\x04hold\x12\x12\n" +
-	"\x04cost\x18\x02 \x01(\x03R\x04cost\"\x10\n" +
+	"\x04cost\x18\x02 \x01(\x03R\x04cost\x12#\n" +
+	"\rkeep_estimate\x18\x03 \x01(\bR\fkeepEstimate\"\x10\n" +
 	"\x0eSettleResponse\"W\n" +
 	"\fRenewRequest\x12\x12\n" +
 	"\x04hold\x18\x01 \x01(\tR\x04hold\x123\n" +
@@ -1240,63 +1775,82 @@ func file_limits_v1_limits_proto_rawDescGZIP() []byte {
 	return file_limits_v1_limits_proto_rawDescData
 }
 
-var file_limits_v1_limits_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_limits_v1_limits_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_limits_v1_limits_proto_goTypes = []any{
 	(*Request)(nil),               // 0: sluice.limits.v1.Request
 	(*Descriptor)(nil),            // 1: sluice.limits.v1.Descriptor
 	(*Entry)(nil),                 // 2: sluice.limits.v1.Entry
 	(*Decision)(nil),              // 3: sluice.limits.v1.Decision
-	(*Rate)(nil),                  // 4: sluice.limits.v1.Rate
-	(*HTTPAnswer)(nil),            // 5: sluice.limits.v1.HTTPAnswer
-	(*CheckRequest)(nil),          // 6: sluice.limits.v1.CheckRequest
-	(*CheckResponse)(nil),         // 7: sluice.limits.v1.CheckResponse
-	(*ReserveRequest)(nil),        // 8: sluice.limits.v1.ReserveRequest
-	(*ReserveResponse)(nil),       // 9: sluice.limits.v1.ReserveResponse
-	(*SettleRequest)(nil),         // 10: sluice.limits.v1.SettleRequest
-	(*SettleResponse)(nil),        // 11: sluice.limits.v1.SettleResponse
-	(*RenewRequest)(nil),          // 12: sluice.limits.v1.RenewRequest
-	(*RenewResponse)(nil),         // 13: sluice.limits.v1.RenewResponse
-	(*BalanceRequest)(nil),        // 14: sluice.limits.v1.BalanceRequest
-	(*BalanceResponse)(nil),       // 15: sluice.limits.v1.BalanceResponse
-	(*Balance)(nil),               // 16: sluice.limits.v1.Balance
-	nil,                           // 17: sluice.limits.v1.Request.HeadersEntry
-	nil,                           // 18: sluice.limits.v1.HTTPAnswer.FieldsEntry
-	(*durationpb.Duration)(nil),   // 19: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 20: google.protobuf.Timestamp
+	(*Description)(nil),           // 4: sluice.limits.v1.Description
+	(*DescribedLimit)(nil),        // 5: sluice.limits.v1.DescribedLimit
+	(*Reads)(nil),                 // 6: sluice.limits.v1.Reads
+	(*Names)(nil),                 // 7: sluice.limits.v1.Names
+	(*AppliedLimit)(nil),          // 8: sluice.limits.v1.AppliedLimit
+	(*Rate)(nil),                  // 9: sluice.limits.v1.Rate
+	(*HTTPAnswer)(nil),            // 10: sluice.limits.v1.HTTPAnswer
+	(*CheckRequest)(nil),          // 11: sluice.limits.v1.CheckRequest
+	(*CheckResponse)(nil),         // 12: sluice.limits.v1.CheckResponse
+	(*ReserveRequest)(nil),        // 13: sluice.limits.v1.ReserveRequest
+	(*ReserveResponse)(nil),       // 14: sluice.limits.v1.ReserveResponse
+	(*SettleRequest)(nil),         // 15: sluice.limits.v1.SettleRequest
+	(*SettleResponse)(nil),        // 16: sluice.limits.v1.SettleResponse
+	(*RenewRequest)(nil),          // 17: sluice.limits.v1.RenewRequest
+	(*RenewResponse)(nil),         // 18: sluice.limits.v1.RenewResponse
+	(*BalanceRequest)(nil),        // 19: sluice.limits.v1.BalanceRequest
+	(*BalanceResponse)(nil),       // 20: sluice.limits.v1.BalanceResponse
+	(*Balance)(nil),               // 21: sluice.limits.v1.Balance
+	nil,                           // 22: sluice.limits.v1.Request.HeadersEntry
+	nil,                           // 23: sluice.limits.v1.HTTPAnswer.FieldsEntry
+	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
 }
 var file_limits_v1_limits_proto_depIdxs = []int32{
-	17, // 0: sluice.limits.v1.Request.headers:type_name -> sluice.limits.v1.Request.HeadersEntry
+	22, // 0: sluice.limits.v1.Request.headers:type_name -> sluice.limits.v1.Request.HeadersEntry
 	1,  // 1: sluice.limits.v1.Request.descriptors:type_name -> sluice.limits.v1.Descriptor
 	2,  // 2: sluice.limits.v1.Descriptor.entries:type_name -> sluice.limits.v1.Entry
-	4,  // 3: sluice.limits.v1.Decision.rate:type_name -> sluice.limits.v1.Rate
-	5,  // 4: sluice.limits.v1.Decision.http:type_name -> sluice.limits.v1.HTTPAnswer
-	19, // 5: sluice.limits.v1.Rate.per:type_name -> google.protobuf.Duration
-	18, // 6: sluice.limits.v1.HTTPAnswer.fields:type_name -> sluice.limits.v1.HTTPAnswer.FieldsEntry
-	0,  // 7: sluice.limits.v1.CheckRequest.requests:type_name -> sluice.limits.v1.Request
-	3,  // 8: sluice.limits.v1.CheckResponse.decisions:type_name -> sluice.limits.v1.Decision
-	0,  // 9: sluice.limits.v1.ReserveRequest.request:type_name -> sluice.limits.v1.Request
-	19, // 10: sluice.limits.v1.ReserveRequest.timeout:type_name -> google.protobuf.Duration
-	3,  // 11: sluice.limits.v1.ReserveResponse.decision:type_name -> sluice.limits.v1.Decision
-	19, // 12: sluice.limits.v1.RenewRequest.timeout:type_name -> google.protobuf.Duration
-	0,  // 13: sluice.limits.v1.BalanceRequest.request:type_name -> sluice.limits.v1.Request
-	16, // 14: sluice.limits.v1.BalanceResponse.balances:type_name -> sluice.limits.v1.Balance
-	4,  // 15: sluice.limits.v1.Balance.rate:type_name -> sluice.limits.v1.Rate
-	20, // 16: sluice.limits.v1.Balance.reset_at:type_name -> google.protobuf.Timestamp
-	6,  // 17: sluice.limits.v1.Limits.Check:input_type -> sluice.limits.v1.CheckRequest
-	8,  // 18: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
-	10, // 19: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
-	12, // 20: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
-	14, // 21: sluice.limits.v1.Balances.Balance:input_type -> sluice.limits.v1.BalanceRequest
-	7,  // 22: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
-	9,  // 23: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
-	11, // 24: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
-	13, // 25: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
-	15, // 26: sluice.limits.v1.Balances.Balance:output_type -> sluice.limits.v1.BalanceResponse
-	22, // [22:27] is the sub-list for method output_type
-	17, // [17:22] is the sub-list for method input_type
-	17, // [17:17] is the sub-list for extension type_name
-	17, // [17:17] is the sub-list for extension extendee
-	0,  // [0:17] is the sub-list for field type_name
+	9,  // 3: sluice.limits.v1.Decision.rate:type_name -> sluice.limits.v1.Rate
+	10, // 4: sluice.limits.v1.Decision.http:type_name -> sluice.limits.v1.HTTPAnswer
+	4,  // 5: sluice.limits.v1.Decision.description:type_name -> sluice.limits.v1.Description
+	8,  // 6: sluice.limits.v1.Decision.applied:type_name -> sluice.limits.v1.AppliedLimit
+	6,  // 7: sluice.limits.v1.Description.reads:type_name -> sluice.limits.v1.Reads
+	6,  // 8: sluice.limits.v1.Description.enforced_reads:type_name -> sluice.limits.v1.Reads
+	5,  // 9: sluice.limits.v1.Description.limits:type_name -> sluice.limits.v1.DescribedLimit
+	9,  // 10: sluice.limits.v1.DescribedLimit.rate:type_name -> sluice.limits.v1.Rate
+	6,  // 11: sluice.limits.v1.DescribedLimit.reads:type_name -> sluice.limits.v1.Reads
+	6,  // 12: sluice.limits.v1.DescribedLimit.key:type_name -> sluice.limits.v1.Reads
+	6,  // 13: sluice.limits.v1.DescribedLimit.when:type_name -> sluice.limits.v1.Reads
+	7,  // 14: sluice.limits.v1.Reads.headers:type_name -> sluice.limits.v1.Names
+	7,  // 15: sluice.limits.v1.Reads.query:type_name -> sluice.limits.v1.Names
+	7,  // 16: sluice.limits.v1.Reads.entries:type_name -> sluice.limits.v1.Names
+	9,  // 17: sluice.limits.v1.AppliedLimit.rate:type_name -> sluice.limits.v1.Rate
+	24, // 18: sluice.limits.v1.Rate.per:type_name -> google.protobuf.Duration
+	23, // 19: sluice.limits.v1.HTTPAnswer.fields:type_name -> sluice.limits.v1.HTTPAnswer.FieldsEntry
+	0,  // 20: sluice.limits.v1.CheckRequest.requests:type_name -> sluice.limits.v1.Request
+	3,  // 21: sluice.limits.v1.CheckResponse.decisions:type_name -> sluice.limits.v1.Decision
+	0,  // 22: sluice.limits.v1.ReserveRequest.request:type_name -> sluice.limits.v1.Request
+	24, // 23: sluice.limits.v1.ReserveRequest.timeout:type_name -> google.protobuf.Duration
+	3,  // 24: sluice.limits.v1.ReserveResponse.decision:type_name -> sluice.limits.v1.Decision
+	24, // 25: sluice.limits.v1.ReserveResponse.slot_timeout:type_name -> google.protobuf.Duration
+	24, // 26: sluice.limits.v1.RenewRequest.timeout:type_name -> google.protobuf.Duration
+	0,  // 27: sluice.limits.v1.BalanceRequest.request:type_name -> sluice.limits.v1.Request
+	21, // 28: sluice.limits.v1.BalanceResponse.balances:type_name -> sluice.limits.v1.Balance
+	9,  // 29: sluice.limits.v1.Balance.rate:type_name -> sluice.limits.v1.Rate
+	25, // 30: sluice.limits.v1.Balance.reset_at:type_name -> google.protobuf.Timestamp
+	11, // 31: sluice.limits.v1.Limits.Check:input_type -> sluice.limits.v1.CheckRequest
+	13, // 32: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
+	15, // 33: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
+	17, // 34: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
+	19, // 35: sluice.limits.v1.Balances.Balance:input_type -> sluice.limits.v1.BalanceRequest
+	12, // 36: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
+	14, // 37: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
+	16, // 38: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
+	18, // 39: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
+	20, // 40: sluice.limits.v1.Balances.Balance:output_type -> sluice.limits.v1.BalanceResponse
+	36, // [36:41] is the sub-list for method output_type
+	31, // [31:36] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_limits_v1_limits_proto_init() }
@@ -1306,14 +1860,14 @@ func file_limits_v1_limits_proto_init() {
 	}
 	file_limits_v1_limits_proto_msgTypes[0].OneofWrappers = []any{}
 	file_limits_v1_limits_proto_msgTypes[3].OneofWrappers = []any{}
-	file_limits_v1_limits_proto_msgTypes[16].OneofWrappers = []any{}
+	file_limits_v1_limits_proto_msgTypes[21].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_limits_v1_limits_proto_rawDesc), len(file_limits_v1_limits_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

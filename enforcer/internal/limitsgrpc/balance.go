@@ -19,7 +19,7 @@ func (s *Service) Balance(ctx context.Context, in *limitsv1.BalanceRequest) (*li
 	}
 	c := s.checks.Get().(*check)
 	defer s.checks.Put(c)
-	if err := c.read(ctx, in.GetRequest()); err != nil {
+	if err := c.read(ctx, deadlineOf(ctx, 0), in.GetRequest()); err != nil {
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	balances, err := s.frontend.Balances(&c.req)

@@ -20,6 +20,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
+	"github.com/sluice-dev/sluice/internal/headers"
 )
 
 // maxRequests is the highest number of requests in one call of Check.
@@ -33,6 +34,8 @@ type Service struct {
 	callers  *caller.Frontend
 	observe  func(outcome string, took time.Duration)
 	checks   sync.Pool // of *check
+
+	descriptions descriptions
 }
 
 // New returns a Service. It calls observe with the outcome and the latency of each request. With
@@ -54,7 +57,8 @@ type check struct {
 	began   time.Time
 	hold    string // of the slots that Check took
 
-	namespace string // to which the hold is bound
+	namespace   string                // to which the hold is bound
+	description *limitsv1.Description // of the domain; nil unless the caller asks for it
 }
 
 // Check implements limitsv1.LimitsServer.
@@ -67,9 +71,10 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 	if err := from.Identified(); err != nil {
 		return err
 	}
+	deadline := deadlineOf(ctx, in.GetAnswerWithinUs())
 	out, late, waiting := &limitsv1.CheckResponse{}, (chan *limitsv1.Decision)(nil), 0
 	for i, r := range in.GetRequests() {
-		c, pending := s.begin(ctx, &from, r)
+		c, pending := s.begin(ctx, deadline, &from, r)
 		if pending == nil {
 			out.Decisions = append(out.Decisions, s.end(c, i))
 			continue
@@ -84,8 +89,10 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 			late <- s.end(c, i)
 		}()
 	}
-	for {
+	for sent := (sentDescriptions{}); ; {
 		if len(out.Decisions) > 0 {
+			sent.shorten(out.Decisions)
+			out.KnowsAnswerWithin = in.GetAnswerWithinUs() > 0
 			if err := stream.Send(out); err != nil {
 				s.discard(out.Decisions, late, waiting)
 				return err
@@ -99,6 +106,18 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 			out.Decisions = append(out.Decisions, <-late)
 		}
 	}
+}
+
+// deadlineOf returns when a caller needs its answer, or zero if it does not say. Within is in microseconds.
+func deadlineOf(ctx context.Context, within int64) time.Time {
+	deadline, ok := ctx.Deadline()
+	if within <= 0 || within > time.Hour.Microseconds() { // no request waits that long
+		return deadline
+	}
+	if wanted := time.Now().Add(time.Duration(within) * time.Microsecond); !ok || wanted.Before(deadline) {
+		return wanted
+	}
+	return deadline
 }
 
 // discard returns the slots of a call whose caller has left. The decisions in unsent are complete. The
@@ -120,7 +139,7 @@ func (s *Service) discard(unsent []*limitsv1.Decision, late <-chan *limitsv1.Dec
 // CheckOne decides one request.
 func (s *Service) CheckOne(ctx context.Context, in *limitsv1.Request) *limitsv1.Decision {
 	from := s.callers.GRPC(ctx)
-	c, pending := s.begin(ctx, &from, in)
+	c, pending := s.begin(ctx, deadlineOf(ctx, 0), &from, in)
 	if pending != nil {
 		c.hold = s.frontend.Finish(pending)
 	}
@@ -129,12 +148,15 @@ func (s *Service) CheckOne(ctx context.Context, in *limitsv1.Request) *limitsv1.
 
 // begin decides a request. If another enforcer owns a count, the request is pending: the
 // caller must finish it before end.
-func (s *Service) begin(ctx context.Context, from *caller.Caller, in *limitsv1.Request) (*check, *call.Pending) {
+func (s *Service) begin(ctx context.Context, deadline time.Time, from *caller.Caller, in *limitsv1.Request) (*check, *call.Pending) {
 	c := s.checks.Get().(*check)
 	if c.namespace, c.refused = from.Domain(in.GetDomain()); c.refused != nil {
 		return c, nil
 	}
-	if c.invalid = c.read(ctx, in); c.invalid != nil {
+	if c.invalid = c.read(ctx, deadline, in); c.invalid != nil {
+		return c, nil
+	}
+	if c.lookUp(s); c.lacksHeaders() {
 		return c, nil
 	}
 	if !in.GetTakeSlots() {
@@ -155,7 +177,13 @@ func (s *Service) end(c *check, position int) *limitsv1.Decision {
 		s.observe("invalid", time.Since(c.began))
 		return &limitsv1.Decision{Request: uint32(position), Error: c.invalid.Error()}
 	}
+	if c.lacksHeaders() {
+		return c.withDescription(&limitsv1.Decision{Request: uint32(position), SendAgain: true})
+	}
 	s.observe(c.ans.Outcome.String(), time.Since(c.began))
+	if c.ans.Conflict != "" {
+		return c.withDescription(&limitsv1.Decision{Request: uint32(position), Error: headers.ConflictMessage(c.ans.Conflict)})
+	}
 	if c.ans.RefundRefused {
 		return &limitsv1.Decision{Request: uint32(position), Error: quotafields.RefusedRefund(&c.ans), PermissionDenied: true}
 	}
@@ -164,11 +192,11 @@ func (s *Service) end(c *check, position int) *limitsv1.Decision {
 	return d
 }
 
-// read fills the request.
-func (c *check) read(ctx context.Context, in *limitsv1.Request) error {
+// read fills the request. The deadline may be zero.
+func (c *check) read(ctx context.Context, deadline time.Time, in *limitsv1.Request) error {
 	c.in, c.began, c.http, c.hold = in, time.Now(), request.HTTP{}, ""
 	c.req = request.Request{Domain: in.GetDomain(), Cost: 1, Caller: ctx, Descriptors: c.req.Descriptors[:0]}
-	if deadline, ok := ctx.Deadline(); ok {
+	if !deadline.IsZero() {
 		c.req.Patience = max(1, limit.Span(deadline.Sub(c.began)))
 	}
 	if n := len(in.GetDomain()); n > request.MaxDomain {
@@ -181,7 +209,7 @@ func (c *check) read(ctx context.Context, in *limitsv1.Request) error {
 func described(in *limitsv1.Request) *requestjson.Request {
 	r := &requestjson.Request{
 		Method: in.GetMethod(), Path: in.GetPath(), Host: in.GetHost(), Headers: in.GetHeaders(),
-		Source: requestjson.Source{Address: in.GetSourceAddress()}, Cost: in.Cost,
+		Source: requestjson.Source{Address: in.GetSourceAddress()}, Cost: in.Cost, Conflicts: in.GetConflictingHeaders(),
 	}
 	for _, d := range in.GetDescriptors() {
 		out := requestjson.Descriptor{Entries: make([]requestjson.Entry, 0, len(d.GetEntries()))}
@@ -196,7 +224,10 @@ func described(in *limitsv1.Request) *requestjson.Request {
 // decision returns the answer to the request.
 func (c *check) decision() *limitsv1.Decision {
 	v := &c.ans.Verdict
-	d := &limitsv1.Decision{Admitted: c.ans.Outcome != request.Denied && c.ans.Outcome != request.Abandoned}
+	d := c.withDescription(&limitsv1.Decision{Admitted: c.ans.Outcome != request.Denied && c.ans.Outcome != request.Abandoned})
+	if c.in.GetWithRate() && c.description != nil {
+		d.Applied = c.applied()
+	}
 	if c.in.GetWithHttp() {
 		d.Http = c.httpAnswer()
 	}

@@ -1,6 +1,7 @@
 package limitsgrpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/headers"
 )
 
 // Reserve implements limitsv1.LimitsServer.
@@ -30,12 +32,15 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 	}
 	c := s.checks.Get().(*check)
 	defer s.checks.Put(c)
-	if err = c.read(ctx, in.GetRequest()); err == nil {
+	if err = c.read(ctx, deadlineOf(ctx, in.GetAnswerWithinUs()), in.GetRequest()); err == nil {
 		err = httpcheck.CheckEstimate(&c.req)
 	}
 	if err != nil {
 		s.observe("invalid", time.Since(c.began))
 		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+	if c.lookUp(s); c.lacksHeaders() {
+		return &limitsv1.ReserveResponse{Decision: c.withDescription(&limitsv1.Decision{SendAgain: true})}, nil
 	}
 	c.req.UnknownCost, c.req.KeepEstimate = in.GetRequest().Cost == nil, in.GetKeepEstimate()
 	c.req.MaxDuration = limit.Span(in.GetTimeout().AsDuration()) // 0 without a timeout
@@ -51,7 +56,28 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 	if c.ans.RefundRefused {
 		return nil, status.Error(codes.PermissionDenied, quotafields.RefusedRefund(&c.ans))
 	}
-	return &limitsv1.ReserveResponse{Decision: c.decision(), Hold: s.callers.Bind(hold, namespace)}, nil
+	if c.ans.Conflict != "" {
+		return nil, status.Error(codes.InvalidArgument, headers.ConflictMessage(c.ans.Conflict))
+	}
+	out := &limitsv1.ReserveResponse{Decision: c.decision(), Hold: s.callers.Bind(hold, namespace)}
+	if hold != "" {
+		out.SlotTimeout = c.slotTimeout()
+	}
+	return out, nil
+}
+
+// slotTimeout returns when the first slot of a reservation returns, or nil if it has no slot.
+func (c *check) slotTimeout() *durationpb.Duration {
+	first := limit.Forever
+	for _, v := range c.ans.Applied {
+		if v.Quota.InFlight && !v.Denied && v.Quota.Per > 0 {
+			first = min(first, v.Quota.Per, cmp.Or(c.req.MaxDuration, limit.Forever))
+		}
+	}
+	if first == limit.Forever {
+		return nil
+	}
+	return durationpb.New(first.Duration())
 }
 
 // Settle implements limitsv1.LimitsServer.
@@ -59,6 +85,9 @@ func (s *Service) Settle(ctx context.Context, in *limitsv1.SettleRequest) (*limi
 	from := s.callers.GRPC(ctx)
 	if err := from.Hold(in.GetHold()); err != nil {
 		return nil, err
+	}
+	if in.GetKeepEstimate() {
+		return &limitsv1.SettleResponse{}, statusOf(ctx, s.frontend.Release(ctx, in.GetHold()))
 	}
 	if in.GetCost() < 0 {
 		return nil, status.Error(codes.InvalidArgument, "cost is negative: send the real cost; 0 returns the slots, or cancels a hold that has none")
