@@ -3,11 +3,14 @@ package client
 import (
 	"context"
 	"errors"
+	"io"
 	"runtime"
 	"sync"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 )
@@ -19,51 +22,51 @@ const (
 	slow       = 2 * time.Millisecond
 	maxSending = 8
 
-	// maxBatch and maxBytes limit a batch. An enforcer rejects messages above 16 MiB, and then
-	// Options.Fallback would decide. So the callers of a server must not be able to exceed that with
-	// long headers.
-	maxBatch = 500
-	maxBytes = 4 << 20
+	// maxBatch limits the requests of a batch, maxValues their headers and entries, and maxBytes their text. An enforcer
+	// rejects messages above 16 MiB. No single request may be larger than a batch.
+	maxBatch  = 500
+	maxValues = 20_000
+	maxBytes  = 4 << 20
 )
 
-// batcher sends the requests of concurrent calls together. It is the Enforcer for a pool.
-type batcher struct {
-	limitsv1.LimitsClient
-	balances limitsv1.BalancesClient
-	timeout  time.Duration            // of a batch, and so of each request
-	discard  func(*limitsv1.Decision) // gets the answers to requests for slots whose callers have given up
+func (s size) fitsBatch() bool { return s.values <= maxValues && s.bytes <= maxBytes }
 
-	mu      sync.Mutex
-	queue   []*question
-	sending int       // batches without any answer
-	sentAt  time.Time // when the last one left
+// batcher sends the requests of concurrent calls together.
+type batcher struct {
+	pool    *pool
+	discard func(*limitsv1.Decision) // gets the answers to requests for slots whose callers have given up
+	unused  sync.Pool                // of *question
+
+	mu       sync.Mutex
+	queue    []*question
+	queuedAt time.Time // when the queue was last empty
+	sending  int       // batches without any answer
+	sentAt   time.Time // when the last one left
 }
 
 // question is a request that waits for its answer.
 type question struct {
+	caller  context.Context
 	request *limitsv1.Request
+	size    size
 	answer  chan *limitsv1.Decision // has room for one; nil means that the batch failed
 	failure error                   // why it failed; read it after the answer
-	timeout *time.Timer
 }
 
-var questions = sync.Pool{New: func() any {
-	return &question{answer: make(chan *limitsv1.Decision, 1), timeout: time.NewTimer(time.Hour)}
-}}
-
-var errNoAnswer = errors.New("no enforcer answered")
-
-func newBatcher(conn *grpc.ClientConn, timeout time.Duration, discard func(*limitsv1.Decision)) *batcher {
-	return &batcher{LimitsClient: limitsv1.NewLimitsClient(conn), balances: limitsv1.NewBalancesClient(conn), timeout: timeout, discard: discard}
-}
-
-// Check implements Enforcer.
+// Check implements Enforcer. The timeout belongs to the batch, so the time in the queue does not count.
 func (b *batcher) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Decision, error) {
-	q := questions.Get().(*question)
-	q.request = r
-	q.timeout.Reset(b.timeout)
+	q, _ := b.unused.Get().(*question)
+	if q == nil {
+		q = &question{answer: make(chan *limitsv1.Decision, 1)}
+	}
+	q.caller, q.request, q.size = ctx, r, sizeOf(r)
+	work := timePerCheck + q.size.work()
+	b.pool.backlog.add(work)
+	defer b.pool.backlog.add(-work)
 	b.mu.Lock()
-	b.queue = append(b.queue, q)
+	if b.queue = append(b.queue, q); len(b.queue) == 1 {
+		b.queuedAt = time.Now()
+	}
 	if b.sending == 0 || b.sending < maxSending && time.Since(b.sentAt) > slow {
 		b.sending++
 		go b.run()
@@ -71,26 +74,21 @@ func (b *batcher) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Dec
 	b.mu.Unlock()
 	select {
 	case d := <-q.answer:
-		q.timeout.Stop()
-		defer questions.Put(q)
-		if d == nil {
-			return nil, q.failure
-		}
-		return d, nil
-	case <-q.timeout.C:
-		b.abandon(q)
-		return nil, errNoAnswer
+		err := q.failure
+		*q = question{answer: q.answer}
+		b.unused.Put(q)
+		return d, err
 	case <-ctx.Done():
-		b.abandon(q)
+		if r.GetTakeSlots() { // the answer may still arrive
+			go func() { b.discard(<-q.answer) }()
+		}
 		return nil, ctx.Err()
 	}
 }
 
-// abandon leaves a question to its batch. The answer may still arrive, and its slots are then returned.
-func (b *batcher) abandon(q *question) {
-	if q.request.GetTakeSlots() {
-		go func() { b.discard(<-q.answer) }()
-	}
+func (q *question) fail(err error) {
+	q.failure = err
+	q.answer <- nil
 }
 
 // run sends batches until no request waits. It takes a batch as late as possible, so that more
@@ -99,108 +97,173 @@ func (b *batcher) run() {
 	for {
 		runtime.Gosched()
 		b.mu.Lock()
-		n := b.nextSize()
-		if n == 0 {
+		next := &batch{pool: b.pool, questions: b.takeLocked(), queuedAt: b.queuedAt}
+		if len(next.questions) == 0 {
 			b.sending--
 			b.mu.Unlock()
 			return
 		}
-		batch := b.queue[:n:n]
-		if b.queue = b.queue[n:]; len(b.queue) == 0 {
-			b.queue = nil
-		}
 		b.sentAt = time.Now()
 		b.mu.Unlock()
-		b.send(batch)
+		next.send()
 	}
 }
 
-// nextSize returns the number of requests in the next batch. The caller has locked b.
-func (b *batcher) nextSize() int {
-	size := 0
-	for i, q := range b.queue {
-		if size += textIn(q.request); i == maxBatch || i > 0 && size > maxBytes {
-			return i
+// takeLocked removes the next batch from the queue. It leaves out requests whose callers have left.
+func (b *batcher) takeLocked() []*question {
+	taken, total := b.queue[:0], size{}
+	for ; len(b.queue) > 0 && len(taken) < maxBatch; b.queue = b.queue[1:] {
+		q := b.queue[0]
+		if err := q.caller.Err(); err != nil {
+			q.fail(err)
+			continue
 		}
-	}
-	return len(b.queue)
-}
-
-// textIn returns the size of the texts in a request that its client may choose.
-func textIn(r *limitsv1.Request) int {
-	size := len(r.GetPath()) + len(r.GetHost())
-	for name, value := range r.GetHeaders() {
-		size += len(name) + len(value)
-	}
-	for _, d := range r.GetDescriptors() {
-		for _, e := range d.GetEntries() {
-			size += len(e.GetValue())
+		if total = (size{total.values + q.size.values, total.bytes + q.size.bytes}); len(taken) > 0 && !total.fitsBatch() {
+			break
 		}
+		taken = append(taken, q)
 	}
-	return size
+	if len(b.queue) == 0 {
+		b.queue = nil
+	}
+	return taken
 }
 
-// send sends a batch, and distributes the answers. It returns after the first message with answers.
+// batch is one call of Check.
+type batch struct {
+	pool      *pool
+	questions []*question // an answered one is nil
+	queuedAt  time.Time
+	answered  int
+
+	descriptions map[uint64]*limitsv1.Description // by digest; an enforcer sends each only once in a call
+
+	// These belong to the current attempt.
+	to       selection
+	deadline *deadline
+	cancel   context.CancelFunc // may be nil
+	stream   grpc.ServerStreamingClient[limitsv1.CheckResponse]
+}
+
+// send sends the batch, and distributes the answers. It returns after the first message with answers.
 // Another goroutine waits for the others, which take longer.
-func (b *batcher) send(batch []*question) {
-	ctx, cancel := context.WithTimeout(context.Background(), b.timeout)
-	call := &limitsv1.CheckRequest{Requests: make([]*limitsv1.Request, len(batch))}
-	for i, q := range batch {
-		call.Requests[i] = q.request
+//
+// After a timeout it tries no other enforcer, because the first one may have charged the requests.
+func (b *batch) send() {
+	requests := make([]*limitsv1.Request, len(b.questions))
+	for i, q := range b.questions {
+		requests[i] = q.request
 	}
-	stream, err := b.LimitsClient.Check(ctx, call)
-	left := len(batch)
-	receive := func() {
-		var answers *limitsv1.CheckResponse
-		if answers, err = stream.Recv(); err != nil {
+	var tried []*member
+	for {
+		var err error
+		if b.to, err = b.pool.pick(b.pool.ctx, tried, false); err != nil {
+			b.fail(err)
 			return
 		}
-		for _, d := range answers.GetDecisions() {
-			if i := d.GetRequest(); int(i) < len(batch) && batch[i] != nil {
-				batch[i].answer <- d
-				batch[i] = nil
-				left--
-			}
+		if err = b.begin(requests); err == nil {
+			break
 		}
-	}
-	finish := func() {
-		defer cancel()
-		for err == nil {
-			receive()
+		err, tried = b.end(err), append(tried, b.to.member)
+		if status.Code(err) != codes.Unavailable || len(tried) == maxAttempts || b.to.rank == failed {
+			b.fail(err)
+			return
 		}
-		for _, q := range batch {
-			if q != nil {
-				q.failure = err
-				q.answer <- nil
-			}
-		}
+		time.Sleep(pauseAfter(len(tried)))
 	}
-	if err == nil {
-		receive()
-	}
-	if err == nil && left > 0 {
-		go finish()
+	if b.answered < len(b.questions) {
+		go b.finish()
 	} else {
-		finish()
+		b.finish()
 	}
 }
 
-// Reserve implements Enforcer.
-func (b *batcher) Reserve(ctx context.Context, r *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
-	return b.LimitsClient.Reserve(ctx, r)
+// begin starts an attempt, and receives its first message.
+func (b *batch) begin(requests []*limitsv1.Request) (err error) {
+	backlog, began := b.pool.backlog, time.Now()
+	within := backlog.timeout + backlog.extension()
+	if b.to.rank == silent { // no enforcer answers, so the time in the queue was that of an outage
+		began = b.queuedAt
+	}
+	b.deadline, b.cancel = backlog.newDeadline(context.Background(), began, b.to.extends()), nil
+	ctx := b.deadline.Context
+	if b.to.needsDeadline.Load() {
+		ctx, b.cancel = context.WithTimeout(ctx, within)
+	}
+	b.to.calls.Add(1)
+	if b.stream, err = b.to.limits.Check(ctx, &limitsv1.CheckRequest{Requests: requests, AnswerWithinUs: max(1, within.Microseconds())}); err != nil {
+		return err
+	}
+	return b.receive()
 }
 
-// Settle implements Enforcer. It waits for an enforcer: to settle twice changes nothing.
-func (b *batcher) Settle(ctx context.Context, r *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
-	return b.LimitsClient.Settle(ctx, r, grpc.WaitForReady(true))
+func (b *batch) receive() error {
+	answers, err := b.stream.Recv()
+	if err != nil {
+		return err
+	}
+	b.to.needsDeadline.Store(!answers.GetKnowsAnswerWithin())
+	for _, d := range answers.GetDecisions() {
+		b.completeDescription(d)
+		if i := int(d.GetRequest()); i < len(b.questions) && b.questions[i] != nil {
+			b.questions[i].answer <- d
+			b.questions[i] = nil
+			b.answered++
+		}
+	}
+	return nil
 }
 
-// Renew implements Enforcer.
-func (b *batcher) Renew(ctx context.Context, r *limitsv1.RenewRequest) (*limitsv1.RenewResponse, error) {
-	return b.LimitsClient.Renew(ctx, r, grpc.WaitForReady(true))
+// completeDescription replaces a description that has only its digest by the one that came earlier.
+func (b *batch) completeDescription(d *limitsv1.Decision) {
+	if d.GetDescription() == nil {
+		return
+	}
+	if earlier := b.descriptions[d.GetDescription().GetDigest()]; earlier != nil {
+		d.Description = earlier
+		return
+	}
+	if b.descriptions == nil {
+		b.descriptions = map[uint64]*limitsv1.Description{}
+	}
+	b.descriptions[d.GetDescription().GetDigest()] = d.GetDescription()
 }
 
-// Balance implements BalanceReader.
-func (b *batcher) Balance(ctx context.Context, r *limitsv1.BalanceRequest) (*limitsv1.BalanceResponse, error) {
-	return b.balances.Balance(ctx, r, grpc.WaitForReady(true))
+// finish receives the remaining messages.
+func (b *batch) finish() {
+	var err error
+	for err == nil {
+		err = b.receive()
+	}
+	b.fail(b.end(err))
+}
+
+// end ends an attempt, and returns the error for the requests without an answer.
+func (b *batch) end(err error) error {
+	timedOut := b.deadline.expired() || status.Code(err) == codes.DeadlineExceeded
+	b.to.calls.Add(-1)
+	b.deadline.stop()
+	if b.cancel != nil {
+		b.cancel()
+	}
+	switch {
+	case b.answered == len(b.questions), refused(err):
+		return err
+	case timedOut && b.answered > 0: // the enforcer is not silent: it waits for another
+		err = errNoAnswer
+	case timedOut:
+		b.pool.avoid(b.to.member)
+		err = errNoAnswer
+	case errors.Is(err, io.EOF):
+		err = errors.New("the call has ended without a decision")
+	}
+	return b.to.failure(err)
+}
+
+func (b *batch) fail(err error) {
+	for _, q := range b.questions {
+		if q != nil {
+			q.fail(err)
+		}
+	}
 }

@@ -1,16 +1,15 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"sync"
 	"time"
 
-	"golang.org/x/time/rate"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -39,14 +38,20 @@ type Options struct {
 	// protection Restricted. The client reads it again when the kubelet replaces it. It needs Target.
 	TokenFile string
 
-	// Timeout is how long Allow waits for an answer. The default is DefaultTimeout.
+	// Timeout is how long an enforcer may take to answer. The default is DefaultTimeout. The client adds time for the
+	// requests that it has waiting, at most one second, so that a burst does not look like an outage.
 	Timeout time.Duration
 
 	// Fallback decides when no enforcer answers in time. The default is Admit.
 	Fallback Fallback
 
-	// Log receives each ErrRefused that no function can return, at most one a minute: those of Handler,
-	// of the interceptors, and of holds in the background. The default is slog.Default.
+	// TrustedHops is the number of proxies between clients and this server. Handler and the interceptors then take
+	// source.address from X-Forwarded-For, that many entries from its end. With 0, it is the address of the peer.
+	// Set it only if every request passes these proxies: otherwise a client can choose its address.
+	TrustedHops int
+
+	// Log receives the failures that no function can return, such as the cause of a fallback or a lost cost. It gets
+	// at most one message of each kind a minute. The default is slog.Default.
 	Log *slog.Logger
 }
 
@@ -64,14 +69,41 @@ type Enforcer interface {
 type Client struct {
 	options  Options
 	enforcer Enforcer
-	close    func() error
+	pool     *pool // nil with Options.Enforcer
 
-	releasing  sync.RWMutex // each release in the background has a read lock, so that Close can wait
-	refusalLog rate.Sometimes
+	ctx    context.Context // of the work in the background
+	cancel context.CancelFunc
+
+	descriptions descriptions
+	denials      denials
+	settler      settler
+	reporter     reporter
 }
 
 // New returns a Client. It connects in the background.
-func New(o Options) (*Client, error) {
+func New(o Options) (*Client, error) { return newClient(o, connect) }
+
+func newClient(o Options, connect func(*Options, *backlog) (*pool, error)) (*Client, error) {
+	if err := o.validate(); err != nil {
+		return nil, err
+	}
+	c := &Client{options: o, reporter: reporter{log: o.Log}}
+	if b := (&backlog{timeout: o.Timeout}); o.Enforcer != nil {
+		c.enforcer = local{o.Enforcer, b}
+	} else {
+		var err error
+		if c.pool, err = connect(&o, b); err != nil {
+			return nil, err
+		}
+		c.enforcer = remote{&batcher{pool: c.pool, discard: c.discard}, c.cancelGrant}
+	}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.settler = settler{ctx: c.ctx, enforcer: c.enforcer, reporter: &c.reporter}
+	return c, nil
+}
+
+// validate sets the defaults, and returns the first error in the options.
+func (o *Options) validate() error {
 	if o.Timeout == 0 {
 		o.Timeout = DefaultTimeout
 	}
@@ -80,98 +112,66 @@ func New(o Options) (*Client, error) {
 	}
 	switch {
 	case (o.Target == "") == (o.Enforcer == nil):
-		return nil, errors.New("set either Options.Target, the address of the enforcers, or Options.Enforcer")
+		return errors.New("set either Options.Target, the address of the enforcers, or Options.Enforcer")
 	case o.Timeout < 0:
-		return nil, fmt.Errorf("Options.Timeout is %v: set a positive time", o.Timeout)
+		return fmt.Errorf("Options.Timeout is %v: set a positive time", o.Timeout)
+	case o.TrustedHops < 0:
+		return fmt.Errorf("Options.TrustedHops is %d: set the number of proxies in front of this server, or 0", o.TrustedHops)
 	case o.Enforcer != nil && o.TokenFile != "":
-		return nil, errors.New("an Options.Enforcer in this process needs no credentials: remove Options.TokenFile")
+		return errors.New("an Options.Enforcer in this process needs no credentials: remove Options.TokenFile")
 	}
-	c := &Client{options: o, refusalLog: rate.Sometimes{Interval: time.Minute}}
-	if o.Enforcer != nil {
-		c.enforcer, c.close = local{o.Enforcer, o.Timeout}, func() error { return nil }
-		return c, nil
-	}
-	conn, err := connect(&o)
-	if err != nil {
-		return nil, err
-	}
-	conn.Connect() // otherwise the first request would wait for it
-	c.enforcer, c.close = newBatcher(conn, o.Timeout, c.discard), conn.Close
-	return c, nil
+	return nil
 }
 
-// local is an Enforcer in this process. A limit with sharing Exact may ask others, so it needs the
-// timeout too.
-type local struct {
-	Enforcer
-	timeout time.Duration
-}
-
-// Check implements Enforcer.
-func (l local) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Decision, error) {
-	limited, cancel := context.WithTimeout(ctx, l.timeout)
-	defer cancel()
-	return l.Enforcer.Check(limited, r)
-}
-
-// Close closes the connections. It first waits up to 2 seconds until the slots of finished requests have
-// returned.
+// Close closes the connections, and stops renewing holds. It first waits up to 2 seconds for settlements in the
+// background, and for the slots of finished requests to return. Options.Log gets the costs that are lost.
 func (c *Client) Close() error {
-	c.releasing.Lock()
-	defer c.releasing.Unlock()
-	return c.close()
+	c.settler.drain(closeTimeout)
+	if lost := c.settler.pendingCosts(); lost > 0 {
+		c.reporter.closedWithCosts(lost)
+	}
+	c.cancel()
+	if c.pool != nil {
+		c.pool.close()
+	}
+	return nil
 }
 
-// Ready waits until an enforcer answers, or until ctx ends. A program can call it at its start, so that
-// Options.Fallback does not decide the first requests. Without valid credentials it returns an ErrRefused.
+// readyInterval is the pause between the attempts of Ready.
+const readyInterval = 10 * time.Millisecond
+
+// Ready waits until an enforcer answers, or until ctx ends. A program can call it at its start, to find a wrong address
+// or certificate early. The error then wraps that of ctx, and says why no enforcer has answered. Without valid
+// credentials, Ready returns an ErrRefused at once.
 func (c *Client) Ready(ctx context.Context) error {
-	for {
-		d, err := c.AllowN(ctx, Request{}, 0)
-		if err != nil || !d.Alone {
-			return err
+	var cause error
+	for ctx.Err() == nil {
+		answer, err := c.enforcer.Check(ctx, &limitsv1.Request{Cost: new(int64)})
+		switch {
+		case refused(err):
+			return markRefusal(err)
+		case answer.GetPermissionDenied():
+			return refusedError{status.New(codes.PermissionDenied, answer.GetError())}
+		case err == nil:
+			return nil
+		case ctx.Err() == nil:
+			cause = err
 		}
-		if err := sleep(ctx, 10*time.Millisecond); err != nil {
-			return err
-		}
+		_ = sleep(ctx, readyInterval)
 	}
+	return fmt.Errorf("%w: no enforcer answers: %w", ctx.Err(), cmp.Or(cause, errNoConnection))
 }
 
 // Allow asks whether the limits admit a request, and charges one token if they do. The error
-// describes an invalid request, or is an ErrRefused or that of ctx. If no enforcer answers within
-// Options.Timeout, Options.Fallback decides.
+// describes an invalid request, or is an ErrRefused or that of ctx. The request is not admitted then. If no enforcer
+// answers within Options.Timeout, Options.Fallback decides.
 func (c *Client) Allow(ctx context.Context, r Request) (Decision, error) { return c.AllowN(ctx, r, 1) }
 
 // AllowN is Allow for a cost of n tokens. With 0 it only asks whether any token is left. A negative
 // cost returns tokens, or an ErrRefused if a limit refuses refunds.
 func (c *Client) AllowN(ctx context.Context, r Request, n int64) (Decision, error) {
-	d, _, err := c.check(ctx, &r, r.message(), n)
+	d, _, err := c.check(ctx, c.newQuery(r.message(), c.descriptions.get(r.Domain)), n)
 	return d, err
-}
-
-// check sends m, the message of r, with a cost of n. If m takes slots, the caller must pass the hold to
-// releaseInBackground. The hold is nil if there are no slots.
-func (c *Client) check(ctx context.Context, r *Request, m *limitsv1.Request, n int64) (Decision, *Hold, error) {
-	m.WithRate = c.options.Fallback.learns()
-	if n != 1 { // the default
-		m.Cost = &n
-	}
-	answer, err := c.enforcer.Check(ctx, m)
-	switch {
-	case ctx.Err() != nil:
-		c.discard(answer)
-		return Decision{}, nil, ctx.Err()
-	case refused(err):
-		return Decision{}, nil, markRefusal(err)
-	case answer.GetPermissionDenied():
-		return Decision{}, nil, fmt.Errorf("domain %q: %w", r.Domain, refusedError{status.New(codes.PermissionDenied, answer.GetError())})
-	case err != nil:
-		c.discard(answer) // an enforcer in this process may decide just after the timeout
-		return c.options.Fallback.decide(r, n), nil, nil
-	case answer.GetError() != "":
-		return Decision{}, nil, fmt.Errorf("domain %q: the request is invalid: %s", r.Domain, answer.GetError())
-	}
-	c.options.Fallback.learn(r, answer)
-	return decisionOf(answer), c.keepSlots(answer), nil
 }
 
 // Wait waits until the limits admit a request, and charges one token. It returns a *DeniedError at

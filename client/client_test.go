@@ -20,6 +20,7 @@ func TestAgainstAnEnforcer(t *testing.T) {
 	for name, o := range map[string]client.Options{
 		"over gRPC":           {Target: address},
 		"a list":              {Target: address + ", " + address},
+		"a name":              {Target: "dns:///" + strings.Replace(address, "127.0.0.1", "localhost", 1)},
 		"in the same process": {Enforcer: e},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -141,9 +142,13 @@ func TestLongHeaders(t *testing.T) {
 		})
 	}
 	all.Wait()
+	d, err := c.Allow(t.Context(), client.Request{Domain: "web", Path: strings.Repeat(long, 17)})
+	if err == nil || d.Admitted || !strings.Contains(err.Error(), "send at most") {
+		t.Errorf("a request above the size of a message: %+v, %v", d, err)
+	}
 }
 
-// A caller that leaves gets the error of its context, and changes nothing for others.
+// A caller that leaves gets the error of its context, and is not charged.
 func TestACallerLeaves(t *testing.T) {
 	t.Parallel()
 	e, _ := start(t, "127.0.0.1:0")
@@ -153,8 +158,8 @@ func TestACallerLeaves(t *testing.T) {
 	if _, err := c.Allow(left, user("web", "alice")); !errors.Is(err, context.Canceled) {
 		t.Errorf("%v, want that the context is cancelled", err)
 	}
-	if d, err := c.Allow(t.Context(), user("web", "bob")); err != nil || !d.Admitted {
-		t.Errorf("%+v, %v", d, err)
+	if d, err := c.Allow(t.Context(), user("web", "alice")); err != nil || !d.Admitted || d.Remaining != 9 {
+		t.Errorf("the next request: %+v, %v", d, err)
 	}
 }
 
@@ -211,6 +216,7 @@ func TestWrongOptions(t *testing.T) {
 	for want, o := range map[string]client.Options{
 		"set either Options.Target":              {},
 		"Options.Timeout is -1s: set a positive": {Target: "a:1", Timeout: -time.Second},
+		"Options.TrustedHops is -1: set the":     {Target: "a:1", TrustedHops: -1},
 	} {
 		if _, err := client.New(o); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)

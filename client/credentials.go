@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"strings"
 	"sync"
@@ -38,17 +37,6 @@ func markRefusal(err error) error {
 		return err
 	}
 	return refusedError{status.Convert(err)}
-}
-
-// logRefusal logs a refusal that the program cannot see, at most once a minute.
-func (c *Client) logRefusal(err error) {
-	c.refusalLog.Do(func() {
-		log := c.options.Log
-		if log == nil {
-			log = slog.Default()
-		}
-		log.Error("the rate limits cannot be checked: correct the client's domain or credentials", "error", err)
-	})
 }
 
 // tokenInterval is how often the token file is read. The kubelet replaces a token at least two minutes

@@ -1,25 +1,24 @@
 package client
 
 import (
-	"maps"
-	"slices"
-	"strings"
+	"hash/maphash"
+	"math"
 	"sync"
 	"time"
-
-	"golang.org/x/time/rate"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 )
 
-// Fallback decides requests while no enforcer answers: Admit, Deny or a LocalShare.
+// Fallback decides requests while no enforcer answers: Admit, Deny or a LocalShare. With each of them, a client that the
+// pool has denied stays denied until its RetryAfter.
 type Fallback interface {
-	// decide decides a request with a cost.
-	decide(r *Request, cost int64) Decision
+	// decide decides a request with a cost. The description is nil if no enforcer has sent one.
+	decide(d *description, r *limitsv1.Request, cost int64) Decision
 
-	// learn receives the answers of enforcers. They have the rate only if learns is true.
+	// learn receives the answers of enforcers. They have rates only if learns is true. The description is nil for an
+	// enforcer of an earlier release.
 	learns() bool
-	learn(r *Request, d *limitsv1.Decision)
+	learn(d *description, r *limitsv1.Request, answer *limitsv1.Decision)
 }
 
 // Admit admits all requests, and Deny none. The decisions of Deny are Unavailable.
@@ -30,123 +29,159 @@ const (
 
 type always bool
 
-func (a always) decide(*Request, int64) Decision {
-	d := Decision{Admitted: bool(a), Alone: true}
-	if !a {
-		d.Unavailable, d.RetryAfter = true, time.Second
+func (a always) decide(*description, *limitsv1.Request, int64) Decision {
+	if a {
+		return Decision{Admitted: true}
 	}
-	return d
+	return Decision{Unavailable: true, RetryAfter: time.Second}
 }
 
 func (always) learns() bool { return false }
 
-func (always) learn(*Request, *limitsv1.Decision) {}
+func (always) learn(*description, *limitsv1.Request, *limitsv1.Decision) {}
 
-// maxShares is the number of clients for which a LocalShare knows the limit. It forgets the clients
-// that it has not seen for longest.
-const maxShares = 10_000
-
-// LocalShare admits a part of each limit, such as 0.1 for ten replicas of a program. It remembers
-// the limit that decided the latest request with the same domain, descriptor and source. A client
-// without one is admitted.
-func LocalShare(part float64) Fallback {
-	return &localShare{part: part, recent: map[string]*share{}}
-}
+// LocalShare admits a part of each limit, such as 0.1 for ten replicas of a program. It learns the limits from the
+// answers of enforcers, and identifies clients by the values that the key of each limit reads. A new client gets a part
+// of the limit's own rate.
+//
+// A limit with conditions applies only if it has applied to a request with the same values in them. Limits on
+// requests in flight do not apply, and nothing does before the first answer for a domain.
+func LocalShare(part float64) Fallback { return &localShare{part: part} }
 
 type localShare struct {
 	part float64
 
-	mu            sync.Mutex
-	recent, older map[string]*share // older is dropped when recent is full
+	mu         sync.Mutex
+	conditions recent[struct{}]               // the values for which the conditions of a limit hold
+	overrides  recent[*limitsv1.AppliedLimit] // by key, for clients without the limit's own rate
+	buckets    recent[*bucket]                // by key, since the last answer for the client
 }
 
-// share is the part of a limit that a client may use.
-type share struct {
-	limit  string
-	rate   *limitsv1.Rate
-	tokens *rate.Limiter // nil until it is needed
+// undescribed stands for the limit that an enforcer of an earlier release has named. Its key is unknown.
+var undescribed = &limitsv1.DescribedLimit{Key: &limitsv1.Reads{SourceAddress: true, Entries: &limitsv1.Names{All: true}}}
+
+func undescribedLimit(r *limitsv1.Request) *describedLimit {
+	return &describedLimit{DescribedLimit: undescribed, id: maphash.String(identitySeed, r.GetDomain())}
 }
 
-func (l *localShare) learns() bool { return true }
+func (s *localShare) learns() bool { return true }
 
-func (l *localShare) learn(r *Request, d *limitsv1.Decision) {
-	if d.GetRate() == nil || d.GetInFlight() {
+func (s *localShare) learn(d *description, r *limitsv1.Request, answer *limitsv1.Decision) {
+	if d == nil {
+		if answer.GetRate() != nil && !answer.GetInFlight() {
+			s.learnLimit(undescribedLimit(r), r, &limitsv1.AppliedLimit{Limit: answer.GetLimit(), Rate: answer.GetRate()})
+		}
 		return
 	}
-	key := identity(r)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	s := l.find(key)
-	if s == nil {
-		s = &share{}
-		l.add(key, s)
-	}
-	if s.tokens != nil || s.limit != d.GetLimit() {
-		*s = share{} // the pool counts again
-	}
-	s.limit, s.rate = d.GetLimit(), d.GetRate()
-}
-
-func (l *localShare) decide(r *Request, cost int64) Decision {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	s := l.find(identity(r))
-	if s == nil {
-		return Decision{Admitted: true, Alone: true}
-	}
-	if s.tokens == nil {
-		s.tokens = s.limiter(l.part)
-	}
-	d := Decision{Admitted: true, Alone: true, Limit: s.limit}
-	now, n := time.Now(), int(max(cost, 0))
-	if !s.tokens.AllowN(now, n) {
-		d.Admitted, d.RetryAfter = false, Never
-		if wait := s.tokens.ReserveN(now, n); wait.OK() {
-			d.RetryAfter = wait.DelayFrom(now)
-			wait.CancelAt(now)
+	for _, applied := range answer.GetApplied() {
+		if l := d.limitNamed[applied.GetLimit()]; l != nil {
+			s.learnLimit(l, r, applied)
 		}
 	}
-	d.Remaining = max(0, int64(s.tokens.TokensAt(now)))
-	return d
 }
 
-// limiter returns a token bucket with a part of the rate. Each client can use at least one token.
-func (s *share) limiter(part float64) *rate.Limiter {
-	per := s.rate.GetPer().AsDuration().Seconds()
-	return rate.NewLimiter(rate.Limit(part*float64(s.rate.GetRequests())/per), max(1, int(part*float64(s.rate.GetBurst()))))
+func (s *localShare) learnLimit(l *describedLimit, r *limitsv1.Request, applied *limitsv1.AppliedLimit) {
+	key, own, rate := l.identify(l.GetKey(), r), l.GetRate(), applied.GetRate()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if l.GetWhen() != nil {
+		s.conditions.set(l.identify(l.GetWhen(), r), struct{}{})
+	}
+	if rate.GetRequests() != own.GetRequests() || rate.GetBurst() != own.GetBurst() || rate.GetPer().AsDuration() != own.GetPer().AsDuration() {
+		s.overrides.set(key, applied)
+	} else {
+		s.overrides.delete(key)
+	}
+	s.buckets.delete(key) // the pool counts again
 }
 
-// find returns the share of a client. The caller has locked l.
-func (l *localShare) find(key string) *share {
-	if s := l.recent[key]; s != nil {
-		return s
+// decide charges all limits of a request, or none.
+func (s *localShare) decide(d *description, r *limitsv1.Request, cost int64) Decision {
+	limits := []*describedLimit{undescribedLimit(r)}
+	if d != nil {
+		limits = d.limits
 	}
-	s := l.older[key]
-	if s != nil {
-		l.add(key, s)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, charges := time.Now(), map[*bucket]float64{}
+	decision := Decision{Admitted: true}
+	for _, l := range limits {
+		b := s.bucketLocked(l, r, now)
+		if b == nil {
+			continue
+		}
+		if charges[b] = float64(max(cost, 0)); l.GetComputesCost() {
+			charges[b] = min(charges[b], 1)
+		}
+		wait, left := b.wait(charges[b], now), int64(max(0, b.tokens-charges[b]))
+		switch {
+		case wait > decision.RetryAfter:
+			decision = Decision{Limit: b.limit, RetryAfter: wait, Remaining: int64(max(0, b.tokens))}
+		case decision.Admitted && (decision.Limit == "" || left < decision.Remaining):
+			decision.Limit, decision.Remaining = b.limit, left
+		}
 	}
-	return s
+	if decision.Admitted {
+		for b, charge := range charges {
+			b.tokens -= charge
+		}
+	}
+	return decision
 }
 
-func (l *localShare) add(key string, s *share) {
-	if len(l.recent) >= maxShares/2 {
-		l.recent, l.older = map[string]*share{}, l.recent
+// bucketLocked returns the bucket of a request's client, or nil if the limit is not known to apply.
+func (s *localShare) bucketLocked(l *describedLimit, r *limitsv1.Request, now time.Time) *bucket {
+	if !l.mayApply(r) {
+		return nil
 	}
-	l.recent[key] = s
+	if l.GetWhen() != nil {
+		if _, hold := s.conditions.get(l.identify(l.GetWhen(), r)); !hold {
+			return nil
+		}
+	}
+	key := l.identify(l.GetKey(), r)
+	if b, ok := s.buckets.get(key); ok {
+		return b
+	}
+	name, rate := l.GetLimit(), l.GetRate()
+	if override, ok := s.overrides.get(key); ok && !override.GetUnlimited() {
+		name, rate = override.GetLimit(), override.GetRate()
+	} else if ok || rate == nil {
+		return nil
+	}
+	b := &bucket{limit: name, maxCost: float64(rate.GetBurst()), at: now}
+	if rate != nil { // otherwise an override denies the client
+		b.rate = s.part * float64(rate.GetRequests()) / rate.GetPer().AsDuration().Seconds()
+		b.burst = max(1, math.Floor(s.part*b.maxCost))
+	}
+	b.tokens = b.burst
+	s.buckets.set(key, b)
+	return b
 }
 
-// identity returns a text that identifies the client of a request.
-func identity(r *Request) string {
-	var b strings.Builder
-	for _, text := range []string{r.Domain, r.Source} {
-		b.WriteString(text)
-		b.WriteByte(0)
+// bucket is a token bucket with a part of a client's rate. A full one also admits a cost above its burst, which becomes a
+// debt. Otherwise a cost that the pool admits might never be admitted here.
+type bucket struct {
+	limit   string
+	rate    float64 // tokens per second
+	burst   float64
+	maxCost float64 // the burst of the whole limit
+
+	tokens float64
+	at     time.Time
+}
+
+// wait refills the bucket, and returns the time until it admits a cost.
+func (b *bucket) wait(cost float64, now time.Time) time.Duration {
+	b.tokens, b.at = min(b.burst, b.tokens+b.rate*now.Sub(b.at).Seconds()), now
+	missing := min(max(cost, 1), b.burst) - b.tokens
+	switch {
+	case max(cost, 1) > b.maxCost:
+		return Never
+	case missing <= 0:
+		return 0
+	case b.rate <= 0 || missing/b.rate >= Never.Seconds()/2:
+		return Never
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.Descriptor)) {
-		b.WriteString(name)
-		b.WriteByte(0)
-		b.WriteString(r.Descriptor[name])
-		b.WriteByte(0)
-	}
-	return b.String()
+	return time.Duration(math.Ceil(missing / b.rate * float64(time.Second)))
 }

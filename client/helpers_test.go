@@ -2,11 +2,17 @@ package client_test
 
 import (
 	"context"
+	"errors"
+	"log/slog"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
+	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
 )
@@ -53,6 +59,30 @@ spec:
   domain: free
   limits:
   - {name: per-user, key: ["descriptor['user']"], rate: {requests: 1000000000, per: 1s}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: api, namespace: shop}
+spec:
+  domain: api
+  limits:
+  - name: per-key
+    key: ["request.headers['x-api-key']"]
+    rate: {requests: 10, per: 24h}
+    overrides:
+    - {key: [gold], rate: {requests: 50, per: 24h}}
+    - {key: [staff], unlimited: true}
+    - {key: [banned], deny: true}
+  - {name: search, key: [source.address], when: ["request.path == '/search'"], rate: {requests: 2, per: 24h}}
+  - {name: per-host, key: ["request.headers['host']"], when: ["request.headers['host'] == 'small.example'"], rate: {requests: 1, per: 24h}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: models, namespace: shop}
+spec:
+  domain: models
+  limits:
+  - {name: tokens, key: ["descriptor['user']"], rate: {requests: 10000, per: Year}, algorithm: FixedWindow, charge: Always}
 `
 
 // start runs an enforcer until the test ends or stop is called. It listens for gRPC at an address.
@@ -63,6 +93,11 @@ func start(t testing.TB, address string) (e *enforcer.Enforcer, stop func()) {
 
 // startWith is start with more options.
 func startWith(t testing.TB, o enforcer.Options) (e *enforcer.Enforcer, stop func()) {
+	t.Helper()
+	return startWithPolicies(t, o, policies)
+}
+
+func startWithPolicies(t testing.TB, o enforcer.Options, policies string) (e *enforcer.Enforcer, stop func()) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "policies.yaml")
 	if err := os.WriteFile(path, []byte(policies), 0o600); err != nil {
@@ -100,6 +135,9 @@ func connect(t testing.TB, o client.Options) *client.Client {
 	if o.Timeout == 0 {
 		o.Timeout = 10 * time.Second
 	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
 	c, err := client.New(o)
 	if err != nil {
 		t.Fatal(err)
@@ -114,4 +152,58 @@ func connect(t testing.TB, o client.Options) *client.Client {
 
 func user(domain, name string) client.Request {
 	return client.Request{Domain: domain, Descriptor: client.Descriptor{"user": name}}
+}
+
+// link leads to an enforcer in this process. It can fail, and act like an enforcer of an earlier release.
+type link struct {
+	enforcer             atomic.Pointer[enforcer.Enforcer]
+	down, earlierRelease atomic.Bool
+	lastCheck            atomic.Pointer[limitsv1.Request]
+}
+
+var errDown = errors.New("the pool is down")
+
+func linkTo(e *enforcer.Enforcer) *link {
+	l := &link{}
+	l.enforcer.Store(e)
+	return l
+}
+
+func through[In, Out any](ctx context.Context, l *link, in In, call func(*enforcer.Enforcer, context.Context, In) (Out, error)) (out Out, err error) {
+	if l.down.Load() {
+		return out, errDown
+	}
+	return call(l.enforcer.Load(), ctx, in)
+}
+
+func (l *link) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Decision, error) {
+	if l.lastCheck.Store(r); l.earlierRelease.Load() {
+		r = proto.CloneOf(r)
+		r.KnownDescription, r.OmitsHeaders, r.ConflictingHeaders = nil, false, nil
+	}
+	return through(ctx, l, r, (*enforcer.Enforcer).Check)
+}
+
+func (l *link) Reserve(ctx context.Context, r *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
+	return through(ctx, l, r, (*enforcer.Enforcer).Reserve)
+}
+
+func (l *link) Settle(ctx context.Context, r *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
+	return through(ctx, l, r, (*enforcer.Enforcer).Settle)
+}
+
+func (l *link) Renew(ctx context.Context, r *limitsv1.RenewRequest) (*limitsv1.RenewResponse, error) {
+	return through(ctx, l, r, (*enforcer.Enforcer).Renew)
+}
+
+// eventually fails the test unless a condition comes true.
+func eventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	poll := time.NewTicker(5 * time.Millisecond)
+	defer poll.Stop()
+	for began := time.Now(); !holds(); <-poll.C {
+		if time.Since(began) > 20*time.Second {
+			t.Fatalf("timed out: %s", what)
+		}
+	}
 }

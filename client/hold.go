@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"time"
+	"weak"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -13,31 +14,35 @@ import (
 )
 
 const (
-	// holdTimeout is when a hold ends after its process has died. A living process renews its holds
-	// three times as often.
+	// holdTimeout is when a hold ends after its process has died.
 	holdTimeout = 30 * time.Second
 
-	// firstRenewal is when the slots of a check are first renewed. They last only 5 seconds until then,
-	// so a renewal that fails is repeated at the same interval.
+	// renewalsPerTimeout is how often a hold is renewed within its timeout.
+	renewalsPerTimeout = 3
+
+	// firstRenewal is when the slots of a check are first renewed. They last only 5 seconds until then. It is also the
+	// longest pause after a renewal that has failed.
 	firstRenewal = time.Second
 
-	// holdPatience is how long Reserve and Release wait for an enforcer.
-	holdPatience = 2 * time.Second
+	// holdCallTimeout is how long a call about a hold waits for an enforcer that is itself waiting for others.
+	holdCallTimeout = 2 * time.Second
 )
 
 // Unknown is the cost of a reservation without an estimate. Each limit then reserves what its recent
 // requests took.
 const Unknown int64 = -1
 
-// Hold has reserved tokens or a slot. It lasts until Settle or Release, and ends 30 seconds after its
-// process dies.
+// Hold has reserved tokens or a slot. It lasts until Settle or Release, even if the context of its reservation ends.
+// It expires within 30 seconds after its process dies, or after the garbage collector finds it unused.
 type Hold struct {
-	client *Client
-	id     string
-	cost   int64
+	client   *Client
+	id       string            // "" if Options.Fallback has granted the hold
+	request  *limitsv1.Request // nil for the slots of a check
+	estimate int64             // may be Unknown
 
 	mu       sync.Mutex
-	renew    *time.Timer   // nil after the end
+	ended    bool
+	renew    *time.Timer   // nil without an id
 	interval time.Duration // until the next renewal
 }
 
@@ -68,32 +73,62 @@ func (c *Client) Acquire(ctx context.Context, r Request) (*Hold, error) {
 	if err != nil {
 		return nil, err
 	}
+	if hold.id == "" {
+		hold.estimate = 0 // like Allow, it owes nothing for the token that the fallback has granted
+	}
 	return hold, nil
 }
 
 func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, Decision, error) {
-	m := r.message()
+	q := c.newQuery(r.message(), c.descriptions.get(r.Domain))
 	if cost != Unknown {
-		m.Cost = &cost
+		q.Cost = &cost
 	}
-	limited, cancel := context.WithTimeout(ctx, holdPatience)
+	if err := q.validate(ctx); err != nil {
+		return nil, Decision{}, err
+	}
+	limited, cancel := context.WithTimeout(ctx, holdCallTimeout)
 	defer cancel()
-	answer, err := c.enforcer.Reserve(limited, &limitsv1.ReserveRequest{Request: m, Timeout: durationpb.New(holdTimeout), KeepEstimate: r.KeepEstimate})
+	in := &limitsv1.ReserveRequest{Request: q.Request, Timeout: durationpb.New(holdTimeout), KeepEstimate: r.KeepEstimate}
+	answer, err := c.enforcer.Reserve(limited, in)
+	hold := &Hold{client: c, request: q.Request, estimate: cost}
 	switch {
 	case ctx.Err() != nil:
+		c.cancelGrant(in, answer)
 		return nil, Decision{}, ctx.Err()
-	case invalid(err), refused(err):
+	case rejected(err):
 		return nil, Decision{}, markRefusal(err)
 	case err != nil:
-		d := c.options.Fallback.decide(r, max(cost, 1))
-		return &Hold{client: c}, d, nil
+		return hold, c.fallBack(q, max(cost, 1), err), nil
 	}
-	d := decisionOf(answer.GetDecision())
-	hold := &Hold{client: c, id: answer.GetHold(), cost: max(cost, 0)}
-	if d.Admitted && hold.id != "" {
-		hold.startRenewing(holdTimeout / 3)
+	c.learn(q, cost, answer.GetDecision())
+	if hold.id = answer.GetHold(); hold.id != "" {
+		hold.startRenewing(firstTimeout(answer) / renewalsPerTimeout)
 	}
-	return hold, d, nil
+	return hold, decisionOf(answer.GetDecision()), nil
+}
+
+// firstTimeout returns when the first part of a new hold expires.
+func firstTimeout(answer *limitsv1.ReserveResponse) time.Duration {
+	switch {
+	case answer.GetSlotTimeout() != nil:
+		return min(answer.GetSlotTimeout().AsDuration(), holdTimeout)
+	case answer.GetDecision().GetInFlight(): // an enforcer of an earlier release does not say
+		return renewalsPerTimeout * firstRenewal
+	}
+	return holdTimeout
+}
+
+// cancelGrant cancels a hold that has not reached its caller. The answer may be nil.
+func (c *Client) cancelGrant(in *limitsv1.ReserveRequest, answer *limitsv1.ReserveResponse) {
+	if answer.GetHold() == "" {
+		return
+	}
+	s := &settlement{hold: answer.GetHold()}
+	if r := in.GetRequest(); answer.GetSlotTimeout() != nil && (r.Cost == nil || r.GetCost() > 1) {
+		s.cost = 1 // with a slot, 0 would leave the whole estimate charged
+	}
+	c.settler.start(s)
 }
 
 // keepSlots returns a hold that renews the slots of an answer, or nil for an answer without slots.
@@ -109,50 +144,58 @@ func (c *Client) keepSlots(answer *limitsv1.Decision) *Hold {
 // discard returns the slots of an answer that came too late. The answer may be nil.
 func (c *Client) discard(answer *limitsv1.Decision) {
 	if id := answer.GetHold(); id != "" {
-		c.releaseInBackground(&Hold{client: c, id: id})
+		c.settler.start(&settlement{hold: id})
 	}
 }
 
 // releaseInBackground releases a hold without delaying the caller. The hold may be nil.
-func (c *Client) releaseInBackground(h *Hold) {
+func (h *Hold) releaseInBackground() {
 	if h == nil {
 		return
 	}
-	awaited := c.releasing.TryRLock() // fails only during Close
-	go func() {
-		if awaited {
-			defer c.releasing.RUnlock()
-		}
-		h.Release()
-	}()
+	if s := h.settlement(h.estimate); s != nil {
+		h.client.settler.start(s)
+	}
 }
 
+// startRenewing renews the hold while the program can still end it. So the timer must not keep it reachable.
 func (h *Hold) startRenewing(interval time.Duration) {
+	c, ref := h.client, weak.Make(h)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.interval, h.renew = interval, time.AfterFunc(interval, h.again)
+	h.interval, h.renew = interval, time.AfterFunc(interval, func() {
+		if h := ref.Value(); h != nil {
+			h.renewOnce()
+		} else {
+			c.reporter.forgottenHold()
+		}
+	})
 }
 
-// again renews the hold, until it ends.
-func (h *Hold) again() {
-	ctx, cancel := context.WithTimeout(context.Background(), holdTimeout/3)
+// renewOnce renews the hold, and plans the next renewal.
+func (h *Hold) renewOnce() {
+	c := h.client
+	ctx, cancel := context.WithTimeout(c.ctx, holdCallTimeout)
 	defer cancel()
-	_, err := h.client.enforcer.Renew(ctx, &limitsv1.RenewRequest{Hold: h.id, Timeout: durationpb.New(holdTimeout)})
+	_, err := c.enforcer.Renew(ctx, &limitsv1.RenewRequest{Hold: h.id, Timeout: durationpb.New(holdTimeout)})
 	if refused(err) {
-		h.client.logRefusal(markRefusal(err))
+		c.reporter.refusal(markRefusal(err))
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if err == nil {
-		h.interval = holdTimeout / 3
+	if h.interval = min(h.interval, firstRenewal); err == nil {
+		h.interval = holdTimeout / renewalsPerTimeout
 	}
-	if h.renew != nil && !gone(err) {
+	if !h.ended && !gone(err) && c.ctx.Err() == nil {
 		h.renew.Reset(h.interval)
 	}
 }
 
-// invalid reports whether an enforcer rejects a request, whatever the limits say.
-func invalid(err error) bool { return status.Code(err) == codes.InvalidArgument }
+// rejected reports whether an enforcer rejects a call, whatever the limits say. That is no outage.
+func rejected(err error) bool {
+	code := status.Code(err)
+	return code == codes.InvalidArgument || code == codes.ResourceExhausted || refused(err)
+}
 
 // gone reports whether a hold has ended.
 func gone(err error) bool {
@@ -161,30 +204,59 @@ func gone(err error) bool {
 }
 
 // Settle ends the hold with the real cost. 0 returns all tokens, unless the hold has a slot: then it returns
-// only the slot. You can repeat a Settle that failed: only the first one counts.
+// only the slot. Only the first Settle or Release counts.
+//
+// The cost counts even if ctx has ended, or if Options.Fallback has granted the hold. Settle waits for one attempt,
+// at most until ctx ends. If no enforcer answers, it returns nil, and the client repeats the settlement in the
+// background for up to an hour. An error means that the cost does not count.
 //
 // Long limits and budgets accept a settlement for 24 hours, even if the hold has expired meanwhile. If the request
 // has no such limit, the error for an expired hold has the code FailedPrecondition.
 func (h *Hold) Settle(ctx context.Context, cost int64) error {
-	h.mu.Lock()
-	if h.renew != nil {
-		h.renew.Stop()
-		h.renew = nil
+	if cost < 0 {
+		return status.Errorf(codes.InvalidArgument, "the cost is %d: settle with 0 or more, or call Release to keep the estimate", cost)
 	}
-	h.mu.Unlock()
-	if h.id == "" {
-		return nil // granted without an enforcer
-	}
-	_, err := h.client.enforcer.Settle(ctx, &limitsv1.SettleRequest{Hold: h.id, Cost: cost})
-	return markRefusal(err)
+	return h.settle(ctx, cost)
 }
 
-// Release returns the slot. Limits on tokens keep the reserved cost. If no enforcer answers, the hold
-// ends by itself.
+// Release returns the slot. Limits on tokens keep the reserved cost. It works like Settle, and waits at most 2 seconds.
 func (h *Hold) Release() {
-	ctx, cancel := context.WithTimeout(context.Background(), holdPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), holdCallTimeout)
 	defer cancel()
-	if err := h.Settle(ctx, h.cost); refused(err) {
-		h.client.logRefusal(err)
+	if err := h.settle(ctx, h.estimate); err != nil {
+		h.client.reporter.failedSettlement(h.request != nil && h.estimate != 0, err)
 	}
+}
+
+func (h *Hold) settle(ctx context.Context, cost int64) error {
+	s := h.settlement(cost)
+	if s == nil {
+		return nil
+	}
+	err := h.client.settler.run(ctx, s)
+	if err != nil { // the caller may try again
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		h.ended = false
+	}
+	return err
+}
+
+// settlement ends the renewals. It returns nil if there is nothing to tell the pool.
+func (h *Hold) settlement(cost int64) *settlement {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.ended {
+		return nil
+	}
+	if h.ended = true; h.renew != nil {
+		h.renew.Stop()
+	}
+	if h.id == "" && cost == 0 {
+		return nil
+	}
+	if h.request != nil && cost != h.estimate { // tokens may return
+		h.client.denials.forget(h.client.descriptions.get(h.request.GetDomain()), h.request)
+	}
+	return &settlement{hold: h.id, request: h.request, cost: cost}
 }

@@ -52,8 +52,10 @@ type Decision struct {
 	// client may well have quota left, and Remaining and ResetAfter are unknown.
 	Unavailable bool
 
-	// Alone means that no enforcer answered in time, and that Options.Fallback decided.
+	// Alone means that no enforcer answered in time, and Cause says why. A remembered denial or Options.Fallback has
+	// decided.
 	Alone bool
+	Cause error
 
 	slots  bool // the limit is on requests in flight
 	answer *limitsv1.HTTPAnswer

@@ -2,8 +2,13 @@ package client
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
 
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
@@ -15,72 +20,111 @@ import (
 )
 
 // Handler limits the requests to next by the policies of a domain. A denied request gets status 429
-// with Retry-After, and all answers have the RateLimit headers. If a limit cannot be checked, the
-// status is 503. A request keeps the slots of limits on requests in flight until next returns.
-// After an ErrRefused the status is 500, and Options.Log gets the reason.
+// with Retry-After, and all answers have the RateLimit headers. A request keeps the slots of limits on requests
+// in flight until next returns. Behind a proxy, set Options.TrustedHops.
 //
-// The limits see http.Request.RemoteAddr as source.address. Behind a proxy, set it from
-// X-Forwarded-For first.
+// Next does not run for a request that cannot be decided:
+//
+//   - 400: the request is invalid, for example because a header that a limit reads has two values.
+//   - 431: its URL and the headers that limits read exceed 64 KiB.
+//   - 500: an ErrRefused. Options.Log gets the reason.
+//   - 503: a limit cannot be checked, or the context of the request has ended.
+//
+// A gRPC caller gets the status of UnaryServerInterceptor instead.
 func (c *Client) Handler(domain string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		headers := make(map[string]string, len(r.Header))
-		for name, values := range r.Header {
-			headers[name] = values[0]
-		}
-		ask := Request{Domain: domain, Method: r.Method, Path: r.URL.RequestURI(), Host: r.Host, Headers: headers, Source: r.RemoteAddr}
-		m := ask.message()
-		m.TakeSlots, m.WithHttp = true, true
-		d, slots, err := c.check(r.Context(), &ask, m, 1)
-		defer c.releaseInBackground(slots)
-		if r.Context().Err() != nil {
-			return // the caller has left
-		}
-		if errors.Is(err, ErrRefused) {
-			c.logRefusal(err)
-			http.Error(w, misconfigured, http.StatusInternalServerError)
-			return
-		}
+		d, slots, err := c.admit(r.Context(), &incoming{
+			Request: Request{
+				Domain: domain, Method: r.Method, Path: r.URL.RequestURI(), Host: r.Host,
+				Source: sourceOf(r.RemoteAddr, r.Header["X-Forwarded-For"], c.options.TrustedHops),
+			},
+			headers: r.Header, withHTTP: true,
+		})
+		defer slots.releaseInBackground()
 		for name, value := range d.answer.GetFields() {
 			w.Header().Set(name, value)
 		}
-		if err != nil || d.Admitted { // an invalid request has no limits
+		if err == nil && d.Admitted {
 			next.ServeHTTP(w, r)
 			return
 		}
-		writeDenial(w, &d)
+		refusal := c.refusalOf(&d, err)
+		if d.answer == nil && d.RetryAfter > 0 && d.RetryAfter != Never {
+			w.Header().Set("Retry-After", strconv.FormatInt(int64((d.RetryAfter-1)/time.Second+1), 10))
+		}
+		if kind := r.Header.Get("Content-Type"); kind == grpcType || strings.HasPrefix(kind, grpcType+"+") {
+			refusal.writeGRPC(w)
+		} else {
+			refusal.writeProblem(w, d.answer.GetProblem())
+		}
 	})
 }
 
-// misconfigured is what the clients of a server see of an ErrRefused. Their own credentials are not at fault.
-const misconfigured = "the server cannot check its rate limits"
+const grpcType = "application/grpc"
 
-func writeDenial(w http.ResponseWriter, d *Decision) {
-	code, fallback := http.StatusTooManyRequests, `{"title":"Too many requests","status":429}`
-	if d.Unavailable {
-		code, fallback = http.StatusServiceUnavailable, unavailableProblem
+// refusal is the answer to a request that a server does not serve, in HTTP and in gRPC.
+type refusal struct {
+	status  int
+	code    codes.Code
+	message string
+}
+
+// refusalOf returns the answer to a request that is denied, or has an error.
+func (c *Client) refusalOf(d *Decision, err error) refusal {
+	invalid, isInvalid := errors.AsType[invalidError](err)
+	switch {
+	case err == nil && d.Unavailable:
+		return refusal{http.StatusServiceUnavailable, codes.Unavailable, (&DeniedError{*d}).Error()}
+	case err == nil:
+		return refusal{http.StatusTooManyRequests, codes.ResourceExhausted, (&DeniedError{*d}).Error()}
+	case errors.Is(err, ErrRefused): // the caller's own credentials are not at fault
+		c.reporter.refusal(err)
+		return refusal{http.StatusInternalServerError, codes.Internal, "the server cannot check its rate limits"}
+	case errors.Is(err, errTooLarge):
+		c.reporter.invalidRequest(err)
+		return refusal{http.StatusRequestHeaderFieldsTooLarge, codes.InvalidArgument, err.Error()}
+	case isInvalid:
+		c.reporter.invalidRequest(err)
+		return refusal{http.StatusBadRequest, codes.InvalidArgument, invalid.reason}
 	}
-	body := d.answer.GetProblem()
-	if body == nil { // Options.Fallback denied
-		w.Header().Set("Retry-After", "1")
-		body = []byte(fallback)
+	return refusal{http.StatusServiceUnavailable, status.FromContextError(err).Code(), "the request has ended before its rate limits were checked"}
+}
+
+// unavailableType is the problem type that enforcers send with status 503.
+const unavailableType = "https://iana.org/assignments/http-problem-types#temporary-reduced-capacity"
+
+// writeProblem writes the refusal with the body from an enforcer. Without one, it writes its own.
+func (r refusal) writeProblem(w http.ResponseWriter, body []byte) {
+	if body == nil {
+		problem := map[string]any{"title": http.StatusText(r.status), "status": r.status, "detail": r.message}
+		if r.code == codes.Unavailable {
+			problem["type"], problem["title"] = unavailableType, "Temporary reduced capacity"
+		}
+		body, _ = json.Marshal(problem) // texts and a number cannot fail
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(code)
+	w.WriteHeader(r.status)
 	_, _ = w.Write(body)
 }
 
-const unavailableProblem = `{"type":"https://iana.org/assignments/http-problem-types#temporary-reduced-capacity",` +
-	`"title":"Temporary reduced capacity","status":503,"detail":"the rate limit cannot be checked now: retry after 1 second"}`
+// writeGRPC writes the refusal as a gRPC response without messages. A gRPC client would read 429 as UNAVAILABLE.
+func (r refusal) writeGRPC(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", grpcType)
+	w.Header().Set("Grpc-Status", strconv.Itoa(int(r.code)))
+	w.Header().Set("Grpc-Message", url.PathEscape(r.message))
+	w.WriteHeader(http.StatusOK)
+}
 
 // UnaryServerInterceptor limits the calls of a gRPC server by the policies of a domain. Limits see
-// the method as request.path, such as /shop.v1.Orders/List, and the metadata as request.headers. A
-// denied call gets RESOURCE_EXHAUSTED, with RetryInfo, or UNAVAILABLE if a limit cannot be checked.
-// A call keeps the slots of limits on requests in flight until its handler returns. After an
-// ErrRefused the code is INTERNAL, and Options.Log gets the reason.
+// the method as request.path, such as /shop.v1.Orders/List, and the metadata as request.headers. A call keeps the slots of
+// limits on requests in flight until its handler returns. Health checks (grpc.health.v1.Health) are not limited.
+//
+// A denied call gets RESOURCE_EXHAUSTED, with RetryInfo. Where Handler answers 400 or 431, the code is INVALID_ARGUMENT.
+// For 500 it is INTERNAL, and for a limit that cannot be checked UNAVAILABLE.
 func (c *Client) UnaryServerInterceptor(domain string) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-		slots, err := c.admit(ctx, domain, info.FullMethod)
-		defer c.releaseInBackground(slots)
+		slots, err := c.admitCall(ctx, domain, info.FullMethod)
+		defer slots.releaseInBackground()
 		if err != nil {
 			return nil, err
 		}
@@ -91,8 +135,8 @@ func (c *Client) UnaryServerInterceptor(domain string) grpc.UnaryServerIntercept
 // StreamServerInterceptor is UnaryServerInterceptor for streams. A stream costs one token.
 func (c *Client) StreamServerInterceptor(domain string) grpc.StreamServerInterceptor {
 	return func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-		slots, err := c.admit(stream.Context(), domain, info.FullMethod)
-		defer c.releaseInBackground(slots)
+		slots, err := c.admitCall(stream.Context(), domain, info.FullMethod)
+		defer slots.releaseInBackground()
 		if err != nil {
 			return err
 		}
@@ -100,41 +144,36 @@ func (c *Client) StreamServerInterceptor(domain string) grpc.StreamServerInterce
 	}
 }
 
-// admit returns the error for a gRPC call that the limits deny. Release the slots even after an error.
-func (c *Client) admit(ctx context.Context, domain, method string) (slots *Hold, err error) {
-	ask := Request{Domain: domain, Method: http.MethodPost, Path: method}
-	if md, ok := metadata.FromIncomingContext(ctx); ok {
-		ask.Headers = make(map[string]string, len(md))
-		for name, values := range md {
-			ask.Headers[name] = values[0]
-		}
-		ask.Host = ask.Headers[":authority"]
+// isHealthCheck reports whether a gRPC method is a health check. A denied one would make the kubelet restart a busy server.
+func isHealthCheck(method string) bool {
+	name, ok := strings.CutPrefix(method, "/grpc.health.v1.Health/")
+	return ok && (name == "Check" || name == "Watch" || name == "List")
+}
+
+// admitCall returns the error for a gRPC call that the server must not serve. The slots may be nil.
+func (c *Client) admitCall(ctx context.Context, domain, method string) (slots *Hold, err error) {
+	if isHealthCheck(method) {
+		return nil, nil
 	}
-	if p, ok := peer.FromContext(ctx); ok {
-		ask.Source = p.Addr.String()
+	md, _ := metadata.FromIncomingContext(ctx)
+	in := &incoming{Request: Request{Domain: domain, Method: http.MethodPost, Path: method}, headers: md}
+	if authority := md[":authority"]; len(authority) > 0 {
+		in.Host = authority[0]
 	}
-	m := ask.message()
-	m.TakeSlots = true
-	d, slots, err := c.check(ctx, &ask, m, 1)
-	if ctx.Err() != nil {
-		return slots, status.FromContextError(ctx.Err()).Err()
+	if p, ok := peer.FromContext(ctx); ok && p.Addr != nil {
+		in.Source = p.Addr.String()
 	}
-	if errors.Is(err, ErrRefused) {
-		c.logRefusal(err)
-		return nil, status.Error(codes.Internal, misconfigured)
+	in.Source = sourceOf(in.Source, md["x-forwarded-for"], c.options.TrustedHops)
+	d, slots, err := c.admit(ctx, in)
+	if err == nil && d.Admitted {
+		return slots, nil
 	}
-	if err != nil || d.Admitted {
-		return slots, nil //nolint:nilerr // an invalid request has no limits
-	}
-	code := codes.ResourceExhausted
-	if d.Unavailable {
-		code = codes.Unavailable
-	}
-	denied := status.New(code, (&DeniedError{d}).Error())
-	if d.RetryAfter != Never {
+	refusal := c.refusalOf(&d, err)
+	denied := status.New(refusal.code, refusal.message)
+	if err == nil && d.RetryAfter != Never {
 		if detailed, err := denied.WithDetails(&errdetails.RetryInfo{RetryDelay: durationpb.New(d.RetryAfter)}); err == nil {
 			denied = detailed
 		}
 	}
-	return nil, denied.Err()
+	return slots, denied.Err()
 }

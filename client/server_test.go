@@ -79,6 +79,9 @@ func TestServerInterceptors(t *testing.T) {
 	}
 	server := grpc.NewServer(grpc.UnaryInterceptor(c.UnaryServerInterceptor("grpc")), grpc.StreamInterceptor(c.StreamServerInterceptor("grpc")))
 	healthv1.RegisterHealthServer(server, health.NewServer())
+	limited := healthv1.Health_ServiceDesc // any service will do
+	limited.ServiceName, limited.Methods = "shop.v1.Orders", nil
+	server.RegisterService(&limited, health.NewServer())
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -90,21 +93,26 @@ func TestServerInterceptors(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	probe := healthv1.NewHealthClient(conn)
-	if _, err := probe.Check(t.Context(), &healthv1.HealthCheckRequest{}); err != nil {
+	watch := func(service string) error {
+		stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true}, "/"+service+"/Watch")
+		if err != nil {
+			return err
+		}
+		_ = stream.SendMsg(&healthv1.HealthCheckRequest{}) // RecvMsg has the error
+		return stream.RecvMsg(&healthv1.HealthCheckResponse{})
+	}
+	if err := watch(limited.ServiceName); err != nil {
 		t.Errorf("the first call: %v", err)
 	}
-	_, err = probe.Check(t.Context(), &healthv1.HealthCheckRequest{})
-	denied := status.Convert(err)
+	denied := status.Convert(watch(limited.ServiceName))
 	if denied.Code() != codes.ResourceExhausted || !strings.HasPrefix(denied.Message(), "the limit grpc/per-method denies the request: try again after ") || len(denied.Details()) != 1 {
-		t.Errorf("the second call: %v", err)
+		t.Errorf("the second call: %v", denied)
 	}
-	stream, err := probe.Watch(t.Context(), &healthv1.HealthCheckRequest{})
-	if err == nil {
-		_, err = stream.Recv()
-	}
-	if err != nil {
-		t.Errorf("a stream of another method: %v", err)
+	for range 2 {
+		_, err := healthv1.NewHealthClient(conn).Check(t.Context(), &healthv1.HealthCheckRequest{})
+		if err = errors.Join(err, watch("grpc.health.v1.Health")); err != nil {
+			t.Errorf("a health check: %v", err)
+		}
 	}
 }
 

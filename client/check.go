@@ -1,0 +1,129 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/internal/headers"
+)
+
+// errOutdated means that a request omits headers, and that the limits have changed. It was not charged.
+var errOutdated = errors.New("the limits have changed")
+
+// invalidError says why a request cannot be decided, whatever the limits say.
+type invalidError struct{ domain, reason string }
+
+func (e invalidError) Error() string {
+	return fmt.Sprintf("domain %q: the request is invalid: %s", e.domain, e.reason)
+}
+
+// query is a request for an enforcer, with the description of its domain at that time. The description may be nil.
+type query struct {
+	*limitsv1.Request
+	known *description
+}
+
+func (c *Client) newQuery(m *limitsv1.Request, known *description) query {
+	m.WithRate = c.options.Fallback.learns()
+	if known != nil {
+		m.KnownDescription = &known.digest
+	} else {
+		m.KnownDescription = new(uint64)
+	}
+	return query{m, known}
+}
+
+// validate returns the reason not to send a request.
+func (q query) validate(ctx context.Context) error {
+	if s := sizeOf(q.Request); !s.fitsBatch() {
+		return invalidError{q.GetDomain(), fmt.Sprintf(
+			"it has %d bytes in %d headers and entries: send at most %d bytes and %d of them", s.bytes, s.values, maxBytes, maxValues)}
+	}
+	return ctx.Err()
+}
+
+// check decides a request with a cost of n. If it takes slots, the caller must release the hold, which is nil
+// without slots.
+func (c *Client) check(ctx context.Context, q query, n int64) (Decision, *Hold, error) {
+	if err := q.validate(ctx); err != nil {
+		return Decision{}, nil, err
+	}
+	if n != 1 { // the default
+		q.Cost = new(n)
+	}
+	answer, err := c.enforcer.Check(ctx, q.Request)
+	if err != nil || ctx.Err() != nil {
+		c.discard(answer) // an enforcer in this process may decide just after the timeout
+	}
+	conflict := q.known.conflict(q.Request)
+	switch {
+	case ctx.Err() != nil:
+		return Decision{}, nil, ctx.Err()
+	case refused(err):
+		return Decision{}, nil, markRefusal(err)
+	case answer.GetPermissionDenied():
+		return Decision{}, nil, fmt.Errorf("domain %q: %w", q.GetDomain(), refusedError{status.New(codes.PermissionDenied, answer.GetError())})
+	case rejected(err):
+		return Decision{}, nil, invalidError{q.GetDomain(), err.Error()}
+	case err != nil && conflict != "":
+		return Decision{}, nil, invalidError{q.GetDomain(), headers.ConflictMessage(conflict)}
+	case err != nil:
+		return c.fallBack(q, n, err), nil, nil
+	}
+	described := c.learn(q, n, answer)
+	switch {
+	case answer.GetError() != "":
+		return Decision{}, nil, invalidError{q.GetDomain(), answer.GetError()}
+	case answer.GetSendAgain():
+		return Decision{}, nil, errOutdated
+	case !described && conflict != "":
+		c.discard(answer)
+		return Decision{}, nil, invalidError{q.GetDomain(), headers.ConflictMessage(conflict)}
+	}
+	return decisionOf(answer), c.keepSlots(answer), nil
+}
+
+// learn keeps what an answer says about the limits and the client. It reports whether the enforcer describes its limits.
+func (c *Client) learn(q query, cost int64, answer *limitsv1.Decision) (described bool) {
+	var current *description
+	switch {
+	case answer.GetDescription() != nil:
+		current = c.descriptions.set(q.GetDomain(), answer.GetDescription())
+	case answer.GetDescriptionIsCurrent():
+		current = q.known
+	}
+	described = current != nil
+	if answer.GetError() != "" || answer.GetSendAgain() {
+		return described
+	}
+	if q.known != nil && q.known.unconfirmed.Load() == described {
+		q.known.unconfirmed.Store(!described)
+	}
+	if answer.GetAdmitted() {
+		c.denials.forget(cmp.Or(current, q.known), q.Request)
+	} else if described {
+		c.denials.remember(current, q.Request, cost, answer)
+	}
+	c.options.Fallback.learn(current, q.Request, answer)
+	return described
+}
+
+// fallBack decides a request that no enforcer has answered.
+func (c *Client) fallBack(q query, cost int64, cause error) Decision {
+	if q.known == nil { // the first answer may have arrived meanwhile
+		q.known = c.descriptions.get(q.GetDomain())
+	}
+	d, denied := c.denials.find(q.known, q.Request, cost)
+	if !denied {
+		d = c.options.Fallback.decide(q.known, q.Request, cost)
+	}
+	d.Alone, d.Cause = true, cause
+	c.reporter.fallback(q.GetDomain(), d)
+	return d
+}

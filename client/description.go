@@ -1,0 +1,225 @@
+package client
+
+import (
+	"encoding/binary"
+	"hash/maphash"
+	"maps"
+	"math/rand/v2"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+)
+
+// maxDomains is the number of domains whose descriptions a client keeps.
+const maxDomains = 1000
+
+// description says what the limits of a domain read. Enforcers send it with a decision.
+type description struct {
+	digest uint64
+
+	headers    map[string]string // the lower-case names that limits read, each as key and value; nil if they read all
+	enforced   *limitsv1.Names   // the headers that enforced limits read
+	limits     []*describedLimit
+	limitNamed map[string]*describedLimit
+
+	// unconfirmed means that the last answer came from an enforcer of an earlier release. Such an enforcer does not
+	// notice if the description is outdated.
+	unconfirmed atomic.Bool
+}
+
+// describedLimit is a limit of a description.
+type describedLimit struct {
+	*limitsv1.DescribedLimit
+
+	// id is random, so nothing that was remembered about a limit outlives a change of its policy.
+	id uint64
+
+	hasDenied atomic.Bool
+}
+
+func newDescription(m *limitsv1.Description) *description {
+	d := &description{digest: m.GetDigest(), enforced: m.GetEnforcedReads().GetHeaders(), limitNamed: map[string]*describedLimit{}}
+	if headers := m.GetReads().GetHeaders(); !headers.GetAll() {
+		d.headers = map[string]string{}
+		for _, name := range headers.GetNames() {
+			d.headers[name] = name
+		}
+	}
+	for _, described := range m.GetLimits() {
+		l := &describedLimit{DescribedLimit: described, id: rand.Uint64()}
+		d.limits, d.limitNamed[l.GetLimit()] = append(d.limits, l), l
+	}
+	return d
+}
+
+// header returns the lower-case name of a header, and whether a limit reads it. A nil description reads all.
+func (d *description) header(name string) (lower string, read bool) {
+	if d == nil || d.headers == nil {
+		return strings.ToLower(valid(name)), true
+	}
+	text := append(make([]byte, 0, 64), name...) // unlike strings.ToLower, this does not allocate
+	for i, c := range text {
+		if 'A' <= c && c <= 'Z' {
+			text[i] += 'a' - 'A'
+		}
+	}
+	lower, read = d.headers[string(text)]
+	return lower, read
+}
+
+// conflict returns a header that a request has with different values, and that an enforced limit reads. It returns ""
+// if there is none.
+func (d *description) conflict(r *limitsv1.Request) string {
+	for _, name := range r.GetConflictingHeaders() {
+		if d != nil && (d.enforced.GetAll() || slices.Contains(d.enforced.GetNames(), name)) {
+			return name
+		}
+	}
+	return ""
+}
+
+// descriptions has the latest description of each domain.
+type descriptions struct {
+	mu       sync.Mutex // for writers
+	byDomain atomic.Pointer[map[string]*description]
+}
+
+// get returns the description of a domain, or nil.
+func (s *descriptions) get(domain string) *description {
+	if all := s.byDomain.Load(); all != nil {
+		return (*all)[domain]
+	}
+	return nil
+}
+
+// set stores the description of a domain, and returns it. If there is no room, it drops that of any other domain.
+func (s *descriptions) set(domain string, m *limitsv1.Description) *description {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old := s.get(domain)
+	if old != nil && old.digest == m.GetDigest() {
+		return old
+	}
+	all := map[string]*description{}
+	if current := s.byDomain.Load(); current != nil {
+		all = maps.Clone(*current)
+	}
+	if old == nil && len(all) >= maxDomains {
+		for other := range all {
+			delete(all, other)
+			break
+		}
+	}
+	all[domain] = newDescription(m)
+	s.byDomain.Store(&all)
+	return all[domain]
+}
+
+// mayApply reports whether a request has the parts without which the limit does not apply.
+func (l *describedLimit) mayApply(r *limitsv1.Request) bool {
+	onlyDescriptors := len(r.GetDescriptors()) > 0 && len(r.GetHeaders()) == 0 &&
+		r.GetMethod() == "" && r.GetPath() == "" && r.GetHost() == "" && r.GetSourceAddress() == ""
+	if l.GetRequiresHttp() && onlyDescriptors {
+		return false
+	}
+	for _, name := range l.GetRequiredEntries() {
+		if !slices.ContainsFunc(entriesOf(r), func(e *limitsv1.Entry) bool { return e.GetKey() == name }) {
+			return false
+		}
+	}
+	return true
+}
+
+// entriesOf returns the entries of a request's descriptor. The client sends at most one.
+func entriesOf(r *limitsv1.Request) []*limitsv1.Entry {
+	if len(r.GetDescriptors()) == 0 {
+		return nil
+	}
+	return r.GetDescriptors()[0].GetEntries()
+}
+
+// identity is a hash of a limit and of some values of a request. Expressions that read only these values have the same
+// result for requests with the same identity. The reverse is not true: the client cannot evaluate expressions, so it
+// does not know that lowerAscii() makes one key of two spellings.
+type identity uint64
+
+// identitySeed is random, so callers cannot construct a request with the identity of another.
+var identitySeed = maphash.MakeSeed()
+
+// identify returns the identity of a request for some reads of the limit.
+func (l *describedLimit) identify(reads *limitsv1.Reads, r *limitsv1.Request) identity {
+	// A sum does not depend on the order of maps.
+	sum := identity(l.id)
+	add := func(kind byte, name, value string) { sum += l.hash(kind, name, value) }
+	path, query, _ := strings.Cut(r.GetPath(), "?")
+	if reads.GetMethod() {
+		add('m', "", r.GetMethod())
+	}
+	if reads.GetHost() {
+		add('h', "", r.GetHost())
+	}
+	if reads.GetPath() || reads.GetHost() && r.GetHost() == "" { // the path may be a URL
+		add('p', "", path)
+	}
+	if reads.GetSourceAddress() {
+		add('s', "", withoutPort(r.GetSourceAddress()))
+	}
+	if names := reads.GetHeaders(); names != nil {
+		for name, value := range r.GetHeaders() {
+			if name = strings.ToLower(name); selects(names, name) {
+				add('H', name, value)
+			}
+		}
+	}
+	if names := reads.GetQuery(); names != nil {
+		add('Q', "", selectParameters(names, query))
+	}
+	for _, e := range entriesOf(r) {
+		if selects(reads.GetEntries(), e.GetKey()) {
+			add('E', e.GetKey(), e.GetValue())
+		}
+	}
+	return sum
+}
+
+func (l *describedLimit) hash(kind byte, name, value string) identity {
+	var h maphash.Hash
+	h.SetSeed(identitySeed)
+	var prefix [8 + 8 + 1]byte
+	binary.LittleEndian.PutUint64(prefix[:], l.id)
+	binary.LittleEndian.PutUint64(prefix[8:], uint64(len(name)))
+	prefix[16] = kind
+	_, _ = h.Write(prefix[:])
+	_, _ = h.WriteString(name)
+	_, _ = h.WriteString(value)
+	return identity(h.Sum64())
+}
+
+func selects(names *limitsv1.Names, name string) bool {
+	return names.GetAll() || slices.Contains(names.GetNames(), name)
+}
+
+// selectParameters returns a raw query without the parameters that are not in names.
+func selectParameters(names *limitsv1.Names, query string) string {
+	var selected strings.Builder
+	for parameter := range strings.SplitSeq(query, "&") {
+		raw, _, _ := strings.Cut(parameter, "=")
+		if name, err := url.QueryUnescape(raw); err == nil && selects(names, name) {
+			selected.WriteString(parameter)
+			selected.WriteByte('&')
+		}
+	}
+	return selected.String()
+}
+
+func withoutPort(source string) string {
+	if _, err := netip.ParseAddrPort(source); err != nil {
+		return source
+	}
+	return strings.Trim(source[:strings.LastIndexByte(source, ':')], "[]")
+}
