@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
@@ -12,6 +14,9 @@ import (
 
 // allowAllCommand is the hidden command that runs this program as a server to compare with.
 const allowAllCommand = "serve-allow-all"
+
+// The protocols of such a server.
+const overGRPC, overHTTP1 = "grpc", "http"
 
 // allowAll answers every call with OK, without any decision.
 type allowAll struct {
@@ -23,14 +28,22 @@ func (allowAll) ShouldRateLimit(context.Context, *rlsv3.RateLimitRequest) (*rlsv
 	return &rlsv3.RateLimitResponse{OverallCode: rlsv3.RateLimitResponse_OK}, nil
 }
 
-// serveAllowAll listens on the address in args until ctx ends.
+// serveAllowAll listens on the address in args, with the protocol in args, until ctx ends.
 func serveAllowAll(ctx context.Context, args []string) error {
-	if len(args) != 1 {
-		return fmt.Errorf("%s takes an address to listen on", allowAllCommand)
+	if len(args) != 2 {
+		return fmt.Errorf("%s takes an address to listen on, and a protocol", allowAllCommand)
 	}
 	l, err := (&net.ListenConfig{}).Listen(ctx, "tcp", args[0])
 	if err != nil {
 		return err
+	}
+	if args[1] == overHTTP1 {
+		server := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})} //nolint:gosec // a default server, without timeouts
+		defer context.AfterFunc(ctx, func() { _ = server.Close() })()
+		if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+			return err
+		}
+		return nil
 	}
 	server := grpc.NewServer()
 	rlsv3.RegisterRateLimitServiceServer(server, allowAll{})
@@ -40,7 +53,7 @@ func serveAllowAll(ctx context.Context, args []string) error {
 
 // startAllowAll starts n servers that allow every call, and waits until they listen. env is
 // added to their environment.
-func (s *stage) startAllowAll(n int, env []string) (servers []*process, addresses []string, err error) {
+func (s *stage) startAllowAll(n int, env []string, protocol string) (servers []*process, addresses []string, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, nil, err
@@ -50,7 +63,7 @@ func (s *stage) startAllowAll(n int, env []string) (servers []*process, addresse
 		if err != nil {
 			return nil, nil, err
 		}
-		p, err := s.start(fmt.Sprintf("allow-all-%d-of-%d-%d", i+1, n, len(env)), env, self, allowAllCommand, address)
+		p, err := s.start(fmt.Sprintf("allow-all-%s-%d-of-%d-%d", protocol, i+1, n, len(env)), env, self, allowAllCommand, address, protocol)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -108,7 +108,7 @@ func decisionCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	}
 	servers := []*server{pool}
 	for _, c := range comparisons {
-		all, addresses, err := s.startAllowAll(c.servers, c.env)
+		all, addresses, err := s.startAllowAll(c.servers, c.env, overGRPC)
 		if err != nil {
 			return false, err
 		}

@@ -123,7 +123,7 @@ func (s *stage) compareCPU(t *tabwriter.Writer, contenders []contender) error {
 			servers = append(servers, r.server)
 		}
 	}
-	allowAll, addresses, err := s.startAllowAll(1, nil)
+	allowAll, addresses, err := s.startAllowAll(1, nil, overGRPC)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func TestCommandLine(t *testing.T) {
 		{"accuracy --sizes 10 --only killed", 2, "", `--only "killed" matches no scenario for --sizes [10]`},
 		{"accuracy --measure 5s", 2, "", "--measure 5s: use at least 10s"},
 		{"accuracy --sharing exact", 2, "", "--sharing exact: use Gossip or Exact"},
-		{"cost --parts decisions", 2, "", "--parts decisions: use decision, idle, gossip"},
+		{"cost --parts decisions", 2, "", "--parts decisions: use speed, decision, idle"},
 		{"cost --rounds 0", 2, "", "use 1 or more"},
 	} {
 		var stdout, stderr bytes.Buffer

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -21,6 +22,7 @@ type quota struct {
 	per      string // a duration of the policy language: 1s, 1m
 	seconds  float64
 	burst    int
+	key      string // an expression; "" for the entry client of the descriptor
 	sharing  string // as in a policy; "" for the default of the pool
 
 	// over is the quota of clients named over-*; nil if it is the same.
@@ -54,10 +56,10 @@ spec:
   domain: %s
   limits:
   - name: per-client
-    key: ["descriptor['client']"]
+    key: [%q]
     rate: {requests: %d, per: %s}
     burst: %d
-`, q.domain, q.domain, q.requests, q.per, q.burst)
+`, q.domain, q.domain, cmp.Or(q.key, "descriptor['client']"), q.requests, q.per, q.burst)
 	if q.sharing != "" {
 		text += "    sharing: " + q.sharing + "\n"
 	}

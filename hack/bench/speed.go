@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"text/tabwriter"
+
+	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc"
+)
+
+// farQuota is a limit that no client comes near: each makes 1 to 5 calls per second.
+var farQuota = quota{domain: clientsQuota.domain, requests: 1000, per: "1s", seconds: 1, burst: 1000}
+
+// speedCost compares the CPU of a call with that of servers that do nothing, over gRPC and as forward auth.
+func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
+	forwarded := farQuota
+	forwarded.key = "request.headers['x-api-key']"
+	var servers []*server
+	for _, c := range []struct {
+		name      string
+		enforcers int // 0: a server that allows every call
+		quota     quota
+		overHTTP  bool
+	}{
+		{"three enforcers, Gossip", 3, farQuota, false},
+		{"three enforcers, Exact", 3, farQuota.shared(farQuota.domain, exactSharing), false},
+		{"one enforcer, forward auth", 1, forwarded, true},
+		{"a gRPC server that allows every call", 0, quota{}, false},
+		{"an HTTP server with an empty handler", 0, quota{}, true},
+	} {
+		one, end, err := s.startServer(c.name, c.enforcers, c.quota, c.overHTTP)
+		if err != nil {
+			return false, err
+		}
+		defer end()
+		servers = append(servers, one)
+	}
+	if err := s.takeTurns(servers, 3); err != nil {
+		return false, err
+	}
+	printCPU(t, servers)
+	met = true
+	for _, c := range []struct {
+		of, to *server
+		most   float64
+	}{{servers[0], servers[3], .85}, {servers[1], servers[0], 1.5}, {servers[2], servers[4], 1.1}} {
+		ratio := median(c.of.results, perDecision) / median(c.to.results, perDecision)
+		line(t, c.of.name+", relative to "+c.to.name, fmt.Sprintf("%.2f", ratio), fmt.Sprintf("≤ %.2f", c.most), ratio <= c.most)
+		met = met && ratio <= c.most
+	}
+	return met, nil
+}
+
+// startServer starts a pool, or for 0 enforcers one server that allows every call.
+func (s *stage) startServer(name string, enforcers int, q quota, overHTTP bool) (one *server, end func(), err error) {
+	protocol, connect := overGRPC, dial
+	if overHTTP {
+		protocol, connect = overHTTP1, dialForwardAuth
+	}
+	if enforcers == 0 {
+		all, addresses, err := s.startAllowAll(1, nil, protocol)
+		if err != nil {
+			return nil, nil, err
+		}
+		one, err = newServer(name, all, addresses, connect)
+		return one, func() { stop(all) }, err
+	}
+	pods, err := s.startPool(enforcers, []quota{q})
+	if err != nil {
+		return nil, nil, err
+	}
+	if overHTTP {
+		one, err = newServer(name, processes(pods), []string{pods[0].HTTP}, connect)
+	} else {
+		one, err = newPoolServer(name, pods)
+	}
+	return one, func() { stopPool(pods) }, err
+}
+
+// forwardAuth makes the calls of the closed loop as nginx does, over HTTP/1.1 connections that stay open.
+type forwardAuth struct {
+	grpc.ClientConnInterface // for NewStream, which nothing calls
+
+	address   string
+	transport *http.Transport
+}
+
+func dialForwardAuth(address string) (conn, error) {
+	return &forwardAuth{address: address, transport: &http.Transport{MaxIdleConnsPerHost: callers, DisableCompression: true}}, nil
+}
+
+// Invoke implements grpc.ClientConnInterface for ShouldRateLimit.
+func (f *forwardAuth) Invoke(ctx context.Context, _ string, args, reply any, _ ...grpc.CallOption) error {
+	call, answer := args.(*rlsv3.RateLimitRequest), reply.(*rlsv3.RateLimitResponse)
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+f.address+"/v1/auth/"+call.GetDomain()+"?headers=x-forwarded", http.NoBody)
+	if err != nil {
+		return err
+	}
+	r.Header = http.Header{
+		"X-Forwarded-Method": {"GET"}, "X-Forwarded-Host": {"shop.example.com"}, "X-Forwarded-Uri": {"/orders?page=2"}, "X-Forwarded-For": {"192.0.2.7"},
+		"X-Api-Key": {call.GetDescriptors()[0].GetEntries()[0].GetValue()},
+	}
+	got, err := f.transport.RoundTrip(r)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = got.Body.Close() }()
+	switch got.StatusCode {
+	case http.StatusOK:
+		answer.OverallCode = rlsv3.RateLimitResponse_OK
+	case http.StatusTooManyRequests:
+		answer.OverallCode = rlsv3.RateLimitResponse_OVER_LIMIT
+	default:
+		return fmt.Errorf("forward auth answers %s", got.Status)
+	}
+	_, err = io.Copy(io.Discard, got.Body)
+	return err
+}
+
+// Close implements io.Closer.
+func (f *forwardAuth) Close() error {
+	f.transport.CloseIdleConnections()
+	return nil
+}
