@@ -99,8 +99,9 @@ func FuzzUnmarshalCall(f *testing.F) {
 	f.Add(marshalAs(f, call, "cafX", "cafX"))
 	f.Add(marshalAs(f, call, "cafX", "caf\xe9"))
 	f.Add(marshalAs(f, call, "edge", "edg\xe9"))
+	f.Add(marshalAs(f, &rlsv3.RateLimitRequest{Descriptors: []*ratelimitv3.RateLimitDescriptor{descriptor("b", "")}}, "b", "b"))
 	f.Fuzz(func(t *testing.T, wire []byte) {
-		want, got := &rlsv3.RateLimitRequest{}, &rlsv3.RateLimitRequest{Domain: "previous call"}
+		want, got := &rlsv3.RateLimitRequest{}, proto.CloneOf(call) // nothing of the previous call may remain
 		wantErr, err := proto.Unmarshal(wire, want), rls.UnmarshalCall(wire, got)
 		switch {
 		case wantErr == nil && err != nil:

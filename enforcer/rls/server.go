@@ -35,6 +35,10 @@ const DefaultMaxConnectionAge = 5 * time.Minute
 // fits in each of 256 descriptors.
 const maxMessage = 16 << 20
 
+// window is the flow control window of HTTP/2 in bytes. A larger call still fits: gRPC extends the window of a stream
+// whose message it reads.
+const window = 1 << 20
+
 // handshakeTime is how long a new connection may take for the TLS handshake and the preface of
 // HTTP/2. Clients send them at once.
 const handshakeTime = 5 * time.Second
@@ -161,6 +165,8 @@ func (s *Server) GRPC() *grpc.Server {
 		// With a new goroutine for each call, growing its stack takes a tenth of the time of a
 		// call.
 		grpc.NumStreamWorkers(workers),
+		// With dynamic windows, gRPC sends a ping and a window update for nearly each batch of calls.
+		grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
 		grpc.ConnectionTimeout(handshakeTime),
 		grpc.MaxRecvMsgSize(maxMessage),
 		grpc.ForceServerCodecV2(newCodec(s)),
@@ -171,11 +177,33 @@ func (s *Server) GRPC() *grpc.Server {
 		options = append(options, grpc.Creds(credentials.NewTLS(s.options.TLS)))
 	}
 	g := grpc.NewServer(append(options, s.options.ServerOptions...)...)
-	rlsv3.RegisterRateLimitServiceServer(g, s.service())
+	g.RegisterService(s.description(), s.service())
 	healthv1.RegisterHealthServer(g, s.health)
 	reflection.Register(g) // grpcurl needs it to list and call the service
 	return g
 }
+
+// description returns the generated description of the service, with a handler that reuses the messages of calls.
+// A Service or an interceptor might keep a message, so they get new ones.
+func (s *Server) description() *grpc.ServiceDesc {
+	d := rlsv3.RateLimitService_ServiceDesc
+	generated := d.Methods[0]
+	handle := func(server any, ctx context.Context, decode func(any) error, interceptor grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // a grpc.MethodHandler
+		if interceptor != nil || s.options.Service != nil {
+			return generated.Handler(server, ctx, decode, interceptor)
+		}
+		call := calls.Get().(*rlsv3.RateLimitRequest)
+		defer calls.Put(call)
+		if err := decode(call); err != nil {
+			return nil, err
+		}
+		return s.ShouldRateLimit(ctx, call)
+	}
+	d.Methods = []grpc.MethodDesc{{MethodName: generated.MethodName, Handler: handle}}
+	return &d
+}
+
+var calls = sync.Pool{New: func() any { return new(rlsv3.RateLimitRequest) }}
 
 func (s *Server) service() rlsv3.RateLimitServiceServer {
 	if s.options.Service != nil {

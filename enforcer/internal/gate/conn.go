@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"io"
 	"net"
 	"sync/atomic"
 	"time"
@@ -19,7 +20,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if tcp, ok := c.(*net.TCPConn); ok && err == nil {
 		setUserTimeout(tcp)
-		return &conn{TCPConn: tcp, gate: l.gate}, nil
+		return &conn{TCPConn: tcp, io: newIO(tcp), gate: l.gate}, nil
 	}
 	return c, err
 }
@@ -31,6 +32,7 @@ const leastCall = 40
 // conn is a connection whose data waits at the gate.
 type conn struct {
 	*net.TCPConn
+	io   io.ReadWriter // reads and writes TCPConn
 	gate *Gate
 
 	// A proxy sends many calls over one connection. While it sends faster than they are
@@ -44,13 +46,16 @@ type conn struct {
 
 // Read implements net.Conn.
 func (c *conn) Read(p []byte) (int, error) {
-	n, err := c.TCPConn.Read(p)
+	n, err := c.io.Read(p)
 	if n >= leastCall {
 		behind, late := c.gate.wait(n)
 		c.late.Store(c.overdue(n, behind && n == len(p)) || late)
 	}
 	return n, err
 }
+
+// Write implements net.Conn.
+func (c *conn) Write(p []byte) (int, error) { return c.io.Write(p) }
 
 // overdue reports whether n bytes that were read have waited in the socket for too long.
 // More of them may wait there if the process is behind and the read filled its buffer.
