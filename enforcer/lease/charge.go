@@ -107,6 +107,9 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	}
 	owner, unreachable := v.owner(p)
 	h.registerWith(now, owner, &n.generations)
+	if h.long && (h.epoch != v.epoch || n.watchdog.Paused(now)) {
+		h.endLong(now)
+	}
 	if c.isDone() {
 		n.chargeDone(now, sh, h, c)
 		return

@@ -27,7 +27,7 @@
 // If the owner had charged the 80 tokens when it granted them, 10 would be refilled by now, and
 // 110 could be admitted.
 //
-// A lease ends after Term, or with the window of the limit. Tokens that are still leased then
+// A lease ends after Term, or with the window of the limit; long.go has an exception. Tokens that are still leased then
 // count as used. The lease ends first at the node that holds it: that node counts from when it
 // sent the Ask, the owner from when it received it. No clocks are compared.
 //

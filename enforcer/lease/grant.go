@@ -62,7 +62,7 @@ func (l *ledger) prefetch(now limit.Instant, sinceLastAsk limit.Span, b *balance
 // that waits at the node.
 func (l *ledger) newGrant(now limit.Instant, b *balance, stamp uint32, least limit.Amount) Grant {
 	return Grant{
-		Life: b.generation, Granted: b.granted, Gone: b.gone(), Stamp: stamp, Term: b.expiresAt.Sub(now),
+		Life: b.generation, Granted: b.granted, Gone: b.gone(), Stamp: stamp, Term: min(b.expiresAt.Sub(now), Term),
 		Left: max(0, l.left(now)), Reset: l.params.Describe(l.visibleState(now), now).ResetAfter,
 		Retry: l.retryAfter(now, min(least, l.params.Burst())),
 	}

@@ -65,6 +65,9 @@ type holder struct {
 
 	ownerFull bool // the owner had no space for the counter, so denyUntil is set
 
+	long  bool   // the lease is a long one, see long.go
+	epoch uint32 // of the view at the last Ask
+
 	standalone *standalone // nil while the owner can be reached
 }
 
@@ -158,6 +161,8 @@ func (h *holder) shouldAsk(now limit.Instant, poolSize limit.Amount) bool {
 		return sinceLast >= firstRetry
 	case h.attempts > 0:
 		return sinceLast >= min(firstRetry<<(h.attempts-1), maxAskInterval)
+	case h.long:
+		return h.mustAsk
 	}
 	every := askInterval(h.params)
 	return h.mustAsk || h.hasUnreported() && (h.held() == 0 || sinceLast >= every) || sinceLast >= every && h.usedAt > h.askedAt || sinceLast >= every/earlyAsks && h.reportDue(poolSize)
@@ -172,7 +177,7 @@ func (h *holder) unused(now limit.Instant) bool {
 // refill cannot replace them.
 func (h *holder) reportDue(poolSize limit.Amount) bool {
 	unreported := limit.Amount(h.settled - min(h.settled, h.reported))
-	return unreported > h.params.Burst()/(reportFraction*poolSize)
+	return !h.long && unreported > h.params.Burst()/(reportFraction*poolSize)
 }
 
 // registerWith starts a new generation of the lease if the owner has changed. The node keeps
@@ -207,6 +212,7 @@ func (h *holder) reportStandalone(now limit.Instant) {
 // newAsk returns the next message to the owner. It returns unused tokens.
 func (h *holder) newAsk(now limit.Instant) Ask {
 	h.expire(now)
+	h.endLong(now)
 	demand := h.demand.rate(now)
 	if h.unused(now) {
 		demand = 0
@@ -239,13 +245,18 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 	if gone := h.settled + h.returned; gone < g.Gone {
 		h.settled += min(g.Gone, h.granted) - gone
 	}
-	h.expiresAt = max(h.expiresAt, askedAt.Add(g.Term-g.Term/clockMargin))
+	outdated, term := askedAt < timeOf(stampOf(h.askedAt), now), g.Term // there is a later Ask without an answer
+	if outdated {
+		term = min(term, Term) // the view of its Ask is unknown
+	}
+	h.long = h.long || term > Term
+	h.expiresAt = max(h.expiresAt, askedAt.Add(term-term/clockMargin))
 	h.expire(now)
 	if h.standalone != nil { // any answer proves that the owner can be reached
 		h.reportStandalone(now)
 		h.standalone, h.mustAsk = nil, true
 	}
-	if askedAt < timeOf(stampOf(h.askedAt), now) { // there is a later Ask without an answer
+	if outdated {
 		h.wake()
 		return
 	}
@@ -287,7 +298,7 @@ func (h *holder) reading(now limit.Instant, denied bool, cost limit.Amount) deci
 // counts, and no request came for holderTTL.
 func (h *holder) idle(now limit.Instant) bool {
 	h.expire(now)
-	return h.held() == 0 && !h.mustAsk && h.attempts == 0 && len(h.waiters) == 0 &&
+	return h.held() == 0 && !h.mustAsk && h.attempts == 0 && len(h.waiters) == 0 && !h.long &&
 		now.Sub(h.usedAt) > holderTTL && now >= h.denyUntil && h.standalone == nil && h.unconfirmed == 0
 }
 

@@ -92,11 +92,19 @@ func (x *exchange) take(t *rapid.T) {
 	cost := limit.Amount(rapid.IntRange(0, 5).Draw(t, "cost"))
 	h := x.holders[i]
 	h.registerWith(x.clock(i), x.owner, &x.generations)
+	x.followView(i)
 	switch h.take(x.clock(i), cost) {
 	case Admitted:
 		x.admitted(t, cost)
 	case Pending:
 		h.wait(noWaiter{}, cost)
+	}
+}
+
+// followView ends a long lease of an earlier view, as Take does. Each owner has its own view.
+func (x *exchange) followView(i int) {
+	if h := x.holders[i]; h.epoch != uint32(x.owner) {
+		h.endLong(x.clock(i))
 	}
 }
 
@@ -108,6 +116,7 @@ func (noWaiter) Wake() {}
 func (x *exchange) undo(t *rapid.T) {
 	i := rapid.IntRange(0, len(x.holders)-1).Draw(t, "holder")
 	cost := limit.Amount(rapid.IntRange(1, 5).Draw(t, "cost"))
+	x.followView(i)
 	if h := x.holders[i]; h.take(x.clock(i), cost) == Admitted {
 		generation := h.generation
 		if rapid.Bool().Draw(t, "reported in between") {
@@ -128,6 +137,7 @@ func (x *exchange) sendAsk(t *rapid.T) {
 	h := x.holders[i]
 	h.registerWith(x.clock(i), x.owner, &x.generations)
 	a := h.newAsk(x.clock(i))
+	h.epoch = uint32(x.owner)
 	a.Demand = rapid.SampledFrom([]float64{0, 1, 100, 1e5}).Draw(t, "demand")
 	x.asks = append(x.asks, sentAsk{int32(i), x.owner, a})
 }
@@ -146,6 +156,9 @@ func (x *exchange) receiveAsk(t *rapid.T) {
 		return
 	}
 	if g, ok := x.ledger.answer(x.now, s.from, &s.ask); ok {
+		if x.params.Algorithm() == decide.Bucket {
+			x.ledger.extend(x.now, x.ledger.balance(s.from), &s.ask, &g, rapid.SampledFrom([]limit.Amount{0, 3, 12}).Draw(t, "long share"))
+		}
 		x.grants = append(x.grants, sentGrant{s.from, g})
 	}
 }

@@ -219,6 +219,9 @@ func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used
 func (l *ledger) respond(now limit.Instant, b *balance, a *Ask) Grant {
 	sinceLastAsk := now.Sub(b.askedAt)
 	b.demand, b.askedAt, l.usedAt = a.Demand, now, now
+	if b.leased() == 0 { // a long lease is over
+		b.expiresAt = min(b.expiresAt, now.Add(Term))
+	}
 	b.expiresAt = max(b.expiresAt, min(now.Add(Term), l.params.WindowEnd(now)))
 	return l.grant(now, sinceLastAsk, b, a)
 }

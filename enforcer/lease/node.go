@@ -311,9 +311,9 @@ func (n *Node) owesReport() bool {
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
-		owes := slices.ContainsFunc(sh.active, func(k limit.Key) bool {
+		owes := len(sh.long) > 0 || slices.ContainsFunc(sh.active, func(k limit.Key) bool {
 			h := sh.holders.find(k)
-			return h != nil && (h.needsSweep() || h.attempts > 0)
+			return h != nil && (h.needsSweep() || h.long || h.attempts > 0)
 		})
 		sh.mu.Unlock()
 		if owes {

@@ -104,6 +104,7 @@ func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) (hadRo
 		return false
 	}
 	p.asks.add(now)
+	h.epoch = v.epoch
 	p.nextProbe = now.Add(maxAskInterval)
 	if p.waitingSince == 0 {
 		p.waitingSince = now
@@ -172,10 +173,12 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 		n.lastWait = now
 	}
 	l.activate(now)
+	share := n.longShare(now, v, l, v.peers[from])
 	b, used, refunded := l.report(now, from, a)
 	if ok = b != nil; ok {
 		n.recordReport(now, l, a, used, refunded)
 		g = l.respond(now, b, a)
+		l.extend(now, b, a, &g, share)
 	}
 	sh.decided.Answered++
 	n.queueCopy(sh, l)
@@ -187,13 +190,22 @@ func (n *Node) receiveGrant(now limit.Instant, e *entry) {
 	sh := n.shardOf(e.id.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if h := sh.holders.find(e.id.Key); h != nil {
-		if h.receiveGrant(now, &e.grant); h.stamp != 0 && h.attempts == 0 && e.grant.Life == h.generation {
-			n.records.Delivered(now, e.id.Key, h.stamp)
-			h.stamp = 0
-		}
-		sh.trackActive(h)
+	h := sh.holders.find(e.id.Key)
+	if h == nil {
+		return
 	}
+	wasLong := h.long
+	if wasLong || !n.acceptsLong(sh, h, &e.grant) {
+		e.grant.Term = min(e.grant.Term, Term)
+	}
+	if h.receiveGrant(now, &e.grant); h.stamp != 0 && h.attempts == 0 && e.grant.Life == h.generation {
+		n.records.Delivered(now, e.id.Key, h.stamp)
+		h.stamp = 0
+	}
+	if h.long && !wasLong {
+		sh.long = append(sh.long, longLease{e.id.Key, h.returnAt(), h.epoch})
+	}
+	sh.trackActive(h)
 }
 
 // Active calls f for each counter without a record that this node owns, with the ID of its limit.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -30,6 +31,8 @@ type pool struct {
 	policy lease.OnUnreachable
 	keys   int    // Options.MaxKeys
 	starts uint64 // of nodes, so far
+
+	revision uint8 // of all nodes
 
 	// lag is the longest delay with which a node receives a new view of the pool.
 	lag limit.Span
@@ -61,7 +64,7 @@ func newPool(t testing.TB, seed uint64, nodes int, p decide.Params) *pool {
 	}
 	w := sim.New(seed, start)
 	w.Link = func(string, string) sim.Link { return sim.Link{Min: ms / 2, Max: 3 * ms / 2} }
-	pl := &pool{t: t, world: w, params: p, keys: 1_000_000}
+	pl := &pool{t: t, world: w, params: p, keys: 1_000_000, revision: gossip.Revision}
 	for range nodes {
 		pl.join()
 	}
@@ -153,7 +156,11 @@ func (m *member) updateView() {
 	}
 	view.Away = 2*reached <= view.Parts && reached < view.Parts
 	m.ready = true
-	m.node.SetPool(m.sim.Now(), view)
+	v := view.View(limit.NodeID(m.name))
+	for i := range v.Peers {
+		v.Peers[i].Revision = m.revision
+	}
+	m.node.SetView(m.sim.Now(), v)
 }
 
 // crash stops a node at once. The pool notices after the time detection.

@@ -31,6 +31,7 @@ type queues struct {
 	asks   []limit.Key // holders for the next round: their owner does not know the latest counts
 	copies []limit.Key // ledgers for the next round: another node needs the latest version
 	active []limit.Key // holders with tokens or standalone usage, which each sweep visits
+	long   []longLease // the oldest first
 }
 
 // shardOf returns the number of the shard for a counter.
@@ -136,8 +137,12 @@ func (n *Node) holder(now limit.Instant, sh *shard, c *Charge) *holder {
 		}
 		h = sh.holders.add(c.ID.Key, part)
 	}
+	changed := h.long && *h.params != *c.Params
 	h.id, h.params = c.ID, c.Params
 	n.setHolderRule(now, h, c.Rule)
+	if changed { // the limit may be lower now
+		h.endLong(now)
+	}
 	return h
 }
 

@@ -38,6 +38,7 @@ func (n *Node) sweepShard(now limit.Instant, v *view, sh *shard, whole bool) {
 		}
 		return h == nil || !h.active
 	})
+	n.returnLongLeases(now, v, sh)
 	sh.holders.sweep(whole, func(h *holder) { n.sweepHolder(now, v, sh, h) })
 	sh.ledgers.sweep(whole, func(l *ledger) { n.sweepLedger(now, v, sh, l) })
 }
@@ -53,11 +54,19 @@ func (t *table[T]) sweep(whole bool, f func(*T)) {
 }
 
 // needsSweep reports whether the owner may have to get tokens back, or to know usage.
-func (h *holder) needsSweep() bool { return h.held() > 0 || h.standalone != nil || h.unconfirmed > 0 }
+func (h *holder) needsSweep() bool {
+	return h.held() > 0 && !h.long || h.standalone != nil || h.unconfirmed > 0
+}
 
 // trackActive makes each sweep visit a holder with tokens or usage that the owner does not know.
 func (sh *shard) trackActive(h *holder) {
-	if !h.active && h.needsSweep() {
+	if h.needsSweep() {
+		sh.addActive(h)
+	}
+}
+
+func (sh *shard) addActive(h *holder) {
+	if !h.active {
 		h.active = true
 		sh.active = append(sh.active, h.id.Key)
 	}
@@ -82,8 +91,8 @@ func (n *Node) sweepHolder(now limit.Instant, v *view, sh *shard, h *holder) {
 		sh.holders.remove(h.id.Key)
 	case h.idle(now):
 		sh.holders.remove(h.id.Key)
-	case v.minority || v.peers[owner] == nil:
-	case h.owner != owner, h.held() > 0 && h.unused(now), h.standalone != nil, h.unconfirmed > 0 && h.attempts == 0:
+	case v.minority || v.peers[owner] == nil, h.long && !h.needsSweep() && !h.mustAsk && now < h.returnAt(): // see returnLongLeases
+	case h.owner != owner, h.long, h.held() > 0 && h.unused(now), h.standalone != nil, h.unconfirmed > 0 && h.attempts == 0:
 		h.registerWith(now, owner, &n.generations)
 		h.mustAsk = true
 		n.queueAsk(sh, h)

@@ -46,6 +46,33 @@ const (
 	minDenial = limit.Millisecond
 )
 
+// Long leases, see long.go.
+const (
+	// longTerm is how long a long lease lasts. Larger: tokens lie at a node for longer after its client has left.
+	// Smaller: more requests wait for the owner.
+	longTerm = 10 * limit.Second
+
+	// longFraction: the long leases of a counter have at most 1/16 of its burst. Larger: fewer limits get them, and
+	// they run out sooner. Smaller: a client that suddenly sends its whole burst to one node lacks more of it.
+	longFraction = 16
+
+	// farFraction: a client is far below its limit while at most 1/4 of the burst is used or leased. Larger: fewer
+	// clients get long leases. Smaller: tokens lie at other nodes when a client reaches its limit.
+	farFraction = 4
+
+	// maxLongRefill is the longest time in which a bucket with long leases refills. Larger: the tokens of a crashed
+	// node are missing for longer. Smaller: fewer limits get long leases.
+	maxLongRefill = limit.Minute
+
+	// longRoomFraction: nodes grant and accept long leases while their store is at most 1/4 full, because such
+	// counters cannot be evicted. Larger: fewer clients get them. Smaller: a flood finds less room.
+	longRoomFraction = 4
+
+	// maxLongLeases is the number of long leases in one shard, and longReturns is how many of them one sweep returns.
+	// After a change of the pool, all are back within 3.2 s. More returns: they fill the askWindow, and requests wait.
+	maxLongLeases, longReturns = 1024, 32
+)
+
 // Asking the owner.
 const (
 	// asksPerBurst is how often a busy node asks while a bucket refills its burst. Larger: more

@@ -71,6 +71,7 @@ func (s *partitionSet) remove(p uint16)   { s[p/64] &^= 1 << (p % 64) }
 
 // view is what a decision needs to know about the pool. It is immutable.
 type view struct {
+	epoch uint32 // differs from that of the previous view
 	table *ring.Table
 	owned *partitionSet
 
@@ -147,7 +148,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	old := n.view.Load()
 	next := &view{
 		owned: new(partitionSet), names: map[int32]limit.NodeID{self: n.name}, peers: map[int32]*peer{},
-		table: v.Table(), minority: v.Minority, poolSize: limit.Amount(max(1, v.Expected)),
+		epoch: old.epoch + 1, table: v.Table(), minority: v.Minority, poolSize: limit.Amount(max(1, v.Expected)),
 	}
 	clear(n.byAddr)
 	for _, p := range v.Peers {

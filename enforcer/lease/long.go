@@ -1,0 +1,90 @@
+package lease
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file has long leases. Without them, each request of a client that sends a few a second waits for the owner.
+// So a node gets a small part of the burst for longTerm, while the client is far below its limit. It reports
+// nothing until it needs more tokens or the lease ends, and then it returns the rest.
+//
+// A new owner assumes that all leases of the old one end within Term. That stays true: a node confirms a new owner
+// only after its view has changed, and a long lease is valid only in the view of its Ask.
+
+// longRevision is the first revision of the protocols whose nodes end a long lease with their view, see pool.Member.
+const longRevision = 3
+
+// longLease is an entry of queues.long.
+type longLease struct {
+	key      limit.Key
+	returnAt limit.Instant
+	epoch    uint32
+}
+
+// longShare returns how many tokens a node may get in a long lease, or 0. Call it before the ledger has seen the Ask.
+func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer) limit.Amount {
+	p := l.params
+	recurring := l.startedAt < now && (l.leased > 0 || now.Sub(l.usedAt) < holderTTL)
+	switch {
+	case !recurring, to == nil, to.Revision < longRevision, !to.Owns: // a node that leaves could not use the tokens
+		return 0
+	case l.rule != nil, p.Algorithm() != decide.Bucket, p.ChargesAlways(), tokens(refillRate(p), maxLongRefill) < float64(p.Burst()):
+		return 0 // only a quick refill makes up for tokens that lie at another node
+	case n.ledgerCount.Load() > n.maxKeys/longRoomFraction:
+		return 0
+	}
+	return p.Burst() / longFraction / max(1, v.poolSize-1)
+}
+
+// extend turns the grant for a waiting request into a long lease of up to share tokens, if the client is far below its
+// limit. A busy node gets its tokens by demand instead.
+func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share limit.Amount) {
+	burst, held := l.params.Burst(), l.heldAfterRequests(b, a)
+	ahead := min(share-held, burst/longFraction-(l.leased-a.Want))
+	busy := tokens(b.demand, prefetchTime(l.params)) >= 1
+	if a.Want == 0 || g.Deny > 0 || busy || ahead < max(1, a.Least) || l.left(now) < burst-burst/farFraction {
+		return
+	}
+	b.granted += uint64(ahead)
+	l.leased += ahead
+	l.changed, b.expiresAt = true, now.Add(longTerm)
+	*g = l.newGrant(now, b, a.Stamp, max(1, a.Least))
+	g.Term = longTerm
+}
+
+// acceptsLong reports whether this node has room for another long lease, and whether the lease fits the limit: the
+// owner may still have a higher one. Otherwise the lease lasts for Term.
+func (n *Node) acceptsLong(sh *shard, h *holder, g *Grant) bool {
+	ahead := limit.Amount(excess(g.Granted, h.settled+h.returned)).Sub(h.waitingCost)
+	return ahead <= h.params.Burst()/longFraction && len(sh.long) < maxLongLeases && n.holderCount.Load() <= n.maxKeys/longRoomFraction
+}
+
+// endLong returns the rest of a long lease.
+func (h *holder) endLong(now limit.Instant) {
+	if !h.long {
+		return
+	}
+	h.expire(now)
+	h.returned += uint64(h.held())
+	h.long, h.mustAsk, h.expiresAt = false, true, min(h.expiresAt, now)
+}
+
+// returnLongLeases ends the long leases of a shard that are old, or that belong to an earlier view.
+func (n *Node) returnLongLeases(now limit.Instant, v *view, sh *shard) {
+	for i := 0; i < longReturns && len(sh.long) > 0; i++ {
+		next := sh.long[0]
+		if now < next.returnAt && next.epoch == v.epoch {
+			return
+		}
+		sh.long = sh.long[1:]
+		if h := sh.holders.find(next.key); h != nil && h.long && h.returnAt() == next.returnAt {
+			h.mustAsk = true // the Ask ends the lease
+			sh.addActive(h)  // so that Left waits for it
+			n.queueAsk(sh, h)
+		}
+	}
+}
+
+// returnAt returns when a long lease is given back, early enough for a repeated Ask to arrive.
+func (h *holder) returnAt() limit.Instant { return h.expiresAt.Add(-Term) }
