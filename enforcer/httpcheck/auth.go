@@ -79,7 +79,7 @@ func (s *scratch) describe(received *canonical.Received, r *http.Request) (err e
 	if !strings.HasPrefix(s.http.RawPath, "/") && s.http.RawPath != "*" {
 		return fmt.Errorf("the proxy reports the path %q: begin it with '/'", s.http.RawPath)
 	}
-	s.headers = fields{r.Header, received.Authority()}
+	s.headers = fields{r.Header, received.Authority(), s.keys}
 	s.http.Headers, s.http.Query = &s.headers, &s.query
 	return nil
 }
@@ -135,6 +135,23 @@ func (h *handler) trusted(a netip.Addr) bool {
 type fields struct {
 	header http.Header
 	host   string // Go removes it from the header
+	keys   headerKeys
+}
+
+// headerKeys caches the keys under which an http.Header has some names.
+type headerKeys map[string]string
+
+// These bound headerKeys, because an expression can compute a name from the request.
+const maxHeaderKeys, maxHeaderKey = 64, 64
+
+func (k headerKeys) of(name string) string {
+	key, ok := k[name]
+	if !ok {
+		if key = http.CanonicalHeaderKey(name); len(k) < maxHeaderKeys && len(name) <= maxHeaderKey {
+			k[strings.Clone(name)] = strings.Clone(key)
+		}
+	}
+	return key
 }
 
 // Get returns the first value of a field.
@@ -142,7 +159,10 @@ func (f *fields) Get(name string) string {
 	if name == "host" {
 		return f.host
 	}
-	return f.header.Get(name)
+	if values := f.header[f.keys.of(name)]; len(values) > 0 {
+		return values[0]
+	}
+	return ""
 }
 
 // All implements request.Lister.

@@ -115,8 +115,10 @@ type scratch struct {
 	timeout time.Duration
 	hold    string
 
-	quota quotafields.Writer
-	body  []byte
+	quota  quotafields.Writer
+	fields []quotafields.Field // of the answer
+	body   []byte
+	keys   headerKeys
 }
 
 // New returns a handler for POST /v1/check/{domain}, /v1/auth/{domain} and
@@ -130,7 +132,7 @@ func New(o Options) http.Handler {
 		o.Authorizer = trustAll{}
 	}
 	h := &handler{options: o}
-	h.scratch.New = func() any { return new(scratch) }
+	h.scratch.New = func() any { return &scratch{keys: headerKeys{}} }
 	return h
 }
 
@@ -232,16 +234,20 @@ func (h *handler) answer(w http.ResponseWriter, s *scratch, write func(http.Resp
 		jsonhttp.Problem(w, http.StatusServiceUnavailable, "the caller closed the connection before the decision: keep it open until the answer")
 		return
 	}
+	s.fields = s.fields[:0]
 	if !s.ans.RefundRefused { // the fields would claim that the quota is used up
-		for _, f := range s.quota.Of(&s.ans) {
-			w.Header().Set(f.Name, f.Value)
-		}
+		s.fields = append(s.fields, s.quota.Of(&s.ans)...)
 	}
 	if h.options.Node != "" {
-		w.Header().Set("X-Sluice-Node", h.options.Node)
+		s.fields = append(s.fields, quotafields.Field{Name: "X-Sluice-Node", Value: h.options.Node})
 	}
 	if !s.ans.KnownDomain {
-		w.Header().Set("X-Sluice-Domain", "unknown")
+		s.fields = append(s.fields, quotafields.Field{Name: "X-Sluice-Domain", Value: "unknown"})
+	}
+	header, values := w.Header(), make([]string, len(s.fields)) // Header.Set would allocate twice for each field
+	for i, f := range s.fields {
+		values[i] = f.Value
+		header[s.keys.of(f.Name)] = values[i : i+1 : i+1]
 	}
 	write(w, s)
 }

@@ -79,7 +79,7 @@ func forwarded(r *http.Request) bool {
 	for _, field := range [...]string{"X-Forwarded-Uri", "X-Original-Uri", "X-Original-Url"} {
 		_, query, _ := strings.Cut(last(r.Header[field]), "?")
 		for _, name := range [...]string{"deny", "headers", "hops"} {
-			if value := call.Get(name); value != "" && value == canonical.Query(query).Get(name) {
+			if value := canonical.Query(query).Get(name); value != "" && value == call.Get(name) {
 				return true
 			}
 		}
