@@ -250,7 +250,7 @@ func (d *driver) Send(to string, frame []byte) {
 		d.log.warn("gossip frame dropped: the peer's address is not ip:port", netip.AddrPort{}, err)
 	case len(frame) <= MaxDatagram:
 		d.out = d.sealer.Seal(d.out[:0], seal.Gossip, frame)
-		if _, err := d.socket.WriteToUDPAddrPort(d.out, p.address); err != nil {
+		if err := d.socket.writeTo(d.out, p.address); err != nil {
 			d.counters.drop(sendFailed)
 			return
 		}

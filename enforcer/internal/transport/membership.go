@@ -63,7 +63,7 @@ func (c *Channel) WriteTo(b []byte, address string) (time.Time, error) {
 		return time.Time{}, net.ErrClosed
 	}
 	c.out = c.t.sealer.Seal(c.out[:0], seal.Membership, b)
-	if _, err := c.t.socket.WriteToUDPAddrPort(c.out, to); err != nil {
+	if err := c.t.socket.writeTo(c.out, to); err != nil {
 		c.t.counters.drop(sendFailed)
 		return time.Time{}, err
 	}

@@ -2,7 +2,10 @@
 
 package transport
 
-import "net"
+import (
+	"net"
+	"net/netip"
+)
 
 // canProbe reports whether probe.ready works on this system.
 const canProbe = false
@@ -18,3 +21,18 @@ func (*probe) prepare(*net.UDPConn) {}
 func (*probe) ready() bool { return false }
 
 func lostOf([]byte) (uint32, bool) { return 0, false }
+
+// datagrams reads and writes the socket.
+type datagrams struct{ conn *net.UDPConn }
+
+func newDatagrams(conn *net.UDPConn) (*datagrams, error) { return &datagrams{conn}, nil }
+
+func (d *datagrams) readFrom(b, _ []byte) (n, controlSize int, from netip.AddrPort, err error) {
+	n, from, err = d.conn.ReadFromUDPAddrPort(b)
+	return n, 0, from, err
+}
+
+func (d *datagrams) writeTo(b []byte, to netip.AddrPort) error {
+	_, err := d.conn.WriteToUDPAddrPort(b, to)
+	return err
+}

@@ -118,8 +118,12 @@ func Listen(o Options) (*Transport, error) {
 	// error here is no reason to stop.
 	_ = conn.SetReadBuffer(socketBuffer)
 	_ = conn.SetWriteBuffer(socketBuffer)
+	socket, err := newSocket(conn)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("gossip address %q: %w", o.Listen, err), conn.Close(), listener.Close())
+	}
 	t := &Transport{
-		opts: o, socket: newSocket(conn), listener: listener,
+		opts: o, socket: socket, listener: listener,
 		sealer: seal.NewSealer(o.Keys), log: limitedLog{log: o.Log},
 		tasks: make(chan func(*driver), 16), interrupted: make(chan struct{}, 1), ended: make(chan struct{}),
 		handshakes: make(chan struct{}, maxHandshakes), conns: map[*tracked]struct{}{},
