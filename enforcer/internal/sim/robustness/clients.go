@@ -32,6 +32,8 @@ type behaviour struct {
 	burst  int           // calls at the beginning, one in each burstGap
 	cost   int           // of each call in the burst; later calls cost 1
 
+	slowUntil time.Duration // after the start of the load; until then, it makes a call in each slowGap
+
 	parallel int           // reservations at a time; 0: it only checks
 	keeps    time.Duration // time from a reservation to its settlement
 	timeout  time.Duration // of its reservations; 0: holdTimeout
@@ -39,6 +41,7 @@ type behaviour struct {
 
 const (
 	burstGap = 50 * time.Millisecond
+	slowGap  = 200 * time.Millisecond
 	forever  = time.Hour
 
 	// estimated is what the clients of a Budget reserve.
@@ -66,7 +69,11 @@ func behaviours(l Limit) map[string]behaviour {
 	newcomer := warmUp + 1500*ms // during the first fault
 	switch l.Kind {
 	case Rate:
-		return map[string]behaviour{"greedy": {every: 20 * ms}, "greedier": {every: 10 * ms}, "honest": {honest: true, every: 500 * ms}}
+		all := map[string]behaviour{"greedy": {every: 20 * ms}, "greedier": {every: 10 * ms}, "honest": {honest: true, every: 500 * ms}}
+		if l.Large { // the nodes have long leases of it when the first fault begins
+			all["sudden"] = behaviour{every: 3 * ms, slowUntil: newcomer}
+		}
+		return all
 	case FairRate:
 		return map[string]behaviour{
 			"greedy": {every: 10 * ms}, "second": {every: 10 * ms, begins: 500 * ms}, "third": {every: 20 * ms, begins: time.Second},
@@ -169,6 +176,9 @@ func (c *client) due(now time.Duration) (cost int) {
 	case c.sent <= c.burst:
 		c.next = now + burstGap
 		return c.cost
+	case now < c.slowUntil:
+		c.next = now + slowGap
+		return 1
 	case c.every == 0:
 		c.next = forever
 		return 0

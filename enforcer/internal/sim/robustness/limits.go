@@ -14,6 +14,7 @@ type Limit struct {
 	Sharing       string `json:"sharing,omitempty"` // as in a policy
 	Algorithm     string `json:"algorithm,omitempty"`
 	OnUnreachable string `json:"onUnreachable,omitempty"`
+	Large         bool   `json:"large,omitempty"` // a Rate of largeRate tokens, which is enough for long leases
 }
 
 // Kind is a kind of limit, together with the way in which clients use it.
@@ -33,6 +34,7 @@ const (
 // The sizes of the limits, before a fault of the kind Policy doubles them.
 const (
 	perSecond = 20
+	largeRate = 128
 	quota     = 200
 	slots     = 6
 	capacity  = 60
@@ -55,6 +57,7 @@ func generateLimit(r *rand.Rand) Limit {
 	if l.isExact() || l.hasSlots() {
 		l.OnUnreachable = pick(r, "", "", "Deny", "LocalShare", "Admit")
 	}
+	l.Large = l.Kind == Rate && l.isExact() && l.Algorithm == policy.TokenBucket && l.OnUnreachable != "LocalShare" // which is also the default
 	return l
 }
 
@@ -80,6 +83,8 @@ func (l Limit) size() int {
 		return slots
 	case l.Kind == FairRate:
 		return capacity
+	case l.Large:
+		return largeRate
 	}
 	return perSecond
 }
