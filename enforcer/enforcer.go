@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -198,7 +199,12 @@ func (e *Enforcer) listen(ctx context.Context) error {
 		if l.address == Off {
 			continue
 		}
-		if *l.listener, err = config.Listen(ctx, "tcp", l.address); err != nil {
+		*l.listener, err = config.Listen(ctx, "tcp", l.address)
+		if l.listener == &e.listeners.admin && e.opts.AwaitAdminPort && errors.Is(err, syscall.EADDRINUSE) {
+			e.opts.Log.Info("the admin port is in use, as in a hot restart; opening it when it is free", "address", l.address)
+			*l.listener, err = awaitPort(l.address)
+		}
+		if err != nil {
 			return fmt.Errorf("--%s-listen %s: %w", l.flag, l.address, err)
 		}
 	}

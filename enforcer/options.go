@@ -89,6 +89,10 @@ type Options struct {
 	// an enforcer always needs GossipListen.
 	RLSListen, HTTPListen, GossipListen, AdminListen string
 
+	// AwaitAdminPort starts the enforcer even if AdminListen is in use, as in a hot restart of Envoy. It opens
+	// that port when it is free.
+	AwaitAdminPort bool
+
 	// TLSCertFile and TLSPrivateKeyFile are PEM files for the ports rls, http and admin: the
 	// certificate with its intermediate certificates, and its private key. The enforcer reads
 	// changes within seconds. Without them, these ports use plain text.

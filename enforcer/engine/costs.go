@@ -31,6 +31,22 @@ func (c *costs) observe(id uint64, cost limit.Amount) {
 	c.mean[id] = mean + (float64(cost)-mean)/costMemory
 }
 
+// Limits returns the IDs of the limits whose tokens are in the hold, without those of the tickets.
+func (r *Reservation) Limits() (ids []uint64) {
+	for i := range r.parts {
+		ids = append(ids, r.parts[i].Counter.Limit)
+	}
+	return ids
+}
+
+// ObserveCost adds the real cost of a hold to the averages of its limits. The owner of a hold does that by itself, but
+// a guest owns none.
+func (e *Engine) ObserveCost(limits []uint64, cost limit.Amount) {
+	for _, id := range limits {
+		e.costs.observe(id, cost)
+	}
+}
+
 // of returns the average of a limit, at least 1.
 func (c *costs) of(id uint64) limit.Amount {
 	c.mu.Lock()

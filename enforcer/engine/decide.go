@@ -50,6 +50,9 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 	if failed > 0 {
 		e.failed.Add(uint64(failed))
 	}
+	if req.Counted != nil {
+		s.matched = slices.DeleteFunc(s.matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
+	}
 	if req.UnknownCost {
 		e.costs.expect(s.rules, req, s.matched)
 	}

@@ -15,8 +15,8 @@
 typedef struct { const char *at; size_t length; } text;
 typedef struct { text name, value; } field;
 
-enum { request_headers = 0, response_headers = 2 };      // sets of header fields
-enum { source_address = 24 };                            // attribute with the address of the client
+enum { request_headers = 0, response_headers = 2, response_trailers = 3 }; // sets of header fields
+enum { response_code_details = 16, source_address = 24 };                  // attributes
 enum { dynamic_metadata = 0 };
 enum { go_on = 0, stop = 1, stop_all = 4 };              // results of request_headers
 
@@ -33,6 +33,7 @@ CALLBACK(bool, http_get_header)(void *filter, int set, text name, text *value, s
 CALLBACK(bool, http_add_header)(void *filter, int set, text name, text value);
 CALLBACK(bool, http_set_header)(void *filter, int set, text name, text value);
 CALLBACK(bool, http_get_metadata_number)(void *filter, int source, text space, text key, double *value);
+CALLBACK(bool, http_get_metadata_string)(void *filter, int source, text space, text key, text *value);
 CALLBACK(bool, http_filter_get_attribute_string)(void *filter, int attribute, text *value);
 CALLBACK(void, http_send_response)(void *filter, uint32_t status, field *fields, size_t n, text body, text details);
 CALLBACK(void, http_filter_continue_decoding)(void *filter);
@@ -42,17 +43,21 @@ CALLBACK(void, http_filter_scheduler_delete)(void *scheduler);
 
 // filter_config is what Envoy keeps for each filter in its configuration, and for each route.
 typedef struct {
-  uintptr_t settings;      // handle of Go's settings
-  size_t denied, failed;   // counters in Envoy's statistics
+  uintptr_t settings;               // handle of Go's settings
+  size_t denied, failed, estimated; // counters in Envoy's statistics
 } filter_config;
 
-enum { max_fields = 8 };
+enum { max_fields = 8, max_counted = 8 };
 
 // stream is what the module keeps for each request.
 typedef struct {
   const filter_config *config;
   uintptr_t waiting;       // handle of a request that waits for another enforcer, or 0
   uintptr_t held;          // handle of what the request has until it ends, or 0
+  bool responded;          // the headers of a response have passed the filter
+
+  // The limits that have counted the request, for an internal redirect. See quotaID.
+  uint32_t n_counted, counted[max_counted];
 
   // The answer of the enforcer: fields for the client and, with a denial, the body.
   uint32_t status;

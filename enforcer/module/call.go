@@ -3,6 +3,7 @@ package main
 import (
 	"iter"
 	"runtime/cgo"
+	"slices"
 	"strings"
 	"unsafe"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	rule "github.com/sluice-dev/sluice/internal/headers"
 )
 
 // call is one request of Envoy. It is reused for other requests, with its memory.
@@ -23,6 +25,8 @@ type call struct {
 	query   canonical.Query
 	text    []byte // memory of the strings above
 	cost    *cost  // nil: the cost is 1
+
+	before *redirected // nil unless Envoy has redirected the request internally
 
 	writer quotafields.Writer
 	body   []byte
@@ -76,10 +80,44 @@ func (h *headers) All() iter.Seq2[string, string] {
 	}
 }
 
+// Conflicts implements request.Repeater.
+func (h *headers) Conflicts() []string {
+	if !h.mayRepeat() {
+		return nil
+	}
+	all := make(map[string][]string, len(*h))
+	for _, f := range *h {
+		all[f.Name] = append(all[f.Name], f.Value)
+	}
+	return rule.Conflicts(all)
+}
+
+// mayRepeat reports whether two fields have the same name. Only names with the same length and last byte are compared.
+// It does not compare the fields of a huge request, because that takes quadratic time.
+func (h *headers) mayRepeat() bool {
+	const maxCompared = 100 // Envoy's default for max_headers_count
+	if len(*h) > maxCompared {
+		return true
+	}
+	var seen uint64
+	for i := range *h {
+		name := (*h)[i].Name
+		if name == "" {
+			continue
+		}
+		bit := uint64(1) << ((uint(len(name))*7 + uint(name[len(name)-1])) % 64)
+		if seen&bit != 0 && slices.ContainsFunc((*h)[:i], func(f quotafields.Field) bool { return f.Name == name }) && !rule.IsList(name) {
+			return true
+		}
+		seen |= bit
+	}
+	return false
+}
+
 // reset prepares a call for a new request.
 func (c *call) reset() {
 	c.Reset()
-	c.text, c.headers = c.text[:0], c.headers[:0]
+	c.text, c.headers, c.before = c.text[:0], c.headers[:0], nil
 }
 
 // keep copies a text, because Envoy's memory is valid only for a short time.
@@ -150,6 +188,9 @@ func (c *call) decide(p *enforcer.Inline, w lease.Waiter) decision {
 func (c *call) answer(d decision) (fields []quotafields.Field, body []byte) {
 	fields = c.writer.Borrow(&c.Answer)
 	if d != denied {
+		if len(fields) == 0 && c.before != nil {
+			return c.before.fields, nil
+		}
 		return fields, nil
 	}
 	c.body = quotafields.AppendProblem(c.body[:0], &c.Answer, quotafields.Status(&c.Answer))
@@ -162,21 +203,4 @@ const failureBody = `{"type":"https://iana.org/assignments/http-problem-types#te
 
 func failureFields() []quotafields.Field {
 	return []quotafields.Field{{Name: "Retry-After", Value: "1"}, {Name: "Content-Type", Value: jsonhttp.ProblemType}}
-}
-
-// held is what a request has until it ends.
-type held struct {
-	*enforcer.Held
-	by   *enforcer.Inline
-	cost *cost
-}
-
-// end ends the request. The cost is known if Envoy has found it in the response.
-func (h *held) end(cost int64, known bool) {
-	const unknown = -1 // the reserved tokens stay charged
-	if !known {
-		h.by.End(h.Held, unknown)
-		return
-	}
-	h.by.End(h.Held, max(0, cost))
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"net/http"
 	"runtime/cgo"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -94,8 +95,7 @@ func TestTheResponseHasTheCost(t *testing.T) {
 	if d := asked(s, nil, "/chat").decide(e, nil); d != denied {
 		t.Errorf("while the first one runs, the second gets %d", d)
 	}
-	h := held{first.Held(), e, s.Cost}
-	h.end(10, true)
+	first.hold(e).end(withHeader("10"))
 	if d := asked(s, nil, "/chat").decide(e, nil); d != admitted {
 		t.Errorf("after the first one has cost 10, the second gets %d", d)
 	}
@@ -119,5 +119,33 @@ func TestALimitThatCannotBeChecked(t *testing.T) {
 	c.Answer = request.Answer{Outcome: request.Denied, Verdict: request.Verdict{Denied: true, Unavailable: true}}
 	if _, body := c.answer(denied); !strings.HasPrefix(string(body), strings.TrimSuffix(failureBody, "}\n")) {
 		t.Errorf("the body is %s, want one like that of onFailure: Deny, %s", body, failureBody)
+	}
+}
+
+func TestRepeatedHeaders(t *testing.T) {
+	p, s := newTestProcess(t)
+	e := started(t, p, s)
+	for _, padding := range []int{0, 200} {
+		for name, want := range map[string]int{"x-user": http.StatusBadRequest, "x-other": http.StatusOK} {
+			c := asked(s, nil, "/chat")
+			for i := range padding {
+				c.addHeader("x-"+strconv.Itoa(i), "")
+			}
+			c.addHeader(name, "one")
+			c.addHeader(name, "two")
+			got := http.StatusOK
+			if c.decide(e, nil) == denied {
+				got = quotafields.Status(&c.Answer)
+			}
+			if got != want {
+				t.Errorf("a repeated %s after %d fields gets %d, want %d", name, padding, got, want)
+			}
+		}
+	}
+	c := asked(s, nil, "/")
+	c.addHeader("cookie", "a=1")
+	c.addHeader("cookie", "b=2")
+	if n := testing.AllocsPerRun(100, func() { c.headers.Conflicts() }); n > 0 {
+		t.Errorf("an ordinary request needs %v allocations", n)
 	}
 }

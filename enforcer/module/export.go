@@ -12,11 +12,23 @@ static int workers(void) { return envoy_dynamic_module_callback_get_concurrency 
 static void *scheduler(void *filter) { return envoy_dynamic_module_callback_http_filter_scheduler_new(filter); }
 static void commit(void *scheduler, uint64_t event) { envoy_dynamic_module_callback_http_filter_scheduler_commit(scheduler, event); }
 static void drop(void *scheduler) { envoy_dynamic_module_callback_http_filter_scheduler_delete(scheduler); }
-static bool header(void *filter, text name, text *value) {
-	return envoy_dynamic_module_callback_http_get_header(filter, response_headers, name, value, 0, NULL);
+static bool header(void *filter, int set, text name, text *value) {
+	return envoy_dynamic_module_callback_http_get_header(filter, set, name, value, 0, NULL);
 }
-static bool number(void *filter, text space, text key, double *value) {
+// A value without memory removes the header.
+static void set_request_header(void *filter, text name, text value) {
+	envoy_dynamic_module_callback_http_set_header(filter, request_headers, name, value);
+}
+static bool metadata_number(void *filter, text space, text key, double *value) {
 	return envoy_dynamic_module_callback_http_get_metadata_number(filter, dynamic_metadata, space, key, value);
+}
+static bool metadata_text(void *filter, text space, text key, text *value) {
+	return envoy_dynamic_module_callback_http_get_metadata_string(filter, dynamic_metadata, space, key, value);
+}
+static text details(void *filter) {
+	text value = {NULL, 0};
+	envoy_dynamic_module_callback_http_filter_get_attribute_string(filter, response_code_details, &value);
+	return value;
 }
 */
 import "C"
@@ -119,6 +131,9 @@ func sluiceDecide(r *C.received, s *C.stream) (result C.int) {
 		c.addHeader(stringOf(f.name), stringOf(f.value))
 	}
 	c.describe(config, c.route.of(cgo.Handle(r.route)), stringOf(r.client))
+	if redirects.any() {
+		resumeRedirect(c, r)
+	}
 	c.waiter.prepare()
 	d := c.decide(p, &c.waiter)
 	if d == waits {
@@ -182,6 +197,7 @@ func sluiceAbandon(s *C.stream) {
 	defer guard.Recover()
 	w := unpause(s)
 	w.by.Cancel(&w.InlineCall)
+	w.dropRedirect()
 	calls.Put(w.call)
 }
 
@@ -189,13 +205,16 @@ func sluiceAbandon(s *C.stream) {
 func finish(c *call, p *enforcer.Inline, config *settings, d decision, s *C.stream) C.int {
 	defer calls.Put(c)
 	if d == failed {
+		c.dropRedirect()
 		return undecided(config, s)
 	}
 	fields, body := c.answer(d)
 	write(s, quotafields.Status(&c.Answer), fields, body)
-	if h := c.Held(); h != nil {
-		s.held = C.uintptr_t(cgo.NewHandle(&held{h, p, c.cost}))
+	if h := c.hold(p); h != nil {
+		s.held = C.uintptr_t(cgo.NewHandle(h))
 	}
+	s.n_counted = C.uint32_t(c.listCounted(unsafe.Slice((*uint32)(&s.counted[0]), len(s.counted))))
+	c.before = nil
 	return C.int(d)
 }
 
@@ -247,35 +266,76 @@ func write(s *C.stream, status int, fields []quotafields.Field, body []byte) {
 	s.body = put(unsafe.String(unsafe.SliceData(body), len(body)))
 }
 
-//export sluiceEnd
-func sluiceEnd(filter unsafe.Pointer, s *C.stream) {
-	defer guard.Recover()
+// takeHeld removes what a request holds from its stream. It returns nil if there is nothing.
+func takeHeld(s *C.stream) *held {
+	if s.held == 0 {
+		return nil
+	}
 	handle := cgo.Handle(s.held)
-	h := handle.Value().(*held)
-	handle.Delete()
+	defer handle.Delete()
 	s.held = 0
-	h.end(costOf(filter, h.cost))
+	return handle.Value().(*held)
 }
 
-// costOf returns the cost in the response of a request that ends, if there is one.
-func costOf(filter unsafe.Pointer, c *cost) (cost int64, known bool) {
-	switch {
-	case filter == nil || c == nil:
-		return 0, false
-	case c.Metadata != nil:
-		var value C.double
-		if !C.number(filter, viewOf(c.Metadata.Namespace), viewOf(c.Metadata.Key), &value) {
-			return 0, false
-		}
-		return int64(value), true
+// sluiceEnd ends a request that holds something. It reports whether the response lacked its cost.
+//
+//export sluiceEnd
+func sluiceEnd(filter unsafe.Pointer, s *C.stream) C.bool {
+	defer guard.Recover()
+	if filter == nil {
+		return C.bool(takeHeld(s).end(nil))
 	}
-	var value C.text
-	if !C.header(filter, viewOf(c.ResponseHeader), &value) {
-		return 0, false
-	}
-	cost, err := strconv.ParseInt(strings.TrimSpace(stringOf(value)), 10, 64)
-	return cost, err == nil
+	return C.bool(takeHeld(s).end(envoyResponse{filter}))
 }
+
+// sluiceRedirect ends a stream that Envoy replaces by another one, for an internal redirect.
+//
+//export sluiceRedirect
+func sluiceRedirect(filter unsafe.Pointer, s *C.stream) {
+	defer guard.Recover()
+	r := &redirected{held: takeHeld(s)}
+	for _, id := range s.counted[:s.n_counted] {
+		r.counted = append(r.counted, uint32(id))
+	}
+	for _, f := range s.fields[:s.n] {
+		r.fields = append(r.fields, quotafields.Field{Name: strings.Clone(stringOf(f.name)), Value: strings.Clone(stringOf(f.value))})
+	}
+	C.set_request_header(filter, viewOf(redirectHeader(cgo.Handle(s.config.settings))), viewOf(redirects.park(r)))
+}
+
+// resumeRedirect connects a call with the stream that Envoy has redirected to it, if there is one.
+func resumeRedirect(c *call, r *C.received) {
+	name := redirectHeader(cgo.Handle(r.settings))
+	if token := c.headers.Get(name); token != "" {
+		C.set_request_header(r.filter, viewOf(name), C.text{})
+		c.follow(redirects.claim(token))
+	}
+}
+
+// envoyResponse is the response of a stream that ends.
+type envoyResponse struct{ filter unsafe.Pointer }
+
+func (r envoyResponse) field(name string) string {
+	var value C.text
+	if !C.header(r.filter, C.response_trailers, viewOf(name), &value) && !C.header(r.filter, C.response_headers, viewOf(name), &value) {
+		return ""
+	}
+	return stringOf(value)
+}
+
+func (r envoyResponse) metadata(m *metadata) string {
+	var number C.double
+	var text C.text
+	switch namespace, key := viewOf(m.Namespace), viewOf(m.Key); {
+	case bool(C.metadata_number(r.filter, namespace, key, &number)):
+		return strconv.FormatFloat(float64(number), 'g', -1, 64)
+	case bool(C.metadata_text(r.filter, namespace, key, &text)):
+		return stringOf(text)
+	}
+	return ""
+}
+
+func (r envoyResponse) details() string { return stringOf(C.details(r.filter)) }
 
 // sluiceYield begins a new time slice, see renew_time_slice in hooks.c.
 //

@@ -25,6 +25,7 @@ HOOK(const void *, http_filter_config_new)(void *envoy, text name, text config) 
   if (envoy_dynamic_module_callback_http_filter_config_define_counter) {
     envoy_dynamic_module_callback_http_filter_config_define_counter(envoy, TEXT("sluice_denied"), NULL, 0, &c->denied);
     envoy_dynamic_module_callback_http_filter_config_define_counter(envoy, TEXT("sluice_undecided"), NULL, 0, &c->failed);
+    envoy_dynamic_module_callback_http_filter_config_define_counter(envoy, TEXT("sluice_cost_missing"), NULL, 0, &c->estimated);
   }
   return c;
 }
@@ -64,7 +65,7 @@ static void renew_time_slice(void) {
 HOOK(const void *, http_filter_new)(const void *config, void *filter) {
   stream *s = malloc(sizeof *s);
   if (!s) return NULL;
-  s->config = config, s->waiting = 0, s->held = 0, s->n = 0, s->more = NULL;
+  s->config = config, s->waiting = 0, s->held = 0, s->responded = false, s->n_counted = 0, s->n = 0, s->more = NULL;
   return s;
 }
 HOOK(void, http_filter_destroy)(stream *s) {
@@ -87,14 +88,19 @@ static bool is_grpc(void *filter) {
          type.length >= grpc.length && !strncasecmp(type.at, grpc.at, grpc.length);
 }
 
+// grpc_status returns the code of gRPC for the HTTP status of a rejected request.
+static text grpc_status(uint32_t status) {
+  const text invalid_argument = TEXT("3"), resource_exhausted = TEXT("8"), unavailable = TEXT("14");
+  return status == 429 ? resource_exhausted : status == 400 ? invalid_argument : unavailable;
+}
+
 // reject sends the answer as a local reply. Envoy gives a module's reply the gRPC status OK, unless
 // the reply has its own.
 static void reject(void *filter, stream *s) {
-  const text resource_exhausted = TEXT("8"), unavailable = TEXT("14");
   field fields[max_fields + 1];
   size_t n = s->n;
   memcpy(fields, s->fields, n * sizeof *fields);
-  if (is_grpc(filter)) fields[n++] = (field){TEXT("grpc-status"), s->status == 429 ? resource_exhausted : unavailable};
+  if (is_grpc(filter)) fields[n++] = (field){TEXT("grpc-status"), grpc_status(s->status)};
   s->n = 0; // response_headers must not add the fields again
   envoy_dynamic_module_callback_http_send_response(filter, s->status, fields, n, s->body, TEXT("sluice_denied"));
 }
@@ -151,6 +157,7 @@ static bool all_new(void *filter, const stream *s) {
 
 // The fields of the answer replace those of the application. Envoy adds a field twice as fast as it replaces one.
 HOOK(int, http_filter_response_headers)(void *filter, stream *s, bool end) {
+  s->responded = true;
   bool add = s->n && all_new(filter, s);
   for (const field *f = s->fields; f < s->fields + s->n; f++) {
     if (add) envoy_dynamic_module_callback_http_add_header(filter, response_headers, f->name, f->value);
@@ -158,8 +165,18 @@ HOOK(int, http_filter_response_headers)(void *filter, stream *s, bool end) {
   }
   return go_on;
 }
+
+// is_redirected reports whether Envoy ends a stream to follow an internal redirect.
+static bool is_redirected(void *filter, const stream *s) {
+  text value, redirect = TEXT("internal_redirect");
+  return !s->responded && envoy_dynamic_module_callback_http_get_header(filter, request_headers, TEXT("x-envoy-original-url"), &value, 0, NULL) &&
+         envoy_dynamic_module_callback_http_filter_get_attribute_string(filter, response_code_details, &value) &&
+         value.length == redirect.length && !memcmp(value.at, redirect.at, redirect.length);
+}
+
 HOOK(void, http_filter_stream_complete)(void *filter, stream *s) {
-  if (s->held) sluiceEnd(filter, s);
+  if (s->n_counted && is_redirected(filter, s)) sluiceRedirect(filter, s);
+  if (s->held && sluiceEnd(filter, s)) count(filter, s->config->estimated);
 }
 
 // Envoy rejects a library without these hooks. The module does not need them.

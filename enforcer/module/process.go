@@ -70,8 +70,11 @@ func (p *process) add(filter *settings) error {
 		return nil
 	}
 	p.failOpen = failOpen
-	e, err := p.newEnforcer(s)
-	if err != nil {
+	var e *enforcer.Enforcer
+	var err error
+	if keysPending(s.GossipKeyFile) {
+		p.log.Warn("there are no gossip keys yet, so onFailure decides until they arrive; is this namespace in spec.guests of the pool?", "gossipKeyFile", s.GossipKeyFile)
+	} else if e, err = p.newEnforcer(s); err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -79,7 +82,7 @@ func (p *process) add(filter *settings) error {
 	go func() {
 		defer close(p.stopped)
 		defer guard.Recover()
-		p.supervise(ctx, e)
+		p.supervise(ctx, s, e)
 	}()
 	p.awaitReady()
 	return nil
@@ -130,12 +133,18 @@ func (p *process) fail(err error) {
 	}
 }
 
-// supervise runs the enforcer, and starts another one after a failure.
-func (p *process) supervise(ctx context.Context, e *enforcer.Enforcer) {
+// supervise runs the enforcer, and starts another one after a failure. If e is nil, it first waits for the gossip keys.
+func (p *process) supervise(ctx context.Context, s processSettings, e *enforcer.Enforcer) {
+	var err error
+	if e == nil && awaitKeys(ctx, s.GossipKeyFile) {
+		e, err = p.newEnforcer(s)
+	}
 	pause := minRestart
 	for {
 		began := time.Now()
-		err := p.run(ctx, e)
+		if e != nil {
+			err = p.run(ctx, e)
+		}
 		for e = nil; e == nil; pause = min(2*pause, maxRestart) {
 			if ctx.Err() != nil {
 				return
@@ -147,7 +156,7 @@ func (p *process) supervise(ctx context.Context, e *enforcer.Enforcer) {
 			select {
 			case <-ctx.Done():
 			case <-time.After(pause):
-				e, err = p.newEnforcer(p.settings)
+				e, err = p.newEnforcer(s)
 			}
 		}
 	}
@@ -185,7 +194,7 @@ func (p *process) newEnforcer(s processSettings) (*enforcer.Enforcer, error) {
 		Peers: s.Peers, Policies: s.Policies, PoliciesFromPeers: s.Policies == "",
 		GossipKeyFile: s.GossipKeyFile, Journal: s.Journal, MaxKeys: s.MaxKeys, FailOpen: p.failOpen,
 		GossipListen: cmp.Or(s.GossipListen, enforcer.DefaultGossipListen), AdminListen: cmp.Or(s.AdminListen, enforcer.Off),
-		RLSListen: enforcer.Off, HTTPListen: enforcer.Off, Log: p.log,
+		AwaitAdminPort: true, RLSListen: enforcer.Off, HTTPListen: enforcer.Off, Log: p.log,
 	}
 	e, err := enforcer.New(context.Background(), options)
 	if listen, _, _ := net.SplitHostPort(options.GossipListen); errors.Is(err, syscall.EADDRINUSE) {

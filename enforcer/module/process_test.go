@@ -88,7 +88,7 @@ func TestAFailedEnforcerStartsAgain(t *testing.T) {
 
 func TestWrongSettingsOfTheEnforcer(t *testing.T) {
 	p, s := newTestProcess(t)
-	s.GossipKeyFile = filepath.Join(t.TempDir(), "none")
+	s.GossipKeyFile = filepath.Join(filepath.Dir(s.Policies), "none")
 	if err := p.add(s); err == nil || !strings.Contains(err.Error(), "gossipKeyFile") {
 		t.Errorf("error %v, want one with the name of the setting", err)
 	}
@@ -97,7 +97,7 @@ func TestWrongSettingsOfTheEnforcer(t *testing.T) {
 	}
 }
 
-func TestOnFailureDecidesForSlotsWhileThePoolIsAway(t *testing.T) {
+func TestLimitsWorkWhileThePoolIsAway(t *testing.T) {
 	if testing.Short() {
 		t.Skip("each enforcer waits 3 s for its pool")
 	}
@@ -127,6 +127,25 @@ func TestOnFailureDecidesForSlotsWhileThePoolIsAway(t *testing.T) {
 		if got := c.decide(p.current.Load(), nil); got != want || c.Answer.Unavailable() != (want == denied) {
 			t.Errorf("onFailure %s: decision %d with %+v, want %d", onFailure, got, c.Answer.Verdict, want)
 		}
+		if onFailure == "Admit" {
+			checkRealCosts(t, p, s)
+		}
 		p.remove()
+	}
+}
+
+// checkRealCosts spends a budget of 100 tokens in requests of 30, which reserve 1.
+func checkRealCosts(t *testing.T, p *process, s *settings) {
+	t.Helper()
+	e, served := p.current.Load(), 0
+	s.Cost = &cost{ResponseHeader: "x-cost", Estimate: 1, timeout: defaultTimeout}
+	for range 12 {
+		if c := asked(s, nil, "/chat"); c.decide(e, nil) == admitted {
+			served++
+			c.hold(e).end(withHeader("30"))
+		}
+	}
+	if served != 4 {
+		t.Errorf("%d requests are served, want 4", served)
 	}
 }

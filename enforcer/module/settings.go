@@ -35,20 +35,20 @@ type routeSettings struct {
 
 // cost describes a cost that only the response has.
 type cost struct {
-	// ResponseHeader is the field of the response with the cost, a whole number.
+	// ResponseHeader is the header or trailer of the response with the cost.
 	ResponseHeader string `json:"responseHeader"`
 
 	// Metadata is the place of the cost in Envoy's dynamic metadata, which another filter sets.
 	Metadata *metadata `json:"metadata"`
 
 	// Estimate is what a request reserves, and what it costs if the response has no cost. With 0,
-	// each limit reserves what its recent requests took, and such a response costs nothing.
+	// each limit reserves what its recent requests took.
 	Estimate int64 `json:"estimate"`
 
-	// Timeout is the longest time that a request can take, such as "10m" (the default).
+	// Timeout is how long a reservation outlasts a crash of Envoy, such as "10m" (the default).
 	Timeout string `json:"timeout"`
 
-	// KeepEstimate leaves the reserved tokens charged if a request outlasts Timeout, or if Envoy crashes.
+	// KeepEstimate leaves the reserved tokens charged if Envoy crashes.
 	KeepEstimate bool `json:"keepEstimate"`
 
 	timeout time.Duration

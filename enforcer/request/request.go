@@ -52,6 +52,10 @@ type Request struct {
 	// KeepEstimate leaves the tokens of a reservation charged if its hold expires. Otherwise they return.
 	KeepEstimate bool
 
+	// Counted reports whether a limit has already counted this request, before a proxy redirected it. Such limits
+	// don't apply again. It is usually nil.
+	Counted func(*Quota) bool
+
 	// Caller reports whether the caller has left, like a context.Context. Nil means that the
 	// caller stays.
 	Caller Caller

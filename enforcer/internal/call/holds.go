@@ -20,6 +20,8 @@ type Holds struct {
 	tickets []record.Ticket
 	slots   bool // the request has slots beside a reservation
 	noHold  bool // the first ID is a slot too
+
+	estimated []uint64 // limits that have reserved their average, see engine.Engine.ObserveCost; not in a handle
 }
 
 // IsZero reports whether there is nothing to end.

@@ -1,6 +1,7 @@
 package call
 
 import (
+	"context"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
@@ -16,7 +17,13 @@ type Inline struct {
 }
 
 // Holds returns the holds to pass to Frontend.End when a decided request ends.
-func (c *Inline) Holds() Holds { return c.op.Holds() }
+func (c *Inline) Holds() Holds {
+	holds := c.op.Holds()
+	if !holds.IsZero() && c.op.Request.UnknownCost {
+		holds.estimated = c.op.Reservation.Limits()
+	}
+	return holds
+}
 
 // Step advances a request like Runner.Step. If reserveFor is above 0, the request's tokens stay
 // reserved for that long. Pass the same arguments in each step.
@@ -50,6 +57,13 @@ func (f *Frontend) End(holds Holds, cost int64) {
 	settlement := realCost(limit.Amount(cost))
 	if cost < 0 {
 		settlement = hold.KeepEstimate()
+	} else if cost > 0 {
+		f.Engine.ObserveCost(holds.estimated, settlement.Cost)
 	}
 	newUpdate(f.Engine, holds, settlement, random()).Send(f.Runner.now())
+}
+
+// Extend is Renew for the holds of an Inline.
+func (f *Frontend) Extend(ctx context.Context, holds Holds, timeout time.Duration) error {
+	return f.Runner.Run(ctx, NewRenew(f.Engine, holds, limit.Span(timeout), random()))
 }

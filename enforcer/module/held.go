@@ -1,0 +1,92 @@
+package main
+
+import (
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer"
+)
+
+// held is what a request has until it ends.
+type held struct {
+	*enforcer.Held
+	by   *enforcer.Inline
+	cost *cost // nil: it has only slots
+
+	before *held // what the request got before an internal redirect, or nil
+}
+
+// hold returns what a decided call has until it ends, or nil. The holds are renewed until then.
+func (c *call) hold(p *enforcer.Inline) *held {
+	var before *held
+	if c.before != nil {
+		before = c.before.held
+	}
+	h := c.Held()
+	if h == nil {
+		return before
+	}
+	p.KeepAlive(h)
+	return &held{h, p, c.cost, before}
+}
+
+// response is what Envoy knows at the end of a request. A missing value is "".
+type response interface {
+	field(name string) string // a trailer, or else a header
+	metadata(*metadata) string
+	details() string // %RESPONSE_CODE_DETAILS%
+}
+
+// unknownCost leaves the reserved tokens charged.
+const unknownCost = -1
+
+// end ends a request, and reports whether its cost was missing. The response is nil if it is unknown. H may be nil.
+func (h *held) end(r response) (missing bool) {
+	for ; h != nil; h = h.before {
+		cost := int64(unknownCost)
+		if h.cost != nil && r != nil {
+			cost = h.cost.of(r)
+		}
+		h.by.End(h.Held, cost)
+		missing = missing || h.cost != nil && cost == unknownCost
+	}
+	return missing
+}
+
+// of returns the cost of a response, or unknownCost.
+func (c *cost) of(r response) int64 {
+	var text string
+	if c.Metadata != nil {
+		text = r.metadata(c.Metadata)
+	} else {
+		text = r.field(c.ResponseHeader)
+	}
+	// A failed conversion returns 0, and one that overflows returns infinity.
+	n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+	switch {
+	case n > 0:
+		const highest = 1 << 53 // converts exactly, and is far above any quota
+		return int64(math.Ceil(min(n, highest)))
+	case n == 0 && err == nil, neverSent(r.details()):
+		return 0
+	}
+	return unknownCost
+}
+
+// neverSent reports whether Envoy has answered a request itself, because it had no connection to the application. After
+// a reset or a timeout on an open connection, the application may have done the work.
+func neverSent(details string) bool {
+	switch details {
+	case "no_healthy_upstream", "cluster_not_found", "route_not_found", "maintenance_mode", "drop_overload", "unconditional_drop_overload":
+		return true
+	}
+	reason, reset := strings.CutPrefix(details, "upstream_reset_before_response_started{")
+	if end := strings.IndexAny(reason, "|,}"); reset && end >= 0 {
+		switch reason[:end] {
+		case "local_connection_failure", "remote_connection_failure", "connection_timeout", "overflow":
+			return true
+		}
+	}
+	return false
+}
