@@ -24,7 +24,9 @@ func startApplication() (*application, error) {
 		return nil, err
 	}
 	a := &application{address: listener.Addr().String()}
-	a.server = http.Server{Handler: http.HandlerFunc(a.serve), ReadHeaderTimeout: time.Minute}
+	a.server = http.Server{Handler: http.HandlerFunc(a.serve), ReadHeaderTimeout: time.Minute, Protocols: new(http.Protocols)}
+	a.server.Protocols.SetHTTP1(true)
+	a.server.Protocols.SetUnencryptedHTTP2(true)
 	go func() { _ = a.server.Serve(listener) }() // until close
 	return a, nil
 }
@@ -44,6 +46,16 @@ func (a *application) serve(w http.ResponseWriter, r *http.Request) {
 		a.inFlight.Add(-1)
 	case "/chat":
 		w.Header().Set("X-Cost", costOfChat)
+	case "/ends/trailer":
+		w.Header().Set("Trailer", "X-Cost")
+		defer w.Header().Set("X-Cost", costOfChat)
+	case "/ends/long":
+		time.Sleep(2 * time.Second) // twice the timeout of its cost
+	case "/ends/abort":
+		panic(http.ErrAbortHandler)
+	case "/ends/redirect":
+		http.Redirect(w, r, "http://"+r.Host+"/ends/header?X-Cost="+costOfChat, http.StatusFound)
+		return
 	}
 	w.WriteHeader(http.StatusOK)
 }

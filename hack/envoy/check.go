@@ -3,9 +3,11 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/test/frontends"
 )
 
 // policies has a limit for each path. Perhour refills practically nothing during the check.
@@ -36,10 +38,14 @@ const perSecond, perHour = 60, 30
 // guests are two Envoys with the module. The third member of the pool is an ordinary enforcer.
 type guests struct {
 	*stage
-	app    *application
-	keys   string
-	envoys [2]*member
-	pool   *program.Enforcer
+	app          *application
+	table        *frontends.Application
+	tableAddress string // of the table's application
+	closeTable   func()
+	down         string // an address at which nothing listens
+	keys         string
+	envoys       [2]*member
+	pool         *program.Enforcer
 }
 
 // fact is a statement about the module.
@@ -53,25 +59,32 @@ var facts = []fact{
 	{"sharing: Exact never admits more than the limit", (*guests).checkExact},
 	{"a limit on requests in flight holds over both Envoys", (*guests).checkInFlight},
 	{"the response has the cost of a request", (*guests).checkCost},
+	{"the table of front ends in docs/guarantees.md holds", (*guests).checkTable},
+	{"a request that ends unusually pays what it should", (*guests).checkEnds},
 	{"a response has each RateLimit field once, also over HTTP/2", (*guests).checkFields},
 	{"a rejected gRPC call gets RESOURCE_EXHAUSTED or UNAVAILABLE", (*guests).checkGRPC},
 	{"the counts survive five changes of the listener", (*guests).checkListeners},
 	{"after a crash: at most 20 % too much, for at most 5 s", (*guests).checkCrash},
 	{"after a restart: at most 20 % too much, for at most 5 s", (*guests).checkRestart},
-	{"the counts survive a hot restart", (*guests).checkHotRestart},
+	{"the counts and the admin port survive a hot restart", (*guests).checkHotRestart},
 	{"the log names the error in a configuration", (*guests).checkErrors},
 	{"under load: no failure, no blocked worker, flat memory", (*guests).checkLoad},
 }
 
 // check starts the pool, and checks all facts in order.
 func (s *stage) check() error {
+	selected := slices.DeleteFunc(slices.Clone(facts), func(f fact) bool { return !strings.Contains(f.name, s.opts.facts) })
+	if len(selected) == 0 {
+		return fmt.Errorf("--facts %q: no fact has this text in its name", s.opts.facts)
+	}
 	g, err := s.startGuests()
 	if err != nil {
 		return err
 	}
 	defer g.app.close()
+	defer g.closeTable()
 	var wrong []string
-	for _, f := range facts {
+	for _, f := range selected {
 		if err := f.check(g); err != nil {
 			s.Say("WRONG: %s: %v", f.name, err)
 			wrong = append(wrong, f.name)
@@ -80,7 +93,7 @@ func (s *stage) check() error {
 		s.Say("right: %s", f.name)
 	}
 	if len(wrong) > 0 {
-		return fmt.Errorf("%d of %d facts are wrong: %s", len(wrong), len(facts), strings.Join(wrong, "; "))
+		return fmt.Errorf("%d of %d facts are wrong: %s", len(wrong), len(selected), strings.Join(wrong, "; "))
 	}
 	return nil
 }
@@ -90,10 +103,17 @@ func (s *stage) startGuests() (g *guests, err error) {
 	if g.app, err = startApplication(); err != nil {
 		return nil, err
 	}
+	g.table = frontends.NewApplication()
+	if g.tableAddress, g.closeTable, err = frontends.Serve(g.table); err != nil {
+		return nil, err
+	}
+	if g.down, err = s.Ports.Free(s.Context); err != nil {
+		return nil, err
+	}
 	if g.keys, err = s.writeKeys(); err != nil {
 		return nil, err
 	}
-	path, err := s.write("policies.yaml", []byte(policies))
+	path, err := s.write("policies.yaml", []byte(policies+"---\n"+endPolicies+"---\n"+frontends.Policies))
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +151,7 @@ func (g *guests) connected() error {
 
 // settings are those of the module in one Envoy.
 func (g *guests) settings(i int) object {
-	return object{"domain": "shop", "peers": g.pool.Gossip, "gossipKeyFile": g.keys, "gossipListen": g.envoys[i].gossip}
+	return object{"domain": "shop", "peers": g.pool.Gossip, "gossipKeyFile": g.keys, "gossipListen": g.envoys[i].gossip, "adminListen": g.envoys[i].metrics}
 }
 
 // listener returns the listener of one Envoy. The route /chat has another domain, and a cost that only
@@ -139,16 +159,12 @@ func (g *guests) settings(i int) object {
 func (g *guests) listener(i int, name string) object {
 	filter := module(g.settings(i))
 	filter["typed_config"].(object)["filter_name"] = name
-	chat := object{
-		"match": object{"path": "/chat"}, "route": object{"cluster": "app"},
-		"typed_per_filter_config": object{"sluice": object{
-			"@type":                 filters + "http.dynamic_modules.v3.DynamicModuleFilterPerRoute",
-			"dynamic_module_config": object{"name": "sluice"}, "filter_name": "sluice",
-			"filter_config": structOf(object{"domain": "models", "cost": object{"responseHeader": "X-Cost", "estimate": 10}}),
-		}},
-	}
+	chat := routeWith("/chat", "app", object{"domain": "models", "cost": object{"responseHeader": "X-Cost", "estimate": 10}})
 	rest := object{"match": object{"prefix": "/"}, "route": object{"cluster": "app", "timeout": "60s"}}
-	return listener(g.envoys[i].traffic, object{"routes": []object{chat, rest}}, filter)
+	routes := slices.Concat([]object{chat}, tableRoutes(), endRoutes(), []object{rest})
+	l := listener(g.envoys[i].traffic, object{"routes": routes}, filter, costToMetadata)
+	connectionManager(l)["xff_num_trusted_hops"] = frontends.TrustedHops
+	return l
 }
 
 // launch starts one Envoy. It reads its listener from a file, and follows changes.
@@ -157,7 +173,8 @@ func (g *guests) launch(i int, flags ...string) error {
 	if err != nil {
 		return err
 	}
-	config := bootstrap(g.envoys[i].admin, nil, cluster("app", g.app.address, false))
+	config := bootstrap(g.envoys[i].admin, nil, cluster("app", g.app.address, false), cluster("app-http2", g.app.address, true),
+		cluster("table", g.tableAddress, true), cluster("down", g.down, false), object{"name": "empty", "type": "STATIC"})
 	config["node"] = object{"id": "check", "cluster": "check"}
 	config["dynamic_resources"] = object{"lds_config": object{"path_config_source": object{"path": path}}}
 	if len(flags) == 0 {

@@ -39,6 +39,22 @@ func listener(address string, host object, httpFilters ...object) object {
 	}
 }
 
+// connectionManager returns the HTTP settings of a listener.
+func connectionManager(listener object) object {
+	return listener["filter_chains"].([]object)[0]["filters"].([]object)[0]["typed_config"].(object)
+}
+
+// routeWith returns a route with its own settings of the module.
+func routeWith(prefix, cluster string, settings object) object {
+	return object{
+		"match": object{"prefix": prefix}, "route": object{"cluster": cluster, "timeout": "60s"},
+		"typed_per_filter_config": object{"sluice": object{
+			"@type":                 filters + "http.dynamic_modules.v3.DynamicModuleFilterPerRoute",
+			"dynamic_module_config": object{"name": "sluice"}, "filter_name": "sluice", "filter_config": structOf(settings),
+		}},
+	}
+}
+
 // cluster returns a cluster with one address.
 func cluster(name, address string, http2 bool) object {
 	c := object{"name": name, "type": "STATIC", "load_assignment": object{

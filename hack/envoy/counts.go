@@ -239,5 +239,8 @@ func (g *guests) checkHotRestart() error {
 	case <-before.Done():
 	case <-g.Context.Done():
 	}
+	if err := g.Eventually("the module's admin port", func() error { return g.envoys[1].Ready("http://" + g.envoys[1].metrics + "/metrics") }); err != nil {
+		return err
+	}
 	return g.usedUp(1, "hot")
 }

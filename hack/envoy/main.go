@@ -31,6 +31,7 @@ Flags:
 // options are the flags.
 type options struct {
 	bin, envoy, module string
+	facts              string
 	load               time.Duration
 	loadRate           int
 	rounds             int
@@ -44,6 +45,7 @@ func main() {
 	flags.StringVar(&opts.bin, "bin", "bin", "`folder` of the enforcer binary (make build)")
 	flags.StringVar(&opts.envoy, "envoy", "", "`path` of Envoy (hack/proxies/install.sh envoy prints it)")
 	flags.StringVar(&opts.module, "module", "bin/module/"+runtime.GOARCH, "`folder` of libsluice.so (make module)")
+	flags.StringVar(&opts.facts, "facts", "", "check: only the facts whose names contain this `text`")
 	flags.DurationVar(&opts.load, "load", time.Minute, "check: `time` under load at the end")
 	flags.IntVar(&opts.loadRate, "load-rate", 500, "check: `requests` a second of this load")
 	flags.IntVar(&opts.rounds, "rounds", 60, "bench: `number` of rounds; the variants take turns in each")

@@ -22,13 +22,13 @@ type stage struct {
 // member is an Envoy, usually with the module.
 type member struct {
 	*program.Program
-	traffic, admin, gossip string // addresses; traffic is for its clients
+	traffic, admin, gossip, metrics string // addresses; traffic is for its clients, and metrics is the module's admin port
 }
 
 // newMember returns a member with free addresses.
 func (s *stage) newMember() (m *member, err error) {
 	m = &member{}
-	for _, address := range []*string{&m.traffic, &m.admin, &m.gossip} {
+	for _, address := range []*string{&m.traffic, &m.admin, &m.gossip, &m.metrics} {
 		if *address, err = s.Ports.Free(s.Context); err != nil {
 			return nil, err
 		}

@@ -70,6 +70,7 @@ var rows = []row{
 	{[]string{"internal/importer"}, "translates the limits of other products into policies"},
 	{[]string{"plugin"}, "a client of enforcers"},
 	{[]string{"internal/load", "internal/program"}, "load generator and process starter for programs and tests"},
+	{[]string{"test/frontends"}, "one table of behaviour, for a test and for the check with a real Envoy"},
 	{[]string{"cmd/...", "hack/...", "test/...", "enforcer/internal/sim/robustness/processes"}, "programs and tests"},
 	{[]string{"enforcer/share"}, "deprecated names are only for other modules"},
 }

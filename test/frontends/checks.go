@@ -1,0 +1,179 @@
+package frontends
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+const (
+	trialTimeout = time.Minute
+	poll         = 50 * time.Millisecond
+
+	// maxStall is the longest pause of the machine after which a stream must still have its slot.
+	maxStall = time.Second
+)
+
+// trial is one check of one front end, with a client of its own.
+type trial struct {
+	*Frontend
+	ctx  context.Context
+	user string
+}
+
+func newTrial(ctx context.Context, f *Frontend) *trial { return &trial{f, ctx, rand.Text()} }
+
+// header returns the header of the client, with more names and values.
+func (t *trial) header(more ...string) http.Header {
+	h := http.Header{"X-User": {t.user}, "X-Team": {t.user}}
+	for i := 0; i < len(more); i += 2 {
+		h.Add(more[i], more[i+1])
+	}
+	return h
+}
+
+// expect sends a request, and compares its status. It repeats the request while a limit cannot be checked, because a busy
+// machine causes that.
+func (t *trial) expect(want int, path string, header http.Header) error {
+	for {
+		got, err := t.Call(t.ctx, path, header)
+		switch {
+		case err != nil:
+			return err
+		case got == want:
+			return nil
+		case got != http.StatusServiceUnavailable || !t.pause():
+			return fmt.Errorf("%s with %v gets %d, want %d", path, header, got, want)
+		}
+	}
+}
+
+// pause waits before the next attempt, and reports whether there is time for one.
+func (t *trial) pause() bool {
+	select {
+	case <-t.ctx.Done():
+		return false
+	case <-time.After(poll):
+		return true
+	}
+}
+
+// awaitSlot repeats a request until it is admitted.
+func (t *trial) awaitSlot(path string, header http.Header) error {
+	for {
+		err := t.expect(http.StatusOK, path, header)
+		if err == nil {
+			return nil
+		}
+		if !t.pause() {
+			return fmt.Errorf("the slot does not return: %w", err)
+		}
+	}
+}
+
+// running is a request that the application works on. Each function ends it, and waits for its client.
+type running struct{ finish, leave func() }
+
+// start sends a request that stays in the application.
+func (t *trial) start(path string) (running, error) {
+	w := t.Application.newWork()
+	ctx, cancel := context.WithCancel(t.ctx)
+	client, ended := &trial{t.Frontend, ctx, t.user}, make(chan error, 1)
+	go func() { ended <- client.expect(http.StatusOK, path, t.header(workHeader, w.id)) }()
+	select {
+	case <-w.began:
+		return running{finish: func() { close(w.finish); <-ended; cancel() }, leave: func() { cancel(); <-ended }}, nil
+	case err := <-ended:
+		cancel()
+		return running{}, errors.Join(errors.New("the request does not reach the application"), err)
+	}
+}
+
+func (t *trial) leaverCounts() error {
+	r, err := t.start(oncePath)
+	if err != nil {
+		return err
+	}
+	r.leave()
+	return t.expect(http.StatusTooManyRequests, oncePath, t.header())
+}
+
+func (t *trial) leaverPaysEstimate() error {
+	r, err := t.start(CostPath)
+	if err != nil {
+		return err
+	}
+	r.leave()
+	// The reservation has ended when a colleague gets the slot of the team.
+	if err := t.awaitSlot(CostPath, http.Header{"X-User": {rand.Text()}, "X-Team": {t.user}}); err != nil {
+		return err
+	}
+	return t.expect(http.StatusTooManyRequests, CostPath, http.Header{"X-User": {t.user}, "X-Team": {rand.Text()}})
+}
+
+func (t *trial) grpcStatus() error {
+	t.Frontend = &Frontend{Call: t.CallGRPC}
+	return errors.Join(t.expect(http.StatusOK, oncePath, t.header()), t.expect(http.StatusTooManyRequests, oncePath, t.header()))
+}
+
+func (t *trial) conflictIsRefused() error {
+	return errors.Join(
+		t.expect(http.StatusBadRequest, oncePath, http.Header{"X-User": {t.user, rand.Text()}}),
+		t.expect(http.StatusOK, oncePath, t.header()), // the refusal has charged nothing
+		t.expect(http.StatusBadRequest, oncePath, http.Header{"X-User": {rand.Text(), t.user}}),
+	)
+}
+
+func (t *trial) repeatsPass() error {
+	h := t.header("X-User", t.user, "X-Unread", "one", "X-Unread", "two", "X-Forwarded-For", "192.0.2.1", "X-Forwarded-For", "192.0.2.2")
+	return errors.Join(t.expect(http.StatusOK, oncePath, h), t.expect(http.StatusTooManyRequests, oncePath, h))
+}
+
+// trustedHops acts as a proxy, which appends the address of its client to what that client sends.
+func (t *trial) trustedHops() error {
+	return errors.Join(
+		t.expect(http.StatusOK, addressPath, t.header("X-Forwarded-For", "192.0.2.1")),
+		t.expect(http.StatusOK, addressPath, t.header("X-Forwarded-For", "192.0.2.2")),
+		t.expect(http.StatusTooManyRequests, addressPath, t.header("X-Forwarded-For", "192.0.2.3, 192.0.2.1")),
+		t.expect(http.StatusTooManyRequests, addressPath, t.header("X-Forwarded-For", "192.0.2.4", "X-Forwarded-For", "192.0.2.1")),
+	)
+}
+
+func (t *trial) slotUntilEnd() error     { return t.slotUntil(func(r running) { r.finish() }) }
+func (t *trial) slotUntilLeaving() error { return t.slotUntil(func(r running) { r.leave() }) }
+
+func (t *trial) slotUntil(end func(running)) error {
+	r, err := t.start(slotPath)
+	if err != nil {
+		return err
+	}
+	err = t.expect(http.StatusTooManyRequests, slotPath, t.header())
+	end(r)
+	return errors.Join(err, t.awaitSlot(slotPath, t.header()))
+}
+
+// longStream tries to take the slot of a stream all the time. If the machine stalls, no front end can renew the slot,
+// so the check starts again.
+func (t *trial) longStream() error {
+	last := time.Now()
+	r, err := t.start(streamPath)
+	if err != nil {
+		return err
+	}
+	defer r.finish()
+	stalled := false
+	for began := time.Now(); time.Since(began) < streamTime && t.pause(); {
+		err := t.expect(http.StatusTooManyRequests, streamPath, t.header())
+		stalled, last = stalled || time.Since(last) > maxStall, time.Now()
+		if err != nil && stalled {
+			return newTrial(t.ctx, t.Frontend).longStream()
+		}
+		if err != nil {
+			return fmt.Errorf("after %v: %w", time.Since(began).Round(poll), err)
+		}
+	}
+	return t.ctx.Err()
+}

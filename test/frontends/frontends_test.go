@@ -1,0 +1,115 @@
+package frontends_test
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/sluice-dev/sluice/client"
+	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/test/frontends"
+)
+
+func TestTheDocsShowTheTable(t *testing.T) {
+	page, err := os.ReadFile("../../docs/guarantees.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if table := frontends.Markdown(); !strings.Contains(string(page), "\n\n"+table+"\n") {
+		t.Errorf("docs/guarantees.md must have this table under Front ends:\n%s", table)
+	}
+}
+
+func TestFrontEnds(t *testing.T) {
+	at, app := startEnforcer(t), frontends.NewApplication()
+	c, err := client.New(client.Options{Target: at.RLS, Timeout: time.Minute, TrustedHops: frontends.TrustedHops})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	overHTTP := func(h http.Handler) frontends.Caller {
+		address, stop, err := frontends.Serve(h)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(stop)
+		return frontends.CallHTTP(address)
+	}
+	var running sync.WaitGroup // the columns mostly wait, so t.Parallel would allow too few of them
+	for name, f := range map[string]struct {
+		column frontends.Column
+		call   frontends.Caller
+	}{
+		"rate limit protocol": {frontends.RateLimitProtocol, overHTTP(rateLimitFilter(t, at.RLS, app))},
+		"forward auth":        {frontends.ForwardAuth, overHTTP(forwardAuth(at.HTTP, app))},
+		"HTTP check":          {frontends.HTTPCheck, overHTTP(reserving(at.HTTP, app))},
+		"middleware":          {frontends.Middleware, overHTTP(c.Handler(frontends.Domain, app))},
+		"unary interceptor":   {frontends.Interceptors, overGRPC(t, app.UnaryServer(c.UnaryServerInterceptor(frontends.Domain)))},
+		"stream interceptor":  {frontends.Interceptors, overGRPC(t, app.StreamServer(c.StreamServerInterceptor(frontends.Domain)))},
+	} {
+		running.Go(func() {
+			t.Run(name, func(t *testing.T) {
+				frontend := &frontends.Frontend{Application: app, Call: f.call, CallGRPC: f.call}
+				for behaviour, err := range frontend.Check(t.Context(), f.column) {
+					if err != nil {
+						t.Errorf("%s: %v", behaviour, err)
+					}
+				}
+			})
+		})
+	}
+	running.Wait()
+}
+
+func overGRPC(t *testing.T, server *grpc.Server) frontends.Caller {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() { _ = server.Serve(listener) }() // until Stop
+	t.Cleanup(server.Stop)
+	return frontends.CallUnary(listener.Addr().String())
+}
+
+// startEnforcer runs an enforcer with the policies of the table.
+func startEnforcer(t *testing.T) enforcer.Addresses {
+	t.Helper()
+	const free = "127.0.0.1:0"
+	path := filepath.Join(t.TempDir(), "table.yaml")
+	if err := os.WriteFile(path, []byte(frontends.Policies), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	e, err := enforcer.New(t.Context(), enforcer.Options{
+		Node: "table", Policies: path, Log: slog.New(slog.DiscardHandler),
+		RLSListen: free, HTTPListen: free, GossipListen: free, AdminListen: enforcer.Off,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	done := make(chan error, 1)
+	go func() { done <- e.Run(ctx) }()
+	t.Cleanup(func() {
+		stop()
+		<-done
+	})
+	for p := e.Inline(); !p.Ready(); {
+		select {
+		case err := <-done:
+			done <- err // for the cleanup
+			t.Fatalf("the enforcer has ended: %v", err)
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+	return e.Addresses()
+}

@@ -1,0 +1,60 @@
+package frontends
+
+import "time"
+
+// What a front end needs for the table.
+const (
+	// Domain is for front ends that send a request. DescriptorDomain is for those that send the descriptor entries path,
+	// user and request_id.
+	Domain, DescriptorDomain = "table", "table-descriptors"
+
+	// PathPrefix begins all paths. They are also the names of gRPC methods.
+	PathPrefix = "/" + service + "/"
+
+	// CostPath is the path whose requests reserve Estimate tokens. The application never sends their cost.
+	CostPath = PathPrefix + "Cost"
+	Estimate = 600
+
+	// TrustedHops is the number of proxies that the checks pretend to have in front of the front end.
+	TrustedHops = 1
+)
+
+const (
+	service = "table.Application"
+
+	oncePath    = PathPrefix + "Once"
+	addressPath = PathPrefix + "Address"
+	slotPath    = PathPrefix + "Slot"
+	streamPath  = PathPrefix + "Stream"
+
+	// streamTime is longer than the timeout of the limit stream, and than the 5 s for which the Go client gets a slot.
+	streamTime = 6 * time.Second
+)
+
+// Policies are the limits for the table. The slot of the limit slot outlasts each check, so only a front end can return it.
+const Policies = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: table, namespace: shop}
+spec:
+  domain: table
+  limits:
+  - {name: once, when: ["request.path.endsWith('/Once')"], key: ["request.headers['x-user']"], rate: {requests: 1, per: 24h}}
+  - {name: address, when: ["request.path.endsWith('/Address')"], key: [source.address, "request.headers['x-user']"], rate: {requests: 1, per: 24h}}
+  - {name: list, when: ["request.headers['x-forwarded-for'] == 'never'"], rate: {requests: 1, per: 24h}}
+  - {name: tokens, when: ["request.path.endsWith('/Cost')"], key: ["request.headers['x-user']"], rate: {requests: 1000, per: 24h}}
+  - {name: team, when: ["request.path.endsWith('/Cost')"], key: ["request.headers['x-team']"], inFlight: {requests: 1, timeout: 1h}}
+  - {name: slot, when: ["request.path.endsWith('/Slot')"], key: ["request.headers['x-user']"], inFlight: {requests: 1, timeout: 1h}}
+  - {name: stream, when: ["request.path.endsWith('/Stream')"], key: ["request.headers['x-user']"], inFlight: {requests: 1, timeout: 3s}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: table-descriptors, namespace: shop}
+spec:
+  domain: table-descriptors
+  limits:
+  - {name: once, when: ["descriptor['path'].endsWith('/Once')"], key: ["descriptor['user']"], rate: {requests: 1, per: 24h}}
+  - name: slot
+    when: ["descriptor['path'].endsWith('/Slot')"]
+    key: ["descriptor['user']"]
+    inFlight: {requests: 1, timeout: 1h, slot: "descriptor['request_id']"}
+`

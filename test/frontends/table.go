@@ -1,0 +1,101 @@
+// Package frontends has one table of behaviour for all front ends, and the checks for its cells. Its test runs them against
+// every front end but the module, which hack/envoy checks in a real Envoy. docs/guarantees.md shows the table.
+package frontends
+
+import (
+	"context"
+	"strings"
+	"sync"
+)
+
+// Column is a front end in the table.
+type Column int
+
+// The columns.
+const (
+	RateLimitProtocol Column = iota
+	ForwardAuth
+	HTTPCheck
+	Module
+	Middleware
+	Interceptors
+	columns
+)
+
+var titles = [columns]string{"Envoy's rate limit protocol", "forward auth", "`/v1/check`, `/v1/reserve`", "Envoy module", "Go middleware", "gRPC interceptors"}
+
+// String returns the title of the column.
+func (c Column) String() string { return titles[c] }
+
+// row is one behaviour. A cell that begins with "yes" is checked. Any other cell gives the reason why not.
+type row struct {
+	behaviour string
+	check     func(*trial) error
+	cells     [columns]string
+}
+
+const yes = "yes"
+
+var table = []row{
+	{"a request counts although its client leaves", (*trial).leaverCounts, [columns]string{yes, yes, yes, yes, yes, yes}},
+	{"a client that leaves before its cost is known pays the estimate", (*trial).leaverPaysEstimate, [columns]string{
+		"no: [Envoy sends no cost](budgets.md#costs-that-are-known-after-the-work)", "no: it has no costs after the work", "yes, with `keepEstimate`", yes,
+		"no: it charges 1; use `Reserve`", "no: they charge 1; use `Reserve`",
+	}},
+	{"a denied gRPC call gets `RESOURCE_EXHAUSTED`", (*trial).grpcStatus, [columns]string{
+		"Envoy decides: set `rate_limited_as_resource_exhausted`", "the proxy decides", "the caller decides", yes, "no: use the interceptors", yes,
+	}},
+	{"different values of a header that a limit reads are [refused](#repeated-headers)", (*trial).conflictIsRefused, [columns]string{
+		"no: Envoy sends only the first value", yes, "the caller sends the one value that it uses", yes, yes, yes,
+	}},
+	{"other repeated headers pass", (*trial).repeatsPass, [columns]string{yes, yes, yes, yes, yes, yes}},
+	{"`source.address` is the client behind a trusted proxy, and cannot be forged", (*trial).trustedHops, [columns]string{
+		"Envoy decides: it sends descriptors", "yes, with `hops`", "the caller sends the address", "yes, with Envoy's `xff_num_trusted_hops`",
+		"yes, with `Options.TrustedHops`", "yes, with `Options.TrustedHops`",
+	}},
+	{"a request has a slot until it ends", (*trial).slotUntilEnd, [columns]string{
+		"yes, with `slot` and a second call", "no: it never sees the end", yes, yes, yes, yes,
+	}},
+	{"the slot returns when the client leaves", (*trial).slotUntilLeaving, [columns]string{yes, "no: it takes no slot", yes, yes, yes, yes}},
+	{"a stream keeps its slot beyond `inFlight.timeout`", (*trial).longStream, [columns]string{
+		"no: Envoy cannot renew it", "no: it takes no slot", "yes, with `/v1/renew`", yes, yes, yes,
+	}},
+}
+
+// Frontend is a running front end with Policies, in front of an Application.
+type Frontend struct {
+	Application *Application
+	Call        Caller
+	CallGRPC    Caller // only for front ends that answer gRPC callers themselves
+}
+
+// Check checks the cells of a column at the same time, and returns the result for each behaviour.
+func (f *Frontend) Check(ctx context.Context, c Column) map[string]error {
+	results := map[string]error{}
+	var mu sync.Mutex
+	var running sync.WaitGroup
+	for _, r := range table {
+		if !strings.HasPrefix(r.cells[c], yes) {
+			continue
+		}
+		running.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, trialTimeout)
+			defer cancel()
+			err := r.check(newTrial(ctx, f))
+			mu.Lock()
+			defer mu.Unlock()
+			results[r.behaviour] = err
+		})
+	}
+	running.Wait()
+	return results
+}
+
+// Markdown returns the table for the docs.
+func Markdown() string {
+	lines := []string{"| behaviour | " + strings.Join(titles[:], " | ") + " |", strings.Repeat("|---", int(columns)+1) + "|"}
+	for _, r := range table {
+		lines = append(lines, "| "+r.behaviour+" | "+strings.Join(r.cells[:], " | ")+" |")
+	}
+	return strings.Join(lines, "\n") + "\n"
+}
