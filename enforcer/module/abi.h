@@ -41,6 +41,9 @@ CALLBACK(void *, http_filter_scheduler_new)(void *filter);
 CALLBACK(void, http_filter_scheduler_commit)(void *scheduler, uint64_t event);
 CALLBACK(void, http_filter_scheduler_delete)(void *scheduler);
 
+// response_details returns %RESPONSE_CODE_DETAILS% of a stream that ends, or an empty text.
+text response_details(void *filter);
+
 // filter_config is what Envoy keeps for each filter in its configuration, and for each route.
 typedef struct {
   uintptr_t settings;               // handle of Go's settings

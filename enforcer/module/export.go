@@ -25,11 +25,6 @@ static bool metadata_number(void *filter, text space, text key, double *value) {
 static bool metadata_text(void *filter, text space, text key, text *value) {
 	return envoy_dynamic_module_callback_http_get_metadata_string(filter, dynamic_metadata, space, key, value);
 }
-static text details(void *filter) {
-	text value = {NULL, 0};
-	envoy_dynamic_module_callback_http_filter_get_attribute_string(filter, response_code_details, &value);
-	return value;
-}
 */
 import "C"
 
@@ -323,19 +318,25 @@ func (r envoyResponse) field(name string) string {
 	return stringOf(value)
 }
 
+// metadata first tries the type of the last value, because Envoy may log an error for the wrong one.
 func (r envoyResponse) metadata(m *metadata) string {
+	namespace, key, wasText := viewOf(m.Namespace), viewOf(m.Key), m.isText.Load()
 	var number C.double
 	var text C.text
-	switch namespace, key := viewOf(m.Namespace), viewOf(m.Key); {
-	case bool(C.metadata_number(r.filter, namespace, key, &number)):
-		return strconv.FormatFloat(float64(number), 'g', -1, 64)
-	case bool(C.metadata_text(r.filter, namespace, key, &text)):
-		return stringOf(text)
+	for _, asText := range [...]bool{wasText, !wasText} {
+		if asText && bool(C.metadata_text(r.filter, namespace, key, &text)) {
+			m.isText.Store(true)
+			return stringOf(text)
+		}
+		if !asText && bool(C.metadata_number(r.filter, namespace, key, &number)) {
+			m.isText.Store(false)
+			return strconv.FormatFloat(float64(number), 'g', -1, 64)
+		}
 	}
 	return ""
 }
 
-func (r envoyResponse) details() string { return stringOf(C.details(r.filter)) }
+func (r envoyResponse) details() string { return stringOf(C.response_details(r.filter)) }
 
 // sluiceYield begins a new time slice, see renew_time_slice in hooks.c.
 //

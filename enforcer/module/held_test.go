@@ -30,7 +30,7 @@ func TestTheCostOfAResponse(t *testing.T) {
 		{reason: "response_timeout"}:                 unknownCost,
 		{reason: "downstream_remote_disconnect"}:     unknownCost,
 	} {
-		for _, c := range []*cost{{ResponseHeader: "x-cost"}, {Metadata: &metadata{"ai", "tokens"}}} {
+		for _, c := range []*cost{{ResponseHeader: "x-cost"}, {Metadata: &metadata{Namespace: "ai", Key: "tokens"}}} {
 			if got := c.of(r); got != want {
 				t.Errorf("%+v costs %d, want %d", r, got, want)
 			}

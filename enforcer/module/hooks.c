@@ -166,12 +166,25 @@ HOOK(int, http_filter_response_headers)(void *filter, stream *s, bool end) {
   return go_on;
 }
 
+// Envoy 1.38 lacks this attribute, and logs an error each time. So the module stops asking if it never gets an answer.
+text response_details(void *filter) {
+  enum { max_failures = 16 };
+  static atomic_int failures;
+  static atomic_bool supported;
+  text value = {NULL, 0};
+  if (!supported && failures >= max_failures) return value;
+  if (envoy_dynamic_module_callback_http_filter_get_attribute_string(filter, response_code_details, &value)) supported = true;
+  else if (!supported) failures++;
+  return value;
+}
+
 // is_redirected reports whether Envoy ends a stream to follow an internal redirect.
 static bool is_redirected(void *filter, const stream *s) {
   text value, redirect = TEXT("internal_redirect");
-  return !s->responded && envoy_dynamic_module_callback_http_get_header(filter, request_headers, TEXT("x-envoy-original-url"), &value, 0, NULL) &&
-         envoy_dynamic_module_callback_http_filter_get_attribute_string(filter, response_code_details, &value) &&
-         value.length == redirect.length && !memcmp(value.at, redirect.at, redirect.length);
+  if (s->responded || !envoy_dynamic_module_callback_http_get_header(filter, request_headers, TEXT("x-envoy-original-url"), &value, 0, NULL))
+    return false;
+  value = response_details(filter);
+  return value.length == redirect.length && !memcmp(value.at, redirect.at, redirect.length);
 }
 
 HOOK(void, http_filter_stream_complete)(void *filter, stream *s) {

@@ -114,7 +114,8 @@ func (h *held) settles(c *cost) bool {
 	if h == nil || h.cost == nil || h.cost.ResponseHeader != c.ResponseHeader {
 		return false
 	}
-	return (c.Metadata == nil || *h.cost.Metadata == *c.Metadata) && (h.before == nil || h.before.settles(c))
+	a, b := h.cost.Metadata, c.Metadata // both are nil with a ResponseHeader
+	return (a == nil || a.Namespace == b.Namespace && a.Key == b.Key) && (h.before == nil || h.before.settles(c))
 }
 
 // dropRedirect ends what an undecided call has taken over.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -57,6 +58,8 @@ type cost struct {
 type metadata struct {
 	Namespace string `json:"namespace"`
 	Key       string `json:"key"`
+
+	isText atomic.Bool // the last value was a text
 }
 
 // defaultTimeout is how long a reservation lasts.

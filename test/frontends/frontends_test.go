@@ -36,30 +36,22 @@ func TestFrontEnds(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	overHTTP := func(h http.Handler) frontends.Caller {
-		address, stop, err := frontends.Serve(h)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(stop)
-		return frontends.CallHTTP(address)
-	}
 	var running sync.WaitGroup // the columns mostly wait, so t.Parallel would allow too few of them
 	for name, f := range map[string]struct {
 		column frontends.Column
-		call   frontends.Caller
+		*frontends.Frontend
 	}{
-		"rate limit protocol": {frontends.RateLimitProtocol, overHTTP(rateLimitFilter(t, at.RLS, app))},
-		"forward auth":        {frontends.ForwardAuth, overHTTP(forwardAuth(at.HTTP, app))},
-		"HTTP check":          {frontends.HTTPCheck, overHTTP(reserving(at.HTTP, app))},
-		"middleware":          {frontends.Middleware, overHTTP(c.Handler(frontends.Domain, app))},
+		"rate limit protocol": {frontends.RateLimitProtocol, overHTTP(t, rateLimitFilter(t, at.RLS, app))},
+		"forward auth":        {frontends.ForwardAuth, overHTTP(t, forwardAuth(at.HTTP, app))},
+		"HTTP check":          {frontends.HTTPCheck, overHTTP(t, reserving(at.HTTP, app))},
+		"middleware":          {frontends.Middleware, overHTTP(t, c.Handler(frontends.Domain, app))},
 		"unary interceptor":   {frontends.Interceptors, overGRPC(t, app.UnaryServer(c.UnaryServerInterceptor(frontends.Domain)))},
 		"stream interceptor":  {frontends.Interceptors, overGRPC(t, app.StreamServer(c.StreamServerInterceptor(frontends.Domain)))},
 	} {
 		running.Go(func() {
 			t.Run(name, func(t *testing.T) {
-				frontend := &frontends.Frontend{Application: app, Call: f.call, CallGRPC: f.call}
-				for behaviour, err := range frontend.Check(t.Context(), f.column) {
+				f.Application = app
+				for behaviour, err := range f.Check(t.Context(), f.column) {
 					if err != nil {
 						t.Errorf("%s: %v", behaviour, err)
 					}
@@ -70,7 +62,17 @@ func TestFrontEnds(t *testing.T) {
 	running.Wait()
 }
 
-func overGRPC(t *testing.T, server *grpc.Server) frontends.Caller {
+func overHTTP(t *testing.T, h http.Handler) *frontends.Frontend {
+	t.Helper()
+	address, stop, err := frontends.Serve(h)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(stop)
+	return &frontends.Frontend{Call: frontends.CallHTTP(address), CallGRPC: frontends.CallUnary(address)}
+}
+
+func overGRPC(t *testing.T, server *grpc.Server) *frontends.Frontend {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -78,7 +80,8 @@ func overGRPC(t *testing.T, server *grpc.Server) frontends.Caller {
 	}
 	go func() { _ = server.Serve(listener) }() // until Stop
 	t.Cleanup(server.Stop)
-	return frontends.CallUnary(listener.Addr().String())
+	call := frontends.CallUnary(listener.Addr().String())
+	return &frontends.Frontend{Call: call, CallGRPC: call}
 }
 
 // startEnforcer runs an enforcer with the policies of the table.

@@ -43,7 +43,7 @@ var table = []row{
 		"no: it charges 1; use `Reserve`", "no: they charge 1; use `Reserve`",
 	}},
 	{"a denied gRPC call gets `RESOURCE_EXHAUSTED`", (*trial).grpcStatus, [columns]string{
-		"Envoy decides: set `rate_limited_as_resource_exhausted`", "the proxy decides", "the caller decides", yes, "no: use the interceptors", yes,
+		"Envoy decides: set `rate_limited_as_resource_exhausted`", "the proxy decides", "the caller decides", yes, yes, yes,
 	}},
 	{"different values of a header that a limit reads are [refused](#repeated-headers)", (*trial).conflictIsRefused, [columns]string{
 		"no: Envoy sends only the first value", yes, "the caller sends the one value that it uses", yes, yes, yes,
