@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -50,6 +51,7 @@ type Enforcer struct {
 
 	// The sources of limits.
 	limitsLoader limitsLoader
+	limitsHealth func() error          // says why the limits make the enforcer unhealthy; nil: they never do
 	cache        *journal.Journal      // nil: policies and peers are not cached
 	apiServer    *apiserver.Connection // nil: standalone mode
 	guest        *guest.Guest          // nil: the policies do not come from other enforcers
@@ -80,6 +82,7 @@ type Enforcer struct {
 	started  limit.Instant
 	opened   atomic.Bool // the front ends answer calls, see open
 	stopping atomic.Bool
+	healthMu sync.Mutex // orders the calls of reportHealth
 
 	incomplete atomic.Bool // the front ends opened without the counts of some peers
 

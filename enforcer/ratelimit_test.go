@@ -51,6 +51,7 @@ func TestInPlaceOfRatelimit(t *testing.T) {
 	a.serves(a.Admin+"/v1/state", "", 200, "descriptor faulty: the unit is", `"limited":1`)
 	a.serves(a.Admin+"/v1/figures", "", 200, "2 per 8760h")
 	c.serves(c.Admin+"/v1/try", yearly, 200, `"outcome":"denied"`)
+	a.serves(a.Admin+"/metrics", "", 200, "sluice_ratelimit_counts_alone 0\n")
 
 	a.stop()
 	b.stop()

@@ -115,16 +115,20 @@ func (e *Enforcer) announce(ctx context.Context) {
 	if e.incomplete.Load() {
 		e.opts.Log.Warn("started without the counts of some peers, which did not arrive in time; clients may exceed their limits until they do")
 	}
-	e.rls.SetServing(true)
-	if e.stopping.Load() {
-		e.rls.SetServing(false) // drain ran at the same time
-	}
+	e.reportHealth()
+}
+
+// reportHealth tells gRPC health probes whether the enforcer is ready.
+func (e *Enforcer) reportHealth() {
+	e.healthMu.Lock()
+	defer e.healthMu.Unlock()
+	e.rls.SetServing(e.ready() == nil)
 }
 
 // drain stops the front ends. They finish the calls in progress and accept no new ones.
 func (e *Enforcer) drain(ctx context.Context) {
 	e.stopping.Store(true)
-	e.rls.SetServing(false)
+	e.reportHealth()
 	e.announceLeave(ctx)
 	if e.listeners.rls != nil || e.listeners.http != nil {
 		select {
@@ -194,9 +198,14 @@ func (e *Enforcer) open(waited bool) bool {
 	return true
 }
 
-// ready returns nil if the enforcer is ready, and otherwise the reason why not. It agrees with
-// the front ends.
+// ready returns nil if the enforcer is ready, and otherwise the reason why not. It is never
+// ready before the front ends are open.
 func (e *Enforcer) ready() error {
+	if e.limitsHealth != nil {
+		if err := e.limitsHealth(); err != nil {
+			return err
+		}
+	}
 	switch {
 	case e.stopping.Load():
 		return errors.New("stopping")

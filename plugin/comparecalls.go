@@ -2,10 +2,12 @@ package plugin
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	"github.com/sluice-dev/sluice/internal/ratelimit"
 	"github.com/sluice-dev/sluice/internal/textfile"
@@ -56,8 +58,8 @@ func descriptorFor(r *ratelimit.Rule, client string) map[string]any {
 	var entries []map[string]string
 	for _, n := range r.Path {
 		value := n.Value
-		if prefix, isPattern := n.Prefix(); isPattern || value == "" {
-			value = prefix + client + anyOf([]string{"a", "b"})
+		if n.IsPattern() || value == "" {
+			value = strings.ReplaceAll(cmp.Or(value, "*"), "*", client+anyOf([]string{"a", "b"}))
 		}
 		entries = append(entries, map[string]string{"key": n.Key, "value": value})
 	}

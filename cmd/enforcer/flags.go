@@ -39,8 +39,8 @@ Then send a request to one of them, and look at its state:
   curl localhost:9090/v1/state
 
 You can also set every flag as an environment variable: --node-name is SLUICE_NODE_NAME.
-The command line has priority. Under the name ratelimit, the program also reads the
-variables of envoyproxy/ratelimit.
+The command line has priority. Under the name ratelimit, or with RUNTIME_ROOT and no other
+source of limits, the program also reads the variables of envoyproxy/ratelimit.
 
 Flags:
 `

@@ -27,7 +27,11 @@ func main() {
 // run runs an enforcer until ctx ends. It returns the exit code: 2 for an invalid command line,
 // 1 for any other error.
 func run(ctx context.Context, args []string, env environment, stdout, stderr io.Writer) int {
-	env, ignored := env.inPlaceOfRatelimit(os.Args[0])
+	var ignored []string
+	args, inPlace := env.startsAsRatelimit(os.Args[0], args)
+	if inPlace {
+		env, ignored = env.translated(), env.ignored()
+	}
 	f, err := parse(args, env, stdout)
 	switch {
 	case errors.Is(err, pflag.ErrHelp):

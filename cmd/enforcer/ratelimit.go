@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"io"
 	"net"
 	"path/filepath"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 
 func ratelimitFlags(set *pflag.FlagSet, o *enforcer.RatelimitOptions) {
 	set.StringVar(&o.Config, "ratelimit-config", "", "`path` of a YAML file of envoyproxy/ratelimit, or of a folder of such files; the enforcer then counts and answers like that program")
+	set.BoolVar(&o.ConfigSiblings, "ratelimit-config-siblings", false, "also read the files and folders named PATH.*, such as config.yaml beside config")
 	set.StringVar(&o.XDS, "ratelimit-xds", "", "`address` of a control plane with the configuration of envoyproxy/ratelimit, such as Envoy Gateway")
 	set.StringVar(&o.XDSNode, "ratelimit-xds-node", "", "node `id` for that control plane")
 	set.BoolVar(&o.XDSTLS, "ratelimit-xds-tls", false, "use TLS to that control plane")
@@ -22,6 +24,12 @@ func ratelimitFlags(set *pflag.FlagSet, o *enforcer.RatelimitOptions) {
 	set.StringVar(&o.XDSCAFile, "ratelimit-xds-ca-file", "", "`path` of a PEM file with the control plane's authority (default: the system's authorities)")
 	set.StringVar(&o.XDSServerName, "ratelimit-xds-server-name", "", "`name` in the control plane's certificate (default: its host)")
 	set.BoolVar(&o.Shadow, "ratelimit-shadow", false, "count by the configuration of envoyproxy/ratelimit, but admit all calls")
+	set.BoolVar(&o.Quota, "ratelimit-quota", false, "put all its rules in quota mode: deny a call only if all its descriptors are over their limits")
+	set.BoolVar(&o.Metadata, "ratelimit-metadata", false, "add dynamic metadata to the answers: the call, and the metadata of the rules that admit it")
+	set.StringVar(&o.Headers, "ratelimit-headers", "", "`names` of three response headers, separated by commas: for the limit, the rest, and the seconds until the reset (default: no headers)")
+	set.Float32Var(&o.NearRatio, "ratelimit-near-ratio", 0, "`part` of a limit above which the metrics count hits as near it (default 0.8)")
+	set.StringVar(&o.Empty, "ratelimit-empty", "", "`state` while the configuration has no domain: healthy or unhealthy (default: unhealthy with files, healthy with a control plane)")
+	set.StringVar(&o.DebugListen, "ratelimit-debug-listen", "", "`address` for the debug port of envoyproxy/ratelimit, with /rlconfig (default: closed)")
 }
 
 // environment reads environment variables, like os.LookupEnv.
@@ -39,25 +47,35 @@ func (env environment) is(name string) bool {
 
 const byXDS = "GRPC_XDS_SOTW"
 
-// inPlaceOfRatelimit translates the variables of envoyproxy/ratelimit, if the program runs in its place.
-// Variables that begin with SLUICE_ have priority. It also returns the settings that have no effect.
-func (env environment) inPlaceOfRatelimit(program string) (translated environment, ignored []string) {
-	if filepath.Base(program) != "ratelimit" && env.get("CONFIG_TYPE", "") != byXDS {
-		return env, nil
+// startsAsRatelimit reports whether the program runs in place of envoyproxy/ratelimit. It also returns the
+// arguments without that program's path, which Deployments and Compose files pass to the entry point.
+func (env environment) startsAsRatelimit(program string, args []string) (rest []string, inPlace bool) {
+	switch {
+	case len(args) > 0 && !strings.HasPrefix(args[0], "-") && filepath.Base(args[0]) == "ratelimit":
+		return args[1:], true
+	case filepath.Base(program) == "ratelimit", env.get("CONFIG_TYPE", "") == byXDS:
+		return args, true
+	case env.get("RUNTIME_ROOT", "")+env.get("RUNTIME_SUBDIRECTORY", "")+env.get("REDIS_SOCKET_TYPE", "") == "":
+		return args, false
 	}
+	f, err := parse(args, env, io.Discard) // other programs use these variables too, so our own settings have priority
+	if err != nil {
+		return args, false
+	}
+	o := &f.options
+	return args, o.Policies+o.PoolNamespace+o.Ratelimit.Config+o.Ratelimit.XDS == "" && !o.PoliciesFromPeers
+}
+
+// translated returns the environment with the variables of envoyproxy/ratelimit under our names.
+// Variables that begin with SLUICE_ have priority.
+func (env environment) translated() environment {
 	values := env.ratelimitServer()
+	env.addAnswers(values)
 	if env.get("CONFIG_TYPE", "") == byXDS {
 		env.addControlPlane(values)
-	} else {
+	} else if env.get("SLUICE_RATELIMIT_CONFIG", "") == "" {
 		values["RATELIMIT_CONFIG"] = filepath.Join(env.get("RUNTIME_ROOT", "/srv/runtime_data/current"), env.get("RUNTIME_SUBDIRECTORY", ""), env.get("RUNTIME_APPDIRECTORY", "config"))
-	}
-	for _, name := range []string{
-		"USE_STATSD", "USE_DOG_STATSD", "TRACING_ENABLED", "LIMIT_RESPONSE_HEADERS_ENABLED", "RESPONSE_DYNAMIC_METADATA", "NEAR_LIMIT_RATIO", "PROMETHEUS_PATH",
-		"STOP_CACHE_KEY_INCREMENT_WHEN_OVERLIMIT", "GRPC_UDS", "GRPC_CLIENT_TLS_SAN", "CONFIG_GRPC_XDS_NODE_METADATA", "CONFIG_GRPC_XDS_CLIENT_ADDITIONAL_HEADERS",
-	} {
-		if !strings.EqualFold(env.get(name, "false"), "false") {
-			ignored = append(ignored, name)
-		}
+		values["RATELIMIT_CONFIG_SIBLINGS"] = env.get("RUNTIME_WATCH_ROOT", "true")
 	}
 	return func(name string) (string, bool) {
 		if value, ok := env(name); ok {
@@ -65,17 +83,48 @@ func (env environment) inPlaceOfRatelimit(program string) (translated environmen
 		}
 		value := values[strings.TrimPrefix(name, "SLUICE_")]
 		return value, value != ""
-	}, ignored
+	}
+}
+
+// ignored returns the variables of envoyproxy/ratelimit that are in use and have no effect.
+func (env environment) ignored() (names []string) {
+	for _, name := range []string{
+		"USE_STATSD", "USE_DOG_STATSD", "EXTRA_TAGS", "PROMETHEUS_PATH", "PROMETHEUS_MAPPER_YAML", "PROMETHEUS_RESPONSE_TIME_AS_MILLISECONDS",
+		"TRACING_ENABLED", "STOP_CACHE_KEY_INCREMENT_WHEN_OVERLIMIT", "GRPC_UDS", "GRPC_CLIENT_TLS_SAN", "GRPC_MAX_CONNECTION_AGE",
+		"GRPC_MAX_CONNECTION_AGE_GRACE", "CONFIG_GRPC_XDS_NODE_METADATA", "CONFIG_GRPC_XDS_CLIENT_ADDITIONAL_HEADERS",
+	} {
+		byDefault := name == "USE_STATSD" && !env.is("DISABLE_STATS")
+		if on, err := strconv.ParseBool(env.get(name, strconv.FormatBool(byDefault))); on || err != nil {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// addAnswers adds the settings for answers, metrics and health.
+func (env environment) addAnswers(values map[string]string) {
+	for ours, theirs := range map[string]string{"SHADOW": "SHADOW_MODE", "QUOTA": "QUOTA_MODE", "METADATA": "RESPONSE_DYNAMIC_METADATA"} {
+		values["RATELIMIT_"+ours] = strconv.FormatBool(env.is(theirs))
+	}
+	values["RATELIMIT_NEAR_RATIO"] = env.get("NEAR_LIMIT_RATIO", "")
+	if env.is("LIMIT_RESPONSE_HEADERS_ENABLED") {
+		values["RATELIMIT_HEADERS"] = strings.Join([]string{
+			env.get("LIMIT_LIMIT_HEADER", "RateLimit-Limit"), env.get("LIMIT_REMAINING_HEADER", "RateLimit-Remaining"), env.get("LIMIT_RESET_HEADER", "RateLimit-Reset"),
+		}, ",")
+	}
+	if needed, err := strconv.ParseBool(env.get("HEALTHY_WITH_AT_LEAST_ONE_CONFIG_LOADED", "")); err == nil {
+		values["RATELIMIT_EMPTY"] = map[bool]string{true: "unhealthy", false: "healthy"}[needed]
+	}
 }
 
 // ratelimitServer returns the settings of the ports and the log, by their variables without SLUICE_.
 func (env environment) ratelimitServer() map[string]string {
 	values := map[string]string{
-		"HTTP_LISTEN":      net.JoinHostPort(env.get("HOST", ""), env.get("PORT", "8080")),
-		"RLS_LISTEN":       net.JoinHostPort(env.get("GRPC_HOST", ""), env.get("GRPC_PORT", "8081")),
-		"GOSSIP_LISTEN":    net.JoinHostPort(env.get("GRPC_HOST", ""), "7946"),
-		"ADMIN_LISTEN":     "127.0.0.1:9090",
-		"RATELIMIT_SHADOW": strconv.FormatBool(env.is("SHADOW_MODE") || env.is("QUOTA_MODE")),
+		"HTTP_LISTEN":            net.JoinHostPort(env.get("HOST", ""), env.get("PORT", "8080")),
+		"RLS_LISTEN":             net.JoinHostPort(env.get("GRPC_HOST", ""), env.get("GRPC_PORT", "8081")),
+		"GOSSIP_LISTEN":          net.JoinHostPort(env.get("GRPC_HOST", ""), "7946"),
+		"ADMIN_LISTEN":           "127.0.0.1:9090",
+		"RATELIMIT_DEBUG_LISTEN": net.JoinHostPort(env.get("DEBUG_HOST", ""), env.get("DEBUG_PORT", "6070")),
 		"LOG_LEVEL": map[string]string{
 			"trace": "debug", "debug": "debug", "warn": "warn", "warning": "warn", "error": "error", "fatal": "error", "panic": "error",
 		}[strings.ToLower(env.get("LOG_LEVEL", ""))],

@@ -3,6 +3,8 @@ package ratelimit
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"reflect"
 	"strings"
 
@@ -14,50 +16,67 @@ import (
 type Files struct {
 	Path string
 
+	// Siblings adds the files and folders named Path.*, such as config.yaml beside config. Path itself
+	// may then be missing.
+	Siblings bool
+
 	last     []textfile.File
-	good     map[string][]Config // by path
-	problems error               // in last
+	good     map[string]Config // by path
+	problems error             // in last
+	warnings []string          // about last
 }
 
 // Load returns the usable configuration, and an error for all that is wrong.
 func (f *Files) Load() (all []Config, problems error) {
-	files, err := textfile.Read(f.Path)
+	files, err := f.read()
 	if err == nil && !reflect.DeepEqual(files, f.last) {
 		f.parse(files)
 	}
 	for _, file := range f.last {
-		all = append(all, f.good[file.Path]...)
+		if c, ok := f.good[file.Path]; ok {
+			all = append(all, c)
+		}
 	}
 	return all, errors.Join(err, f.problems)
 }
 
-func (f *Files) parse(files []textfile.File) {
-	good := map[string][]Config{}
-	f.problems = nil
-	for _, file := range files {
-		configs, err := Parse(file.Text)
-		if err != nil {
-			configs = f.good[file.Path]
-		}
-		for _, c := range configs {
-			err = errors.Join(err, CheckStars(c.Descriptors))
-		}
-		if err != nil {
-			f.problems = errors.Join(f.problems, fmt.Errorf("%s: %w", file.Path, err))
-		}
-		good[file.Path] = configs
+// Warnings names the parts of the files that the last Load has ignored.
+func (f *Files) Warnings() []string { return f.warnings }
+
+func (f *Files) read() (all []textfile.File, err error) {
+	if !f.Siblings {
+		return textfile.Read(f.Path)
 	}
-	f.last, f.good = files, good
+	dir, name := filepath.Dir(f.Path), filepath.Base(f.Path)
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		if e.Name() != name && !strings.HasPrefix(e.Name(), name+".") {
+			continue
+		}
+		files, err := textfile.Read(filepath.Join(dir, e.Name()))
+		if err != nil && !errors.Is(err, os.ErrNotExist) { // the kubelet removes a link after its file
+			return nil, err
+		}
+		all = append(all, files...)
+	}
+	return all, err
 }
 
-// CheckStars reports values with a '*' before their end. Newer versions of envoyproxy/ratelimit read
-// them as patterns.
-func CheckStars(descriptors []Descriptor) (err error) {
-	for _, d := range descriptors {
-		if strings.Contains(strings.TrimSuffix(d.Value, "*"), "*") {
-			err = errors.Join(err, fmt.Errorf("the first '*' of the value %q is plain text: a pattern has it at the end", d.Value))
+func (f *Files) parse(files []textfile.File) {
+	good := map[string]Config{}
+	f.problems, f.warnings = nil, nil
+	for _, file := range files {
+		c, warnings, err := Parse(file.Text)
+		if err != nil {
+			f.problems = errors.Join(f.problems, fmt.Errorf("%s: %w", file.Path, err))
+			c = f.good[file.Path]
 		}
-		err = errors.Join(err, CheckStars(d.Descriptors))
+		if c.Domain != "" {
+			good[file.Path] = c
+		}
+		for _, w := range warnings {
+			f.warnings = append(f.warnings, file.Path+": "+w)
+		}
 	}
-	return err
+	f.last, f.good = files, good
 }

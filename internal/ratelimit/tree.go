@@ -26,25 +26,33 @@ type Tree struct {
 	Rules   []*Rule // in the order of the configuration
 }
 
+// Entry is one key of a descriptor, with its value.
+type Entry = request.Entry
+
 // Node matches one entry of a descriptor, after the entries of its parents.
 type Node struct {
-	Key, Value string
-	Shared     bool // all values of the pattern have one counter
-	Parent     *Node
-	Children   []*Node
-	Rule       *Rule // nil: a descriptor that ends here is not limited
+	Key, Value    string
+	Shared        bool // all values of the pattern have one counter
+	ValueToMetric bool // metrics have the value of the entry
+	Parent        *Node
+	Children      []*Node
+	Rule          *Rule // nil: a descriptor that ends here is not limited
 
+	parts    []string // of Name, between each '*'; nil without one
 	byName   map[string]*Node
-	patterns []*Node
+	patterns []*Node // the children with parts
 }
 
 // Rule is a limit and its place.
 type Rule struct {
 	RateLimit
-	Index  int // in Tree.Rules
-	Domain string
-	Path   []*Node // one for each entry
-	Shadow bool    // it counts, but never denies
+	Index    int // in Tree.Rules
+	Domain   string
+	Path     []*Node // one for each entry
+	Shadow   bool    // it counts, but never denies
+	Quota    bool    // it denies only if all quotas of a call are used up
+	Detailed bool    // metrics have the values of all entries
+	Metadata Metadata
 }
 
 // Name returns the key and the value as in the metrics of envoyproxy/ratelimit.
@@ -55,17 +63,32 @@ func (n *Node) Name() string {
 	return n.Key + "_" + n.Value
 }
 
-// Prefix returns the beginning of the values that a pattern matches. It returns false for other nodes.
-// Envoy Gateway names a route by an equal key and value, whose '*' is plain text.
-func (n *Node) Prefix() (string, bool) {
-	prefix, ok := strings.CutSuffix(n.Value, "*")
-	return prefix, ok && n.Value != n.Key
-}
+// IsPattern reports whether the key or the value has a '*' that stands for any text. Envoy Gateway names
+// a route by an equal key and value, and sends their '*' as plain text.
+func (n *Node) IsPattern() bool { return n.parts != nil && n.Value != n.Key }
+
+// HasKeyPattern reports whether entries with different keys can fit the node.
+func (n *Node) HasKeyPattern() bool { return n.IsPattern() && strings.Contains(n.Key, "*") }
 
 // IdentifiesClient reports whether each value of the entry has its own counter.
-func (n *Node) IdentifiesClient() bool {
-	_, isPattern := n.Prefix()
-	return n.Value == "" || isPattern && !n.Shared
+func (n *Node) IdentifiesClient() bool { return !n.Shared && (n.Value == "" || n.IsPattern()) }
+
+// Accepts reports whether an entry fits the node. Another node may have priority.
+func (n *Node) Accepts(key, value string) bool {
+	if n.parts != nil {
+		return fits(n.parts, key+"_"+value)
+	}
+	return n.Key == key && (n.Value == "" || n.Value == value)
+}
+
+// fits reports whether a text consists of the parts, with any text between them.
+func fits(parts []string, text string) bool {
+	last := len(parts) - 1
+	text, ok := strings.CutPrefix(text, parts[0])
+	for i := 1; ok && i < last; i++ {
+		_, text, ok = strings.Cut(text, parts[i])
+	}
+	return ok && strings.HasSuffix(text, parts[last])
 }
 
 // String names a rule within its domain.
@@ -82,55 +105,80 @@ func (r *Rule) String() string {
 
 // Build returns the tree of all usable rules, and an error for the others. It merges descriptors and
 // domains that have one name.
-func Build(configs []Config) (*Tree, error) {
-	t, errs := &Tree{Domains: map[string]*Node{}}, []error(nil)
+func Build(configs []Config) (*Tree, error) { return new(Tree).Next(configs) }
+
+// Next is like Build, but a descriptor with an unusable limit keeps the rule that it has in t.
+func (t *Tree) Next(configs []Config) (*Tree, error) {
+	next, errs := &Tree{Domains: map[string]*Node{}}, []error(nil)
 	for _, c := range configs {
 		if c.Domain == "" {
 			errs = append(errs, errors.New("a configuration has no domain: add one"))
 			continue
 		}
-		if t.Domains[c.Domain] == nil {
-			t.Domains[c.Domain] = &Node{}
+		if next.Domains[c.Domain] == nil {
+			next.Domains[c.Domain] = &Node{}
 		}
-		errs = append(errs, t.add(c.Domain, t.Domains[c.Domain], nil, c.Descriptors)...)
+		errs = append(errs, next.add(c.Domain, next.Domains[c.Domain], t.Domains[c.Domain], nil, c.Descriptors)...)
 	}
-	return t, errors.Join(errs...)
+	return next, errors.Join(errs...)
 }
 
-func (t *Tree) add(domain string, parent *Node, path []*Node, descriptors []Descriptor) (errs []error) {
+// add adds descriptors below a parent. Before is that parent in the previous tree, or nil.
+func (t *Tree) add(domain string, parent, before *Node, path []*Node, descriptors []Descriptor) (errs []error) {
 	for _, d := range descriptors {
-		if d.Key == "" {
-			errs = append(errs, fmt.Errorf("domain %s: a descriptor with the value %q has no key: add one", domain, d.Value))
+		if d.Key == "" || len(path) == MaxDepth {
+			errs = append(errs, fmt.Errorf("domain %s: %w", domain, checkNesting([]Descriptor{d}, len(path)+1)))
 			continue
 		}
-		n := parent.child(&d)
-		r := &Rule{Index: len(t.Rules), Domain: domain, Path: append(slices.Clip(path), n), Shadow: d.ShadowMode || d.QuotaMode}
+		n, old := parent.child(&d), (*Node)(nil)
+		if before != nil {
+			old = before.byName[n.Name()]
+		}
+		r := &Rule{
+			Index: len(t.Rules), Domain: domain, Path: append(slices.Clip(path), n),
+			Shadow: d.ShadowMode, Quota: d.QuotaMode, Detailed: d.DetailedMetric, Metadata: d.Metadata,
+		}
 		if d.RateLimit != nil {
 			r.RateLimit = *d.RateLimit
 			r.Unit = strings.ToUpper(r.Unit)
-			if err := n.check(r); err != nil {
+			if err := t.attach(r, old); err != nil {
 				errs = append(errs, fmt.Errorf("domain %s: descriptor %s: %w", domain, r, err))
-			} else {
-				n.Rule, t.Rules = r, append(t.Rules, r)
 			}
 		}
-		errs = append(errs, t.add(domain, n, r.Path, d.Descriptors)...)
+		errs = append(errs, t.add(domain, n, old, r.Path, d.Descriptors)...)
 	}
 	return errs
 }
 
+// attach gives a rule to its node. If the rule is unusable, the node gets that of old, which may be nil.
+func (t *Tree) attach(r *Rule, old *Node) error {
+	n := r.Path[len(r.Path)-1]
+	err := n.check(r)
+	if err != nil {
+		if n.Rule != nil || old == nil || old.Rule == nil {
+			return err
+		}
+		kept := *old.Rule
+		kept.Index, kept.Path = r.Index, r.Path
+		r, err = &kept, fmt.Errorf("%w; its last good limit stays in force", err)
+	}
+	n.Rule, t.Rules = r, append(t.Rules, r)
+	return err
+}
+
 // child returns the node of a descriptor, and adds it if it is new.
 func (n *Node) child(d *Descriptor) *Node {
-	c := &Node{Key: d.Key, Value: d.Value, Parent: n}
-	if known := n.byName[c.Name()]; known != nil {
+	c := &Node{Key: d.Key, Value: d.Value, ValueToMetric: d.ValueToMetric, Parent: n}
+	name := c.Name()
+	if known := n.byName[name]; known != nil {
 		return known
 	}
 	if n.byName == nil {
 		n.byName = map[string]*Node{}
 	}
-	n.byName[c.Name()], n.Children = c, append(n.Children, c)
-	if _, isPattern := c.Prefix(); isPattern {
-		c.Shared, n.patterns = d.ShareThreshold, append(n.patterns, c)
+	n.byName[name], n.Children = c, append(n.Children, c)
+	if strings.Contains(name, "*") {
+		c.parts, c.Shared, n.patterns = strings.Split(name, "*"), d.ShareThreshold, append(n.patterns, c)
 	}
 	return c
 }
@@ -159,15 +207,20 @@ func (n *Node) Match(entries []request.Entry) *Rule {
 	return n.Rule
 }
 
-// next prefers the exact value, then the first pattern, and then the key alone.
+// next prefers the exact value, then the first pattern, and then the key alone. Like envoyproxy/ratelimit,
+// it compares the text KEY_VALUE.
 func (n *Node) next(e request.Entry) *Node {
 	var room [256]byte
-	if exact := n.byName[string(append(append(append(room[:0], e.Key...), '_'), e.Value...))]; exact != nil {
+	name := append(append(append(room[:0], e.Key...), '_'), e.Value...)
+	if exact := n.byName[string(name)]; exact != nil {
 		return exact
 	}
-	for _, p := range n.patterns {
-		if prefix, _ := p.Prefix(); p.Key == e.Key && strings.HasPrefix(e.Value, prefix) {
-			return p
+	if len(n.patterns) > 0 {
+		text := string(name)
+		for _, p := range n.patterns {
+			if fits(p.parts, text) {
+				return p
+			}
 		}
 	}
 	return n.byName[e.Key]

@@ -31,10 +31,16 @@ descriptors:
 - {key: user, value: "bot-*", share_threshold: true, rate_limit: {unit: hour, requests_per_unit: 1}}
 - {key: user, descriptors: [{key: path, rate_limit: {unit: hour, requests_per_unit: 4294967295}}]}
 - {key: gold, rate_limit: {unit: hour, requests_per_unit: 9, replaces: [{name: usual}]}}
+- {key: model, value: small, quota_mode: true, metadata: {backend: {name: small, zone: a}}, rate_limit: {unit: hour, requests_per_unit: 1}}
+- {key: model, value: large, quota_mode: true, metadata: {backend: {name: large, spare: true}}, rate_limit: {unit: hour, requests_per_unit: 2}}
+- {key: net, value: 192.0.2.0/24, descriptors: [{key: host, value: "a:80", rate_limit: {unit: hour, requests_per_unit: 1}}]}
+- {key: site, value: a.example, rate_limit: {unit: hour, requests_per_unit: 1}}
+- {key: tenant, value_to_metric: true, descriptors: [{key: path, rate_limit: {unit: hour, requests_per_unit: 1}}]}
+- {key: team, detailed_metric: true, rate_limit: {unit: hour, requests_per_unit: 4}}
 `
 
 // newService returns a service with the rules above, and with those that Envoy Gateway has sent.
-func newService(t *testing.T, now *limit.Instant) *dropin.Service {
+func newService(t *testing.T, now *limit.Instant, o dropin.Options) *dropin.Service {
 	files, _ := textfile.Read("../../testdata/xds")
 	var all []ratelimit.Config
 	for _, f := range append(files, textfile.File{Text: []byte(web)}) {
@@ -42,22 +48,23 @@ func newService(t *testing.T, now *limit.Instant) *dropin.Service {
 		if isResource {
 			text += "}"
 		}
-		configs, err := ratelimit.Parse([]byte(text))
+		config, _, err := ratelimit.Parse([]byte(text))
 		if err != nil {
 			t.Fatal(err)
 		}
-		all = append(all, configs...)
+		all = append(all, config)
 	}
 	tree, err := ratelimit.Build(all)
 	if err != nil {
 		t.Fatal(err)
 	}
 	e, _ := engine.New(engine.Options{Node: "a", Tallies: true, MaxKeys: 1000})
-	s := dropin.New(dropin.Options{
-		Runner: call.NewRunner(func() limit.Instant { return *now }), Tallies: e.Tallies(), Now: func() limit.Instant { return *now },
-		Record: func(*request.Request, *request.Answer, time.Duration) {},
-	})
-	s.SetTree(tree)
+	o.Now, o.Record = func() limit.Instant { return *now }, func(*request.Request, *request.Answer, time.Duration) {}
+	o.Runner, o.Tallies = call.NewRunner(o.Now), e.Tallies()
+	s := dropin.New(o)
+	if _, err := s.SetTree(tree); err != nil {
+		t.Fatal(err)
+	}
 	return s
 }
 
@@ -74,7 +81,7 @@ func callOf(text string) *rlsv3.RateLimitRequest {
 			key, value, hasValue := strings.Cut(entry, "=")
 			switch n, _ := strconv.Atoi(value); {
 			case key == "cost":
-				d.HitsAddend = wrapperspb.UInt64(uint64(n))
+				d.HitsAddend, d.IsNegativeHits = wrapperspb.UInt64(uint64(max(n, -n))), n < 0
 			case key == "limit":
 				d.Limit = &ratelimitv3.RateLimitDescriptor_RateLimitOverride{RequestsPerUnit: uint32(n), Unit: typev3.RateLimitUnit_HOUR}
 			case hasValue:
@@ -88,7 +95,22 @@ func callOf(text string) *rlsv3.RateLimitRequest {
 	return call
 }
 
-// Each step has a call, and the answers to its repetitions: the rest of the first descriptor, or 429.
+// checkStep sends a call, and checks the answers to its repetitions: the rest of the first descriptor, or 429.
+func checkStep(t *testing.T, s *dropin.Service, step string) {
+	t.Helper()
+	call, wants, _ := strings.Cut(step, ": ")
+	for want := range strings.FieldsSeq(wants) {
+		answer, err := s.ShouldRateLimit(t.Context(), callOf(call))
+		got := fmt.Sprint(answer.GetStatuses()[0].GetLimitRemaining())
+		if answer.GetOverallCode() == rlsv3.RateLimitResponse_OVER_LIMIT {
+			got = "429"
+		}
+		if got != want || err != nil {
+			t.Errorf("%.80s gets %s (%v), want %s", step, got, err, want)
+		}
+	}
+}
+
 // A second passes after each step.
 func TestAnswers(t *testing.T) {
 	const tokens, costs, both = "/tokens,rule-0-match-0=bob,cost=", "/costs,rule-0-match-0=a,cost=", "/other,rule-0-match--1 /other,rule-1-match--1"
@@ -106,28 +128,27 @@ func TestAnswers(t *testing.T) {
 		"a descriptor twice":                {"user=a user=a: 1 429"},
 		"the most exact rule":               {"user=admin: 4294967295", "user=bot-1: 0", "user=bot-2: 429", "user=a,path: 4294967294", "user=admin,path: 0"},
 		"a rule replaces another":           {"gold=a user=a: 8 7 6", "user=a: 1"},
+		"a quota alone":                     {"model=large: 1 0 429"},
+		"the last quota denies":             {"model=small model=large: 0 0 429", "model=small user=a: 429"},
+		"a limit denies beside a quota":     {"user=bot-1 model=large: 0 429"},
+		"a refund":                          {"team=a,cost=3: 1", "team=a,cost=-2: 3", "team=a: 2 1 0 429"},
+		"a refund is at most the count":     {"team=a: 3", "team=a,cost=-9 team=a,cost=-9: 4 4", "team=a: 3 2 1 0 429"},
+		"a refund is never denied":          {"team=a,cost=9: 429", "team=a,cost=-1: 0", "team=a: 429"},
+		"a refund of a saturated count":     {"team=a,cost=99999999999: 429", "team=a,cost=-99999999999: 0", "team=a: 429"},
 	} {
-		now := limit.Instant(20_000 * limit.Day)
-		s := newService(t, &now)
-		for _, step := range steps {
-			call, wants, _ := strings.Cut(step, ": ")
-			for want := range strings.FieldsSeq(wants) {
-				answer, err := s.ShouldRateLimit(t.Context(), callOf(call))
-				got := fmt.Sprint(answer.GetStatuses()[0].GetLimitRemaining())
-				if answer.GetOverallCode() == rlsv3.RateLimitResponse_OVER_LIMIT {
-					got = "429"
-				}
-				if got != want || err != nil {
-					t.Errorf("%s: %.80s gets %s (%v), want %s", name, step, got, err, want)
-				}
+		t.Run(name, func(t *testing.T) {
+			now := limit.Instant(20_000 * limit.Day)
+			s := newService(t, &now, dropin.Options{})
+			for _, step := range steps {
+				checkStep(t, s, step)
+				now = now.Add(limit.Second)
 			}
-			now = now.Add(limit.Second)
-		}
+		})
 	}
 }
 
 func TestExplainNamesTheCounter(t *testing.T) {
-	s := newService(t, new(limit.Instant))
+	s := newService(t, new(limit.Instant), dropin.Options{})
 	s.ShouldRateLimit(t.Context(), callOf("user=a"))
 	question := &inspect.Request{Domain: "web"}
 	question.Descriptors = []requestjson.Descriptor{{Entries: []requestjson.Entry{{Key: "user", Value: "a"}}}}

@@ -53,6 +53,9 @@ func (s *Service) Try(question *inspect.Request) (*inspect.Answer, error) {
 		for _, h := range c.counted {
 			h.Total = s.options.Tallies.Total(h.ID) + h.Hits
 		}
+		for i, h := range c.counted {
+			c.setRefunded(i, c.refundedBy(i)+c.refund(i, h))
+		}
 		s.answer(c, ans)
 		return make([]limit.NodeID, len(ans.Applied)) // each enforcer has all counts
 	}, question)
@@ -78,7 +81,9 @@ func (s *Service) Look(c *inspect.Client) (*inspect.Counter, error) {
 			entries[i].Value, values = values[0], values[1:]
 		}
 	}
-	used := s.options.Tallies.Total(s.idOf(now, r.Domain, entries, r))
+	id := s.idOf(now, r.Domain, entries, r)
+	total := s.options.Tallies.Total(id)
+	used := total - min(total, s.refunded(id))
 	return &inspect.Counter{
 		Node: s.options.Node, Client: *c, Rate: inspect.RateOf(&r.quota),
 		Remaining: max(0, int64(r.RequestsPerUnit)-int64(used)), ResetAfter: r.resetAfter(now).Duration().String(),

@@ -1,8 +1,8 @@
 package dropin
 
 import (
-	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -10,88 +10,123 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// The figures of a rule. The first ones are hits, in the order of metrics.
-const (
-	total = iota
-	within
-	near
-	over
-	shadowed
-	denied
-	admittedCalls
-	deniedCalls
-	figures
-)
+// metrics have the names and labels that dashboards and alerts for envoyproxy/ratelimit read.
+type metrics struct {
+	series seriesTable
 
-// hits has the figures of a rule at this enforcer.
-type hits [figures]atomic.Uint64
-
-// metrics have the names and labels that dashboards for envoyproxy/ratelimit read.
-var metrics = [...]*prometheus.Desc{
-	total:    metric("total_hits", "Hits of a rule."),
-	within:   metric("within_limit", "Hits of descriptors that were within their limit."),
-	near:     metric("near_limit", "Hits from 80 to 100 % of the limit."),
-	over:     metric("over_limit", "Hits above the limit."),
-	shadowed: metric("shadow_mode", "Hits above the limit of a rule that never denies."),
+	calls, invalidCalls, shadowedCalls, loads, failedLoads prometheus.Counter
+	responseTime                                           prometheus.Histogram
 }
 
-func metric(name, help string) *prometheus.Desc {
+func newMetrics() *metrics {
+	const prefix = "ratelimit_service_"
+	counter := func(name, help string, l prometheus.Labels) prometheus.Counter {
+		return prometheus.NewCounter(prometheus.CounterOpts{Name: prefix + name, Help: help, ConstLabels: l})
+	}
+	method := prometheus.Labels{"grpc_method": "ShouldRateLimit"}
+	return &metrics{
+		series:        seriesTable{ofValues: map[labels]*series{}},
+		calls:         counter("total_requests", "Calls by gRPC.", method),
+		invalidCalls:  counter("should_rate_limit_error", "Calls without a domain or a descriptor.", prometheus.Labels{"err_type": "service_error"}),
+		shadowedCalls: counter("global_shadow_mode", "Calls that only SHADOW_MODE admitted.", nil),
+		loads:         counter("config_load_success", "Configurations without a mistake.", nil),
+		failedLoads:   counter("config_load_error", "Configurations with a mistake.", nil),
+		responseTime: prometheus.NewHistogram(prometheus.HistogramOpts{
+			Name: prefix + "response_time_seconds", Help: "Duration of calls by gRPC.", ConstLabels: method,
+		}),
+	}
+}
+
+func (m *metrics) collectors() []prometheus.Collector {
+	return []prometheus.Collector{m.calls, m.invalidCalls, m.shadowedCalls, m.loads, m.failedLoads, m.responseTime}
+}
+
+func (m *metrics) observeCall(began time.Time) {
+	m.calls.Inc()
+	m.responseTime.Observe(time.Since(began).Seconds())
+}
+
+// hitMetrics describe the fields of a series.
+var hitMetrics = [...]*prometheus.Desc{
+	hitMetric("total_hits", "Hits of a rule."),
+	hitMetric("within_limit", "Hits of descriptors that were within their limit."),
+	hitMetric("near_limit", "Hits from NEAR_LIMIT_RATIO to 100 % of the limit."),
+	hitMetric("over_limit", "Hits above the limit."),
+	hitMetric("shadow_mode", "Hits above the limit of a rule that never denies."),
+}
+
+func hitMetric(name, help string) *prometheus.Desc {
 	return prometheus.NewDesc("ratelimit_service_rate_limit_"+name, help, []string{"domain", "key1", "key2"}, nil)
 }
 
-// addHits adds a call to the figures of its rules. One of them counts the call: a denying one, if any.
-func (c *decision) addHits() {
+// Describe implements prometheus.Collector.
+func (s *Service) Describe(out chan<- *prometheus.Desc) {
+	for _, m := range hitMetrics {
+		out <- m
+	}
+	for _, c := range s.metrics.collectors() {
+		c.Describe(out)
+	}
+}
+
+// Collect implements prometheus.Collector. Rules that differ only after their second entry share a series.
+func (s *Service) Collect(out chan<- prometheus.Metric) {
+	for l, h := range s.metrics.series.all() {
+		for i, hits := range [len(hitMetrics)]*atomic.Uint64{&h.total, &h.within, &h.near, &h.over, &h.shadowed} {
+			out <- prometheus.MustNewConstMetric(hitMetrics[i], prometheus.CounterValue, float64(hits.Load()), l[:]...)
+		}
+	}
+	for _, c := range s.metrics.collectors() {
+		c.Collect(out)
+	}
+}
+
+// usage has the figures of a rule for the console and the plugin.
+type usage struct{ admitted, denied, admittedCalls, deniedCalls atomic.Uint64 }
+
+// addHits adds a call to the figures of its rules. One of them counts the call: one over its limit, if the
+// call is denied.
+func (s *Service) addHits(c *decision, denied bool) {
 	var calls *atomic.Uint64
 	for i, h := range c.counted {
-		r := c.rules[i]
-		above := func(threshold uint64) uint64 { return min(h.Hits, h.Total-min(h.Total, threshold)) }
-		r.hits[total].Add(h.Hits)
-		r.hits[over].Add(above(h.Limit))
-		r.hits[near].Add(above(h.Limit*4/5) - above(h.Limit))
-		if h.Total <= h.Limit {
-			r.hits[within].Add(h.Hits)
+		r, used := c.rules[i], c.used(i, h)
+		if hits := s.metrics.series.of(r, c.Domain, c.Descriptors[i].Entries); hits != nil {
+			hits.add(r, h.Hits, used, s.options.NearRatio)
+		}
+		over := used > uint64(r.RequestsPerUnit)
+		if over {
+			r.usage.denied.Add(h.Hits)
 		} else {
-			r.hits[denied].Add(h.Hits)
+			r.usage.admitted.Add(h.Hits)
 		}
 		switch {
 		case r.Shadow:
-			r.hits[shadowed].Add(above(h.Limit))
-		case h.Total > h.Limit:
-			calls = &r.hits[deniedCalls]
+		case over && denied:
+			calls = &r.usage.deniedCalls
 		case calls == nil:
-			calls = &r.hits[admittedCalls]
+			calls = &r.usage.admittedCalls
 		}
 	}
 	if calls != nil {
 		calls.Add(1)
 	}
-}
-
-// Describe implements prometheus.Collector.
-func (s *Service) Describe(out chan<- *prometheus.Desc) {
-	for _, m := range metrics {
-		out <- m
+	if c.shadowed {
+		s.metrics.shadowedCalls.Inc()
 	}
 }
 
-// Collect implements prometheus.Collector. It adds up rules that differ only after their second entry.
-func (s *Service) Collect(out chan<- prometheus.Metric) {
-	sums := map[[3]string][len(metrics)]uint64{}
-	for _, r := range s.rules.Load().all {
-		labels := [3]string{strings.ToValidUTF8(r.Domain, "?")}
-		for i, n := range r.Path[:min(2, len(r.Path))] {
-			labels[1+i] = strings.ToValidUTF8(n.Name(), "?")
-		}
-		sum := sums[labels]
-		for i := range sum {
-			sum[i] += r.hits[i].Load()
-		}
-		sums[labels] = sum
+// add adds the hits of a descriptor. Used is its count with these hits.
+func (s *series) add(r *rule, hits, used uint64, nearRatio float32) {
+	allowed := uint64(r.RequestsPerUnit)
+	above := func(threshold uint64) uint64 { return min(hits, used-min(used, threshold)) }
+	s.total.Add(hits)
+	s.over.Add(above(allowed))
+	s.near.Add(above(min(allowed, uint64(float32(allowed)*nearRatio))) - above(allowed))
+	if used <= allowed {
+		s.within.Add(hits)
 	}
-	for labels, sum := range sums {
-		for i, m := range metrics {
-			out <- prometheus.MustNewConstMetric(m, prometheus.CounterValue, float64(sum[i]), labels[:]...)
-		}
+	if r.Shadow {
+		s.shadowed.Add(above(allowed))
 	}
 }
 
@@ -100,8 +135,8 @@ func (s *Service) Usage() map[uint64]account.Usage {
 	all := map[uint64]account.Usage{}
 	for name, r := range s.rules.Load().byName {
 		all[policy.LimitID(&policy.Policy{Namespace: name.Namespace, Name: name.Policy}, &policy.Limit{Name: name.Limit})] = account.Usage{
-			Admitted: int64(r.hits[within].Load()), Limited: int64(r.hits[denied].Load()),
-			AdmittedCalls: int64(r.hits[admittedCalls].Load()), LimitedCalls: int64(r.hits[deniedCalls].Load()),
+			Admitted: int64(r.usage.admitted.Load()), Limited: int64(r.usage.denied.Load()),
+			AdmittedCalls: int64(r.usage.admittedCalls.Load()), LimitedCalls: int64(r.usage.deniedCalls.Load()),
 		}
 	}
 	return all

@@ -1,10 +1,13 @@
 package dropin
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -25,7 +28,11 @@ type rule struct {
 	*ratelimit.Rule
 	quota   request.Quota
 	current *rlsv3.RateLimitResponse_RateLimit // shared by all answers, which only read it
-	hits    *hits
+	usage   *usage
+
+	series   *series          // for hits without the values of entries; nil if a descriptor brings the limit
+	byValue  bool             // the labels of its hits have values of entries
+	metadata *structpb.Struct // nil without any; answers only read it
 }
 
 func newRule(r *ratelimit.Rule, name inspect.Name) *rule {
@@ -34,7 +41,7 @@ func newRule(r *ratelimit.Rule, name inspect.Name) *rule {
 		requests = limit.MaxAmount
 	}
 	return &rule{
-		Rule: r, hits: &hits{},
+		Rule: r, usage: &usage{},
 		quota: request.Quota{
 			Namespace: name.Namespace, Policy: name.Policy, Limit: name.Limit,
 			Requests: requests, Burst: requests, Per: limit.Span(ratelimit.Per(r.Unit)), Shadow: r.Shadow,
@@ -60,8 +67,9 @@ func nameOf(domain, rule string) inspect.Name {
 }
 
 // SetTree replaces the configuration. No count depends on it, so a change resets nothing. The result
-// describes the rules as policies, for operators. It matches no request.
-func (s *Service) SetTree(tree *ratelimit.Tree) *policy.Snapshot {
+// describes the rules as policies, for operators. It matches no request. The error names unusable
+// metadata, whose rules are still in force.
+func (s *Service) SetTree(tree *ratelimit.Tree) (_ *policy.Snapshot, problems error) {
 	old, next := s.rules.Load(), &rules{tree: tree, byName: map[inspect.Name]*rule{}}
 	var policies []policy.Policy
 	at := map[string]int{}
@@ -72,8 +80,10 @@ func (s *Service) SetTree(tree *ratelimit.Tree) *policy.Snapshot {
 		}
 		r := newRule(source, name)
 		if before := old.byName[name]; before != nil {
-			r.hits = before.hits
+			r.usage = before.usage
 		}
+		r.byValue = r.Detailed || slices.ContainsFunc(r.Path, func(n *ratelimit.Node) bool { return n.ValueToMetric || n.HasKeyPattern() })
+		problems = errors.Join(problems, r.convertMetadata())
 		next.all, next.byName[name] = append(next.all, r), r
 		if _, known := at[r.Domain]; !known {
 			at[r.Domain], policies = len(policies), append(policies, policy.Policy{Namespace: name.Namespace, Name: name.Policy, Domain: r.Domain})
@@ -82,10 +92,21 @@ func (s *Service) SetTree(tree *ratelimit.Tree) *policy.Snapshot {
 			p.Limits = append(p.Limits, r.describe())
 		}
 	}
+	s.metrics.series.setRules(next.all)
 	s.rules.Store(next)
 	d := policy.New("ratelimit", policies)
 	digests := d.Digests()
-	return &policy.Snapshot{Document: d, Digest: digests.Document, PolicyDigests: digests.Policies}
+	return &policy.Snapshot{Document: d, Digest: digests.Document, PolicyDigests: digests.Policies}, problems
+}
+
+func (r *rule) convertMetadata() (err error) {
+	if len(r.Metadata) == 0 {
+		return nil
+	}
+	if r.metadata, err = structpb.NewStruct(r.Metadata); err != nil {
+		return fmt.Errorf("domain %s: descriptor %s: metadata: %w: use only values that JSON has", r.Domain, r.Rule, err)
+	}
+	return nil
 }
 
 func (r *rule) describe() policy.Limit {

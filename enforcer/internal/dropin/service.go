@@ -3,6 +3,7 @@
 package dropin
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -11,9 +12,9 @@ import (
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
@@ -30,6 +31,16 @@ type Options struct {
 	Runner  *call.Runner
 	Now     func() limit.Instant
 	Shadow  bool // no call is denied, but the status of each descriptor stays
+	Quota   bool // all descriptors are in quota mode
+
+	// Metadata adds dynamic metadata to each answer.
+	Metadata bool
+
+	// Headers is empty, or names the response headers for the limit, the rest and the seconds until the reset.
+	Headers []string
+
+	// NearRatio is the part of a limit above which hits are near it, in the metrics. The default is 0.8.
+	NearRatio float32
 
 	// Record is called for each valid call.
 	Record func(req *request.Request, ans *request.Answer, took time.Duration)
@@ -40,11 +51,13 @@ type Service struct {
 	rlsv3.UnimplementedRateLimitServiceServer
 	options Options
 	rules   atomic.Pointer[rules]
+	metrics *metrics
 }
 
 // New returns a Service without limits.
 func New(o Options) *Service {
-	s := &Service{options: o}
+	o.NearRatio = cmp.Or(o.NearRatio, 0.8)
+	s := &Service{options: o, metrics: newMetrics()}
 	s.rules.Store(&rules{tree: &ratelimit.Tree{}})
 	return s
 }
@@ -56,12 +69,19 @@ type decision struct {
 	known bool    // the configuration has the domain
 	rules []*rule // by descriptor; nil without a limit
 	tally call.Tally
+
+	refunded []uint64 // by descriptor: the hits that were given back; nil if all are 0
+	shadowed bool     // only Options.Shadow admits the call
 }
 
 // ShouldRateLimit implements the RateLimitService.
 func (s *Service) ShouldRateLimit(ctx context.Context, in *rlsv3.RateLimitRequest) (*rlsv3.RateLimitResponse, error) {
 	began := time.Now()
+	if _, isGRPC := grpc.Method(ctx); isGRPC {
+		defer s.metrics.observeCall(began)
+	}
 	if in.GetDomain() == "" || len(in.GetDescriptors()) == 0 {
+		s.metrics.invalidCalls.Inc()
 		return nil, status.Error(codes.InvalidArgument, "a call needs a domain and a descriptor: send both")
 	}
 	c := s.match(translate(in))
@@ -72,16 +92,15 @@ func (s *Service) ShouldRateLimit(ctx context.Context, in *rlsv3.RateLimitReques
 	}
 	s.prepare(c)
 	var ans request.Answer
-	c.tally.Tallies = s.options.Tallies
-	if err := s.options.Runner.Run(ctx, &c.tally); err != nil { // the caller has left
+	if err := s.count(ctx, c); err != nil { // the caller has left
 		ans.Outcome, ans.KnownDomain = request.Abandoned, true
 		s.options.Record(c.Request, &ans, time.Since(began))
 		return nil, status.FromContextError(ctx.Err()).Err()
 	}
 	s.answer(c, &ans)
-	c.addHits()
+	s.addHits(c, ans.Outcome == request.Denied || c.shadowed)
 	s.options.Record(c.Request, &ans, time.Since(began))
-	return c.response(&ans), nil
+	return s.response(c, in, &ans), nil
 }
 
 func translate(in *rlsv3.RateLimitRequest) *request.Request {
@@ -89,6 +108,12 @@ func translate(in *rlsv3.RateLimitRequest) *request.Request {
 	for i, d := range in.GetDescriptors() {
 		out := &req.Descriptors[i]
 		out.HasCost, out.Cost = d.GetHitsAddend() != nil, limit.Amount(min(d.GetHitsAddend().GetValue(), math.MaxInt64))
+		if d.GetIsNegativeHits() {
+			if !out.HasCost {
+				out.HasCost, out.Cost = true, req.Cost
+			}
+			out.Cost = -out.Cost
+		}
 		out.Entries = make([]request.Entry, len(d.GetEntries()))
 		for j, e := range d.GetEntries() {
 			out.Entries[j] = request.Entry{Key: e.GetKey(), Value: e.GetValue()}
@@ -113,8 +138,9 @@ func (s *Service) match(req *request.Request) *decision {
 func (c *decision) override(i int, o *ratelimitv3.RateLimitDescriptor_RateLimitOverride) {
 	source := &ratelimit.Rule{RateLimit: ratelimit.RateLimit{RequestsPerUnit: o.GetRequestsPerUnit(), Unit: o.GetUnit().String()}}
 	if r := newRule(source, nameOf(c.Domain, "override")); r.quota.Per != 0 {
+		r.byValue = true
 		if c.rules[i] != nil {
-			r.hits = c.rules[i].hits
+			r.usage, r.series = c.rules[i].usage, c.rules[i].series
 		}
 		c.rules[i] = r
 	}
@@ -135,16 +161,25 @@ func (s *Service) prepare(c *decision) {
 			c.rules[i] = nil
 		default:
 			id := s.idOf(c.now, c.Domain, c.Descriptors[i].Entries, r)
-			c.tally.Call.Hits = append(c.tally.Call.Hits, tally.Hit{ID: id, Hits: uint64(c.cost(i)), Limit: uint64(r.RequestsPerUnit)})
+			hit := tally.Hit{ID: id, Hits: uint64(max(0, c.cost(i))), Limit: uint64(r.RequestsPerUnit)}
+			if refunded := s.refunded(id); refunded > 0 {
+				c.setRefunded(i, refunded)
+				hit.Limit += refunded
+			}
+			if c.cost(i) < 0 {
+				hit.Limit = math.MaxUint64 // a refund needs the exact total
+			}
+			c.tally.Call.Hits = append(c.tally.Call.Hits, hit)
 		}
 	}
 }
 
+// cost returns the hits of a descriptor. A refund has negative ones.
 func (c *decision) cost(i int) limit.Amount {
 	if d := &c.Descriptors[i]; d.HasCost {
-		return max(0, d.Cost)
+		return d.Cost
 	}
-	return max(0, c.Cost)
+	return c.Cost
 }
 
 // idOf returns the tally of a descriptor. The number of the limit is no part of it, so a client keeps its
@@ -176,50 +211,4 @@ func (c *decision) counted(yield func(int, *tally.Hit) bool) {
 		}
 		next++
 	}
-}
-
-// answer decides a call by its totals.
-func (s *Service) answer(c *decision, ans *request.Answer) {
-	ans.Reset(len(c.rules))
-	ans.KnownDomain = c.known
-	for i, h := range c.counted {
-		r := c.rules[i]
-		v := request.Verdict{Quota: &r.quota, Denied: h.Total > h.Limit, Remaining: limit.Amount(h.Limit - min(h.Limit, h.Total)), ResetAfter: r.resetAfter(c.now)}
-		if v.Denied {
-			v.RetryAfter = v.ResetAfter
-		}
-		ans.Descriptors[i], ans.Applied = v, append(ans.Applied, v)
-		switch {
-		case r.Shadow || s.options.Shadow || ans.Outcome == request.Denied:
-		case v.Denied:
-			ans.Outcome, ans.Verdict = request.Denied, v
-		case ans.Verdict.Quota == nil || v.Remaining < ans.Verdict.Remaining:
-			ans.Outcome, ans.Verdict = request.Admitted, v
-		}
-	}
-}
-
-func (c *decision) response(ans *request.Answer) *rlsv3.RateLimitResponse {
-	out := &rlsv3.RateLimitResponse{OverallCode: codeOf(ans.Outcome == request.Denied)}
-	for i, r := range c.rules {
-		v := &ans.Descriptors[i]
-		status := &rlsv3.RateLimitResponse_DescriptorStatus{Code: codeOf(v.Denied && !r.Shadow), LimitRemaining: uint32(v.Remaining)}
-		switch {
-		case r == nil:
-		case r.Unlimited:
-			status.LimitRemaining = math.MaxUint32
-		default:
-			status.CurrentLimit = r.current
-			status.DurationUntilReset = &durationpb.Duration{Seconds: int64((v.ResetAfter + limit.Second - 1) / limit.Second)}
-		}
-		out.Statuses = append(out.Statuses, status)
-	}
-	return out
-}
-
-func codeOf(denied bool) rlsv3.RateLimitResponse_Code {
-	if denied {
-		return rlsv3.RateLimitResponse_OVER_LIMIT
-	}
-	return rlsv3.RateLimitResponse_OK
 }

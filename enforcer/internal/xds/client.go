@@ -40,13 +40,13 @@ type Client struct {
 
 type ads = discoveryv3.AggregatedDiscoveryServiceClient
 
-// follow runs one stream after the other until ctx ends. It logs an error once while it repeats.
-func (c *Client) follow(ctx context.Context, effect string, stream func(context.Context, ads) error) {
+// follow runs one stream after the other until ctx ends. It logs the warning once while an error repeats.
+func (c *Client) follow(ctx context.Context, warning string, stream func(context.Context, ads) error) {
 	for last := ""; ; {
 		err := c.connect(ctx, stream)
 		if ctx.Err() == nil && err != nil && err.Error() != last {
 			last = err.Error()
-			c.Log.Warn("no connection to the control plane; "+effect, "address", c.Address, "error", err)
+			c.Log.Warn(warning, "address", c.Address, "error", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -29,7 +29,7 @@ const (
 // do not overlap.
 func (c *Client) WatchConfig(ctx context.Context, update func([]ratelimit.Config, error)) {
 	var first sync.Once
-	c.follow(ctx, "the last limits stay in force", func(ctx context.Context, server ads) error {
+	c.follow(ctx, "no connection to the control plane; the last limits stay in force", func(ctx context.Context, server ads) error {
 		stream, err := server.StreamAggregatedResources(ctx)
 		if err != nil {
 			return err
@@ -71,7 +71,10 @@ func configsOf(answer *discoveryv3.DiscoveryResponse) (all []ratelimit.Config, p
 
 func descriptorsOf(in []*configv3.RateLimitDescriptor) (all []ratelimit.Descriptor) {
 	for _, d := range in {
-		out := ratelimit.Descriptor{Key: d.GetKey(), Value: d.GetValue(), ShadowMode: d.GetShadowMode(), Descriptors: descriptorsOf(d.GetDescriptors())}
+		out := ratelimit.Descriptor{
+			Key: d.GetKey(), Value: d.GetValue(), Descriptors: descriptorsOf(d.GetDescriptors()),
+			ShadowMode: d.GetShadowMode(), QuotaMode: d.GetQuotaMode(), DetailedMetric: d.GetDetailedMetric(), Metadata: d.GetMetadata().AsMap(),
+		}
 		if l := d.GetRateLimit(); l != nil {
 			out.RateLimit = &ratelimit.RateLimit{RequestsPerUnit: l.GetRequestsPerUnit(), Unit: l.GetUnit().String(), Unlimited: l.GetUnlimited(), Name: l.GetName()}
 			for _, r := range l.GetReplaces() {

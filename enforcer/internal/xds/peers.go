@@ -83,7 +83,8 @@ func (p *Peers) next(stop func()) string {
 
 // Watch implements discovery.Source.
 func (p *Peers) Watch(ctx context.Context, changed func([]discovery.Endpoint)) error {
-	p.client.follow(ctx, "new replicas count alone: set SLUICE_PEERS if this lasts", func(ctx context.Context, server ads) error {
+	const warning = "Envoy Gateway does not list the replicas, so new ones count alone: set SLUICE_PEERS if this lasts"
+	p.client.follow(ctx, warning, func(ctx context.Context, server ads) error {
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
 		for {
@@ -103,7 +104,7 @@ func (p *Peers) Watch(ctx context.Context, changed func([]discovery.Endpoint)) e
 func (p *Peers) watch(ctx context.Context, server ads, gateway string, changed func([]discovery.Endpoint)) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	late := time.AfterFunc(answerTime, guard.Func(func() { stop(fmt.Errorf("it lists no pods of %s", limiterCluster)) }))
+	late := time.AfterFunc(answerTime, guard.Func(func() { stop(fmt.Errorf("%s has no endpoints, as in Envoy Gateway before 1.9.1", limiterCluster)) }))
 	defer late.Stop()
 	stream, err := server.DeltaAggregatedResources(ctx)
 	if err != nil {

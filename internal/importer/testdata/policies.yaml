@@ -4,11 +4,6 @@
 # left out: middleware misspelt: rateLimit: unknown field "avarage": write average, period, burst, sourceCriterion, redis
 # to do: middleware slow: ipStrategy selects the client's address: set the trusted hops or proxies, as in docs/proxies.md
 # to do: middleware slow: replace it by forwardAuth to /v1/auth/shop.slow, as in docs/switch/traefik.md
-# left out: sources/ratelimit.yaml: detailed_metric and value_to_metric: no metric has the values of clients, but the console shows the busiest
-# differs: envoyproxy/ratelimit: a denied call charges no limit, and a call charges each counter once: set charge: Always for costs after the response
-# differs: envoyproxy/ratelimit: a limit also applies to descriptors with further entries, or with another order of entries
-# differs: sources/ratelimit.yaml: user_o'brien is unlimited, so it has no limit in the policy
-# left out: sources/ratelimit.yaml: limit huge: rate: requests is 4294967295: use 1 to 1000000000
 # left out: sources/nginx.conf > http > server shop.example: limit_conn: forward auth does not see the end of a request: keep it in the proxy
 # differs: nginx: each replica counted alone, and Sluice counts for all: multiply the rates by the replicas to admit as much as before
 # differs: nginx: a denied request gets 429; the default of nginx is 503
@@ -20,6 +15,11 @@
 # to do: ingress-nginx: the controller's global-auth-url and limit-conn-zone-variable concern every Ingress: import its ConfigMap too
 # to do: Ingress shop/app: set auth-url to /v1/auth/shop.app, as in docs/switch/nginx.md
 # left out: Ingress shop/app: the import cannot translate nginx.ingress.kubernetes.io/limit-rate: keep it, or write its limit by hand
+# differs: envoyproxy/ratelimit: a denied call charges no limit, and a call charges each counter once: set charge: Always for costs after the response
+# differs: envoyproxy/ratelimit: if Envoy sends a descriptor whose keys no rule has in that combination, the limits for a part of these keys now apply to it
+# left out: sources/ratelimit.yaml: detailed_metric and value_to_metric: no metric has the values of clients, but the console shows the busiest
+# differs: sources/ratelimit.yaml: user_o'brien is unlimited, so it has no limit in the policy
+# left out: sources/ratelimit.yaml: limit huge: rate: requests is 4294967295: use 1 to 1000000000
 ---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
@@ -55,54 +55,6 @@ spec:
       per: 1500ms
       requests: 6
     sharing: Exact
-  poolRef:
-    name: default
----
-apiVersion: sluice.dev/v1alpha1
-kind: RateLimitPolicy
-metadata:
-  name: web
-  namespace: shop
-spec:
-  domain: web
-  limits:
-  - algorithm: FixedWindow
-    key:
-    - descriptor['user']
-    name: user
-    rate:
-      per: 168h
-      requests: 100
-    sharing: Exact
-    when:
-    - '!descriptor[''user''].startsWith(''bot-'')'
-    - '!(descriptor[''user''] in [''o\''brien''])'
-  - algorithm: FixedWindow
-    key:
-    - descriptor['user']
-    name: user-bot
-    overrides:
-    - deny: true
-      key:
-      - '*'
-    rate:
-      per: 1s
-      requests: 1
-    sharing: Exact
-    when:
-    - descriptor['user'].startsWith('bot-')
-  - algorithm: FixedWindow
-    mode: Shadow
-    name: generic-key-1-generic-key-b
-    rate:
-      per: 1m
-      requests: 5
-    sharing: Exact
-    when:
-    - descriptor['generic_key'] == '1'
-    - size(descriptor.values('generic_key')) > 1
-    - '(size(descriptor.values(''generic_key'')) > 1 ? descriptor.values(''generic_key'')[1]
-      : '''') == ''b'''
   poolRef:
     name: default
 ---
@@ -180,5 +132,52 @@ spec:
       per: 1s
       requests: 5
     sharing: Exact
+  poolRef:
+    name: default
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata:
+  name: web
+  namespace: shop
+spec:
+  domain: web
+  limits:
+  - algorithm: FixedWindow
+    key:
+    - descriptor['user']
+    name: user
+    rate:
+      per: 168h
+      requests: 100
+    sharing: Exact
+    when:
+    - '!descriptor[''user''].startsWith(''bot-'')'
+    - '!(descriptor[''user''] in [''o\''brien''])'
+  - algorithm: FixedWindow
+    key:
+    - descriptor['user']
+    name: user-bot
+    overrides:
+    - deny: true
+      key:
+      - '*'
+    rate:
+      per: 1s
+      requests: 1
+    sharing: Exact
+    when:
+    - descriptor['user'].startsWith('bot-')
+  - algorithm: FixedWindow
+    mode: Shadow
+    name: generic-key-1-generic-key-b
+    rate:
+      per: 1m
+      requests: 5
+    sharing: Exact
+    when:
+    - descriptor['generic_key'] == '1'
+    - descriptor.values('generic_key')[1] == 'b'
+    - size(descriptor.values('generic_key')) == 2
   poolRef:
     name: default
