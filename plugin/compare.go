@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 )
@@ -24,35 +23,23 @@ type Compare struct {
 	Count         int
 }
 
-// comparison is the result of Compare.
-type comparison struct {
-	Calls    int `json:"calls"`
-	Denied   int `json:"deniedByBoth"`
-	OnlyOld  int `json:"deniedOnlyByOld"`
-	OnlyNew  int `json:"deniedOnlyByNew"`
-	Statuses int `json:"otherStatuses"` // the same decision, but another limit or rest for a descriptor
-
-	Examples []difference `json:"examples,omitempty"`
-}
-
-type difference struct {
-	Call json.RawMessage `json:"call"`
-	Old  string          `json:"old"`
-	New  string          `json:"new"`
-}
-
 // limiterAnswer has the fields of an answer that do not depend on its moment.
 type limiterAnswer struct {
 	OverallCode string
-	Statuses    []struct {
-		Code           string
-		LimitRemaining uint32
-		CurrentLimit   struct {
-			RequestsPerUnit uint32
-			Unit            string
-		}
+	Statuses    []descriptorStatus
+}
+
+type descriptorStatus struct {
+	Code           string
+	LimitRemaining uint32
+	CurrentLimit   struct {
+		RequestsPerUnit uint32
+		Unit            string
 	}
 }
+
+// overLimit is the code of a denied call, and of a descriptor that is over its limit.
+const overLimit = "OVER_LIMIT"
 
 func (a *limiterAnswer) String() string {
 	text := a.OverallCode
@@ -70,11 +57,11 @@ func (c Compare) run(ctx context.Context, o *Options) error {
 	if !strings.Contains(c.Old, "://") || !strings.Contains(c.New, "://") || c.Old == c.New {
 		return errors.New("--old and --new need the URLs of two limiters, such as http://127.0.0.1:8080")
 	}
-	calls, err := c.calls()
+	calls, tree, err := c.calls()
 	if err != nil {
 		return err
 	}
-	var result comparison
+	result := comparison{Rules: map[string]int{}, drift: drift{}}
 	client, shown := &http.Client{Timeout: patience}, time.Now()
 	for _, call := range calls {
 		awaitMiddleOfSecond()
@@ -83,7 +70,7 @@ func (c Compare) run(ctx context.Context, o *Options) error {
 		if err := errors.Join(oldErr, newErr); err != nil {
 			return fmt.Errorf("call %d: %w", result.Calls+1, err)
 		}
-		result.add(call, before, after)
+		result.add(call, descriptorsOf(call, tree), before, after)
 		if o.Err != nil && time.Since(shown) > 5*time.Second {
 			shown = time.Now()
 			fmt.Fprintf(o.Err, "%d of %d calls\n", result.Calls, len(calls))
@@ -117,36 +104,4 @@ func askLimiter(ctx context.Context, client *http.Client, base string, call []by
 		return nil, fmt.Errorf("%s answers %s: %.200q", req.URL, resp.Status, text)
 	}
 	return &answer, nil
-}
-
-func (c *comparison) add(call []byte, before, after *limiterAnswer) {
-	const examples, denied = 3, "OVER_LIMIT" // of each kind
-	c.Calls++
-	kind := &c.Statuses
-	switch {
-	case before.OverallCode == denied && after.OverallCode == denied:
-		c.Denied++
-	case before.OverallCode == denied:
-		kind = &c.OnlyOld
-	case after.OverallCode == denied:
-		kind = &c.OnlyNew
-	}
-	if kind == &c.Statuses && slices.Equal(before.Statuses, after.Statuses) {
-		return
-	}
-	if *kind++; *kind <= examples {
-		c.Examples = append(c.Examples, difference{call, before.String(), after.String()})
-	}
-}
-
-func (c *comparison) write(o *Options) error {
-	if o.Output == outputJSON {
-		return o.writeJSON(c)
-	}
-	for _, d := range c.Examples {
-		fmt.Fprintf(o.Out, "%s\n  old: %s\n  new: %s\n\n", printable(string(d.Call)), printable(d.Old), printable(d.New))
-	}
-	_, err := fmt.Fprintf(o.Out, "%7d calls\n%7d denied by both\n%7d denied only by the old limiter\n%7d denied only by the new limiter\n%7d with the same decision, but other statuses\n",
-		c.Calls, c.Denied, c.OnlyOld, c.OnlyNew, c.Statuses)
-	return err
 }
