@@ -110,13 +110,14 @@ test: ## Run the tests that need only Go
 
 # The race detector finds nothing in the single goroutine of a simulation, and would change the
 # memory and the allocations that some tests measure. test/exports only compiles, and make test has run it.
+# test/storage runs programs, which the race detector does not see.
 SIMULATIONS := ./enforcer/gossip ./enforcer/internal/sim ./enforcer/internal/sim/table/scenario ./enforcer/ring
 MEASUREMENTS := ./enforcer/account ./enforcer/engine ./enforcer/lease
 
 .PHONY: test-all
 test-all: test kube ## Also run the long tests, those with a real API server, and the race detector; needs a C compiler
-	@KUBEBUILDER_ASSETS="$(ASSETS)" CGO_ENABLED=1 go test -race -timeout 20m $(call except,$(SIMULATIONS) ./test/exports)
-	go test -timeout 20m $(SIMULATIONS) $(MEASUREMENTS)
+	@KUBEBUILDER_ASSETS="$(ASSETS)" CGO_ENABLED=1 go test -race -timeout 20m $(call except,$(SIMULATIONS) ./test/exports ./test/storage)
+	go test -timeout 20m $(PARALLEL) ./test/storage $(SIMULATIONS) $(MEASUREMENTS)
 
 .PHONY: ci
 ci: ## Run the checks of each change, as .ci/run does
@@ -151,8 +152,8 @@ vulncheck: bin/govulncheck ## Look for known vulnerabilities in the programs and
 	CGO_ENABLED=1 bin/govulncheck $(VULNCHECK) ./...
 
 .PHONY: fuzz
-fuzz: ## Run every fuzz target for FUZZTIME (10s); with SINCE=REVISION only in packages that changed
-	hack/fuzz.sh $(or $(FUZZTIME),10s) $(SINCE)
+fuzz: ## Run every fuzz target for FUZZTIME (10s); with SINCE=REVISION only in packages that changed, with TARGETS=N at most N
+	hack/fuzz.sh $(or $(FUZZTIME),10s) '$(SINCE)' $(TARGETS)
 
 .PHONY: bench
 bench: ## Run the benchmarks of the core

@@ -229,6 +229,9 @@ func TestAMillionKeys(t *testing.T) {
 }
 
 func TestTheUsageOfManyMetersTakesBoundedMemory(t *testing.T) {
+	if raceEnabled {
+		t.Skip("has one goroutine, and takes minutes with the race detector")
+	}
 	const meters, rounds = 20_000, 40
 	s := newStore(t, account.Options{MaxKeys: 1024, Shards: 4})
 	all := make([]account.Meter, meters)

@@ -21,6 +21,9 @@ type simulatedPool struct {
 }
 
 func newSimulatedPool(t *testing.T, size int, snapshot *policy.Snapshot) *simulatedPool {
+	if raceEnabled { // make test runs these
+		t.Skip("simulated pools run in one goroutine, so the race detector finds nothing and takes ten times as long")
+	}
 	p := &simulatedPool{World: sim.New(1, limit.Instant(1_798_761_600*limit.Second)), t: t}
 	p.Link = func(string, string) sim.Link { return sim.Link{Min: 100_000, Max: limit.Millisecond} }
 	for range size {
