@@ -120,7 +120,7 @@ func TestRulesOfRatelimit(t *testing.T) {
 		},
 		"CR at the ends of lines": {[]string{strings.ReplaceAll(shopRules(user), "\n", "\r")}, "user=a [2]", ""},
 		"JSON":                    {[]string{inJSON}, "user=a [2]", ""},
-		"JSON in a ConfigMap":     {[]string{"apiVersion: v1\nkind: ConfigMap\ndata:\n  rules.json: " + string(quoted)}, "user=a [2]", "envoyproxy/ratelimit"},
+		"JSON in a ConfigMap":     {[]string{"apiVersion: v1\nkind: ConfigMap\ndata:\n  rules.json: " + string(quoted)}, "user=a [2]", ""},
 	} {
 		r := importRules(t, c.files...)
 		for words := strings.Fields(c.limits); len(words) > 0; words = words[2:] {
