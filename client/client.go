@@ -126,6 +126,9 @@ func (o *Options) validate() error {
 // Close closes the connections, and stops renewing holds. It first waits up to 2 seconds for settlements in the
 // background, and for the slots of finished requests to return. Options.Log gets the costs that are lost.
 func (c *Client) Close() error {
+	if c.ctx.Err() != nil {
+		return nil
+	}
 	c.settler.drain(closeTimeout)
 	if lost := c.settler.pendingCosts(); lost > 0 {
 		c.reporter.closedWithCosts(lost)

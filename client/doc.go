@@ -12,6 +12,7 @@
 // A [Retrier] calls a service that is limited, by Sluice or by any other limiter. It repeats what
 // may be repeated, and spreads the repeated calls.
 //
-// Package outbox keeps what can wait until the service has capacity. docs/clients.md says when to
-// use which.
+// Package outbox keeps what can wait until the service has capacity.
+//
+// docs/clients.md describes the Client, and docs/retries.md the Retrier and the outbox.
 package client

@@ -3,66 +3,153 @@ package client_test
 import (
 	"context"
 	"errors"
+	"expvar"
 	"fmt"
 	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
+	"sync"
 	"time"
 
+	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
 )
 
-// A program asks the pool before it serves a request.
-func ExampleClient_Allow() {
-	limits, err := client.New(client.Options{
-		Target:   "dns:///default-enforcers.sluice-system:8081",
-		Fallback: client.LocalShare(0.1), // this program has ten replicas
+// exampleTarget starts a pool for all examples, and returns its address.
+var exampleTarget = sync.OnceValue(func() string {
+	const anyPort = "127.0.0.1:0"
+	node, err := enforcer.New(context.Background(), enforcer.Options{
+		Policies: "testdata/policies.yaml", RLSListen: anyPort, GossipListen: anyPort, HTTPListen: enforcer.Off, AdminListen: enforcer.Off,
 	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	go func() { log.Fatal(node.Run(context.Background())) }()
+	return node.Addresses().RLS
+})
+
+// exampleClient returns a client of that pool. Its timeout suits a busy machine.
+func exampleClient() *client.Client {
+	limits, err := client.New(client.Options{Target: exampleTarget(), Timeout: time.Minute})
+	if err == nil {
+		err = limits.Ready(context.Background())
+	}
+	if err != nil {
+		log.Fatal(err)
+	}
+	return limits
+}
+
+// A program connects at its start, and finds a wrong configuration early.
+func ExampleNew() {
+	target := exampleTarget()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+
+	limits, err := client.New(client.Options{Target: target})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer limits.Close()
+	if err := limits.Ready(ctx); err != nil { // give ctx a timeout
+		log.Print("starting without rate limits: ", err)
+	}
+
+	fmt.Println(ctx.Err())
+	// Output: <nil>
+}
+
+// A program asks the pool before it does some work.
+func ExampleClient_Allow() {
+	limits := exampleClient()
+	defer limits.Close()
+
+	request := client.Request{Domain: "reports", Descriptor: client.Descriptor{"customer": "alice"}}
+	for range 3 {
+		decision, err := limits.Allow(context.Background(), request)
+		if err != nil {
+			log.Fatal(err)
+		}
+		fmt.Println(decision.Admitted, decision.Remaining)
+	}
+	// Output:
+	// true 1
+	// true 0
+	// false 0
+}
+
+// A server limits all requests in one line.
+func ExampleClient_Handler() {
+	limits := exampleClient()
+	defer limits.Close()
+	mux := http.NewServeMux()
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "welcome") })
+
+	server := &http.Server{Addr: ":8080", Handler: limits.Handler("storefront", mux)}
+
+	for range 3 {
+		w := httptest.NewRecorder()
+		server.Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
+		fmt.Println(w.Code)
+	}
+	// Output:
+	// 200
+	// 200
+	// 429
+}
+
+// A request to a language model reserves an estimate, and settles the real cost.
+func ExampleClient_Reserve() {
+	limits := exampleClient()
+	defer limits.Close()
+	request := client.Request{Domain: "models", Descriptor: client.Descriptor{"customer": "alice"}}
+	askModel := func(context.Context) (used int64, err error) { return 9000, nil }
+
+	complete := func(ctx context.Context) error {
+		hold, err := limits.Reserve(ctx, request, 2000)
+		if err != nil {
+			return err // a *client.DeniedError if the estimate does not fit
+		}
+		defer hold.Release() // charges the estimate, unless Settle comes first
+		used, err := askModel(ctx)
+		if err != nil {
+			return err
+		}
+		return hold.Settle(ctx, used)
+	}
+
+	fmt.Println(complete(context.Background()))
+	if denied, ok := errors.AsType[*client.DeniedError](complete(context.Background())); ok {
+		fmt.Println(denied.Limit, "has", denied.Remaining, "tokens left")
+	}
+	// Output:
+	// <nil>
+	// models/tokens has 1000 tokens left
+}
+
+// away stands for a pool that does not answer.
+type away struct{ client.Enforcer }
+
+func (away) Check(context.Context, *limitsv1.Request) (*limitsv1.Decision, error) {
+	return nil, errors.New("connection refused")
+}
+
+// A program counts the requests that no enforcer has decided.
+func ExampleClient_OnFallback() {
+	limits, err := client.New(client.Options{Enforcer: away{}, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		log.Fatal(err)
 	}
 	defer limits.Close()
 
-	http.HandleFunc("/report", func(w http.ResponseWriter, r *http.Request) {
-		decision, err := limits.Allow(r.Context(), client.Request{
-			Domain: "reports", Descriptor: client.Descriptor{"customer": r.Header.Get("X-Customer")},
-		})
-		if err == nil && !decision.Admitted {
-			http.Error(w, "too many reports", http.StatusTooManyRequests)
-			return
-		}
-		fmt.Fprintln(w, "the report")
-	})
-}
+	fallbacks := expvar.NewMap("rate_limit_fallbacks")
+	limits.OnFallback(func(domain string, _ client.Decision) { fallbacks.Add(domain, 1) })
 
-// A server limits all requests in one line.
-func ExampleClient_Handler() {
-	limits, err := client.New(client.Options{Target: "dns:///default-enforcers.sluice-system:8081"})
-	if err != nil {
-		log.Fatal(err)
-	}
-	log.Fatal(http.ListenAndServe(":8080", limits.Handler("storefront", http.DefaultServeMux)))
-}
-
-// A request to a language model reserves an estimate, and settles the real cost.
-func ExampleClient_Reserve() {
-	complete := func(limits *client.Client, ctx context.Context, customer, prompt string) error {
-		hold, err := limits.Reserve(ctx, client.Request{
-			Domain: "models", Descriptor: client.Descriptor{"customer": customer},
-		}, 2000)
-		var denied *client.DeniedError
-		if errors.As(err, &denied) {
-			return fmt.Errorf("the budget is used up, try again in %v", denied.RetryAfter)
-		} else if err != nil {
-			return err
-		}
-		used := int64(len(prompt)) // ask the model, and read how many tokens it used
-		return hold.Settle(ctx, used)
-	}
-	_ = complete
+	decision, err := limits.Allow(context.Background(), client.Request{Domain: "reports"})
+	fmt.Println(decision.Admitted, decision.Cause, err, fallbacks)
+	// Output: true connection refused <nil> {"reports": 1}
 }
 
 // A caller of a throttled service repeats its request, and gets its answer.
@@ -90,53 +177,35 @@ func ExampleRetrier_Transport() {
 // An enforcer runs inside a program, and decides without the network. With Options.Peers it shares
 // its counts with others.
 func ExampleClient_embedded() {
-	dir, err := os.MkdirTemp("", "policies")
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer os.RemoveAll(dir)
-	policy := `apiVersion: sluice.dev/v1alpha1
-kind: RateLimitPolicy
-metadata: {name: login}
-spec:
-  limits:
-  - {name: attempts, key: ["descriptor['user']"], rate: {requests: 2, per: 1h}}
-`
-	if err := os.WriteFile(filepath.Join(dir, "login.yaml"), []byte(policy), 0o600); err != nil {
-		log.Fatal(err)
-	}
-	const anyPort = "127.0.0.1:0"
-	node, err := enforcer.New(context.Background(), enforcer.Options{
-		Node: "login-1", Policies: dir, RLSListen: anyPort, HTTPListen: anyPort, GossipListen: anyPort, AdminListen: anyPort,
-	})
-	if err != nil {
-		log.Fatal(err)
-	}
 	ctx, stop := context.WithCancel(context.Background())
-	done := make(chan error)
-	go func() { done <- node.Run(ctx) }()
+	options := enforcer.Options{Policies: "testdata/policies.yaml", GossipListen: "127.0.0.1:0"}
 
-	limits, err := client.New(client.Options{Enforcer: node})
+	options.RLSListen, options.HTTPListen, options.AdminListen = enforcer.Off, enforcer.Off, enforcer.Off
+	node, err := enforcer.New(ctx, options)
 	if err != nil {
 		log.Fatal(err)
 	}
-	if err := limits.Ready(ctx); err != nil {
+	stopped := make(chan error)
+	go func() { stopped <- node.Run(ctx) }()
+	limits, err := client.New(client.Options{Enforcer: node})
+
+	if err == nil {
+		err = limits.Ready(ctx)
+	}
+	if err != nil {
 		log.Fatal(err)
 	}
-	alice := client.Request{Domain: "default.login", Descriptor: client.Descriptor{"user": "alice"}}
+	alice := client.Request{Domain: "reports", Descriptor: client.Descriptor{"customer": "alice"}}
 	for range 3 {
 		decision, err := limits.Allow(ctx, alice)
-		if err != nil {
-			log.Fatal(err)
-		}
-		fmt.Println(decision.Admitted)
+		fmt.Println(decision.Admitted, err)
 	}
 	stop()
-	if err := <-done; err != nil {
+	if err := <-stopped; err != nil {
 		log.Fatal(err)
 	}
 	// Output:
-	// true
-	// true
-	// false
+	// true <nil>
+	// true <nil>
+	// false <nil>
 }
