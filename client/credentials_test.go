@@ -18,6 +18,7 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/certtest"
 	"github.com/sluice-dev/sluice/internal/tokentest"
 )
 
@@ -28,6 +29,25 @@ func fileWith(t *testing.T, text string) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+// The client connects to addresses, but the certificate has the name of the target.
+func TestTLSVerifiesTheNameOfTheTarget(t *testing.T) {
+	t.Parallel()
+	ca := certtest.New(t)
+	pair := ca.Issue("localhost", "pool.example")
+	e, _ := startWith(t, enforcer.Options{
+		RLSListen: "127.0.0.1:0", TLSCertFile: fileWith(t, string(pair.Certificate)), TLSPrivateKeyFile: fileWith(t, string(pair.Key)),
+	})
+	address := e.Addresses().RLS
+	name := "dns:///" + strings.Replace(address, "127.0.0.1", "localhost", 1)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	for _, c := range []struct{ target, serverName string }{{name, ""}, {name, "pool.example"}, {address + "," + address, "pool.example"}} {
+		if err := connect(t, client.Options{Target: c.target, TLS: ca.Client(c.serverName)}).Ready(ctx); err != nil {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
 }
 
 func TestARefusalIsAnErrorAndNoOutage(t *testing.T) {

@@ -72,8 +72,8 @@ func (d *description) header(name string) (lower string, read bool) {
 	return lower, read
 }
 
-// conflict returns a header that a request has with different values, and that an enforced limit reads. It returns ""
-// if there is none.
+// conflict returns a header that has different values in a request, and that an enforced limit reads. Otherwise it
+// returns "".
 func (d *description) conflict(r *limitsv1.Request) string {
 	for _, name := range r.GetConflictingHeaders() {
 		if d != nil && (d.enforced.GetAll() || slices.Contains(d.enforced.GetNames(), name)) {

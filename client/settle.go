@@ -143,7 +143,7 @@ func (t *settler) repeat() {
 	}
 }
 
-// peek returns the first pending settlement. If there is none, repeat must end.
+// peek returns the first pending settlement. After nil, repeat must end.
 func (t *settler) peek() *settlement {
 	t.mu.Lock()
 	defer t.mu.Unlock()
