@@ -88,7 +88,7 @@ func (o *Options) complete() error {
 		"MaxBytes": o.MaxBytes, "MaxDeadBytes": o.MaxDeadBytes, "MaxAttempts": int64(o.MaxAttempts), "Batch": int64(o.Batch),
 	} {
 		if value < 0 {
-			return fmt.Errorf("Options.%s is %d: set a positive number, or 0 for the default", name, value)
+			return fmt.Errorf("the option %s is %d: set a positive number, or 0 for the default", name, value)
 		}
 	}
 	if o.Dir == "" {

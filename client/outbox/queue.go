@@ -89,6 +89,9 @@ func (q *queue) peek(n int) ([]Item, error) {
 			return nil, err
 		}
 	}
+	if q.closed {
+		return nil, nil
+	}
 	return slices.Clone(q.front[:min(n, len(q.front))]), nil
 }
 
