@@ -16,7 +16,7 @@ ASSETS = $(shell hack/kube/build.sh)
 RELEASE = bin/local/release --version '$(VERSION)' --revision '$(REVISION)' --registry '$(REGISTRY)' $(IMAGES)
 
 # Further Go modules: with code of ours, and with only the versions of tools.
-MODULES := hack/console hack/install hack/monitoring hack/proto hack/release test/crd/oldest
+MODULES := hack/console hack/install hack/monitoring hack/proto hack/release test/crd/oldest test/openapi
 TOOL_MODULES := hack/docs/api hack/kube hack/proxies/caddy hack/tools hack/workflows
 
 # The releases from which `make e2e` upgrades. Add each new one at the front.
@@ -134,6 +134,10 @@ alerts: ## Check the alerts with promtool, and run their tests
 .PHONY: console
 console: build ## Test the console in headless Chromium (20 seconds); SCREENSHOTS=FOLDER keeps pictures of it
 	chromium=$$(hack/console/chromium.sh) && cd hack/console && CHROMIUM=$$chromium SCREENSHOTS='$(abspath $(SCREENSHOTS))' go test -count 1 -v ./...
+
+.PHONY: http-examples
+http-examples: ## Type-check, lint and run the Python and TypeScript of docs/http.md; needs pip and npm
+	tools=$$(test/openapi/tools/install.sh) && go -C test/openapi test -count 1 -run Examples -v -tools "$$tools"
 
 .PHONY: verify
 verify: lint generate manifests docs tidy ## Run the linter, and check that generated files and go.mod are up to date

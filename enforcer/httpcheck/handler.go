@@ -124,6 +124,7 @@ type scratch struct {
 // New returns a handler for POST /v1/check/{domain}, /v1/auth/{domain} and
 // /v1/auth/{domain}/{path...}, and with a Holder for POST /v1/reserve/{domain}, /v1/settle/{hold}
 // and /v1/renew/{hold}. With Balances, it also answers POST /v1/balance/{domain}.
+// GET /v1/openapi.json describes all routes of an enforcer.
 func New(o Options) http.Handler {
 	if o.TrustedProxies == nil {
 		o.TrustedProxies = DefaultTrustedProxies()
@@ -161,6 +162,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	ignoreBody(w, r)
 	switch {
+	case endpoint == none && r.URL.Path == openAPIPath:
+		serveOpenAPI(w, r)
 	case endpoint == none && !isHold(r.URL), endpoint == balance && h.options.Balances == nil:
 		jsonhttp.Problem(w, http.StatusNotFound, h.knownPaths())
 	case endpoint != auth && r.Method != http.MethodPost:

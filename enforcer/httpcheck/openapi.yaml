@@ -1,0 +1,487 @@
+# The description of an enforcer's HTTP port. Enforcers serve it as JSON, in which the anchors of this
+# file are expanded. test/openapi compares it with a real enforcer.
+openapi: 3.1.0
+info:
+  title: Sluice enforcer
+  version: v1
+  description: |
+    Decides requests by the RateLimitPolicies of a pool. Any enforcer of the pool answers any call.
+
+    Errors are problems according to RFC 9457, except those of `/json`. An unknown path gets 404, and a
+    wrong method 405. An enforcer rejects unknown fields in a request. Later releases may add fields to
+    answers, so ignore those that you do not know.
+
+    A pool with protection Restricted needs a token, or a client certificate in the TLS handshake.
+  license: {name: Apache 2.0, identifier: Apache-2.0}
+servers:
+- url: /
+security:
+- {}
+- token: []
+
+paths:
+  /v1/check/{domain}:
+    post:
+      operationId: check
+      summary: Decide a request, and charge its cost if it is admitted
+      description: Do not repeat a call that got no answer, because it may have been charged.
+      parameters:
+      - $ref: "#/components/parameters/domain"
+      requestBody: &request
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/Request"}
+            example: &example {descriptors: [{entries: [{key: api_key, value: alice}]}]}
+      responses:
+        "200":
+          description: The request is admitted, or no limit applies.
+          headers: &quota
+            RateLimit: {$ref: "#/components/headers/RateLimit"}
+            RateLimit-Policy: {$ref: "#/components/headers/RateLimit-Policy"}
+            X-RateLimit-Limit: {$ref: "#/components/headers/X-RateLimit-Limit"}
+            X-RateLimit-Remaining: {$ref: "#/components/headers/X-RateLimit-Remaining"}
+            X-RateLimit-Reset: {$ref: "#/components/headers/X-RateLimit-Reset"}
+            X-Sluice-Node: &node {$ref: "#/components/headers/X-Sluice-Node"}
+            X-Sluice-Domain: {$ref: "#/components/headers/X-Sluice-Domain"}
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Decision"}
+        "400": &invalid {$ref: "#/components/responses/Invalid"}
+        "401": &unauthorized {$ref: "#/components/responses/Unauthorized"}
+        "403":
+          description: The caller may not use the domain, or a limit refuses the refund.
+          headers: {X-Sluice-Node: *node}
+          content: &problem
+            application/problem+json:
+              schema: {$ref: "#/components/schemas/Problem"}
+        "413": &tooLarge {$ref: "#/components/responses/TooLarge"}
+        "429": &denied {$ref: "#/components/responses/Denied"}
+        "503": &unavailable {$ref: "#/components/responses/Unavailable"}
+
+  /v1/reserve/{domain}:
+    post:
+      operationId: reserve
+      summary: Decide a request, and keep its estimated cost and its slots as a hold
+      description: Settle the hold when the work has ended. Otherwise it expires after its timeout.
+      parameters:
+      - $ref: "#/components/parameters/domain"
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/ReserveRequest"}
+            example: {<<: *example, cost: 2000, timeout: 2m}
+      responses:
+        "200":
+          description: The request is admitted, or no limit applies. Both have a hold.
+          headers: *quota
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Reservation"}
+        "400": *invalid
+        "401": *unauthorized
+        "403": &forbidden {$ref: "#/components/responses/Forbidden"}
+        "413": *tooLarge
+        "429": *denied
+        "503": *unavailable
+
+  /v1/settle/{hold}:
+    post:
+      operationId: settle
+      summary: Replace the estimate of a hold by the real cost, and return its slots
+      description: Only the first settlement counts, so repeat a call that got no answer or 503.
+      parameters:
+      - $ref: "#/components/parameters/hold"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/SettleRequest"}
+            example: {cost: 1234}
+      responses:
+        <<: &holdErrors
+          "400": *invalid
+          "401": *unauthorized
+          "403": *forbidden
+          "404": {description: "The hold is unknown, truncated, or from another pool.", content: *problem}
+          "413": *tooLarge
+          "503": *unavailable
+        "200":
+          description: The cost counts, or an earlier settlement does.
+          content: &done
+            application/json:
+              schema: {$ref: "#/components/schemas/Done"}
+        "410": {description: "The hold has expired, and the cost does not count. Send it with a check.", content: *problem}
+
+  /v1/renew/{hold}:
+    post:
+      operationId: renew
+      summary: Make a hold last at least for a timeout from now
+      parameters:
+      - $ref: "#/components/parameters/hold"
+      requestBody:
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/RenewRequest"}
+            example: {timeout: 2m}
+      responses:
+        <<: *holdErrors
+        "200": {description: The hold lasts longer., content: *done}
+        "410": {description: The hold is settled or has expired., content: *problem}
+
+  /v1/balance/{domain}:
+    post:
+      operationId: balance
+      summary: Return what a client has used and has left, without charging anything
+      description: The enforcer may ask all others, for up to 2 seconds. So do not call it for each request.
+      parameters:
+      - $ref: "#/components/parameters/domain"
+      requestBody: *request
+      responses:
+        "200":
+          description: The balance of each limit that applies to the request.
+          headers: {X-Sluice-Node: *node}
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/Balances"}
+        "400": *invalid
+        "401": *unauthorized
+        "403": *forbidden
+        "404": {description: No policy has this domain., content: *problem}
+        "413": *tooLarge
+        "503": *unavailable
+
+  /v1/auth/{domain}:
+    get:
+      operationId: auth
+      summary: Decide the request that a proxy describes in headers (forward auth)
+      description: |
+        Every other method works too, and the body is ignored. Limits read all headers of the call as those of
+        the request. The X-Forwarded and X-Original headers count only if the caller is a trusted proxy.
+      parameters:
+      - $ref: "#/components/parameters/domain"
+      - {name: deny, in: query, description: The status of a denial. nginx needs 403., schema: {type: integer, enum: [403, 429], default: 429}}
+      - name: headers
+        in: query
+        description: The family of headers that the proxy sets. By default both count, and must agree.
+        schema: {type: string, enum: [x-forwarded, x-original]}
+      - name: hops
+        in: query
+        description: The position of the client in X-Forwarded-For, from the end. With 0, it is the last address that is not a trusted proxy.
+        schema: {type: integer, minimum: 0}
+      - &forwardedFor {name: X-Forwarded-For, in: header, description: The addresses of the client and of earlier proxies., schema: {type: string}}
+      - {name: X-Forwarded-Method, in: header, description: The method of the request., schema: {type: string}}
+      - {name: X-Forwarded-Host, in: header, description: The host of the request., schema: {type: string}}
+      - {name: X-Forwarded-Uri, in: header, description: The path and query of the request., schema: {type: string}}
+      - {name: X-Original-Method, in: header, description: The method of the request., schema: {type: string}}
+      - {name: X-Original-Host, in: header, description: The host of the request., schema: {type: string}}
+      - {name: X-Original-Uri, in: header, description: The path and query of the request., schema: {type: string}}
+      - {name: X-Original-Url, in: header, description: The whole URL of the request., schema: {type: string}}
+      responses: &authResponses
+        "200": {description: "The request is admitted, or no limit applies. The body is empty.", headers: *quota}
+        "400":
+          description: The call is invalid, or it has different values for a header that a limit reads.
+          headers: {X-Sluice-Node: *node}
+          content: *problem
+        "401": *unauthorized
+        "403":
+          description: The caller may not use the domain. With deny=403 and X-RateLimit-Status, the request is denied instead.
+          headers:
+            <<: *quota
+            Retry-After: &retryAfter {$ref: "#/components/headers/Retry-After"}
+            X-RateLimit-Status:
+              description: The status that the proxy should send to its client.
+              schema: {type: integer, enum: [400, 429]}
+          content: *problem
+        "429":
+          description: A limit denies the request, or cannot be checked. Proxies would admit the request after a 503.
+          headers: {<<: *quota, Retry-After: *retryAfter}
+          content: *problem
+        "503": *unavailable
+
+  /v1/auth/{domain}/{path}:
+    get:
+      operationId: authWithPath
+      summary: Decide the request that Envoy's external authorization forwards
+      description: Every method works. The method, host, query and headers of the call are those of the request.
+      parameters:
+      - $ref: "#/components/parameters/domain"
+      - {name: path, in: path, required: true, description: The path of the request. It may contain slashes., schema: {type: string}}
+      - *forwardedFor
+      responses:
+        <<: *authResponses
+        "403": *forbidden
+
+  /json:
+    post:
+      operationId: shouldRateLimit
+      summary: Answer Envoy's rate limit protocol in JSON, as envoyproxy/ratelimit does
+      description: It is for existing callers. The messages are those of envoy.service.ratelimit.v3, in the JSON form of Protocol Buffers.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: "#/components/schemas/EnvoyRequest"}
+            example: {<<: *example, domain: models}
+      responses:
+        "200":
+          description: The request is admitted, or no limit applies.
+          content: &envoyResponse
+            application/json:
+              schema: {$ref: "#/components/schemas/EnvoyResponse"}
+        "400":
+          description: The call is invalid, or larger than 1 MiB.
+          content: &text
+            text/plain:
+              schema: {type: string}
+        "401":
+          description: The call has no valid credentials.
+          headers: &challenge
+            WWW-Authenticate: {required: true, schema: {type: string, enum: [Sluice-Token]}}
+          content: *text
+        "403": {description: The caller may not use the domain., content: *text}
+        "429": {description: "A limit denies the request, or cannot be checked.", content: *envoyResponse}
+        "503":
+          description: This enforcer is starting or overloaded, or cannot verify the token now.
+          headers: {Retry-After: *retryAfter}
+          content: {<<: [*problem, *text]}
+
+  /v1/openapi.json:
+    get:
+      operationId: openapi
+      summary: Return this description
+      description: It says nothing about the pool, so it needs no credentials.
+      security: []
+      responses:
+        "200":
+          description: The description.
+          content:
+            application/json:
+              schema: {type: object, additionalProperties: true}
+        "503": *unavailable
+
+components:
+  securitySchemes:
+    token:
+      type: apiKey
+      in: header
+      name: Sluice-Token
+      description: A ServiceAccount token with the audience "sluice". Read its file again every minute, because the kubelet replaces it.
+
+  parameters:
+    domain:
+      name: domain
+      in: path
+      required: true
+      description: The spec.domain of the RateLimitPolicies. Write a slash as %2F.
+      schema: {type: string, minLength: 1, maxLength: 317}
+    hold:
+      name: hold
+      in: path
+      required: true
+      description: The whole text of the hold from a reservation.
+      schema: {type: string}
+
+  headers:
+    RateLimit:
+      description: The quota that is left (a, r) and the seconds until there is more (w, t), for the limit that decided.
+      schema: {type: string}
+      example: '"models/tokens";a=97;w=3;r=97;t=3'
+    RateLimit-Policy:
+      description: The quota (q) and its window in seconds (w).
+      schema: {type: string}
+      example: '"models/tokens";q=100;w=60'
+    X-RateLimit-Limit: {description: The tokens in each period of the limit., schema: {type: integer, format: int64}}
+    X-RateLimit-Remaining: {description: The tokens that are left., schema: {type: integer, format: int64}}
+    X-RateLimit-Reset: {description: The seconds until there are more tokens., schema: {type: integer, format: int64}}
+    Retry-After:
+      description: The seconds until the same call can succeed. It is a day if a limit will never admit the request.
+      schema: {type: integer, format: int64, minimum: 1}
+    X-Sluice-Node: {description: The name of the enforcer that answered., schema: {type: string}}
+    X-Sluice-Domain: {description: Present if no policy has the domain., schema: {type: string, enum: [unknown]}}
+
+  responses:
+    Invalid: {description: The call is invalid. The detail says what to send instead., content: *problem}
+    Unauthorized: {description: The call has no valid credentials., headers: *challenge, content: *problem}
+    Forbidden: {description: The domain or the hold is not from the caller's namespaces., content: *problem}
+    TooLarge: {description: The body is larger than 64 KiB., content: *problem}
+    Denied:
+      description: A limit denies the request. Nothing was charged.
+      headers: {<<: *quota, Retry-After: *retryAfter}
+      content: *problem
+    Unavailable:
+      description: |
+        With the outcome "denied", a limit cannot be checked now, and its policy denies such requests. Without an
+        outcome, this enforcer cannot answer now, for example because it is starting or overloaded.
+      headers: {Retry-After: *retryAfter, X-Sluice-Node: *node}
+      content: *problem
+
+  schemas:
+    Request:
+      type: object
+      description: A request to limit. Set the fields that the limits of its domain read.
+      additionalProperties: false
+      properties: &requestFields
+        method: {type: string}
+        path: {type: string, description: "A path with or without a query, or a whole URL."}
+        host: {type: string, description: With or without a port.}
+        query: {type: object, additionalProperties: {type: string}, description: It has priority over the query in the path.}
+        headers: {type: object, additionalProperties: {type: string}, description: Names may have any case. Different values for one header get 400.}
+        source: {$ref: "#/components/schemas/Source"}
+        descriptors: {type: array, maxItems: 1024, items: {$ref: "#/components/schemas/Descriptor"}}
+        cost:
+          type: integer
+          format: int64
+          default: 1
+          description: In tokens. 0 only asks whether a token is left. A negative cost is a refund.
+    ReserveRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        <<: *requestFields
+        cost: {type: integer, format: int64, minimum: 0, description: "The estimate, in tokens. Without it, each limit reserves what its recent requests took."}
+        timeout: &timeout
+          type: string
+          description: A duration from 100ms to 24h, such as 30s or 1m30s. Without it, the hold lasts 30 seconds.
+        keepEstimate: {type: boolean, description: The estimate stays charged if the hold expires. By default its tokens return.}
+    SettleRequest:
+      type: object
+      additionalProperties: false
+      required: [cost]
+      properties:
+        cost: {type: integer, format: int64, minimum: 0, description: "The real cost, in tokens. 0 returns only the slots, or cancels a hold that has none."}
+    RenewRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        timeout: *timeout
+    Source:
+      type: object
+      additionalProperties: false
+      properties:
+        address: {type: string, description: "The IP address of the client, with or without a port."}
+    Descriptor:
+      type: object
+      additionalProperties: false
+      required: [entries]
+      properties:
+        entries: &entries {type: array, minItems: 1, items: {$ref: "#/components/schemas/Entry"}}
+        cost: {type: integer, format: int64, description: It replaces the cost of the request for the limits that match this descriptor.}
+    Entry:
+      type: object
+      description: Expressions read the value as descriptor['KEY'].
+      additionalProperties: false
+      properties:
+        key: {type: string}
+        value: {type: string}
+
+    Verdict:
+      type: object
+      description: The state of one limit for the client of a request.
+      required: [limit]
+      properties: &verdictFields
+        limit: &limit {type: string, description: "The names of the policy and the limit, as POLICY/LIMIT."}
+        denied: {type: boolean, description: "The limit denies the request, or would in mode Shadow."}
+        shadow: &shadow {type: boolean, description: "The limit has mode Shadow, so it denies nothing."}
+        unavailable: {type: boolean, description: "The limit cannot be checked now, so it has no figures."}
+        unlimited: &unlimited {type: boolean, description: "An override exempts this client, so it has no figures."}
+        remaining: {type: integer, format: int64, description: The tokens or slots that are left.}
+        resetAfter: {type: string, description: "The time until the quota is complete again, such as 1m2.5s."}
+        retryAfter: {type: string, description: The time until the same request would be admitted. A denial without it is final.}
+    Decision:
+      type: object
+      description: The fields of a Verdict are those of the limit that decided, if any.
+      required: [outcome]
+      properties: &decisionFields
+        <<: *verdictFields
+        outcome: {type: string, enum: [admitted, not_limited], description: "not_limited means that no enforced limit applies."}
+        limits: {type: array, items: {$ref: "#/components/schemas/Verdict"}, description: Each limit that applies.}
+    Reservation:
+      type: object
+      description: A Decision with a hold.
+      required: [outcome, hold]
+      properties:
+        <<: *decisionFields
+        hold: {type: string, description: Opaque text that is safe in a URL.}
+    Done:
+      type: object
+      required: [outcome]
+      properties:
+        outcome: {type: string, enum: [done]}
+    Problem:
+      type: object
+      description: An error according to RFC 9457. A denial also has the fields of a Decision.
+      required: [title, status, detail]
+      properties:
+        <<: *decisionFields
+        outcome: {type: string, enum: [denied], description: Present if the limits have denied the request.}
+        type:
+          type: string
+          description: Present if a quota is used up, or a limit cannot be checked.
+          enum:
+          - https://iana.org/assignments/http-problem-types#quota-exceeded
+          - https://iana.org/assignments/http-problem-types#temporary-reduced-capacity
+        title: {type: string}
+        status: {type: integer}
+        detail: {type: string, description: An explanation for people.}
+        violated-policies: {type: array, items: {type: string}, description: "The limits that are used up, as POLICY/LIMIT."}
+    Balances:
+      type: object
+      required: [limits]
+      properties:
+        limits: {type: array, items: {$ref: "#/components/schemas/Balance"}}
+    Balance:
+      type: object
+      required: [limit]
+      properties:
+        limit: *limit
+        descriptor: {type: integer, description: "The position of the descriptor that the limit applies to, from 0."}
+        deny: {type: boolean, description: "An override denies this client, so it has no figures."}
+        unlimited: *unlimited
+        shadow: *shadow
+        quota: {type: integer, format: int64, description: The most that the client can have left.}
+        used: {type: integer, format: int64, description: "The tokens or slots that count now, without open holds."}
+        held: {type: integer, format: int64, description: The estimates of open holds.}
+        left: {type: integer, format: int64, minimum: 0}
+        resetAt: {type: string, format: date-time, description: When the client has its whole quota again.}
+        approximate: {type: boolean, description: "The figures are what this enforcer knows, and used includes the holds. Do not bill by them."}
+
+    EnvoyRequest:
+      type: object
+      description: A RateLimitRequest. Its other fields, and the names of its proto file, work too.
+      required: [domain, descriptors]
+      properties:
+        domain: {type: string}
+        descriptors:
+          type: array
+          items:
+            type: object
+            properties: {entries: *entries}
+        hitsAddend: {type: integer, format: int64, minimum: 0, description: The cost. 0 means 1.}
+    EnvoyResponse:
+      type: object
+      description: A RateLimitResponse, with its usual fields. Those with a zero value are absent.
+      properties:
+        overallCode: &code {type: string, enum: [OK, OVER_LIMIT]}
+        statuses:
+          type: array
+          description: One for each descriptor.
+          items:
+            type: object
+            properties:
+              code: *code
+              currentLimit:
+                type: object
+                properties:
+                  name: {type: string}
+                  requestsPerUnit: {type: integer, format: int64}
+                  unit: {type: string}
+              limitRemaining: {type: integer, format: int64}
+              durationUntilReset: {type: string}
+        responseHeadersToAdd:
+          type: array
+          items:
+            type: object
+            properties:
+              key: {type: string}
+              value: {type: string}
+        rawBody: {type: string, contentEncoding: base64, description: The Problem of a denial.}

@@ -1,0 +1,31 @@
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: storefront, namespace: shop}
+spec:
+  domain: storefront
+  limits:
+  - name: per-key
+    key: ["request.headers['x-api-key']"]
+    rate: {requests: 2, per: 1h}
+    refunds: Deny
+    overrides:
+    - {key: [banned], deny: true}
+    - {key: [partner], unlimited: true}
+  - {name: trial, mode: Shadow, key: ["request.headers['x-api-key']"], rate: {requests: 1, per: 1h}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: models, namespace: shop}
+spec:
+  domain: models
+  limits:
+  - {name: tokens, key: ["descriptor['api_key']"], rate: {requests: 10000, per: 8760h}, charge: Always}
+---
+# A limit without records, whose holds cannot be settled after their timeout.
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: searches, namespace: shop}
+spec:
+  domain: searches
+  limits:
+  - {name: all, key: ["descriptor['api_key']"], rate: {requests: 1000000, per: 1m}}
