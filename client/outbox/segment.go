@@ -11,9 +11,9 @@ import (
 	"os"
 )
 
-// One read loads at most this many items, and stops after this many bytes. So an outbox with a folder
-// needs little memory.
-const maxLoadedItems, maxLoadedBytes = 1000, 8 << 20
+// maxLoadedItems is the highest number of items that one read loads. They come from one file, so maxFile
+// bounds their memory.
+const maxLoadedItems = 1000
 
 // segment is a file of items.
 type segment struct {
@@ -83,7 +83,7 @@ func (s *segment) read(loaded uint64, log *slog.Logger) (p part, err error) {
 			p.items, loaded = append(p.items, *item), item.number
 			p.found.add(item)
 		}
-		full = p.found.items == maxLoadedItems || p.found.bytes >= maxLoadedBytes
+		full = p.found.items == maxLoadedItems
 		return !full
 	})
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
