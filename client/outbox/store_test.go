@@ -227,3 +227,17 @@ func TestPutDuringARead(t *testing.T) {
 		t.Errorf("%q arrived", r.got)
 	}
 }
+
+// testdata/letters has a dead letter in the format that later releases must read.
+func TestStoredDeadLetter(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.CopyFS(dir, os.DirFS("testdata/letters")); err != nil {
+		t.Fatal(err)
+	}
+	b := open(t, outbox.Options{Dir: dir, Send: new(receiver).send})
+	defer b.Close()
+	letter := deadLetters(t, b, "item 0")[0]
+	if letter.ID != "0123456789abcdef-1" || letter.Reason != "400 Bad Request" || letter.At.Format(time.RFC3339) != "2026-06-01T12:00:00Z" {
+		t.Errorf("the letter is %+v", letter)
+	}
+}
