@@ -14,7 +14,7 @@ type held struct {
 	by   *enforcer.Inline
 	cost *cost // nil: it has only slots
 
-	before *held // what the request got before an internal redirect, or nil
+	before *held // the holds from before an internal redirect, or nil
 }
 
 // hold returns what a decided call has until it ends, or nil. The holds are renewed until then.

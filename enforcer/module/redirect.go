@@ -25,7 +25,7 @@ const (
 	// the request count twice.
 	claimTime = 5 * time.Second
 
-	// maxParked bounds the memory of state that nobody claims. Further requests count twice.
+	// maxParked bounds the memory of state that no stream claims. Further requests count twice.
 	maxParked = 10_000
 )
 

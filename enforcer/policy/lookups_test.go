@@ -37,8 +37,11 @@ func TestWhatLimitsRead(t *testing.T) {
 		t.Errorf("the key reads %v, want %v", got, want)
 	}
 	enforced := expression.Lookups{
-		{From: expression.Path}, {From: expression.SourceAddress}, header("tenant"), header("x-beta"), header("x-id"), header("x-key"),
-		{From: expression.Query, Name: "n"}, {From: expression.DescriptorEntry, Name: "k"},
+		{From: expression.Path},
+		{From: expression.SourceAddress},
+		header("tenant"), header("x-beta"), header("x-id"), header("x-key"),
+		{From: expression.Query, Name: "n"},
+		{From: expression.DescriptorEntry, Name: "k"},
 	}
 	if got := d.EnforcedLookups(); !slices.Equal(got, enforced) {
 		t.Errorf("the enforced limits read %v, want %v", got, enforced)

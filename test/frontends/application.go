@@ -70,7 +70,7 @@ func (a *Application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (a *Application) UnaryServer(intercept grpc.UnaryServerInterceptor) *grpc.Server {
 	answer := func(ctx context.Context, _ any) (any, error) {
 		a.doGRPC(ctx)
-		return &emptypb.Empty{}, nil
+		return &emptypb.Empty{}, ctx.Err()
 	}
 	desc := &grpc.ServiceDesc{ServiceName: service}
 	for _, path := range []string{oncePath, addressPath, CostPath, slotPath, streamPath} {

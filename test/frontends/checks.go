@@ -81,12 +81,25 @@ type running struct{ finish, leave func() }
 func (t *trial) start(path string) (running, error) {
 	w := t.Application.newWork()
 	ctx, cancel := context.WithCancel(t.ctx)
-	client, ended := &trial{t.Frontend, ctx, t.user}, make(chan error, 1)
-	go func() { ended <- client.expect(http.StatusOK, path, t.header(workHeader, w.id)) }()
+	client, ended := &trial{t.Frontend, ctx, t.user}, make(chan struct{})
+	var err error
+	go func() {
+		defer close(ended)
+		err = client.expect(http.StatusOK, path, t.header(workHeader, w.id))
+	}()
 	select {
 	case <-w.began:
-		return running{finish: func() { close(w.finish); <-ended; cancel() }, leave: func() { cancel(); <-ended }}, nil
-	case err := <-ended:
+		leave := func() {
+			cancel()
+			<-ended
+		}
+		finish := func() {
+			defer cancel()
+			close(w.finish)
+			<-ended
+		}
+		return running{finish, leave}, nil
+	case <-ended:
 		cancel()
 		return running{}, errors.Join(errors.New("the request does not reach the application"), err)
 	}

@@ -2,11 +2,13 @@ package frontends
 
 import "time"
 
-// What a front end needs for the table.
+// The settings of a front end for the table.
 const (
-	// Domain is for front ends that send a request. DescriptorDomain is for those that send the descriptor entries path,
-	// user and request_id.
-	Domain, DescriptorDomain = "table", "table-descriptors"
+	// Domain is for front ends that send a request.
+	Domain = "table"
+
+	// DescriptorDomain is for front ends that send the descriptor entries path, user and request_id.
+	DescriptorDomain = "table-descriptors"
 
 	// PathPrefix begins all paths. They are also the names of gRPC methods.
 	PathPrefix = "/" + service + "/"
