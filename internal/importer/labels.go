@@ -29,7 +29,7 @@ var labelInText = regexp.MustCompile(`(?i)\b(traefik\.[\w.@\[\]-]+)["']?\s*=\s*(
 
 // labelsInText finds labels in a file for --label-file, a Dockerfile, a script or a job of Nomad.
 func labelsInText(text []byte) (all []label) {
-	for line := range bytes.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
+	for line := range bytes.Lines(text) {
 		if line = bytes.TrimSpace(line); bytes.HasPrefix(line, []byte("#")) || bytes.HasPrefix(line, []byte("//")) {
 			continue
 		}

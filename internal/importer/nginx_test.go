@@ -177,7 +177,9 @@ func TestNginxBlocksKeepTheirPlace(t *testing.T) {
 			for i := 0; i < len(c.files); i += 2 {
 				dump += "# configuration file " + c.files[i] + ":\n" + c.files[i+1] + "\n"
 			}
-			checkImport(t, importTexts(t, "all.conf", dump), c.policies, c.note)
+			for _, end := range []string{"\n", "\r\n", "\r"} {
+				checkImport(t, importTexts(t, "all.conf", strings.ReplaceAll(dump, "\n", end)), c.policies, c.note)
+			}
 		})
 	}
 }

@@ -78,7 +78,12 @@ func (r *Result) AddFiles(files []textfile.File) error {
 	}
 	var nginx []textfile.File
 	formats := make([]format, len(files))
+	files = slices.Clone(files)
 	for i, f := range files {
+		if !bytes.Contains(f.Text, []byte("\n")) { // or the first comment would hide the whole file
+			f.Text = bytes.ReplaceAll(f.Text, []byte("\r"), []byte("\n"))
+			files[i] = f
+		}
 		if formats[i] = formatOf(f); formats[i] == formatNginx && r.loadable(f) {
 			nginx = append(nginx, f)
 		}

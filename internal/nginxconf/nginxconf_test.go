@@ -31,7 +31,6 @@ func TestParse(t *testing.T) {
 		{"a ${b}c `d` e} ~\\.(f|g)\\;$;", "a|${b}c|`d`|e}|~\\.(f|g)\\;$"},
 		{`if ($a = "b") { c; }`, "if|($a|=|b|){c}"},
 		{"a # b;\n c;", "a|c"},
-		{"# a\rb;\r", "b"},
 		{"a_by_lua_block { x = \"}\" -- it's }\n y = {'\\'}', #t} } b;", "a_by_lua_block b"},
 		{"set_by_lua_block $a { --[[ }\n } ]] return [==[ ]] } ]==] } b;", "set_by_lua_block|$a b"},
 

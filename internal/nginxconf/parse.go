@@ -50,9 +50,6 @@ func (d *Directive) String() string {
 // Parse returns the directives of one file. It does not follow includes.
 func Parse(f textfile.File) ([]*Directive, error) {
 	p := parser{file: f.Path, rest: string(f.Text), line: 1}
-	if !strings.Contains(p.rest, "\n") { // or the first comment would hide the whole file
-		p.rest = strings.ReplaceAll(p.rest, "\r", "\n")
-	}
 	all, err := p.block(nil, 0)
 	if err != nil {
 		return nil, fmt.Errorf("%s:%d: %w", f.Path, p.line, err)
