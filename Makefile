@@ -16,7 +16,7 @@ ASSETS = $(shell hack/kube/build.sh)
 RELEASE = bin/local/release --version '$(VERSION)' --revision '$(REVISION)' --registry '$(REGISTRY)' $(IMAGES)
 
 # Further Go modules: with code of ours, and with only the versions of tools.
-MODULES := hack/console hack/install hack/monitoring hack/proto hack/release test/crd/oldest test/openapi
+MODULES := hack/console hack/install hack/monitoring hack/proto hack/release hack/schemas test/crd/oldest test/openapi
 TOOL_MODULES := hack/docs/api hack/kube hack/proxies/caddy hack/tools hack/workflows
 
 # The releases from which `make e2e` upgrades. Add each new one at the front.

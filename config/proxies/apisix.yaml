@@ -3,6 +3,9 @@
 #   sluice.sluice-system:8080   the enforcers: one address, which the plugin does not try again
 #   app:8080                    your application
 #   auth/shop                   spec.domain of the RateLimitPolicy
+#
+# WARNING: a route has only one forward-auth. If the route, its service or its plugin config has one for
+# authentication, this one would replace it. See docs/proxies.md#apisix.
 routes:
 - id: app
   uri: /*

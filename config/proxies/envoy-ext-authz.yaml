@@ -23,13 +23,14 @@ static_resources:
               - match: {prefix: /}
                 route: {cluster: app}
           http_filters:
-          - name: envoy.filters.http.ext_authz
+          - name: sluice               # a name of its own, so that a route's settings for it never reach your ext_authz
             typed_config:
               "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthz
               transport_api_version: V3
               failure_mode_allow: true              # fail open; false: clients get status_on_error
               status_on_error: {code: ServiceUnavailable}
               allowed_headers: {patterns: [{exact: x-api-key}]}  # each header that a policy reads
+              encode_raw_headers: true              # or Envoy joins a repeated header, and it names a new client
               http_service:
                 server_uri: {uri: "http://sluice", cluster: sluice, timeout: 0.25s}
                 path_override: /v1/auth/shop?headers=x-forwarded&hops=1

@@ -1,35 +1,54 @@
-# Envoy Gateway asks Sluice before each request to a Gateway. Replace:
-#   edge, shop   the Gateway and its namespace
-#   auth/shop    spec.domain of the RateLimitPolicy
-# Set SLUICE_TRUSTED_HOPS=1 in spec.env of the EnforcerPool: Envoy appends the client's address to what
-# the client wrote in X-Forwarded-For.
+# Envoy Gateway 1.9 or newer asks Sluice before each request to a Gateway, after its own authentication.
+# First set extensionApis.enableEnvoyPatchPolicy: true in its configuration. Then replace:
+#   edge, shop       the Gateway and its namespace
+#   shop/edge/http   NAMESPACE/GATEWAY/LISTENER; repeat that patch for the first listener of each port
+#   auth/shop        spec.domain of the RateLimitPolicy
+#
+# This is no SecurityPolicy: one of yours would replace it, be replaced by it, or inherit its failing open.
 apiVersion: gateway.envoyproxy.io/v1alpha1
-kind: SecurityPolicy
+kind: EnvoyPatchPolicy
 metadata: {name: sluice, namespace: shop}
 spec:
-  targetRefs:
-  - {group: gateway.networking.k8s.io, kind: Gateway, name: edge}
-  extAuth:
-    failOpen: true        # false: clients get statusOnError
-    statusOnError: 503
-    timeout: 250ms        # the default is 10 s
-    headersToExtAuth: [x-forwarded-for, x-api-key]  # the client's address, and each header that a policy reads
-    http:
-      path: /v1/auth/shop # Envoy appends the path of the request
-      backendRefs:
-      - {name: sluice, namespace: sluice-system, port: 8080}
-      backendSettings:    # another enforcer answers while one restarts
-        retry:
-          numRetries: 2
-          retryOn: {triggers: [connect-failure, reset, 5xx]}
-          perRetry: {backOff: {baseInterval: 1ms, maxInterval: 10ms}}
----
-# The Service belongs to another namespace, which has to allow this.
-apiVersion: gateway.networking.k8s.io/v1beta1
-kind: ReferenceGrant
-metadata: {name: envoy-gateway, namespace: sluice-system}
-spec:
-  from:
-  - {group: gateway.envoyproxy.io, kind: SecurityPolicy, namespace: shop}
-  to:
-  - {group: "", kind: Service, name: sluice}
+  targetRef: {group: gateway.networking.k8s.io, kind: Gateway, name: edge}
+  type: JSONPatch
+  jsonPatches:
+  - type: type.googleapis.com/envoy.config.listener.v3.Listener
+    name: shop/edge/http
+    operation:
+      op: add  # before the router
+      jsonPath: $..http_filters[?(@.name=="envoy.filters.http.router")]
+      value:
+        name: sluice
+        typed_config:
+          "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthz
+          transport_api_version: V3
+          failure_mode_allow: true   # fail open; false: clients get status_on_error
+          status_on_error: {code: ServiceUnavailable}
+          allowed_headers: {patterns: [{exact: x-api-key}]}  # each header that a policy reads
+          encode_raw_headers: true   # or Envoy joins a repeated header, and it names a new client
+          http_service:
+            server_uri: {uri: "http://sluice", cluster: sluice, timeout: 0.25s}
+            path_prefix: /v1/auth/shop  # Envoy appends the path of the request
+            authorization_request:
+              headers_to_add: [{key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}]
+            authorization_response:
+              allowed_client_headers_on_success: {patterns: [{prefix: ratelimit}]}
+            retry_policy:            # another enforcer answers while one restarts
+              retry_on: connect-failure,reset,5xx
+              num_retries: 2
+              retry_back_off: {base_interval: 0.001s, max_interval: 0.01s}
+  - type: type.googleapis.com/envoy.config.cluster.v3.Cluster
+    name: sluice
+    operation:
+      op: add
+      path: ""
+      value:
+        name: sluice
+        type: STRICT_DNS
+        connect_timeout: 0.1s
+        outlier_detection: {interval: 1s, base_ejection_time: 1s}  # an enforcer that hangs is excluded after 5 late answers
+        load_assignment:
+          cluster_name: sluice
+          endpoints:
+          - lb_endpoints:  # the headless Service of the pool "default", which lists all its enforcers
+            - endpoint: {address: {socket_address: {address: default-enforcers.sluice-system, port_value: 8080}}}

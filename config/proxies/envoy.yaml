@@ -38,6 +38,7 @@ static_resources:
               domain: shop
               timeout: 0.2s            # the default, 20 ms, is too short for sharing: Exact
               failure_mode_deny: false # fail open; true: clients get 500
+              rate_limited_as_resource_exhausted: true  # for gRPC clients, instead of UNAVAILABLE
               response_headers_to_add: # the type of the body of a 429; without it clients get text/plain
               - header: {key: content-type, value: application/problem+json}
                 append_action: OVERWRITE_IF_EXISTS_OR_ADD

@@ -23,6 +23,7 @@ data:
   server-snippet: |
     error_page 403 = @sluice_limited;
     location @sluice_limited {
+      if ($sluice_status = 400) { return 400; }   # a header that a limit reads has different values
       if ($sluice_status != 429) { return 403; }  # another reason than a limit
       add_header Retry-After $sluice_retry_after always;
       add_header RateLimit $sluice_ratelimit always;

@@ -1,11 +1,12 @@
 # Istio's ingress gateway decides requests itself, with Sluice as a dynamic module. It needs Istio 1.31 or
 # newer, and the volumes of istio-module-values.yaml. Replace:
-#   domain   spec.domain of the RateLimitPolicy
+#   istio-ingress   the namespace of the gateway
+#   domain          spec.domain of the RateLimitPolicy
 apiVersion: networking.istio.io/v1alpha3
 kind: EnvoyFilter
 metadata: {name: sluice, namespace: istio-ingress}
 spec:
-  workloadSelector: {labels: {istio: ingressgateway}}
+  workloadSelector: {labels: {sluice.dev/module: "true"}}  # istio-module-values.yaml sets it
   configPatches:
   - applyTo: HTTP_FILTER
     match:

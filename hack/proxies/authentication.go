@@ -88,3 +88,39 @@ func (i instance) expectUntilLimited(ctx context.Context, status int, a ask) err
 	}
 	return fmt.Errorf("none of %d requests was limited", attempts)
 }
+
+// checkCaddysAuthentication checks that failing open does not cover an authentication service that is down.
+// It does nothing if Caddy is not checked.
+func (s *stage) checkCaddysAuthentication(e *program.Enforcer) error {
+	i, err := s.startChanged("Caddy", "forward_auth", e, func(at site) []string {
+		return []string{"\n\timport app\n", "\n\tforward_auth " + at.inner + " {\n\t\turi /\n\t}\n\timport app\n"} // nothing listens there
+	})
+	if i == nil {
+		return err
+	}
+	got, err := i.send(s.Context, ask{target: "/"})
+	if err == nil && got.StatusCode != http.StatusBadGateway {
+		return fmt.Errorf("%s: a stranger gets %s while authentication is down, not 502", i.Name, got.Status)
+	}
+	return err
+}
+
+// startChanged starts a proxy with further replacements, and waits for any answer. It returns nil after an
+// error, or if the proxy is not checked.
+func (s *stage) startChanged(name, change string, e *program.Enforcer, more func(site) []string) (*instance, error) {
+	p := proxies[slices.Index(names(proxies), name)]
+	path, err := s.programOf(p.name, p.program)
+	if path == "" {
+		return nil, err
+	}
+	place := p.place
+	p.place = func(at site) []string { return append(more(at), place(at)...) }
+	i, err := s.startProxy(p, path, name+"-"+change, false, slices.Repeat(program.Pool{e}, poolSize))
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Eventually(i.Name+" to answer", func() error { _, err := i.send(s.Context, ask{target: "/"}); return err }); err != nil {
+		return nil, err
+	}
+	return &i, nil
+}

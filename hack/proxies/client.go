@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -23,6 +24,7 @@ const clientTimeout = 15 * time.Second
 type ask struct {
 	method, target string            // target is sent as it is
 	header         map[string]string // Host too
+	repeated       http.Header       // further fields, which may have several values
 	body           string
 	chunked        bool   // the body's length is not sent
 	from           string // address of the client, 127.0.0.1 if empty
@@ -75,6 +77,7 @@ func (i instance) send(ctx context.Context, a ask) (*answer, error) {
 	for name, value := range a.header {
 		req.Header.Set(name, value)
 	}
+	maps.Copy(req.Header, a.repeated)
 	req.Host = a.header["Host"]
 	resp, err := transport.RoundTrip(req)
 	if err != nil {

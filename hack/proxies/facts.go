@@ -31,6 +31,7 @@ var facts = []fact{
 	{"limit by address", byAddress},
 	{factIPv6, limited(func(id string) ask { return ask{target: "/address/" + id, v6: true} })},
 	{"no header of a client escapes", noEscape},
+	{factRepeated, repeatedHeader},
 	{"another spelling of a path counts too", spellings},
 	{"429 has Retry-After, RateLimit, -Policy", fieldsOfDenial},
 	{factProblem, bodyOfDenial},
@@ -157,6 +158,12 @@ func noEscape(ctx context.Context, i instance) error {
 		}
 	}
 	return nil
+}
+
+// repeatedHeader checks that a client cannot show one key to a limit and another one to the application.
+func repeatedHeader(ctx context.Context, i instance) error {
+	_, err := i.expect(ctx, http.StatusBadRequest, ask{target: "/", repeated: http.Header{"X-Api-Key": {newID(), newID()}}})
+	return err
 }
 
 // spellings checks that servers and limits agree which paths are the same.

@@ -10,6 +10,7 @@ const (
 	factQuotaOn200 = "200 has RateLimit"
 	factIPv6       = "limit by IPv6 address"
 	factProblem    = "429 has a problem+json body"
+	factRepeated   = "a header with two values gets 400"
 )
 
 // ownPage is the reason why a proxy lacks factProblem.
@@ -85,7 +86,10 @@ var proxies = []proxy{
 		closed:  [2]string{"failure_mode_deny: false", "failure_mode_deny: true"},
 		rotates: true, hidesRefusals: true,
 		command: envoyCommand,
-		lacks:   map[string]string{factQuotaOn200: "Envoy's filter has fields of its own: enable_x_ratelimit_headers"},
+		lacks: map[string]string{
+			factQuotaOn200: "Envoy's filter has fields of its own: enable_x_ratelimit_headers",
+			factRepeated:   "Envoy's filter sends one value",
+		},
 	},
 	{
 		name: "Envoy-ext_authz", program: "envoy", files: []string{"envoy-ext-authz.yaml"},
@@ -106,9 +110,9 @@ var proxies = []proxy{
 		},
 	},
 	{
-		name: "Istio", program: "envoy", files: []string{"istio-values.yaml", "envoy-ext-authz.yaml"},
+		name: "Istio", program: "envoy", files: []string{"istio.yaml", "envoy-ext-authz.yaml"},
 		place:   placeEnvoy,
-		closed:  [2]string{"failOpen: true", "failOpen: false"},
+		closed:  [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
 		wrapper: istioMain,
 		command: envoyCommand,
 		lacks:   map[string]string{factRestart: "Istio repeats no call; in a cluster it stops asking an enforcer before that ends"},
@@ -116,10 +120,9 @@ var proxies = []proxy{
 	{
 		name: "Envoy-Gateway", program: "envoy", files: []string{"envoy-gateway.yaml", "envoy-ext-authz.yaml"},
 		place:   placeEnvoy,
-		closed:  [2]string{"failOpen: true", "failOpen: false"},
+		closed:  [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
 		wrapper: gatewayMain,
 		command: envoyCommand,
-		lacks:   map[string]string{factQuotaOn200: "Envoy Gateway has no option for it"},
 	},
 }
 

@@ -88,6 +88,12 @@ func run(ctx context.Context, opts options) error {
 	if err := s.checkAuthentication(alone[0]); err != nil {
 		return err
 	}
+	if err := s.checkCaddysAuthentication(alone[0]); err != nil {
+		return err
+	}
+	if err := s.checkRedirects(alone[0]); err != nil {
+		return err
+	}
 	if err := s.checkCredentials(lanes, results); err != nil {
 		return err
 	}

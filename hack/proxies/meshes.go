@@ -1,111 +1,88 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
-	"strconv"
+	"path/filepath"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 )
 
-// istioValues is config/proxies/istio-values.yaml. The provider has the names of Istio's
-// EnvoyExternalAuthorizationHttpProvider.
-type istioValues struct {
-	MeshConfig struct {
-		ExtensionProviders []struct {
-			Name              string
-			EnvoyExtAuthzHTTP struct {
-				Service                         string
-				Port                            int
-				PathPrefix, Timeout             string
-				FailOpen                        bool
-				StatusOnError                   string
-				IncludeRequestHeadersInCheck    []string
-				IncludeAdditionalHeadersInCheck map[string]string
-				HeadersToDownstreamOnAllow      []string
-				HeadersToDownstreamOnDeny       []string
-			}
+// The files for Istio and Envoy Gateway patch Envoy's configuration. This file puts their patches into
+// envoy-ext-authz.yaml, in place of its own filter and cluster.
+
+type object = map[string]any
+
+// find returns the object at a path of field names and indexes, or nil.
+func find(v any, path ...any) object {
+	for _, step := range path {
+		fields, _ := v.(object)
+		items, _ := v.([]any)
+		v = nil
+		if name, ok := step.(string); ok {
+			v = fields[name]
+		} else if i, ok := step.(int); ok && i < len(items) {
+			v = items[i]
 		}
 	}
+	found, _ := v.(object)
+	return found
 }
 
-// istioMain returns Envoy's configuration, with the filter that Istio generates from its file.
-func istioMain(at site, file string) (string, error) {
+// firstDocument decodes the first document of a file.
+func firstDocument(file string) (document object, err error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return "", err
-	}
-	var values istioValues
-	if err := yaml.UnmarshalStrict(text, &values); err != nil {
-		return "", fmt.Errorf("%s: %w", file, err)
-	}
-	if n := len(values.MeshConfig.ExtensionProviders); n != 1 {
-		return "", fmt.Errorf("%s has %d providers, not one", file, n)
-	}
-	p := values.MeshConfig.ExtensionProviders[0].EnvoyExtAuthzHTTP
-	status, err := strconv.Atoi(p.StatusOnError)
-	if err != nil {
-		return "", fmt.Errorf("%s: statusOnError: %w", file, err)
-	}
-	return extAuthz{
-		path: p.PathPrefix, timeout: p.Timeout, failOpen: p.FailOpen, status: status,
-		allowed: p.IncludeRequestHeadersInCheck, added: p.IncludeAdditionalHeadersInCheck,
-		onAllow: p.HeadersToDownstreamOnAllow, onDeny: p.HeadersToDownstreamOnDeny,
-	}.main(at)
-}
-
-// securityPolicy has the fields of Envoy Gateway's SecurityPolicy that Envoy's filter depends on.
-type securityPolicy struct {
-	Spec struct {
-		ExtAuth struct {
-			FailOpen         bool
-			StatusOnError    int
-			Timeout          metav1.Duration
-			HeadersToExtAuth []string
-			HTTP             struct {
-				Path            string
-				BackendSettings struct{ Retry gatewayRetry }
-			}
-		}
-	}
-}
-
-type gatewayRetry struct {
-	NumRetries int
-	RetryOn    struct{ Triggers []string }
-	PerRetry   struct {
-		BackOff struct{ BaseInterval, MaxInterval metav1.Duration }
-	}
-}
-
-// gatewayMain returns Envoy's configuration, with the filter that Envoy Gateway generates from
-// its file.
-func gatewayMain(at site, file string) (string, error) {
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return "", err
+		return nil, err
 	}
 	first, _, _ := strings.Cut(string(text), "\n---\n")
-	var policy securityPolicy
-	if err := yaml.Unmarshal([]byte(first), &policy); err != nil {
-		return "", fmt.Errorf("%s: %w", file, err)
-	}
-	p := policy.Spec.ExtAuth
-	retry := p.HTTP.BackendSettings.Retry
-	return extAuthz{
-		path: p.HTTP.Path, timeout: seconds(p.Timeout), failOpen: p.FailOpen, status: p.StatusOnError, allowed: p.HeadersToExtAuth,
-		retry: object{
-			"num_retries": retry.NumRetries,
-			"retry_on":    strings.Join(retry.RetryOn.Triggers, ","),
-			"retry_back_off": object{
-				"base_interval": seconds(retry.PerRetry.BackOff.BaseInterval),
-				"max_interval":  seconds(retry.PerRetry.BackOff.MaxInterval),
-			},
-		},
-	}.main(at)
+	return document, yaml.Unmarshal([]byte(first), &document)
 }
 
-// seconds writes a duration as Envoy does.
-func seconds(d metav1.Duration) string { return fmt.Sprintf("%.3fs", d.Seconds()) }
+// istioMain returns Envoy's configuration with the filter of an EnvoyFilter. Istio makes the cluster from
+// the Service, so that of envoy-ext-authz.yaml stands in for it.
+func istioMain(at site, file string) (string, error) {
+	patch, err := firstDocument(file)
+	if err != nil {
+		return "", err
+	}
+	return patched(at, find(patch, "spec", "configPatches", 0, "patch", "value"), func(cluster object) object {
+		cluster["name"] = "outbound|8080||sluice.sluice-system.svc.cluster.local"
+		return cluster
+	})
+}
+
+// gatewayMain returns Envoy's configuration with the filter and the cluster of an EnvoyPatchPolicy.
+func gatewayMain(at site, file string) (string, error) {
+	patch, err := firstDocument(file)
+	if err != nil {
+		return "", err
+	}
+	cluster := find(patch, "spec", "jsonPatches", 1, "operation", "value")
+	if cluster == nil {
+		return "", fmt.Errorf("the second patch of %s is no cluster", file)
+	}
+	return patched(at, find(patch, "spec", "jsonPatches", 0, "operation", "value"), func(own object) object {
+		cluster["load_assignment"] = own["load_assignment"] // in place of the headless Service
+		return cluster
+	})
+}
+
+// patched returns envoy-ext-authz.yaml with another filter, and another cluster for the enforcers.
+func patched(at site, filter object, change func(cluster object) object) (string, error) {
+	envoy, err := firstDocument(filepath.Join(at.dir, "envoy-ext-authz.yaml"))
+	if err != nil {
+		return "", err
+	}
+	resources := find(envoy, "static_resources")
+	filters, _ := find(resources, "listeners", 0, "filter_chains", 0, "filters", 0, "typed_config")["http_filters"].([]any)
+	clusters, _ := resources["clusters"].([]any)
+	if filter == nil || len(filters) != 2 || len(clusters) != 2 {
+		return "", fmt.Errorf("the patch has no filter, or envoy-ext-authz.yaml has %d filters and %d clusters, not 2", len(filters), len(clusters))
+	}
+	filters[0], clusters[1] = filter, change(find(clusters, 1))
+	text, err := json.Marshal(envoy)
+	return string(text), err
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/sluice-dev/sluice/internal/program"
 )
 
 func nginxCommand(at site, file string) []string {
@@ -31,6 +34,26 @@ http {
   include FILE;
 }
 `), nil
+}
+
+// checkRedirects checks that a request counts once if try_files redirects it. It does nothing if nginx is
+// not checked.
+func (s *stage) checkRedirects(e *program.Enforcer) error {
+	i, err := s.startChanged("nginx", "try_files", e, func(site) []string {
+		return []string{ // a redirect to the same location, as for a single-page application
+			"proxy_pass http://app;", "root /; try_files $uri/ /; proxy_pass http://app;",
+			"error_page 500 502 503 504 = @unanswered;", "",
+		}
+	})
+	if i == nil {
+		return err
+	}
+	for _, check := range []func(context.Context, instance) error{limited(func(id string) ask { return ask{target: "/path/" + id} }), fieldsOfSuccess} {
+		if err := s.repeat(fact{"try_files", check}, *i); err != nil {
+			return fmt.Errorf("%s: %w", i.Name, err)
+		}
+	}
+	return nil
 }
 
 // ingressMain returns the part of the controller's nginx.conf that concerns authorization, with

@@ -1,0 +1,80 @@
+package schemas
+
+import (
+	"errors"
+	"fmt"
+
+	gateway "github.com/envoyproxy/gateway/api/v1alpha1"
+	bootstrap "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
+	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/dynamic_modules/v3" // these register the types that "@type" names
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_authz/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ratelimit/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
+	manager "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/host/previous_hosts/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protopath"
+	"google.golang.org/protobuf/reflect/protorange"
+	"google.golang.org/protobuf/reflect/protoreflect"
+	istio "istio.io/api/networking/v1alpha3"
+)
+
+// message decodes a message, and applies Envoy's rules to it and to each message inside.
+func message(document []byte, m proto.Message) error {
+	if err := protojson.Unmarshal(document, m); err != nil {
+		return err
+	}
+	return protorange.Range(m.ProtoReflect(), func(path protopath.Values) error {
+		if inner, ok := path.Index(-1).Value.Interface().(protoreflect.Message); ok {
+			if v, ok := inner.Interface().(interface{ Validate() error }); ok {
+				return v.Validate()
+			}
+		}
+		return nil
+	})
+}
+
+func envoyBootstrap(document []byte) error { return message(document, new(bootstrap.Bootstrap)) }
+
+// envoyRoute checks the fields that a file adds to a route.
+func envoyRoute(document []byte) error {
+	return message(append([]byte(`{"match": {"prefix": "/"}, "route": {"cluster": "app"}, `), document[1:]...), new(route.Route))
+}
+
+// envoyPatchPolicy checks that each patch adds a filter or a cluster. Any other operation could remove a
+// user's authentication.
+func envoyPatchPolicy(document []byte) error {
+	var policy gateway.EnvoyPatchPolicy
+	err := decode(document, &policy)
+	if policy.Spec.Type != gateway.JSONPatchEnvoyPatchType || len(policy.Spec.JSONPatches) == 0 {
+		err = errors.Join(err, errors.New("it has no JSON patches"))
+	}
+	for _, p := range policy.Spec.JSONPatches {
+		value := map[gateway.EnvoyResourceType]proto.Message{
+			gateway.ListenerEnvoyResourceType: new(manager.HttpFilter), gateway.ClusterEnvoyResourceType: new(cluster.Cluster),
+		}[p.Type]
+		if value == nil || p.Operation.Op != "add" || p.Operation.Value == nil {
+			return fmt.Errorf("the patch of %s adds no filter and no cluster", p.Name)
+		}
+		err = errors.Join(err, message(p.Operation.Value.Raw, value))
+	}
+	return err
+}
+
+// envoyFilter does the same for Istio.
+func envoyFilter(spec []byte) error {
+	var filter istio.EnvoyFilter
+	err := message(spec, &filter)
+	for _, p := range filter.GetConfigPatches() {
+		if p.GetApplyTo() != istio.EnvoyFilter_HTTP_FILTER || p.GetPatch().GetOperation() != istio.EnvoyFilter_Patch_INSERT_BEFORE {
+			return errors.New("a patch inserts no HTTP filter")
+		}
+		value, marshalErr := protojson.Marshal(p.GetPatch().GetValue())
+		err = errors.Join(err, marshalErr, message(value, new(manager.HttpFilter)))
+	}
+	return err
+}

@@ -1,0 +1,172 @@
+package schemas
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	gateway "github.com/envoyproxy/gateway/api/v1alpha1"
+	"github.com/traefik/traefik/v3/pkg/config/dynamic"
+	istio "istio.io/api/networking/v1alpha3"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	strict "sigs.k8s.io/json"
+	"sigs.k8s.io/yaml"
+
+	"github.com/sluice-dev/sluice/internal/textfile"
+)
+
+const config = "../../config/proxies"
+
+// checks has the check of each file that is no Kubernetes object.
+var checks = map[string]func(document []byte) error{
+	"envoy.yaml":               envoyBootstrap,
+	"envoy-ext-authz.yaml":     envoyBootstrap,
+	"envoy-module.yaml":        envoyBootstrap,
+	"envoy-budget.yaml":        envoyRoute,
+	"envoy-in-flight.yaml":     envoyRoute,
+	"istio-module-values.yaml": decodes[gatewayValues],
+	"traefik.yaml":             decodes[traefikStatic],
+	"traefik-dynamic.yaml":     decodes[dynamic.Configuration],
+	"apisix.yaml":              func([]byte) error { return nil }, // its schemas are in Lua
+}
+
+// decode reads JSON as the API server does with strict validation.
+func decode(document []byte, into any) error {
+	unknown, err := strict.UnmarshalStrict(document, into)
+	return errors.Join(append(unknown, err)...)
+}
+
+func decodes[T any](document []byte) error { return decode(document, new(T)) }
+
+// gatewayValues has the values of Istio's chart "gateway" that the file sets, with the types of their places in its pod.
+type gatewayValues struct {
+	Labels         labels.Set           `json:"labels"`
+	Env            map[string]string    `json:"env"`
+	InitContainers []corev1.Container   `json:"initContainers"`
+	VolumeMounts   []corev1.VolumeMount `json:"volumeMounts"`
+	Volumes        []corev1.Volume      `json:"volumes"`
+}
+
+// istioObject is an object whose spec is a message.
+type istioObject struct {
+	metav1.TypeMeta `json:",inline"`
+	Metadata        metav1.ObjectMeta `json:"metadata"`
+	Spec            json.RawMessage   `json:"spec"`
+}
+
+func checkObject(document []byte) error {
+	var kind metav1.TypeMeta
+	if err := json.Unmarshal(document, &kind); err != nil {
+		return err
+	}
+	var mesh istioObject
+	switch kind.APIVersion + " " + kind.Kind {
+	case "v1 ConfigMap":
+		return decodes[corev1.ConfigMap](document)
+	case "networking.k8s.io/v1 Ingress":
+		return decodes[networkingv1.Ingress](document)
+	case gateway.GroupVersion.String() + " " + gateway.KindEnvoyProxy:
+		return decodes[gateway.EnvoyProxy](document)
+	case gateway.GroupVersion.String() + " " + gateway.KindEnvoyPatchPolicy:
+		return envoyPatchPolicy(document)
+	case "networking.istio.io/v1 DestinationRule":
+		return errors.Join(decode(document, &mesh), message(mesh.Spec, new(istio.DestinationRule)))
+	case "networking.istio.io/v1alpha3 EnvoyFilter":
+		return errors.Join(decode(document, &mesh), envoyFilter(mesh.Spec))
+	}
+	return fmt.Errorf("no type is known for %q of %q: add it to hack/schemas", kind.Kind, kind.APIVersion)
+}
+
+// documents returns the documents of a text as JSON.
+func documents(text string) (all [][]byte, err error) {
+	for document := range strings.SplitSeq(text, "\n---\n") {
+		converted, err := yaml.YAMLToJSONStrict([]byte(document))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, converted)
+	}
+	return all, nil
+}
+
+func checkFile(name, text string) error {
+	check := checks[name]
+	if check == nil {
+		check = checkObject
+	}
+	all, err := documents(text)
+	for _, document := range all {
+		err = errors.Join(err, check(document))
+	}
+	return err
+}
+
+func read(t *testing.T, name string) string {
+	t.Helper()
+	text, err := textfile.ReadFile(filepath.Join(config, name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func TestEveryFileFitsItsTypes(t *testing.T) {
+	files, err := os.ReadDir(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range files {
+		if filepath.Ext(f.Name()) != ".yaml" {
+			continue // make proxies starts their programs
+		}
+		if err := checkFile(f.Name(), read(t, f.Name())); err != nil {
+			t.Errorf("%s: %v", f.Name(), err)
+		}
+	}
+}
+
+func TestMistakesAreFound(t *testing.T) {
+	for _, c := range []struct{ file, right, wrong string }{
+		{"envoy.yaml", "failure_mode_deny:", "failure_mode_denied:"},
+		{"envoy.yaml", "domain: shop", `domain: ""`},
+		{"envoy-budget.yaml", "apply_on_stream_done:", "apply_on_done:"},
+		{"envoy-gateway.yaml", "jsonPatches:", "jsonPatch:"},
+		{"envoy-gateway.yaml", "type: JSONPatch", "type: JsonPatch"},
+		{"envoy-gateway.yaml", "op: add", "op: replace"},
+		{"envoy-gateway.yaml", "path_prefix:", "prefix:"},
+		{"envoy-gateway.yaml", "type: STRICT_DNS", "type: DNS"},
+		{"envoy-gateway-module.yaml", "initContainers:", "initcontainers:"},
+		{"ingress-nginx.yaml", "pathType:", "type:"},
+		{"istio.yaml", "INSERT_BEFORE", "BEFORE"},
+		{"istio.yaml", "timeout: 0.25s", "timeout: 250ms"},
+		{"istio.yaml", "baseEjectionTime:", "ejectionTime:"},
+		{"istio-module.yaml", "filter_name:", "filter:"},
+		{"istio-module.yaml", "kind: EnvoyFilter", "kind: Filter"},
+		{"istio-module-values.yaml", "readOnly:", "readonly:"},
+		{"traefik.yaml", "trustedIPs:", "trusted:"},
+		{"traefik-dynamic.yaml", "statusRewrites:", "statusRewrite:"},
+	} {
+		if checkFile(c.file, strings.ReplaceAll(read(t, c.file), c.right, c.wrong)) == nil {
+			t.Errorf("%s passes with %q for %q", c.file, c.wrong, c.right)
+		}
+	}
+}
+
+// A selector that matches no pod is no error for Istio, and then nothing is limited.
+func TestIstioSelectsThePodsThatHaveTheModule(t *testing.T) {
+	var values gatewayValues
+	var filter struct {
+		Spec struct{ WorkloadSelector struct{ Labels labels.Set } }
+	}
+	err := errors.Join(yaml.Unmarshal([]byte(read(t, "istio-module-values.yaml")), &values), yaml.Unmarshal([]byte(read(t, "istio-module.yaml")), &filter))
+	if selector := filter.Spec.WorkloadSelector.Labels; err != nil || len(selector) == 0 || !selector.AsSelector().Matches(values.Labels) {
+		t.Errorf("the selector is %q, and the pods have %q (error %v)", selector, values.Labels, err)
+	}
+}
