@@ -18,7 +18,7 @@ what is left out, what differs, and what to do in the proxy. It reads:
   nginx                  limit_req in its configuration with its includes, or in the output of nginx -T
   Traefik                rateLimit in Middlewares, in YAML or TOML, and in labels, as in a Compose file
 
-It refuses more than 64 MiB of files, a file with more than 1 MiB of TOML, more than 2,000,000
+It refuses more than 64 MiB of files, a file with more than 256 KiB of TOML, more than 2,000,000
 directives of nginx, and anything that is nested more than 100 levels deep.
 
 Usage:

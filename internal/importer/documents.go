@@ -25,9 +25,9 @@ const (
 	// maxDepth is the deepest nesting of a document.
 	maxDepth = nginxconf.MaxDepth
 
-	// maxTOML is the size of the largest file in TOML, in bytes. Its decoder limits the nesting of values, but
-	// not that of keys.
-	maxTOML = 1 << 20
+	// maxTOML is the size of the largest file in TOML, in bytes. Its decoder does not limit the nesting of
+	// keys, and its time grows with the square of the number of tables.
+	maxTOML = 256 << 10
 )
 
 var errTooDeep = fmt.Errorf("it is nested more than %d levels deep", maxDepth)
@@ -111,7 +111,7 @@ func mapping(items []any) map[string]any {
 
 func readTOML(text []byte) ([]any, error) {
 	if len(text) > maxTOML {
-		return nil, fmt.Errorf("it has more than %d MiB of TOML: split the file", maxTOML>>20)
+		return nil, fmt.Errorf("it has more than %d KiB of TOML: split the file", maxTOML>>10)
 	}
 	var document map[string]any
 	err := toml.Unmarshal(text, &document)

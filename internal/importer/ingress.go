@@ -135,7 +135,7 @@ func (r *Result) withControllerKey(source string, l v1alpha1.Limit) []v1alpha1.L
 	for set, its := range r.ingress.keys {
 		key, defs = set, its
 	}
-	if strings.Contains(key, "server_name") {
+	if defs.readsServerName(key, map[string]bool{}) {
 		r.note(leftOut, source, "%s has $server_name: write a limit for each host by hand", keySetting)
 		return nil
 	}

@@ -168,6 +168,7 @@ func TestNginxBlocksKeepTheirPlace(t *testing.T) {
 		{"a dry run", []string{"main", "http { ZONES limit_req_dry_run on; include a; }", "a", "server { limit_req zone=slow; }"}, slow + " Shadow", ""},
 		{"a site that no include names", []string{"main", "http { ZONES limit_req_dry_run on; }", "a", "server { limit_req zone=slow; }"}, slow + " Shadow", "no include of main names"},
 		{"authentication in an include", []string{"main", "http { ZONES server { include a; limit_req zone=slow; } }", "a", "satisfy any;"}, slow, "add no auth_request, because of satisfy any in a > http > server"},
+		{"the server's name in a map", []string{"main", "http { ZONES map $uri $k { /a $server_name; } limit_req_zone $k zone=m:1m; limit_req zone=m; server { server_name a; } server { server_name b; } }"}, "m-a: 1/1s+1 []; m-b: 1/1s+1 []", ""},
 		{"each server counts apart", []string{"main", "http { ZONES limit_req zone=all; server { server_name a; } server { server_name b; } }"}, "all-a: 5/1s+1 []; all-b: 5/1s+1 []", "server b: replace"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -34,12 +34,26 @@ func newDefinitions() *definitions {
 // collect adds the definitions in some directives.
 func (defs *definitions) collect(directives []*nginxconf.Directive) {
 	defs.read(directives)
+	known := map[string]bool{}
 	for name, zone := range defs.zones {
-		k := keyReader{definitions: defs}
-		_, _ = k.template(zone.key, false) // a limit of the zone reports the error
-		zone.perServer = k.readsServerName
+		zone.perServer = defs.readsServerName(zone.key, known)
 		defs.zones[name] = zone
 	}
+}
+
+// readsServerName reports whether a text has $server_name, also by way of maps. Known has the answers for
+// the variables that were visited.
+func (defs *definitions) readsServerName(text string, known map[string]bool) bool {
+	return slices.ContainsFunc(nginxVariable.FindAllString(text, -1), func(variable string) bool {
+		name := variableName(variable)
+		_, visited := known[name]
+		if d := defs.variables[name]; !visited && d != nil && d.Name == "map" {
+			known[name] = false // ends a cycle
+			reads := func(e *nginxconf.Directive) bool { return defs.readsServerName(e.Arg(0), known) }
+			known[name] = reads(d) || slices.ContainsFunc(d.Block, reads)
+		}
+		return name == "server_name" || known[name]
+	})
 }
 
 var setter = regexp.MustCompile(`^(set|set_by_lua.*|(js|perl|auth_request)_set|js_var)$`)
@@ -111,9 +125,8 @@ type keyReader struct {
 	*definitions
 	serverName string
 
-	readsServerName bool
-	lookups         int
-	notes           map[string]string // the kind of each text
+	lookups int
+	notes   map[string]string // the kind of each text
 }
 
 func (k *keyReader) remark(kind, format string, args ...any) {
@@ -177,7 +190,6 @@ func (k *keyReader) variable(name string, compared bool) ([]outcome, error) {
 	case d != nil:
 		return nil, fmt.Errorf("%s sets $%s, which enforcers do not see: %s", d.Name, name, byHeader)
 	case strings.EqualFold(name, "server_name"):
-		k.readsServerName = true
 		return literal(k.serverName), nil
 	}
 	p, ok := k.ofRequest(name, compared)
