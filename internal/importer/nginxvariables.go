@@ -244,7 +244,7 @@ func (k *keyReader) ofRequest(written string, compared bool) (_ part, ok bool) {
 		return part{value: k.header(rest), optional: true}, true
 	case family == "arg" && rest != "":
 		parameter := written[len("arg_"):]
-		k.remark(toDo, "reads the parameter %q, whose case nginx ignored: spell it in the policy as clients do, or they are not limited", parameter)
+		k.remark(toDo, "reads the parameter %q, and nginx ignored the case of that name: spell it in the policy as clients do, or they are not limited", parameter)
 		return part{value: expression("request.query[%s]", quote(parameter)), optional: true}, true
 	}
 	return part{}, false
