@@ -3,6 +3,7 @@ package gate
 import (
 	"io"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -37,6 +38,7 @@ type conn struct {
 
 	// A proxy sends many calls over one connection. While it sends faster than they are
 	// read, calls wait in the socket. Everything there arrived after emptyAt.
+	mu      sync.Mutex // guards emptyAt and stale
 	emptyAt time.Time
 	stale   int // bytes in the socket that have waited too long
 	late    atomic.Bool
@@ -60,6 +62,8 @@ func (c *conn) Write(p []byte) (int, error) { return c.io.Write(p) }
 // overdue reports whether n bytes that were read have waited in the socket for too long.
 // More of them may wait there if the process is behind and the read filled its buffer.
 func (c *conn) overdue(n int, more bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if c.stale > 0 {
 		c.stale -= n
 		return true
