@@ -23,6 +23,7 @@ type quota struct {
 	seconds  float64
 	burst    int
 	key      string // an expression; "" for the entry client of the descriptor
+	when     string // a condition; "" for none
 	sharing  string // as in a policy; "" for the default of the pool
 
 	// over is the quota of clients named over-*; nil if it is the same.
@@ -60,6 +61,9 @@ spec:
     rate: {requests: %d, per: %s}
     burst: %d
 `, q.domain, q.domain, cmp.Or(q.key, "descriptor['client']"), q.requests, q.per, q.burst)
+	if q.when != "" {
+		text += fmt.Sprintf("    when: [%q]\n", q.when)
+	}
 	if q.sharing != "" {
 		text += "    sharing: " + q.sharing + "\n"
 	}

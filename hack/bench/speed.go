@@ -18,6 +18,8 @@ var farQuota = quota{domain: clientsQuota.domain, requests: 1000, per: "1s", sec
 func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	forwarded := farQuota
 	forwarded.key = "request.headers['x-api-key']"
+	unmatched := forwarded
+	unmatched.when = "request.path == '/login'"
 	var servers []*server
 	for _, c := range []struct {
 		name      string
@@ -28,6 +30,7 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		{"three enforcers, Gossip", 3, farQuota, false},
 		{"three enforcers, Exact", 3, farQuota.shared(farQuota.domain, exactSharing), false},
 		{"one enforcer, forward auth", 1, forwarded, true},
+		{"one enforcer, forward auth without a matching limit", 1, unmatched, true},
 		{"a gRPC server that allows every call", 0, quota{}, false},
 		{"an HTTP server with an empty handler", 0, quota{}, true},
 	} {
@@ -38,7 +41,7 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		defer end()
 		servers = append(servers, one)
 	}
-	if err := s.takeTurns(servers, 3); err != nil {
+	if err := s.takeTurns(servers, 4); err != nil {
 		return false, err
 	}
 	printCPU(t, servers)
@@ -46,7 +49,7 @@ func speedCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	for _, c := range []struct {
 		of, to *server
 		most   float64
-	}{{servers[0], servers[3], .85}, {servers[1], servers[0], 1.5}, {servers[2], servers[4], 1.1}} {
+	}{{servers[0], servers[4], .85}, {servers[1], servers[0], 1.5}, {servers[2], servers[5], 1.1}, {servers[3], servers[5], 1.1}} {
 		ratio := median(c.of.results, perDecision) / median(c.to.results, perDecision)
 		line(t, c.of.name+", relative to "+c.to.name, fmt.Sprintf("%.2f", ratio), fmt.Sprintf("≤ %.2f", c.most), ratio <= c.most)
 		met = met && ratio <= c.most
