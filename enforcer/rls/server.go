@@ -188,7 +188,7 @@ func (s *Server) GRPC() *grpc.Server {
 func (s *Server) description() *grpc.ServiceDesc {
 	d := rlsv3.RateLimitService_ServiceDesc
 	generated := d.Methods[0]
-	handle := func(server any, ctx context.Context, decode func(any) error, interceptor grpc.UnaryServerInterceptor) (any, error) { //nolint:revive // a grpc.MethodHandler
+	handle := func(server any, ctx context.Context, decode func(any) error, interceptor grpc.UnaryServerInterceptor) (any, error) {
 		if interceptor != nil || s.options.Service != nil {
 			return generated.Handler(server, ctx, decode, interceptor)
 		}
