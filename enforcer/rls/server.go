@@ -35,8 +35,8 @@ const DefaultMaxConnectionAge = 5 * time.Minute
 // fits in each of 256 descriptors.
 const maxMessage = 16 << 20
 
-// window is the flow control window of HTTP/2 in bytes. A larger call still fits: gRPC extends the window of a stream
-// whose message it reads.
+// window is the flow control window of HTTP/2 in bytes. A larger call still fits: gRPC extends the window
+// while it reads a message.
 const window = 1 << 20
 
 // handshakeTime is how long a new connection may take for the TLS handshake and the preface of

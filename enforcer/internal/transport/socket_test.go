@@ -48,6 +48,6 @@ func TestTheErrorsOfASocket(t *testing.T) {
 		t.Errorf("after the deadline, the error is %v", err)
 	}
 	if err := s.Close(); err != nil || !isClosed(s.writeTo(nil, address)) {
-		t.Errorf("a closed socket does not say so; %v", err)
+		t.Errorf("a write to a closed socket does not report net.ErrClosed; Close: %v", err)
 	}
 }
