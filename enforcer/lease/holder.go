@@ -55,6 +55,8 @@ type holder struct {
 	usedAt    limit.Instant // time of the last request
 	askedAt   limit.Instant // time of the last Ask
 	attempts  uint8         // Asks since the last Grant
+	long      bool          // the lease is a long one, see long.go
+	epoch     uint32        // of the view at the last Ask
 	reported  uint64        // settled, as of the last Ask
 	confirmed uint64        // the same for the last Ask with an answer
 	stamp     uint64        // of the cells in the last Ask
@@ -64,9 +66,6 @@ type holder struct {
 	active    bool          // is in queues.active
 
 	ownerFull bool // the owner had no space for the counter, so denyUntil is set
-
-	long  bool   // the lease is a long one, see long.go
-	epoch uint32 // of the view at the last Ask
 
 	standalone *standalone // nil while the owner can be reached
 }
