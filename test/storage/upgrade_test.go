@@ -1,8 +1,12 @@
 package storage
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -25,6 +29,9 @@ var clients = map[string]string{
 	"budget":       "per: Year}, algorithm: FixedWindow, sharing: Exact, charge: Always",
 }
 
+// marker is a further client and limit, for awaitFiles. The other checks ignore it.
+const marker = "marker"
+
 // upgrade is a pool, and what its clients have used.
 type upgrade struct {
 	*pool
@@ -35,8 +42,9 @@ func startOld(t *testing.T) *upgrade {
 	if testing.Short() {
 		t.Skip("builds an earlier release")
 	}
-	limits := ""
-	for name, rest := range clients {
+	limits, all := "", maps.Clone(clients)
+	all[marker] = clients["window"]
+	for name, rest := range all {
 		limits += fmt.Sprintf("  - {name: %s, when: [\"request.headers['x-api-key'] == '%[1]s'\"], rate: {requests: %d, %s}\n", name, quota, rest)
 	}
 	return &upgrade{start(t, limits, beforeRecords), map[string]int64{}}
@@ -69,6 +77,40 @@ func (u *upgrade) awaitCounts(when string) {
 		}
 		return nil
 	}))
+}
+
+// eachStored calls f for the stored counts of the clients.
+func (u *upgrade) eachStored(f func(*inspect.Stored)) error {
+	return u.pool.eachStored(func(s *inspect.Stored) {
+		if s.Limit != marker {
+			f(s)
+		}
+	})
+}
+
+// awaitFiles waits until old enforcers have written the counts that they list from memory. One transaction may be under way
+// without them, so each file needs two more. The marker causes these.
+func (u *upgrade) awaitFiles() {
+	u.t.Helper()
+	for _, e := range u.enforcers {
+		want := u.lastTransaction(e) + 2
+		u.must(u.stage.Eventually("two writes of "+e.Name, func() error {
+			if got := u.lastTransaction(e); got < want {
+				_, err := check(e, marker, 1)
+				return errors.Join(err, fmt.Errorf("the last transaction is %d, want %d", got, want))
+			}
+			return nil
+		}))
+	}
+}
+
+// lastTransaction returns the number of the last transaction in counts-1.db. The enforcer has locked the file, so this reads the
+// two meta pages of bbolt itself.
+func (u *upgrade) lastTransaction(e *program.Enforcer) uint64 {
+	const at = 64 // offset in a meta page
+	file, err := os.ReadFile(filepath.Join(u.stage.Dir, e.Name, "counts-1.db"))
+	u.must(err)
+	return max(binary.NativeEndian.Uint64(file[at:]), binary.NativeEndian.Uint64(file[os.Getpagesize()+at:]))
 }
 
 // useUp checks that each client gets exactly the rest of its quota.
@@ -183,7 +225,8 @@ func TestUpgradeAfterAFullStop(t *testing.T) {
 	u.must(err)
 	u.used["budget"] += 400
 	u.use()
-	u.awaitCounts("before the upgrade") // so each enforcer has written its file since the reservation
+	u.awaitCounts("before the upgrade")
+	u.awaitFiles()
 	beforeUpgrade := maps.Clone(u.used)
 
 	for _, e := range u.enforcers {
