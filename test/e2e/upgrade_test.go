@@ -78,11 +78,27 @@ func (to releases) install(ctx context.Context, c *cluster) error {
 	if err := errors.Join(c.setPoolImage(ctx, to.image), to.manager.apply(ctx)); err != nil {
 		return err
 	}
-	if err := errors.Join(c.awaitImages(ctx, to.manager.manager, to.enforcers.enforcer), c.awaitInForce(ctx, to.policies)); err != nil {
+	if err := errors.Join(c.awaitImages(ctx, to.manager.manager, to.enforcers.enforcer), c.awaitLeader(ctx), c.awaitInForce(ctx, to.policies)); err != nil {
 		return err
 	}
 	// Another manager replaces the enforcers even if their image stays, because it has other defaults for their pods.
 	return errors.Join(kubectl(ctx, "rollout", "status", "deployment", "-n", system, "-l", pool, "--timeout=90s"), c.awaitSettled(ctx, poolSize))
+}
+
+// awaitLeader waits until a current pod of the manager leads. Until then, the one that it replaces may still put policies in force.
+func (c *cluster) awaitLeader(ctx context.Context) error {
+	_, err := eventually(ctx, "the new manager leads", func() error {
+		pods, err := c.pods(ctx, manager)
+		if err != nil {
+			return err
+		}
+		holder, err := command(ctx, "", "kubectl", "get", "lease", "sluice-manager", "-n", system, "-o", "jsonpath={.spec.holderIdentity}")
+		if err == nil && !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.DeletionTimestamp == nil && strings.Contains(holder, p.Name+"_") }) {
+			err = fmt.Errorf("the Lease belongs to %q", holder)
+		}
+		return err
+	})
+	return err
 }
 
 // upgradeWithHelm installs the previous chart, and upgrades with its values. Helm must fail and
