@@ -93,7 +93,7 @@ func (c *cluster) awaitLeader(ctx context.Context) error {
 			return err
 		}
 		holder, err := command(ctx, "", "kubectl", "get", "lease", "sluice-manager", "-n", system, "-o", "jsonpath={.spec.holderIdentity}")
-		if err == nil && !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.DeletionTimestamp == nil && strings.Contains(holder, p.Name+"_") }) {
+		if err == nil && !slices.ContainsFunc(pods, func(p corev1.Pod) bool { return strings.Contains(holder, p.Name+"_") }) {
 			err = fmt.Errorf("the Lease belongs to %q", holder)
 		}
 		return err
