@@ -2,6 +2,7 @@ package v1alpha1
 
 import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
 
 // RateLimitPolicy says how much each client may use of something. The limits of
@@ -15,6 +16,7 @@ import (
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:shortName=rlp,categories=sluice
+// +kubebuilder:metadata:labels="gateway.networking.k8s.io/policy=Inherited"
 // +kubebuilder:printcolumn:name="Pool",type=string,JSONPath=`.spec.poolRef.name`
 // +kubebuilder:printcolumn:name="Domain",type=string,JSONPath=`.status.domain`
 // +kubebuilder:printcolumn:name="Enforcers",type=string,JSONPath=`.status.enforcers.summary`
@@ -50,7 +52,24 @@ type RateLimitPolicyList struct {
 }
 
 // RateLimitPolicySpec describes the limits of a policy and where they apply.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.domain) || !has(self.targetRefs)",message="a policy applies to its targetRefs or to a domain: remove one of them"
 type RateLimitPolicySpec struct {
+	// TargetRefs are the Gateways, HTTPRoutes and GRPCRoutes whose requests the
+	// policy limits. They are in the namespace of the policy. sectionName selects
+	// the rule of a route with that name. All targets share the policy's counters.
+	//
+	// The policies of a request's Gateway, route and rule all apply together. The
+	// Gateway must be in spec.gateways of the pool.
+	//
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:XValidation:rule="self.all(t, t.group == 'gateway.networking.k8s.io' && t.kind in ['Gateway', 'HTTPRoute', 'GRPCRoute'])",message="a target is a Gateway, an HTTPRoute or a GRPCRoute: use one of these kinds, with group gateway.networking.k8s.io"
+	// +kubebuilder:validation:XValidation:rule="self.all(t, t.kind != 'Gateway' || !has(t.sectionName))",message="a policy applies to all listeners of a Gateway: remove sectionName, and select hosts with when"
+	TargetRefs []gatewayv1.LocalPolicyTargetReferenceWithSectionName `json:"targetRefs,omitempty"`
+
 	// PoolRef selects the EnforcerPool that enforces this policy. If you change
 	// it, the new pool starts with new counters. While the pool does not exist,
 	// the policy is Accepted=False with the reason PoolNotFound.
@@ -79,6 +98,17 @@ type RateLimitPolicySpec struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[A-Za-z0-9]([A-Za-z0-9._/-]*[A-Za-z0-9])?$')",message="a domain is made of letters, digits, '-', '_', '.' and '/', and begins and ends with a letter or digit"
 	Domain string `json:"domain,omitempty"`
 
+	// JWT selects the token whose claims expressions read as jwt['claim'].
+	//
+	// +optional
+	JWT *JWT `json:"jwt,omitempty"`
+
+	// Usage says how responses report the tokens of a language model. A cost
+	// needs it to read usage.input, usage.output and the like from a response.
+	//
+	// +optional
+	Usage *UsageSource `json:"usage,omitempty"`
+
 	// Limits of the domain. A request must be admitted by every limit that
 	// applies to it. Their order has no effect on that.
 	//
@@ -101,36 +131,6 @@ type PoolReference struct {
 	Name string `json:"name,omitempty"`
 }
 
-// Expression is a CEL expression over a request. It can read request.method,
-// request.path, request.rawPath, request.host, request.query['x'],
-// request.headers['x'] (with names in lower case), source.address and, with the
-// Envoy rate limit protocol, descriptor['x']. A missing header or query parameter
-// is an empty string.
-//
-// request.path is the path as servers resolve it: '/a//b/../%63' is '/a/c'.
-// request.rawPath is the path as the client sent it.
-//
-// source.address.network(64) is the /64 network of an IPv6 client, and the
-// address of an IPv4 client. Use it as a key, because an IPv6 client can change
-// its address within its network. descriptor['remote_address'].network(64) does
-// the same.
-//
-// descriptor['x'] is the first entry named x. descriptor.values('x') lists
-// all of them.
-//
-// A limit does not apply if one of its expressions reads a descriptor entry that
-// is missing. A limit that reads request or source does not apply to a call that
-// has only descriptors.
-//
-// If an expression does not compile or has the wrong type, the policy is
-// Accepted=False with the reason Invalid, and the message has the position. If an
-// expression fails for a request, the limit still applies: a condition counts as
-// true, a part of a key as empty, and a cost as 1.
-//
-// +kubebuilder:validation:MinLength=1
-// +kubebuilder:validation:MaxLength=1024
-type Expression string
-
 // Limit is one rate limit.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.burst) || self.algorithm in ['TokenBucket', 'FairShare']",message="burst belongs to algorithm TokenBucket: remove it, or use TokenBucket"
@@ -148,6 +148,9 @@ type Expression string
 // +kubebuilder:validation:XValidation:rule="self.algorithm != 'FairShare' || !has(self.sharing) && !has(self.firstBurst)",message="algorithm FairShare has its own way of sharing: remove sharing and firstBurst"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || self.overrides.all(o, self.algorithm == 'FairShare' ? !has(o.rate) : !has(o.weight) && !has(o.minimum))",message="an override has weight and minimum with algorithm FairShare, and a rate with the others: change the override, or the algorithm"
 // +kubebuilder:validation:XValidation:rule="!has(self.inFlight) || !has(self.refunds)",message="a limit with inFlight has no tokens to refund, and slots can always be returned: remove refunds"
+// +kubebuilder:validation:XValidation:rule="self.algorithm == 'FixedWindow' || (!has(self.rate) || self.rate.requests <= 1000000000) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate) || o.rate.requests <= 1000000000))",message="rate.requests above 1000000000 needs algorithm FixedWindow: use it, or a larger unit"
+// +kubebuilder:validation:XValidation:rule="!has(self.strict) || !self.strict || self.algorithm == 'SlidingWindow'",message="strict belongs to algorithm SlidingWindow: remove it, or use SlidingWindow"
+// +kubebuilder:validation:XValidation:rule="!has(self.ban) || has(self.rate) && self.algorithm != 'FairShare'",message="a ban follows when a client has used up its own rate: remove ban from a limit with inFlight or algorithm FairShare"
 type Limit struct {
 	// Name of the limit, unique within the policy. Answers, metrics and status
 	// show it. If you rename a limit, its counters start anew.
@@ -183,11 +186,11 @@ type Limit struct {
 	//
 	// SlidingWindow: admits about rate.requests in any period of rate.per,
 	// estimated from three sub-windows. A client that times its requests can
-	// reach nearly twice as many in one period. For a hard maximum, set half of
-	// it, rounded up, and sharing Exact.
+	// reach nearly twice as many in one period. For a hard maximum, set strict
+	// and sharing Exact.
 	//
 	// FixedWindow: admits at most rate.requests in each period of rate.per since
-	// 1970-01-01T00:00:00Z, or in each calendar day, week, month or year (UTC). A
+	// 1970-01-01T00:00:00Z, or in each calendar day, week, month or year. A
 	// client can use the requests of two periods within a moment, around the end
 	// of the first one.
 	//
@@ -198,6 +201,13 @@ type Limit struct {
 	// +optional
 	// +kubebuilder:default=TokenBucket
 	Algorithm Algorithm `json:"algorithm,omitempty"`
+
+	// Strict makes a SlidingWindow admit at most rate.requests in any period of
+	// rate.per. In return, a token can stay in use for somewhat longer than
+	// rate.per. With several enforcers, the maximum needs sharing Exact.
+	//
+	// +optional
+	Strict bool `json:"strict,omitempty"`
 
 	// Rate is how much a client may use per period. A limit has either a rate or
 	// inFlight.
@@ -224,8 +234,20 @@ type Limit struct {
 	// limit protocol or cost in the HTTP check. The default is 1. A negative
 	// result counts as 0, which charges nothing.
 	//
+	// A cost can read the response, as in "response.status == 401 ? 1 : 0" or
+	// "usage.output". The limit then reserves an estimate before the request,
+	// and counts the real cost afterwards, as with charge Always.
+	//
 	// +optional
 	Cost *Expression `json:"cost,omitempty"`
+
+	// Ban is how long a client is denied after it has used up its quota, whatever
+	// has refilled since. It is a duration from 1s to 8784h, such as 10m.
+	//
+	// +optional
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') && duration(self) >= duration('1s') && duration(self) <= duration('8784h')",message="use a duration from 1s to 8784h (366 days), such as 10m or 1h30m"
+	Ban string `json:"ban,omitempty"`
 
 	// Charge is WhenAdmitted or Always. The default is WhenAdmitted.
 	//
@@ -368,33 +390,6 @@ const (
 	ModeEnforce Mode = "Enforce"
 	ModeShadow  Mode = "Shadow"
 )
-
-// Rate is a number of tokens per period.
-type Rate struct {
-	// Requests is the number of tokens. With the default cost, each request takes
-	// one.
-	//
-	// +required
-	// +kubebuilder:validation:Format=int64
-	// +kubebuilder:validation:Minimum=1
-	// +kubebuilder:validation:Maximum=1000000000
-	Requests int64 `json:"requests"`
-
-	// Per is the period. It is a duration from 1ms to 8784h, such as 1s, 250ms or
-	// 1h30m, in hours, minutes, seconds and milliseconds (GEP-2257 of the Gateway
-	// API). With algorithm FixedWindow it can also be Day, Week (from Monday),
-	// Month or Year of the UTC calendar.
-	//
-	// Enforcers keep counts in memory. If all of them restart at the same time,
-	// all quotas reset, unless the pool has storage.
-	//
-	// +required
-	// +kubebuilder:validation:MinLength=2
-	// +kubebuilder:validation:MaxLength=32
-	// +kubebuilder:validation:XValidation:rule="self in ['Day', 'Week', 'Month', 'Year'] || self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')",message="use a duration of hours, minutes, seconds and milliseconds such as 1s, 250ms or 1h30m, or Day, Week, Month or Year"
-	// +kubebuilder:validation:XValidation:rule="!self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') || (duration(self) >= duration('1ms') && duration(self) <= duration('8784h'))",message="use a duration from 1ms to 8784h (366 days)"
-	Per string `json:"per"`
-}
 
 // Pool returns the name of the policy's pool.
 func (p *RateLimitPolicy) Pool() string {

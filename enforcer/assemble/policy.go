@@ -3,6 +3,8 @@ package assemble
 import (
 	"slices"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -34,6 +36,15 @@ func (s settings) policy(p *v1alpha1.RateLimitPolicy) *policy.Policy {
 		Domain: domainOf(p),
 		Limits: make([]policy.Limit, len(p.Spec.Limits)),
 	}
+	for _, t := range p.Spec.TargetRefs {
+		out.Targets = append(out.Targets, policy.Target{Kind: string(t.Kind), Name: string(t.Name), Rule: string(ptr.Deref(t.SectionName, ""))})
+	}
+	if p.Spec.JWT != nil {
+		out.Issuer = p.Spec.JWT.Issuer
+	}
+	if p.Spec.Usage != nil {
+		out.Usage = string(p.Spec.Usage.Format)
+	}
 	for i := range p.Spec.Limits {
 		out.Limits[i] = limitOf(&p.Spec.Limits[i], &s.defaults)
 		if s.protection.RefundsOf(&p.Spec.Limits[i]) == v1alpha1.RefundsDeny {
@@ -53,7 +64,7 @@ func domainOf(p *v1alpha1.RateLimitPolicy) string {
 func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 	out := policy.Limit{
 		Name: l.Name, When: texts(l.When), Key: texts(l.Key),
-		Algorithm: string(l.Algorithm), Rate: rateOf(l.Rate),
+		Algorithm: string(l.Algorithm), Rate: rateOf(l.Rate), Strict: l.Strict, Ban: l.Ban,
 		Mode: string(defaults.ModeOf(l)), OnUnreachable: string(defaults.OnUnreachableOf(l)), FirstBurst: string(defaults.FirstBurstOf(l)),
 	}
 	if f := l.InFlight; f != nil { // the pool's defaults for sharing do not apply
@@ -105,7 +116,9 @@ func overrideOf(o *v1alpha1.Override) policy.Override {
 	return out
 }
 
-func rateOf(r v1alpha1.Rate) policy.Rate { return policy.Rate{Requests: r.Requests, Per: r.Per} }
+func rateOf(r v1alpha1.Rate) policy.Rate {
+	return policy.Rate{Requests: r.Requests, Per: r.Per, TimeZone: r.TimeZone, StartDay: r.StartDay}
+}
 
 func texts[T ~string](in []T) []string {
 	var out []string

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -128,49 +127,6 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	return out
 }
 
-func (c *compiler) compileExpressions(f *faults, field string, out *CompiledLimit, l *Limit) {
-	if len(l.When) > MaxWhen {
-		f.add(field+".when", "%d expressions: use at most %d, or join some with &&", len(l.When), MaxWhen)
-	}
-	if len(l.Key) > MaxKey {
-		f.add(field+".key", "%d expressions: use at most %d", len(l.Key), MaxKey)
-	}
-	for i, source := range l.When {
-		if e, err := c.expressions.bool(source); err != nil {
-			f.addErr(fmt.Sprintf("%s.when[%d]", field, i), err)
-		} else {
-			out.When = append(out.When, e)
-			out.Reads = out.Reads.Union(e.Reads())
-		}
-	}
-	for i, source := range l.Key {
-		if e, err := c.expressions.string(source); err != nil {
-			f.addErr(fmt.Sprintf("%s.key[%d]", field, i), err)
-		} else {
-			out.Key = append(out.Key, e)
-			out.Reads = out.Reads.Union(e.Reads())
-		}
-	}
-	if l.InFlight != nil && l.InFlight.Slot != "" {
-		e, err := c.expressions.string(l.InFlight.Slot)
-		if err != nil {
-			f.addErr(field+".inFlight.slot", err)
-			return
-		}
-		out.Slot = e // not in Reads: the limit applies to requests without it too
-	}
-	if l.Cost == "" {
-		return
-	}
-	e, err := c.expressions.int(l.Cost)
-	if err != nil {
-		f.addErr(field+".cost", err)
-		return
-	}
-	out.Cost = e
-	out.Reads = out.Reads.Union(e.Reads())
-}
-
 func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Policy, l *Limit) {
 	if len(l.Overrides) > MaxOverrides {
 		f.add(field+".overrides", "%d overrides: use at most %d", len(l.Overrides), MaxOverrides)
@@ -206,7 +162,7 @@ func (c *compiler) override(f *faults, field string, out *CompiledLimit, p *Poli
 		timeout := c.snapshot.Meters[out.Meter].Params.Per()
 		e.Meter, e.Quota = c.meter(p, l, variant, slotParams(f, field+".inFlight", o.InFlight.Requests, timeout))
 	case o.Rate != nil && !o.Unlimited && !o.Deny:
-		e.Meter, e.Quota = c.meter(p, l, variant, rateParams(f, field, l.Algorithm, *o.Rate, o.Burst))
+		e.Meter, e.Quota = c.meter(p, l, variant, rateParams(f, field, l, *o.Rate, o.Burst))
 	case o.Rate == nil && o.InFlight == nil && o.Unlimited != o.Deny:
 		e.Quota = exceptionQuota(p, l, o.Unlimited)
 	default:
@@ -234,71 +190,6 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 		RefusesRefunds: l.Refunds == RefundsDeny,
 	})
 	return len(s.Meters) - 1, q
-}
-
-// limitParams returns the parameters of a limit's own rate or number of slots.
-func limitParams(f *faults, field string, l *Limit) decide.Params {
-	if l.InFlight == nil {
-		return rateParams(f, field, l.Algorithm, l.Rate, l.Burst)
-	}
-	timeout, calendar, err := ParsePer(l.InFlight.Timeout)
-	if err != nil || calendar != 0 {
-		f.add(field+".inFlight", "timeout is %q: use a duration such as 10m", l.InFlight.Timeout)
-		return decide.Params{}
-	}
-	return slotParams(f, field+".inFlight", l.InFlight.Requests, timeout)
-}
-
-// slotParams returns the parameters that describe a number of requests in flight.
-func slotParams(f *faults, field string, requests int64, timeout limit.Span) decide.Params {
-	if timeout == 0 {
-		return decide.Params{} // the limit is invalid, and already has an error
-	}
-	params, err := decide.FixedWindow(limit.Amount(requests), timeout)
-	if err != nil {
-		f.addErr(field, err)
-	}
-	return params
-}
-
-func rateParams(f *faults, field, algorithm string, r Rate, burst int64) decide.Params {
-	params, err := compileRate(f, field, algorithm, r, burst)
-	if err != nil {
-		f.addErr(field+".rate", err)
-	}
-	return params
-}
-
-func compileRate(f *faults, field, algorithm string, r Rate, burst int64) (decide.Params, error) {
-	per, calendar, err := ParsePer(r.Per)
-	if err != nil {
-		f.addErr(field+".rate.per", err)
-		return decide.Params{}, nil
-	}
-	requests := limit.Amount(r.Requests)
-	if algorithm == FairShare {
-		algorithm = TokenBucket // for the total, see divide
-	}
-	if calendar != 0 && algorithm != FixedWindow {
-		return decide.Params{}, fmt.Errorf("a rate per %s needs algorithm FixedWindow: use it, or a duration such as 24h", calendar)
-	}
-	if burst != 0 && algorithm != TokenBucket {
-		return decide.Params{}, errors.New("burst belongs to algorithm TokenBucket: remove it, or use TokenBucket")
-	}
-	switch {
-	case algorithm == TokenBucket && burst == 0:
-		return decide.TokenBucket(requests, per, requests)
-	case algorithm == TokenBucket:
-		return decide.TokenBucket(requests, per, limit.Amount(burst))
-	case algorithm == SlidingWindow:
-		return decide.SlidingWindow(requests, per)
-	case algorithm == FixedWindow && calendar != 0:
-		return decide.CalendarWindow(requests, calendar)
-	case algorithm == FixedWindow:
-		return decide.FixedWindow(requests, per)
-	}
-	f.add(field+".algorithm", "%q: use TokenBucket, SlidingWindow, FixedWindow or FairShare", algorithm)
-	return decide.Params{}, nil
 }
 
 // LimitID returns the ID of a limit, as in Meter.Limit. It is the same for all versions of the

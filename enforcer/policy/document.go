@@ -24,8 +24,9 @@ import (
 //
 // Version 2 added Limit.Sharing and Limit.OnUnreachable. Version 3 added Limit.Charge
 // and Limit.InFlight. Version 4 added algorithm FairShare. Version 5 added Override.InFlight,
-// and Limit.OnUnreachable for limits with InFlight. Version 6 added Limit.Refunds.
-const MaxVersion = 6
+// and Limit.OnUnreachable for limits with InFlight. Version 6 added Limit.Refunds. Version 7 added
+// targets, costs from the response, bans, and the other features that version.go lists for it.
+const MaxVersion = 7
 
 // Version is a version that Decode accepts. It stays at 4 for programs that depend on its value.
 // Use New to give a document the version that it needs.
@@ -49,6 +50,19 @@ type Policy struct {
 	Generation int64   `json:"generation"`
 	Domain     string  `json:"domain"`
 	Limits     []Limit `json:"limits"`
+
+	// Targets are the objects of the Gateway API to whose requests the limits apply, beside those of Domain.
+	Targets []Target `json:"targets,omitempty"`
+
+	Issuer string `json:"issuer,omitempty"` // of the token that jwt[…] reads; empty: any
+	Usage  string `json:"usage,omitempty"`  // OpenAI or Anthropic; empty: no response body is read
+}
+
+// Target is a Gateway, a route or a rule of a route, in the namespace of its policy.
+type Target struct {
+	Kind string `json:"kind"` // request.Gateway, request.HTTPRoute or request.GRPCRoute
+	Name string `json:"name"`
+	Rule string `json:"rule,omitempty"` // name of a rule; empty: all
 }
 
 // Limit is one limit of a policy. Its fields are those of the RateLimitPolicy.
@@ -61,6 +75,9 @@ type Limit struct {
 	Burst     int64    `json:"burst,omitempty"` // 0: rate.requests
 	Cost      string   `json:"cost,omitempty"`  // empty: the request's own cost
 	Mode      string   `json:"mode,omitempty"`  // empty: Enforce
+
+	Strict bool   `json:"strict,omitempty"` // needs algorithm SlidingWindow
+	Ban    string `json:"ban,omitempty"`    // a duration such as 10m
 
 	// InFlight limits the requests in flight. Then Rate is empty.
 	InFlight *InFlight `json:"inFlight,omitempty"`
@@ -90,6 +107,10 @@ type Limit struct {
 type Rate struct {
 	Requests int64  `json:"requests"`
 	Per      string `json:"per"` // see ParsePer
+
+	// TimeZone and StartDay say when a calendar period begins. The defaults are UTC and 1.
+	TimeZone string `json:"timeZone,omitempty"`
+	StartDay int32  `json:"startDay,omitempty"`
 }
 
 // InFlight is a number of requests in flight.

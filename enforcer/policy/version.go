@@ -12,6 +12,10 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{7, "ban", func(l *Limit) bool { return l.Ban != "" }},
+		{7, "strict", func(l *Limit) bool { return l.Strict }},
+		{7, "rate.timeZone or rate.startDay", anyRate(func(r *Rate) bool { return r.TimeZone != "" || r.StartDay != 0 })},
+		{7, "rate.requests above 1000000000", anyRate(func(r *Rate) bool { return r.Requests > 1e9 })},
 		{6, "refunds: Deny", func(l *Limit) bool { return l.Refunds == RefundsDeny }},
 		{5, "onUnreachable with inFlight", func(l *Limit) bool { return l.InFlight != nil && l.OnUnreachable != "" }},
 		{5, "inFlight in an override", func(l *Limit) bool {
@@ -24,12 +28,27 @@ func features() []feature {
 	}
 }
 
+// anyRate returns whether a limit or one of its overrides has a rate for which has is true.
+func anyRate(has func(*Rate) bool) func(*Limit) bool {
+	return func(l *Limit) bool {
+		return has(&l.Rate) || slices.ContainsFunc(l.Overrides, func(o Override) bool { return o.Rate != nil && has(o.Rate) })
+	}
+}
+
 // extendedVersion is the lowest version whose readers all know the expressions of Size.Extended. Those have no version of
 // their own: an enforcer that does not know them cannot compile the document.
 const extendedVersion = 3
 
 // newestFeature returns the feature of a policy that needs the highest version.
 func (p *Policy) newestFeature() feature {
+	switch {
+	case len(p.Targets) > 0:
+		return feature{version: 7, name: "targetRefs"}
+	case p.Issuer != "":
+		return feature{version: 7, name: "spec.jwt"}
+	case p.Usage != "":
+		return feature{version: 7, name: "spec.usage"}
+	}
 	for _, f := range features() {
 		for i := range p.Limits {
 			if f.in(&p.Limits[i]) {

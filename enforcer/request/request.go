@@ -78,6 +78,18 @@ type HTTP struct {
 
 	Headers Lookup // names are lower case
 	Query   Lookup // decoded; the first value of a repeated parameter
+
+	// Route is the route of the Gateway API that the proxy has matched. It is nil if the front end does not know routes.
+	Route *Route
+
+	// JWT has the claims of the tokens that the proxy has verified. It is nil if the front end cannot know them.
+	JWT Claims
+}
+
+// Claims are those of verified tokens.
+type Claims interface {
+	// Claim returns a claim of the token of an issuer as text, or "". With the issuer "", any token counts.
+	Claim(issuer, name string) string
 }
 
 // Lookup finds a value by its name. The value of a missing name is "". A nil Lookup has no

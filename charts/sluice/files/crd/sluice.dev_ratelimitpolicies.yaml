@@ -4,6 +4,8 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     controller-gen.kubebuilder.io/version: v0.23.0
+  labels:
+    gateway.networking.k8s.io/policy: Inherited
   name: ratelimitpolicies.sluice.dev
 spec:
   group: sluice.dev
@@ -101,6 +103,21 @@ spec:
                 - message: a domain is made of letters, digits, '-', '_', '.' and
                     '/', and begins and ends with a letter or digit
                   rule: self.matches('^[A-Za-z0-9]([A-Za-z0-9._/-]*[A-Za-z0-9])?$')
+              jwt:
+                description: JWT selects the token whose claims expressions read as
+                  jwt['claim'].
+                properties:
+                  issuer:
+                    description: |-
+                      Issuer is the claim iss of the token. Set it if the proxy accepts tokens of
+                      several issuers, because their subjects may have the same names. Tokens of
+                      other issuers then have no claims.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                required:
+                - issuer
+                type: object
               limits:
                 description: |-
                   Limits of the domain. A request must be admitted by every limit that
@@ -118,11 +135,11 @@ spec:
 
                         SlidingWindow: admits about rate.requests in any period of rate.per,
                         estimated from three sub-windows. A client that times its requests can
-                        reach nearly twice as many in one period. For a hard maximum, set half of
-                        it, rounded up, and sharing Exact.
+                        reach nearly twice as many in one period. For a hard maximum, set strict
+                        and sharing Exact.
 
                         FixedWindow: admits at most rate.requests in each period of rate.per since
-                        1970-01-01T00:00:00Z, or in each calendar day, week, month or year (UTC). A
+                        1970-01-01T00:00:00Z, or in each calendar day, week, month or year. A
                         client can use the requests of two periods within a moment, around the end
                         of the first one.
 
@@ -135,6 +152,17 @@ spec:
                       - FixedWindow
                       - FairShare
                       type: string
+                    ban:
+                      description: |-
+                        Ban is how long a client is denied after it has used up its quota, whatever
+                        has refilled since. It is a duration from 1s to 8784h, such as 10m.
+                      maxLength: 32
+                      type: string
+                      x-kubernetes-validations:
+                      - message: use a duration from 1s to 8784h (366 days), such
+                          as 10m or 1h30m
+                        rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') && duration(self)
+                          >= duration('1s') && duration(self) <= duration('8784h')
                     burst:
                       description: |-
                         Burst is the size of the token bucket: how many tokens an idle client can
@@ -166,6 +194,10 @@ spec:
                         Without it, the caller sets the cost, with hits_addend in the Envoy rate
                         limit protocol or cost in the HTTP check. The default is 1. A negative
                         result counts as 0, which charges nothing.
+
+                        A cost can read the response, as in "response.status == 401 ? 1 : 0" or
+                        "usage.output". The limit then reserves an estimate before the request,
+                        and counts the real cost afterwards, as with charge Always.
                       maxLength: 1024
                       minLength: 1
                       type: string
@@ -387,8 +419,8 @@ spec:
                                 description: |-
                                   Per is the period. It is a duration from 1ms to 8784h, such as 1s, 250ms or
                                   1h30m, in hours, minutes, seconds and milliseconds (GEP-2257 of the Gateway
-                                  API). With algorithm FixedWindow it can also be Day, Week (from Monday),
-                                  Month or Year of the UTC calendar.
+                                  API). With algorithm FixedWindow it can also be Day, Week, Month or Year of
+                                  the calendar.
 
                                   Enforcers keep counts in memory. If all of them restart at the same time,
                                   all quotas reset, unless the pool has storage.
@@ -408,15 +440,43 @@ spec:
                               requests:
                                 description: |-
                                   Requests is the number of tokens. With the default cost, each request takes
-                                  one.
+                                  one. It can be up to 10^15 with algorithm FixedWindow, and otherwise up to
+                                  10^9.
                                 format: int64
-                                maximum: 1000000000
+                                maximum: 1000000000000000
                                 minimum: 1
                                 type: integer
+                              startDay:
+                                description: |-
+                                  StartDay is the first day of a Month, from 1 to 31, or of a Week, from 1
+                                  (Monday) to 7 (Sunday). The default is 1. In a month that lacks this day,
+                                  the period begins on the last day.
+                                format: int32
+                                maximum: 31
+                                minimum: 1
+                                type: integer
+                              timeZone:
+                                description: |-
+                                  TimeZone is the time zone in which a Day, Week, Month or Year begins at
+                                  midnight. It is a name of the IANA database, such as America/Los_Angeles.
+                                  The default is UTC.
+                                maxLength: 64
+                                minLength: 1
+                                type: string
                             required:
                             - per
                             - requests
                             type: object
+                            x-kubernetes-validations:
+                            - message: 'timeZone belongs to a rate per Day, Week,
+                                Month or Year: remove it, or use one of them'
+                              rule: '!has(self.timeZone) || self.per in [''Day'',
+                                ''Week'', ''Month'', ''Year'']'
+                            - message: 'startDay is a day from 1 to 31 with per: Month,
+                                or from 1 (Monday) to 7 with per: Week: change it,
+                                or remove it'
+                              rule: '!has(self.startDay) || self.per == ''Month''
+                                || self.per == ''Week'' && self.startDay <= 7'
                           unlimited:
                             description: Unlimited admits all requests of these clients.
                             type: boolean
@@ -455,8 +515,8 @@ spec:
                           description: |-
                             Per is the period. It is a duration from 1ms to 8784h, such as 1s, 250ms or
                             1h30m, in hours, minutes, seconds and milliseconds (GEP-2257 of the Gateway
-                            API). With algorithm FixedWindow it can also be Day, Week (from Monday),
-                            Month or Year of the UTC calendar.
+                            API). With algorithm FixedWindow it can also be Day, Week, Month or Year of
+                            the calendar.
 
                             Enforcers keep counts in memory. If all of them restart at the same time,
                             all quotas reset, unless the pool has storage.
@@ -475,15 +535,43 @@ spec:
                         requests:
                           description: |-
                             Requests is the number of tokens. With the default cost, each request takes
-                            one.
+                            one. It can be up to 10^15 with algorithm FixedWindow, and otherwise up to
+                            10^9.
                           format: int64
-                          maximum: 1000000000
+                          maximum: 1000000000000000
                           minimum: 1
                           type: integer
+                        startDay:
+                          description: |-
+                            StartDay is the first day of a Month, from 1 to 31, or of a Week, from 1
+                            (Monday) to 7 (Sunday). The default is 1. In a month that lacks this day,
+                            the period begins on the last day.
+                          format: int32
+                          maximum: 31
+                          minimum: 1
+                          type: integer
+                        timeZone:
+                          description: |-
+                            TimeZone is the time zone in which a Day, Week, Month or Year begins at
+                            midnight. It is a name of the IANA database, such as America/Los_Angeles.
+                            The default is UTC.
+                          maxLength: 64
+                          minLength: 1
+                          type: string
                       required:
                       - per
                       - requests
                       type: object
+                      x-kubernetes-validations:
+                      - message: 'timeZone belongs to a rate per Day, Week, Month
+                          or Year: remove it, or use one of them'
+                        rule: '!has(self.timeZone) || self.per in [''Day'', ''Week'',
+                          ''Month'', ''Year'']'
+                      - message: 'startDay is a day from 1 to 31 with per: Month,
+                          or from 1 (Monday) to 7 with per: Week: change it, or remove
+                          it'
+                        rule: '!has(self.startDay) || self.per == ''Month'' || self.per
+                          == ''Week'' && self.startDay <= 7'
                     refunds:
                       description: |-
                         Refunds is Allow or Deny. The default is Allow, or Deny in a pool with
@@ -534,6 +622,12 @@ spec:
                       - Exact
                       - Local
                       type: string
+                    strict:
+                      description: |-
+                        Strict makes a SlidingWindow admit at most rate.requests in any period of
+                        rate.per. In return, a token can stay in use for somewhat longer than
+                        rate.per. With several enforcers, the maximum needs sharing Exact.
+                      type: boolean
                     when:
                       description: |-
                         When selects the requests to which the limit applies. It is a list of
@@ -636,6 +730,18 @@ spec:
                   - message: 'a limit with inFlight has no tokens to refund, and slots
                       can always be returned: remove refunds'
                     rule: '!has(self.inFlight) || !has(self.refunds)'
+                  - message: 'rate.requests above 1000000000 needs algorithm FixedWindow:
+                      use it, or a larger unit'
+                    rule: self.algorithm == 'FixedWindow' || (!has(self.rate) || self.rate.requests
+                      <= 1000000000) && (!has(self.overrides) || self.overrides.all(o,
+                      !has(o.rate) || o.rate.requests <= 1000000000))
+                  - message: 'strict belongs to algorithm SlidingWindow: remove it,
+                      or use SlidingWindow'
+                    rule: '!has(self.strict) || !self.strict || self.algorithm ==
+                      ''SlidingWindow'''
+                  - message: 'a ban follows when a client has used up its own rate:
+                      remove ban from a limit with inFlight or algorithm FairShare'
+                    rule: '!has(self.ban) || has(self.rate) && self.algorithm != ''FairShare'''
                 maxItems: 64
                 minItems: 1
                 type: array
@@ -657,9 +763,99 @@ spec:
                     minLength: 1
                     type: string
                 type: object
+              targetRefs:
+                description: |-
+                  TargetRefs are the Gateways, HTTPRoutes and GRPCRoutes whose requests the
+                  policy limits. They are in the namespace of the policy. sectionName selects
+                  the rule of a route with that name. All targets share the policy's counters.
+
+                  The policies of a request's Gateway, route and rule all apply together. The
+                  Gateway must be in spec.gateways of the pool.
+                items:
+                  description: |-
+                    LocalPolicyTargetReferenceWithSectionName identifies an API object to apply a
+                    direct policy to. This should be used as part of Policy resources that can
+                    target single resources. For more information on how this policy attachment
+                    mode works, and a sample Policy resource, refer to the policy attachment
+                    documentation for Gateway API.
+
+                    Note: This should only be used for direct policy attachment when references
+                    to SectionName are actually needed. In all other cases,
+                    LocalPolicyTargetReference should be used.
+                  properties:
+                    group:
+                      description: Group is the group of the target resource.
+                      maxLength: 253
+                      pattern: ^$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      type: string
+                    kind:
+                      description: Kind is kind of the target resource.
+                      maxLength: 63
+                      minLength: 1
+                      pattern: ^[a-zA-Z]([-a-zA-Z0-9]*[a-zA-Z0-9])?$
+                      type: string
+                    name:
+                      description: Name is the name of the target resource.
+                      maxLength: 253
+                      minLength: 1
+                      type: string
+                    sectionName:
+                      description: |-
+                        SectionName is the name of a section within the target resource. When
+                        unspecified, this targetRef targets the entire resource. In the following
+                        resources, SectionName is interpreted as the following:
+
+                        * Gateway: Listener name
+                        * HTTPRoute: HTTPRouteRule name
+                        * Service: Port name
+
+                        If a SectionName is specified, but does not exist on the targeted object,
+                        the Policy must fail to attach, and the policy implementation should record
+                        a `ResolvedRefs` or similar Condition in the Policy's status.
+                      maxLength: 253
+                      minLength: 1
+                      pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      type: string
+                  required:
+                  - group
+                  - kind
+                  - name
+                  type: object
+                maxItems: 16
+                minItems: 1
+                type: array
+                x-kubernetes-list-type: atomic
+                x-kubernetes-validations:
+                - message: 'a target is a Gateway, an HTTPRoute or a GRPCRoute: use
+                    one of these kinds, with group gateway.networking.k8s.io'
+                  rule: self.all(t, t.group == 'gateway.networking.k8s.io' && t.kind
+                    in ['Gateway', 'HTTPRoute', 'GRPCRoute'])
+                - message: 'a policy applies to all listeners of a Gateway: remove
+                    sectionName, and select hosts with when'
+                  rule: self.all(t, t.kind != 'Gateway' || !has(t.sectionName))
+              usage:
+                description: |-
+                  Usage says how responses report the tokens of a language model. A cost
+                  needs it to read usage.input, usage.output and the like from a response.
+                properties:
+                  format:
+                    description: |-
+                      Format is the API of the responses: OpenAI or Anthropic. Each covers JSON
+                      and event streams.
+                    enum:
+                    - OpenAI
+                    - Anthropic
+                    type: string
+                required:
+                - format
+                type: object
             required:
             - limits
             type: object
+            x-kubernetes-validations:
+            - message: 'a policy applies to its targetRefs or to a domain: remove
+                one of them'
+              rule: '!has(self.domain) || !has(self.targetRefs)'
           status:
             default:
               observedGeneration: -1

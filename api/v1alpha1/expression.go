@@ -1,0 +1,31 @@
+package v1alpha1
+
+// Expression is a CEL expression over a request. It can read request.method,
+// request.path, request.rawPath, request.host, request.query['x'],
+// request.headers['x'] (with names in lower case), source.address and, with the
+// Envoy rate limit protocol, descriptor['x']. A missing header or query parameter
+// is an empty string.
+//
+// request.path is the path as servers resolve it: '/a//b/../%63' is '/a/c'.
+// request.rawPath is the path as the client sent it.
+//
+// source.address.network(64) is the /64 network of an IPv6 client, and the
+// address of an IPv4 client. Use it as a key, because an IPv6 client can change
+// its address within its network. descriptor['remote_address'].network(64) does
+// the same.
+//
+// descriptor['x'] is the first entry named x. descriptor.values('x') lists
+// all of them.
+//
+// A limit does not apply if one of its expressions reads a descriptor entry that
+// is missing. A limit that reads request or source does not apply to a call that
+// has only descriptors.
+//
+// If an expression does not compile or has the wrong type, the policy is
+// Accepted=False with the reason Invalid, and the message has the position. If an
+// expression fails for a request, the limit still applies: a condition counts as
+// true, a part of a key as empty, and a cost as 1.
+//
+// +kubebuilder:validation:MinLength=1
+// +kubebuilder:validation:MaxLength=1024
+type Expression string

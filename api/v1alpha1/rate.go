@@ -1,0 +1,50 @@
+package v1alpha1
+
+// Rate is a number of tokens per period.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.timeZone) || self.per in ['Day', 'Week', 'Month', 'Year']",message="timeZone belongs to a rate per Day, Week, Month or Year: remove it, or use one of them"
+// +kubebuilder:validation:XValidation:rule="!has(self.startDay) || self.per == 'Month' || self.per == 'Week' && self.startDay <= 7",message="startDay is a day from 1 to 31 with per: Month, or from 1 (Monday) to 7 with per: Week: change it, or remove it"
+type Rate struct {
+	// Requests is the number of tokens. With the default cost, each request takes
+	// one. It can be up to 10^15 with algorithm FixedWindow, and otherwise up to
+	// 10^9.
+	//
+	// +required
+	// +kubebuilder:validation:Format=int64
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=1000000000000000
+	Requests int64 `json:"requests"`
+
+	// Per is the period. It is a duration from 1ms to 8784h, such as 1s, 250ms or
+	// 1h30m, in hours, minutes, seconds and milliseconds (GEP-2257 of the Gateway
+	// API). With algorithm FixedWindow it can also be Day, Week, Month or Year of
+	// the calendar.
+	//
+	// Enforcers keep counts in memory. If all of them restart at the same time,
+	// all quotas reset, unless the pool has storage.
+	//
+	// +required
+	// +kubebuilder:validation:MinLength=2
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self in ['Day', 'Week', 'Month', 'Year'] || self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')",message="use a duration of hours, minutes, seconds and milliseconds such as 1s, 250ms or 1h30m, or Day, Week, Month or Year"
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') || (duration(self) >= duration('1ms') && duration(self) <= duration('8784h'))",message="use a duration from 1ms to 8784h (366 days)"
+	Per string `json:"per"`
+
+	// TimeZone is the time zone in which a Day, Week, Month or Year begins at
+	// midnight. It is a name of the IANA database, such as America/Los_Angeles.
+	// The default is UTC.
+	//
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=64
+	TimeZone string `json:"timeZone,omitempty"`
+
+	// StartDay is the first day of a Month, from 1 to 31, or of a Week, from 1
+	// (Monday) to 7 (Sunday). The default is 1. In a month that lacks this day,
+	// the period begins on the last day.
+	//
+	// +optional
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=31
+	StartDay int32 `json:"startDay,omitempty"`
+}

@@ -1,0 +1,74 @@
+package policy
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// limitParams returns the parameters of a limit's own rate or number of slots.
+func limitParams(f *faults, field string, l *Limit) decide.Params {
+	if l.InFlight == nil {
+		return rateParams(f, field, l, l.Rate, l.Burst)
+	}
+	timeout, calendar, err := ParsePer(l.InFlight.Timeout)
+	if err != nil || calendar != 0 {
+		f.add(field+".inFlight", "timeout is %q: use a duration such as 10m", l.InFlight.Timeout)
+		return decide.Params{}
+	}
+	return slotParams(f, field+".inFlight", l.InFlight.Requests, timeout)
+}
+
+// slotParams returns the parameters that describe a number of requests in flight.
+func slotParams(f *faults, field string, requests int64, timeout limit.Span) decide.Params {
+	if timeout == 0 {
+		return decide.Params{} // the limit is invalid, and already has an error
+	}
+	params, err := decide.FixedWindow(limit.Amount(requests), timeout)
+	if err != nil {
+		f.addErr(field, err)
+	}
+	return params
+}
+
+func rateParams(f *faults, field string, l *Limit, r Rate, burst int64) decide.Params {
+	params, err := compileRate(f, field, l.Algorithm, r, burst)
+	if err != nil {
+		f.addErr(field+".rate", err)
+	}
+	return params
+}
+
+func compileRate(f *faults, field, algorithm string, r Rate, burst int64) (decide.Params, error) {
+	per, calendar, err := ParsePer(r.Per)
+	if err != nil {
+		f.addErr(field+".rate.per", err)
+		return decide.Params{}, nil
+	}
+	requests := limit.Amount(r.Requests)
+	if algorithm == FairShare {
+		algorithm = TokenBucket // for the total, see divide
+	}
+	if calendar != 0 && algorithm != FixedWindow {
+		return decide.Params{}, fmt.Errorf("a rate per %s needs algorithm FixedWindow: use it, or a duration such as 24h", calendar)
+	}
+	if burst != 0 && algorithm != TokenBucket {
+		return decide.Params{}, errors.New("burst belongs to algorithm TokenBucket: remove it, or use TokenBucket")
+	}
+	switch {
+	case algorithm == TokenBucket && burst == 0:
+		return decide.TokenBucket(requests, per, requests)
+	case algorithm == TokenBucket:
+		return decide.TokenBucket(requests, per, limit.Amount(burst))
+	case algorithm == SlidingWindow:
+		return decide.SlidingWindow(requests, per)
+	case algorithm == FixedWindow && calendar != 0:
+		return decide.CalendarWindow(requests, calendar)
+	case algorithm == FixedWindow:
+		return decide.FixedWindow(requests, per)
+	}
+	f.add(field+".algorithm", "%q: use TokenBucket, SlidingWindow, FixedWindow or FairShare", algorithm)
+	return decide.Params{}, nil
+}

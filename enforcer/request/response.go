@@ -1,0 +1,41 @@
+package request
+
+// Response is what a front end knows about a request that has ended. Costs can read it.
+type Response struct {
+	Status            int    // 0 if the request has ended before the response headers
+	Headers, Trailers Lookup // names are lower case; nil if they have not arrived
+
+	Usage Usage
+
+	// Aborted means that the response has not reached its end, for example because the client has left.
+	Aborted bool
+
+	// NeverSent means that the proxy had no connection to the application, so no work was done.
+	NeverSent bool
+}
+
+// Usage is what a language model has reported about one request, in tokens.
+type Usage struct {
+	Input       int64 // without CachedInput and CacheWrite
+	CachedInput int64 // read from the cache
+	CacheWrite  int64 // written to the cache
+	Output      int64
+	Model       string
+
+	// Seen means that the response has reported some usage. Final means that it has reported all of it.
+	Seen, Final bool
+}
+
+// Total returns the number of all tokens.
+func (u *Usage) Total() int64 { return u.Input + u.CachedInput + u.CacheWrite + u.Output }
+
+// Needs says which parts of a response the limits of a request read. The zero value needs none.
+type Needs struct {
+	Headers, Trailers bool
+
+	// Usage is the format of the body, OpenAI or Anthropic. It is empty if no limit reads the body.
+	Usage string
+
+	// End means that the request has a slot, which it keeps until the response has ended.
+	End bool
+}
