@@ -27,8 +27,12 @@ const (
 
 // Bounds of the parameters. Within them, no calculation in this package overflows.
 const (
-	// MaxRequests is the highest rate and burst.
+	// MaxRequests is the highest rate and burst of a token bucket or a sliding window.
 	MaxRequests = limit.Amount(1_000_000_000)
+
+	// MaxFixedRequests is the highest rate of a fixed or calendar window, and so the highest cost. A float64 holds
+	// nine times as much without rounding.
+	MaxFixedRequests = limit.Amount(1_000_000_000_000_000)
 	// MinPer and MaxPer are the bounds of per.
 	MinPer = limit.Millisecond
 	MaxPer = 8784 * limit.Hour
