@@ -34,7 +34,7 @@ func (in *Input) spend(steps int64) bool {
 		return true
 	}
 	if 2*steps > MaxCallCost/2-b.spent {
-		in.overBudget = true
+		in.fail(ErrBudget)
 		return false
 	}
 	b.spent += steps
@@ -57,10 +57,12 @@ type Cost struct {
 
 // CostOf returns the cost of one look-up.
 func CostOf(p Place) Cost {
-	const lookupSteps, querySteps = 3, 48
+	const lookupSteps, claimSteps, querySteps = 3, 24, 48
 	switch p {
 	case Query:
 		return Cost{Fixed: querySteps, Queries: 1}
+	case Claim:
+		return Cost{Fixed: claimSteps}
 	case DescriptorEntry:
 		return Cost{Fixed: lookupSteps, Entries: 1}
 	}

@@ -24,6 +24,9 @@ type Compiler struct {
 	// DryRun checks and measures expressions without spending their memory. They cannot be evaluated.
 	DryRun bool
 
+	// Issuer selects the token that the next expressions read as jwt, see request.Claims.
+	Issuer string
+
 	env *cel.Env // nil until the first expression
 }
 
@@ -33,7 +36,13 @@ func (c *Compiler) Bool(source string) (*Bool, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Bool{e, requirementsOf(root)}, nil
+	requires := requirementsOf(root)
+	for i := range requires {
+		if l := &requires[i].Lookup; l.From == Claim {
+			l.Issuer = c.Issuer
+		}
+	}
+	return &Bool{e, requires}, nil
 }
 
 // String compiles an expression whose value is a text. The error is an *Error.
@@ -45,9 +54,9 @@ func (c *Compiler) String(source string) (*String, error) {
 	return &String{e}, nil
 }
 
-// Int compiles an expression whose value is a number. The error is an *Error.
+// Int compiles an expression whose value is a number. Only these can read the response. The error is an *Error.
 func (c *Compiler) Int(source string) (*Int, error) {
-	e, _, err := compile(c, source, cel.IntType, nativeInt)
+	e, _, err := compile(c, source, cel.IntType, nativeArithmetic)
 	if err != nil {
 		return nil, err
 	}
@@ -70,10 +79,29 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 		e.size.interpreted(c.env, tree)
 		e.cel, err = interpret[T](c.env, tree)
 	}
+	if reads.JWT {
+		e.selectToken(c.Issuer)
+	}
 	if c.DryRun {
 		e.native, e.cel = nil, nil
 	}
 	return e, root, err
+}
+
+// selectToken makes the expression read the claims of one issuer.
+func (c *compiled[T]) selectToken(issuer string) {
+	native, interpreted := c.native, c.cel
+	if native != nil {
+		c.native = func(in *Input) T {
+			in.issuer = issuer
+			return native(in)
+		}
+		return
+	}
+	c.cel = func(in *Input) (T, error) {
+		in.issuer = issuer
+		return interpreted(in)
+	}
 }
 
 // check parses the source, checks its types, and rejects expressions without a bounded cost.
@@ -102,7 +130,7 @@ func (c *Compiler) check(source string, want *cel.Type) (*cel.Ast, Reads, error)
 	if got := tree.OutputType(); !got.IsExactType(want) {
 		return nil, Reads{}, errorAll(checked, "this is of type %s: write an expression of type %s", got, want)
 	}
-	reads, err := readsOf(checked)
+	reads, err := readsOf(checked, want == cel.IntType)
 	if err != nil {
 		return nil, Reads{}, err
 	}

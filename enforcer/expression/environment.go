@@ -13,20 +13,11 @@ import (
 
 // newEnvironment declares the variables and functions of expressions.
 func newEnvironment() (*cel.Env, error) {
-	texts := cel.MapType(cel.StringType, cel.StringType)
-	return cel.NewEnv(
-		cel.Variable(methodVar, cel.StringType),
-		cel.Variable(pathVar, cel.StringType),
-		cel.Variable(rawPathVar, cel.StringType),
-		cel.Variable(hostVar, cel.StringType),
-		cel.Variable(sourceVar, cel.StringType),
-		cel.Variable(headersVar, texts),
-		cel.Variable(queryVar, texts),
-		cel.Variable(descriptorVar, texts),
+	return cel.NewEnv(append(declareVariables(),
 		ext.Strings(ext.StringsVersion(5)), // the first version whose functions have a cost
 		declareNetwork(), declareValues(),
 		cel.ParserRecursionLimit(64),
-	)
+	)...)
 }
 
 // activation gives CEL the values of variables from an Input.
@@ -40,6 +31,8 @@ func (a activation) ResolveName(name string) (any, bool) {
 		return nil, false
 	case place.named():
 		return lookups{place, a.in}, true
+	case place.numeric():
+		return types.Int(place.number(a.in)), true
 	}
 	return read(a.in, Lookup{From: place}), true
 }
@@ -68,7 +61,7 @@ type lookups struct {
 
 func (l lookups) get(key ref.Val) Lookup {
 	name, _ := key.(types.String)
-	return Lookup{l.from, string(name)}
+	return Lookup{From: l.from, Name: string(name)}.in(l.in)
 }
 
 func (l lookups) Find(key ref.Val) (ref.Val, bool) { return l.Get(key), true }

@@ -4,7 +4,9 @@
 package expression
 
 import (
+	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -21,8 +23,19 @@ type Input struct {
 	// interpreter has a bound.
 	Budget *Budget
 
-	overBudget bool    // the current evaluation has skipped some work, so its value is wrong
-	networks   *[]byte // results of network() since the last Reuse; nil before the first Reuse
+	// Response is nil until the request has ended. Only a cost can read it.
+	Response *request.Response
+
+	failure  error   // why the value of the current evaluation is wrong, or nil
+	issuer   string  // of the last expression that read a claim
+	networks *[]byte // results of network() since the last Reuse; nil before the first Reuse
+}
+
+// fail makes the current evaluation return an error. The first error stays.
+func (in *Input) fail(err error) {
+	if in.failure == nil {
+		in.failure = err
+	}
 }
 
 // Reuse invalidates the texts that expressions returned for this Input, and uses their memory
@@ -37,13 +50,20 @@ func (in *Input) Reuse() {
 // Reads lists which parts of an Input an expression reads. If one is missing, the expression does
 // not apply. The zero value needs no part.
 type Reads struct {
-	// HTTP: it reads request.* or source.*.
+	// HTTP: it reads request.*, source.*, jwt or route.*.
 	HTTP bool
 	// Descriptor: it reads a descriptor.
 	Descriptor bool
 	// Entries are the descriptor's entries that it reads by name, sorted.
 	Entries []string
+
+	// JWT, Route, Response and Usage: it reads jwt, route.*, response.* or usage.*. Not every front end has them. The
+	// expression applies without them too, and reads "" or 0.
+	JWT, Route, Response, Usage bool
 }
+
+// AfterResponse reports whether the value is known only after the request has ended.
+func (r Reads) AfterResponse() bool { return r.Response || r.Usage }
 
 // Union returns the parts that r or another expression reads.
 func (r Reads) Union(o Reads) Reads {
@@ -51,6 +71,10 @@ func (r Reads) Union(o Reads) Reads {
 		HTTP:       r.HTTP || o.HTTP,
 		Descriptor: r.Descriptor || o.Descriptor,
 		Entries:    sortedSet(slices.Concat(r.Entries, o.Entries)),
+		JWT:        r.JWT || o.JWT,
+		Route:      r.Route || o.Route,
+		Response:   r.Response || o.Response,
+		Usage:      r.Usage || o.Usage,
 	}
 }
 
@@ -87,6 +111,16 @@ type String struct{ compiled[string] }
 // use. Compile one with a Compiler.
 type Int struct{ compiled[int64] }
 
+// Tokens returns the value as a cost. A negative value is 0. If the arithmetic overflows, the cost is the highest
+// number, so that huge amounts never make a request cheap. For other errors the caller chooses the cost.
+func (i *Int) Tokens(in *Input) (int64, error) {
+	n, err := i.Eval(in)
+	if errors.Is(err, ErrOverflow) {
+		return math.MaxInt64, nil
+	}
+	return max(0, n), err
+}
+
 // CompileBool is Compiler.Bool for a single expression.
 //
 // Deprecated: use Compiler.Bool.
@@ -121,10 +155,9 @@ func (c *compiled[T]) Eval(in *Input) (value T, err error) {
 	} else {
 		value, err = c.cel(in)
 	}
-	if in.overBudget {
+	if in.failure != nil {
 		var zero T
-		in.overBudget = false
-		return zero, ErrBudget
+		value, err, in.failure = zero, in.failure, nil
 	}
 	return value, err
 }

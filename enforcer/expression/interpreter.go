@@ -2,6 +2,7 @@ package expression
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/operators"
@@ -37,7 +38,9 @@ func interpret[T any](env *cel.Env, tree *cel.Ast) (func(*Input) (T, error), err
 	return func(in *Input) (T, error) {
 		var zero T
 		out, err := run(program, in)
-		if err != nil {
+		if err != nil && strings.HasSuffix(err.Error(), ErrOverflow.Error()) { // CEL does not export its error
+			return zero, ErrOverflow
+		} else if err != nil {
 			return zero, err
 		}
 		value, ok := out.Value().(T)

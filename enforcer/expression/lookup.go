@@ -11,41 +11,13 @@ import (
 // Lookup is a value that can be read from an Input directly. It is comparable.
 type Lookup struct {
 	From Place
-	Name string // of the header, query parameter or descriptor entry
+	Name string // of the header, query parameter, cookie, claim or descriptor entry
+
+	// Issuer selects the token of a Claim, as in request.Claims. Only a Requirement has it.
+	Issuer string
 }
 
-// Place is the part of an Input that has the value of a Lookup.
-type Place uint8
-
-// These are the places, with the variables of an expression.
-const (
-	Method          Place = iota + 1 // request.method
-	Path                             // request.path
-	Host                             // request.host
-	SourceAddress                    // source.address
-	Header                           // request.headers['x']
-	Query                            // request.query['x']
-	DescriptorEntry                  // descriptor['x']
-	RawPath                          // request.rawPath
-)
-
-// These are the names of the variables in CEL.
-const (
-	methodVar     = "request.method"
-	pathVar       = "request.path"
-	rawPathVar    = "request.rawPath"
-	hostVar       = "request.host"
-	headersVar    = "request.headers"
-	queryVar      = "request.query"
-	sourceVar     = "source.address"
-	descriptorVar = "descriptor"
-)
-
-// variables lists them for error messages.
-const variables = methodVar + ", " + pathVar + ", " + rawPathVar + ", " + hostVar + ", " + headersVar + "['x'], " + queryVar + "['x'], " +
-	sourceVar + " and " + descriptorVar + "['x']"
-
-// Get returns the value in an input. If it is missing, it returns "".
+// Get returns the text in an input. If it is missing, it returns "".
 func (l Lookup) Get(in *Input) string {
 	if l.From == DescriptorEntry {
 		if in.Descriptor == nil {
@@ -53,6 +25,9 @@ func (l Lookup) Get(in *Input) string {
 		}
 		value, _ := in.Descriptor.Get(l.Name)
 		return value
+	}
+	if l.From.inResponse() {
+		return l.ofResponse(in.Response)
 	}
 	if in.HTTP == nil {
 		return ""
@@ -72,8 +47,34 @@ func (l Lookup) Get(in *Input) string {
 		return request.Find(in.HTTP.Headers, l.Name)
 	case Query:
 		return request.Find(in.HTTP.Query, l.Name)
+	case Cookie:
+		return in.cookie(l.Name)
+	case Claim:
+		if in.HTTP.JWT != nil {
+			return in.HTTP.JWT.Claim(l.Issuer, l.Name)
+		}
+	case RouteName, RouteNamespace, RouteRule:
+		return l.ofRoute(in.HTTP.Route)
 	}
 	return ""
+}
+
+func (l Lookup) ofRoute(r *request.Route) string {
+	switch {
+	case r == nil:
+		return ""
+	case l.From == RouteName:
+		return r.Name
+	case l.From == RouteNamespace:
+		return r.Namespace
+	}
+	return r.Rule
+}
+
+// in returns the look-up for the expression that is being evaluated for an input.
+func (l Lookup) in(in *Input) Lookup {
+	l.Issuer = in.issuer
+	return l
 }
 
 // Present reports whether an input has the value. An entry of a descriptor may be present and "".
@@ -114,15 +115,22 @@ func (l Lookup) reader() func(*Input) string {
 			}
 			return in.HTTP.Path
 		}
+	case Claim:
+		return func(in *Input) string {
+			if text := l.in(in).Get(in); in.spendOn(len(text)) { // the text of a list is built for each read
+				return text
+			}
+			return ""
+		}
 	}
 	return l.Get
 }
 
-// lookupOf returns the Lookup that an expression consists of, if any.
+// lookupOf returns the Lookup of a text that an expression consists of, if any.
 func lookupOf(e ast.Expr) (Lookup, bool) {
 	if e.Kind() == ast.IdentKind {
 		place := placeOf(e.AsIdent())
-		return Lookup{From: place}, place != 0 && !place.named()
+		return Lookup{From: place}, place != 0 && !place.named() && !place.numeric()
 	}
 	operand, name, ok := member(e)
 	if !ok {
@@ -130,31 +138,6 @@ func lookupOf(e ast.Expr) (Lookup, bool) {
 	}
 	place := placeOf(operand)
 	return Lookup{From: place, Name: name}, place.named()
-}
-
-// named reports whether the values of a place have names.
-func (p Place) named() bool { return p == Header || p == Query || p == DescriptorEntry }
-
-func placeOf(variable string) Place {
-	switch variable {
-	case methodVar:
-		return Method
-	case pathVar:
-		return Path
-	case rawPathVar:
-		return RawPath
-	case hostVar:
-		return Host
-	case sourceVar:
-		return SourceAddress
-	case headersVar:
-		return Header
-	case queryVar:
-		return Query
-	case descriptorVar:
-		return DescriptorEntry
-	}
-	return 0
 }
 
 // member returns the variable and the name of variable['name'] or variable.name.
@@ -191,13 +174,14 @@ func literalInt(e ast.Expr) (int64, bool) {
 	return int64(n), ok
 }
 
-func literalStrings(e ast.Expr) ([]string, bool) {
+// literals returns the elements of a list that has only literals of one type.
+func literals[T any](e ast.Expr, literal func(ast.Expr) (T, bool)) ([]T, bool) {
 	if e.Kind() != ast.ListKind {
 		return nil, false
 	}
-	var all []string
+	var all []T
 	for _, element := range e.AsList().Elements() {
-		s, ok := literalString(element)
+		s, ok := literal(element)
 		if !ok {
 			return nil, false
 		}

@@ -50,12 +50,15 @@ func (s Lookups) Names(p Place) (names []string, all bool) {
 func lookupsOf(tree *ast.AST) Lookups {
 	var all []Lookup
 	for _, e := range ast.MatchDescendants(ast.NavigateAST(tree), ast.KindMatcher(ast.IdentKind)) {
-		l := Lookup{From: placeOf(e.AsIdent())}
+		l := Lookup{From: placeIn(tree, e)}
 		if l.From.named() {
 			l.Name, _ = useOf(e)
 		}
 		if l.From != 0 {
 			all = append(all, l)
+		}
+		if l.From == Cookie { // callers send only the headers that limits read
+			all = append(all, Lookup{From: Header, Name: cookieHeader})
 		}
 	}
 	return NewLookups(all)

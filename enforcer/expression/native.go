@@ -12,8 +12,8 @@ import (
 )
 
 // These functions compile expressions with common shapes to native functions. They return nil for
-// other shapes. A native function fails only for lack of budget, and then the whole expression does.
-// So the order in which && and || evaluate their operands does not matter.
+// other shapes. A native function fails only through Input.fail, and then the whole expression does, also in the
+// interpreter. So && and || need not absorb errors, as they do in CEL.
 
 func nativeString(e ast.Expr) func(*Input) string {
 	if s, ok := literalString(e); ok {
@@ -48,6 +48,10 @@ func nativeInt(e ast.Expr) func(*Input) int64 {
 	case ast.LiteralKind:
 		if n, ok := literalInt(e); ok {
 			return func(*Input) int64 { return n }
+		}
+	case ast.IdentKind:
+		if place := placeOf(e.AsIdent()); place.numeric() {
+			return place.number
 		}
 	case ast.CallKind:
 		call := e.AsCall()
@@ -172,22 +176,26 @@ func nativeEquals(args []ast.Expr) func(*Input) bool {
 	return nativeInfix(args, nativeInt, func(a, b int64) bool { return a == b })
 }
 
-// nativeIn compiles `text in [literals]`, and `'name' in variable`. A search in a short list is
+// nativeIn compiles `value in [literals]`, and `'name' in variable`. A search in a short list is
 // faster than a map.
 func nativeIn(element, list ast.Expr) func(*Input) bool {
 	const short = 8
 	if list.Kind() == ast.IdentKind {
 		name, ok := literalString(element)
 		if place := placeOf(list.AsIdent()); ok && place.named() {
-			return Lookup{place, name}.Present
+			l := Lookup{From: place, Name: name}
+			return func(in *Input) bool { return l.in(in).Present(in) }
 		}
 		return nil
+	}
+	if numbers, ok := literals(list, literalInt); ok && len(numbers) > 0 {
+		return nativeInNumbers(nativeInt(element), numbers)
 	}
 	text := nativeString(element)
 	if name, ok := valuesOf(list); ok && text != nil {
 		return nativeInValues(text, name)
 	}
-	values, ok := literalStrings(list)
+	values, ok := literals(list, literalString)
 	if text == nil || !ok {
 		return nil
 	}
@@ -206,6 +214,13 @@ func nativeIn(element, list ast.Expr) func(*Input) bool {
 		_, found := set[s]
 		return found
 	}
+}
+
+func nativeInNumbers(number func(*Input) int64, numbers []int64) func(*Input) bool {
+	if number == nil {
+		return nil
+	}
+	return func(in *Input) bool { return slices.Contains(numbers, number(in)) }
 }
 
 func nativeNot(f func(*Input) bool) func(*Input) bool {

@@ -10,19 +10,16 @@ import (
 
 // readsOf returns the parts of an Input that a checked expression reads. It rejects uses of a map
 // variable other than access to one name, for example a loop over all headers.
-func readsOf(tree *ast.AST) (Reads, error) {
+func readsOf(tree *ast.AST, isCost bool) (Reads, error) {
 	var reads Reads
 	root := ast.NavigateAST(tree)
 	for _, e := range ast.MatchDescendants(root, ast.KindMatcher(ast.IdentKind)) {
-		place := placeOf(e.AsIdent())
-		switch place {
-		case 0:
-			continue
-		case DescriptorEntry:
-			reads.Descriptor = true
-		default:
-			reads.HTTP = true
+		place := placeIn(tree, e)
+		if place.inResponse() && !isCost {
+			return Reads{}, errorAt(tree, e, "%s is known only after the request, so only a cost can read it: "+
+				"write a cost such as \"response.status == 401 ? 1 : 0\" or \"usage.output\"", e.AsIdent())
 		}
+		reads.add(place)
 		if !place.named() {
 			continue
 		}
@@ -38,25 +35,44 @@ func readsOf(tree *ast.AST) (Reads, error) {
 	return reads, nil
 }
 
+func (r *Reads) add(p Place) {
+	switch p {
+	case 0:
+	case DescriptorEntry:
+		r.Descriptor = true
+	case Claim:
+		r.HTTP, r.JWT = true, true
+	case RouteName, RouteNamespace, RouteRule:
+		r.HTTP, r.Route = true, true
+	case ResponseStatus, ResponseHeader, ResponseTrailer:
+		r.Response = true
+	case UsageInput, UsageCachedInput, UsageCacheWrite, UsageOutput, UsageTotal, UsageModel:
+		r.Usage = true
+	default:
+		r.HTTP = true
+	}
+}
+
 // checkUse checks one use of a map variable. It returns the name of the descriptor entry that the
 // expression needs, or "".
 func checkUse(tree *ast.AST, variable ast.NavigableExpr) (entry string, err error) {
 	name := variable.AsIdent()
+	place := placeOf(name)
 	key, use := useOf(variable)
 	switch {
 	case use == listed:
 		return "", errorAt(tree, variable, "%s is not a value of its own: write %s['name']", name, name)
 	case use == tested:
 		return "", errorAt(tree, variable, "has() does not tell what is absent from what is empty: write '%s' in %s", key, name)
-	case name != descriptorVar && use == gathered:
+	case place != DescriptorEntry && use == gathered:
 		return "", errorAt(tree, variable, "%s has one value for each name: write %s['name']", name, name)
-	case name == descriptorVar && use == gathered && key == "":
+	case place == DescriptorEntry && use == gathered && key == "":
 		return "", errorAt(tree, variable, "the entries of a descriptor are named by a literal: write descriptor.values('name')")
-	case name == descriptorVar && use == indexed && key == "":
+	case place == DescriptorEntry && use == indexed && key == "":
 		return "", errorAt(tree, variable, "the entry of a descriptor is named by a literal: write descriptor['name']")
-	case name == headersVar && key != strings.ToLower(key):
+	case place.hasHeaders() && key != strings.ToLower(key):
 		return "", errorAt(tree, variable, "header names are lower case: write '%s'", strings.ToLower(key))
-	case name == descriptorVar && (use == indexed || use == gathered):
+	case place == DescriptorEntry && (use == indexed || use == gathered):
 		return key, nil
 	}
 	return "", nil

@@ -45,7 +45,7 @@ func requirementsOf(e ast.Expr) []Requirement {
 			}
 		}
 	case operators.In:
-		if values, ok := literalStrings(args[1]); ok {
+		if values, ok := literals(args[1], literalString); ok {
 			return require(args[0], false, values...)
 		}
 	case overloads.StartsWith:
@@ -58,7 +58,7 @@ func requirementsOf(e ast.Expr) []Requirement {
 
 func require(e ast.Expr, prefix bool, values ...string) []Requirement {
 	lookup, ok := lookupOf(e)
-	if !ok {
+	if !ok || lookup.From == Cookie { // an ambiguous cookie makes the condition fail, and then the limit applies
 		return nil
 	}
 	return []Requirement{{lookup, sortedSet(values), prefix}}

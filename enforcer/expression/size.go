@@ -23,6 +23,10 @@ type Size struct {
 	// Extended means that the expression uses network(), values() or request.rawPath. The first releases
 	// do not know them.
 	Extended bool
+
+	// NewVariables means that the expression reads request.cookies, jwt, route.*, response.* or usage.*. They came with
+	// version 7 of the policy document.
+	NewVariables bool
 }
 
 // Bytes of compiled expressions. TestMemoryIsNotUnderestimated compares them with the heap.
@@ -38,6 +42,9 @@ const (
 	// typicalText is the length of the texts and lists for Size.Typical.
 	typicalText = 32
 
+	// typicalCookies is the length of the Cookie header for Size.Typical.
+	typicalCookies = 256
+
 	// textSteps is the work of a native function on a text of up to shortText bytes.
 	textSteps = 24
 )
@@ -50,8 +57,13 @@ func sizeOf(tree *cel.Ast) Size {
 		s.Cost.Fixed++
 		switch e.Kind() {
 		case ast.IdentKind:
-			s.Cost.Add(CostOf(placeOf(e.AsIdent())))
-			s.Extended = s.Extended || e.AsIdent() == rawPathVar
+			place := placeIn(tree.NativeRep(), e)
+			s.Cost.Add(CostOf(place))
+			s.Extended = s.Extended || place == RawPath
+			s.NewVariables = s.NewVariables || place >= Cookie
+			if place == Cookie {
+				s.Typical += typicalCookies
+			}
 		case ast.CallKind:
 			s.addCall(e.AsCall())
 		}

@@ -246,12 +246,12 @@ func (m *Matcher) hasOwnCost(l *policy.CompiledLimit, sent limit.Amount) bool {
 }
 
 func (m *Matcher) costOf(cost *expression.Int) limit.Amount {
-	n, err := cost.Eval(&m.in)
+	n, err := cost.Tokens(&m.in)
 	if err != nil {
 		m.failed++
 		return 1
 	}
-	return limit.Amount(max(0, n))
+	return limit.Amount(n)
 }
 
 func hasEntries(d *request.Descriptor, names []string) bool {

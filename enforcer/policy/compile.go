@@ -117,12 +117,14 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 		f.add(field+".refunds", "%q: use Allow or Deny", l.Refunds)
 	}
 	checkSharing(f, field, l)
-	c.compileExpressions(f, field, out, l)
+	c.compileExpressions(f, field, out, p, l)
+	l = withImpliedCharge(out, l)
 	out.Meter, out.Quota = c.meter(p, l, 0, limitParams(f, field, l))
 	if l.Algorithm == FairShare {
 		c.divide(f, field, l, out.Meter)
 	}
 	c.overrides(f, field, out, p, l)
+	c.markResponseCost(out)
 	out.Work = out.work()
 	return out
 }

@@ -1,8 +1,20 @@
 package policy
 
-import "fmt"
+import (
+	"fmt"
 
-func (c *compiler) compileExpressions(f *faults, field string, out *CompiledLimit, l *Limit) {
+	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// The values of Policy.Usage.
+const (
+	OpenAI    = "OpenAI"
+	Anthropic = "Anthropic"
+)
+
+func (c *compiler) compileExpressions(f *faults, field string, out *CompiledLimit, p *Policy, l *Limit) {
+	c.expressions.compiler.Issuer = p.Issuer
 	if len(l.When) > MaxWhen {
 		f.add(field+".when", "%d expressions: use at most %d, or join some with &&", len(l.When), MaxWhen)
 	}
@@ -33,14 +45,61 @@ func (c *compiler) compileExpressions(f *faults, field string, out *CompiledLimi
 		}
 		out.Slot = e // not in Reads: the limit applies to requests without it too
 	}
-	if l.Cost == "" {
-		return
+	if l.Cost != "" {
+		c.compileCost(f, field, out, p, l)
 	}
+}
+
+func (c *compiler) compileCost(f *faults, field string, out *CompiledLimit, p *Policy, l *Limit) {
 	e, err := c.expressions.int(l.Cost)
 	if err != nil {
 		f.addErr(field+".cost", err)
 		return
 	}
-	out.Cost = e
-	out.Reads = out.Reads.Union(e.Reads())
+	reads := e.Reads()
+	out.Reads = out.Reads.Union(reads)
+	if !reads.AfterResponse() {
+		out.Cost = e
+		return
+	}
+	// Every such cost needs the headers: their status tells a failed request from one whose usage is missing.
+	out.ResponseCost, out.Needs = e, request.Needs{Headers: true, Trailers: e.Lookups().Uses(expression.ResponseTrailer)}
+	if reads.Usage {
+		out.Needs.Usage = p.Usage
+		checkUsage(f, field, p)
+	}
+	switch {
+	case l.InFlight != nil:
+		f.add(field+".cost", "a request takes its slot before the response: remove cost, or use a rate instead of inFlight")
+	case l.Charge == WhenAdmitted:
+		f.add(field+".charge", "a cost from the response is counted after the work, as with Always: remove charge")
+	}
+}
+
+// checkUsage checks the policy of a limit that reads usage.*. Without a format, only applications can report the usage.
+// They cannot do that for a route.
+func checkUsage(f *faults, field string, p *Policy) {
+	switch {
+	case p.Usage == "" && len(p.Targets) > 0:
+		f.add(field+".cost", "the proxy needs the format of the responses to read usage.*: set spec.usage.format to OpenAI or Anthropic")
+	case p.Usage != "" && p.Usage != OpenAI && p.Usage != Anthropic:
+		f.add("spec.usage.format", "%q: use OpenAI or Anthropic", p.Usage)
+	}
+}
+
+// withImpliedCharge returns the limit with charge Always if its cost comes from the response.
+func withImpliedCharge(out *CompiledLimit, l *Limit) *Limit {
+	if out.ResponseCost == nil {
+		return l
+	}
+	always := *l
+	always.Charge = Always
+	return &always
+}
+
+// markResponseCost sets Meter.ResponseCost in all meters of the limit that was compiled last.
+func (c *compiler) markResponseCost(out *CompiledLimit) {
+	for i := out.Meter; i < len(c.snapshot.Meters); i++ {
+		c.snapshot.Meters[i].ResponseCost = out.ResponseCost != nil
+	}
 }

@@ -56,6 +56,9 @@ func (l *CompiledLimit) Lookups() expression.Lookups {
 	if l.Cost != nil {
 		all = append(all, l.Cost.Lookups()...)
 	}
+	if l.ResponseCost != nil {
+		all = append(all, l.ResponseCost.Lookups()...)
+	}
 	if l.Slot != nil {
 		all = append(all, l.Slot.Lookups()...)
 	}

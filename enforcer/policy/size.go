@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"iter"
@@ -60,8 +61,8 @@ type Size struct {
 	// one descriptor. SomeCalls is the highest cost of further limits that an index selects together. Both are in steps.
 	EveryCall, SomeCalls int64
 
-	// Extended is true if an expression is, see expression.Size.
-	Extended bool
+	// Extended and NewVariables are true if they are for an expression, see expression.Size.
+	Extended, NewVariables bool
 }
 
 // Measurer checks and measures policies without spending their memory. The zero value is ready. It is not safe for
@@ -124,7 +125,7 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 		if size.Memory > s.Largest {
 			s.Largest, s.LargestField = size.Memory, fmt.Sprintf("spec.limits[%d].%s", index, field)
 		}
-		s.Extended = s.Extended || size.Extended
+		s.Extended, s.NewVariables = s.Extended || size.Extended, s.NewVariables || size.NewVariables
 		cost += size.Typical
 	}
 	return cost + l.Work.Fixed
@@ -156,8 +157,8 @@ func (l *CompiledLimit) expressions() iter.Seq2[field, sized] {
 		for i, e := range l.Key {
 			more = more && yield(field{"key", i}, e)
 		}
-		if more && l.Cost != nil {
-			more = yield(field{"cost", -1}, l.Cost)
+		if cost := cmp.Or(l.Cost, l.ResponseCost); more && cost != nil {
+			more = yield(field{"cost", -1}, cost)
 		}
 		if more && l.Slot != nil {
 			yield(field{"inFlight.slot", -1}, l.Slot)

@@ -73,6 +73,10 @@ type Meter struct {
 	// OwnCost means that the limit has an expression for its cost. Otherwise the caller sets it.
 	OwnCost bool
 
+	// ResponseCost means that this expression reads the response, see CompiledLimit.ResponseCost. Then OwnCost is
+	// true too, and Params charge always.
+	ResponseCost bool
+
 	// RefusesRefunds means that a request with a negative cost is denied.
 	RefusesRefunds bool
 
@@ -162,6 +166,11 @@ type CompiledLimit struct {
 	When []*expression.Bool
 	Key  []*expression.String
 	Cost *expression.Int // nil: the request's own cost
+
+	// ResponseCost is a cost that reads response.* or usage.*, and perhaps the request too. Then Cost is nil, so the
+	// request first takes its own cost as an estimate. Needs has the parts of the response that it reads.
+	ResponseCost *expression.Int
+	Needs        request.Needs
 
 	// Reads is what all its expressions read, except Slot.
 	Reads expression.Reads

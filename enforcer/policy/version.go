@@ -39,6 +39,9 @@ func anyRate(has func(*Rate) bool) func(*Limit) bool {
 // their own: an enforcer that does not know them cannot compile the document.
 const extendedVersion = 3
 
+// newVariablesVersion is the same for the expressions of Size.NewVariables.
+const newVariablesVersion = 7
+
 // newestFeature returns the feature of a policy that needs the highest version.
 func (p *Policy) newestFeature() feature {
 	switch {
@@ -63,6 +66,9 @@ func (p *Policy) newestFeature() feature {
 // is that of the policy.
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
+	if size.NewVariables && f.version < newVariablesVersion {
+		return newVariablesVersion, "request.cookies, jwt, route, response or usage in an expression"
+	}
 	if size.Extended && f.version < extendedVersion {
 		return extendedVersion, "network(), values() or request.rawPath"
 	}

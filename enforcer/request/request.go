@@ -76,7 +76,7 @@ type HTTP struct {
 
 	RawPath string // path as the client sent it, without the query
 
-	Headers Lookup // names are lower case
+	Headers Lookup // names are lower case; "cookie" has all Cookie headers, joined with "; "
 	Query   Lookup // decoded; the first value of a repeated parameter
 
 	// Route is the route of the Gateway API that the proxy has matched. It is nil if the front end does not know routes.
