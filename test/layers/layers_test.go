@@ -32,6 +32,7 @@ var rows = []row{
 	{[]string{"internal/certtest", "internal/tokentest", "internal/loopback", "enforcer/internal/sim/memnet"}, "certificates, tokens, ports and networks for tests do not depend on Sluice"},
 	{[]string{"internal/textfile"}, "all readers of files accept the same encodings"},
 	{[]string{"internal/headers"}, "all front ends and the client have one rule for repeated headers"},
+	{[]string{"internal/hook"}, "a hook has nothing of a policy, so it needs no type of Sluice"},
 	{[]string{"api/v1alpha1", "api/limits/v1", "config/crd"}, "clients of the API must not need the dependencies of the operator"},
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
 	{[]string{"enforcer/limit", "enforcer/gossipkey"}, "basic types that all other packages use"},
@@ -85,7 +86,7 @@ var only = []struct {
 	{"controllers/workload", []string{"api/v1alpha1"}, "the objects of a pool are a function of the API types"},
 	{
 		"controllers",
-		[]string{"api/v1alpha1", "controllers/workload", "enforcer/limit", "enforcer/policy", "enforcer/assemble", "enforcer/configmap", "enforcer/discovery", "enforcer/gossipkey", "enforcer/report", "internal/version"},
+		[]string{"api/v1alpha1", "controllers/workload", "enforcer/limit", "enforcer/policy", "enforcer/assemble", "enforcer/configmap", "enforcer/discovery", "enforcer/gossipkey", "enforcer/report", "internal/hook", "internal/version"},
 		"the manager uses the documents and reports of enforcers, not their implementation",
 	},
 	{"cmd/enforcer", []string{"enforcer", "enforcer/account", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, Options, Run"},
@@ -106,7 +107,7 @@ var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide",
 	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/internal/sharing/pool", "enforcer/internal/sharing/record", "enforcer/ring",
 	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/tally", "enforcer/engine", "enforcer/internal/canonical",
-	"enforcer/internal/usage", "enforcer/internal/room",
+	"enforcer/internal/usage", "enforcer/internal/room", "internal/hook",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}

@@ -1,0 +1,116 @@
+package hook
+
+import "math"
+
+const (
+	// EnvoyName is the name of the filter and of the cluster in Envoy, and so part of the names of their statistics.
+	EnvoyName = "sluice"
+
+	// GatewayMetadata is the key of the gRPC metadata in which the filter sends NAMESPACE/NAME of its Gateway.
+	GatewayMetadata = "sluice-gateway"
+
+	routerFilter = "envoy.filters.http.router"
+	typePrefix   = "type.googleapis.com/"
+
+	// unlimited is the threshold of all circuit breakers. A request holds a stream to an enforcer for as long as
+	// a limit waits for its response. With Envoy's default, 1,024 such requests would let all others pass unchecked.
+	unlimited int64 = math.MaxInt32
+)
+
+// Filter returns the ext_proc filter of a Gateway, which is given as NAMESPACE/NAME. The filter belongs just
+// before the router. It sends the request's headers; an enforcer asks for more if a limit needs it.
+func Filter(gateway string, onFailure OnFailure) map[string]any {
+	return fields{
+		"name": EnvoyName,
+		"typed_config": fields{
+			"@type": typePrefix + "envoy.extensions.filters.http.ext_proc.v3.ExternalProcessor",
+			"grpc_service": fields{
+				"envoy_grpc":       fields{"cluster_name": EnvoyName},
+				"initial_metadata": list{fields{"key": GatewayMetadata, "value": gateway}},
+				"retry_policy":     retryPolicy(),
+			},
+			"failure_mode_allow":  onFailure != Deny,
+			"message_timeout":     "0.25s",
+			"allow_mode_override": true,
+			"processing_mode":     fields{"request_header_mode": "SEND", "response_header_mode": "SKIP"},
+			"request_attributes":  list{"xds.route_name", "xds.route_metadata", "source.address"},
+			"metadata_options":    fields{"forwarding_namespaces": fields{"untyped": list{"envoy.filters.http.jwt_authn"}}},
+		},
+	}
+}
+
+// retryPolicy asks another enforcer while one restarts. Envoy repeats a stream only before its first answer.
+func retryPolicy() fields {
+	return fields{
+		"num_retries":    int64(2),
+		"retry_on":       "connect-failure,refused-stream,reset,unavailable",
+		"retry_back_off": fields{"base_interval": "0.001s", "max_interval": "0.075s"},
+		"retry_host_predicate": list{fields{
+			"name":         "envoy.retry_host_predicates.previous_hosts",
+			"typed_config": fields{"@type": typePrefix + "envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate"},
+		}},
+		"host_selection_retry_max_attempts": int64(3),
+	}
+}
+
+// Cluster returns the cluster that Filter calls.
+//
+// It spreads calls over the healthy addresses of the headless Service. DNS caches can keep those for 30 s, and a
+// rollout can replace all enforcers sooner. So the address of the other Service, which never changes, is the
+// fallback. It has no health check, because each connection to it reaches another enforcer.
+func Cluster(pool Pool) map[string]any {
+	const protocolOptions = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions"
+	enforcers := fields{"address": address(pool.Enforcers, pool.grpcPort())}
+	fallback := fields{
+		"address":             address(pool.Service, pool.grpcPort()),
+		"health_check_config": fields{"disable_active_health_check": true},
+	}
+	cluster := fields{
+		"name":            EnvoyName,
+		"type":            "STRICT_DNS",
+		"connect_timeout": "0.1s",
+		"load_assignment": fields{"cluster_name": EnvoyName, "endpoints": list{
+			fields{"lb_endpoints": list{fields{"endpoint": enforcers}}},
+			fields{"lb_endpoints": list{fields{"endpoint": fallback}}, "priority": int64(1)},
+		}},
+		"typed_extension_protocol_options": fields{protocolOptions: fields{
+			"@type":                typePrefix + protocolOptions,
+			"explicit_http_config": fields{"http2_protocol_options": fields{}},
+		}},
+		"circuit_breakers": fields{"thresholds": list{fields{
+			"max_connections": unlimited, "max_pending_requests": unlimited, "max_requests": unlimited, "max_retries": unlimited,
+		}}},
+		"health_checks": list{fields{
+			"timeout": "0.5s", "interval": "1s", "no_traffic_interval": "1s",
+			"unhealthy_threshold": int64(1), "healthy_threshold": int64(1), "grpc_health_check": fields{},
+		}},
+		// A terminating pod leaves DNS while it is still healthy. It then gets no new streams.
+		"ignore_health_on_host_removal": true,
+	}
+	if pool.CA != "" {
+		cluster["transport_socket"] = transportSocket(pool)
+	}
+	return cluster
+}
+
+func address(host string, port int64) fields {
+	return fields{"socket_address": fields{"address": host, "port_value": port}}
+}
+
+func transportSocket(pool Pool) fields {
+	return fields{
+		"name": "envoy.transport_sockets.tls",
+		"typed_config": fields{
+			"@type": typePrefix + "envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext",
+			"sni":   pool.Service,
+			"common_tls_context": fields{
+				"alpn_protocols": list{"h2"},
+				"tls_params":     fields{"tls_maximum_protocol_version": "TLSv1_3"}, // as a client, Envoy stops at 1.2 by default
+				"validation_context": fields{
+					"trusted_ca":                    fields{"inline_string": pool.CA},
+					"match_typed_subject_alt_names": list{fields{"san_type": "DNS", "matcher": fields{"exact": pool.Service}}},
+				},
+			},
+		},
+	}
+}

@@ -1,0 +1,122 @@
+package hook
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/validation"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+)
+
+// The tests of hack/schemas check the objects against the types of their products.
+
+var pool = Pool{Service: "sluice.sluice-system.svc", Enforcers: "default-enforcers.sluice-system.svc"}
+
+func gateway(listeners ...gatewayv1.Listener) *gatewayv1.Gateway {
+	return &gatewayv1.Gateway{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "edge", Name: "public", UID: "1"},
+		Spec:       gatewayv1.GatewaySpec{Listeners: listeners},
+	}
+}
+
+// patched returns the names of the resources that a policy patches.
+func patched(policy *unstructured.Unstructured) (names []string) {
+	if policy == nil {
+		return nil
+	}
+	patches, _, _ := unstructured.NestedSlice(policy.Object, "spec", "jsonPatches")
+	for _, p := range patches {
+		names = append(names, p.(fields)["name"].(string))
+	}
+	return names
+}
+
+func TestEachHTTPListenerOfEnvoyIsPatchedOnce(t *testing.T) {
+	g := gateway(
+		gatewayv1.Listener{Name: "shop", Port: 80, Protocol: "HTTP"},
+		gatewayv1.Listener{Name: "blog", Port: 80, Protocol: "HTTP"},
+		gatewayv1.Listener{Name: "passthrough", Port: 443, Protocol: "TLS"},
+		gatewayv1.Listener{Name: "no-certificate", Port: 443, Protocol: "HTTPS"},
+		gatewayv1.Listener{Name: "secure", Port: 443, Protocol: "HTTPS"},
+		gatewayv1.Listener{Name: "database", Port: 5432, Protocol: "TCP"},
+		gatewayv1.Listener{Name: "admin", Port: 8443, Protocol: "HTTPS"},
+		gatewayv1.Listener{Name: "tunnel", Port: 8443, Protocol: "UDP"},
+	)
+	g.Status.Listeners = []gatewayv1.ListenerStatus{
+		{Name: "shop", Conditions: []metav1.Condition{{Type: "Programmed", Status: metav1.ConditionTrue}}},
+		{Name: "no-certificate", Conditions: []metav1.Condition{{Type: "Programmed", Status: metav1.ConditionFalse}}},
+	}
+	for naming, want := range map[Naming]struct{ tcp, http3 []string }{
+		ByListener: {[]string{"sluice", "edge/public/shop", "edge/public/secure", "edge/public/admin"}, []string{"edge/public/secure-quic"}},
+		ByPort:     {[]string{"sluice", "tcp-80", "tcp-443", "tcp-8443"}, []string{"udp-443"}},
+	} {
+		if got := patched(EnvoyPatchPolicy(g, naming, pool, Admit)); !slices.Equal(got, want.tcp) {
+			t.Errorf("scheme %d patches %q, want %q", naming, got, want.tcp)
+		}
+		if got := patched(HTTP3PatchPolicy(g, naming, Admit)); !slices.Equal(got, want.http3) {
+			t.Errorf("scheme %d patches %q for HTTP/3, want %q", naming, got, want.http3)
+		}
+	}
+	if p := HTTP3PatchPolicy(gateway(g.Spec.Listeners[0]), ByListener, Admit); p != nil {
+		t.Errorf("a Gateway without HTTPS has patches for HTTP/3: %q", patched(p))
+	}
+}
+
+func TestOnFailure(t *testing.T) {
+	for onFailure, want := range map[OnFailure]bool{"": true, Admit: true, Deny: false} {
+		if got, found, _ := unstructured.NestedBool(Filter("edge/public", onFailure), "typed_config", "failure_mode_allow"); !found || got != want {
+			t.Errorf("with %q, failure_mode_allow is %v", onFailure, got)
+		}
+	}
+}
+
+func TestHooksBelongToTheirTargets(t *testing.T) {
+	g := gateway(gatewayv1.Listener{Name: "secure", Port: 443, Protocol: "HTTPS"})
+	secure := pool
+	secure.CA = "PEM"
+	for want, u := range map[string]*unstructured.Unstructured{
+		"EnvoyPatchPolicy edge/sluice-public of Gateway public 1":       EnvoyPatchPolicy(g, ByListener, secure, Admit),
+		"EnvoyPatchPolicy edge/sluice.http3-public of Gateway public 1": HTTP3PatchPolicy(g, ByListener, Admit),
+		"EnvoyFilter edge/sluice-public of Gateway public 1":            EnvoyFilter(g, secure, Admit),
+		"Middleware shop/sluice-cart of HTTPRoute cart 2":               Middleware("HTTPRoute", &metav1.ObjectMeta{Namespace: "shop", Name: "cart", UID: "2"}, "edge/public", pool),
+	} {
+		u = u.DeepCopy() // panics for a value that is no JSON
+		owner := u.GetOwnerReferences()[0]
+		if got := strings.Join([]string{u.GetKind(), u.GetNamespace() + "/" + u.GetName(), "of", owner.Kind, owner.Name, string(owner.UID)}, " "); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestMiddlewareNamesItsRoute(t *testing.T) {
+	m := Middleware("GRPCRoute", &metav1.ObjectMeta{Namespace: "shop", Name: "cart.v1"}, "edge/public", pool)
+	const want = "http://sluice.sluice-system.svc:8080/v1/route/grpcroute/shop/cart.v1?gateway=edge/public&headers=x-forwarded&hops=1"
+	if got, _, _ := unstructured.NestedString(m.Object, "spec", "forwardAuth", "address"); got != want {
+		t.Errorf("the address is %s, want %s", got, want)
+	}
+}
+
+func TestNamesAreValidAndDistinct(t *testing.T) {
+	long := strings.Repeat("a", 234) + "-" + strings.Repeat("b", 17)
+	middlewares, patches := map[string]bool{}, map[string]bool{}
+	add := func(seen map[string]bool, name string) {
+		if faults := validation.IsDNS1123Subdomain(name); len(faults) > 0 || seen[name] {
+			t.Errorf("%s is taken or invalid: %q", name, faults)
+		}
+		seen[name] = true
+	}
+	for _, target := range []string{"a", "grpc-a", "http3-a", "a-b", "a.b", "a--b", long + "1", long + "2"} {
+		add(patches, Name(target))
+		add(patches, HTTP3Name(target))
+		add(middlewares, MiddlewareName("HTTPRoute", target))
+		add(middlewares, MiddlewareName("GRPCRoute", target))
+	}
+	for name := range middlewares {
+		if strings.Contains(name, ".") || strings.Contains(name, "--") {
+			t.Errorf("Traefik would not find %s", name)
+		}
+	}
+}
