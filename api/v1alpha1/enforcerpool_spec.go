@@ -9,7 +9,7 @@ import (
 // enforcers with default settings. With serviceName, you run the enforcers
 // yourself.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling) || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets) || has(self.resources) || has(self.nodeSelector) || has(self.tolerations) || has(self.affinity) || has(self.topologySpreadConstraints) || has(self.priorityClassName) || has(self.podLabels) || has(self.podAnnotations) || has(self.podSecurityContext) || has(self.securityContext) || has(self.env) || has(self.maxKeys) || has(self.trustedProxies) || has(self.gossipKeyRotation) || has(self.allowedClients) || has(self.guests) || has(self.callers) || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation) || has(self.tls.mode))))",message="serviceName means that you run the enforcers yourself, so only allowedNamespaces, domains, protection, defaults and tls.secretName may stand beside it: remove serviceName, or the other fields"
+// +kubebuilder:validation:XValidation:rule="!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling) || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets) || has(self.resources) || has(self.nodeSelector) || has(self.tolerations) || has(self.affinity) || has(self.topologySpreadConstraints) || has(self.priorityClassName) || has(self.podLabels) || has(self.podAnnotations) || has(self.podSecurityContext) || has(self.securityContext) || has(self.env) || has(self.maxKeys) || has(self.trustedProxies) || has(self.gossipKeyRotation) || has(self.allowedClients) || has(self.guests) || has(self.callers) || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation) || has(self.tls.mode))))",message="serviceName means that you run the enforcers yourself, so only allowedNamespaces, domains, gateways, protection, defaults and tls.secretName may stand beside it: remove serviceName, or the other fields"
 // +kubebuilder:validation:XValidation:rule="!(has(self.replicas) && has(self.autoscaling))",message="replicas and autoscaling exclude each other: remove replicas, and set autoscaling.minReplicas and maxReplicas"
 // +kubebuilder:validation:XValidation:rule="!has(self.autoscaling) || !has(self.resources) || (has(self.resources.requests) && 'cpu' in self.resources.requests) || (has(self.resources.limits) && 'cpu' in self.resources.limits)",message="autoscaling compares the used CPU with the requested CPU: set resources.requests.cpu, such as 500m, or remove resources"
 // +kubebuilder:validation:XValidation:rule="!has(self.callers) || (has(self.tls) && has(self.tls.clientValidation)) || !self.callers.exists(c, has(c.certificateName))",message="certificateName in callers needs tls.clientValidation, which says whose certificates are valid: set it, or use serviceAccount"
@@ -35,6 +35,19 @@ type EnforcerPoolSpec struct {
 	// +listMapKey=name
 	// +kubebuilder:validation:MaxItems=256
 	Domains []DomainOwner `json:"domains,omitempty"`
+
+	// Gateways are the Gateways of the Gateway API whose proxies ask this pool.
+	// Policies can then name them and their routes in spec.targetRefs. The manager
+	// writes a hook for each Gateway, and needs a RoleBinding in its namespace for
+	// that. If several pools list a Gateway, the oldest has it.
+	// docs/gateway-api.md has the details.
+	//
+	// +optional
+	// +listType=map
+	// +listMapKey=namespace
+	// +listMapKey=name
+	// +kubebuilder:validation:MaxItems=64
+	Gateways []PoolGateway `json:"gateways,omitempty"`
 
 	// Protection is Open, Baseline or Restricted. The default is Open. The
 	// condition Protected says what is open. docs/security.md has the details.

@@ -69,7 +69,7 @@ type EnforcerPoolStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
 	// Conditions are Published, Available, Progressing, Scaling, Stalled,
-	// CountsStored, Protected, RotatingKey and Ready.
+	// CountsStored, Protected, RotatingKey, GatewaysProgrammed and Ready.
 	//
 	// +optional
 	// +listType=map
@@ -123,6 +123,15 @@ type EnforcerPoolStatus struct {
 	//
 	// +optional
 	Guests *EnforcerCount `json:"guests,omitempty"`
+
+	// Gateways has the state of each entry in spec.gateways.
+	//
+	// +optional
+	// +listType=map
+	// +listMapKey=namespace
+	// +listMapKey=name
+	// +kubebuilder:validation:MaxItems=64
+	Gateways []GatewayStatus `json:"gateways,omitempty"`
 
 	// GossipKeyRotation is the value of spec.gossipKeyRotation of the last
 	// completed rotation.

@@ -1,6 +1,9 @@
 package v1alpha1
 
-import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+)
 
 // RateLimitPolicyStatus is the current state of a policy.
 type RateLimitPolicyStatus struct {
@@ -11,13 +14,23 @@ type RateLimitPolicyStatus struct {
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
-	// Conditions are Accepted, Programmed, Ready and Moved.
+	// Conditions are Accepted, Programmed, Ready, Moved and ValuesMissing.
 	//
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=8
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
+
+	// Ancestors has an entry for each Gateway through which requests reach the
+	// targets, with the conditions Accepted, Programmed and Enforced. A target
+	// without a Gateway has an entry of its own. Of more than 16 entries, those
+	// with a problem are listed first.
+	//
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	Ancestors []gatewayv1.PolicyAncestorStatus `json:"ancestors,omitempty"`
 
 	// Domain is the domain in force: spec.domain or its default.
 	//

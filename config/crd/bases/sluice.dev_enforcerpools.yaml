@@ -1754,6 +1754,52 @@ spec:
                   rule: '!self.exists(v, v.name in [''SLUICE_NODE_NAME'', ''SLUICE_POOL_NAME'',
                     ''SLUICE_POOL_NAMESPACE'', ''SLUICE_PEERS'', ''SLUICE_JOURNAL'',
                     ''SLUICE_GOSSIP_KEY_FILE'', ''SLUICE_GOSSIP_LISTEN'', ''SLUICE_ADMIN_LISTEN''])'
+              gateways:
+                description: |-
+                  Gateways are the Gateways of the Gateway API whose proxies ask this pool.
+                  Policies can then name them and their routes in spec.targetRefs. The manager
+                  writes a hook for each Gateway, and needs a RoleBinding in its namespace for
+                  that. If several pools list a Gateway, the oldest has it.
+                  docs/gateway-api.md has the details.
+                items:
+                  description: PoolGateway is a Gateway of the Gateway API whose proxies
+                    ask the pool.
+                  properties:
+                    name:
+                      description: Name of the Gateway. It need not exist yet.
+                      maxLength: 253
+                      type: string
+                      x-kubernetes-validations:
+                      - message: the name of a Gateway is made of lower case letters,
+                          digits, '-' and '.'
+                        rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                    namespace:
+                      description: Namespace of the Gateway.
+                      maxLength: 63
+                      type: string
+                      x-kubernetes-validations:
+                      - message: the name of a namespace is made of lower case letters,
+                          digits and '-'
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                    onFailure:
+                      description: |-
+                        OnFailure is Admit or Deny. It says what the proxies do with a request if
+                        no enforcer answers. The default is Admit. Traefik can only deny, so its
+                        default is Deny, and Admit is reported as Unsupported.
+                      enum:
+                      - Admit
+                      - Deny
+                      type: string
+                  required:
+                  - name
+                  - namespace
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-map-keys:
+                - namespace
+                - name
+                x-kubernetes-list-type: map
               gossipKeyRotation:
                 description: |-
                   GossipKeyRotation replaces the key that encrypts messages between
@@ -2786,8 +2832,9 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: 'serviceName means that you run the enforcers yourself, so
-                only allowedNamespaces, domains, protection, defaults and tls.secretName
-                may stand beside it: remove serviceName, or the other fields'
+                only allowedNamespaces, domains, gateways, protection, defaults and
+                tls.secretName may stand beside it: remove serviceName, or the other
+                fields'
               rule: '!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling)
                 || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets)
                 || has(self.resources) || has(self.nodeSelector) || has(self.tolerations)
@@ -2817,7 +2864,7 @@ spec:
               conditions:
                 description: |-
                   Conditions are Published, Available, Progressing, Scaling, Stalled,
-                  CountsStored, Protected, RotatingKey and Ready.
+                  CountsStored, Protected, RotatingKey, GatewaysProgrammed and Ready.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -2920,6 +2967,93 @@ spec:
                 - ready
                 - summary
                 type: object
+              gateways:
+                description: Gateways has the state of each entry in spec.gateways.
+                items:
+                  description: GatewayStatus is the state of an entry in spec.gateways.
+                  properties:
+                    conditions:
+                      description: |-
+                        Conditions are Accepted and Programmed. Accepted says whether the pool can
+                        serve the Gateway. Programmed says whether its hook is in place.
+                      items:
+                        description: Condition contains details for one aspect of
+                          the current state of this API Resource.
+                        properties:
+                          lastTransitionTime:
+                            description: |-
+                              lastTransitionTime is the last time the condition transitioned from one status to another.
+                              This should be when the underlying condition changed.  If that is not known, then using the time when the API field changed is acceptable.
+                            format: date-time
+                            type: string
+                          message:
+                            description: |-
+                              message is a human readable message indicating details about the transition.
+                              This may be an empty string.
+                            maxLength: 32768
+                            type: string
+                          observedGeneration:
+                            description: |-
+                              observedGeneration represents the .metadata.generation that the condition was set based upon.
+                              For instance, if .metadata.generation is currently 12, but the .status.conditions[x].observedGeneration is 9, the condition is out of date
+                              with respect to the current state of the instance.
+                            format: int64
+                            minimum: 0
+                            type: integer
+                          reason:
+                            description: |-
+                              reason contains a programmatic identifier indicating the reason for the condition's last transition.
+                              Producers of specific condition types may define expected values and meanings for this field,
+                              and whether the values are considered a guaranteed API.
+                              The value should be a CamelCase string.
+                              This field may not be empty.
+                            maxLength: 1024
+                            minLength: 1
+                            pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
+                            type: string
+                          status:
+                            description: status of the condition, one of True, False,
+                              Unknown.
+                            enum:
+                            - "True"
+                            - "False"
+                            - Unknown
+                            type: string
+                          type:
+                            description: type of condition in CamelCase or in foo.example.com/CamelCase.
+                            maxLength: 316
+                            pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])$
+                            type: string
+                        required:
+                        - lastTransitionTime
+                        - message
+                        - reason
+                        - status
+                        - type
+                        type: object
+                      maxItems: 8
+                      type: array
+                      x-kubernetes-list-map-keys:
+                      - type
+                      x-kubernetes-list-type: map
+                    name:
+                      description: Name of the Gateway.
+                      maxLength: 253
+                      type: string
+                    namespace:
+                      description: Namespace of the Gateway.
+                      maxLength: 63
+                      type: string
+                  required:
+                  - name
+                  - namespace
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-map-keys:
+                - namespace
+                - name
+                x-kubernetes-list-type: map
               gossipKeyRotation:
                 description: |-
                   GossipKeyRotation is the value of spec.gossipKeyRotation of the last

@@ -1,0 +1,153 @@
+package v1alpha1
+
+import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+// ControllerName is the controllerName of the entries in status.ancestors of a
+// policy.
+const ControllerName = "sluice.dev/manager"
+
+// PoolGateway is a Gateway of the Gateway API whose proxies ask the pool.
+type PoolGateway struct {
+	// Namespace of the Gateway.
+	//
+	// +required
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="the name of a namespace is made of lower case letters, digits and '-'"
+	Namespace string `json:"namespace"`
+
+	// Name of the Gateway. It need not exist yet.
+	//
+	// +required
+	// +kubebuilder:validation:MaxLength=253
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')",message="the name of a Gateway is made of lower case letters, digits, '-' and '.'"
+	Name string `json:"name"`
+
+	// OnFailure is Admit or Deny. It says what the proxies do with a request if
+	// no enforcer answers. The default is Admit. Traefik can only deny, so its
+	// default is Deny, and Admit is reported as Unsupported.
+	//
+	// +optional
+	OnFailure OnFailure `json:"onFailure,omitempty"`
+}
+
+// OnFailure says what a proxy does with a request if no enforcer answers.
+//
+// +kubebuilder:validation:Enum=Admit;Deny
+type OnFailure string
+
+// Values of PoolGateway.OnFailure.
+const (
+	OnFailureAdmit OnFailure = "Admit"
+	OnFailureDeny  OnFailure = "Deny"
+)
+
+// GatewayStatus is the state of an entry in spec.gateways.
+type GatewayStatus struct {
+	// Namespace of the Gateway.
+	//
+	// +kubebuilder:validation:MaxLength=63
+	Namespace string `json:"namespace"`
+
+	// Name of the Gateway.
+	//
+	// +kubebuilder:validation:MaxLength=253
+	Name string `json:"name"`
+
+	// Conditions are Accepted and Programmed. Accepted says whether the pool can
+	// serve the Gateway. Programmed says whether its hook is in place.
+	//
+	// +optional
+	// +listType=map
+	// +listMapKey=type
+	// +kubebuilder:validation:MaxItems=8
+	Conditions []metav1.Condition `json:"conditions,omitempty"`
+}
+
+// Condition types for Gateways. An entry in status.ancestors of a policy also
+// has these:
+//
+//   - Accepted. Reasons for False: TargetNotFound, RouteNotAccepted,
+//     GatewayNotInPool, Unsupported, Forbidden, and those of the policy.
+//   - Programmed. Reasons for False: Reconciling, Forbidden, HookConflict,
+//     PatchDisabled, PatchRejected, FilterMissing, and those of the policy.
+//     Reasons for True: Programmed, AmbiguousRoute.
+const (
+	// ConditionEnforced says whether a request for a policy's targets has arrived
+	// at an enforcer through a Gateway. It stays True when enforcers restart.
+	// Ready does not depend on it.
+	//
+	// Reasons for True: Enforced.
+	// Reasons for False: NotAccepted, NotProgrammed.
+	// Reasons for Unknown: NoTraffic.
+	ConditionEnforced = "Enforced"
+
+	// ConditionValuesMissing says that a limit reads a value that a front end
+	// cannot supply, such as jwt['sub'] with forward auth. The message names the
+	// limit and the value. The condition is absent otherwise. Ready does not
+	// depend on it.
+	//
+	// Reasons for True: Unsupported.
+	ConditionValuesMissing = "ValuesMissing"
+
+	// ConditionGatewaysProgrammed says whether all Gateways in spec.gateways of a
+	// pool have their hooks. It is absent without spec.gateways. Ready does not
+	// depend on it, because the enforcers work without them.
+	//
+	// Reasons for True: Programmed.
+	// Reasons for False: that of the first Gateway in status.gateways that is not
+	// accepted or not programmed.
+	ConditionGatewaysProgrammed = "GatewaysProgrammed"
+)
+
+// Reasons of the conditions for Gateways.
+const (
+	// ReasonTargetNotFound: the Gateway, the route or its rule does not exist, or
+	// the cluster lacks the CRD.
+	ReasonTargetNotFound = "TargetNotFound"
+
+	// ReasonRouteNotAccepted: no Gateway has accepted the route.
+	ReasonRouteNotAccepted = "RouteNotAccepted"
+
+	// ReasonGatewayNotInPool: the Gateway is not in spec.gateways of the policy's
+	// pool, or another pool has it.
+	ReasonGatewayNotInPool = "GatewayNotInPool"
+
+	// ReasonUnsupported: the Gateway's implementation cannot do what the policy or
+	// the pool needs. The message names the field.
+	ReasonUnsupported = "Unsupported"
+
+	// ReasonReconciling: the hook is not in place yet.
+	ReasonReconciling = "Reconciling"
+
+	// ReasonForbidden: the manager lacks a permission. The message has the command
+	// that grants it.
+	ReasonForbidden = "Forbidden"
+
+	// ReasonHookConflict: an object with the name of the hook exists, and the
+	// manager did not create it.
+	ReasonHookConflict = "HookConflict"
+
+	// ReasonPatchDisabled: Envoy Gateway ignores EnvoyPatchPolicies.
+	ReasonPatchDisabled = "PatchDisabled"
+
+	// ReasonPatchRejected: the API server or the Gateway's controller has rejected
+	// the hook. The message quotes it.
+	ReasonPatchRejected = "PatchRejected"
+
+	// ReasonFilterMissing: a rule of a Traefik route lacks the filter that calls
+	// the enforcers. The message has the lines to add.
+	ReasonFilterMissing = "FilterMissing"
+
+	// ReasonAmbiguousRoute: enforcers cannot tell a rule of the route from a rule
+	// of another route, so the policies of both apply to both.
+	ReasonAmbiguousRoute = "AmbiguousRoute"
+
+	// ReasonNotProgrammed: the Gateway does not ask the enforcers about the target.
+	ReasonNotProgrammed = "NotProgrammed"
+
+	// ReasonEnforced: a request for a target has arrived at an enforcer.
+	ReasonEnforced = "Enforced"
+
+	// ReasonNoTraffic: no request for a target has arrived yet.
+	ReasonNoTraffic = "NoTraffic"
+)
