@@ -30,7 +30,7 @@ func Filter(gateway string, onFailure OnFailure) map[string]any {
 				"retry_policy":     retryPolicy(),
 			},
 			"failure_mode_allow":  onFailure != Deny,
-			"message_timeout":     "0.25s",
+			"message_timeout":     "1s", // for all tries; a request that waits longer is unchecked
 			"allow_mode_override": true,
 			"processing_mode":     fields{"request_header_mode": "SEND", "response_header_mode": "SKIP"},
 			"request_attributes":  list{"xds.route_name", "xds.route_metadata", "source.address"},
@@ -42,9 +42,9 @@ func Filter(gateway string, onFailure OnFailure) map[string]any {
 // retryPolicy asks another enforcer while one restarts. Envoy repeats a stream only before its first answer.
 func retryPolicy() fields {
 	return fields{
-		"num_retries":    int64(2),
+		"num_retries":    int64(3),
 		"retry_on":       "connect-failure,refused-stream,reset,unavailable",
-		"retry_back_off": fields{"base_interval": "0.001s", "max_interval": "0.075s"},
+		"retry_back_off": fields{"base_interval": "0.005s", "max_interval": "0.05s"},
 		"retry_host_predicate": list{fields{
 			"name":         "envoy.retry_host_predicates.previous_hosts",
 			"typed_config": fields{"@type": typePrefix + "envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate"},
@@ -60,19 +60,11 @@ func retryPolicy() fields {
 // fallback. It has no health check, because each connection to it reaches another enforcer.
 func Cluster(pool Pool) map[string]any {
 	const protocolOptions = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions"
-	enforcers := fields{"address": address(pool.Enforcers, pool.grpcPort())}
-	fallback := fields{
-		"address":             address(pool.Service, pool.grpcPort()),
-		"health_check_config": fields{"disable_active_health_check": true},
-	}
 	cluster := fields{
 		"name":            EnvoyName,
 		"type":            "STRICT_DNS",
-		"connect_timeout": "0.1s",
-		"load_assignment": fields{"cluster_name": EnvoyName, "endpoints": list{
-			fields{"lb_endpoints": list{fields{"endpoint": enforcers}}},
-			fields{"lb_endpoints": list{fields{"endpoint": fallback}}, "priority": int64(1)},
-		}},
+		"connect_timeout": "0.25s",
+		"load_assignment": fields{"cluster_name": EnvoyName, "endpoints": endpoints(pool)},
 		"typed_extension_protocol_options": fields{protocolOptions: fields{
 			"@type":                typePrefix + protocolOptions,
 			"explicit_http_config": fields{"http2_protocol_options": fields{}},
@@ -91,6 +83,18 @@ func Cluster(pool Pool) map[string]any {
 		cluster["transport_socket"] = transportSocket(pool)
 	}
 	return cluster
+}
+
+func endpoints(pool Pool) list {
+	service := fields{"address": address(pool.Service, pool.grpcPort())}
+	if pool.Enforcers == "" || pool.Enforcers == pool.Service {
+		return list{fields{"lb_endpoints": list{fields{"endpoint": service}}}}
+	}
+	service["health_check_config"] = fields{"disable_active_health_check": true}
+	return list{
+		fields{"lb_endpoints": list{fields{"endpoint": fields{"address": address(pool.Enforcers, pool.grpcPort())}}}},
+		fields{"lb_endpoints": list{fields{"endpoint": service}}, "priority": int64(1)},
+	}
 }
 
 func address(host string, port int64) fields {

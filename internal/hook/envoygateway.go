@@ -3,6 +3,7 @@ package hook
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -20,6 +21,18 @@ const (
 	// ByPort is the scheme with the runtime flag XDSNameSchemeV2, such as tcp-80.
 	ByPort
 )
+
+// NamingOf returns the scheme with which EnvoyPatchPolicy has built a policy.
+func NamingOf(policy *unstructured.Unstructured) Naming {
+	patches, _, _ := unstructured.NestedSlice(policy.Object, "spec", "jsonPatches")
+	for _, p := range patches {
+		patch, _ := p.(fields)
+		if name, _ := patch["name"].(string); strings.HasPrefix(name, "tcp-") && !strings.Contains(name, "/") {
+			return ByPort
+		}
+	}
+	return ByListener
+}
 
 // EnvoyPatchPolicy returns the hook of a Gateway of Envoy Gateway. It adds the cluster, and inserts the filter
 // before each router of each port with HTTP or HTTPS. The Gateway's status says which listeners are valid.
@@ -44,7 +57,7 @@ func EnvoyPatchPolicy(g *gatewayv1.Gateway, naming Naming, pool Pool, onFailure 
 //
 // A ClientTrafficPolicy can add a listener for HTTP/3 to any HTTPS port, without a change of the Gateway. Clients
 // could avoid all limits there, so the patches are always present. Without HTTP/3 they do nothing, and their
-// policy has the reason ResourceNotFound. That is why they are not part of the other policy.
+// policy has the reason ResourceNotFound. That reason would hide any other, so they are not part of the main policy.
 func HTTP3PatchPolicy(g *gatewayv1.Gateway, naming Naming, onFailure OnFailure) *unstructured.Unstructured {
 	var patches list
 	for _, l := range firstOfEachPort(g) {

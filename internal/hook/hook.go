@@ -43,7 +43,8 @@ type Pool struct {
 	// certificate of the enforcers must be valid for it.
 	Service string
 
-	// Enforcers is the host of the headless Service, such as default-enforcers.sluice-system.svc.
+	// Enforcers is the host of the headless Service, such as default-enforcers.sluice-system.svc. Leave it
+	// empty if Service lists the enforcers itself.
 	Enforcers string
 
 	// GRPCPort and HTTPPort are the ports of both hosts. The defaults are 8081 and 8080.

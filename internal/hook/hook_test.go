@@ -56,6 +56,9 @@ func TestEachHTTPListenerOfEnvoyIsPatchedOnce(t *testing.T) {
 		if got := patched(EnvoyPatchPolicy(g, naming, pool, Admit)); !slices.Equal(got, want.tcp) {
 			t.Errorf("scheme %d patches %q, want %q", naming, got, want.tcp)
 		}
+		if got := NamingOf(EnvoyPatchPolicy(g, naming, pool, Admit)); got != naming {
+			t.Errorf("scheme %d is read as %d", naming, got)
+		}
 		if got := patched(HTTP3PatchPolicy(g, naming, Admit)); !slices.Equal(got, want.http3) {
 			t.Errorf("scheme %d patches %q for HTTP/3, want %q", naming, got, want.http3)
 		}
