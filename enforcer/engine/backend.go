@@ -96,6 +96,7 @@ type result struct {
 	incurred    bool // the cost counts even if the request is denied
 	tokens      limit.Amount
 	reading     decide.Reading
+	banLeft     limit.Span // how much longer the client is banned
 }
 
 // counter identifies a counter for backend.adjust.

@@ -103,6 +103,11 @@ func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
 	if rule == nil && !c.Quota.FairShare {
 		of.Used = max(0, c.Quota.Burst-of.Remaining)
 	}
+	if ban := a.rules.bans[c.Limit]; ban != nil {
+		if left := e.records.Banned(now, c.Key, ban); left > 0 {
+			of.Remaining, of.ResetAfter = 0, max(of.ResetAfter, left)
+		}
+	}
 	b.Used, b.Held, b.Left = of.Used, of.Held, of.Remaining
 	if of.ResetAfter > 0 && !c.Quota.InFlight {
 		b.ResetAt = now.Add(of.ResetAfter)

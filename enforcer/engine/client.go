@@ -72,6 +72,9 @@ func (e *Engine) Fill(now limit.Instant, name policy.Name, key []string) (match.
 	c, ok := rules.client(name, key)
 	if ok && !c.Deny && !c.Unlimited {
 		e.adjustLocked(now, idOf(c.Key, &rules.snapshot.Meters[c.Meter]), rules.refs[c.Meter], 0, reset)
+		if ban := rules.bans[c.Limit]; ban != nil {
+			e.records.LiftBan(now, c.Key, ban)
+		}
 	}
 	return c, ok
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
@@ -74,6 +75,10 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 			}
 		}
 	}
+	if s.rules.bans != nil {
+		s.applyBans()
+		e.beginBans(now, s, allowed)
+	}
 	e.countUsage(s, allowed)
 	s.answer(allowed, ans)
 	return false
@@ -107,6 +112,7 @@ func (e *Engine) peek(now limit.Instant, s *scratch) bool {
 	for _, b := range e.backends {
 		allowed = b.peek(now, s, allowed) && allowed
 	}
+	s.applyBans()
 	return allowed
 }
 
@@ -134,9 +140,12 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		if m.Cost < 0 && r.kind.countsTokens() && s.refusesRefunds(m) {
 			r.kind, r.ref, r.tokens, m.Group = refusedRefund, noRef, 0, 0
 		}
+		if s.rules.bans != nil && e.checkBan(now, s, m, r) {
+			allowed = allowed && m.Quota.Shadow
+		}
 		switch r.kind {
 		case banned, refusedRefund:
-			r.reading.RetryAfter, allowed = limit.Forever, allowed && m.Quota.Shadow
+			r.reading.RetryAfter, allowed = cmp.Or(r.banLeft, limit.Forever), allowed && m.Quota.Shadow
 		case unlimited:
 			r.reading.Remaining, r.admits = limit.MaxAmount, true
 		default:

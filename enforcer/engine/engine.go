@@ -135,6 +135,7 @@ type ruleset struct {
 	recording    bool           // long limits have records; false beside an earlier release
 	recordRules  []*record.Rule // by position in snapshot.Meters; nil for a meter without records
 	recordRuleOf map[meterID]*record.Rule
+	bans         record.Bans   // nil without any
 	holdsMovedAt limit.Instant // when a limit last lost its records, see moveHoldsLocked
 
 	capacities map[uint64]*fair.Capacity // the rates that clients share, by limit; nil without any
@@ -199,7 +200,7 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	defer e.mu.Unlock()
 	rules := &ruleset{
 		snapshot: snapshot, byRef: map[account.Ref]*policy.Meter{}, seed: e.gossip.Seed().Value, since: now,
-		uncounted: e.uncountedOf(snapshot), capacities: e.setCapacitiesLocked(snapshot),
+		uncounted: e.uncountedOf(snapshot), capacities: e.setCapacitiesLocked(snapshot), bans: bansOf(snapshot),
 	}
 	e.startedAt.CompareAndSwap(0, int64(now))
 	namespaces := map[uint64]string{}
@@ -211,7 +212,11 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 			Limit: m.Limit, Variant: m.Variant, Params: m.Params, Local: m.Sharing == policy.Local, Cautious: m.Cautious,
 		})
 	}
+	for id, ban := range rules.bans {
+		namespaces[ban.Limit] = namespaces[id]
+	}
 	e.room.SetLimits(namespaces)
+	e.records.SetBans(rules.bans)
 	rules.refs = e.setMetersLocked(now, rules.meters)
 	for i, ref := range rules.refs {
 		rules.byRef[ref] = &snapshot.Meters[i]

@@ -112,7 +112,7 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset) {
 	long := map[uint64]bool{} // one client may have several of a limit's rates, so all or none have records
 	for i := range meters {
 		m := &meters[i]
-		long[m.Limit] = long[m.Limit] || record.Covers(&m.Params) && m.Sharing != policy.Local && !m.InFlight && m.Fair == nil
+		long[m.Limit] = long[m.Limit] || (record.Covers(&m.Params) || m.Ban > 0) && m.Sharing != policy.Local && !m.InFlight && m.Fair == nil
 	}
 	for i := range meters {
 		if m := &meters[i]; m.Fair != nil && !m.InFlight {

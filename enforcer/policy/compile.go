@@ -117,6 +117,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 		f.add(field+".refunds", "%q: use Allow or Deny", l.Refunds)
 	}
 	checkSharing(f, field, l)
+	checkBan(f, field, l)
 	c.compileExpressions(f, field, out, p, l)
 	l = withImpliedCharge(out, l)
 	out.Meter, out.Quota = c.meter(p, l, 0, limitParams(f, field, l))
@@ -189,7 +190,7 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 		Limit: LimitID(p, l), Variant: variant, Params: params,
 		Sharing: sharing, OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
 		Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
-		RefusesRefunds: l.Refunds == RefundsDeny,
+		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l),
 	})
 	return len(s.Meters) - 1, q
 }

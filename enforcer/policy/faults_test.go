@@ -34,6 +34,10 @@ func TestErrorsNameTheirField(t *testing.T) {
 		"too many":       {func(p *policy.Policy) { p.Limits = make([]policy.Limit, 65) }, []string{"spec.limits: 65 limits: use 1 to 64"}},
 		"no name":        {func(p *policy.Policy) { p.Limits[0].Name = "" }, []string{"spec.limits[0].name: a limit needs a name"}},
 		"one name twice": {func(p *policy.Policy) { p.Limits = append(p.Limits, p.Limits[0]) }, []string{`spec.limits[1].name: "per-client" is the name of another limit`}},
+		"a ban in days":  {func(p *policy.Policy) { p.Limits[0].Ban = "Day" }, []string{`spec.limits[0].ban: "Day": use a duration`}},
+		"a local ban": {
+			func(p *policy.Policy) { p.Limits[0].Ban, p.Limits[0].Sharing = "1m", "Local" }, []string{"spec.limits[0].ban: a ban applies at all enforcers"},
+		},
 		"an unknown mode": {
 			func(p *policy.Policy) { p.Limits[0].Mode = "Try" }, []string{`spec.limits[0].mode: "Try": use Enforce or Shadow`},
 		},

@@ -77,6 +77,9 @@ type Meter struct {
 	// true too, and Params charge always.
 	ResponseCost bool
 
+	// Ban is how long a client is denied after it has used up its quota, or 0.
+	Ban limit.Span
+
 	// RefusesRefunds means that a request with a negative cost is denied.
 	RefusesRefunds bool
 

@@ -60,6 +60,8 @@
 // is to its limit, the sooner nodes send their changes. With sharing Exact, package lease decides, and reads
 // and writes the record.
 //
+// A ban is a record too, see ban.go.
+//
 // # Driver
 //
 // Like the other protocols, this is a state machine without I/O. tuning.go lists the constants.

@@ -49,6 +49,7 @@ type Node struct {
 	tickAt    atomic.Int64 // when the driver calls Tick, at the latest
 	cellsFrom atomic.Int64 // see CloseCells
 	view      atomic.Pointer[view]
+	bans      atomic.Pointer[Bans]
 	watchdog  pool.Watchdog
 	inbox     inbox
 	census    census
@@ -94,6 +95,7 @@ func New(o Options) *Node {
 		n.shards[i].dueAt.Store(int64(limit.Never))
 	}
 	n.census.finishRound()
+	n.SetBans(nil)
 	n.dueAt.Store(int64(limit.Never))
 	n.view.Store(&view{table: n.pool.Table(), nodes: 1, epoch: 1, complete: allPartitions()})
 	return n

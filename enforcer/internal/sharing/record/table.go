@@ -279,6 +279,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 	if changed {
 		n.applyRefund(now, sh, r, sum)
 		n.scheduleMerged(now, sh, r, in[len(in)-1].rule, sum, from)
+		n.banAfterMerge(now, sh, r, in)
 	}
 	return changed
 }

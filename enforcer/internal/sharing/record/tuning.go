@@ -59,6 +59,10 @@ const (
 	// refundTime is how long a refund waits for the usage that it refunds. It must be above routineDelay.
 	refundTime = limit.Second
 
+	// liftedTime is how long after a reset no ban begins. It must be above the time for which a node of package lease
+	// denies without asking again, or such a denial would ban the client at once.
+	liftedTime = 2 * limit.Second
+
 	// firstBurst: Share waits at least coldTime for the usage of other nodes, and maxColdTime for the owner.
 	coldTime, maxColdTime = 8 * limit.Millisecond, limit.Second
 )

@@ -1,0 +1,84 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// This file denies the clients that have used up a limit with a ban. Package record keeps the bans.
+
+// bansOf returns the bans of the limits that have one, or nil.
+func bansOf(s *policy.Snapshot) (bans record.Bans) {
+	for i := range s.Meters {
+		if m := &s.Meters[i]; m.Ban > 0 && m.Variant == 0 {
+			if bans == nil {
+				bans = record.Bans{}
+			}
+			bans[m.Limit] = record.NewBan(m.Limit, m.Ban)
+		}
+	}
+	return bans
+}
+
+// checkBan notes whether the client of a counter is banned, and reports that. A ban refuses no refund, and a cost that is
+// already incurred still counts.
+func (e *Engine) checkBan(now limit.Instant, s *scratch, m *match.Charge, r *result) bool {
+	ban := s.rules.bans[m.Limit]
+	if ban == nil || r.rule == nil || m.Cost < 0 {
+		return false
+	}
+	if r.banLeft = e.records.Banned(now, m.Key, ban); r.banLeft == 0 {
+		return false
+	}
+	if incurred := m.Cost > 0 && !s.reserves() && r.rule.Params.ChargesAlways(); !incurred {
+		r.kind, r.rule = banned, nil
+	}
+	return true
+}
+
+// beginBans bans the client of each limit that a decided request has used up, or found used up.
+func (e *Engine) beginBans(now limit.Instant, s *scratch, allowed bool) {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		ban := s.rules.bans[m.Limit]
+		if ban == nil || r.rule == nil || r.banLeft > 0 || r.unavailable || m.Cost < 0 {
+			continue
+		}
+		switch charged := r.incurred || r.admits && (allowed || m.Quota.Shadow); {
+		case charged && r.reading.Remaining == 0:
+			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
+		case charged, r.admits, r.reading.RetryAfter == limit.Forever: // a cost above the burst uses nothing up
+		case r.kind == exact && !s.mayHaveHolds(i) && !e.HandingOver(now):
+			r.banLeft = e.records.BanDenied(now, m.Key, ban)
+		default:
+			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, max(1, m.Cost))
+		}
+		r.showBan()
+	}
+}
+
+// mayHaveHolds reports whether other requests may have reserved the tokens that an Exact match lacks.
+func (s *scratch) mayHaveHolds(i int) bool {
+	x := &s.exact[s.results[i].index]
+	return x.Hold != nil || x.Params.ChargesAlways()
+}
+
+// applyBans denies the matches that checkBan has found banned. Call it after the backends.
+func (s *scratch) applyBans() {
+	for _, r := range s.counters {
+		if r.banLeft > 0 {
+			r.admits, r.unavailable = false, false
+			r.showBan()
+		}
+	}
+}
+
+// showBan makes the reading say that no token is left until the ban ends.
+func (r *result) showBan() {
+	if r.banLeft > 0 {
+		r.reading.Remaining = 0
+		r.reading.RetryAfter, r.reading.ResetAfter = max(r.reading.RetryAfter, r.banLeft), max(r.reading.ResetAfter, r.banLeft)
+	}
+}

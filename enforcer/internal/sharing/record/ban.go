@@ -1,0 +1,145 @@
+package record
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// A ban is a second record of its client: a bucket with one token, which refills during the ban. A checkpoint
+// empties it. So several nodes may begin the same ban, and it is stored, handed over and reset like any record.
+// Its rule is never Exact, so all nodes have a copy, and no request waits for it.
+
+// Bans has the rule of each ban, by the ID of its limit. It is immutable.
+type Bans map[uint64]*Rule
+
+// BanID returns the limit that the bans of a limit belong to. They have their own room, so a flood of new clients
+// does not evict them.
+func BanID(id uint64) uint64 { return id ^ 0x62616e5f62616e5f }
+
+// NewBan returns the rule for the bans of a limit. The bounds of their length are those of decide.TokenBucket.
+func NewBan(id uint64, length limit.Span) *Rule {
+	p, _ := decide.TokenBucket(1, min(max(length, decide.MinPer), decide.MaxPer), 1)
+	return NewRule(BanID(id), 0, p, false)
+}
+
+// banKey returns the key of a counter's ban. It has the same shard and the same keepers.
+func banKey(counter limit.Key) limit.Key { return limit.Key{Hi: counter.Hi, Lo: ^counter.Lo} }
+
+// SetBans says which limits have a ban.
+func (n *Node) SetBans(bans Bans) { n.bans.Store(&bans) }
+
+// Banned returns how much longer the client of a counter is banned, or 0. A shorter rule ends a ban early, but a
+// longer one does not extend it.
+func (n *Node) Banned(now limit.Instant, counter limit.Key, ban *Rule) limit.Span {
+	sh := n.shardOf(counter)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r := sh.records[banKey(counter)]
+	left := r.banLeft(now, ban)
+	if left == 0 {
+		return 0
+	}
+	sh.activate(r)
+	if r.usedAt = now; now.Sub(r.askedAt) > refreshTime && !n.view.Load().keeps(r.key) { // it may have missed a reset
+		r.asks = true
+		n.markDirty(sh, r, r.dueAt(now, ban, false))
+	}
+	return left
+}
+
+// banLeft is Banned for the record of a ban. R may be nil.
+func (r *record) banLeft(now limit.Instant, ban *Rule) limit.Span {
+	if r == nil {
+		return 0
+	}
+	l := r.read(now)
+	if l.rule == nil {
+		return 0
+	}
+	shortened := max(0, l.rule.Params.Per()-ban.Params.Per())
+	return max(0, l.rule.Params.IdleAt(l.state).Sub(now)-shortened)
+}
+
+// BanIfUsedUp begins a ban if this node's copy of a record has fewer than cost tokens left. Open holds do not count,
+// because their cost may still be 0. It returns the rest of the ban, or 0.
+func (n *Node) BanIfUsedUp(now limit.Instant, counter limit.Key, rule, ban *Rule, cost limit.Amount) (left limit.Span) {
+	n.with(counter, func(sh *shard, r *record) {
+		if r.usedUp(now, rule, cost) {
+			left = n.beginBan(now, sh, counter, ban, now)
+		}
+	})
+	return left
+}
+
+// BanDenied begins a ban because the owner of an Exact counter has no tokens left. Its record lacks the leased tokens,
+// so BanIfUsedUp may never see a short limit used up. BanDenied does nothing if the denial may be due to holds. It
+// returns the rest of the ban, or 0.
+func (n *Node) BanDenied(now limit.Instant, counter limit.Key, ban *Rule) limit.Span {
+	sh := n.shardOf(counter)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if r := sh.records[counter]; r != nil && r.read(now).validUntil != limit.Never {
+		return 0
+	}
+	return n.beginBan(now, sh, counter, ban, now)
+}
+
+// LiftBan ends the ban of a counter's client, at all nodes.
+func (n *Node) LiftBan(now limit.Instant, counter limit.Key, ban *Rule) {
+	n.Reset(now, banKey(counter), ban)
+}
+
+// usedUp reports whether a record has fewer than cost tokens left, even if its open holds all return.
+func (r *record) usedUp(now limit.Instant, rule *Rule, cost limit.Amount) bool {
+	lacks := func(l reading) bool {
+		l.convert(rule, now)
+		return rule.Params.Burst().Sub(rule.Params.Used(l.state, now)) < cost
+	}
+	l := r.read(now)
+	return lacks(l) && (l.validUntil == limit.Never || lacks(r.rows.withoutOpenHolds(now).read(now, limit.Never)))
+}
+
+// banAfterMerge begins a ban if new rows have used up a counter. Parallel requests may each be settled at another
+// node, and then only the keepers of the record see all of them.
+func (n *Node) banAfterMerge(now limit.Instant, sh *shard, r *record, in rows) {
+	ban := (*n.bans.Load())[in[len(in)-1].rule.Limit]
+	if ban == nil {
+		return
+	}
+	rule := r.read(now).rule
+	if rule == nil || !r.usedUp(now, rule, 1) {
+		return
+	}
+	// The rows may be old ones from a hand-over. The cells of a bucket do not say when they last changed.
+	since := now
+	if rule.Params.Algorithm() != decide.Bucket {
+		since = min(now, r.rows.lastUse())
+	}
+	n.beginBan(now, sh, r.key, ban, since)
+}
+
+// lastUse returns the time of the latest request or settlement in the rows of a window.
+func (rs rows) lastUse() (last limit.Instant) {
+	for i := range rs {
+		if last = max(last, rs[i].at); rs[i].kind == receipt && rs[i].version == settled {
+			last = max(last, rs[i].time)
+		}
+	}
+	return last
+}
+
+// beginBan bans the client of a counter from an instant on, unless it is banned. It returns the rest of the ban.
+func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, ban *Rule, since limit.Instant) limit.Span {
+	r := sh.records[banKey(counter)]
+	lifted := r != nil && now.Sub(r.rows.resetAt()) < liftedTime
+	if left := r.banLeft(now, ban); left > 0 || lifted || now.Sub(since) >= ban.Params.Per() {
+		return left
+	}
+	r = n.open(now, sh, banKey(counter), ban)
+	sh.activate(r)
+	r.usedAt, r.tellAll = now, true
+	after := max(now, r.rows.coveredUntil())
+	empty := &details{state: ban.Params.Debit(decide.State{}, since, 1)}
+	n.merge(now, sh, r, rows{{kind: checkpoint, rule: ban, since: after, time: after, at: now, details: empty}}, self)
+	return r.banLeft(now, ban)
+}
