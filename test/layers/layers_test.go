@@ -50,6 +50,7 @@ var rows = []row{
 	{[]string{"enforcer/engine"}, "one node, without I/O"},
 	{[]string{"enforcer/internal/call", "enforcer/internal/usage"}, "one way into the engine for calls, and one way out for usage"},
 	{[]string{"enforcer/internal/canonical"}, "limits read one description of a request, whichever front end received it"},
+	{[]string{"enforcer/internal/claims", "enforcer/internal/modelusage"}, "all front ends read verified tokens and the usage of models alike"},
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
 	{[]string{"enforcer/internal/guard"}, "all code that starts goroutines uses it"},
 	{[]string{"enforcer/internal/follow"}, "watches files for changes"},
