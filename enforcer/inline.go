@@ -1,14 +1,11 @@
 package enforcer
 
 import (
-	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/clock"
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -38,19 +35,7 @@ type InlineCall struct {
 }
 
 // Held is what a request has until it ends: slots of limits on requests in flight, and reserved tokens.
-type Held struct {
-	holds   call.Holds
-	timeout time.Duration // the shortest one of the holds
-
-	mu      sync.Mutex
-	renewal *time.Timer // nil before KeepAlive, and after End
-}
-
-// renewalsPerTimeout is how often KeepAlive renews within the timeout of a hold. With 3, one renewal can fail.
-const renewalsPerTimeout = 3
-
-// minRenewalPause bounds the work for a long request with a tiny timeout.
-const minRenewalPause = 30 * time.Millisecond
+type Held struct{ exchange *call.Exchange }
 
 // Inline returns the front end for a proxy in this process.
 func (e *Enforcer) Inline() *Inline {
@@ -107,58 +92,28 @@ func (p *Inline) recordLatency(c *InlineCall) {
 // Held returns what a decided request has until it ends. Pass it to End. It returns nil if there is
 // nothing to end.
 func (c *InlineCall) Held() *Held {
-	holds := c.state.Holds()
-	if holds.IsZero() {
-		return nil
+	if x := c.state.Exchange(); x != nil {
+		return &Held{x}
 	}
-	h := &Held{holds: holds, timeout: c.ReserveFor}
-	for i := range c.Answer.Applied {
-		if q := c.Answer.Applied[i].Quota; q.InFlight && (h.timeout == 0 || q.Per.Duration() < h.timeout) {
-			h.timeout = q.Per.Duration()
-		}
-	}
-	return h
+	return nil
 }
+
+// Needs returns the parts of the response that EndWithResponse reads.
+func (h *Held) Needs() request.Needs { return h.exchange.Needs() }
+
+// ReadsRequest reports whether EndWithResponse needs the request.
+func (h *Held) ReadsRequest() bool { return h.exchange.ReadsRequest() }
 
 // KeepAlive renews the slots and reserved tokens of a request until End, or until the enforcer stops. Their timeouts
 // then matter only if this process dies.
-func (p *Inline) KeepAlive(h *Held) {
-	pause := max(h.timeout/renewalsPerTimeout, minRenewalPause)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.renewal = time.AfterFunc(pause, func() {
-		defer guard.Recover()
-		if p.stopping.Load() || !h.scheduleRenewal(pause) {
-			return
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), pause)
-		defer cancel()
-		_ = p.frontend.Extend(ctx, h.holds, h.timeout) // after an error, the next renewal may still be in time
-	})
-}
-
-// scheduleRenewal sets the time of the next renewal. It reports whether the request is still running.
-func (h *Held) scheduleRenewal(pause time.Duration) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.renewal != nil {
-		h.renewal.Reset(pause)
-	}
-	return h.renewal != nil
-}
-
-func (h *Held) stopRenewing() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.renewal != nil {
-		h.renewal.Stop()
-		h.renewal = nil
-	}
-}
+func (p *Inline) KeepAlive(h *Held) { h.exchange.KeepAlive(p.stopping) }
 
 // End returns the slots of a request that has ended, and charges its real cost. With a negative cost, the
-// reserved tokens stay charged. End does not wait for other enforcers.
-func (p *Inline) End(h *Held, cost int64) {
-	h.stopRenewing()
-	p.frontend.End(h.holds, cost)
+// reserved tokens stay charged. So do those of limits with a response cost. End does not wait for other enforcers.
+func (p *Inline) End(h *Held, cost int64) { p.EndWithResponse(h, cost, nil, nil) }
+
+// EndWithResponse is End, and gives each limit with a response cost its own cost. The request may be nil unless
+// h.ReadsRequest.
+func (p *Inline) EndWithResponse(h *Held, cost int64, req *request.Request, resp *request.Response) {
+	h.exchange.EndWithCost(cost, req, resp)
 }

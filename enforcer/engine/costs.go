@@ -1,10 +1,14 @@
 package engine
 
 import (
+	"maps"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -12,6 +16,44 @@ import (
 type costs struct {
 	mu   sync.Mutex
 	mean map[uint64]float64
+
+	estimates     map[Estimates]uint64 // guarded by mu, like mean
+	fromResponses atomic.Bool          // see Engine.HasResponseCosts
+}
+
+// setLimits notes whether a limit has a response cost, and forgets the limits that are not in a snapshot.
+func (c *costs) setLimits(s *policy.Snapshot) {
+	exists := map[uint64]bool{}
+	for i := range s.Meters {
+		exists[s.Meters[i].Limit] = true
+	}
+	c.fromResponses.Store(slices.ContainsFunc(s.Meters, func(m policy.Meter) bool { return m.ResponseCost }))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.mean, func(id uint64, _ float64) bool { return !exists[id] })
+	maps.DeleteFunc(c.estimates, func(e Estimates, _ uint64) bool { return !exists[e.Limit] })
+}
+
+// Estimates identifies the response costs of a limit that were at least their estimate for one reason.
+type Estimates struct {
+	Limit  uint64
+	Reason EstimateReason
+}
+
+// EstimatedCosts counts the response costs that this node has settled without knowing them.
+func (e *Engine) EstimatedCosts() map[Estimates]uint64 {
+	e.costs.mu.Lock()
+	defer e.costs.mu.Unlock()
+	return maps.Clone(e.costs.estimates)
+}
+
+func (c *costs) countEstimate(id uint64, reason EstimateReason) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.estimates == nil {
+		c.estimates = map[Estimates]uint64{}
+	}
+	c.estimates[Estimates{id, reason}]++
 }
 
 // costMemory is the number of holds in an average. Larger: it follows changes more slowly. Smaller:

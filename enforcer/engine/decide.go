@@ -54,6 +54,7 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 	if req.Counted != nil {
 		s.matched = slices.DeleteFunc(s.matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
 	}
+	e.clearResponseCosts(s, req)
 	if req.UnknownCost {
 		e.costs.expect(s.rules, req, s.matched)
 	}
@@ -98,6 +99,7 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 		return nil
 	}
 	if s.matched, _ = s.matcher.Match(domain, s.rules.seed, req, s.matched); len(s.matched) > 0 {
+		e.clearResponseCosts(s, req)
 		s.answer(e.peek(now, s), ans)
 	}
 	for i := range s.matched {

@@ -12,7 +12,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -28,6 +27,10 @@ type Reservation struct {
 	// SlotsOnly keeps only the slots of limits on requests in flight. The cost of the request is
 	// final.
 	SlotsOnly bool
+
+	// AwaitsResponse makes SlotsOnly reserve for limits with a response cost too, for the Timeout. It needs WantsTickets.
+	// Without SlotsOnly, they are always reserved.
+	AwaitsResponse bool
 
 	// SlotTimeout is when the slots return by themselves. With 0, the timeout of each limit applies.
 	SlotTimeout limit.Span
@@ -45,14 +48,17 @@ type Reservation struct {
 	slots   []uint64    // see hold.Handle
 	limit   uint64      // a hold without parts takes the room of this limit; 0 in an unknown domain
 	waited  bool        // an attempt to decide it was pending
+
+	responses []ResponseHold
+	kept      int // the first responses, which their owners have
 }
 
 // Handle returns what the caller needs to settle the reservation.
 func (r *Reservation) Handle() hold.Handle { return hold.Handle{ID: r.Hold, Slots: r.slots} }
 
-// HasHold reports whether Handle.ID is a hold. Otherwise the reservation has only slots and tickets.
+// HasHold reports whether Handle.ID is a hold. Otherwise the reservation has only slots, tickets and response holds.
 func (r *Reservation) HasHold() bool {
-	return !r.SlotsOnly && (len(r.parts) > 0 || len(r.tickets) == 0)
+	return !r.SlotsOnly && (len(r.parts) > 0 || len(r.tickets)+len(r.responses) == 0)
 }
 
 // Tickets returns the holds of counters with a record, see WantsTickets.
@@ -70,9 +76,18 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 			return waits, err
 		}
 	}
-	if !r.HasHold() {
-		return false, nil
+	result := e.keepResponseHolds(now, r, holdWaiter(w))
+	if result == hold.Done && r.HasHold() {
+		result = e.keepReservation(now, r.ask(), holdWaiter(w))
 	}
+	if result == hold.Full {
+		return false, e.refuseHold(now, r)
+	}
+	return result == hold.Waiting, nil
+}
+
+// ask returns the Ask that makes the hold of the parts.
+func (r *Reservation) ask() hold.Ask {
 	ask := hold.Ask{Op: hold.Reserve, Hold: r.Hold, Number: r.Hold.Lo | 2, Timeout: r.Timeout, Parts: r.parts}
 	switch {
 	case len(r.parts) == 0 && r.limit != 0:
@@ -80,13 +95,22 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 	case len(r.parts) > 0 && r.KeepsEstimate:
 		ask.Parts = append(slices.Clip(r.parts), hold.StaysCharged())
 	}
-	switch e.keepReservation(now, ask, holdWaiter(w)) {
-	case hold.Waiting:
-		return true, nil
-	case hold.Full:
-		return false, e.refuseHold(now, r)
+	return ask
+}
+
+// keepResponseHolds is keepReservation for the response holds that are no tickets, one after another.
+func (e *Engine) keepResponseHolds(now limit.Instant, r *Reservation, w hold.Waiter) hold.Result {
+	for ; r.kept < len(r.responses); r.kept++ {
+		h := &r.responses[r.kept]
+		if h.IsTicket() {
+			continue
+		}
+		ask := hold.Ask{Op: hold.Reserve, Hold: h.ID, Number: askNumber(hold.Reserve, h.ID), Timeout: r.Timeout, Parts: []hold.Part{h.part, hold.StaysCharged()}}
+		if result := e.keepReservation(now, ask, w); result == hold.Waiting || result == hold.Full {
+			return result
+		}
 	}
-	return false, nil
+	return hold.Done
 }
 
 // refuseHold undoes an admitted reservation for which there is no room. It returns ErrTooManyHolds.
@@ -101,7 +125,17 @@ func (e *Engine) undoAll(now limit.Instant, r *Reservation) {
 	for i := range r.tickets {
 		e.SettleTicket(now, &r.tickets[i], 0, nil)
 	}
-	e.undoReservation(now, slices.Concat(r.parts, r.final), r.Handle())
+	parts := slices.Concat(r.parts, r.final)
+	for i := range r.responses {
+		switch h := &r.responses[i]; {
+		case h.IsTicket():
+		case i < r.kept:
+			e.AskHold(now, hold.Ask{Op: hold.Settle, Hold: h.ID, Number: askNumber(hold.Settle, h.ID)}, nil)
+		default:
+			parts = append(parts, h.part)
+		}
+	}
+	e.undoReservation(now, parts, r.Handle())
 }
 
 // HoldStats counts reservations of tokens. A reservation has a hold for each limit with records, and one for all
@@ -134,38 +168,83 @@ func (e *Engine) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) h
 	return hold.Done
 }
 
-// decideHold decides a request, and notes what it has charged.
+// decideHold decides a request, and notes what it has charged. If the request keeps nothing, it does not allocate memory.
 func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (waits bool, err error) {
 	ans.Reset(len(req.Descriptors))
-	s := newScratch()
+	s, kept := ans.Work.(*scratch)
+	if !kept {
+		if s, kept = e.scratchFor(ans); !kept {
+			defer e.scratches.Put(s)
+		}
+	}
+	defer s.endReservation()
+	s.beginReservation(req, r)
+	var plans []holdPlan
+	if e.match(req, ans, s) {
+		if plans, waits = e.decideMatches(now, s, req, ans, r, w); waits {
+			r.waited = true
+			return true, nil
+		}
+	} else {
+		s.matched, s.slots = s.matched[:0], s.slots[:0] // they may be from an earlier request
+	}
+	if ans.Outcome == request.Denied {
+		e.dropHolds(now, s, plans)
+		return false, nil
+	}
+	e.noteCharges(now, s, r, plans)
+	return false, e.checkRoom(now, r)
+}
+
+// beginReservation makes a scratch decide a reservation. Call endReservation before it decides another request.
+func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
 	s.hold, s.slotTimeout, s.waited = r.Hold, r.SlotTimeout, r.waited
 	s.maxDuration = cmp.Or(req.MaxDuration, limit.Forever)
 	if !r.SlotsOnly {
 		s.work, s.matcher.Reserves = account.Reserved, true
 	}
-	var replaced []bool
-	if e.match(req, ans, s) {
-		allowed := e.gather(now, s)
-		replaced = s.replaced(req)
-		holds := s.planHolds(now, r, replaced)
-		if e.decide(now, s, allowed, ans, w) {
-			r.waited = true
-			return true, nil
-		}
-		r.tickets = e.finishHolds(now, s, holds, ans.Outcome != request.Denied)
+}
+
+func (s *scratch) endReservation() {
+	s.hold, s.waited, s.work, s.matcher.Reserves = hold.ID{}, false, 0, false
+}
+
+// decideMatches is decideHold for a request to which limits apply.
+func (e *Engine) decideMatches(now limit.Instant, s *scratch, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (plans []holdPlan, waits bool) {
+	var estimated []bool
+	if !r.SlotsOnly || r.AwaitsResponse {
+		estimated = e.estimateResponseCosts(now, s, req)
 	}
-	if ans.Outcome == request.Denied {
-		return false, nil
+	if r.SlotsOnly && estimated == nil && !s.takesSlots() {
+		s.slots = s.slots[:0]
+		return nil, !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) && e.decide(now, s, e.gather(now, s), ans, w)
 	}
-	r.noteCharges(s, replaced)
-	if held, most := len(r.parts)+len(r.tickets), r.maxParts(); held > most || len(r.slots) > hold.MaxSlots {
+	allowed := e.gather(now, s)
+	plans = s.planHolds(now, req, r, estimated)
+	return plans, e.decide(now, s, allowed, ans, w)
+}
+
+// checkRoom undoes an admitted reservation and returns an error, if its handle or this node has no room for its holds.
+func (e *Engine) checkRoom(now limit.Instant, r *Reservation) error {
+	held, most := len(r.parts)+len(r.tickets)+r.separateHolds(), r.maxParts()
+	if held > most || len(r.slots) > hold.MaxSlots {
 		e.undoAll(now, r)
-		return false, fmt.Errorf("%d limits apply to this request: a hold can have %d", held+len(r.slots), most)
+		return fmt.Errorf("%d limits apply to this request: a hold can have %d", held+len(r.slots), most)
 	}
 	if slices.ContainsFunc(r.tickets, func(t record.Ticket) bool { return !e.records.AdmitsHold(now, t.Rule()) }) {
-		return false, e.refuseHold(now, r)
+		return e.refuseHold(now, r)
 	}
-	return false, nil
+	return nil
+}
+
+// separateHolds returns the number of response holds that are no tickets.
+func (r *Reservation) separateHolds() (n int) {
+	for i := range r.responses {
+		if !r.responses[i].IsTicket() {
+			n++
+		}
+	}
+	return n
 }
 
 func (r *Reservation) maxParts() int {
@@ -194,80 +273,26 @@ func (e *Engine) RefundFinal(now limit.Instant, r *Reservation) {
 	e.undoReservation(now, r.final, hold.Handle{})
 }
 
-// replaced returns which charges a settlement replaces, by position in s.matched. The others are final.
-func (s *scratch) replaced(req *request.Request) []bool {
-	replaced, shared := make([]bool, len(s.matched)), sharesOneCost(req)
-	for i := range s.matched {
-		if first := int(s.results[i].first); s.reservesTokens(first) && (shared || !hasDescriptorCost(req, &s.matched[i])) {
-			meter := &s.rules.snapshot.Meters[s.matched[first].Meter]
-			replaced[first] = !meter.OwnCost && meter.Sharing != policy.Local
-		}
-	}
-	return replaced
-}
-
-// reservesTokens reports whether a reservation charges tokens to the counter of a match.
-func (s *scratch) reservesTokens(i int) bool {
-	m := &s.matched[i]
-	return s.reserves() && m.Cost >= 0 && m.Meter != match.OwnMeter && s.results[i].kind.countsTokens()
-}
-
-// noteCharges notes what an admitted request has taken, apart from its tickets.
-func (r *Reservation) noteCharges(s *scratch, replaced []bool) {
-	r.parts, r.limit = []hold.Part{}, s.firstLimit()
-	for i, result := range s.counters {
-		if !s.reservesTokens(i) || !result.admits { // a shadow limit may have denied
-			continue
-		}
-		m := &s.matched[i]
-		switch part := (hold.Part{Counter: idOf(m.Key, &s.rules.snapshot.Meters[m.Meter]), Tokens: m.Cost}); {
-		case !replaced[i]:
-			r.final = append(r.final, part)
-		case result.rule == nil || !r.WantsTickets:
-			r.parts = append(r.parts, part)
-		}
-	}
-	for i := range s.slots {
-		if c := &s.slots[i]; s.results[c.match].admits {
-			r.slots = append(r.slots, c.ask.Hold.Hi)
-		}
-	}
-}
-
-// firstLimit returns the ID of the first limit of the request, or else of its domain, or 0.
-func (s *scratch) firstLimit() uint64 {
-	switch {
-	case len(s.matched) > 0 && s.matched[0].Meter != match.OwnMeter:
-		return s.matched[0].Limit
-	case s.domain != nil && len(s.domain.Limits) > 0:
-		return s.domain.Limits[0].ID
-	}
-	return 0
-}
-
-// sharesOneCost reports whether all descriptors have the same cost of their own. That cost is then the estimate.
-// Otherwise such costs are final, because a settlement has only one number.
-func sharesOneCost(req *request.Request) bool {
-	return !slices.ContainsFunc(req.Descriptors, func(d request.Descriptor) bool {
-		return !d.HasCost || d.Cost != req.Descriptors[0].Cost
-	})
-}
-
-// hasDescriptorCost reports whether the descriptor of a match has its own cost.
-func hasDescriptorCost(req *request.Request, m *match.Charge) bool {
-	return m.Descriptor != match.AllDescriptors && req.Descriptors[m.Descriptor].HasCost
-}
-
 // AskHold settles or renews a hold, see hold.Node.Do.
 func (e *Engine) AskHold(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.protocols.start(now, hold.Version)
-	a.Cost = max(0, a.Cost) // a settlement returns at most what was reserved
+	a.Cost = e.rules.Load().boundCost(a.Cost)
 	result := e.holds.Do(now, a, w)
 	e.correctAllLocked(now)
 	e.sendHoldsLocked()
 	return result
+}
+
+// boundCost returns the nearest cost that the owner of a hold accepts. Nodes of earlier releases drop a frame with a cost
+// above decide.MaxRequests. A limit with a higher quota shows that the pool has none of them.
+func (rules *ruleset) boundCost(cost limit.Amount) limit.Amount {
+	if cost > decide.MaxRequests && rules.snapshot != nil &&
+		slices.ContainsFunc(rules.snapshot.Meters, func(m policy.Meter) bool { return m.Quota.Burst > decide.MaxRequests }) {
+		return min(cost, decide.MaxFixedRequests)
+	}
+	return min(max(0, cost), decide.MaxRequests) // a settlement returns at most what was reserved
 }
 
 // sendHoldsLocked makes the driver send messages about holds.

@@ -36,7 +36,7 @@ func (s *scratch) findPriced() {
 		if meter := &s.rules.snapshot.Meters[m.Meter]; meter.Fair != nil {
 			s.priced = append(s.priced, pricedCharge{
 				charge: &s.charges[r.index], result: r, meter: meter, capacity: s.rules.capacities[m.Limit],
-				always: meter.Params.ChargesAlways() && !s.reserves(),
+				always: meter.Params.ChargesAlways() && s.charges[r.index].Work != account.Reserved,
 			})
 		}
 	}

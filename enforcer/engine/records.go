@@ -30,41 +30,6 @@ func (e *Engine) Recording() (recording bool, changes uint64) {
 	return !e.upgrade.mixed, e.upgrade.changes
 }
 
-// planHolds makes the backends charge the counters with a record as holds, if a settlement will replace their
-// charges. It returns the holds by position in s.matched.
-func (s *scratch) planHolds(now limit.Instant, r *Reservation, replaced []bool) []*record.Hold {
-	holds := make([]*record.Hold, len(s.matched))
-	for i, result := range s.counters {
-		if !r.WantsTickets || !replaced[i] || result.rule == nil {
-			continue
-		}
-		if holds[i] = (&record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate}); result.kind == exact {
-			s.exact[result.index].Hold = holds[i]
-		} else {
-			s.recorded[result.index].Hold = holds[i]
-		}
-	}
-	return holds
-}
-
-// finishHolds returns the tickets of an admitted request. Of a denied one, only shadow limits still have holds:
-// their tokens stay charged.
-func (e *Engine) finishHolds(now limit.Instant, s *scratch, holds []*record.Hold, admitted bool) (tickets []record.Ticket) {
-	for i, h := range holds {
-		switch {
-		case h == nil || !s.results[i].admits:
-		case !admitted:
-			e.records.Release(now, h, s.matched[i].Cost)
-		default:
-			if h.Ticket == nil { // the estimate is 0
-				e.records.Reserve(now, s.matched[i].Key, s.results[i].rule, 0, h)
-			}
-			tickets = append(tickets, *h.Ticket)
-		}
-	}
-	return tickets
-}
-
 // SettleTicket replaces a hold by its real cost, see record.Node.Settle. Check MayHaveMoved first.
 func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Amount, w record.Waiter) *record.Query {
 	q, isNew := e.records.Settle(now, t, cost, w)

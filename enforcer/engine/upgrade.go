@@ -130,6 +130,7 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset) {
 		rules.kinds, rules.plain = append(rules.kinds, k), append(rules.plain, k == inStore && m.Fair == nil)
 	}
 	rules.recording = !e.upgrade.mixed
+	e.costs.setLimits(rules.snapshot)
 	e.switchRulesLocked(now, old, rules)
 }
 

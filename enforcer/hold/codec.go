@@ -92,9 +92,10 @@ func decode(b []byte) (*frame, error) {
 
 type reader struct{ wire.Reader }
 
-func (r *reader) revision() uint32   { return uint32(r.Uvarint(math.MaxUint32)) }
-func (r *reader) span() limit.Span   { return limit.Span(r.Uvarint(maxMillis)) * limit.Millisecond }
-func (r *reader) cost() limit.Amount { return limit.Amount(r.Uvarint(uint64(decide.MaxRequests))) }
+func (r *reader) revision() uint32 { return uint32(r.Uvarint(math.MaxUint32)) }
+func (r *reader) span() limit.Span { return limit.Span(r.Uvarint(maxMillis)) * limit.Millisecond }
+
+func (r *reader) cost() limit.Amount { return limit.Amount(r.Uvarint(uint64(decide.MaxFixedRequests))) }
 
 func (r *reader) parts() (all []Part) {
 	count := r.Byte()

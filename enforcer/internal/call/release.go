@@ -12,5 +12,5 @@ func (f *Frontend) Release(ctx context.Context, handle string) error {
 	if err != nil {
 		return err
 	}
-	return f.Runner.Run(ctx, newUpdate(f.Engine, holds, hold.KeepEstimate(), random()))
+	return f.Runner.Run(ctx, newUpdate(f.Engine, holds, hold.KeepEstimate(), nil, random()))
 }

@@ -24,7 +24,8 @@ func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	r.Reservation.WantsTickets = true
 	r.Reservation.KeepsEstimate = r.Reservation.KeepsEstimate || r.Request.KeepEstimate
 	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)
-	if errors.Is(err, engine.ErrTooManyHolds) {
+	// A caller that takes only slots ignores errors. It must not admit a request that no response cost would count.
+	if errors.Is(err, engine.ErrTooManyHolds) || err != nil && r.Reservation.SlotsOnly && len(r.Reservation.ResponseHolds()) > 0 {
 		r.Answer.Reset(len(r.Request.Descriptors))
 		r.Answer.Outcome, r.Answer.KnownDomain = request.Denied, true
 		r.Answer.Verdict = request.Verdict{Denied: true, Unavailable: true, RetryAfter: limit.Second}
@@ -46,7 +47,7 @@ func (r *Reserve) Cancel(now limit.Instant) {
 	if r.watch.running {
 		_, _ = r.Step(now, nil) // after an error, there is nothing to return
 		// The reservation's own request has the number Hold.Lo|2, so the settlement needs another.
-		newUpdate(r.Engine, r.Holds(), realCost(0), ^r.Reservation.Hold.Lo).Send(now)
+		newUpdate(r.Engine, r.Holds(), realCost(0), nil, ^r.Reservation.Hold.Lo).Send(now)
 		if r.granted {
 			r.Engine.RefundFinal(now, &r.Reservation)
 		}
@@ -65,8 +66,11 @@ func (r *Reserve) Handle() string {
 
 // Holds returns what to settle when the request ends. A denied request has no holds.
 func (r *Reserve) Holds() Holds {
-	if !r.granted || r.Reservation.SlotsOnly && len(r.Reservation.Handle().Slots) == 0 {
+	granted := &r.Reservation
+	if !r.granted || granted.SlotsOnly && len(granted.Handle().Slots)+len(granted.ResponseHolds()) == 0 {
 		return Holds{}
 	}
-	return holdsOf(r.Reservation.Handle(), r.Reservation.HasHold(), r.Reservation.Tickets())
+	holds := holdsOf(granted.Handle(), granted.HasHold(), granted.Tickets(), idsOf(separateOf(granted))...)
+	holds.responses = granted.ResponseHolds()
+	return holds
 }

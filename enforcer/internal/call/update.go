@@ -38,6 +38,7 @@ type Update struct {
 	watch  stopwatch
 
 	template hold.Ask
+	costs    ownCosts
 	requests []hold.Ask
 	results  []hold.Result // by position in requests
 
@@ -49,6 +50,9 @@ type Update struct {
 	renewing bool            // the tickets are open, and the queries have their new deadline
 }
 
+// ownCosts has the costs of the holds that a settlement does not give its common cost. A ticket has its ID as the key.
+type ownCosts map[hold.ID]limit.Amount
+
 // movedTicket is a ticket for engine.Engine.AskMovedHold.
 type movedTicket struct {
 	record.Ticket
@@ -58,42 +62,57 @@ type movedTicket struct {
 // NewSettle returns the Update for a caller's settlement. A cost of 0 is how callers return a slot, so it cancels only
 // a hold without one. Random identifies the call, so that it takes effect only once.
 func NewSettle(e *engine.Engine, holds Holds, cost limit.Amount, random uint64) *Update {
-	if cost == 0 && holds.slots {
-		return newUpdate(e, holds, hold.KeepEstimate(), random)
+	return newUpdate(e, holds, holds.callerCost(cost), nil, random)
+}
+
+// callerCost returns the request for the cost that a caller has sent.
+func (h Holds) callerCost(cost limit.Amount) hold.Ask {
+	if cost == 0 && h.slots > 0 {
+		return hold.KeepEstimate()
 	}
-	return newUpdate(e, holds, realCost(cost), random)
+	return realCost(cost)
 }
 
 // realCost returns the request that replaces the reserved tokens by a cost. With 0 it refunds all of them.
 func realCost(cost limit.Amount) hold.Ask {
-	return hold.Ask{Op: hold.Settle, Cost: min(max(0, cost), decide.MaxRequests)}
+	return hold.Ask{Op: hold.Settle, Cost: min(max(0, cost), decide.MaxFixedRequests)}
 }
 
 // NewRenew returns an Update that makes holds last for a timeout from now. Random is as for NewSettle.
 func NewRenew(e *engine.Engine, holds Holds, timeout limit.Span, random uint64) *Update {
-	return newUpdate(e, holds, hold.Ask{Op: hold.Renew, Timeout: timeout}, random)
+	return newUpdate(e, holds, hold.Ask{Op: hold.Renew, Timeout: timeout}, nil, random)
 }
 
-func newUpdate(e *engine.Engine, holds Holds, template hold.Ask, random uint64) *Update {
-	u := &Update{engine: e, holds: holds, template: template}
-	number := func() uint64 { // each request needs its own, and 0 and 1 are reserved
-		return (random + uint64(len(u.requests)+len(u.moved)+len(u.unseen))<<2) | 2
+func newUpdate(e *engine.Engine, holds Holds, template hold.Ask, costs ownCosts, random uint64) *Update {
+	u := &Update{engine: e, holds: holds, template: template, costs: costs}
+	next := func(id hold.ID) hold.Ask {
+		ask := u.askFor(id)
+		ask.Number = (random + uint64(len(u.requests)+len(u.moved)+len(u.unseen))<<2) | 2 // each needs its own, and 0 and 1 are reserved
+		return ask
 	}
 	for _, id := range holds.ids {
-		template.Hold, template.Number = id, number()
-		u.requests, u.results = append(u.requests, template), append(u.results, hold.Waiting)
+		u.requests, u.results = append(u.requests, next(id)), append(u.results, hold.Waiting)
 	}
 	u.holds.tickets = slices.DeleteFunc(slices.Clone(holds.tickets), func(t record.Ticket) bool {
-		template.Number = number()
 		moved := e.MayHaveMoved(&t)
 		if moved {
-			u.moved = append(u.moved, movedTicket{t, template})
+			u.moved = append(u.moved, movedTicket{t, next(hold.ID(t.ID()))})
 		} else if e.MayHaveMovedUnseen(&t) {
-			u.unseen = append(u.unseen, movedTicket{t, template})
+			u.unseen = append(u.unseen, movedTicket{t, next(hold.ID(t.ID()))})
 		}
 		return moved
 	})
 	return u
+}
+
+// askFor returns what the update does to one hold.
+func (u *Update) askFor(id hold.ID) hold.Ask {
+	ask := u.template
+	if cost, ok := u.costs[id]; ok {
+		ask = realCost(cost)
+	}
+	ask.Hold = id
+	return ask
 }
 
 // Step implements Operation.
@@ -189,9 +208,10 @@ func awaitQueries(queries []*record.Query, w Waiter, noAnswer error) (pending bo
 
 func (u *Update) startTickets(now limit.Instant, w Waiter) error {
 	for i := range u.holds.tickets {
-		t, cost := &u.holds.tickets[i], u.template.Cost
-		if u.template.Timeout > 0 { // see hold.KeepEstimate
-			cost = t.Estimate()
+		t := &u.holds.tickets[i]
+		ask := u.askFor(hold.ID(t.ID()))
+		if ask.Timeout > 0 { // see hold.KeepEstimate
+			ask.Cost = t.Estimate()
 		}
 		switch {
 		case t.Lapsed(now):
@@ -199,7 +219,7 @@ func (u *Update) startTickets(now limit.Instant, w Waiter) error {
 		case u.template.Op == hold.Renew:
 			u.queries = append(u.queries, u.engine.Records().Fetch(now, t.Key, w))
 		default:
-			u.queries = append(u.queries, u.engine.SettleTicket(now, t, cost, w))
+			u.queries = append(u.queries, u.engine.SettleTicket(now, t, ask.Cost, w))
 		}
 	}
 	return nil

@@ -48,7 +48,9 @@ func TestWhatTheEndOfAHoldRefunds(t *testing.T) {
 	settle := func(cost int64) ending {
 		return func(f *Frontend, r *Reserve) { _ = f.Settle(t.Context(), r.Handle(), cost) }
 	}
-	end := func(cost int64) ending { return func(f *Frontend, r *Reserve) { f.End(r.Holds(), cost) } }
+	end := func(cost int64) ending {
+		return func(f *Frontend, r *Reserve) { f.exchangeOf(r).EndWithCost(cost, nil, nil) }
+	}
 	rate, both := []policy.Limit{perYear(100)}, []policy.Limit{perYear(100), oneSlot("1h")}
 	for name, c := range map[string]struct {
 		limits []policy.Limit

@@ -1,0 +1,145 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// holdPlan says what a reservation keeps of the charge of one counter. With the zero value, the charge is final.
+type holdPlan struct {
+	replaced bool         // a settlement replaces the charge
+	response bool         // it does so with the response cost of the limit
+	inRecord *record.Hold // nil unless the hold is a ticket
+}
+
+// planHolds returns the plans of a reservation, by position in s.matched, and tells the backends about them. Estimated
+// is the result of estimateResponseCosts.
+func (s *scratch) planHolds(now limit.Instant, req *request.Request, r *Reservation, estimated []bool) []holdPlan {
+	plans, shared := make([]holdPlan, len(s.matched)), sharesOneCost(req)
+	for i := range s.matched {
+		first := int(s.results[i].first)
+		if !s.chargesTokens(first) {
+			continue
+		}
+		p, meter := &plans[first], s.meterOf(&s.matched[first])
+		switch {
+		case estimated != nil && estimated[i]:
+			p.replaced, p.response = true, true
+		case s.reserves() && (shared || !hasDescriptorCost(req, &s.matched[i])):
+			p.replaced = (!meter.OwnCost || meter.ResponseCost) && meter.Sharing != policy.Local
+		}
+	}
+	for i, result := range s.counters {
+		p := &plans[i]
+		if p.response {
+			s.reserveCharge(result)
+		}
+		if !r.WantsTickets || !p.replaced || result.rule == nil {
+			continue
+		}
+		p.inRecord = &record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
+		if result.kind == exact {
+			s.exact[result.index].Hold = p.inRecord
+		} else {
+			s.recorded[result.index].Hold = p.inRecord
+		}
+	}
+	return plans
+}
+
+// chargesTokens reports whether a match charges tokens to the counter of a limit in the snapshot.
+func (s *scratch) chargesTokens(i int) bool {
+	m := &s.matched[i]
+	return m.Cost >= 0 && m.Meter != match.OwnMeter && s.results[i].kind.countsTokens()
+}
+
+// dropHolds ends the holds of a denied request. Only shadow limits still have some. Their tokens stay charged, except for
+// a response cost: there will be no response.
+func (e *Engine) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
+	for i, p := range plans {
+		switch m := &s.matched[i]; {
+		case !p.replaced || !s.results[i].admits:
+		case !p.response:
+			e.records.Release(now, p.inRecord, m.Cost)
+		case p.inRecord != nil:
+			e.records.Release(now, p.inRecord, 0)
+		case m.Quota.Shadow:
+			e.undoReservation(now, []hold.Part{s.partOf(m)}, hold.Handle{})
+		}
+	}
+}
+
+// noteCharges notes in a reservation what its admitted request has taken.
+func (e *Engine) noteCharges(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan) {
+	r.parts, r.limit = []hold.Part{}, s.firstLimit()
+	undoable := s.reserves() || slices.ContainsFunc(plans, func(p holdPlan) bool { return p.response })
+	for i, p := range plans {
+		m, result := &s.matched[i], &s.results[i]
+		switch {
+		case int(result.first) != i || !s.chargesTokens(i) || !result.admits: // a shadow limit may have denied
+		case p.inRecord != nil:
+			if p.inRecord.Ticket == nil { // the estimate is 0
+				e.records.Reserve(now, m.Key, result.rule, 0, p.inRecord)
+			}
+			if r.tickets = append(r.tickets, *p.inRecord.Ticket); p.response {
+				r.noteResponseHold(s, m, p.inRecord.Ticket)
+			}
+		case p.response && r.WantsTickets:
+			r.noteResponseHold(s, m, nil)
+		case p.replaced:
+			r.parts = append(r.parts, s.partOf(m))
+		case undoable:
+			r.final = append(r.final, s.partOf(m))
+		}
+	}
+	for i := range s.slots {
+		if c := &s.slots[i]; s.results[c.match].admits {
+			r.slots = append(r.slots, c.ask.Hold.Hi)
+		}
+	}
+}
+
+// partOf returns the charge of a match.
+func (s *scratch) partOf(m *match.Charge) hold.Part {
+	return hold.Part{Counter: idOf(m.Key, s.meterOf(m)), Tokens: m.Cost}
+}
+
+// takesSlots reports whether a limit on requests in flight applies.
+func (s *scratch) takesSlots() bool {
+	for i := range s.matched {
+		if s.matched[i].Quota.InFlight {
+			return true
+		}
+	}
+	return false
+}
+
+// firstLimit returns the ID of the first limit of the request, or else of its domain, or 0.
+func (s *scratch) firstLimit() uint64 {
+	switch {
+	case len(s.matched) > 0 && s.matched[0].Meter != match.OwnMeter:
+		return s.matched[0].Limit
+	case s.domain != nil && len(s.domain.Limits) > 0:
+		return s.domain.Limits[0].ID
+	}
+	return 0
+}
+
+// sharesOneCost reports whether all descriptors have the same cost of their own. That cost is then the estimate.
+// Otherwise such costs are final, because a settlement has only one number.
+func sharesOneCost(req *request.Request) bool {
+	return !slices.ContainsFunc(req.Descriptors, func(d request.Descriptor) bool {
+		return !d.HasCost || d.Cost != req.Descriptors[0].Cost
+	})
+}
+
+// hasDescriptorCost reports whether the descriptor of a match has its own cost.
+func hasDescriptorCost(req *request.Request, m *match.Charge) bool {
+	return m.Descriptor != match.AllDescriptors && req.Descriptors[m.Descriptor].HasCost
+}
