@@ -50,7 +50,7 @@ func (e *Engine) beginBans(now limit.Instant, s *scratch, allowed bool) {
 		case charged && r.reading.Remaining == 0:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
 		case charged, r.admits, r.reading.RetryAfter == limit.Forever: // a cost above the burst uses nothing up
-		case r.kind == exact && !s.mayHaveHolds(i) && !e.HandingOver(now):
+		case r.kind == exact && !s.mayHaveHolds(i):
 			r.banLeft = e.records.BanDenied(now, m.Key, ban)
 		default:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, max(1, m.Cost))

@@ -74,6 +74,8 @@ func behaviours(l Limit) map[string]behaviour {
 			all["sudden"] = behaviour{every: 3 * ms, slowUntil: newcomer}
 		}
 		return all
+	case Banning:
+		return offenders(newcomer)
 	case FairRate:
 		return map[string]behaviour{
 			"greedy": {every: 10 * ms}, "second": {every: 10 * ms, begins: 500 * ms}, "third": {every: 20 * ms, begins: time.Second},

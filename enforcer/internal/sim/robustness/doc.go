@@ -12,7 +12,7 @@
 // # Laws
 //
 //	bound      no limit admits more than its bound
-//	lost       no usage, slot or hold is lost
+//	lost       no usage, slot, hold or ban is lost
 //	doubled    no usage is counted twice, and no returned slot stays in use
 //	denied     no client within its limit is denied
 //	quiet      an idle pool sends only its heartbeats

@@ -104,6 +104,8 @@ func (a *account) laws(yield func(Law, func() string) bool) {
 		_ = yield(Bound, a.checkSlotsInUse) && yield(Lost, a.checkSettlements) && yield(Denial, a.checkStarvation)
 	case a.hasSlots():
 		_ = yield(Bound, a.checkSlotsInUse) && yield(Lost, a.checkSettlements) && yield(Doubled, a.checkFreeSlots)
+	case a.Kind == Banning:
+		yield(Lost, a.checkBan)
 	case a.isLong():
 		_ = yield(Bound, a.checkQuota) && yield(Lost, a.checkLost) && yield(Doubled, a.checkDoubled)
 	default:

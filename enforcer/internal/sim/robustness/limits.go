@@ -109,6 +109,9 @@ func policyOf(s *Script, factor int) (all []policy.Limit) {
 		default:
 			out.Rate = policy.Rate{Requests: size, Per: "1s"}
 		}
+		if l.Kind == Banning {
+			out.Ban = "1h"
+		}
 		if l.isFair() {
 			out.Algorithm = policy.FairShare
 		}

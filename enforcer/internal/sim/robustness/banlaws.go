@@ -1,0 +1,61 @@
+package robustness
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// This file has the clients and the law of a limit with a ban. Change it together with docs/guarantees.md.
+
+// Banning is a Rate whose ban lasts longer than a run.
+const Banning Kind = "banning"
+
+// banningLimit returns a limit of the kind Banning for every fourth seed.
+func banningLimit(seed uint64) []Limit {
+	if seed%4 != 1 {
+		return nil
+	}
+	algorithms := []string{policy.TokenBucket, policy.SlidingWindow, policy.FixedWindow}
+	return []Limit{{Kind: Banning, Sharing: []string{"", "Exact"}[seed/4%2], Algorithm: algorithms[seed/8%3]}}
+}
+
+// offenders returns the clients of a Banning limit. An offender exceeds it at first, and then stays far below it.
+func offenders(newcomer time.Duration) map[string]behaviour {
+	offender := behaviour{burst: 20, cost: perSecond / 4, every: 300 * time.Millisecond}
+	late := offender
+	late.begins = newcomer
+	return map[string]behaviour{"offender": offender, "late-offender": late, "honest": {honest: true, every: 500 * time.Millisecond}}
+}
+
+// checkBan checks that no call is admitted after the first denial, once all nodes can know of it.
+func (a *account) checkBan() string {
+	disturbed := func(c *Call) bool { // a ban that begins now may be lost, or stay on one side
+		return slices.ContainsFunc(a.Events, func(e Event) bool { return !e.planned() && e.widen(stored, aftermath).overlaps(c.Interval) })
+	}
+	first := slices.IndexFunc(a.calls, func(c *Call) bool { return c.Outcome == Denied && !disturbed(c) })
+	if first < 0 {
+		if a.clients[0].name == "offender" && len(a.Stalls) == 0 && !slices.ContainsFunc(a.calls, func(c *Call) bool { return c.Outcome == Denied }) {
+			return "has never been denied"
+		}
+		return ""
+	}
+	since := a.calls[first].To + unsent
+	for _, c := range a.calls[first:] {
+		if c.Outcome == Admitted && c.From > since && !a.mayLackBan(since, c) {
+			return fmt.Sprintf("was denied at %v, and admitted by node %d at %v", a.calls[first].To, c.Node, c.To)
+		}
+	}
+	return ""
+}
+
+// mayLackBan reports whether the node of a call need not know a ban that all nodes had at some time.
+func (a *account) mayLackBan(since time.Duration, c *Call) bool {
+	return slices.ContainsFunc(a.Stalls, func(s Interval) bool { return s.widen(0, unsent).contains(since) }) ||
+		slices.ContainsFunc(a.Events, func(e Event) bool {
+			lost := e.stopsAll() && a.losesRecords(&e) && e.To > since && e.From < c.To
+			return lost || e.stopsAll() && e.effect().overlaps(c.Interval)
+		})
+}
