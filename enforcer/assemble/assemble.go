@@ -26,6 +26,10 @@ type Input struct {
 	// Policies are the policies that select this pool.
 	Policies []v1alpha1.RateLimitPolicy
 
+	// Routes are the routes of the pool's Gateways whose proxy reports only Envoy's name of a route, in any order. The
+	// document gets those to which a policy applies.
+	Routes []policy.Route
+
 	// Barred has the namespaces whose policies may not use the pool. The value is a message for
 	// the authors of these policies.
 	Barred map[string]string
@@ -59,6 +63,9 @@ type Input struct {
 type Result struct {
 	Document *policy.Document
 	Outcomes map[types.NamespacedName]Outcome
+
+	// Omitted has the routes that exceed policy.MaxRoutesMemory. Their requests get only the policies of their Gateway.
+	Omitted []policy.Route
 }
 
 // Outcome says whether a policy was accepted, and which version is in force.
@@ -107,6 +114,7 @@ func Document(in Input) Result {
 		in.Previous = result.Document
 		result, _ = in.assemble()
 	}
+	result.Document.Routes, result.Omitted = selectRoutes(result.Document.Policies, in.Routes)
 	return result
 }
 
@@ -139,7 +147,7 @@ func (in *Input) assemble() (_ Result, again bool) {
 		}
 		outcomes[c.name] = c.outcome
 	}
-	return Result{policy.New(in.Pool, policies), outcomes}, again
+	return Result{Document: policy.New(in.Pool, policies), Outcomes: outcomes}, again
 }
 
 // refused returns the candidate for a policy that may not use the pool. No version of it is

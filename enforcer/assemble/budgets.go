@@ -3,6 +3,7 @@ package assemble
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -49,10 +50,14 @@ type ledger struct {
 	pool       usage // without what namespaces have above their budgets, so that none fills the pool alone
 	namespaces map[string]usage
 	everyCall  map[string]int64 // by domain, see policy.Size
+	targets    map[string]load  // by policy.Target.Key
 }
 
+// load is what all policies with the same target ask of each request.
+type load struct{ everyCall, limits int64 }
+
 func newLedger(pool string) *ledger {
-	return &ledger{poolName: pool, namespaces: map[string]usage{}, everyCall: map[string]int64{}}
+	return &ledger{poolName: pool, namespaces: map[string]usage{}, everyCall: map[string]int64{}, targets: map[string]load{}}
 }
 
 // add counts a version of a policy once more, or with times -1 once less. The version may be nil.
@@ -68,6 +73,10 @@ func (l *ledger) add(v *measured, times int64) {
 	}
 	l.namespaces[v.Namespace] = used
 	l.everyCall[v.Domain] += times * v.size.EveryCall
+	for _, key := range v.TargetKeys() {
+		t := l.targets[key]
+		l.targets[key] = load{t.everyCall + times*v.size.EveryCall, t.limits + times*int64(len(v.Limits))}
+	}
 }
 
 // excess returns which budget the ledger exceeds with a version that it includes, or "". It ignores the budgets of which the
@@ -90,11 +99,35 @@ func (l *ledger) excess(v, before *measured) string {
 	}
 	grows := before == nil || before.Domain != v.Domain || size.EveryCall > was.EveryCall || size.SomeCalls > was.SomeCalls
 	if cost := l.everyCall[v.Domain] + size.SomeCalls; cost > policy.MaxCallCost && grows && size.EveryCall+size.SomeCalls > 0 {
-		return fmt.Sprintf("a call of domain %q costs about %d steps, %d of them for this policy, but it may cost %d: "+
-			"remove loops such as all() and exists(), or begin conditions with == or startsWith so that calls skip most limits",
-			v.Domain, rounded(cost, 1), size.EveryCall+size.SomeCalls, policy.MaxCallCost)
+		return tooCostly(fmt.Sprintf("domain %q", v.Domain), cost, size)
+	}
+	for _, t := range v.Targets {
+		if why := l.excessAt(t, v, before); why != "" {
+			return why
+		}
 	}
 	return ""
+}
+
+// excessAt is excess for one target of the version. Only policies of the target's namespace share these budgets.
+func (l *ledger) excessAt(t policy.Target, v, before *measured) string {
+	used, size, isNew := l.targets[t.Key(v.Namespace)], &v.size, before == nil || !slices.Contains(before.Targets, t)
+	if used.limits > policy.MaxTargetLimits && (isNew || len(v.Limits) > len(before.Limits)) {
+		return fmt.Sprintf("with this policy, %s has %d limits, but a target may have %d: remove limits, use overrides, or target single routes or rules",
+			t, used.limits, policy.MaxTargetLimits)
+	}
+	grows := isNew || size.EveryCall > before.size.EveryCall || size.SomeCalls > before.size.SomeCalls
+	if cost := used.everyCall + size.SomeCalls; cost > policy.MaxCallCost && grows {
+		return tooCostly(t.String(), cost, size)
+	}
+	return ""
+}
+
+// tooCostly describes a domain or target whose calls exceed their budget with a policy of some size.
+func tooCostly(what string, cost int64, size *policy.Size) string {
+	return fmt.Sprintf("a call of %s costs about %d steps, %d of them for this policy, but it may cost %d: "+
+		"remove loops such as all() and exists(), or begin conditions with == or startsWith so that calls skip most limits",
+		what, rounded(cost, 1), size.EveryCall+size.SomeCalls, policy.MaxCallCost)
 }
 
 // excessOf is excess for the budget with an index.

@@ -106,7 +106,11 @@ func (o *owners) reservation(domain string) (entry, namespace string) {
 // refuse removes the version of c, because its domain belongs to another namespace.
 func (c *candidate) refuse(why string) {
 	if c.outcome.Accepted() {
-		c.outcome.Reason, c.outcome.Message = v1alpha1.ReasonDomainConflict, why+": use another domain"
+		remedy := ": use another domain"
+		if len(c.version.Targets) > 0 {
+			remedy = ": a policy with targetRefs needs its default domain too, so rename the policy, or have the domain added to spec.domains of the pool"
+		}
+		c.outcome.Reason, c.outcome.Message = v1alpha1.ReasonDomainConflict, why+remedy
 	} else {
 		c.outcome.Message = fmt.Sprintf("%s; generation %d is no longer in force: %s", c.outcome.Message, c.version.Generation, why)
 	}

@@ -41,7 +41,7 @@ func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
 // returns false if the domain has no policy.
 func (e *Engine) Accounts(req *request.Request) (all []Account, knownDomain bool) {
 	s := newScratch()
-	domain := s.domainOf(e.rules.Load(), req.Domain)
+	domain := s.domainOf(e.rules.Load(), req)
 	if domain == nil {
 		return nil, false
 	}

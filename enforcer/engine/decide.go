@@ -38,7 +38,7 @@ func (e *Engine) DecideOrWait(now limit.Instant, req *request.Request, ans *requ
 
 // match finds the limits of a request, and reports whether there are any.
 func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bool {
-	domain := s.domainOf(e.rules.Load(), req.Domain)
+	domain := s.domainOf(e.rules.Load(), req)
 	if domain == nil {
 		return false
 	}
@@ -90,7 +90,7 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answer) (owners []limit.NodeID) {
 	ans.Reset(len(req.Descriptors))
 	s := newScratch()
-	domain := s.domainOf(e.rules.Load(), req.Domain)
+	domain := s.domainOf(e.rules.Load(), req)
 	if domain == nil {
 		return nil
 	}

@@ -86,15 +86,18 @@ func (e *Engine) scratchFor(ans *request.Answer) (s *scratch, kept bool) {
 }
 
 // domainOf selects the policies of a request. It returns the limits of a domain, or nil if no policy has
-// this domain.
-func (s *scratch) domainOf(rules *ruleset, name string) *policy.Domain {
-	if s.rules == rules && s.domain != nil && s.domain.Name == name {
+// this domain. The domain of a route is only for front ends that know routes.
+func (s *scratch) domainOf(rules *ruleset, req *request.Request) *policy.Domain {
+	if s.rules == rules && s.domain != nil && s.domain.Name == req.Domain && !s.domain.Attached() {
 		return s.domain
 	}
 	if rules.snapshot == nil {
 		return nil
 	}
-	s.rules, s.domain = rules, rules.snapshot.Domain(name)
+	s.rules, s.domain = rules, rules.snapshot.Domain(req.Domain)
+	if s.domain != nil && s.domain.Attached() && (req.HTTP == nil || req.HTTP.Route == nil) {
+		s.domain = nil
+	}
 	return s.domain
 }
 

@@ -87,6 +87,9 @@ type Matcher struct {
 //
 // In a request that returns a slot, negative costs apply only to slots, even if that slot is not held.
 func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, out []Charge) ([]Charge, int) {
+	if domain.Parts != nil {
+		return m.matchParts(domain, seed, req, out)
+	}
 	if m.in.Budget == nil {
 		m.init()
 	}

@@ -55,10 +55,23 @@ func (r *Compiler) Compile(d *Document) (*Snapshot, error) {
 		return nil, err
 	}
 	for _, domain := range s.domains {
-		domain.buildIndexes()
-		domain.collectLookups()
+		domain.finish()
 	}
+	s.attached.finish(d.Routes)
 	return s, nil
+}
+
+// add adds the compiled limits of a policy to the domain.
+func (d *Domain) add(p *Policy, limits []*CompiledLimit) {
+	d.Limits = append(d.Limits, limits...)
+	d.refusesRefunds = d.refusesRefunds || slices.ContainsFunc(p.Limits, func(l Limit) bool { return l.Refunds == RefundsDeny })
+}
+
+// finish prepares the domain for requests. Call it when the domain has all its limits. The function join must combine
+// all that it computes.
+func (d *Domain) finish() {
+	d.buildIndexes()
+	d.collectLookups()
 }
 
 // CompilePolicy returns the errors that Compile would report for a policy.
@@ -89,14 +102,16 @@ func (c *compiler) add(p *Policy) error {
 		domain = &Domain{Name: p.Domain}
 		c.snapshot.domains[p.Domain] = domain
 	}
+	limits := make([]*CompiledLimit, 0, len(p.Limits))
 	for i := range p.Limits {
 		l, field := &p.Limits[i], fmt.Sprintf("spec.limits[%d]", i)
 		if slices.ContainsFunc(p.Limits[:i], func(o Limit) bool { return o.Name == l.Name }) {
 			f.add(field+".name", "%q is the name of another limit of this policy: use another one", l.Name)
 		}
-		domain.Limits = append(domain.Limits, c.limit(f, field, p, l))
-		domain.refusesRefunds = domain.refusesRefunds || l.Refunds == RefundsDeny
+		limits = append(limits, c.limit(f, field, p, l))
 	}
+	domain.add(p, limits)
+	c.snapshot.attached.attach(f, p, limits)
 	c.policies++
 	return f.err()
 }

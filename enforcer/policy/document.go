@@ -40,6 +40,10 @@ type Document struct {
 	Version  int      `json:"version"`
 	Pool     string   `json:"pool"`
 	Policies []Policy `json:"policies"` // ordered by namespace and name
+
+	// Routes tell enforcers which route Envoy's name of a route stands for. They are ordered by Route.Compare. Only a
+	// document with targets has them, so they need no version of their own.
+	Routes []Route `json:"routes,omitempty"`
 }
 
 // Policy is a RateLimitPolicy with its defaults and its domain.
@@ -229,13 +233,12 @@ func (d *Document) write(w io.Writer, each func(text []byte)) error {
 	if d.Policies == nil {
 		return json.NewEncoder(w).Encode(d)
 	}
-	frame, err := json.Marshal(Document{d.Version, d.Pool, []Policy{}})
+	frame, err := json.Marshal(Document{Version: d.Version, Pool: d.Pool, Policies: []Policy{}})
 	if err != nil {
 		return err
 	}
-	begin, end := frame[:len(frame)-2], frame[len(frame)-2:]
 	out := bufio.NewWriter(w) // keeps the first error for Flush
-	_, _ = out.Write(begin)
+	_, _ = out.Write(bytes.TrimSuffix(frame, []byte("]}")))
 	var line bytes.Buffer
 	lines := json.NewEncoder(&line)
 	for i := range d.Policies {
@@ -250,7 +253,16 @@ func (d *Document) write(w io.Writer, each func(text []byte)) error {
 		_, _ = out.Write(text)
 		each(text)
 	}
-	_, _ = out.Write(append(end, '\n'))
+	_ = out.WriteByte(']')
+	if len(d.Routes) > 0 {
+		routes, err := json.Marshal(d.Routes)
+		if err != nil {
+			return err
+		}
+		_, _ = out.WriteString(`,"routes":`)
+		_, _ = out.Write(routes)
+	}
+	_, _ = out.WriteString("}\n")
 	return out.Flush()
 }
 

@@ -19,6 +19,9 @@ const (
 	MaxPoolMemory       = 128 << 20
 )
 
+// MaxRoutesMemory is the budget for Document.Routes, in bytes as in Route.Memory. About eight thousand ordinary routes fit.
+const MaxRoutesMemory = 8 << 20
+
 // Budgets for Size.Rates.
 const (
 	MaxNamespaceRates = 24_000
@@ -38,6 +41,12 @@ const (
 	partBytes     = 96  // an expression of a limit, a pattern of an override, or an entry that a limit reads
 	requireBytes  = 448 // the maps of an index for one look-up
 	valueBytes    = 96  // a value in these maps
+
+	targetBytes = 896 // a target with a domain of its own
+	memberBytes = 32  // a limit in the domain of a target
+	lookupBytes = 160 // a value that such a limit reads
+	routeBytes  = 352
+	nameBytes   = 192 // Istio's name of a rule, for one hostname
 
 	// jsonBytes is the least memory for each byte of JSON. So MaxPoolMemory also keeps a document that cannot be compressed below
 	// MaxDocument, within its ConfigMaps, and within the 20 MiB of a message to a guest.
@@ -77,10 +86,13 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 	if err := c.add(p); err != nil {
 		return Size{}, err
 	}
-	s := Size{Memory: policyBytes + meterBytes*int64(len(c.snapshot.Meters))}
+	s := Size{Memory: policyBytes + meterBytes*int64(len(c.snapshot.Meters)) + targetBytes*int64(len(p.Targets))}
 	counted, selected := map[any]bool{}, map[string]int64{}
 	for i, l := range c.snapshot.domains[p.Domain].Limits {
 		cost := s.addLimit(l, i, counted)
+		if len(p.Targets) > 0 {
+			s.Memory += int64(len(p.Targets)) * (memberBytes + l.indexMemory() + lookupBytes*int64(len(l.Lookups())))
+		}
 		if by := l.selector(); by == "" {
 			s.EveryCall += cost
 		} else {
@@ -108,13 +120,7 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 			s.Memory += 2 * int64(len(p.text)) // the key in the map, and what the allocator adds to both
 		}
 	}
-	mostValues := -1 // the index has one requirement of each limit
-	for _, r := range requirements(l) {
-		mostValues = max(mostValues, len(r.Values))
-	}
-	if mostValues >= 0 || len(l.Reads.Entries) > 0 {
-		s.Memory += requireBytes + valueBytes*int64(mostValues)
-	}
+	s.Memory += l.indexMemory()
 	for field, e := range l.expressions() {
 		size := e.Size()
 		s.Memory += partBytes
@@ -129,6 +135,25 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 		cost += size.Typical
 	}
 	return cost + l.Work.Fixed
+}
+
+// indexMemory returns the bytes of the limit in the index of one domain.
+func (l *CompiledLimit) indexMemory() int64 {
+	mostValues := -1 // the index has one requirement of each limit
+	for _, r := range requirements(l) {
+		mostValues = max(mostValues, len(r.Values))
+	}
+	if mostValues < 0 && len(l.Reads.Entries) == 0 {
+		return 0
+	}
+	return requireBytes + valueBytes*int64(mostValues)
+}
+
+// Memory is an upper bound on the bytes of the route in an enforcer.
+func (r *Route) Memory() int64 {
+	text, _ := json.Marshal(r) // JSON can represent all its types
+	names := len(r.Rules) * (nameBytes*max(1, len(r.Hostnames)) + len(r.Namespace) + len(r.Name))
+	return int64(max(routeBytes+2*len(text)+names, jsonBytes*len(text)))
 }
 
 // sized is an expression of any type.

@@ -19,11 +19,18 @@ type Snapshot struct {
 	// Meters are all ways to count in this snapshot. Compiled limits refer to them by index.
 	Meters []Meter
 
-	domains map[string]*Domain
+	domains  map[string]*Domain
+	attached attachments
 }
 
-// Domain returns the limits of a domain, or nil if no policy has the domain.
-func (s *Snapshot) Domain(name string) *Domain { return s.domains[name] }
+// Domain returns the limits of a domain, or nil if no policy has the domain. For the domain of a request.Route, it returns
+// the limits of the Gateway, the route and the rule, which may be none.
+func (s *Snapshot) Domain(name string) *Domain {
+	if d := s.domains[name]; d != nil {
+		return d
+	}
+	return s.attached.domain(name)
+}
 
 // Name identifies a limit.
 type Name struct{ Namespace, Policy, Limit string }
@@ -104,6 +111,11 @@ type Meter struct {
 type Domain struct {
 	Name   string
 	Limits []*CompiledLimit
+
+	// Parts has the domains of a route's targets, if it has several. Limits then has their limits in that order, and only
+	// the parts have indexes.
+	Parts    []*Domain
+	attached bool
 
 	// PerRequestCost and PerDescriptorCost are the work of the methods PerRequest and PerDescriptor.
 	PerRequestCost, PerDescriptorCost expression.Cost

@@ -49,6 +49,10 @@ type State struct {
 	// Enforcers of older releases have none.
 	Warnings []string `json:"warnings,omitempty"`
 
+	// Traffic has the targets for which requests have arrived. Unsupplied has the limits that lack a value in their calls.
+	Traffic    []Traffic    `json:"traffic,omitempty"`
+	Unsupplied []Unsupplied `json:"unsupplied,omitempty"`
+
 	// Policies are the policies of the document. It is nil if the caller knows the document, see
 	// Known.
 	Policies []Policy `json:"policies"`

@@ -1,11 +1,19 @@
 package request
 
+import (
+	"iter"
+	"strings"
+)
+
 // The kinds of the Gateway API to which a policy can attach.
 const (
 	Gateway   = "Gateway"
 	HTTPRoute = "HTTPRoute"
 	GRPCRoute = "GRPCRoute"
 )
+
+// RoutePrefix begins the domain of every Route. No policy has a domain with a colon.
+const RoutePrefix = "gateway:"
 
 // Route says where a request has entered the cluster.
 type Route struct {
@@ -16,4 +24,78 @@ type Route struct {
 
 	// Rule is the name of the route's rule. It is empty for a rule without a name.
 	Rule string
+
+	domain string // see NewRoute
+}
+
+// NewRoute returns a copy of r whose method Domain does not allocate, for a front end that keeps routes. Don't change it.
+// Others are further routes that the proxy may have matched instead. Their policies apply too.
+func NewRoute(r Route, others ...Route) *Route {
+	r.domain = ""
+	r.domain = r.Domain()
+	for i := range others {
+		r.domain += ":" + others[i].Path()
+	}
+	return &r
+}
+
+// Domain returns the Request.Domain that selects the policies of the Gateway, the route and the rule. An example is
+// gateway:edge/public:httproute/shop/cart/checkout.
+func (r *Route) Domain() string {
+	switch {
+	case r.domain != "":
+		return r.domain
+	case r.Kind == "":
+		return RoutePrefix + r.Gateway
+	}
+	return RoutePrefix + r.Gateway + ":" + r.Path()
+}
+
+// Path returns KIND/NAMESPACE/NAME with the kind in lower case, and /RULE if the rule has a name.
+func (r *Route) Path() string {
+	path := strings.ToLower(r.Kind) + "/" + r.Namespace + "/" + r.Name
+	if r.Rule != "" {
+		path += "/" + r.Rule
+	}
+	return path
+}
+
+// Equal reports whether two routes have the same fields.
+func (r Route) Equal(o Route) bool {
+	r.domain, o.domain = "", ""
+	return r == o
+}
+
+// RouteKind returns HTTPRoute or GRPCRoute for its name in lower case, and otherwise "".
+func RouteKind(lower string) string {
+	switch lower {
+	case "httproute":
+		return HTTPRoute
+	case "grpcroute":
+		return GRPCRoute
+	}
+	return ""
+}
+
+// IsRouteDomain reports whether a domain has the form of Route.Domain.
+func IsRouteDomain(domain string) bool { return strings.HasPrefix(domain, RoutePrefix) }
+
+// SplitRouteDomain returns the Gateway in the domain of a Route, and the paths of its routes with colons between them.
+func SplitRouteDomain(domain string) (gateway, paths string) {
+	gateway, paths, _ = strings.Cut(strings.TrimPrefix(domain, RoutePrefix), ":")
+	return gateway, paths
+}
+
+// RouteNamespaces yields the namespaces whose policies the domain of a Route can select. That of the Gateway is the first.
+func RouteNamespaces(domain string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		gateway, paths := SplitRouteDomain(domain)
+		namespace, _, _ := strings.Cut(gateway, "/")
+		for yield(namespace) && paths != "" {
+			var path string
+			path, paths, _ = strings.Cut(paths, ":")
+			_, path, _ = strings.Cut(path, "/")
+			namespace, _, _ = strings.Cut(path, "/")
+		}
+	}
 }

@@ -1,0 +1,17 @@
+package match
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// matchParts is Match for the domain of a route with several targets. Each target has the budget of a call, because their
+// policies belong to different teams. Requests of routes have no descriptors.
+func (m *Matcher) matchParts(domain *policy.Domain, seed Seed, req *request.Request, out []Charge) (_ []Charge, failed int) {
+	for _, part := range domain.Parts {
+		var n int
+		out, n = m.Match(part, seed, req, out)
+		failed += n
+	}
+	return out, failed
+}

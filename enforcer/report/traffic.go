@@ -1,0 +1,26 @@
+package report
+
+// Traffic says that a request for a target of some policy has arrived through a Gateway. An enforcer reports it until it
+// restarts, or until no policy has the target.
+type Traffic struct {
+	Gateway string `json:"gateway"` // namespace/name
+
+	// Kind is Gateway, HTTPRoute or GRPCRoute. Rule is the sectionName of the target, if it has one.
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	Rule      string `json:"rule,omitempty"`
+}
+
+// Unsupplied says that a limit reads a value that a front end could not supply, for calls of the last ten minutes.
+type Unsupplied struct {
+	Namespace string `json:"namespace"`
+	Policy    string `json:"policy"`
+	Limit     string `json:"limit"`
+
+	Value    string `json:"value"`    // jwt, route, response or usage
+	Frontend string `json:"frontend"` // as in the label frontend of metrics
+
+	// Message describes the effect and the remedy to the author of the policy. It names the limit.
+	Message string `json:"message"`
+}
