@@ -20,7 +20,7 @@ func (c *Compiler) ProperString(source string) (*String, bool, error) {
 
 // ProperInt is ProperBool for numbers.
 func (c *Compiler) ProperInt(source string) (*Int, bool, error) {
-	e, native, err := proper(c, source, cel.IntType, nativeInt)
+	e, native, err := proper(c, source, cel.IntType, nativeArithmetic)
 	return &Int{e}, native, err
 }
 

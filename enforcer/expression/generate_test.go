@@ -35,6 +35,7 @@ func lookup(t *rapid.T) string {
 		"request.method", "request.path", "request.rawPath", "request.host", "source.address",
 		"request.headers[%q]", "request.headers.%s", "request.query[%q]", "request.query.%s", "descriptor[%q]", "descriptor.%s",
 		"descriptor.values(%q)[0]", "descriptor.values(%q)[1]", "descriptor.values(%q)[-1]",
+		"request.cookies[%q]", "jwt[%q]", "jwt.%s", "route.name", "route.namespace", "route.rule",
 	}).Draw(t, "look-up")
 	if strings.Contains(form, "%") {
 		return fmt.Sprintf(form, name)
@@ -103,7 +104,7 @@ func boolSource(t *rapid.T, depth int) string {
 	case 9:
 		return fmt.Sprintf("(%s) in descriptor.values(%q)", textSource(t, depth-1), rapid.SampledFrom([]string{"x", "y", "z"}).Draw(t, "name"))
 	default:
-		return fmt.Sprintf("%q in %s", rapid.SampledFrom([]string{"x", "y", "z"}).Draw(t, "name"), rapid.SampledFrom([]string{"request.headers", "request.query", "descriptor"}).Draw(t, "map"))
+		return fmt.Sprintf("%q in %s", rapid.SampledFrom([]string{"x", "y", "z"}).Draw(t, "name"), rapid.SampledFrom([]string{"request.headers", "request.query", "descriptor", "request.cookies", "jwt"}).Draw(t, "map"))
 	}
 }
 
@@ -117,6 +118,9 @@ func input(t *rapid.T) *expression.Input {
 		}
 		if rapid.IntRange(0, 9).Draw(t, "lists") > 0 {
 			in.HTTP.Headers, in.HTTP.Query = request.Values(values.Draw(t, "headers")), request.Values(values.Draw(t, "query"))
+			in.HTTP.JWT = tokens{"": values.Draw(t, "claims")}
+			in.HTTP.Route = &request.Route{Name: wordOfInput.Draw(t, "route"), Rule: wordOfInput.Draw(t, "rule")}
+			in.HTTP.Headers.(request.Values)["cookie"] = "x=" + wordOfInput.Draw(t, "cookie") + "; y=" + wordOfInput.Draw(t, "cookie")
 		}
 	}
 	if rapid.IntRange(0, 9).Draw(t, "descriptor") > 0 {

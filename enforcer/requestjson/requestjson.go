@@ -17,7 +17,10 @@ import (
 	"strings"
 	"unicode"
 
+	"google.golang.org/protobuf/types/known/structpb"
+
 	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
+	"github.com/sluice-dev/sluice/enforcer/internal/claims"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -42,9 +45,22 @@ type Request struct {
 	// request.Repeater. JSON has no such field.
 	Conflicts []string `json:"-"`
 
+	// JWT has the claims of a token that the caller has verified. The caller is trusted for them, as for the headers.
+	JWT map[string]any `json:"jwt,omitempty"`
+
+	// Route is what expressions read as route. It does not select the policies: the domain does.
+	Route *Route `json:"route,omitempty"`
+
 	Source      Source       `json:"source,omitzero"`
 	Descriptors []Descriptor `json:"descriptors,omitempty"`
 	Cost        *int64       `json:"cost,omitempty"`
+}
+
+// Route is a route of the Gateway API, and the name of one of its rules.
+type Route struct {
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name,omitempty"`
+	Rule      string `json:"rule,omitempty"`
 }
 
 // Source identifies the sender of a request.
@@ -170,6 +186,17 @@ func (r *Request) fillHTTP(http *request.HTTP) error {
 	if query != "" {
 		http.Query = parameters{r.Query, query}
 	}
+	http.Route, http.JWT = nil, nil
+	if r.Route != nil {
+		http.Route = &request.Route{Namespace: r.Route.Namespace, Name: r.Route.Name, Rule: r.Route.Rule}
+	}
+	if r.JWT != nil {
+		payload, err := structpb.NewStruct(r.JWT)
+		if err != nil {
+			return fmt.Errorf("jwt has a claim that is no value of JSON: %w", err)
+		}
+		http.JWT = claims.OfPayload(payload)
+	}
 	return nil
 }
 
@@ -201,7 +228,8 @@ func (p parameters) Len() int { return p.path.Len() }
 
 // describesHTTP reports whether the request has more than descriptors.
 func (r *Request) describesHTTP() bool {
-	return len(r.Descriptors) == 0 || r.Method+r.Path+r.Host+r.Source.Address != "" || r.Query != nil || r.Headers != nil || len(r.Conflicts) > 0
+	return len(r.Descriptors) == 0 || r.Method+r.Path+r.Host+r.Source.Address != "" || r.Query != nil || r.Headers != nil || len(r.Conflicts) > 0 ||
+		r.JWT != nil || r.Route != nil
 }
 
 // All implements request.Lister.

@@ -56,6 +56,19 @@ func TestFill(t *testing.T) {
 	}
 }
 
+func TestClaimsAndRoute(t *testing.T) {
+	req, err := read(`{"jwt": {"iss": "https://a", "id": 7, "groups": ["x", "y"]}, "route": {"name": "cart", "rule": "checkout"},
+		"descriptors": [{"entries": [{"key": "k", "value": "v"}]}]}`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	jwt := req.HTTP.JWT
+	got := []string{jwt.Claim("https://a", "id"), jwt.Claim("", "groups"), jwt.Claim("https://b", "id"), req.HTTP.Route.Name, req.HTTP.Route.Rule}
+	if diff := cmp.Diff([]string{"7", "x,y", "", "cart", "checkout"}, got); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
+	}
+}
+
 func TestParametersOfThePath(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"path": "/login?page=1"}`:                           "1",

@@ -24,6 +24,9 @@ func New(metadata *structpb.Struct) *Tokens {
 	return t
 }
 
+// OfPayload returns one token with a payload.
+func OfPayload(payload *structpb.Struct) *Tokens { return &Tokens{[]*structpb.Struct{payload}} }
+
 // Reset is New with the memory of t. The keys of the metadata only order the tokens, because they differ between
 // proxies: Envoy Gateway uses the name of the provider, and Istio "payload".
 func (t *Tokens) Reset(metadata *structpb.Struct) {
