@@ -13,9 +13,10 @@ import (
 
 // newEnvironment declares the variables and functions of expressions.
 func newEnvironment() (*cel.Env, error) {
+	keys, anyCase := declareSearches()
 	return cel.NewEnv(append(declareVariables(),
 		ext.Strings(ext.StringsVersion(5)), // the first version whose functions have a cost
-		declareNetwork(), declareValues(),
+		declareNetwork(), declareValues(), keys, anyCase,
 		cel.ParserRecursionLimit(64),
 	)...)
 }

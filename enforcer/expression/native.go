@@ -37,6 +37,8 @@ func nativeString(e ast.Expr) func(*Input) string {
 		return nativeMap(call.Target(), upperASCII)
 	case networkFunction:
 		return nativeNetwork(call)
+	case anyCaseFunction:
+		return nativeAnyCase(call)
 	case operators.Index:
 		return nativeValue(call)
 	}
@@ -164,6 +166,9 @@ func nativeMatches(c ast.CallExpr) func(*Input) bool {
 
 func nativeEquals(args []ast.Expr) func(*Input) bool {
 	left, right := args[0], args[1]
+	if keys := nativeKeysEqual(left, right); keys != nil {
+		return keys
+	}
 	if _, ok := literalString(left); ok {
 		left, right = right, left
 	}

@@ -87,6 +87,7 @@ const (
 	gathered            // variable.values('name')
 	asked               // 'name' in variable
 	tested              // has(variable.name)
+	searched            // variable.keys(), variable.anyCase('name')
 )
 
 // useOf returns the way in which a map variable is used, and the name. The name is "" if it is
@@ -109,6 +110,8 @@ func useOf(variable ast.NavigableExpr) (key string, how use) {
 		case call.FunctionName() == valuesFunction && call.Target().ID() == variable.ID():
 			key, _ = literalString(args[0])
 			return key, gathered
+		case (call.FunctionName() == keysFunction || call.FunctionName() == anyCaseFunction) && call.Target().ID() == variable.ID():
+			return "", searched
 		case call.FunctionName() == operators.Index && args[0].ID() == variable.ID():
 			key, _ = literalString(args[1])
 			return key, indexed

@@ -24,8 +24,8 @@ type Size struct {
 	// do not know them.
 	Extended bool
 
-	// NewVariables means that the expression reads request.cookies, jwt, route.*, response.* or usage.*. They came with
-	// version 7 of the policy document.
+	// NewVariables means that the expression reads request.cookies, jwt, route.*, response.* or usage.*, or calls keys()
+	// or anyCase(). They came with version 7 of the policy document.
 	NewVariables bool
 }
 
@@ -84,6 +84,9 @@ func (s *Size) addCall(call ast.CallExpr) {
 		s.Cost.Fixed += textSteps
 	case networkFunction, valuesFunction:
 		s.Extended = true
+		s.Cost.Fixed += textSteps
+	case keysFunction, anyCaseFunction:
+		s.NewVariables = true
 		s.Cost.Fixed += textSteps
 	case overloads.Contains, overloads.Size, operators.Add, "lowerAscii", "upperAscii":
 		s.Cost.Fixed += textSteps

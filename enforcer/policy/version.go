@@ -67,7 +67,7 @@ func (p *Policy) newestFeature() feature {
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
 	if size.NewVariables && f.version < newVariablesVersion {
-		return newVariablesVersion, "request.cookies, jwt, route, response or usage in an expression"
+		return newVariablesVersion, "request.cookies, jwt, route, response, usage, keys() or anyCase() in an expression"
 	}
 	if size.Extended && f.version < extendedVersion {
 		return extendedVersion, "network(), values() or request.rawPath"
