@@ -273,9 +273,19 @@ spec:
                         description: |-
                           Expression is a CEL expression over a request. It can read request.method,
                           request.path, request.rawPath, request.host, request.query['x'],
-                          request.headers['x'] (with names in lower case), source.address and, with the
-                          Envoy rate limit protocol, descriptor['x']. A missing header or query parameter
-                          is an empty string.
+                          request.headers['x'] (with names in lower case), request.cookies['x'],
+                          source.address, jwt['claim'], route.name, route.namespace, route.rule and, with
+                          the Envoy rate limit protocol, descriptor['x']. A missing header, query
+                          parameter, cookie, claim or route is an empty string.
+
+                          jwt has only the claims of a token that the proxy has verified. In a key, all
+                          callers without the claim share one counter.
+
+                          Only a cost can read response.status, response.headers['x'],
+                          response.trailers['x'], and the tokens of a language model: usage.input,
+                          usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model.
+
+                          request.query.anyCase('x') reads the parameter x whatever the case of its name.
 
                           request.path is the path as servers resolve it: '/a//b/../%63' is '/a/c'.
                           request.rawPath is the path as the client sent it.
@@ -286,16 +296,17 @@ spec:
                           the same.
 
                           descriptor['x'] is the first entry named x. descriptor.values('x') lists
-                          all of them.
+                          all of them. descriptor.keys() lists the names of all entries, in order.
 
                           A limit does not apply if one of its expressions reads a descriptor entry that
-                          is missing. A limit that reads request or source does not apply to a call that
-                          has only descriptors.
+                          is missing. A limit that reads request, source, jwt or route does not apply to
+                          a call that has only descriptors.
 
                           If an expression does not compile or has the wrong type, the policy is
                           Accepted=False with the reason Invalid, and the message has the position. If an
                           expression fails for a request, the limit still applies: a condition counts as
-                          true, a part of a key as empty, and a cost as 1.
+                          true, a part of a key as empty, and a cost as 1. A cost from the response keeps
+                          its estimate instead. A cost that overflows is higher than any quota.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -637,9 +648,19 @@ spec:
                         description: |-
                           Expression is a CEL expression over a request. It can read request.method,
                           request.path, request.rawPath, request.host, request.query['x'],
-                          request.headers['x'] (with names in lower case), source.address and, with the
-                          Envoy rate limit protocol, descriptor['x']. A missing header or query parameter
-                          is an empty string.
+                          request.headers['x'] (with names in lower case), request.cookies['x'],
+                          source.address, jwt['claim'], route.name, route.namespace, route.rule and, with
+                          the Envoy rate limit protocol, descriptor['x']. A missing header, query
+                          parameter, cookie, claim or route is an empty string.
+
+                          jwt has only the claims of a token that the proxy has verified. In a key, all
+                          callers without the claim share one counter.
+
+                          Only a cost can read response.status, response.headers['x'],
+                          response.trailers['x'], and the tokens of a language model: usage.input,
+                          usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model.
+
+                          request.query.anyCase('x') reads the parameter x whatever the case of its name.
 
                           request.path is the path as servers resolve it: '/a//b/../%63' is '/a/c'.
                           request.rawPath is the path as the client sent it.
@@ -650,16 +671,17 @@ spec:
                           the same.
 
                           descriptor['x'] is the first entry named x. descriptor.values('x') lists
-                          all of them.
+                          all of them. descriptor.keys() lists the names of all entries, in order.
 
                           A limit does not apply if one of its expressions reads a descriptor entry that
-                          is missing. A limit that reads request or source does not apply to a call that
-                          has only descriptors.
+                          is missing. A limit that reads request, source, jwt or route does not apply to
+                          a call that has only descriptors.
 
                           If an expression does not compile or has the wrong type, the policy is
                           Accepted=False with the reason Invalid, and the message has the position. If an
                           expression fails for a request, the limit still applies: a condition counts as
-                          true, a part of a key as empty, and a cost as 1.
+                          true, a part of a key as empty, and a cost as 1. A cost from the response keeps
+                          its estimate instead. A cost that overflows is higher than any quota.
                         maxLength: 1024
                         minLength: 1
                         type: string
