@@ -4,6 +4,8 @@
 #   shop/edge/http   NAMESPACE/GATEWAY/LISTENER; repeat that patch for the first listener of each port
 #   auth/shop        spec.domain of the RateLimitPolicy
 #
+# With spec.targetRefs in your policies you need no such file: the manager writes the patch. See docs/gateway-api.md.
+#
 # This is no SecurityPolicy: one of yours would replace it, be replaced by it, or inherit its failing open.
 apiVersion: gateway.envoyproxy.io/v1alpha1
 kind: EnvoyPatchPolicy

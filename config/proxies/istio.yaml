@@ -4,6 +4,9 @@
 #                    it is istio: ingressgateway. With a wrong one, nothing is limited.
 #   auth/shop        spec.domain of the RateLimitPolicy
 #
+# For a Gateway of the Gateway API, use spec.targetRefs in your policies instead: the manager writes the filter.
+# See docs/gateway-api.md.
+#
 # This is no AuthorizationPolicy with action CUSTOM: beside one of yours, that would deny all requests.
 apiVersion: networking.istio.io/v1alpha3
 kind: EnvoyFilter

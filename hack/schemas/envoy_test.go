@@ -10,10 +10,12 @@ import (
 	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/dynamic_modules/v3" // these register the types that "@type" names
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_authz/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_proc/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ratelimit/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/router/v3"
 	manager "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/host/previous_hosts/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/upstreams/http/v3"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -70,11 +72,17 @@ func envoyFilter(spec []byte) error {
 	var filter istio.EnvoyFilter
 	err := message(spec, &filter)
 	for _, p := range filter.GetConfigPatches() {
-		if p.GetApplyTo() != istio.EnvoyFilter_HTTP_FILTER || p.GetPatch().GetOperation() != istio.EnvoyFilter_Patch_INSERT_BEFORE {
-			return errors.New("a patch inserts no HTTP filter")
+		var added proto.Message
+		switch to, operation := p.GetApplyTo(), p.GetPatch().GetOperation(); {
+		case to == istio.EnvoyFilter_HTTP_FILTER && operation == istio.EnvoyFilter_Patch_INSERT_BEFORE:
+			added = new(manager.HttpFilter)
+		case to == istio.EnvoyFilter_CLUSTER && operation == istio.EnvoyFilter_Patch_ADD:
+			added = new(cluster.Cluster)
+		default:
+			return errors.New("a patch adds no HTTP filter and no cluster")
 		}
 		value, marshalErr := protojson.Marshal(p.GetPatch().GetValue())
-		err = errors.Join(err, marshalErr, message(value, new(manager.HttpFilter)))
+		err = errors.Join(err, marshalErr, message(value, added))
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 
 	gateway "github.com/envoyproxy/gateway/api/v1alpha1"
 	"github.com/traefik/traefik/v3/pkg/config/dynamic"
+	traefik "github.com/traefik/traefik/v3/pkg/provider/kubernetes/crd/traefikio/v1alpha1"
 	istio "istio.io/api/networking/v1alpha3"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -32,9 +33,9 @@ var checks = map[string]func(document []byte) error{
 	"envoy-budget.yaml":        envoyRoute,
 	"envoy-in-flight.yaml":     envoyRoute,
 	"istio-module-values.yaml": decodes[gatewayValues],
-	"traefik.yaml":             decodes[traefikStatic],
+	"traefik.yaml":             traefikStatic,
 	"traefik-dynamic.yaml":     decodes[dynamic.Configuration],
-	"apisix.yaml":              func([]byte) error { return nil }, // its schemas are in Lua
+	"apisix.yaml":              apisix,
 }
 
 // decode reads JSON as the API server does with strict validation.
@@ -46,6 +47,7 @@ func decode(document []byte, into any) error {
 func decodes[T any](document []byte) error { return decode(document, new(T)) }
 
 // gatewayValues has the values of Istio's chart "gateway" that the file sets, with the types of their places in its pod.
+// The chart's schema is only in istio.io/istio, whose tags are no versions of a Go module.
 type gatewayValues struct {
 	Labels         labels.Set           `json:"labels"`
 	Env            map[string]string    `json:"env"`
@@ -76,6 +78,8 @@ func checkObject(document []byte) error {
 		return decodes[gateway.EnvoyProxy](document)
 	case gateway.GroupVersion.String() + " " + gateway.KindEnvoyPatchPolicy:
 		return envoyPatchPolicy(document)
+	case "traefik.io/v1alpha1 Middleware":
+		return decodes[traefik.Middleware](document)
 	case "networking.istio.io/v1 DestinationRule":
 		return errors.Join(decode(document, &mesh), message(mesh.Spec, new(istio.DestinationRule)))
 	case "networking.istio.io/v1alpha3 EnvoyFilter":
@@ -134,6 +138,9 @@ func TestEveryFileFitsItsTypes(t *testing.T) {
 
 func TestMistakesAreFound(t *testing.T) {
 	for _, c := range []struct{ file, right, wrong string }{
+		{"apisix.yaml", "allow_degradation:", "allow_degrade:"},
+		{"apisix.yaml", "timeout: 250 ", "timeout: 0.25 "},
+		{"apisix.yaml", "status_on_error: 503", "status_on_error: 0"},
 		{"envoy.yaml", "failure_mode_deny:", "failure_mode_denied:"},
 		{"envoy.yaml", "domain: shop", `domain: ""`},
 		{"envoy-budget.yaml", "apply_on_stream_done:", "apply_on_done:"},

@@ -1,0 +1,43 @@
+package schemas
+
+import (
+	"bytes"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/sluice-dev/sluice/internal/hook"
+)
+
+func TestHooksFitTheirTypes(t *testing.T) {
+	g := &gatewayv1.Gateway{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "edge", Name: "public"},
+		Spec:       gatewayv1.GatewaySpec{Listeners: []gatewayv1.Listener{{Name: "secure", Port: 443, Protocol: gatewayv1.HTTPSProtocolType}}},
+	}
+	plain := hook.Pool{Service: "sluice.sluice-system.svc"}
+	secure := hook.Pool{Service: plain.Service, Enforcers: "default-enforcers.sluice-system.svc", CA: "PEM"}
+	for _, c := range []struct {
+		object       *unstructured.Unstructured
+		right, wrong string // a mistake that the check must find
+	}{
+		{hook.EnvoyPatchPolicy(g, hook.ByListener, plain, hook.Admit), "allow_mode_override", "mode_override"},
+		{hook.EnvoyPatchPolicy(g, hook.ByPort, secure, hook.Deny), `"san_type":"DNS"`, `"san_type":0`},
+		{hook.HTTP3PatchPolicy(g, hook.ByListener, hook.Admit), "jsonPath", "jsonpath"},
+		{hook.EnvoyFilter(g, plain, hook.Admit), "subFilter", "filter"},
+		{hook.EnvoyFilter(g, secure, hook.Deny), "max_requests", "max_streams"},
+		{hook.Middleware("HTTPRoute", &metav1.ObjectMeta{Namespace: "shop", Name: "cart"}, "edge/public", plain), "address", "url"},
+	} {
+		document, err := c.object.MarshalJSON()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := checkObject(document); err != nil {
+			t.Errorf("%s: %v", c.object.GetKind(), err)
+		}
+		if checkObject(bytes.ReplaceAll(document, []byte(c.right), []byte(c.wrong))) == nil {
+			t.Errorf("%s passes with %s for %s", c.object.GetKind(), c.wrong, c.right)
+		}
+	}
+}
