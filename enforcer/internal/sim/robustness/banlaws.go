@@ -56,6 +56,6 @@ func (a *account) mayLackBan(since time.Duration, c *Call) bool {
 	return slices.ContainsFunc(a.Stalls, func(s Interval) bool { return s.widen(0, unsent).contains(since) }) ||
 		slices.ContainsFunc(a.Events, func(e Event) bool {
 			lost := e.stopsAll() && a.losesRecords(&e) && e.To > since && e.From < c.To
-			return lost || e.stopsAll() && e.effect().overlaps(c.Interval)
+			return lost || e.losesBoth() && e.Kind != Split && e.effect().overlaps(c.Interval)
 		})
 }
