@@ -50,19 +50,15 @@ func (e *Engine) beginBans(now limit.Instant, s *scratch, allowed bool) {
 		case charged && r.reading.Remaining == 0:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
 		case charged, r.admits, r.reading.RetryAfter == limit.Forever: // a cost above the burst uses nothing up
-		case r.kind == exact && !s.mayHaveHolds(i):
+		case r.rule.Params.ChargesAlways(): // its cost is an estimate
+			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
+		case r.kind == exact && s.exact[r.index].Hold == nil: // of a reservation, other holds may have the tokens
 			r.banLeft = e.records.BanDenied(now, m.Key, ban)
 		default:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, max(1, m.Cost))
 		}
 		r.showBan()
 	}
-}
-
-// mayHaveHolds reports whether other requests may have reserved the tokens that an Exact match lacks.
-func (s *scratch) mayHaveHolds(i int) bool {
-	x := &s.exact[s.results[i].index]
-	return x.Hold != nil || x.Params.ChargesAlways()
 }
 
 // applyBans denies the matches that checkBan has found banned. Call it after the backends.
