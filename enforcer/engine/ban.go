@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -20,6 +21,17 @@ func bansOf(s *policy.Snapshot) (bans record.Bans) {
 		}
 	}
 	return bans
+}
+
+// addBanShortages counts bans without room as a shortage of their limits.
+func addBanShortages(all map[uint64]room.Shortage, bans record.Bans) {
+	for id, ban := range bans {
+		if short, ok := all[ban.Limit]; ok {
+			own := all[id]
+			own.Lost, own.Last = own.Lost+short.Lost, max(own.Last, short.Last)
+			all[id] = own
+		}
+	}
 }
 
 // checkBan notes whether the client of a counter is banned, and reports that. A ban refuses no refund, and a cost that is

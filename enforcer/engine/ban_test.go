@@ -153,6 +153,17 @@ func TestAFloodOfNewClientsEvictsNoBan(t *testing.T) {
 	p.expectBanned(true)
 }
 
+func TestALimitReportsBansWithoutRoom(t *testing.T) {
+	p := newBanningPool(t, 1, 1, banning(policy.FixedWindow, "Gossip"))
+	lost := func() uint64 { return p.nodes[0].Report().Shortages[p.snapshot.Meters[0].Limit].Lost }
+	for i := range 5000 {
+		admitted(p.nodes[0], p.Now(), client(fmt.Sprint(i)), 5)
+	}
+	if evicted := p.nodes[0].Report().Records.Evicted; evicted < 2*5000-3000 || lost() != evicted {
+		t.Errorf("%d counters and bans were evicted, and the limit reports %d", evicted, lost())
+	}
+}
+
 // banningPool is a pool with a limit that has a ban, and little room.
 type banningPool struct{ *pool }
 

@@ -66,6 +66,7 @@ func (e *Engine) Report() Report {
 		Usage: map[uint64]account.Usage{}, Uncounted: map[uint64]uint64{}, Store: e.store.Stats(), Failed: e.failed.Load(),
 		Refunds: e.refunds.all(), Shortages: e.room.Shortages(),
 	}
+	addBanShortages(r.Shortages, rules.bans)
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })
 	e.lease.Active(func(id uint64) {
 		u := r.Usage[id]
