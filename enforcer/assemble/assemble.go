@@ -26,6 +26,10 @@ type Input struct {
 	// Policies are the policies that select this pool.
 	Policies []v1alpha1.RateLimitPolicy
 
+	// Gateways are the Gateways that belong to the pool, as namespace/name, in any order. The document gets them if a policy
+	// has targets.
+	Gateways []string
+
 	// Routes are the routes of the pool's Gateways whose proxy reports only Envoy's name of a route, in any order. The
 	// document gets those to which a policy applies.
 	Routes []policy.Route
@@ -114,7 +118,10 @@ func Document(in Input) Result {
 		in.Previous = result.Document
 		result, _ = in.assemble()
 	}
-	result.Document.Routes, result.Omitted = selectRoutes(result.Document.Policies, in.Routes)
+	if targeted := targetedObjects(result.Document.Policies); len(targeted) > 0 { // otherwise older enforcers would have another digest
+		result.Document.Gateways = slices.Sorted(slices.Values(in.Gateways))
+		result.Document.Routes, result.Omitted = selectRoutes(targeted, in.Routes)
+	}
 	return result
 }
 

@@ -8,20 +8,16 @@ import (
 )
 
 // selectRoutes returns the routes to which a policy applies, in the order of a document. The policies of a Gateway need all
-// its routes, because they can read route.*. Without targets there are no routes, so the document stays as it was.
+// its routes, because they can read route.*.
 //
 // If the routes exceed their budget, those with policies of their own come first. Among them, the namespace that uses the
 // most loses its routes first, so no team can displace another.
-func selectRoutes(policies []policy.Policy, routes []policy.Route) (kept, omitted []policy.Route) {
+func selectRoutes(targeted map[string]bool, routes []policy.Route) (kept, omitted []policy.Route) {
 	type ranked struct {
 		*policy.Route
 		class      int   // 0 with a policy of its own, and 1 with only those of the Gateway
 		size, upTo int64 // memory of the route, and of its namespace up to it
 	}
-	if len(routes) == 0 {
-		return nil, nil
-	}
-	targeted := targetedObjects(policies)
 	var all []ranked
 	for i := range routes {
 		switch r := &routes[i]; {

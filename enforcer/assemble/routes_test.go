@@ -42,11 +42,14 @@ func TestADocumentHasOnlyRoutesWithPolicies(t *testing.T) {
 	} {
 		in := Input{Pool: "default", Policies: []v1alpha1.RateLimitPolicy{c.policy}, Oldest: Reader{MaxVersion: c.oldest}}
 		without := Document(in).Document
-		in.Routes = routes
+		in.Gateways, in.Routes = []string{"edge/public", "edge/inner"}, routes
 		d := Document(in).Document
 		var got []string
 		for _, r := range d.Routes {
 			got = append(got, r.Gateway+" "+r.Name)
+		}
+		if s := (&policy.Snapshot{Document: d}); s.HasGateway("edge/inner") != (c.want != nil) || s.HasGateway("shop/public") {
+			t.Errorf("%s: the document has the Gateways %q", name, d.Gateways)
 		}
 		if !slices.Equal(got, c.want) || (got == nil) != (d.Digest() == without.Digest()) || (got == nil) != (d.Version < 7) {
 			t.Errorf("%s: the document of version %d has the routes %q, want %q", name, d.Version, got, c.want)

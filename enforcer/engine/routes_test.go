@@ -48,6 +48,7 @@ func TestOnlyARouteHasTheDomainOfARoute(t *testing.T) {
 	var ans request.Answer
 	plain, empty := client("a"), client("a")
 	plain.Domain, empty.Domain = through("cart", client("a")).Domain, ""
+	plain.HTTP.Route = &request.Route{Namespace: "shop", Name: "cart"} // as an application can send it
 	for range 2 { // the second time, the Answer has the last domain
 		for _, c := range []struct {
 			req     *request.Request

@@ -95,7 +95,7 @@ func (s *scratch) domainOf(rules *ruleset, req *request.Request) *policy.Domain 
 		return nil
 	}
 	s.rules, s.domain = rules, rules.snapshot.Domain(req.Domain)
-	if s.domain != nil && s.domain.Attached() && (req.HTTP == nil || req.HTTP.Route == nil) {
+	if s.domain != nil && s.domain.Attached() && !req.Attached() {
 		s.domain = nil
 	}
 	return s.domain

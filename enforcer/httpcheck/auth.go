@@ -154,15 +154,19 @@ func (k headerKeys) of(name string) string {
 	return key
 }
 
-// Get returns the first value of a field.
+// Get returns the first value of a field. For cookies it joins all, so that a second line cannot hide one.
 func (f *fields) Get(name string) string {
 	if name == "host" {
 		return f.host
 	}
-	if values := f.header[f.keys.of(name)]; len(values) > 0 {
+	switch values := f.header[f.keys.of(name)]; {
+	case len(values) == 0:
+		return ""
+	case name == "cookie":
+		return strings.Join(values, "; ")
+	default:
 		return values[0]
 	}
-	return ""
 }
 
 // All implements request.Lister.

@@ -108,6 +108,7 @@ type scratch struct {
 
 	headers fields          // of http
 	query   canonical.Query // of http
+	route   request.Route   // of http
 	path    string          // after the domain, for forward auth; "" if the call has none
 	denial  int             // status of a denial, for forward auth
 
@@ -121,9 +122,9 @@ type scratch struct {
 	keys   headerKeys
 }
 
-// New returns a handler for POST /v1/check/{domain}, /v1/auth/{domain} and
-// /v1/auth/{domain}/{path...}, and with a Holder for POST /v1/reserve/{domain}, /v1/settle/{hold}
-// and /v1/renew/{hold}. With Balances, it also answers POST /v1/balance/{domain}.
+// New returns a handler for POST /v1/check/{domain}, /v1/auth/{domain}, /v1/auth/{domain}/{path...}
+// and /v1/route/{kind}/{namespace}/{name}, and with a Holder for POST /v1/reserve/{domain},
+// /v1/settle/{hold} and /v1/renew/{hold}. With Balances, it also answers POST /v1/balance/{domain}.
 // GET /v1/openapi.json describes all routes of an enforcer.
 func New(o Options) http.Handler {
 	if o.TrustedProxies == nil {
@@ -166,6 +167,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		serveOpenAPI(w, r)
 	case endpoint == none && !isHold(r.URL), endpoint == balance && h.options.Balances == nil:
 		jsonhttp.Problem(w, http.StatusNotFound, h.knownPaths())
+	case endpoint == routeAuth:
+		h.serveRoute(w, r, began, path)
 	case endpoint != auth && r.Method != http.MethodPost:
 		w.Header().Set("Allow", http.MethodPost)
 		jsonhttp.Problem(w, http.StatusMethodNotAllowed, "send POST with a JSON body")

@@ -14,6 +14,7 @@ const (
 	auth
 	reserve
 	balance
+	routeAuth // forward auth for a route of the Gateway API
 )
 
 // callPaths are the paths that a domain follows.
@@ -24,11 +25,14 @@ var callPaths = [...]struct {
 
 // route returns the endpoint, the domain, and the path after the domain. It reads the URL as
 // sent, because %2F can be a part of a domain, and //login differs from /login. http.ServeMux
-// would answer such paths with a redirect.
+// would answer such paths with a redirect. For routeAuth, the path names the route, see gatewayRoute.
 func route(u *url.URL) (e endpoint, domain, path string) {
 	sent := u.RawPath
 	if sent == "" {
 		sent = u.EscapedPath()
+	}
+	if rest, ok := strings.CutPrefix(sent, "/v1/route/"); ok {
+		return routeAuth, "", rest
 	}
 	rest := ""
 	for _, p := range callPaths {

@@ -41,9 +41,10 @@ type Document struct {
 	Pool     string   `json:"pool"`
 	Policies []Policy `json:"policies"` // ordered by namespace and name
 
-	// Routes tell enforcers which route Envoy's name of a route stands for. They are ordered by Route.Compare. Only a
-	// document with targets has them, so they need no version of their own.
-	Routes []Route `json:"routes,omitempty"`
+	// Gateways are those of the pool, as sorted namespace/name. Routes say what Envoy's names of routes stand for, and are
+	// ordered by Route.Compare. Only a document with targets has these fields, so they need no version of their own.
+	Gateways []string `json:"gateways,omitempty"`
+	Routes   []Route  `json:"routes,omitempty"`
 }
 
 // Policy is a RateLimitPolicy with its defaults and its domain.
@@ -233,12 +234,17 @@ func (d *Document) write(w io.Writer, each func(text []byte)) error {
 	if d.Policies == nil {
 		return json.NewEncoder(w).Encode(d)
 	}
-	frame, err := json.Marshal(Document{Version: d.Version, Pool: d.Pool, Policies: []Policy{}})
+	const list = `"policies":[`
+	others := *d
+	others.Policies = []Policy{}
+	frame, err := json.Marshal(others)
 	if err != nil {
 		return err
 	}
+	at := bytes.Index(frame, []byte(list)) + len(list) // quotes within a string are escaped
+	begin, end := frame[:at], frame[at:]
 	out := bufio.NewWriter(w) // keeps the first error for Flush
-	_, _ = out.Write(bytes.TrimSuffix(frame, []byte("]}")))
+	_, _ = out.Write(begin)
 	var line bytes.Buffer
 	lines := json.NewEncoder(&line)
 	for i := range d.Policies {
@@ -253,16 +259,7 @@ func (d *Document) write(w io.Writer, each func(text []byte)) error {
 		_, _ = out.Write(text)
 		each(text)
 	}
-	_ = out.WriteByte(']')
-	if len(d.Routes) > 0 {
-		routes, err := json.Marshal(d.Routes)
-		if err != nil {
-			return err
-		}
-		_, _ = out.WriteString(`,"routes":`)
-		_, _ = out.Write(routes)
-	}
-	_, _ = out.WriteString("}\n")
+	_, _ = out.Write(append(end, '\n'))
 	return out.Flush()
 }
 

@@ -125,6 +125,12 @@ func (a *attachments) finish(routes []Route) {
 // Attached reports whether the domain is that of a route. Its Name is then empty.
 func (d *Domain) Attached() bool { return d.attached }
 
+// HasGateway reports whether the document names a Gateway as one of the pool.
+func (s *Snapshot) HasGateway(gateway string) bool {
+	_, found := slices.BinarySearch(s.Document.Gateways, gateway)
+	return found
+}
+
 // HasTarget reports whether a policy names the target with a key.
 func (s *Snapshot) HasTarget(key string) bool {
 	return s.attached.gateways[key] != nil || s.attached.routes[key] != nil

@@ -49,6 +49,9 @@ type Answer struct {
 	// Outcome is then Denied, and Verdict is that limit's. Repeating the request does not help.
 	RefundRefused bool
 
+	// AwaitsResponse reports that the request was a reservation, whose settlement can bring a cost from the response.
+	AwaitsResponse bool
+
 	// Conflict is the name of a header that a limit reads, if the request has different values for it. The
 	// application might use another value than the limit, so the request is invalid. Outcome is then Denied,
 	// Verdict is that limit's, and nothing is charged.
@@ -65,7 +68,8 @@ type Answer struct {
 	Descriptors []Verdict
 
 	// Applied has a Verdict for every limit that applied, also in mode Shadow. They are ordered
-	// by the names of the policies, and then as in the policy.
+	// by the names of the policies, and then as in the policy. For a route, the limits of the Gateway
+	// come first, then those of the route, and then those of the rule.
 	Applied []Verdict
 
 	// Work is memory that the decider keeps between two uses of an Answer. Don't use it
@@ -76,7 +80,7 @@ type Answer struct {
 
 // Reset prepares a for a request with n descriptors. It keeps the memory of the slices.
 func (a *Answer) Reset(n int) {
-	a.Outcome, a.KnownDomain, a.RefundRefused, a.Conflict = NotLimited, false, false, ""
+	a.Outcome, a.KnownDomain, a.RefundRefused, a.AwaitsResponse, a.Conflict = NotLimited, false, false, false, ""
 	a.Verdict = Verdict{} // a separate statement, because a tuple assignment would copy it once more
 	a.Applied = a.Applied[:0]
 	a.Descriptors = a.Descriptors[:0]

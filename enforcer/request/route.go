@@ -86,6 +86,23 @@ func SplitRouteDomain(domain string) (gateway, paths string) {
 	return gateway, paths
 }
 
+// ParseRoute returns the route of a domain. If the domain has several routes, it returns the first one.
+func ParseRoute(domain string) (_ Route, ok bool) {
+	gateway, paths := SplitRouteDomain(domain)
+	path, _, _ := strings.Cut(paths, ":")
+	kind, path, _ := strings.Cut(path, "/")
+	r := Route{Gateway: gateway, Kind: RouteKind(kind)}
+	r.Namespace, path, _ = strings.Cut(path, "/")
+	r.Name, r.Rule, _ = strings.Cut(path, "/")
+	return r, IsRouteDomain(domain) && (r.Kind == "") == (paths == "")
+}
+
+// Attached reports whether the request comes from a front end that knows routes. Only then can it have the domain of a
+// route. An application can describe a route to expressions, but names neither its Gateway nor its kind.
+func (r *Request) Attached() bool {
+	return r.HTTP != nil && r.HTTP.Route != nil && (r.HTTP.Route.Gateway != "" || r.HTTP.Route.Kind != "")
+}
+
 // RouteNamespaces yields the namespaces whose policies the domain of a Route can select. That of the Gateway is the first.
 func RouteNamespaces(domain string) iter.Seq[string] {
 	return func(yield func(string) bool) {

@@ -24,6 +24,9 @@ func TestTheDomainOfARoute(t *testing.T) {
 		if namespaces := slices.Collect(request.RouteNamespaces(domain)); domain != c.domain || !slices.Equal(namespaces, c.namespaces) {
 			t.Errorf("the domain is %s with the namespaces %v, want %s with %v", domain, namespaces, c.domain, c.namespaces)
 		}
+		if parsed, ok := request.ParseRoute(domain); !ok || !parsed.Equal(*c.route) {
+			t.Errorf("%s has the route %+v, %v", domain, parsed, ok)
+		}
 	}
 	if kept := request.NewRoute(cart); !kept.Equal(cart) || kept.Equal(pay) {
 		t.Errorf("NewRoute returns %+v for %+v", kept, cart)
