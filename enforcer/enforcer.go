@@ -23,6 +23,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
 	"github.com/sluice-dev/sluice/enforcer/internal/clock"
 	"github.com/sluice-dev/sluice/enforcer/internal/console"
+	"github.com/sluice-dev/sluice/enforcer/internal/extproc"
 	"github.com/sluice-dev/sluice/enforcer/internal/guest"
 	"github.com/sluice-dev/sluice/enforcer/internal/journal"
 	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
@@ -69,6 +70,7 @@ type Enforcer struct {
 	listeners listeners
 	tls       *certificate.Files // nil: the servers use plain text
 	rls       *rls.Server
+	extProc   *extproc.Server // nil in place of envoyproxy/ratelimit
 	callers   *caller.Guard
 	limits    *limitsgrpc.Service // for calls from this process
 	grpc      *grpc.Server

@@ -140,6 +140,9 @@ func (e *Enforcer) drain(ctx context.Context) {
 	defer cancel()
 	forced := context.AfterFunc(limit, guard.Func(e.grpc.Stop))
 	defer forced()
+	if e.extProc != nil {
+		defer time.AfterFunc(lifecycle.StreamTime, guard.Func(e.extProc.EndStreams)).Stop()
+	}
 	if err := e.http.Shutdown(limit); err != nil {
 		e.opts.Log.Warn("some HTTP calls were cut off", "error", err)
 		_ = e.http.Close()

@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/caller"
 	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
+	"github.com/sluice-dev/sluice/enforcer/internal/extproc"
 	"github.com/sluice-dev/sluice/enforcer/internal/gate"
 	"github.com/sluice-dev/sluice/enforcer/internal/limitsgrpc"
 	"github.com/sluice-dev/sluice/enforcer/internal/observe"
@@ -84,7 +85,7 @@ func (e *Enforcer) newRLS(calls *gate.Gate, service rlsv3.RateLimitServiceServer
 		Authorizer:    e.callers.Frontend("rls"),
 		Observe:       e.observer.Latency.Observer("rls"),
 		Report:        func(p rls.Problem, proxy netip.Addr) { e.observer.Problem(httpcheck.Problem(p), proxy) },
-		ServerOptions: []grpc.ServerOption{grpc.InTapHandle(e.admission("rls").Tap)},
+		ServerOptions: []grpc.ServerOption{grpc.InTapHandle(admission.Tap(e.admission("rls"), e.admission("extproc")))},
 	}
 	if e.listeners.rls != nil {
 		e.listeners.rls = calls.Listen(e.listeners.rls)
@@ -94,6 +95,15 @@ func (e *Enforcer) newRLS(calls *gate.Gate, service rlsv3.RateLimitServiceServer
 	}
 	e.rls = rls.New(o)
 	e.grpc = e.rls.GRPC()
+}
+
+// newExtProc adds the service for Envoy's ext_proc filter to the gRPC server.
+func (e *Enforcer) newExtProc() {
+	e.extProc = extproc.New(extproc.Options{
+		Frontend: e.frontend("extproc"), Callers: e.callers.Frontend("extproc"), OmitXRateLimit: e.opts.OmitXRateLimit,
+		Observe: e.observer.Latency.Observer("extproc"), Report: e.observer.WrongHook,
+	})
+	e.extProc.Register(e.grpc)
 }
 
 // newHTTP returns the server of the HTTP port, behind a gate.

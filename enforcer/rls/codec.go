@@ -25,8 +25,14 @@ type codec struct {
 
 func newCodec(s *Server) codec { return codec{encoding.GetCodecV2(protocodec.Name), s} }
 
+// Decoder is a message of another service on the same server that decodes itself. It may keep the data.
+type Decoder interface{ Decode(data []byte) error }
+
 // Unmarshal implements encoding.CodecV2.
 func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
+	if d, ok := v.(Decoder); ok {
+		return d.Decode(data.Materialize())
+	}
 	call, ok := v.(*rlsv3.RateLimitRequest)
 	if !ok {
 		return c.CodecV2.Unmarshal(data, v)

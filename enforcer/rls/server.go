@@ -170,7 +170,8 @@ func (s *Server) GRPC() *grpc.Server {
 		grpc.ConnectionTimeout(handshakeTime),
 		grpc.MaxRecvMsgSize(maxMessage),
 		grpc.ForceServerCodecV2(newCodec(s)),
-		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionAge: age, MaxConnectionAgeGrace: 10 * time.Second}),
+		// An old connection takes no new calls. It stays open for its streams, because those of ext_proc last as long as a response.
+		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionAge: age}),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 10 * time.Second, PermitWithoutStream: true}),
 	}
 	if s.options.TLS != nil {

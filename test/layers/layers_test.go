@@ -59,7 +59,7 @@ var rows = []row{
 	{[]string{"enforcer/internal/caller"}, "identifies callers for all front ends, with tokens and the gate's connections"},
 	{
 		[]string{
-			"enforcer/internal/access", "enforcer/internal/admission", "enforcer/internal/dropin", "enforcer/internal/inspector", "enforcer/internal/lifecycle",
+			"enforcer/internal/access", "enforcer/internal/admission", "enforcer/internal/dropin", "enforcer/internal/extproc", "enforcer/internal/inspector", "enforcer/internal/lifecycle",
 			"enforcer/internal/limitsgrpc", "enforcer/internal/loader", "enforcer/internal/observe",
 		},
 		"parts of an enforcer combine edges; no part imports another",
@@ -71,7 +71,7 @@ var rows = []row{
 	{[]string{"internal/nginxconf"}, "the syntax of nginx does not depend on limits"},
 	{[]string{"internal/importer"}, "translates the limits of other products into policies"},
 	{[]string{"plugin"}, "a client of enforcers"},
-	{[]string{"internal/load", "internal/program"}, "load generator and process starter for programs and tests"},
+	{[]string{"internal/load", "internal/program", "internal/envoytest"}, "load generator, process starter and configuration of Envoy for programs and tests"},
 	{[]string{"test/frontends"}, "one table of behaviour, for a test and for the check with a real Envoy"},
 	{[]string{"cmd/...", "hack/...", "test/...", "enforcer/internal/sim/robustness/processes"}, "programs and tests"},
 	{[]string{"enforcer/share"}, "deprecated names are only for other modules"},

@@ -8,7 +8,9 @@ import (
 	"net"
 	"net/http"
 	"sync/atomic"
+	"time"
 
+	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc/codes"
@@ -53,20 +55,30 @@ func (f *Filter) refusal(local net.Addr) error {
 	return nil
 }
 
-// Tap is a tap.ServerInHandle. It runs before a gRPC call's message is decoded and before the
-// call gets a goroutine. Health checks always pass, and so do callers that settle a hold.
-func (f *Filter) Tap(ctx context.Context, call *tap.Info) (context.Context, error) {
-	switch call.FullMethodName {
-	case rlsv3.RateLimitService_ShouldRateLimit_FullMethodName, limitsv1.Limits_Check_FullMethodName, limitsv1.Limits_Reserve_FullMethodName,
-		limitsv1.Balances_Balance_FullMethodName:
-	default:
+// extProcPatience is how long a call of ext_proc may wait at the gate. The hook waits 1 s, and admits a request
+// unchecked if all its attempts are refused. Smaller: a burst of requests switches limits off. Larger: under overload,
+// Envoy gives up before it has tried another enforcer.
+const extProcPatience = 250 * time.Millisecond
+
+// Tap returns the function that guards the gRPC port: extProc guards ext_proc, and calls guards the other services.
+// It runs before a call's message is decoded and before the call gets a goroutine. Health checks always pass, and so
+// do callers that settle a hold, and the messages of an open stream.
+func Tap(calls, extProc *Filter) tap.ServerInHandle {
+	return func(ctx context.Context, call *tap.Info) (context.Context, error) {
+		p, ok := peer.FromContext(ctx)
+		if !ok {
+			return ctx, nil
+		}
+		switch call.FullMethodName {
+		case rlsv3.RateLimitService_ShouldRateLimit_FullMethodName, limitsv1.Limits_Check_FullMethodName, limitsv1.Limits_Reserve_FullMethodName,
+			limitsv1.Balances_Balance_FullMethodName:
+			return ctx, calls.refusal(p.LocalAddr)
+		case extprocv3.ExternalProcessor_Process_FullMethodName:
+			gate.SetPatience(p.LocalAddr, extProcPatience)
+			return ctx, extProc.refusal(p.LocalAddr)
+		}
 		return ctx, nil
 	}
-	p, ok := peer.FromContext(ctx)
-	if !ok {
-		return ctx, nil
-	}
-	return ctx, f.refusal(p.LocalAddr)
 }
 
 // Handler refuses HTTP calls before next reads their bodies.

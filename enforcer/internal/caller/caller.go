@@ -1,6 +1,7 @@
 package caller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
 	"github.com/sluice-dev/sluice/enforcer/internal/gate"
 	"github.com/sluice-dev/sluice/enforcer/internal/token"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Header has the token of a caller. It is not Authorization, because forward auth passes that on from
@@ -126,6 +128,8 @@ func (c *Caller) Domain(domain string) (namespace string, err error) {
 		return "", nil
 	case c.refusal != nil:
 		return "", c.refuse(c.refusal, domain)
+	case request.IsRouteDomain(domain):
+		return c.route(domain)
 	}
 	namespace = c.frontend.guard.ownerOf(domain)
 	if namespace == "" {
@@ -136,6 +140,18 @@ func (c *Caller) Domain(domain string) (namespace string, err error) {
 	}
 	if !c.uses(namespace) {
 		return "", c.refuse(errDomain, domain)
+	}
+	return namespace, nil
+}
+
+// route is Domain for the domain of a route, which belongs to the namespace of its Gateway. The policies of a route
+// apply whichever Gateway a caller names, so the caller needs the namespace of the route too.
+func (c *Caller) route(domain string) (namespace string, err error) {
+	for needed := range request.RouteNamespaces(domain) {
+		if !c.uses(needed) {
+			return "", c.refuse(errRoute, domain)
+		}
+		namespace = cmp.Or(namespace, needed)
 	}
 	return namespace, nil
 }

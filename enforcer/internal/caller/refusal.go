@@ -70,6 +70,8 @@ var (
 	errUnbound = newRefusal(forbidden, codes.PermissionDenied, "no name of the client certificate is in spec.callers of the EnforcerPool: add one, or "+sendToken)
 	errDomain  = newRefusal(forbidden, codes.PermissionDenied, "no policy in the caller's namespaces has this domain: correct the domain, "+
 		"or bind the caller to the policy's namespace in spec.callers of the EnforcerPool")
+	errRoute = newRefusal(forbidden, codes.PermissionDenied, "the Gateway or its route is not in the caller's namespaces: "+
+		"bind the caller to both namespaces in spec.callers of the EnforcerPool")
 	errHold = newRefusal(forbidden, codes.PermissionDenied, "this hold is not from the caller's namespaces, or was reserved without credentials: "+
 		"send the whole text of the hold, with the credentials of the reservation")
 	errNoSeed = newRefusal(forbidden, codes.Unavailable, call.ErrNoAnswer.Error())

@@ -22,8 +22,8 @@ const (
 	// A call takes about 20 µs of CPU, so one CPU gets through as many in 5 ms.
 	mostRunnable = 256
 
-	// patience is how long a call may wait unread. Envoy waits 20 ms for an answer by
-	// default.
+	// patience is how long a call may wait unread, unless its connection has another time, see
+	// SetPatience. Envoy waits 20 ms for an answer by default.
 	patience = 10 * time.Millisecond
 
 	// callSize is the size of a small call in bytes. It estimates the number of calls, and
@@ -50,9 +50,9 @@ type Gate struct {
 
 // arrival is data that a connection has received and that waits.
 type arrival struct {
-	size  int // bytes
-	since time.Time
-	late  chan bool // receives whether the data waited too long
+	size     int // bytes
+	deadline time.Time
+	late     chan bool // receives whether the data waited too long
 }
 
 // New returns a Gate for this process.
@@ -73,7 +73,7 @@ func runnable() func() int {
 
 // wait returns when received data may be processed. It reports whether the process is
 // behind, so that the data had to wait, and whether it has waited too long.
-func (g *Gate) wait(size int) (behind, late bool) {
+func (g *Gate) wait(size int, patience time.Duration) (behind, late bool) {
 	if g.unmeasured.Add(int64(size)) < measureEvery && !g.behind.Load() {
 		return false, false
 	}
@@ -81,7 +81,7 @@ func (g *Gate) wait(size int) (behind, late bool) {
 	if !g.behind.Load() && g.runnable() <= mostRunnable {
 		return false, false
 	}
-	a := &arrival{size: size, since: g.now(), late: make(chan bool, 1)}
+	a := &arrival{size: size, deadline: g.now().Add(patience), late: make(chan bool, 1)}
 	g.mu.Lock()
 	g.behind.Store(true)
 	g.waiting = append(g.waiting, a)
@@ -114,7 +114,7 @@ func (g *Gate) step() bool {
 		g.waiting[last], g.waiting = nil, g.waiting[:last]
 		newest.late <- false
 		room -= 2 + newest.size/callSize
-		if last > 0 && now.Sub(g.waiting[0].since) > patience {
+		if last > 0 && now.After(g.waiting[0].deadline) {
 			g.waiting[0].late <- true
 			g.waiting[0], g.waiting = nil, g.waiting[1:]
 			room--

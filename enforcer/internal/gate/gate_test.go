@@ -24,7 +24,7 @@ func newStage() *stage {
 
 // late has a call wait and reports whether it took too long.
 func (s *stage) late(size int) bool {
-	_, late := s.wait(size)
+	_, late := s.wait(size, patience)
 	return late
 }
 
@@ -176,6 +176,6 @@ func TestTheBacklogIsMeasured(t *testing.T) {
 func BenchmarkAnIdleGate(b *testing.B) {
 	g := New()
 	for b.Loop() {
-		g.wait(callSize)
+		g.wait(callSize, patience)
 	}
 }

@@ -20,6 +20,10 @@ const (
 	// DrainTime is the longest wait for calls in progress when an enforcer stops.
 	DrainTime = 5 * time.Second
 
+	// StreamTime is the part of DrainTime in which responses may end. Then their streams of ext_proc are closed in
+	// good order, and the responses continue without the enforcer.
+	StreamTime = DrainTime - time.Second
+
 	// LeaveTime is the longest wait until a stopping enforcer has reported all its usage to the other
 	// enforcers. It takes that long only with very many clients, or with a peer that does not answer.
 	LeaveTime = 10 * time.Second

@@ -1,0 +1,61 @@
+package extproc
+
+import (
+	"context"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// These are the keys of the gRPC metadata that a hook sets in grpc_service.initial_metadata.
+const (
+	gatewayKey      = "sluice-gateway"       // NAMESPACE/NAME
+	domainKey       = "sluice-domain"        // for an Envoy without the Gateway API; it overrides the Gateway
+	quotaHeadersKey = "sluice-quota-headers" // always
+)
+
+// hook is the configuration of an ext_proc filter, as far as it reaches the enforcer.
+type hook struct {
+	domain, gateway string // exactly one is set
+
+	// quotaHeaders asks for the response headers of each limited request, to add the RateLimit headers.
+	quotaHeaders bool
+}
+
+// hookOf returns the hook that has opened a stream. Its errors have a gRPC status.
+func hookOf(ctx context.Context) (hook, error) {
+	get := func(key string) string {
+		if values := metadata.ValueFromIncomingContext(ctx, key); len(values) > 0 {
+			return values[len(values)-1]
+		}
+		return ""
+	}
+	invalid := func(format string, args ...any) (hook, error) {
+		return hook{}, status.Errorf(codes.InvalidArgument, "grpc_service.initial_metadata of the ext_proc filter: "+format, args...)
+	}
+	h := hook{domain: get(domainKey)}
+	switch value := get(quotaHeadersKey); value {
+	case "always":
+		h.quotaHeaders = true
+	case "":
+	default:
+		return invalid("%s is %.100q: write always, or remove it", quotaHeadersKey, value)
+	}
+	if len(h.domain) > request.MaxDomain {
+		return invalid("%s has %d bytes: use at most %d", domainKey, len(h.domain), request.MaxDomain)
+	} else if h.domain != "" {
+		return h, nil
+	}
+	if h.gateway = get(gatewayKey); h.gateway == "" {
+		return invalid("add %s with the domain of the policies, or %s with NAMESPACE/NAME of the Gateway", domainKey, gatewayKey)
+	}
+	namespace, name, _ := strings.Cut(h.gateway, "/")
+	if namespace == "" || name == "" || strings.Contains(name, "/") || strings.Contains(h.gateway, ":") || len(h.gateway) > request.MaxDomain {
+		return invalid("%s is %.100q: write NAMESPACE/NAME of the Gateway", gatewayKey, h.gateway)
+	}
+	return h, nil
+}

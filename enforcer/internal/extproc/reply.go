@@ -1,0 +1,83 @@
+package extproc
+
+import (
+	"net/http"
+	"strings"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+	"google.golang.org/grpc/codes"
+
+	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
+	"github.com/sluice-dev/sluice/enforcer/quotafields"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// reply returns the answer to a message. Changes may be nil. Envoy ignores them for trailers.
+func reply(k kind, changes *extprocv3.CommonResponse) *extprocv3.ProcessingResponse {
+	r := &extprocv3.ProcessingResponse{}
+	switch k {
+	case requestHeaders:
+		r.Response = &extprocv3.ProcessingResponse_RequestHeaders{RequestHeaders: &extprocv3.HeadersResponse{Response: changes}}
+	case responseHeaders:
+		r.Response = &extprocv3.ProcessingResponse_ResponseHeaders{ResponseHeaders: &extprocv3.HeadersResponse{Response: changes}}
+	case requestBody:
+		r.Response = &extprocv3.ProcessingResponse_RequestBody{RequestBody: &extprocv3.BodyResponse{Response: changes}}
+	case responseBody:
+		r.Response = &extprocv3.ProcessingResponse_ResponseBody{ResponseBody: &extprocv3.BodyResponse{Response: changes}}
+	case requestTrailers:
+		r.Response = &extprocv3.ProcessingResponse_RequestTrailers{RequestTrailers: &extprocv3.TrailersResponse{}}
+	case responseTrailers:
+		r.Response = &extprocv3.ProcessingResponse_ResponseTrailers{ResponseTrailers: &extprocv3.TrailersResponse{}}
+	}
+	return r
+}
+
+// denial returns the message with which Envoy answers the client itself.
+func denial(ans *request.Answer, fields []quotafields.Field, isGRPC bool) *extprocv3.ProcessingResponse {
+	status := quotafields.Status(ans)
+	r := &extprocv3.ImmediateResponse{
+		Status:  &typev3.HttpStatus{Code: typev3.StatusCode(status)},
+		Body:    quotafields.AppendProblem(nil, ans, status), // gRPC clients get it as the message of their status
+		Details: "sluice_denied",
+	}
+	if isGRPC { // Envoy would also add the status to the answers for other clients
+		r.GrpcStatus = &extprocv3.GrpcStatus{Status: uint32(grpcCode(status))}
+	} else {
+		fields = append(fields, quotafields.Field{Name: "Content-Type", Value: jsonhttp.ProblemType})
+	}
+	r.Headers = setHeaders(fields)
+	return &extprocv3.ProcessingResponse{Response: &extprocv3.ProcessingResponse_ImmediateResponse{ImmediateResponse: r}}
+}
+
+// grpcCode returns the code of a denial for gRPC clients. Envoy would turn 429 into UNAVAILABLE, which they retry.
+func grpcCode(status int) codes.Code {
+	switch status {
+	case http.StatusServiceUnavailable:
+		return codes.Unavailable
+	case http.StatusBadRequest:
+		return codes.InvalidArgument
+	case http.StatusForbidden:
+		return codes.PermissionDenied
+	}
+	return codes.ResourceExhausted
+}
+
+// isGRPC reports whether a content type is that of gRPC. That of gRPC-Web is not.
+func isGRPC(contentType string) bool {
+	rest, found := strings.CutPrefix(contentType, "application/grpc")
+	return found && (rest == "" || rest[0] == '+' || rest[0] == ';')
+}
+
+// setHeaders returns the change that adds headers, or replaces those with the same names.
+func setHeaders(fields []quotafields.Field) *extprocv3.HeaderMutation {
+	m := &extprocv3.HeaderMutation{SetHeaders: make([]*corev3.HeaderValueOption, len(fields))}
+	for i, f := range fields {
+		m.SetHeaders[i] = &corev3.HeaderValueOption{
+			Header:       &corev3.HeaderValue{Key: f.Name, RawValue: []byte(f.Value)},
+			AppendAction: corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD,
+		}
+	}
+	return m
+}

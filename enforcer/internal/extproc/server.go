@@ -1,0 +1,171 @@
+// Package extproc answers Envoy's external processing filter (ext_proc). Envoy opens one gRPC stream for each
+// request, and sends its headers. Most streams end with the decision. If a limit has a slot or a cost from the
+// response, the stream lasts as long as the request, and Envoy is asked for the parts that the limits read.
+package extproc
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/netip"
+	"sync"
+	"time"
+
+	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/caller"
+	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/quotafields"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// decisionTimeout is how long a decision may wait for other enforcers. Envoy does not send its message_timeout,
+// which is 1 s in the hook and also covers retries and the gate. Larger: Envoy may give up first, and admit the
+// request unchecked. Smaller: more requests are denied while the pool hands over counters.
+const decisionTimeout = 400 * limit.Millisecond
+
+// Options configure a Server.
+type Options struct {
+	Frontend *call.Frontend
+
+	// Callers decides who may use which Gateway and which domain. With nil, all callers may.
+	Callers *caller.Frontend
+
+	// OmitXRateLimit leaves out the X-RateLimit-* headers.
+	OmitXRateLimit bool
+
+	// Observe is called with the outcome and the duration of each decision. A wrong hook has the outcome "invalid".
+	Observe func(outcome string, took time.Duration)
+
+	// Report is called for each stream of a wrong hook, with the address of its proxy and the correction.
+	Report func(proxy netip.Addr, correction string)
+}
+
+// Server implements the service ExternalProcessor. Create one with New.
+type Server struct {
+	options Options
+	routes  routeCache
+	scratch sync.Pool
+
+	stopping chan struct{}
+	stop     func()
+}
+
+// scratch is the working memory of one request. It is reused unless the stream outlasts the decision.
+type scratch struct {
+	first  message
+	req    request.Request
+	ans    request.Answer
+	http   request.HTTP
+	query  canonical.Query
+	tokens tokens
+	fields quotafields.Writer
+}
+
+// New returns a Server.
+func New(o Options) *Server {
+	s := &Server{options: o, stopping: make(chan struct{})}
+	s.stop = sync.OnceFunc(func() { close(s.stopping) })
+	s.scratch.New = func() any { return &scratch{fields: quotafields.Writer{OmitXRateLimit: o.OmitXRateLimit}} }
+	return s
+}
+
+// Register adds the service to a server from package rls, whose codec it needs.
+func (s *Server) Register(g grpc.ServiceRegistrar) {
+	d := extprocv3.ExternalProcessor_ServiceDesc
+	process := d.Streams[0]
+	process.Handler = func(_ any, stream grpc.ServerStream) error { return s.process(stream) }
+	d.Streams = []grpc.StreamDesc{process}
+	g.RegisterService(&d, nil)
+}
+
+// EndStreams ends the streams that wait for a response, now and in the future. Their requests are charged like
+// aborted ones. The streams end without an error, so Envoy continues the responses in any failure mode.
+func (s *Server) EndStreams() { s.stop() }
+
+var errNoHeaders = status.Error(codes.InvalidArgument,
+	"processing_mode of the ext_proc filter: set request_header_mode: SEND, and remove observability_mode")
+
+// process answers one stream.
+func (s *Server) process(stream grpc.ServerStream) error {
+	w := s.scratch.Get().(*scratch)
+	h, err := s.receive(stream, w)
+	if err != nil {
+		s.scratch.Put(w)
+		if errors.Is(err, io.EOF) { // the client has left
+			return nil
+		}
+		return err
+	}
+	began := time.Now()
+	open := s.options.Frontend.Open(&w.req, &w.ans)
+	s.options.Observe(w.ans.Outcome.String(), time.Since(began))
+	if open != nil || h.quotaHeaders && w.ans.Outcome == request.Admitted {
+		return newExchange(stream, w, open, h.quotaHeaders).follow(s.stopping)
+	}
+	defer s.scratch.Put(w)
+	if w.ans.Outcome == request.Denied {
+		return stream.SendMsg(denial(&w.ans, w.fields.Borrow(&w.ans), isGRPC(w.first.headers.Get("content-type"))))
+	}
+	return stream.SendMsg(admission)
+}
+
+var admission = reply(requestHeaders, nil)
+
+// receive reads the request of an authorized caller into w.
+func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
+	ctx := stream.Context()
+	h, err := hookOf(ctx)
+	if err != nil {
+		return h, s.invalid(ctx, err)
+	}
+	c := s.options.Callers.GRPC(ctx)
+	if err := c.Identified(); err != nil {
+		return h, err
+	}
+	m := &w.first
+	if err := stream.RecvMsg(m); err != nil {
+		return h, err
+	}
+	if m.kind != requestHeaders || m.observes {
+		return h, s.invalid(ctx, errNoHeaders)
+	}
+	received := m.headers.Received(m.source)
+	// A malformed escape is an error. The path then has it as plain text, and limits still apply.
+	w.query, _ = received.Describe(&w.http)
+	w.tokens = tokens{encoded: m.tokens}
+	w.http.Headers, w.http.Query, w.http.JWT, w.http.Route = &m.headers, &w.query, &w.tokens, nil
+	w.req = request.Request{Domain: h.domain, HTTP: &w.http, Cost: 1, Patience: decisionTimeout, Caller: ctx}
+	if h.gateway != "" {
+		w.http.Route = s.route(h.gateway, m, w.http.Host)
+		w.req.Domain = w.http.Route.Domain()
+	}
+	_, err = c.Domain(w.req.Domain)
+	return h, err
+}
+
+// route returns the route of a request. Metadata comes first, because the name of an Envoy route has the index of a
+// rule, which shifts when rules move.
+func (s *Server) route(gateway string, m *message, host string) *request.Route {
+	if r := s.routes.find(gateway, m.routeMetadata); r != nil {
+		return r
+	}
+	return s.options.Frontend.Route(gateway, m.routeName, host)
+}
+
+// invalid reports the error of a wrong hook, and returns it.
+func (s *Server) invalid(ctx context.Context, err error) error {
+	s.options.Observe("invalid", 0)
+	var proxy netip.Addr
+	if from, ok := peer.FromContext(ctx); ok {
+		proxy, _ = canonical.Address(from.Addr.String())
+	}
+	s.options.Report(proxy, status.Convert(err).Message())
+	return err
+}
