@@ -98,6 +98,13 @@ var proxies = []proxy{
 		command: envoyCommand,
 	},
 	{
+		name: "Envoy-ext_proc", program: "envoy", files: []string{"envoy-ext-proc.yaml"},
+		place:         placeEnvoy,
+		closed:        [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
+		hidesRefusals: true,
+		command:       envoyCommand,
+	},
+	{
 		name: "Envoy-module", program: "envoy", files: []string{"envoy-module.yaml"},
 		place: func(at site) []string { // its policies describe requests, not descriptors
 			return append([]string{"domain: shop", "domain: shop"}, placeEnvoy(at)...)

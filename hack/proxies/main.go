@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/pflag"
 )
@@ -30,15 +31,18 @@ Flags:
 type options struct {
 	bin, programs, config string
 	only                  []string
+	hookTimeout           time.Duration
 }
 
 func main() {
 	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
 	var opts options
+	known := append(names(proxies), hookName)
 	flags.StringVar(&opts.bin, "bin", "bin", "folder of the enforcer binary (make build)")
 	flags.StringVar(&opts.programs, "programs", "bin/proxies/programs", "file with a line \"NAME PATH\" for each proxy (hack/proxies/install.sh prints it)")
 	flags.StringVar(&opts.config, "config", "config/proxies", "folder of the proxies' configurations")
-	flags.StringSliceVar(&opts.only, "only", nil, "names of the proxies to check, separated by commas: "+strings.Join(names(proxies), ", "))
+	flags.StringSliceVar(&opts.only, "only", nil, "names of the proxies to check, separated by commas: "+strings.Join(known, ", "))
+	flags.DurationVar(&opts.hookTimeout, "hook-timeout", 10*time.Second, "replaces the message_timeout of the hook, so that a busy machine does not change the result; 0 keeps it")
 	flags.Usage = func() { fmt.Fprint(os.Stderr, usage, flags.FlagUsages()) }
 
 	switch err := flags.Parse(os.Args[1:]); {
@@ -49,8 +53,8 @@ func main() {
 		os.Exit(2)
 	}
 	for _, name := range opts.only {
-		if !slices.Contains(names(proxies), name) {
-			fmt.Fprintf(os.Stderr, "proxies: --only %s: use %s\n", name, strings.Join(names(proxies), ", "))
+		if !slices.Contains(known, name) {
+			fmt.Fprintf(os.Stderr, "proxies: --only %s: use %s\n", name, strings.Join(known, ", "))
 			os.Exit(2)
 		}
 	}
@@ -70,6 +74,12 @@ func run(ctx context.Context, opts options) error {
 		return err
 	}
 	defer s.close()
+	if err := s.checkHook(); err != nil {
+		return err
+	}
+	if slices.Equal(opts.only, []string{hookName}) {
+		return os.RemoveAll(s.Dir)
+	}
 	pool, err := s.startPool("enforcer", poolSize)
 	if err != nil {
 		return err

@@ -114,17 +114,28 @@ func (t *trial) leaverCounts() error {
 	return t.expect(http.StatusTooManyRequests, oncePath, t.header())
 }
 
-func (t *trial) leaverPaysEstimate() error {
-	r, err := t.start(CostPath)
+func (t *trial) leaverPaysEstimate() error { return t.leaverPays(CostPath) }
+
+func (t *trial) leaverPays(path string) error {
+	r, err := t.start(path)
 	if err != nil {
 		return err
 	}
 	r.leave()
 	// The reservation has ended when a colleague gets the slot of the team.
-	if err := t.awaitSlot(CostPath, http.Header{"X-User": {rand.Text()}, "X-Team": {t.user}}); err != nil {
+	if err := t.awaitSlot(path, http.Header{"X-User": {rand.Text()}, "X-Team": {t.user}}); err != nil {
 		return err
 	}
-	return t.expect(http.StatusTooManyRequests, CostPath, http.Header{"X-User": {t.user}, "X-Team": {rand.Text()}})
+	return t.expect(http.StatusTooManyRequests, path, http.Header{"X-User": {t.user}, "X-Team": {rand.Text()}})
+}
+
+func (t *trial) responseCost() error {
+	for range 3 { // successes are free
+		if err := t.awaitSlot(statusPath, http.Header{"X-User": {t.user}, "X-Team": {rand.Text()}}); err != nil {
+			return err
+		}
+	}
+	return newTrial(t.ctx, t.Frontend).leaverPays(statusPath)
 }
 
 func (t *trial) grpcStatus() error {

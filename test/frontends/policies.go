@@ -25,6 +25,7 @@ const (
 	service = "table.Application"
 
 	oncePath    = PathPrefix + "Once"
+	statusPath  = PathPrefix + "Status"
 	addressPath = PathPrefix + "Address"
 	slotPath    = PathPrefix + "Slot"
 	streamPath  = PathPrefix + "Stream"
@@ -44,7 +45,12 @@ spec:
   - {name: address, when: ["request.path.endsWith('/Address')"], key: [source.address, "request.headers['x-user']"], rate: {requests: 1, per: 24h}}
   - {name: list, when: ["request.headers['x-forwarded-for'] == 'never'"], rate: {requests: 1, per: 24h}}
   - {name: tokens, when: ["request.path.endsWith('/Cost')"], key: ["request.headers['x-user']"], rate: {requests: 1000, per: 24h}}
-  - {name: team, when: ["request.path.endsWith('/Cost')"], key: ["request.headers['x-team']"], inFlight: {requests: 1, timeout: 1h}}
+  - {name: team, when: ["request.path.endsWith('/Cost') || request.path.endsWith('/Status')"], key: ["request.headers['x-team']"], inFlight: {requests: 1, timeout: 1h}}
+  - name: failures
+    when: ["request.path.endsWith('/Status')"]
+    key: ["request.headers['x-user']"]
+    rate: {requests: 1, per: 24h}
+    cost: "response.status == 200 ? 0 : 1"
   - {name: slot, when: ["request.path.endsWith('/Slot')"], key: ["request.headers['x-user']"], inFlight: {requests: 1, timeout: 1h}}
   - {name: stream, when: ["request.path.endsWith('/Stream')"], key: ["request.headers['x-user']"], inFlight: {requests: 1, timeout: 3s}}
 ---

@@ -1,5 +1,6 @@
 // Package frontends has one table of behaviour for all front ends, and the checks for its cells. Its test runs them against
-// every front end but the module, which hack/envoy checks in a real Envoy. docs/guarantees.md shows the table.
+// every front end but two, which need a real Envoy: hack/envoy checks the module, and hack/proxies checks ext_proc.
+// docs/guarantees.md shows the table.
 package frontends
 
 import (
@@ -14,6 +15,7 @@ type Column int
 // The columns.
 const (
 	RateLimitProtocol Column = iota
+	ExtProc
 	ForwardAuth
 	HTTPCheck
 	Module
@@ -22,7 +24,7 @@ const (
 	columns
 )
 
-var titles = [columns]string{"Envoy's rate limit protocol", "forward auth", "`/v1/check`, `/v1/reserve`", "Envoy module", "Go middleware", "gRPC interceptors"}
+var titles = [columns]string{"Envoy's rate limit protocol", "Gateway's hook (ext_proc)", "forward auth", "`/v1/check`, `/v1/reserve`", "Envoy module", "Go middleware", "gRPC interceptors"}
 
 // String returns the title of the column.
 func (c Column) String() string { return titles[c] }
@@ -37,28 +39,32 @@ type row struct {
 const yes = "yes"
 
 var table = []row{
-	{"a request counts although its client leaves", (*trial).leaverCounts, [columns]string{yes, yes, yes, yes, yes, yes}},
+	{"a request counts although its client leaves", (*trial).leaverCounts, [columns]string{yes, yes, yes, yes, yes, yes, yes}},
 	{"a client that leaves before its cost is known pays the estimate", (*trial).leaverPaysEstimate, [columns]string{
-		"no: [Envoy sends no cost](budgets.md#costs-that-are-known-after-the-work)", "no: it has no costs after the work", "yes, with `keepEstimate`", yes,
+		"no: [Envoy sends no cost](budgets.md#costs-that-are-known-after-the-work)", "its costs read the response: see the next row", "no: it has no costs after the work", "yes, with `keepEstimate`", yes,
+		"no: it charges 1; use `Reserve`", "no: they charge 1; use `Reserve`",
+	}},
+	{"a cost can read the response, and a client that leaves before it still pays", (*trial).responseCost, [columns]string{
+		"no: it never sees the response", yes, "no: it never sees the response", "the caller settles with the cost", "see the row above",
 		"no: it charges 1; use `Reserve`", "no: they charge 1; use `Reserve`",
 	}},
 	{"a denied gRPC call gets `RESOURCE_EXHAUSTED`", (*trial).grpcStatus, [columns]string{
-		"Envoy decides: set `rate_limited_as_resource_exhausted`", "the proxy decides", "the caller decides", yes, yes, yes,
+		"Envoy decides: set `rate_limited_as_resource_exhausted`", yes, "the proxy decides", "the caller decides", yes, yes, yes,
 	}},
 	{"different values of a header that a limit reads are [refused](#repeated-headers)", (*trial).conflictIsRefused, [columns]string{
-		"no: Envoy sends only the first value", yes, "the caller sends the one value that it uses", yes, yes, yes,
+		"no: Envoy sends only the first value", yes, yes, "the caller sends the one value that it uses", yes, yes, yes,
 	}},
-	{"other repeated headers pass", (*trial).repeatsPass, [columns]string{yes, yes, yes, yes, yes, yes}},
+	{"other repeated headers pass", (*trial).repeatsPass, [columns]string{yes, yes, yes, yes, yes, yes, yes}},
 	{"`source.address` is the client behind a trusted proxy, and cannot be forged", (*trial).trustedHops, [columns]string{
-		"Envoy decides: it sends descriptors", "yes, with `hops`", "the caller sends the address", "yes, with Envoy's `xff_num_trusted_hops`",
+		"Envoy decides: it sends descriptors", "yes, with Envoy's `xff_num_trusted_hops`", "yes, with `hops`", "the caller sends the address", "yes, with Envoy's `xff_num_trusted_hops`",
 		"yes, with `Options.TrustedHops`", "yes, with `Options.TrustedHops`",
 	}},
 	{"a request has a slot until it ends", (*trial).slotUntilEnd, [columns]string{
-		"yes, with `slot` and a second call", "no: it never sees the end", yes, yes, yes, yes,
+		"yes, with `slot` and a second call", yes, "no: it never sees the end", yes, yes, yes, yes,
 	}},
-	{"the slot returns when the client leaves", (*trial).slotUntilLeaving, [columns]string{yes, "no: it takes no slot", yes, yes, yes, yes}},
+	{"the slot returns when the client leaves", (*trial).slotUntilLeaving, [columns]string{yes, yes, "no: it takes no slot", yes, yes, yes, yes}},
 	{"a stream keeps its slot beyond `inFlight.timeout`", (*trial).longStream, [columns]string{
-		"no: Envoy cannot renew it", "no: it takes no slot", "yes, with `/v1/renew`", yes, yes, yes,
+		"no: Envoy cannot renew it", yes, "no: it takes no slot", "yes, with `/v1/renew`", yes, yes, yes,
 	}},
 }
 
