@@ -151,6 +151,9 @@ func (e *Engine) decideInStore(now limit.Instant, s *scratch, ans *request.Answe
 	applied := s.applied(ans)
 	for i := range applied {
 		c, m := &s.charges[i], &s.matched[i]
+		if !allowed && c.Admitted && !c.Shadow {
+			c.Reading = e.readStore(now, c)
+		}
 		setVerdict(&applied[i], m.Quota, &c.Reading, c.Admitted)
 		if !allowed || !c.Admitted {
 			rules.countUncounted(m, c.Admitted, allowed)

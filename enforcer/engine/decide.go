@@ -81,6 +81,9 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 		e.beginBans(now, s, allowed)
 	}
 	e.countUsage(s, allowed)
+	if !allowed {
+		e.reread(now, s)
+	}
 	s.answer(allowed, ans)
 	return false
 }
@@ -100,7 +103,11 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 	}
 	if s.matched, _ = s.matcher.Match(domain, s.rules.seed, req, s.matched); len(s.matched) > 0 {
 		e.clearResponseCosts(s, req)
-		s.answer(e.peek(now, s), ans)
+		allowed := e.peek(now, s)
+		if !allowed {
+			e.reread(now, s)
+		}
+		s.answer(allowed, ans)
 	}
 	for i := range s.matched {
 		owners = append(owners, e.owner(s.rules, &s.matched[i]))

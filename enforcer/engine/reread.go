@@ -1,0 +1,78 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+)
+
+// A limit that admits a request has the reading after its cost. If another limit then denies the request, that cost is
+// not charged. These functions read such counters again, so that the answer has what is really left.
+
+// reread corrects the results of a denied request.
+func (e *Engine) reread(now limit.Instant, s *scratch) {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if !r.admits || r.incurred || m.Quota.Shadow {
+			continue
+		}
+		switch r.kind {
+		case inFlight:
+			r.reading.Remaining = e.freeSlots(&s.slots[r.index])
+		case exact:
+			e.rereadExact(now, &s.exact[r.index], &r.reading)
+		case recorded:
+			c := s.recorded[r.index].Charge
+			c.Cost = 0
+			e.records.Peek(now, &c)
+			r.reading = c.Reading
+		case inStore:
+			if c := &s.charges[r.index]; c.Cost != 0 && s.isRevocable(m, c) {
+				r.reading = e.readStore(now, c)
+				s.describePriced(m, r)
+			}
+		}
+	}
+}
+
+func (e *Engine) freeSlots(c *slotCharge) limit.Amount {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return max(0, c.ask.Most-e.holds.InUse(c.ask))
+}
+
+func (e *Engine) rereadExact(now limit.Instant, x *exactCharge, reading *decide.Reading) {
+	if x.exempt || x.Cost <= 0 {
+		return
+	}
+	c := x.Charge
+	c.Cost = 0
+	e.lease.Look(now, &c)
+	c.Reading.Remaining = min(c.Reading.Remaining, reading.Remaining.Add(x.Cost)) // Look does not know a local share
+	*reading = c.Reading
+}
+
+// isRevocable reports whether a denied request leaves a counter of the store as it was.
+func (s *scratch) isRevocable(m *match.Charge, c *account.Charge) bool {
+	return m.Meter == match.OwnMeter || c.Work == account.Reserved || !s.rules.meters[m.Meter].Params.ChargesAlways()
+}
+
+// describePriced converts a new reading to tokens, if its limit is a FairShare.
+func (s *scratch) describePriced(m *match.Charge, r *result) {
+	if m.Meter == match.OwnMeter || s.rules.snapshot.Meters[m.Meter].Fair == nil {
+		return
+	}
+	for i := range s.priced {
+		if p := &s.priced[i]; p.result == r {
+			p.describe()
+		}
+	}
+}
+
+// readStore returns the reading of a charge's counter.
+func (e *Engine) readStore(now limit.Instant, c *account.Charge) decide.Reading {
+	read := [1]account.Charge{{Key: c.Key, Meter: c.Meter}}
+	e.store.Ask(now, read[:])
+	return read[0].Reading
+}
