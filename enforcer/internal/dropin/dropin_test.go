@@ -59,7 +59,10 @@ func newService(t *testing.T, now *limit.Instant, o dropin.Options) *dropin.Serv
 		t.Fatal(err)
 	}
 	e, _ := engine.New(engine.Options{Node: "a", Tallies: true, MaxKeys: 1000})
-	o.Now, o.Record = func() limit.Instant { return *now }, func(*request.Request, *request.Answer, time.Duration) {}
+	if o.Now == nil {
+		o.Now = func() limit.Instant { return *now }
+	}
+	o.Record = func(*request.Request, *request.Answer, time.Duration) {}
 	o.Runner, o.Tallies = call.NewRunner(o.Now), e.Tallies()
 	s := dropin.New(o)
 	if _, err := s.SetTree(tree); err != nil {

@@ -13,7 +13,7 @@ import (
 //	used = hits - refunded
 //
 // A refund is at most what was used. Refunds that run at the same moment do not see each other, so
-// together they can exceed it.
+// the owner of their tally also caps it at the hits.
 
 // maxRefunded is half of the total at which a tally saturates. So a saturated counter stays above any limit.
 const maxRefunded = 1 << 34
@@ -71,7 +71,7 @@ func (s *Service) count(ctx context.Context, c *decision) error {
 		hits := c.refund(i, h)
 		pending[h.ID] += hits
 		c.setRefunded(i, c.refundedBy(i)+hits)
-		refunds = append(refunds, tally.Hit{ID: refundsOf(h.ID), Hits: hits, Limit: math.MaxUint64})
+		refunds = append(refunds, tally.Hit{ID: refundsOf(h.ID), Hits: hits, Limit: math.MaxUint64, Cap: &h.ID})
 	}
 	if refunds == nil {
 		return nil

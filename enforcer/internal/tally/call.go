@@ -12,6 +12,9 @@ type Hit struct {
 	Limit uint64 // above this total, the caller does not need the exact one
 	Total uint64 // result: the tally with Hits
 
+	// Cap is another tally, or nil. Hits are added only up to its total.
+	Cap *ID
+
 	call   *Call
 	owner  *peer
 	number uint64 // of the Add; 0 if no answer is missing
@@ -34,7 +37,7 @@ func (n *Node) Begin(now limit.Instant, c *Call) (waits bool) {
 		h := &c.Hits[i]
 		known := n.table.total(h.ID)
 		h.Hits = min(h.Hits, maxTotal)
-		h.Total, h.number, h.owner = min(known+h.Hits, maxTotal), 0, n.owner(h.Key)
+		h.Total, h.number, h.owner = n.sum(known, h.Hits, h.Cap), 0, n.owner(h.Key)
 		if h.owner == nil || h.owner.silent(now) {
 			n.publish(h.ID, h.Total)
 			continue
@@ -44,7 +47,12 @@ func (n *Node) Begin(now limit.Instant, c *Call) (waits bool) {
 			c.missing++
 			h.call, h.number, n.waiting[n.number] = c, n.number, h
 		}
-		n.add(h.owner, message{kind: kindAdd, id: h.ID, number: h.number, total: known, hits: h.Hits})
+		add := message{kind: kindAdd, id: h.ID, number: h.number, total: known, hits: h.Hits}
+		if h.Cap != nil {
+			n.add(h.owner, message{kind: kindCopy, id: *h.Cap, total: n.table.total(*h.Cap), number: capsNext}, add)
+		} else {
+			n.add(h.owner, add)
+		}
 	}
 	return c.missing > 0
 }
@@ -57,7 +65,7 @@ func (n *Node) Finish(c *Call) {
 			continue
 		}
 		delete(n.waiting, h.number)
-		h.Total, h.number = min(n.table.total(h.ID)+h.Hits, maxTotal), 0
+		h.Total, h.number = n.sum(n.table.total(h.ID), h.Hits, h.Cap), 0
 		n.publish(h.ID, h.Total)
 		if h.owner.heardAt < c.began {
 			h.owner.missedAt = c.began
@@ -69,6 +77,14 @@ func (n *Node) Finish(c *Call) {
 // Total returns a tally as this node knows it.
 func (n *Node) Total(id ID) uint64 { return n.table.total(id) }
 
+// sum returns a total with more hits. Upto is as Hit.Cap.
+func (n *Node) sum(total, hits uint64, upto *ID) uint64 {
+	if upto != nil {
+		return max(total, min(total+hits, n.table.total(*upto)))
+	}
+	return min(total+hits, maxTotal)
+}
+
 // publish raises a tally, and sends it to all peers with the next Tick.
 func (n *Node) publish(id ID, total uint64) {
 	if e := n.table.raise(id, total); e != nil && !e.changed && len(n.peers) > 0 {
@@ -77,8 +93,8 @@ func (n *Node) publish(id ID, total uint64) {
 }
 
 // receiveAdd adds hits even if this node is not the owner: views differ only for a moment.
-func (n *Node) receiveAdd(p *peer, m *message) {
-	total := min(max(n.table.total(m.id), m.total)+m.hits, maxTotal)
+func (n *Node) receiveAdd(p *peer, m *message, upto *ID) {
+	total := n.sum(max(n.table.total(m.id), m.total), m.hits, upto)
 	n.publish(m.id, total)
 	if m.number != 0 {
 		n.add(p, message{kind: kindSum, id: m.id, number: m.number, total: total})

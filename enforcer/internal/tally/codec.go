@@ -37,6 +37,18 @@ const (
 	kindPage
 )
 
+// capsNext is the number of a Copy whose tally is the Hit.Cap of the next message. Earlier releases ignore the number of
+// a Copy, and add all hits.
+const capsNext = 1
+
+// capOf returns the cap of an Add, or nil. Before has the earlier messages of its frame.
+func capOf(before []message) *ID {
+	if i := len(before) - 1; i >= 0 && before[i].kind == kindCopy && before[i].number == capsNext {
+		return &before[i].id
+	}
+	return nil
+}
+
 // ErrMalformed means that a frame does not belong to this version of the protocol.
 var ErrMalformed = errors.New("malformed frame about tallies")
 
@@ -45,7 +57,7 @@ type message struct {
 	kind        kind
 	id          ID
 	total, hits uint64
-	number      uint64 // of an Add; 0 asks for no Sum
+	number      uint64 // of an Add, where 0 asks for no Sum; for a Copy, see capsNext
 	from, next  position
 }
 

@@ -15,6 +15,9 @@
 //	Fetch   to a new peer   "send your tallies from this position"
 //	Page    the answer      the next position; the same frame has the Copies
 //
+// An Add can have a cap: another tally, above whose total the owner adds nothing. A marked Copy of that tally
+// stands directly before the Add.
+//
 // Invariant: a node merges totals by taking the higher one. So copies may arrive late or twice.
 //
 // A node has one Fetch in flight for each peer, and repeats it with backoff.

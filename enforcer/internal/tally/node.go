@@ -168,10 +168,10 @@ func (n *Node) Receive(now limit.Instant, from string, frame []byte, _ pool.Outb
 	}
 	p := n.byNumber[sender.Number]
 	p.heardAt, n.usedAt = now, now
-	for _, m := range messages {
+	for i, m := range messages {
 		switch m.kind {
 		case kindAdd:
-			n.receiveAdd(p, &m)
+			n.receiveAdd(p, &m, capOf(messages[:i]))
 		case kindSum:
 			n.receiveSum(&m)
 		case kindCopy:

@@ -96,6 +96,20 @@ func TestParallelCallsGetExactlyTheLimit(t *testing.T) {
 	}
 }
 
+func TestParallelHitsStopAtTheirCap(t *testing.T) {
+	for seed := range 20 {
+		p, used := newPool(uint64(seed)), idOf(100+seed)
+		p.call(0, 100+seed, 7)
+		p.Run(limit.Second)
+		for i, n := range p.nodes {
+			n.Begin(p.Now(), &tally.Call{Hits: []tally.Hit{{ID: idOf(seed), Hits: 3, Limit: 10, Cap: &used}}, Waiter: patient{}})
+			n.Flush(p.Now(), p.Outbox(fmt.Sprint(i)))
+		}
+		p.Run(limit.Second)
+		p.allHave(t, seed, 7)
+	}
+}
+
 func TestOneNodeKeepsAllTallies(t *testing.T) {
 	p := newPool(1)
 	for client := range 900 {
@@ -169,19 +183,25 @@ const (
 	id       = "00000000000000010000000000000002" + "3c"
 	question = "8400000000" + "01" + id + "050209" + "0400000000"
 	answer   = "8400000000" + "02" + id + "070009" + "03" + id + "070000" + "0500003c01" + "0400000000"
+
+	// The same Add with a cap of 6, and its Sum.
+	cappedQuestion = "8400000000" + "03" + "00000000000000030000000000000004" + "3c" + "060001" + "01" + id + "050209"
+	cappedAnswer   = "8400000000" + "02" + id + "060009" + "0400000000"
 )
 
 func TestTheBytesOnTheWire(t *testing.T) {
-	frame, _ := hex.DecodeString(question)
-	n, out := newPool(1).nodes[0], &recorder{}
-	err := n.Receive(0, "1", frame, nil)
-	if n.Flush(0, out); out.frame != answer || err != nil {
-		t.Errorf("the answer is %s (%v)", out.frame, err)
+	for question, answer := range map[string]string{question: answer, cappedQuestion: cappedAnswer} {
+		frame, _ := hex.DecodeString(question)
+		n, out := newPool(1).nodes[0], &recorder{}
+		err := n.Receive(0, "1", frame, nil)
+		if n.Flush(0, out); out.frame != answer || err != nil {
+			t.Errorf("the answer to %s is %s (%v)", question, out.frame, err)
+		}
 	}
 }
 
 func FuzzReceive(f *testing.F) {
-	for _, text := range []string{question, answer} {
+	for _, text := range []string{question, answer, cappedQuestion} {
 		frame, _ := hex.DecodeString(text)
 		f.Add(frame)
 	}
