@@ -86,7 +86,7 @@ func (c *Client) check(ctx context.Context, q query, n int64) (Decision, *Hold, 
 		c.discard(answer)
 		return Decision{}, nil, invalidError{q.GetDomain(), headers.ConflictMessage(conflict)}
 	}
-	return decisionOf(answer), c.keepSlots(answer), nil
+	return decisionOf(answer), c.keepSlots(q.Request, answer), nil
 }
 
 // learn keeps what an answer says about the limits and the client. It reports whether the enforcer describes its limits.

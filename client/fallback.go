@@ -45,7 +45,7 @@ func (always) learn(*description, *limitsv1.Request, *limitsv1.Decision) {}
 // of the limit's own rate.
 //
 // A limit with conditions applies only if it has applied to a request with the same values in them. Limits on
-// requests in flight do not apply, and nothing does before the first answer for a domain.
+// requests in flight do not apply, nor do those whose cost reads the response. Nothing applies before the first answer for a domain.
 func LocalShare(part float64) Fallback { return &localShare{part: part} }
 
 type localShare struct {
@@ -131,7 +131,7 @@ func (s *localShare) decide(d *description, r *limitsv1.Request, cost int64) Dec
 
 // bucketLocked returns the bucket of a request's client, or nil if the limit is not known to apply.
 func (s *localShare) bucketLocked(l *describedLimit, r *limitsv1.Request, now time.Time) *bucket {
-	if !l.mayApply(r) {
+	if !l.mayApply(r) || l.GetReadsResponse() {
 		return nil
 	}
 	if l.GetWhen() != nil {

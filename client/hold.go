@@ -39,6 +39,7 @@ type Hold struct {
 	id       string            // "" if Options.Fallback has granted the hold
 	request  *limitsv1.Request // nil for the slots of a check
 	estimate int64             // may be Unknown
+	awaited  *awaitedResponse  // nil unless a check has reserved for a response cost
 
 	mu       sync.Mutex
 	ended    bool
@@ -131,21 +132,29 @@ func (c *Client) cancelGrant(in *limitsv1.ReserveRequest, answer *limitsv1.Reser
 	c.settler.start(s)
 }
 
-// keepSlots returns a hold that renews the slots of an answer, or nil for an answer without slots.
-func (c *Client) keepSlots(answer *limitsv1.Decision) *Hold {
+// keepSlots returns a hold that renews the slots and estimates of a check, or nil if it has none.
+func (c *Client) keepSlots(r *limitsv1.Request, answer *limitsv1.Decision) *Hold {
 	if answer.GetHold() == "" {
 		return nil
 	}
 	hold := &Hold{client: c, id: answer.GetHold()}
+	if reads := answer.GetResponseReads(); reads != nil {
+		hold.awaited = &awaitedResponse{reads: reads, request: r}
+	}
 	hold.startRenewing(firstRenewal)
 	return hold
 }
 
-// discard returns the slots of an answer that came too late. The answer may be nil.
+// discard returns the slots and estimates of an answer that came too late. The answer may be nil.
 func (c *Client) discard(answer *limitsv1.Decision) {
-	if id := answer.GetHold(); id != "" {
-		c.settler.start(&settlement{hold: id})
+	if answer.GetHold() == "" {
+		return
 	}
+	s := &settlement{hold: answer.GetHold()}
+	if answer.GetResponseReads() != nil {
+		s.itemized = &limitsv1.ItemizedSettlement{Response: &limitsv1.Response{NeverSent: true}}
+	}
+	c.settler.start(s)
 }
 
 // releaseInBackground releases a hold without delaying the caller. The hold may be nil.
@@ -154,6 +163,7 @@ func (h *Hold) releaseInBackground() {
 		return
 	}
 	if s := h.settlement(h.estimate); s != nil {
+		s.itemized = h.awaited.settlement()
 		h.client.settler.start(s)
 	}
 }
@@ -216,20 +226,20 @@ func (h *Hold) Settle(ctx context.Context, cost int64) error {
 	if cost < 0 {
 		return status.Errorf(codes.InvalidArgument, "the cost is %d: settle with 0 or more, or call Release to keep the estimate", cost)
 	}
-	return h.settle(ctx, cost)
+	return h.deliver(ctx, h.settlement(cost))
 }
 
 // Release returns the slot. Limits on tokens keep the reserved cost. It works like Settle, and waits at most 2 seconds.
 func (h *Hold) Release() {
 	ctx, cancel := context.WithTimeout(context.Background(), holdCallTimeout)
 	defer cancel()
-	if err := h.settle(ctx, h.estimate); err != nil {
+	if err := h.deliver(ctx, h.settlement(h.estimate)); err != nil {
 		h.client.reporter.failedSettlement(h.request != nil && h.estimate != 0, err)
 	}
 }
 
-func (h *Hold) settle(ctx context.Context, cost int64) error {
-	s := h.settlement(cost)
+// deliver sends a result of settlement.
+func (h *Hold) deliver(ctx context.Context, s *settlement) error {
 	if s == nil {
 		return nil
 	}

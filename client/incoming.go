@@ -84,7 +84,7 @@ func (c *Client) describe(ctx context.Context, domain string) *description {
 // result is too large.
 func (in *incoming) messageFor(d *description) *limitsv1.Request {
 	m := in.message()
-	m.TakeSlots, m.WithHttp, m.Headers = true, in.withHTTP, map[string]string{}
+	m.TakeSlots, m.ReportsResponse, m.WithHttp, m.Headers = true, true, in.withHTTP, map[string]string{}
 	total := sizeOf(m)
 	for name, values := range in.headers {
 		lower, read := d.header(name)
@@ -93,6 +93,9 @@ func (in *incoming) messageFor(d *description) *limitsv1.Request {
 			continue
 		}
 		value := valid(values[0])
+		if lower == "cookie" { // HTTP/2 sends each cookie in a line of its own
+			value = valid(strings.Join(values, "; "))
+		}
 		other, respelled := m.GetHeaders()[lower]
 		if headers.Conflicting(lower, values) || respelled && headers.Conflicting(lower, []string{other, value}) {
 			m.ConflictingHeaders = append(m.ConflictingHeaders, lower)

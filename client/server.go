@@ -21,7 +21,7 @@ import (
 
 // Handler limits the requests to next by the policies of a domain. A denied request gets status 429
 // with Retry-After, and all answers have the RateLimit headers. A request keeps the slots of limits on requests
-// in flight until next returns. Behind a proxy, set Options.TrustedHops.
+// in flight until next returns. Limits whose cost reads the response get it then, see also ReportUsage. Behind a proxy, set Options.TrustedHops.
 //
 // Next does not run for a request that cannot be decided:
 //
@@ -45,7 +45,7 @@ func (c *Client) Handler(domain string, next http.Handler) http.Handler {
 			w.Header().Set(name, value)
 		}
 		if err == nil && d.Admitted {
-			next.ServeHTTP(w, r)
+			slots.serveHTTP(next, w, r)
 			return
 		}
 		refusal := c.refusalOf(&d, err)
@@ -118,6 +118,7 @@ func (r refusal) writeGRPC(w http.ResponseWriter) {
 // UnaryServerInterceptor limits the calls of a gRPC server by the policies of a domain. Limits see
 // the method as request.path, such as /shop.v1.Orders/List, and the metadata as request.headers. A call keeps the slots of
 // limits on requests in flight until its handler returns. Health checks (grpc.health.v1.Health) are not limited.
+// A cost from the response sees the status 200, and the code of the call in the trailer grpc-status.
 //
 // A denied call gets RESOURCE_EXHAUSTED, with RetryInfo. Where Handler answers 400 or 431, the code is INVALID_ARGUMENT.
 // For 500 it is INTERNAL, and for a limit that cannot be checked UNAVAILABLE.
@@ -128,7 +129,12 @@ func (c *Client) UnaryServerInterceptor(domain string) grpc.UnaryServerIntercept
 		if err != nil {
 			return nil, err
 		}
-		return next(ctx, req)
+		var reply any
+		err = slots.serveCall(ctx, func(ctx context.Context) (err error) {
+			reply, err = next(ctx, req)
+			return err
+		})
+		return reply, err
 	}
 }
 
@@ -140,7 +146,7 @@ func (c *Client) StreamServerInterceptor(domain string) grpc.StreamServerInterce
 		if err != nil {
 			return err
 		}
-		return next(server, stream)
+		return slots.serveStream(stream, func(stream grpc.ServerStream) error { return next(server, stream) })
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
@@ -35,6 +36,7 @@ const (
 
 var (
 	errTooManyPending = status.Error(codes.Unavailable, "no enforcer answers, and too many settlements are waiting for one: try again later")
+	errNotItemized    = status.Error(codes.Unimplemented, "the enforcer is of an earlier release, and knows only one cost for a hold: call Settle")
 	errSettleTimeout  = fmt.Errorf("no enforcer has accepted it within %v", maxSettleTime)
 )
 
@@ -44,11 +46,24 @@ type settlement struct {
 	request *limitsv1.Request // nil if no cost is at stake
 	cost    int64             // Unknown keeps the estimate
 
+	itemized *limitsv1.ItemizedSettlement // replaces cost unless it is nil; it has no hold
+
 	expires time.Time // zero before its first failure
 	bytes   int       // counted in settler.bytes
 }
 
-func (s *settlement) hasCost() bool { return s.request != nil && s.cost != 0 }
+func (s *settlement) hasCost() bool { return s.itemized != nil || s.request != nil && s.cost != 0 }
+
+// message returns the call for a settlement with a hold.
+func (s *settlement) message() *limitsv1.SettleRequest {
+	if s.itemized == nil {
+		return &limitsv1.SettleRequest{Hold: s.hold, Cost: max(s.cost, 0), KeepEstimate: s.cost == Unknown}
+	}
+	itemized := proto.CloneOf(s.itemized)
+	itemized.Hold = s.hold
+	// An earlier release would say that it does not know the hold, and get another reservation. It rejects a negative cost first.
+	return &limitsv1.SettleRequest{Itemized: itemized, Cost: -1}
+}
 
 // settler delivers settlements. Each gets one attempt at once. A single goroutine repeats those that fail, so a pool that
 // returns is not flooded.
@@ -101,7 +116,7 @@ func (t *settler) first(s *settlement) error {
 	if !again {
 		return err
 	}
-	s.expires, s.bytes = time.Now().Add(holdTimeout), len(s.hold)+proto.Size(s.request)
+	s.expires, s.bytes = time.Now().Add(holdTimeout), len(s.hold)+proto.Size(s.request)+proto.Size(s.itemized)
 	if s.hasCost() {
 		s.expires = time.Now().Add(maxSettleTime)
 	}
@@ -220,8 +235,11 @@ func (t *settler) attempt(s *settlement) (again bool, err error) {
 			return again, err
 		}
 	}
-	_, err = t.enforcer.Settle(ctx, &limitsv1.SettleRequest{Hold: s.hold, Cost: max(s.cost, 0), KeepEstimate: s.cost == Unknown})
-	if status.Code(err) == codes.NotFound && s.hasCost() { // the pool may have restarted without its holds
+	_, err = t.enforcer.Settle(ctx, s.message())
+	if s.itemized != nil && strings.HasPrefix(status.Convert(err).Message(), "cost is negative") {
+		return false, errNotItemized
+	}
+	if status.Code(err) == codes.NotFound && s.request != nil && s.hasCost() { // the pool may have restarted without its holds
 		s.hold = ""
 		return true, err
 	}

@@ -19,6 +19,11 @@ func (h httpHolder) Settle(ctx context.Context, hold string, cost int64) error {
 	return withHTTPStatus(h.Frontend.Settle(ctx, hold, cost))
 }
 
+// SettleItemized implements httpcheck.ItemizedHolder.
+func (h httpHolder) SettleItemized(ctx context.Context, hold string, s *request.Settlement) error {
+	return withHTTPStatus(h.Frontend.SettleItemized(ctx, hold, s))
+}
+
 // Renew implements httpcheck.Holder.
 func (h httpHolder) Renew(ctx context.Context, hold string, timeout time.Duration) error {
 	return withHTTPStatus(h.Frontend.Renew(ctx, hold, timeout))
@@ -35,6 +40,8 @@ func withHTTPStatus(err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, call.ErrInvalidSettlement):
+		code = http.StatusBadRequest
 	case errors.Is(err, call.ErrHoldUnknown), errors.Is(err, call.ErrUnknownDomain):
 		code = http.StatusNotFound
 	case errors.Is(err, call.ErrHoldSettled), errors.Is(err, call.ErrHoldExpired):

@@ -19,6 +19,7 @@ type costs struct {
 
 	estimates     map[Estimates]uint64 // guarded by mu, like mean
 	fromResponses atomic.Bool          // see Engine.HasResponseCosts
+	index         atomic.Pointer[LimitIndex]
 }
 
 // setLimits notes whether a limit has a response cost, and forgets the limits that are not in a snapshot.
@@ -27,6 +28,7 @@ func (c *costs) setLimits(s *policy.Snapshot) {
 	for i := range s.Meters {
 		exists[s.Meters[i].Limit] = true
 	}
+	c.index.Store(nil)
 	c.fromResponses.Store(slices.ContainsFunc(s.Meters, func(m policy.Meter) bool { return m.ResponseCost }))
 	c.mu.Lock()
 	defer c.mu.Unlock()

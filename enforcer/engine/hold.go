@@ -102,7 +102,7 @@ func (r *Reservation) ask() hold.Ask {
 func (e *Engine) keepResponseHolds(now limit.Instant, r *Reservation, w hold.Waiter) hold.Result {
 	for ; r.kept < len(r.responses); r.kept++ {
 		h := &r.responses[r.kept]
-		if h.IsTicket() {
+		if h.IsTicket {
 			continue
 		}
 		ask := hold.Ask{Op: hold.Reserve, Hold: h.ID, Number: askNumber(hold.Reserve, h.ID), Timeout: r.Timeout, Parts: []hold.Part{h.part, hold.StaysCharged()}}
@@ -128,7 +128,7 @@ func (e *Engine) undoAll(now limit.Instant, r *Reservation) {
 	parts := slices.Concat(r.parts, r.final)
 	for i := range r.responses {
 		switch h := &r.responses[i]; {
-		case h.IsTicket():
+		case h.IsTicket:
 		case i < r.kept:
 			e.AskHold(now, hold.Ask{Op: hold.Settle, Hold: h.ID, Number: askNumber(hold.Settle, h.ID)}, nil)
 		default:
@@ -240,7 +240,7 @@ func (e *Engine) checkRoom(now limit.Instant, r *Reservation) error {
 // separateHolds returns the number of response holds that are no tickets.
 func (r *Reservation) separateHolds() (n int) {
 	for i := range r.responses {
-		if !r.responses[i].IsTicket() {
+		if !r.responses[i].IsTicket {
 			n++
 		}
 	}

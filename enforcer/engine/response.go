@@ -28,11 +28,11 @@ type ResponseHold struct {
 	// Descriptor is as in match.Charge.
 	Descriptor int
 
+	// IsTicket means that the hold is among Reservation.Tickets.
+	IsTicket bool
+
 	part hold.Part // zero for a ticket
 }
-
-// IsTicket reports whether the hold is among Reservation.Tickets.
-func (h *ResponseHold) IsTicket() bool { return h.part == hold.Part{} }
 
 // ReadsRequest reports whether the cost reads the request too.
 func (h *ResponseHold) ReadsRequest() bool {
@@ -59,6 +59,12 @@ func (s *scratch) meterOf(m *match.Charge) *policy.Meter {
 func (s *scratch) hasResponseCost(req *request.Request, m *match.Charge) bool {
 	meter := s.meterOf(m)
 	return meter != nil && meter.ResponseCost && !hasDescriptorCost(req, m)
+}
+
+// isEstimate reports whether the cost of a match is the estimate of a response cost.
+func (s *scratch) isEstimate(m *match.Charge) bool {
+	meter := s.meterOf(m)
+	return meter != nil && meter.ResponseCost && s.hold != hold.ID{}
 }
 
 // clearResponseCosts makes the limits with a response cost only ask whether a token is left.
@@ -128,7 +134,7 @@ func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *reco
 	at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
 	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: s.domain.Limits[at], Descriptor: m.Descriptor}
 	if ticket != nil {
-		h.ID = hold.ID(ticket.ID())
+		h.ID, h.IsTicket = hold.ID(ticket.ID()), true
 	} else {
 		h.ID, h.part = hold.ID{Hi: r.Hold.Hi + 1 + uint64(len(r.responses)), Lo: r.Hold.Lo}, s.partOf(m)
 	}

@@ -137,13 +137,17 @@ func (h *handler) hold(w http.ResponseWriter, r *http.Request) {
 
 func (h *handler) endOrRenew(r *http.Request, hold string, settles bool) error {
 	var c struct {
-		Cost    *int64 `json:"cost,omitempty"`
+		Settlement
 		Timeout string `json:"timeout,omitempty"`
 	}
 	if err := requestjson.Decode(http.MaxBytesReader(nil, r.Body, maxBody), &c); err != nil {
 		return fmt.Errorf("the body is not valid: %w", err)
 	}
 	switch {
+	case c.isItemized() && !settles:
+		return errors.New("a renewal has only a timeout: send costs, response and usage to /v1/settle")
+	case c.isItemized():
+		return h.settleItemized(r.Context(), hold, &c.Settlement)
 	case settles && (c.Cost == nil || *c.Cost < 0):
 		return errors.New(`send the real cost, such as {"cost": 123}; 0 returns the slots, or cancels a hold that has none`)
 	case settles:

@@ -327,6 +327,8 @@ components:
         query: {type: object, additionalProperties: {type: string}, description: It has priority over the query in the path.}
         headers: {type: object, additionalProperties: {type: string}, description: Names may have any case. Different values for one header get 400.}
         source: {$ref: "#/components/schemas/Source"}
+        jwt: {type: object, additionalProperties: true, description: "The claims of a token that the caller has verified. Expressions read them as jwt['NAME']."}
+        route: {$ref: "#/components/schemas/Route"}
         descriptors: {type: array, maxItems: 1024, items: {$ref: "#/components/schemas/Descriptor"}}
         cost:
           type: integer
@@ -346,9 +348,36 @@ components:
     SettleRequest:
       type: object
       additionalProperties: false
-      required: [cost]
+      minProperties: 1
+      description: |
+        A limit takes the first of these that it gets: its entry in costs, the value of its cost expression for response and
+        usage, and cost. Otherwise it keeps its estimate. Enforcers of earlier releases know only cost.
       properties:
         cost: {type: integer, format: int64, minimum: 0, description: "The real cost, in tokens. 0 returns only the slots, or cancels a hold that has none."}
+        costs: {type: object, additionalProperties: {type: integer, format: int64, minimum: 0}, description: "The cost for each limit, by POLICY/LIMIT."}
+        response: {$ref: "#/components/schemas/Response"}
+        usage: {$ref: "#/components/schemas/Usage"}
+        request: {$ref: "#/components/schemas/Request"}
+    Response:
+      type: object
+      description: What cost expressions read as response.*. If they read the request too, repeat that in the settlement.
+      additionalProperties: false
+      properties:
+        status: {type: integer, description: It is required unless aborted or neverSent is set.}
+        headers: {type: object, additionalProperties: {type: string}}
+        trailers: {type: object, additionalProperties: {type: string}}
+        aborted: {type: boolean, description: The response has not reached its end. A cost that is unknown then is at least the estimate.}
+        neverSent: {type: boolean, description: "The request has not reached the application, so no work was done."}
+    Usage:
+      type: object
+      description: What cost expressions read as usage.*, in tokens of a language model.
+      additionalProperties: false
+      properties:
+        input: {type: integer, format: int64, minimum: 0, description: Without cachedInput and cacheWrite.}
+        cachedInput: {type: integer, format: int64, minimum: 0}
+        cacheWrite: {type: integer, format: int64, minimum: 0}
+        output: {type: integer, format: int64, minimum: 0}
+        model: {type: string}
     RenewRequest:
       type: object
       additionalProperties: false
@@ -359,6 +388,14 @@ components:
       additionalProperties: false
       properties:
         address: {type: string, description: "The IP address of the client, with or without a port."}
+    Route:
+      type: object
+      description: What expressions read as route.*. It selects no policies.
+      additionalProperties: false
+      properties:
+        namespace: {type: string}
+        name: {type: string}
+        rule: {type: string}
     Descriptor:
       type: object
       additionalProperties: false

@@ -1,5 +1,7 @@
 package request
 
+import "github.com/sluice-dev/sluice/enforcer/limit"
+
 // Response is what a front end knows about a request that has ended. Costs can read it.
 type Response struct {
 	Status            int    // 0 if the request has ended before the response headers
@@ -38,4 +40,15 @@ type Needs struct {
 
 	// End means that the request has a slot, which it keeps until the response has ended.
 	End bool
+}
+
+// Settlement is the end of a reservation whose limits may have different costs. A limit takes the first of these that the
+// settlement has: its entry in Costs, its cost from the Response, and Cost. Otherwise it keeps its estimate.
+type Settlement struct {
+	Costs    map[string]limit.Amount // by POLICY/LIMIT
+	Response *Response
+	Cost     *limit.Amount
+
+	// Request repeats that of the reservation, for costs that read both the request and the response. It may be nil.
+	Request *Request
 }

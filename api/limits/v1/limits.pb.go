@@ -52,9 +52,12 @@ type Request struct {
 	KnownDescription *uint64 `protobuf:"fixed64,13,opt,name=known_description,json=knownDescription,proto3,oneof" json:"known_description,omitempty"`
 	// The caller has left out the headers that known_description does not list. If that description is
 	// outdated, the request is not decided, see Decision.send_again.
-	OmitsHeaders  bool `protobuf:"varint,14,opt,name=omits_headers,json=omitsHeaders,proto3" json:"omits_headers,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OmitsHeaders bool `protobuf:"varint,14,opt,name=omits_headers,json=omitsHeaders,proto3" json:"omits_headers,omitempty"`
+	// Makes Check take slots, and also reserve for the limits whose cost reads the response, see
+	// Decision.response_reads. Without it, Check only asks whether such a limit has a token left.
+	ReportsResponse bool `protobuf:"varint,15,opt,name=reports_response,json=reportsResponse,proto3" json:"reports_response,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Request) Reset() {
@@ -185,6 +188,13 @@ func (x *Request) GetOmitsHeaders() bool {
 	return false
 }
 
+func (x *Request) GetReportsResponse() bool {
+	if x != nil {
+		return x.ReportsResponse
+	}
+	return false
+}
+
 // Descriptor is a list of entries, as in Envoy's rate limit protocol.
 type Descriptor struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -305,7 +315,7 @@ type Decision struct {
 	Unavailable bool `protobuf:"varint,11,opt,name=unavailable,proto3" json:"unavailable,omitempty"`
 	// The slots that Request.take_slots took, for Settle and Renew. It is empty without slots. The
 	// hold ends after 5 seconds unless it is renewed, because this answer may never reach the caller.
-	// It has no tokens: the cost of the request is final, and Settle only returns the slots.
+	// The cost of the request is final, so Settle only returns the slots, unless response_reads is set.
 	Hold string `protobuf:"bytes,12,opt,name=hold,proto3" json:"hold,omitempty"`
 	// Set together with error if the request is not allowed: the caller may not use the domain, or a
 	// limit refuses refunds. Calls with a single request get PERMISSION_DENIED instead.
@@ -317,7 +327,10 @@ type Decision struct {
 	// The request is neither decided nor charged, because it may lack a header that a limit reads.
 	SendAgain bool `protobuf:"varint,16,opt,name=send_again,json=sendAgain,proto3" json:"send_again,omitempty"`
 	// The client's rate for each limit of the description that applies to the request.
-	Applied       []*AppliedLimit `protobuf:"bytes,17,rep,name=applied,proto3" json:"applied,omitempty"`
+	Applied []*AppliedLimit `protobuf:"bytes,17,rep,name=applied,proto3" json:"applied,omitempty"`
+	// Present if Request.reports_response has reserved for a limit. The hold then has these estimates
+	// too. They stay charged unless an ItemizedSettlement replaces them.
+	ResponseReads *ResponseReads `protobuf:"bytes,18,opt,name=response_reads,json=responseReads,proto3" json:"response_reads,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -471,6 +484,74 @@ func (x *Decision) GetApplied() []*AppliedLimit {
 	return nil
 }
 
+func (x *Decision) GetResponseReads() *ResponseReads {
+	if x != nil {
+		return x.ResponseReads
+	}
+	return nil
+}
+
+// ResponseReads lists what costs read beside the status and the usage of a response.
+type ResponseReads struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Headers       *Names                 `protobuf:"bytes,1,opt,name=headers,proto3" json:"headers,omitempty"` // in lower case
+	Trailers      *Names                 `protobuf:"bytes,2,opt,name=trailers,proto3" json:"trailers,omitempty"`
+	Request       bool                   `protobuf:"varint,3,opt,name=request,proto3" json:"request,omitempty"` // send ItemizedSettlement.request
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResponseReads) Reset() {
+	*x = ResponseReads{}
+	mi := &file_limits_v1_limits_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResponseReads) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResponseReads) ProtoMessage() {}
+
+func (x *ResponseReads) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResponseReads.ProtoReflect.Descriptor instead.
+func (*ResponseReads) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ResponseReads) GetHeaders() *Names {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
+func (x *ResponseReads) GetTrailers() *Names {
+	if x != nil {
+		return x.Trailers
+	}
+	return nil
+}
+
+func (x *ResponseReads) GetRequest() bool {
+	if x != nil {
+		return x.Request
+	}
+	return false
+}
+
 // Description says what the limits of a domain read. With it, a caller can send fewer headers, and
 // recognize its clients while no enforcer answers.
 type Description struct {
@@ -486,7 +567,7 @@ type Description struct {
 
 func (x *Description) Reset() {
 	*x = Description{}
-	mi := &file_limits_v1_limits_proto_msgTypes[4]
+	mi := &file_limits_v1_limits_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -498,7 +579,7 @@ func (x *Description) String() string {
 func (*Description) ProtoMessage() {}
 
 func (x *Description) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[4]
+	mi := &file_limits_v1_limits_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -511,7 +592,7 @@ func (x *Description) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Description.ProtoReflect.Descriptor instead.
 func (*Description) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{4}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Description) GetDigest() uint64 {
@@ -555,14 +636,16 @@ type DescribedLimit struct {
 	// The limit does not apply to a request that has only descriptors.
 	RequiresHttp bool `protobuf:"varint,7,opt,name=requires_http,json=requiresHttp,proto3" json:"requires_http,omitempty"`
 	// An expression computes the cost, so that of the request does not count.
-	ComputesCost  bool `protobuf:"varint,8,opt,name=computes_cost,json=computesCost,proto3" json:"computes_cost,omitempty"`
+	ComputesCost bool `protobuf:"varint,8,opt,name=computes_cost,json=computesCost,proto3" json:"computes_cost,omitempty"`
+	// That expression reads the response, so a check counts nothing.
+	ReadsResponse bool `protobuf:"varint,9,opt,name=reads_response,json=readsResponse,proto3" json:"reads_response,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *DescribedLimit) Reset() {
 	*x = DescribedLimit{}
-	mi := &file_limits_v1_limits_proto_msgTypes[5]
+	mi := &file_limits_v1_limits_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -574,7 +657,7 @@ func (x *DescribedLimit) String() string {
 func (*DescribedLimit) ProtoMessage() {}
 
 func (x *DescribedLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[5]
+	mi := &file_limits_v1_limits_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -587,7 +670,7 @@ func (x *DescribedLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribedLimit.ProtoReflect.Descriptor instead.
 func (*DescribedLimit) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{5}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DescribedLimit) GetLimit() string {
@@ -646,6 +729,13 @@ func (x *DescribedLimit) GetComputesCost() bool {
 	return false
 }
 
+func (x *DescribedLimit) GetReadsResponse() bool {
+	if x != nil {
+		return x.ReadsResponse
+	}
+	return false
+}
+
 // Reads lists the parts of a Request that expressions read.
 type Reads struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -662,7 +752,7 @@ type Reads struct {
 
 func (x *Reads) Reset() {
 	*x = Reads{}
-	mi := &file_limits_v1_limits_proto_msgTypes[6]
+	mi := &file_limits_v1_limits_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -674,7 +764,7 @@ func (x *Reads) String() string {
 func (*Reads) ProtoMessage() {}
 
 func (x *Reads) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[6]
+	mi := &file_limits_v1_limits_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -687,7 +777,7 @@ func (x *Reads) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reads.ProtoReflect.Descriptor instead.
 func (*Reads) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{6}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Reads) GetMethod() bool {
@@ -750,7 +840,7 @@ type Names struct {
 
 func (x *Names) Reset() {
 	*x = Names{}
-	mi := &file_limits_v1_limits_proto_msgTypes[7]
+	mi := &file_limits_v1_limits_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -762,7 +852,7 @@ func (x *Names) String() string {
 func (*Names) ProtoMessage() {}
 
 func (x *Names) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[7]
+	mi := &file_limits_v1_limits_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -775,7 +865,7 @@ func (x *Names) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Names.ProtoReflect.Descriptor instead.
 func (*Names) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{7}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Names) GetNames() []string {
@@ -804,7 +894,7 @@ type AppliedLimit struct {
 
 func (x *AppliedLimit) Reset() {
 	*x = AppliedLimit{}
-	mi := &file_limits_v1_limits_proto_msgTypes[8]
+	mi := &file_limits_v1_limits_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -816,7 +906,7 @@ func (x *AppliedLimit) String() string {
 func (*AppliedLimit) ProtoMessage() {}
 
 func (x *AppliedLimit) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[8]
+	mi := &file_limits_v1_limits_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -829,7 +919,7 @@ func (x *AppliedLimit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AppliedLimit.ProtoReflect.Descriptor instead.
 func (*AppliedLimit) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{8}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AppliedLimit) GetLimit() string {
@@ -865,7 +955,7 @@ type Rate struct {
 
 func (x *Rate) Reset() {
 	*x = Rate{}
-	mi := &file_limits_v1_limits_proto_msgTypes[9]
+	mi := &file_limits_v1_limits_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -877,7 +967,7 @@ func (x *Rate) String() string {
 func (*Rate) ProtoMessage() {}
 
 func (x *Rate) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[9]
+	mi := &file_limits_v1_limits_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -890,7 +980,7 @@ func (x *Rate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rate.ProtoReflect.Descriptor instead.
 func (*Rate) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{9}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Rate) GetRequests() int64 {
@@ -925,7 +1015,7 @@ type HTTPAnswer struct {
 
 func (x *HTTPAnswer) Reset() {
 	*x = HTTPAnswer{}
-	mi := &file_limits_v1_limits_proto_msgTypes[10]
+	mi := &file_limits_v1_limits_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -937,7 +1027,7 @@ func (x *HTTPAnswer) String() string {
 func (*HTTPAnswer) ProtoMessage() {}
 
 func (x *HTTPAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[10]
+	mi := &file_limits_v1_limits_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -950,7 +1040,7 @@ func (x *HTTPAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HTTPAnswer.ProtoReflect.Descriptor instead.
 func (*HTTPAnswer) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{10}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *HTTPAnswer) GetFields() map[string]string {
@@ -980,7 +1070,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_limits_v1_limits_proto_msgTypes[11]
+	mi := &file_limits_v1_limits_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -992,7 +1082,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[11]
+	mi := &file_limits_v1_limits_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1005,7 +1095,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{11}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CheckRequest) GetRequests() []*Request {
@@ -1034,7 +1124,7 @@ type CheckResponse struct {
 
 func (x *CheckResponse) Reset() {
 	*x = CheckResponse{}
-	mi := &file_limits_v1_limits_proto_msgTypes[12]
+	mi := &file_limits_v1_limits_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1046,7 +1136,7 @@ func (x *CheckResponse) String() string {
 func (*CheckResponse) ProtoMessage() {}
 
 func (x *CheckResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[12]
+	mi := &file_limits_v1_limits_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1059,7 +1149,7 @@ func (x *CheckResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckResponse.ProtoReflect.Descriptor instead.
 func (*CheckResponse) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{12}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CheckResponse) GetDecisions() []*Decision {
@@ -1091,7 +1181,7 @@ type ReserveRequest struct {
 
 func (x *ReserveRequest) Reset() {
 	*x = ReserveRequest{}
-	mi := &file_limits_v1_limits_proto_msgTypes[13]
+	mi := &file_limits_v1_limits_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1103,7 +1193,7 @@ func (x *ReserveRequest) String() string {
 func (*ReserveRequest) ProtoMessage() {}
 
 func (x *ReserveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[13]
+	mi := &file_limits_v1_limits_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1116,7 +1206,7 @@ func (x *ReserveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveRequest.ProtoReflect.Descriptor instead.
 func (*ReserveRequest) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{13}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ReserveRequest) GetRequest() *Request {
@@ -1160,7 +1250,7 @@ type ReserveResponse struct {
 
 func (x *ReserveResponse) Reset() {
 	*x = ReserveResponse{}
-	mi := &file_limits_v1_limits_proto_msgTypes[14]
+	mi := &file_limits_v1_limits_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1172,7 +1262,7 @@ func (x *ReserveResponse) String() string {
 func (*ReserveResponse) ProtoMessage() {}
 
 func (x *ReserveResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[14]
+	mi := &file_limits_v1_limits_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1185,7 +1275,7 @@ func (x *ReserveResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReserveResponse.ProtoReflect.Descriptor instead.
 func (*ReserveResponse) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{14}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ReserveResponse) GetDecision() *Decision {
@@ -1216,14 +1306,17 @@ type SettleRequest struct {
 	Hold  string                 `protobuf:"bytes,1,opt,name=hold,proto3" json:"hold,omitempty"`
 	Cost  int64                  `protobuf:"varint,2,opt,name=cost,proto3" json:"cost,omitempty"`
 	// Makes the estimate the real cost. Enforcers of earlier releases use cost instead.
-	KeepEstimate  bool `protobuf:"varint,3,opt,name=keep_estimate,json=keepEstimate,proto3" json:"keep_estimate,omitempty"`
+	KeepEstimate bool `protobuf:"varint,3,opt,name=keep_estimate,json=keepEstimate,proto3" json:"keep_estimate,omitempty"`
+	// Replaces the other fields. Leave hold empty, so that an enforcer of an earlier release answers with
+	// an error, and does not settle for 0.
+	Itemized      *ItemizedSettlement `protobuf:"bytes,4,opt,name=itemized,proto3" json:"itemized,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SettleRequest) Reset() {
 	*x = SettleRequest{}
-	mi := &file_limits_v1_limits_proto_msgTypes[15]
+	mi := &file_limits_v1_limits_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1235,7 +1328,7 @@ func (x *SettleRequest) String() string {
 func (*SettleRequest) ProtoMessage() {}
 
 func (x *SettleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[15]
+	mi := &file_limits_v1_limits_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1248,7 +1341,7 @@ func (x *SettleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleRequest.ProtoReflect.Descriptor instead.
 func (*SettleRequest) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{15}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *SettleRequest) GetHold() string {
@@ -1272,6 +1365,257 @@ func (x *SettleRequest) GetKeepEstimate() bool {
 	return false
 }
 
+func (x *SettleRequest) GetItemized() *ItemizedSettlement {
+	if x != nil {
+		return x.Itemized
+	}
+	return nil
+}
+
+// ItemizedSettlement gives each limit its own cost. A limit takes the first of these that it gets: its
+// entry in costs, the value of its expression for response and usage, and cost. Otherwise it keeps its
+// estimate.
+type ItemizedSettlement struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Hold     string                 `protobuf:"bytes,1,opt,name=hold,proto3" json:"hold,omitempty"`
+	Costs    map[string]int64       `protobuf:"bytes,2,rep,name=costs,proto3" json:"costs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // by policy/limit
+	Response *Response              `protobuf:"bytes,3,opt,name=response,proto3" json:"response,omitempty"`
+	Usage    *Usage                 `protobuf:"bytes,4,opt,name=usage,proto3" json:"usage,omitempty"`
+	Cost     *int64                 `protobuf:"varint,5,opt,name=cost,proto3,oneof" json:"cost,omitempty"` // as in SettleRequest
+	// That of the reservation. It is needed only if a cost reads both the request and the response.
+	Request       *Request `protobuf:"bytes,6,opt,name=request,proto3" json:"request,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ItemizedSettlement) Reset() {
+	*x = ItemizedSettlement{}
+	mi := &file_limits_v1_limits_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemizedSettlement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemizedSettlement) ProtoMessage() {}
+
+func (x *ItemizedSettlement) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemizedSettlement.ProtoReflect.Descriptor instead.
+func (*ItemizedSettlement) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ItemizedSettlement) GetHold() string {
+	if x != nil {
+		return x.Hold
+	}
+	return ""
+}
+
+func (x *ItemizedSettlement) GetCosts() map[string]int64 {
+	if x != nil {
+		return x.Costs
+	}
+	return nil
+}
+
+func (x *ItemizedSettlement) GetResponse() *Response {
+	if x != nil {
+		return x.Response
+	}
+	return nil
+}
+
+func (x *ItemizedSettlement) GetUsage() *Usage {
+	if x != nil {
+		return x.Usage
+	}
+	return nil
+}
+
+func (x *ItemizedSettlement) GetCost() int64 {
+	if x != nil && x.Cost != nil {
+		return *x.Cost
+	}
+	return 0
+}
+
+func (x *ItemizedSettlement) GetRequest() *Request {
+	if x != nil {
+		return x.Request
+	}
+	return nil
+}
+
+// Response is what expressions read as response.*.
+type Response struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Status   int32                  `protobuf:"varint,1,opt,name=status,proto3" json:"status,omitempty"` // may be 0 if aborted or never_sent is set
+	Headers  map[string]string      `protobuf:"bytes,2,rep,name=headers,proto3" json:"headers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Trailers map[string]string      `protobuf:"bytes,3,rep,name=trailers,proto3" json:"trailers,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The response has not reached its end. A cost that is unknown then is at least the estimate.
+	Aborted bool `protobuf:"varint,4,opt,name=aborted,proto3" json:"aborted,omitempty"`
+	// The request has not reached the application, so no work was done.
+	NeverSent     bool `protobuf:"varint,5,opt,name=never_sent,json=neverSent,proto3" json:"never_sent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Response) Reset() {
+	*x = Response{}
+	mi := &file_limits_v1_limits_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Response) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Response) ProtoMessage() {}
+
+func (x *Response) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Response.ProtoReflect.Descriptor instead.
+func (*Response) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *Response) GetStatus() int32 {
+	if x != nil {
+		return x.Status
+	}
+	return 0
+}
+
+func (x *Response) GetHeaders() map[string]string {
+	if x != nil {
+		return x.Headers
+	}
+	return nil
+}
+
+func (x *Response) GetTrailers() map[string]string {
+	if x != nil {
+		return x.Trailers
+	}
+	return nil
+}
+
+func (x *Response) GetAborted() bool {
+	if x != nil {
+		return x.Aborted
+	}
+	return false
+}
+
+func (x *Response) GetNeverSent() bool {
+	if x != nil {
+		return x.NeverSent
+	}
+	return false
+}
+
+// Usage is what expressions read as usage.*, in tokens of a language model.
+type Usage struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Input         int64                  `protobuf:"varint,1,opt,name=input,proto3" json:"input,omitempty"` // without cached_input and cache_write
+	CachedInput   int64                  `protobuf:"varint,2,opt,name=cached_input,json=cachedInput,proto3" json:"cached_input,omitempty"`
+	CacheWrite    int64                  `protobuf:"varint,3,opt,name=cache_write,json=cacheWrite,proto3" json:"cache_write,omitempty"`
+	Output        int64                  `protobuf:"varint,4,opt,name=output,proto3" json:"output,omitempty"`
+	Model         string                 `protobuf:"bytes,5,opt,name=model,proto3" json:"model,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Usage) Reset() {
+	*x = Usage{}
+	mi := &file_limits_v1_limits_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Usage) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Usage) ProtoMessage() {}
+
+func (x *Usage) ProtoReflect() protoreflect.Message {
+	mi := &file_limits_v1_limits_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Usage.ProtoReflect.Descriptor instead.
+func (*Usage) Descriptor() ([]byte, []int) {
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *Usage) GetInput() int64 {
+	if x != nil {
+		return x.Input
+	}
+	return 0
+}
+
+func (x *Usage) GetCachedInput() int64 {
+	if x != nil {
+		return x.CachedInput
+	}
+	return 0
+}
+
+func (x *Usage) GetCacheWrite() int64 {
+	if x != nil {
+		return x.CacheWrite
+	}
+	return 0
+}
+
+func (x *Usage) GetOutput() int64 {
+	if x != nil {
+		return x.Output
+	}
+	return 0
+}
+
+func (x *Usage) GetModel() string {
+	if x != nil {
+		return x.Model
+	}
+	return ""
+}
+
 // SettleResponse is empty.
 type SettleResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1281,7 +1625,7 @@ type SettleResponse struct {
 
 func (x *SettleResponse) Reset() {
 	*x = SettleResponse{}
-	mi := &file_limits_v1_limits_proto_msgTypes[16]
+	mi := &file_limits_v1_limits_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1293,7 +1637,7 @@ func (x *SettleResponse) String() string {
 func (*SettleResponse) ProtoMessage() {}
 
 func (x *SettleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[16]
+	mi := &file_limits_v1_limits_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1306,7 +1650,7 @@ func (x *SettleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettleResponse.ProtoReflect.Descriptor instead.
 func (*SettleResponse) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{16}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{20}
 }
 
 // RenewRequest has a new timeout for a hold.
@@ -1320,7 +1664,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_limits_v1_limits_proto_msgTypes[17]
+	mi := &file_limits_v1_limits_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1332,7 +1676,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[17]
+	mi := &file_limits_v1_limits_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1345,7 +1689,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{17}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RenewRequest) GetHold() string {
@@ -1371,7 +1715,7 @@ type RenewResponse struct {
 
 func (x *RenewResponse) Reset() {
 	*x = RenewResponse{}
-	mi := &file_limits_v1_limits_proto_msgTypes[18]
+	mi := &file_limits_v1_limits_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1383,7 +1727,7 @@ func (x *RenewResponse) String() string {
 func (*RenewResponse) ProtoMessage() {}
 
 func (x *RenewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[18]
+	mi := &file_limits_v1_limits_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1396,7 +1740,7 @@ func (x *RenewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewResponse.ProtoReflect.Descriptor instead.
 func (*RenewResponse) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{18}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{22}
 }
 
 // BalanceRequest selects limits and their clients. The cost of the request is ignored.
@@ -1409,7 +1753,7 @@ type BalanceRequest struct {
 
 func (x *BalanceRequest) Reset() {
 	*x = BalanceRequest{}
-	mi := &file_limits_v1_limits_proto_msgTypes[19]
+	mi := &file_limits_v1_limits_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1421,7 +1765,7 @@ func (x *BalanceRequest) String() string {
 func (*BalanceRequest) ProtoMessage() {}
 
 func (x *BalanceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[19]
+	mi := &file_limits_v1_limits_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1434,7 +1778,7 @@ func (x *BalanceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceRequest.ProtoReflect.Descriptor instead.
 func (*BalanceRequest) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{19}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *BalanceRequest) GetRequest() *Request {
@@ -1454,7 +1798,7 @@ type BalanceResponse struct {
 
 func (x *BalanceResponse) Reset() {
 	*x = BalanceResponse{}
-	mi := &file_limits_v1_limits_proto_msgTypes[20]
+	mi := &file_limits_v1_limits_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1466,7 +1810,7 @@ func (x *BalanceResponse) String() string {
 func (*BalanceResponse) ProtoMessage() {}
 
 func (x *BalanceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[20]
+	mi := &file_limits_v1_limits_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1479,7 +1823,7 @@ func (x *BalanceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BalanceResponse.ProtoReflect.Descriptor instead.
 func (*BalanceResponse) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{20}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *BalanceResponse) GetBalances() []*Balance {
@@ -1514,7 +1858,7 @@ type Balance struct {
 
 func (x *Balance) Reset() {
 	*x = Balance{}
-	mi := &file_limits_v1_limits_proto_msgTypes[21]
+	mi := &file_limits_v1_limits_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1526,7 +1870,7 @@ func (x *Balance) String() string {
 func (*Balance) ProtoMessage() {}
 
 func (x *Balance) ProtoReflect() protoreflect.Message {
-	mi := &file_limits_v1_limits_proto_msgTypes[21]
+	mi := &file_limits_v1_limits_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1539,7 +1883,7 @@ func (x *Balance) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Balance.ProtoReflect.Descriptor instead.
 func (*Balance) Descriptor() ([]byte, []int) {
-	return file_limits_v1_limits_proto_rawDescGZIP(), []int{21}
+	return file_limits_v1_limits_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Balance) GetLimit() string {
@@ -1623,7 +1967,7 @@ var File_limits_v1_limits_proto protoreflect.FileDescriptor
 
 const file_limits_v1_limits_proto_rawDesc = "" +
 	"\n" +
-	"\x16limits/v1/limits.proto\x12\x10sluice.limits.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xdf\x04\n" +
+	"\x16limits/v1/limits.proto\x12\x10sluice.limits.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8a\x05\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06domain\x18\x01 \x01(\tR\x06domain\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x12\n" +
@@ -1640,7 +1984,8 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"take_slots\x18\v \x01(\bR\ttakeSlots\x12/\n" +
 	"\x13conflicting_headers\x18\f \x03(\tR\x12conflictingHeaders\x120\n" +
 	"\x11known_description\x18\r \x01(\x06H\x01R\x10knownDescription\x88\x01\x01\x12#\n" +
-	"\romits_headers\x18\x0e \x01(\bR\fomitsHeaders\x1a:\n" +
+	"\romits_headers\x18\x0e \x01(\bR\fomitsHeaders\x12)\n" +
+	"\x10reports_response\x18\x0f \x01(\bR\x0freportsResponse\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
@@ -1651,7 +1996,7 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\aentries\x18\x01 \x03(\v2\x17.sluice.limits.v1.EntryR\aentries\"/\n" +
 	"\x05Entry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\x9c\x05\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xe4\x05\n" +
 	"\bDecision\x12\x18\n" +
 	"\arequest\x18\x01 \x01(\rR\arequest\x12\x14\n" +
 	"\x05error\x18\x02 \x01(\tR\x05error\x12\x1a\n" +
@@ -1671,13 +2016,18 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\vdescription\x18\x0f \x01(\v2\x1d.sluice.limits.v1.DescriptionR\vdescription\x12\x1d\n" +
 	"\n" +
 	"send_again\x18\x10 \x01(\bR\tsendAgain\x128\n" +
-	"\aapplied\x18\x11 \x03(\v2\x1e.sluice.limits.v1.AppliedLimitR\aappliedB\x11\n" +
-	"\x0f_retry_after_us\"\xce\x01\n" +
+	"\aapplied\x18\x11 \x03(\v2\x1e.sluice.limits.v1.AppliedLimitR\aapplied\x12F\n" +
+	"\x0eresponse_reads\x18\x12 \x01(\v2\x1f.sluice.limits.v1.ResponseReadsR\rresponseReadsB\x11\n" +
+	"\x0f_retry_after_us\"\x91\x01\n" +
+	"\rResponseReads\x121\n" +
+	"\aheaders\x18\x01 \x01(\v2\x17.sluice.limits.v1.NamesR\aheaders\x123\n" +
+	"\btrailers\x18\x02 \x01(\v2\x17.sluice.limits.v1.NamesR\btrailers\x12\x18\n" +
+	"\arequest\x18\x03 \x01(\bR\arequest\"\xce\x01\n" +
 	"\vDescription\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\x06R\x06digest\x12-\n" +
 	"\x05reads\x18\x02 \x01(\v2\x17.sluice.limits.v1.ReadsR\x05reads\x12>\n" +
 	"\x0eenforced_reads\x18\x03 \x01(\v2\x17.sluice.limits.v1.ReadsR\renforcedReads\x128\n" +
-	"\x06limits\x18\x04 \x03(\v2 .sluice.limits.v1.DescribedLimitR\x06limits\"\xce\x02\n" +
+	"\x06limits\x18\x04 \x03(\v2 .sluice.limits.v1.DescribedLimitR\x06limits\"\xf5\x02\n" +
 	"\x0eDescribedLimit\x12\x14\n" +
 	"\x05limit\x18\x01 \x01(\tR\x05limit\x12*\n" +
 	"\x04rate\x18\x02 \x01(\v2\x16.sluice.limits.v1.RateR\x04rate\x12-\n" +
@@ -1686,7 +2036,8 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\x04when\x18\x05 \x01(\v2\x17.sluice.limits.v1.ReadsR\x04when\x12)\n" +
 	"\x10required_entries\x18\x06 \x03(\tR\x0frequiredEntries\x12#\n" +
 	"\rrequires_http\x18\a \x01(\bR\frequiresHttp\x12#\n" +
-	"\rcomputes_cost\x18\b \x01(\bR\fcomputesCost\"\x83\x02\n" +
+	"\rcomputes_cost\x18\b \x01(\bR\fcomputesCost\x12%\n" +
+	"\x0ereads_response\x18\t \x01(\bR\rreadsResponse\"\x83\x02\n" +
 	"\x05Reads\x12\x16\n" +
 	"\x06method\x18\x01 \x01(\bR\x06method\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\bR\x04path\x12\x12\n" +
@@ -1727,11 +2078,44 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\x0fReserveResponse\x126\n" +
 	"\bdecision\x18\x01 \x01(\v2\x1a.sluice.limits.v1.DecisionR\bdecision\x12\x12\n" +
 	"\x04hold\x18\x02 \x01(\tR\x04hold\x12<\n" +
-	"\fslot_timeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vslotTimeout\"\\\n" +
+	"\fslot_timeout\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\vslotTimeout\"\x9e\x01\n" +
 	"\rSettleRequest\x12\x12\n" +
 	"\x04hold\x18\x01 \x01(\tR\x04hold\x12\x12\n" +
 	"\x04cost\x18\x02 \x01(\x03R\x04cost\x12#\n" +
-	"\rkeep_estimate\x18\x03 \x01(\bR\fkeepEstimate\"\x10\n" +
+	"\rkeep_estimate\x18\x03 \x01(\bR\fkeepEstimate\x12@\n" +
+	"\bitemized\x18\x04 \x01(\v2$.sluice.limits.v1.ItemizedSettlementR\bitemized\"\xe7\x02\n" +
+	"\x12ItemizedSettlement\x12\x12\n" +
+	"\x04hold\x18\x01 \x01(\tR\x04hold\x12E\n" +
+	"\x05costs\x18\x02 \x03(\v2/.sluice.limits.v1.ItemizedSettlement.CostsEntryR\x05costs\x126\n" +
+	"\bresponse\x18\x03 \x01(\v2\x1a.sluice.limits.v1.ResponseR\bresponse\x12-\n" +
+	"\x05usage\x18\x04 \x01(\v2\x17.sluice.limits.v1.UsageR\x05usage\x12\x17\n" +
+	"\x04cost\x18\x05 \x01(\x03H\x00R\x04cost\x88\x01\x01\x123\n" +
+	"\arequest\x18\x06 \x01(\v2\x19.sluice.limits.v1.RequestR\arequest\x1a8\n" +
+	"\n" +
+	"CostsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x03R\x05value:\x028\x01B\a\n" +
+	"\x05_cost\"\xdd\x02\n" +
+	"\bResponse\x12\x16\n" +
+	"\x06status\x18\x01 \x01(\x05R\x06status\x12A\n" +
+	"\aheaders\x18\x02 \x03(\v2'.sluice.limits.v1.Response.HeadersEntryR\aheaders\x12D\n" +
+	"\btrailers\x18\x03 \x03(\v2(.sluice.limits.v1.Response.TrailersEntryR\btrailers\x12\x18\n" +
+	"\aaborted\x18\x04 \x01(\bR\aaborted\x12\x1d\n" +
+	"\n" +
+	"never_sent\x18\x05 \x01(\bR\tneverSent\x1a:\n" +
+	"\fHeadersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
+	"\rTrailersEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8f\x01\n" +
+	"\x05Usage\x12\x14\n" +
+	"\x05input\x18\x01 \x01(\x03R\x05input\x12!\n" +
+	"\fcached_input\x18\x02 \x01(\x03R\vcachedInput\x12\x1f\n" +
+	"\vcache_write\x18\x03 \x01(\x03R\n" +
+	"cacheWrite\x12\x16\n" +
+	"\x06output\x18\x04 \x01(\x03R\x06output\x12\x14\n" +
+	"\x05model\x18\x05 \x01(\tR\x05model\"\x10\n" +
 	"\x0eSettleResponse\"W\n" +
 	"\fRenewRequest\x12\x12\n" +
 	"\x04hold\x18\x01 \x01(\tR\x04hold\x123\n" +
@@ -1775,82 +2159,99 @@ func file_limits_v1_limits_proto_rawDescGZIP() []byte {
 	return file_limits_v1_limits_proto_rawDescData
 }
 
-var file_limits_v1_limits_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_limits_v1_limits_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_limits_v1_limits_proto_goTypes = []any{
 	(*Request)(nil),               // 0: sluice.limits.v1.Request
 	(*Descriptor)(nil),            // 1: sluice.limits.v1.Descriptor
 	(*Entry)(nil),                 // 2: sluice.limits.v1.Entry
 	(*Decision)(nil),              // 3: sluice.limits.v1.Decision
-	(*Description)(nil),           // 4: sluice.limits.v1.Description
-	(*DescribedLimit)(nil),        // 5: sluice.limits.v1.DescribedLimit
-	(*Reads)(nil),                 // 6: sluice.limits.v1.Reads
-	(*Names)(nil),                 // 7: sluice.limits.v1.Names
-	(*AppliedLimit)(nil),          // 8: sluice.limits.v1.AppliedLimit
-	(*Rate)(nil),                  // 9: sluice.limits.v1.Rate
-	(*HTTPAnswer)(nil),            // 10: sluice.limits.v1.HTTPAnswer
-	(*CheckRequest)(nil),          // 11: sluice.limits.v1.CheckRequest
-	(*CheckResponse)(nil),         // 12: sluice.limits.v1.CheckResponse
-	(*ReserveRequest)(nil),        // 13: sluice.limits.v1.ReserveRequest
-	(*ReserveResponse)(nil),       // 14: sluice.limits.v1.ReserveResponse
-	(*SettleRequest)(nil),         // 15: sluice.limits.v1.SettleRequest
-	(*SettleResponse)(nil),        // 16: sluice.limits.v1.SettleResponse
-	(*RenewRequest)(nil),          // 17: sluice.limits.v1.RenewRequest
-	(*RenewResponse)(nil),         // 18: sluice.limits.v1.RenewResponse
-	(*BalanceRequest)(nil),        // 19: sluice.limits.v1.BalanceRequest
-	(*BalanceResponse)(nil),       // 20: sluice.limits.v1.BalanceResponse
-	(*Balance)(nil),               // 21: sluice.limits.v1.Balance
-	nil,                           // 22: sluice.limits.v1.Request.HeadersEntry
-	nil,                           // 23: sluice.limits.v1.HTTPAnswer.FieldsEntry
-	(*durationpb.Duration)(nil),   // 24: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil), // 25: google.protobuf.Timestamp
+	(*ResponseReads)(nil),         // 4: sluice.limits.v1.ResponseReads
+	(*Description)(nil),           // 5: sluice.limits.v1.Description
+	(*DescribedLimit)(nil),        // 6: sluice.limits.v1.DescribedLimit
+	(*Reads)(nil),                 // 7: sluice.limits.v1.Reads
+	(*Names)(nil),                 // 8: sluice.limits.v1.Names
+	(*AppliedLimit)(nil),          // 9: sluice.limits.v1.AppliedLimit
+	(*Rate)(nil),                  // 10: sluice.limits.v1.Rate
+	(*HTTPAnswer)(nil),            // 11: sluice.limits.v1.HTTPAnswer
+	(*CheckRequest)(nil),          // 12: sluice.limits.v1.CheckRequest
+	(*CheckResponse)(nil),         // 13: sluice.limits.v1.CheckResponse
+	(*ReserveRequest)(nil),        // 14: sluice.limits.v1.ReserveRequest
+	(*ReserveResponse)(nil),       // 15: sluice.limits.v1.ReserveResponse
+	(*SettleRequest)(nil),         // 16: sluice.limits.v1.SettleRequest
+	(*ItemizedSettlement)(nil),    // 17: sluice.limits.v1.ItemizedSettlement
+	(*Response)(nil),              // 18: sluice.limits.v1.Response
+	(*Usage)(nil),                 // 19: sluice.limits.v1.Usage
+	(*SettleResponse)(nil),        // 20: sluice.limits.v1.SettleResponse
+	(*RenewRequest)(nil),          // 21: sluice.limits.v1.RenewRequest
+	(*RenewResponse)(nil),         // 22: sluice.limits.v1.RenewResponse
+	(*BalanceRequest)(nil),        // 23: sluice.limits.v1.BalanceRequest
+	(*BalanceResponse)(nil),       // 24: sluice.limits.v1.BalanceResponse
+	(*Balance)(nil),               // 25: sluice.limits.v1.Balance
+	nil,                           // 26: sluice.limits.v1.Request.HeadersEntry
+	nil,                           // 27: sluice.limits.v1.HTTPAnswer.FieldsEntry
+	nil,                           // 28: sluice.limits.v1.ItemizedSettlement.CostsEntry
+	nil,                           // 29: sluice.limits.v1.Response.HeadersEntry
+	nil,                           // 30: sluice.limits.v1.Response.TrailersEntry
+	(*durationpb.Duration)(nil),   // 31: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil), // 32: google.protobuf.Timestamp
 }
 var file_limits_v1_limits_proto_depIdxs = []int32{
-	22, // 0: sluice.limits.v1.Request.headers:type_name -> sluice.limits.v1.Request.HeadersEntry
+	26, // 0: sluice.limits.v1.Request.headers:type_name -> sluice.limits.v1.Request.HeadersEntry
 	1,  // 1: sluice.limits.v1.Request.descriptors:type_name -> sluice.limits.v1.Descriptor
 	2,  // 2: sluice.limits.v1.Descriptor.entries:type_name -> sluice.limits.v1.Entry
-	9,  // 3: sluice.limits.v1.Decision.rate:type_name -> sluice.limits.v1.Rate
-	10, // 4: sluice.limits.v1.Decision.http:type_name -> sluice.limits.v1.HTTPAnswer
-	4,  // 5: sluice.limits.v1.Decision.description:type_name -> sluice.limits.v1.Description
-	8,  // 6: sluice.limits.v1.Decision.applied:type_name -> sluice.limits.v1.AppliedLimit
-	6,  // 7: sluice.limits.v1.Description.reads:type_name -> sluice.limits.v1.Reads
-	6,  // 8: sluice.limits.v1.Description.enforced_reads:type_name -> sluice.limits.v1.Reads
-	5,  // 9: sluice.limits.v1.Description.limits:type_name -> sluice.limits.v1.DescribedLimit
-	9,  // 10: sluice.limits.v1.DescribedLimit.rate:type_name -> sluice.limits.v1.Rate
-	6,  // 11: sluice.limits.v1.DescribedLimit.reads:type_name -> sluice.limits.v1.Reads
-	6,  // 12: sluice.limits.v1.DescribedLimit.key:type_name -> sluice.limits.v1.Reads
-	6,  // 13: sluice.limits.v1.DescribedLimit.when:type_name -> sluice.limits.v1.Reads
-	7,  // 14: sluice.limits.v1.Reads.headers:type_name -> sluice.limits.v1.Names
-	7,  // 15: sluice.limits.v1.Reads.query:type_name -> sluice.limits.v1.Names
-	7,  // 16: sluice.limits.v1.Reads.entries:type_name -> sluice.limits.v1.Names
-	9,  // 17: sluice.limits.v1.AppliedLimit.rate:type_name -> sluice.limits.v1.Rate
-	24, // 18: sluice.limits.v1.Rate.per:type_name -> google.protobuf.Duration
-	23, // 19: sluice.limits.v1.HTTPAnswer.fields:type_name -> sluice.limits.v1.HTTPAnswer.FieldsEntry
-	0,  // 20: sluice.limits.v1.CheckRequest.requests:type_name -> sluice.limits.v1.Request
-	3,  // 21: sluice.limits.v1.CheckResponse.decisions:type_name -> sluice.limits.v1.Decision
-	0,  // 22: sluice.limits.v1.ReserveRequest.request:type_name -> sluice.limits.v1.Request
-	24, // 23: sluice.limits.v1.ReserveRequest.timeout:type_name -> google.protobuf.Duration
-	3,  // 24: sluice.limits.v1.ReserveResponse.decision:type_name -> sluice.limits.v1.Decision
-	24, // 25: sluice.limits.v1.ReserveResponse.slot_timeout:type_name -> google.protobuf.Duration
-	24, // 26: sluice.limits.v1.RenewRequest.timeout:type_name -> google.protobuf.Duration
-	0,  // 27: sluice.limits.v1.BalanceRequest.request:type_name -> sluice.limits.v1.Request
-	21, // 28: sluice.limits.v1.BalanceResponse.balances:type_name -> sluice.limits.v1.Balance
-	9,  // 29: sluice.limits.v1.Balance.rate:type_name -> sluice.limits.v1.Rate
-	25, // 30: sluice.limits.v1.Balance.reset_at:type_name -> google.protobuf.Timestamp
-	11, // 31: sluice.limits.v1.Limits.Check:input_type -> sluice.limits.v1.CheckRequest
-	13, // 32: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
-	15, // 33: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
-	17, // 34: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
-	19, // 35: sluice.limits.v1.Balances.Balance:input_type -> sluice.limits.v1.BalanceRequest
-	12, // 36: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
-	14, // 37: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
-	16, // 38: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
-	18, // 39: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
-	20, // 40: sluice.limits.v1.Balances.Balance:output_type -> sluice.limits.v1.BalanceResponse
-	36, // [36:41] is the sub-list for method output_type
-	31, // [31:36] is the sub-list for method input_type
-	31, // [31:31] is the sub-list for extension type_name
-	31, // [31:31] is the sub-list for extension extendee
-	0,  // [0:31] is the sub-list for field type_name
+	10, // 3: sluice.limits.v1.Decision.rate:type_name -> sluice.limits.v1.Rate
+	11, // 4: sluice.limits.v1.Decision.http:type_name -> sluice.limits.v1.HTTPAnswer
+	5,  // 5: sluice.limits.v1.Decision.description:type_name -> sluice.limits.v1.Description
+	9,  // 6: sluice.limits.v1.Decision.applied:type_name -> sluice.limits.v1.AppliedLimit
+	4,  // 7: sluice.limits.v1.Decision.response_reads:type_name -> sluice.limits.v1.ResponseReads
+	8,  // 8: sluice.limits.v1.ResponseReads.headers:type_name -> sluice.limits.v1.Names
+	8,  // 9: sluice.limits.v1.ResponseReads.trailers:type_name -> sluice.limits.v1.Names
+	7,  // 10: sluice.limits.v1.Description.reads:type_name -> sluice.limits.v1.Reads
+	7,  // 11: sluice.limits.v1.Description.enforced_reads:type_name -> sluice.limits.v1.Reads
+	6,  // 12: sluice.limits.v1.Description.limits:type_name -> sluice.limits.v1.DescribedLimit
+	10, // 13: sluice.limits.v1.DescribedLimit.rate:type_name -> sluice.limits.v1.Rate
+	7,  // 14: sluice.limits.v1.DescribedLimit.reads:type_name -> sluice.limits.v1.Reads
+	7,  // 15: sluice.limits.v1.DescribedLimit.key:type_name -> sluice.limits.v1.Reads
+	7,  // 16: sluice.limits.v1.DescribedLimit.when:type_name -> sluice.limits.v1.Reads
+	8,  // 17: sluice.limits.v1.Reads.headers:type_name -> sluice.limits.v1.Names
+	8,  // 18: sluice.limits.v1.Reads.query:type_name -> sluice.limits.v1.Names
+	8,  // 19: sluice.limits.v1.Reads.entries:type_name -> sluice.limits.v1.Names
+	10, // 20: sluice.limits.v1.AppliedLimit.rate:type_name -> sluice.limits.v1.Rate
+	31, // 21: sluice.limits.v1.Rate.per:type_name -> google.protobuf.Duration
+	27, // 22: sluice.limits.v1.HTTPAnswer.fields:type_name -> sluice.limits.v1.HTTPAnswer.FieldsEntry
+	0,  // 23: sluice.limits.v1.CheckRequest.requests:type_name -> sluice.limits.v1.Request
+	3,  // 24: sluice.limits.v1.CheckResponse.decisions:type_name -> sluice.limits.v1.Decision
+	0,  // 25: sluice.limits.v1.ReserveRequest.request:type_name -> sluice.limits.v1.Request
+	31, // 26: sluice.limits.v1.ReserveRequest.timeout:type_name -> google.protobuf.Duration
+	3,  // 27: sluice.limits.v1.ReserveResponse.decision:type_name -> sluice.limits.v1.Decision
+	31, // 28: sluice.limits.v1.ReserveResponse.slot_timeout:type_name -> google.protobuf.Duration
+	17, // 29: sluice.limits.v1.SettleRequest.itemized:type_name -> sluice.limits.v1.ItemizedSettlement
+	28, // 30: sluice.limits.v1.ItemizedSettlement.costs:type_name -> sluice.limits.v1.ItemizedSettlement.CostsEntry
+	18, // 31: sluice.limits.v1.ItemizedSettlement.response:type_name -> sluice.limits.v1.Response
+	19, // 32: sluice.limits.v1.ItemizedSettlement.usage:type_name -> sluice.limits.v1.Usage
+	0,  // 33: sluice.limits.v1.ItemizedSettlement.request:type_name -> sluice.limits.v1.Request
+	29, // 34: sluice.limits.v1.Response.headers:type_name -> sluice.limits.v1.Response.HeadersEntry
+	30, // 35: sluice.limits.v1.Response.trailers:type_name -> sluice.limits.v1.Response.TrailersEntry
+	31, // 36: sluice.limits.v1.RenewRequest.timeout:type_name -> google.protobuf.Duration
+	0,  // 37: sluice.limits.v1.BalanceRequest.request:type_name -> sluice.limits.v1.Request
+	25, // 38: sluice.limits.v1.BalanceResponse.balances:type_name -> sluice.limits.v1.Balance
+	10, // 39: sluice.limits.v1.Balance.rate:type_name -> sluice.limits.v1.Rate
+	32, // 40: sluice.limits.v1.Balance.reset_at:type_name -> google.protobuf.Timestamp
+	12, // 41: sluice.limits.v1.Limits.Check:input_type -> sluice.limits.v1.CheckRequest
+	14, // 42: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
+	16, // 43: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
+	21, // 44: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
+	23, // 45: sluice.limits.v1.Balances.Balance:input_type -> sluice.limits.v1.BalanceRequest
+	13, // 46: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
+	15, // 47: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
+	20, // 48: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
+	22, // 49: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
+	24, // 50: sluice.limits.v1.Balances.Balance:output_type -> sluice.limits.v1.BalanceResponse
+	46, // [46:51] is the sub-list for method output_type
+	41, // [41:46] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_limits_v1_limits_proto_init() }
@@ -1860,14 +2261,15 @@ func file_limits_v1_limits_proto_init() {
 	}
 	file_limits_v1_limits_proto_msgTypes[0].OneofWrappers = []any{}
 	file_limits_v1_limits_proto_msgTypes[3].OneofWrappers = []any{}
-	file_limits_v1_limits_proto_msgTypes[21].OneofWrappers = []any{}
+	file_limits_v1_limits_proto_msgTypes[17].OneofWrappers = []any{}
+	file_limits_v1_limits_proto_msgTypes[25].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_limits_v1_limits_proto_rawDesc), len(file_limits_v1_limits_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

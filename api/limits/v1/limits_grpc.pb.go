@@ -47,6 +47,7 @@ type LimitsClient interface {
 	// Settle ends a hold with the real cost of the request. Only the first settlement counts. Long limits
 	// and budgets accept it for 24 hours, even after the hold has expired. The error is NOT_FOUND for an
 	// unknown hold, FAILED_PRECONDITION if it is too late, and UNAVAILABLE if the call should be repeated.
+	// After INVALID_ARGUMENT the hold is still open.
 	Settle(ctx context.Context, in *SettleRequest, opts ...grpc.CallOption) (*SettleResponse, error)
 	// Renew lets a hold last at least the given time from now. The errors are those of Settle, with
 	// FAILED_PRECONDITION for any hold that is settled or has expired.
@@ -129,6 +130,7 @@ type LimitsServer interface {
 	// Settle ends a hold with the real cost of the request. Only the first settlement counts. Long limits
 	// and budgets accept it for 24 hours, even after the hold has expired. The error is NOT_FOUND for an
 	// unknown hold, FAILED_PRECONDITION if it is too late, and UNAVAILABLE if the call should be repeated.
+	// After INVALID_ARGUMENT the hold is still open.
 	Settle(context.Context, *SettleRequest) (*SettleResponse, error)
 	// Renew lets a hold last at least the given time from now. The errors are those of Settle, with
 	// FAILED_PRECONDITION for any hold that is settled or has expired.

@@ -172,7 +172,7 @@ func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Reque
 	}
 	for i := range holds.responses {
 		h := &holds.responses[i]
-		if costs[h.ID] = e.ResponseCost(h, req, resp); costs[h.ID] > 0 && !h.IsTicket() {
+		if costs[h.ID] = e.ResponseCost(h, req, resp); costs[h.ID] > 0 && !h.IsTicket {
 			e.ObserveCost([]uint64{h.LimitID}, costs[h.ID])
 		}
 	}

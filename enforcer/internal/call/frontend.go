@@ -58,12 +58,22 @@ func (f *Frontend) Begin(req *request.Request, ans *request.Answer) *Pending {
 // BeginWithSlots is Begin for a caller that sees the end of its request, and so takes slots. If the
 // request is decided, handle is as for Finish.
 func (f *Frontend) BeginWithSlots(req *request.Request, ans *request.Answer) (p *Pending, handle string) {
-	if !f.Engine.DomainHasSlots(req.Domain) {
+	return f.beginHolding(req, ans, false)
+}
+
+// BeginWithResponse is BeginWithSlots for a caller that sends the response with its settlement. The request also reserves
+// an estimate of each response cost.
+func (f *Frontend) BeginWithResponse(req *request.Request, ans *request.Answer) (p *Pending, handle string) {
+	return f.beginHolding(req, ans, f.Engine.HasResponseCosts())
+}
+
+func (f *Frontend) beginHolding(req *request.Request, ans *request.Answer, awaitsResponse bool) (p *Pending, handle string) {
+	if !awaitsResponse && !f.Engine.DomainHasSlots(req.Domain) {
 		return f.Begin(req, ans), ""
 	}
 	p = pendingPool.Get().(*Pending)
 	p.op = Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newReservation(0)}
-	p.op.Reservation.SlotTimeout = slotTimeout
+	p.op.Reservation.SlotTimeout, p.op.Reservation.AwaitsResponse, p.op.Reservation.Timeout = slotTimeout, awaitsResponse, responseTimeout
 	return f.start(p, &p.op)
 }
 
@@ -77,8 +87,8 @@ func (f *Frontend) start(p *Pending, op Operation) (_ *Pending, handle string) {
 	return nil, f.end(p)
 }
 
-// Finish blocks until a pending request is decided. It returns the handle of the slots that the request
-// has taken, for Settle and Renew, or "" if it has taken no slot.
+// Finish blocks until a pending request is decided. It returns the handle of the slots and response holds
+// that the request has, for Settle and Renew, or "" if it has none.
 func (f *Frontend) Finish(p *Pending) (handle string) {
 	_ = f.Runner.Wait(&p.call) // the answer says whether the caller has left
 	return f.end(p)
@@ -86,7 +96,10 @@ func (f *Frontend) Finish(p *Pending) (handle string) {
 
 func (f *Frontend) end(p *Pending) (handle string) {
 	f.Record(p.op.Request, p.op.Answer)
-	if h := p.op.Reservation.Handle(); p.op.granted && len(h.Slots) > 0 {
+	switch h := p.op.Reservation.Handle(); {
+	case len(p.op.Reservation.ResponseHolds()) > 0:
+		handle = p.op.Handle()
+	case p.op.granted && len(h.Slots) > 0:
 		// There is no hold for tokens, so the first slot takes its place in the handle.
 		handle = hold.Handle{ID: h.IDs()[1], Slots: h.Slots[1:]}.String()
 	}
@@ -94,7 +107,7 @@ func (f *Frontend) end(p *Pending) (handle string) {
 	return handle
 }
 
-// ReturnSlots returns the slots of a handle that has not reached its caller. It does not wait for other
+// ReturnSlots returns the slots and estimates of a handle that has not reached its caller. It does not wait for other
 // enforcers.
 func (f *Frontend) ReturnSlots(handle string) {
 	if holds, err := ParseHandle(f.Runner.now(), f.Engine, handle); err == nil {

@@ -8,11 +8,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Holds is what one request has until it ends.
@@ -22,32 +24,37 @@ import (
 //
 //	1 if the ID of the hold.Handle is a hold, or else 0 | tickets
 //
-// With response holds that are no tickets, separateMark and these come first:
+// With response holds, responseMark and these follow the first byte. Fields without a size are varints:
 //
-//	their number 1 | for each: first half of its ID 8, limit 8, estimate 8
+//	their number 1 | for each: descriptor + 1 | position of its ticket + 1, or 0 | without a ticket: first half of its ID 8, limit 8, estimate
 type Holds struct {
 	ids     []hold.ID // the reservation of tokens without a record, the response holds that are no tickets, and the slots
 	tickets []record.Ticket
 	slots   int  // the number of the last IDs that are slots
 	noHold  bool // the first ID is a slot too
 
-	responses []engine.ResponseHold // from a handle, only those that are no tickets, and without their Limit
+	responses []engine.ResponseHold // from a handle, without their Limit
 
 	estimated []uint64 // limits that have reserved their average, see engine.Engine.ObserveCost; not in a handle
 }
 
-// separateMark cannot begin the tickets of earlier releases. They reject such a handle, because 0 is no valid key.
-var separateMark = append([]byte{2}, make([]byte, 16)...)
+// responseMark is the zero key, with which no ticket begins. So enforcers of earlier releases reject the handle.
+var responseMark = make([]byte, 16)
 
 // IsZero reports whether there is nothing to end.
 func (h Holds) IsZero() bool { return len(h.ids)+len(h.tickets) == 0 }
 
-// holdsOf returns the holds of a reservation. Separate has the IDs of the response holds that are no tickets.
-func holdsOf(handle hold.Handle, hasHold bool, tickets []record.Ticket, separate ...hold.ID) Holds {
-	h := Holds{ids: slices.Insert(handle.IDs(), 1, separate...), tickets: tickets, slots: len(handle.Slots)}
-	if !hasHold {
-		h.ids, h.noHold = h.ids[1:], len(separate) == 0
+func holdsOf(handle hold.Handle, hasHold bool, tickets []record.Ticket, responses []engine.ResponseHold) Holds {
+	h := Holds{tickets: tickets, slots: len(handle.Slots), responses: responses}
+	if hasHold {
+		h.ids = append(h.ids, handle.ID)
 	}
+	for i := range responses {
+		if !responses[i].IsTicket {
+			h.ids = append(h.ids, responses[i].ID)
+		}
+	}
+	h.noHold, h.ids = len(h.ids) == 0, append(h.ids, handle.IDs()[1:]...)
 	return h
 }
 
@@ -57,27 +64,17 @@ func (h Holds) split() (slots, tokens Holds) {
 	return Holds{ids: h.ids[at:], slots: h.slots, noHold: true}, Holds{ids: h.ids[:at], tickets: h.tickets}
 }
 
-// separateOf returns the response holds of a reservation that are no tickets.
-func separateOf(r *engine.Reservation) []engine.ResponseHold {
-	return slices.DeleteFunc(slices.Clone(r.ResponseHolds()), func(h engine.ResponseHold) bool { return h.IsTicket() })
-}
-
-func idsOf(holds []engine.ResponseHold) (ids []hold.ID) {
-	for i := range holds {
-		ids = append(ids, holds[i].ID)
-	}
-	return ids
-}
-
 // handleOf returns the handle of a granted reservation.
 func handleOf(e *engine.Engine, r *engine.Reservation) string {
-	tickets, separate := r.Tickets(), separateOf(r)
-	if len(tickets)+len(separate) == 0 {
+	tickets, responses, b := r.Tickets(), r.ResponseHolds(), []byte{0}
+	if len(tickets)+len(responses) == 0 {
 		return r.Handle().String()
 	}
-	b := append(appendSeparate(nil, separate), 0)
 	if r.HasHold() {
-		b[len(b)-1] = 1
+		b[0] = 1
+	}
+	if len(responses) > 0 {
+		b = appendResponses(append(b, responseMark...), responses, tickets)
 	}
 	for i := range tickets {
 		b = record.AppendTicket(b, &tickets[i])
@@ -85,37 +82,46 @@ func handleOf(e *engine.Engine, r *engine.Reservation) string {
 	return r.Handle().String() + "." + base64.RawURLEncoding.EncodeToString(e.Sign(b))
 }
 
-func appendSeparate(b []byte, separate []engine.ResponseHold) []byte {
-	if len(separate) > 0 {
-		b = append(append(b, separateMark...), byte(len(separate)))
-	}
-	for _, h := range separate {
-		for _, word := range []uint64{h.ID.Hi, h.LimitID, uint64(h.Estimate)} {
-			b = binary.BigEndian.AppendUint64(b, word)
+func appendResponses(b []byte, responses []engine.ResponseHold, tickets []record.Ticket) []byte {
+	b = append(b, byte(len(responses)))
+	for _, h := range responses {
+		ticket := slices.IndexFunc(tickets, func(t record.Ticket) bool { return hold.ID(t.ID()) == h.ID })
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(h.Descriptor+1)), uint64(ticket+1))
+		if !h.IsTicket {
+			b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, h.ID.Hi), h.LimitID)
+			b = binary.AppendUvarint(b, uint64(h.Estimate))
 		}
 	}
 	return b
 }
 
-// parseSigned returns the holds of a handle with signed bytes.
+// parseSigned returns the holds of a handle whose signature is right. B must not be empty.
 func parseSigned(handle hold.Handle, b []byte) (Holds, error) {
-	b, hasSeparate := bytes.CutPrefix(b, separateMark)
-	r := wire.NewReader(b)
-	var separate []engine.ResponseHold
-	if hasSeparate {
-		for range r.Byte() {
-			id := hold.ID{Hi: r.Uint64(), Lo: handle.ID.Lo}
-			separate = append(separate, engine.ResponseHold{ID: id, LimitID: r.Uint64(), Estimate: limit.Amount(r.Uint64())})
+	rest, hasResponses := bytes.CutPrefix(b[1:], responseMark)
+	r := wire.NewReader(rest)
+	var responses []engine.ResponseHold
+	if hasResponses {
+		responses = make([]engine.ResponseHold, r.Byte())
+	}
+	positions := make([]int, len(responses)) // of their tickets
+	for i := range responses {
+		h := &responses[i]
+		h.Descriptor, positions[i] = int(r.Uvarint(request.MaxDescriptors))-1, int(r.Uvarint(hold.MaxParts))-1
+		if h.IsTicket = positions[i] >= 0; !h.IsTicket {
+			h.ID, h.LimitID = hold.ID{Hi: r.Uint64(), Lo: handle.ID.Lo}, r.Uint64()
+			h.Estimate = limit.Amount(r.Uvarint(uint64(decide.MaxFixedRequests)))
 		}
 	}
-	hasHold := r.Byte() == 1
-	tickets, err := record.ParseTickets(b[len(b)-r.Len():])
-	if err != nil || r.Failed() {
+	tickets, err := record.ParseTickets(rest[len(rest)-r.Len():])
+	if err != nil || r.Failed() || slices.ContainsFunc(positions, func(at int) bool { return at >= len(tickets) }) {
 		return Holds{}, errForeignHandle
 	}
-	holds := holdsOf(handle, hasHold, tickets, idsOf(separate)...)
-	holds.responses = separate
-	return holds, nil
+	for i, at := range positions {
+		if h := &responses[i]; h.IsTicket {
+			h.ID, h.LimitID, h.Estimate = hold.ID(tickets[at].ID()), tickets[at].Rule().Limit, tickets[at].Estimate()
+		}
+	}
+	return holdsOf(handle, b[0] == 1, tickets, responses), nil
 }
 
 // malformedHandle is an ErrHoldUnknown that explains what a handle looks like.
@@ -135,14 +141,14 @@ func ParseHandle(now limit.Instant, e *engine.Engine, text string) (Holds, error
 		return Holds{}, malformedHandle{err}
 	}
 	if !hasTickets {
-		return holdsOf(handle, true, nil), nil
+		return holdsOf(handle, true, nil, nil), nil
 	}
 	signed, err := base64.RawURLEncoding.DecodeString(encoded)
 	b, valid := e.Verify(signed)
 	if err == nil && !valid && (e.Minority() || e.HandingOver(now)) {
 		return Holds{}, ErrNoAnswer
 	}
-	if err != nil || !valid {
+	if err != nil || !valid || len(b) == 0 {
 		return Holds{}, errForeignHandle
 	}
 	return parseSigned(handle, b)

@@ -70,7 +70,5 @@ func (r *Reserve) Holds() Holds {
 	if !r.granted || granted.SlotsOnly && len(granted.Handle().Slots)+len(granted.ResponseHolds()) == 0 {
 		return Holds{}
 	}
-	holds := holdsOf(granted.Handle(), granted.HasHold(), granted.Tickets(), idsOf(separateOf(granted))...)
-	holds.responses = granted.ResponseHolds()
-	return holds
+	return holdsOf(granted.Handle(), granted.HasHold(), granted.Tickets(), granted.ResponseHolds())
 }

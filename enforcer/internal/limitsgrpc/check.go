@@ -159,11 +159,15 @@ func (s *Service) begin(ctx context.Context, deadline time.Time, from *caller.Ca
 	if c.lookUp(s); c.lacksHeaders() {
 		return c, nil
 	}
-	if !in.GetTakeSlots() {
-		return c, s.frontend.Begin(&c.req, &c.ans)
+	var pending *call.Pending
+	switch {
+	case in.GetReportsResponse():
+		pending, c.hold = s.frontend.BeginWithResponse(&c.req, &c.ans)
+	case in.GetTakeSlots():
+		pending, c.hold = s.frontend.BeginWithSlots(&c.req, &c.ans)
+	default:
+		pending = s.frontend.Begin(&c.req, &c.ans)
 	}
-	pending, hold := s.frontend.BeginWithSlots(&c.req, &c.ans)
-	c.hold = hold
 	return c, pending
 }
 
@@ -189,6 +193,9 @@ func (s *Service) end(c *check, position int) *limitsv1.Decision {
 	}
 	d := c.decision()
 	d.Request, d.Hold = uint32(position), s.callers.Bind(c.hold, c.namespace)
+	if c.hold != "" && c.in.GetReportsResponse() {
+		d.ResponseReads = responseReadsOf(s.frontend.ResponseLimits(c.hold))
+	}
 	return d
 }
 

@@ -75,7 +75,8 @@ func digestOf(s *policy.Snapshot, domain *policy.Domain) uint64 {
 func describeLimit(name string, l *policy.CompiledLimit) *limitsv1.DescribedLimit {
 	out := &limitsv1.DescribedLimit{
 		Limit: name, Rate: rateOf(l.Quota), Reads: readsOf(l.Lookups()), Key: readsOf(l.KeyLookups()),
-		RequiredEntries: l.Reads.Entries, RequiresHttp: l.Reads.HTTP, ComputesCost: l.Cost != nil,
+		RequiredEntries: l.Reads.Entries, RequiresHttp: l.Reads.HTTP,
+		ComputesCost: l.Cost != nil || l.ResponseCost != nil, ReadsResponse: l.ResponseCost != nil,
 	}
 	if len(l.When) > 0 {
 		var all []expression.Lookup
@@ -87,18 +88,20 @@ func describeLimit(name string, l *policy.CompiledLimit) *limitsv1.DescribedLimi
 	return out
 }
 
-func readsOf(l expression.Lookups) *limitsv1.Reads {
-	names := func(p expression.Place) *limitsv1.Names {
-		if !l.Uses(p) {
-			return nil
-		}
-		names, all := l.Names(p)
-		return &limitsv1.Names{Names: names, All: all}
+// namesOf returns the names that expressions read at a place, or nil.
+func namesOf(l expression.Lookups, p expression.Place) *limitsv1.Names {
+	if !l.Uses(p) {
+		return nil
 	}
+	names, all := l.Names(p)
+	return &limitsv1.Names{Names: names, All: all}
+}
+
+func readsOf(l expression.Lookups) *limitsv1.Reads {
 	return &limitsv1.Reads{
 		Method: l.Uses(expression.Method), Path: l.Uses(expression.Path) || l.Uses(expression.RawPath), Host: l.Uses(expression.Host),
 		SourceAddress: l.Uses(expression.SourceAddress),
-		Headers:       names(expression.Header), Query: names(expression.Query), Entries: names(expression.DescriptorEntry),
+		Headers:       namesOf(l, expression.Header), Query: namesOf(l, expression.Query), Entries: namesOf(l, expression.DescriptorEntry),
 	}
 }
 

@@ -82,6 +82,9 @@ func (c *check) slotTimeout() *durationpb.Duration {
 
 // Settle implements limitsv1.LimitsServer.
 func (s *Service) Settle(ctx context.Context, in *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
+	if in.GetItemized() != nil {
+		return &limitsv1.SettleResponse{}, s.settleItemized(ctx, in)
+	}
 	from := s.callers.GRPC(ctx)
 	if err := from.Hold(in.GetHold()); err != nil {
 		return nil, err
@@ -128,6 +131,8 @@ func statusOf(ctx context.Context, err error) error {
 		return nil
 	case errors.Is(err, call.ErrCallerLeft):
 		return status.FromContextError(ctx.Err()).Err()
+	case errors.Is(err, call.ErrInvalidSettlement):
+		code = codes.InvalidArgument
 	case errors.Is(err, call.ErrHoldUnknown), errors.Is(err, call.ErrUnknownDomain):
 		code = codes.NotFound
 	case errors.Is(err, call.ErrHoldSettled), errors.Is(err, call.ErrHoldExpired):

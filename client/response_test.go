@@ -1,0 +1,142 @@
+package client_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/client"
+	"github.com/sluice-dev/sluice/enforcer"
+)
+
+const responsePolicies = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: chat, namespace: shop}
+spec:
+  domain: chat
+  limits:
+  - name: failures
+    key: [request.path]
+    rate: &daily {requests: 1000, per: 24h}
+    algorithm: SlidingWindow
+    cost: "response.status == 401 || response.trailers['grpc-status'] == '16' ? 1 : 0"
+  - name: output
+    key: [request.path]
+    rate: *daily
+    algorithm: SlidingWindow
+    cost: "response.headers['x-cache'] == 'hit' ? 0 : usage.output * (request.path == '/large' ? 10 : 1)"
+  - {name: plain, key: [request.path], rate: *daily, algorithm: SlidingWindow}
+`
+
+func connectForResponses(t *testing.T) *client.Client {
+	t.Helper()
+	e, _ := startWithPolicies(t, enforcer.Options{RLSListen: "127.0.0.1:0"}, responsePolicies)
+	return connect(t, client.Options{Target: e.Addresses().RLS})
+}
+
+// awaitUsed waits until a path has no open hold, and compares its usage.
+func awaitUsed(t *testing.T, c *client.Client, path string, want ...int64) {
+	t.Helper()
+	var used []int64
+	eventually(t, "the settlement of "+path, func() bool {
+		balances, err := c.Balance(t.Context(), client.Request{Domain: "chat", Path: path})
+		held := int64(0)
+		used = nil
+		for _, b := range balances {
+			used, held = append(used, b.Used), held+b.Held
+		}
+		return err == nil && held == 0
+	})
+	if !slices.Equal(used, want) {
+		t.Errorf("%s has used %v, want %v", path, used, want)
+	}
+}
+
+func TestHandlerReportsTheResponse(t *testing.T) {
+	c := connectForResponses(t)
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	handler := c.Handler("chat", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/wrong":
+			w.WriteHeader(http.StatusEarlyHints)
+			w.WriteHeader(http.StatusUnauthorized)
+		case "/cached":
+			w.Header().Set("X-Cache", "hit")
+			fallthrough
+		case "/large":
+			w.(http.Flusher).Flush()
+			client.ReportUsage(r.Context(), client.Usage{Output: 7})
+		case "/left":
+			leave()
+		}
+	}))
+	for _, path := range []string{"/wrong", "/cached", "/large", "/left"} {
+		handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPost, path, nil))
+		want := map[string][]int64{"/wrong": {1, 0, 1}, "/cached": {0, 0, 1}, "/large": {0, 70, 1}, "/left": {1, 70, 1}}
+		awaitUsed(t, c, path, want[path]...)
+	}
+}
+
+func TestInterceptorsReportTheResponse(t *testing.T) {
+	c := connectForResponses(t)
+	for _, code := range []codes.Code{codes.OK, codes.Unauthenticated} {
+		method := fmt.Sprint("/", code)
+		serve := func(ctx context.Context) error {
+			client.ReportUsage(ctx, client.Usage{Output: 7})
+			return status.Error(code, "")
+		}
+		_, _ = c.UnaryServerInterceptor("chat")(t.Context(), nil, &grpc.UnaryServerInfo{FullMethod: method},
+			func(ctx context.Context, _ any) (any, error) { return "", serve(ctx) })
+		_ = c.StreamServerInterceptor("chat")(nil, serverStream{ctx: t.Context()}, &grpc.StreamServerInfo{FullMethod: method},
+			func(_ any, s grpc.ServerStream) error { return serve(s.Context()) })
+		awaitUsed(t, c, method, map[codes.Code]int64{codes.Unauthenticated: 2}[code], 14, 2)
+	}
+}
+
+func TestSettleItemized(t *testing.T) {
+	c := connectForResponses(t)
+	hold, err := c.Reserve(t.Context(), client.Request{Domain: "chat", Path: "/large"}, 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := client.Settlement{Costs: map[string]int64{"plain": 5}, Response: &client.Response{Status: 200}, Usage: &client.Usage{Output: 3}}
+	if err := hold.SettleItemized(t.Context(), s); status.Code(err) != codes.InvalidArgument {
+		t.Errorf("an unknown name gets %v", err)
+	}
+	s.Costs = map[string]int64{"chat/plain": 5}
+	if err := hold.SettleItemized(t.Context(), s); err != nil {
+		t.Error(err)
+	}
+	awaitUsed(t, c, "/large", 0, 30, 5)
+}
+
+// withoutItemized is an enforcer of an earlier release.
+type withoutItemized struct{ *enforcer.Enforcer }
+
+func (e withoutItemized) Settle(ctx context.Context, r *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
+	return e.Enforcer.Settle(ctx, &limitsv1.SettleRequest{Hold: r.GetHold(), Cost: r.GetCost(), KeepEstimate: r.GetKeepEstimate()})
+}
+
+func TestAnEarlierReleaseRefusesAnItemizedSettlement(t *testing.T) {
+	e, _ := start(t, enforcer.Off)
+	c := connect(t, client.Options{Enforcer: withoutItemized{e}})
+	hold, err := c.Reserve(t.Context(), user("models", "alice"), 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := hold.SettleItemized(t.Context(), client.Settlement{Costs: map[string]int64{"models/tokens": 5}}); status.Code(err) != codes.Unimplemented {
+		t.Errorf("the error is %v", err)
+	}
+	if err := hold.Settle(t.Context(), 5); err != nil {
+		t.Error(err)
+	}
+}
