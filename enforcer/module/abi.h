@@ -16,7 +16,8 @@ typedef struct { const char *at; size_t length; } text;
 typedef struct { text name, value; } field;
 
 enum { request_headers = 0, response_headers = 2, response_trailers = 3 }; // sets of header fields
-enum { response_code_details = 16, source_address = 24 };                  // attributes
+enum { response_code_details = 16, source_address = 24, route_name = 61 }; // attributes
+enum { received_request_body = 0, received_response_body = 2 };            // the latest part of a body
 enum { dynamic_metadata = 0 };
 enum { go_on = 0, stop = 1, stop_all = 4 };              // results of request_headers
 
@@ -35,6 +36,11 @@ CALLBACK(bool, http_set_header)(void *filter, int set, text name, text value);
 CALLBACK(bool, http_get_metadata_number)(void *filter, int source, text space, text key, double *value);
 CALLBACK(bool, http_get_metadata_string)(void *filter, int source, text space, text key, text *value);
 CALLBACK(bool, http_filter_get_attribute_string)(void *filter, int attribute, text *value);
+CALLBACK(bool, http_get_filter_state_bytes)(void *filter, text key, text *value);
+CALLBACK(size_t, http_get_body_chunks_size)(void *filter, int body);
+CALLBACK(bool, http_get_body_chunks)(void *filter, int body, text *out);
+CALLBACK(bool, http_drain_body)(void *filter, int body, size_t length);
+CALLBACK(bool, http_append_body)(void *filter, int body, text data);
 CALLBACK(void, http_send_response)(void *filter, uint32_t status, field *fields, size_t n, text body, text details);
 CALLBACK(void, http_filter_continue_decoding)(void *filter);
 CALLBACK(void *, http_filter_scheduler_new)(void *filter);
@@ -58,6 +64,9 @@ typedef struct {
   uintptr_t waiting;       // handle of a request that waits for another enforcer, or 0
   uintptr_t held;          // handle of what the request has until it ends, or 0
   bool responded;          // the headers of a response have passed the filter
+  bool complete;           // so has its end
+  bool reads_usage;        // a cost reads the body of the response
+  bool rewrites;           // the body of the request must ask for the usage
 
   // The limits that have counted the request, for an internal redirect. See quotaID.
   uint32_t n_counted, counted[max_counted];

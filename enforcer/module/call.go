@@ -27,6 +27,7 @@ type call struct {
 	cost    *cost  // nil: the cost is 1
 
 	before *redirected // nil unless Envoy has redirected the request internally
+	kept   bool        // a cost reads the request when the response has ended
 
 	writer quotafields.Writer
 	body   []byte
@@ -60,6 +61,8 @@ type headers []quotafields.Field
 func (h *headers) Get(name string) string {
 	if name == "host" {
 		name = ":authority"
+	} else if name == "cookie" {
+		return h.cookies()
 	}
 	for i := range *h {
 		if f := &(*h)[i]; f.Name == name {
@@ -67,6 +70,17 @@ func (h *headers) Get(name string) string {
 		}
 	}
 	return ""
+}
+
+// cookies joins the Cookie headers, as Envoy does only for HTTP/2 and HTTP/3.
+func (h *headers) cookies() string {
+	all := make([]string, 0, 4)
+	for i := range *h {
+		if f := &(*h)[i]; f.Name == "cookie" {
+			all = append(all, f.Value)
+		}
+	}
+	return strings.Join(all, "; ")
 }
 
 // All implements request.Lister.

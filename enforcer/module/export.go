@@ -12,19 +12,16 @@ static int workers(void) { return envoy_dynamic_module_callback_get_concurrency 
 static void *scheduler(void *filter) { return envoy_dynamic_module_callback_http_filter_scheduler_new(filter); }
 static void commit(void *scheduler, uint64_t event) { envoy_dynamic_module_callback_http_filter_scheduler_commit(scheduler, event); }
 static void drop(void *scheduler) { envoy_dynamic_module_callback_http_filter_scheduler_delete(scheduler); }
-static bool header(void *filter, int set, text name, text *value) {
-	return envoy_dynamic_module_callback_http_get_header(filter, set, name, value, 0, NULL);
-}
 // A value without memory removes the header.
 static void set_request_header(void *filter, text name, text value) {
 	envoy_dynamic_module_callback_http_set_header(filter, request_headers, name, value);
 }
-static bool metadata_number(void *filter, text space, text key, double *value) {
-	return envoy_dynamic_module_callback_http_get_metadata_number(filter, dynamic_metadata, space, key, value);
+static text attribute(void *filter, int id) {
+	text value = {NULL, 0};
+	envoy_dynamic_module_callback_http_filter_get_attribute_string(filter, id, &value);
+	return value;
 }
-static bool metadata_text(void *filter, text space, text key, text *value) {
-	return envoy_dynamic_module_callback_http_get_metadata_string(filter, dynamic_metadata, space, key, value);
-}
+static bool filter_state(void *filter, text key, text *value) { return envoy_dynamic_module_callback_http_get_filter_state_bytes(filter, key, value); }
 */
 import "C"
 
@@ -34,7 +31,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/cgo"
-	"strconv"
 	"strings"
 	"sync"
 	"unsafe"
@@ -126,6 +122,7 @@ func sluiceDecide(r *C.received, s *C.stream) (result C.int) {
 		c.addHeader(stringOf(f.name), stringOf(f.value))
 	}
 	c.describe(config, c.route.of(cgo.Handle(r.route)), stringOf(r.client))
+	c.addAttributes(p, envoyAttributes{r.filter})
 	if redirects.any() {
 		resumeRedirect(c, r)
 	}
@@ -198,7 +195,7 @@ func sluiceAbandon(s *C.stream) {
 
 // finish writes the answer to a decided request, and releases the call.
 func finish(c *call, p *enforcer.Inline, config *settings, d decision, s *C.stream) C.int {
-	defer calls.Put(c)
+	defer c.release()
 	if d == failed {
 		c.dropRedirect()
 		return undecided(config, s)
@@ -207,10 +204,18 @@ func finish(c *call, p *enforcer.Inline, config *settings, d decision, s *C.stre
 	write(s, quotafields.Status(&c.Answer), fields, body)
 	if h := c.hold(p); h != nil {
 		s.held = C.uintptr_t(cgo.NewHandle(h))
+		s.reads_usage, s.rewrites = h.format != "", h.rewriter != nil
 	}
 	s.n_counted = C.uint32_t(c.listCounted(unsafe.Slice((*uint32)(&s.counted[0]), len(s.counted))))
 	c.before = nil
 	return C.int(d)
+}
+
+// release lets another request use the call, unless a cost still has to read this one.
+func (c *call) release() {
+	if !c.kept {
+		calls.Put(c)
+	}
 }
 
 // undecided writes the answer to a request that the enforcer cannot decide. Status 0 admits it.
@@ -280,7 +285,7 @@ func sluiceEnd(filter unsafe.Pointer, s *C.stream) C.bool {
 	if filter == nil {
 		return C.bool(takeHeld(s).end(nil))
 	}
-	return C.bool(takeHeld(s).end(envoyResponse{filter}))
+	return C.bool(takeHeld(s).end(envoyResponse{filter, s}))
 }
 
 // sluiceRedirect ends a stream that Envoy replaces by another one, for an internal redirect.
@@ -307,36 +312,16 @@ func resumeRedirect(c *call, r *C.received) {
 	}
 }
 
-// envoyResponse is the response of a stream that ends.
-type envoyResponse struct{ filter unsafe.Pointer }
+// envoyAttributes are those of a request that Envoy has received.
+type envoyAttributes struct{ filter unsafe.Pointer }
 
-func (r envoyResponse) field(name string) string {
+func (a envoyAttributes) routeName() string { return stringOf(C.attribute(a.filter, C.route_name)) }
+
+func (a envoyAttributes) filterState(key string) (string, bool) {
 	var value C.text
-	if !C.header(r.filter, C.response_trailers, viewOf(name), &value) && !C.header(r.filter, C.response_headers, viewOf(name), &value) {
-		return ""
-	}
-	return stringOf(value)
+	found := C.filter_state(a.filter, viewOf(key), &value)
+	return stringOf(value), bool(found)
 }
-
-// metadata first tries the type of the last value, because Envoy may log an error for the wrong one.
-func (r envoyResponse) metadata(m *metadata) string {
-	namespace, key, wasText := viewOf(m.Namespace), viewOf(m.Key), m.isText.Load()
-	var number C.double
-	var text C.text
-	for _, asText := range [...]bool{wasText, !wasText} {
-		if asText && bool(C.metadata_text(r.filter, namespace, key, &text)) {
-			m.isText.Store(true)
-			return stringOf(text)
-		}
-		if !asText && bool(C.metadata_number(r.filter, namespace, key, &number)) {
-			m.isText.Store(false)
-			return strconv.FormatFloat(float64(number), 'g', -1, 64)
-		}
-	}
-	return ""
-}
-
-func (r envoyResponse) details() string { return stringOf(C.response_details(r.filter)) }
 
 // sluiceYield begins a new time slice, see renew_time_slice in hooks.c.
 //

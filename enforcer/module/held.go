@@ -6,29 +6,38 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // held is what a request has until it ends.
 type held struct {
 	*enforcer.Held
 	by   *enforcer.Inline
-	cost *cost // nil: it has only slots
+	cost *cost // of the settings; nil: it has only slots and the response costs of limits
+
+	request *request.Request // nil unless a response cost reads it
+	watch
 
 	before *held // the holds from before an internal redirect, or nil
 }
 
 // hold returns what a decided call has until it ends, or nil. The holds are renewed until then.
 func (c *call) hold(p *enforcer.Inline) *held {
-	var before *held
+	var h *held
 	if c.before != nil {
-		before = c.before.held
+		h = c.before.held
 	}
-	h := c.Held()
-	if h == nil {
-		return before
+	if own := c.Held(); own != nil {
+		p.KeepAlive(own)
+		h = &held{Held: own, by: p, cost: c.cost, before: h}
+		if own.ReadsRequest() {
+			h.request, c.kept = &c.Request, true
+		}
 	}
-	p.KeepAlive(h)
-	return &held{h, p, c.cost, before}
+	if h != nil {
+		h.beginWatch(&c.http)
+	}
+	return h
 }
 
 // response is what Envoy knows at the end of a request. A missing value is "".
@@ -36,6 +45,10 @@ type response interface {
 	field(name string) string // a trailer, or else a header
 	metadata(*metadata) string
 	details() string // %RESPONSE_CODE_DETAILS%
+
+	headers() request.Lookup // nil if they have not arrived
+	trailers() request.Lookup
+	complete() bool // its end has passed the module
 }
 
 // unknownCost leaves the reserved tokens charged.
@@ -43,12 +56,16 @@ const unknownCost = -1
 
 // end ends a request, and reports whether its cost was missing. The response is nil if it is unknown. H may be nil.
 func (h *held) end(r response) (missing bool) {
-	for ; h != nil; h = h.before {
+	var described *request.Response
+	for last := h; h != nil; h = h.before {
+		if described == nil && r != nil && h.Needs().Headers {
+			described = last.describe(r)
+		}
 		cost := int64(unknownCost)
 		if h.cost != nil && r != nil {
 			cost = h.cost.of(r)
 		}
-		h.by.End(h.Held, cost)
+		h.by.EndWithResponse(h.Held, cost, h.request, described)
 		missing = missing || h.cost != nil && cost == unknownCost
 	}
 	return missing

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // fakeResponse has the same value in each field, and in the metadata.
@@ -13,6 +14,9 @@ type fakeResponse struct{ value, reason string }
 func (r fakeResponse) field(string) string       { return r.value }
 func (r fakeResponse) metadata(*metadata) string { return r.value }
 func (r fakeResponse) details() string           { return r.reason }
+func (r fakeResponse) headers() request.Lookup   { return nil }
+func (r fakeResponse) trailers() request.Lookup  { return nil }
+func (r fakeResponse) complete() bool            { return r.reason == "via_upstream" }
 
 func withHeader(value string) response { return fakeResponse{value, "via_upstream"} }
 

@@ -1,5 +1,6 @@
 // The functions that Envoy calls. A call from C into Go takes about a microsecond, so a request makes
-// one: to decide. Few requests make more: to wait, to return what they hold, or to renew the time slice.
+// one: to decide. Few requests make more: to wait, to return what they hold, to renew the time slice, or for each
+// part of a body with the usage of a language model.
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -65,7 +66,8 @@ static void renew_time_slice(void) {
 HOOK(const void *, http_filter_new)(const void *config, void *filter) {
   stream *s = malloc(sizeof *s);
   if (!s) return NULL;
-  s->config = config, s->waiting = 0, s->held = 0, s->responded = false, s->n_counted = 0, s->n = 0, s->more = NULL;
+  s->config = config, s->waiting = 0, s->held = 0, s->n_counted = 0, s->n = 0, s->more = NULL;
+  s->responded = s->complete = s->reads_usage = s->rewrites = false;
   return s;
 }
 HOOK(void, http_filter_destroy)(stream *s) {
@@ -105,12 +107,19 @@ static void reject(void *filter, stream *s) {
   envoy_dynamic_module_callback_http_send_response(filter, s->status, fields, n, s->body, TEXT("sluice_denied"));
 }
 
+// ask_for_usage prepares the headers of a request whose cost reads the body of the response.
+static void ask_for_usage(void *filter, const stream *s) {
+  envoy_dynamic_module_callback_http_set_header(filter, request_headers, TEXT("accept-encoding"), TEXT("identity"));
+  if (s->rewrites) envoy_dynamic_module_callback_http_set_header(filter, request_headers, TEXT("content-length"), (text){NULL, 0});
+}
+
 // act returns the decision after the answer of a denied request.
 static int act(void *filter, stream *s, int decision) {
   if (decision == failed) count(filter, s->config->failed);
   if (decision == denied) count(filter, s->config->denied);
   if (decision == failed) decision = s->status ? denied : admitted;
   if (decision == denied) reject(filter, s);
+  if (decision == admitted && s->reads_usage) ask_for_usage(filter, s);
   return decision;
 }
 
@@ -157,12 +166,38 @@ static bool all_new(void *filter, const stream *s) {
 
 // The fields of the answer replace those of the application. Envoy adds a field twice as fast as it replaces one.
 HOOK(int, http_filter_response_headers)(void *filter, stream *s, bool end) {
-  s->responded = true;
+  s->responded = true, s->complete = end;
+  if (s->reads_usage && s->held) sluiceBeginResponse(filter, s);
   bool add = s->n && all_new(filter, s);
   for (const field *f = s->fields; f < s->fields + s->n; f++) {
     if (add) envoy_dynamic_module_callback_http_add_header(filter, response_headers, f->name, f->value);
     else envoy_dynamic_module_callback_http_set_header(filter, response_headers, f->name, f->value);
   }
+  return go_on;
+}
+
+// pass_body gives Go the part of a body that Envoy has just received.
+static void pass_body(void *filter, stream *s, int body, void (*to)(void *, stream *, text *, size_t)) {
+  text some[usual], *chunks = some;
+  size_t n = envoy_dynamic_module_callback_http_get_body_chunks_size(filter, body);
+  if (!n || (n > usual && !(chunks = malloc(n * sizeof *chunks)))) return;
+  if (envoy_dynamic_module_callback_http_get_body_chunks(filter, body, chunks)) to(filter, s, chunks, n);
+  if (chunks != some) free(chunks);
+}
+
+HOOK(int, http_filter_request_body)(void *filter, stream *s, bool end) {
+  if (s->rewrites && s->held) pass_body(filter, s, received_request_body, sluiceRewrite);
+  return go_on;
+}
+
+HOOK(int, http_filter_response_body)(void *filter, stream *s, bool end) {
+  s->complete = end;
+  if (s->reads_usage && s->held && s->responded) pass_body(filter, s, received_response_body, sluiceRead);
+  return go_on;
+}
+
+HOOK(int, http_filter_response_trailers)(void *filter, stream *s) {
+  s->complete = true;
   return go_on;
 }
 
@@ -193,10 +228,7 @@ HOOK(void, http_filter_stream_complete)(void *filter, stream *s) {
 }
 
 // Envoy rejects a library without these hooks. The module does not need them.
-HOOK(int, http_filter_request_body)(void *filter, stream *s, bool end) { return go_on; }
 HOOK(int, http_filter_request_trailers)(void *filter, stream *s) { return go_on; }
-HOOK(int, http_filter_response_body)(void *filter, stream *s, bool end) { return go_on; }
-HOOK(int, http_filter_response_trailers)(void *filter, stream *s) { return go_on; }
 #define UNUSED(name) HOOK(void, http_filter_##name)(void) {}
 UNUSED(http_callout_done)
 UNUSED(http_stream_headers)

@@ -15,6 +15,18 @@ import (
 
 const testPolicies = `apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
+metadata: {name: models, namespace: shop}
+spec:
+  domain: models
+  usage: {format: OpenAI}
+  limits:
+  - name: spend
+    key: ["jwt['sub']", route.name]
+    rate: {requests: 1000, per: 8760h}
+    cost: "usage.total * size(request.headers['x-user'])"
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
 metadata: {name: web, namespace: shop}
 spec:
   domain: shop

@@ -3,6 +3,7 @@ package main
 import (
 	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -36,6 +37,10 @@ func (a *application) close() { _ = a.server.Close() }
 func (a *application) serve(w http.ResponseWriter, r *http.Request) {
 	for name, values := range r.URL.Query() { // the client chooses fields of the response
 		w.Header()[name] = values
+	}
+	if strings.HasPrefix(r.URL.Path, "/own/") {
+		serveModel(w, r)
+		return
 	}
 	switch r.URL.Path {
 	case "/slow":

@@ -61,6 +61,9 @@ var facts = []fact{
 	{"the response has the cost of a request", (*guests).checkCost},
 	{"the table of front ends in docs/guarantees.md holds", (*guests).checkTable},
 	{"a request that ends unusually pays what it should", (*guests).checkEnds},
+	{"limits count by verified claim, route and cookie", (*guests).checkIdentity},
+	{"each limit takes its own cost from the response", (*guests).checkResponseCosts},
+	{"a client that leaves a stream pays at least the estimate", (*guests).checkAbort},
 	{"a response has each RateLimit field once, also over HTTP/2", (*guests).checkFields},
 	{"a rejected gRPC call gets RESOURCE_EXHAUSTED or UNAVAILABLE", (*guests).checkGRPC},
 	{"the counts survive five changes of the listener", (*guests).checkListeners},
@@ -113,7 +116,7 @@ func (s *stage) startGuests() (g *guests, err error) {
 	if g.keys, err = s.writeKeys(); err != nil {
 		return nil, err
 	}
-	path, err := s.write("policies.yaml", []byte(policies+"---\n"+endPolicies+"---\n"+frontends.Policies))
+	path, err := s.write("policies.yaml", []byte(policies+"---\n"+endPolicies+"---\n"+responsePolicies+"---\n"+frontends.Policies))
 	if err != nil {
 		return nil, err
 	}
@@ -161,8 +164,8 @@ func (g *guests) listener(i int, name string) object {
 	filter["typed_config"].(object)["filter_name"] = name
 	chat := routeWith("/chat", "app", object{"domain": "models", "cost": object{"responseHeader": "X-Cost", "estimate": 10}})
 	rest := object{"match": object{"prefix": "/"}, "route": object{"cluster": "app", "timeout": "60s"}}
-	routes := slices.Concat([]object{chat}, tableRoutes(), endRoutes(), []object{rest})
-	l := listener(g.envoys[i].traffic, object{"routes": routes}, filter, costToMetadata)
+	routes := slices.Concat([]object{chat}, tableRoutes(), endRoutes(), responseRoutes(), []object{rest})
+	l := listener(g.envoys[i].traffic, object{"routes": routes}, verifyTokens(), claimsToState, bufferFilter("buffer-before"), filter, bufferFilter("buffer-after"), costToMetadata)
 	connectionManager(l)["xff_num_trusted_hops"] = frontends.TrustedHops
 	return l
 }

@@ -1,0 +1,64 @@
+package main
+
+import (
+	"encoding/json"
+	"slices"
+
+	"google.golang.org/protobuf/types/known/structpb"
+
+	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/internal/claims"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// claimsKey is the filter state that has the metadata of jwt_authn as JSON. Envoy gives a module only texts, numbers and
+// lists of its metadata, but the payload of a token is an object. So the filter set_filter_state copies it, see docs/envoy.md.
+const claimsKey = "sluice.jwt"
+
+// attributes is what Envoy knows about a request, apart from its headers. The texts are valid only during the call.
+type attributes interface {
+	routeName() string
+	filterState(key string) (value string, found bool)
+}
+
+// addAttributes gives the request its claims and its route, if a limit reads them. Each takes a call into Envoy. What Envoy
+// cannot supply stays nil.
+func (c *call) addAttributes(p *enforcer.Inline, from attributes) {
+	c.http.JWT, c.http.Route = nil, nil
+	readsClaims, readsRoute := false, false
+	for _, l := range slices.Backward(p.Lookups(c.Request.Domain)) {
+		if l.From < expression.Claim { // they are sorted
+			break
+		}
+		readsClaims = readsClaims || l.From == expression.Claim
+		readsRoute = readsRoute || l.From >= expression.RouteName && l.From <= expression.RouteRule
+	}
+	if readsClaims {
+		if text, found := from.filterState(claimsKey); found {
+			c.http.JWT = claimsOf(text)
+		}
+	}
+	if readsRoute {
+		c.http.Route = routeOf(p, c.keep(from.routeName()))
+	}
+}
+
+// claimsOf returns the tokens in the value of claimsKey. Without a token, Envoy writes "-".
+func claimsOf(text string) request.Claims {
+	var payloads map[string]any
+	_ = json.Unmarshal([]byte(text), &payloads) // leaves it empty
+	metadata, _ := structpb.NewStruct(payloads) // it has only values of JSON
+	return claims.New(metadata)
+}
+
+// routeOf returns the route with Envoy's name, or nil if it has no name.
+func routeOf(p *enforcer.Inline, name string) *request.Route {
+	if name == "" {
+		return nil
+	}
+	if route := p.Route(name); route.Name != "" {
+		return route
+	}
+	return &request.Route{Name: name}
+}

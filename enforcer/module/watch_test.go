@@ -1,0 +1,96 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// answered is a response with a status. It has reached its end unless it is cut.
+type answered struct {
+	fakeResponse
+	status string
+	cut    bool
+}
+
+func (a answered) headers() request.Lookup {
+	return request.Values{":status": a.status, "content-type": "application/json"}
+}
+func (a answered) complete() bool { return !a.cut }
+
+func TestHowAResponseHasEnded(t *testing.T) {
+	const reset = "upstream_reset_before_response_started"
+	for _, tc := range []struct {
+		details                 string
+		cut, aborted, neverSent bool
+	}{
+		{details: "via_upstream"},
+		{details: "ext_authz_denied"},
+		{details: "downstream_remote_disconnect", cut: true, aborted: true},
+		{details: "response_timeout", aborted: true},
+		{details: reset + "{connection_termination}", aborted: true},
+		{details: reset + "{connection_timeout}", neverSent: true},
+	} {
+		got := new(watch).describe(answered{fakeResponse{reason: tc.details}, "503", tc.cut})
+		if got.Status != 503 || got.Aborted != tc.aborted || got.NeverSent != tc.neverSent {
+			t.Errorf("%s: %+v", tc.details, got)
+		}
+	}
+}
+
+// fakeAttributes has no filter state if state is empty.
+type fakeAttributes struct{ route, state string }
+
+func (a fakeAttributes) routeName() string                 { return a.route }
+func (a fakeAttributes) filterState(string) (string, bool) { return a.state, a.state != "" }
+
+func TestAttributes(t *testing.T) {
+	p, s := newTestProcess(t)
+	e := started(t, p, s)
+	describe := func(domain string, a fakeAttributes) *request.HTTP {
+		c := asked(s, &routeSettings{Domain: domain}, "/")
+		c.addAttributes(e, a)
+		return c.Request.HTTP
+	}
+	all := fakeAttributes{"httproute/shop/cart/rule/0/match/0/*", `{"login": {"sub": "ann"}}`}
+	if h := describe("models", all); h.JWT.Claim("", "sub") != "ann" || h.Route.Namespace != "shop" || h.Route.Name != "cart" {
+		t.Errorf("the claims are %v, and the route is %+v", h.JWT, h.Route)
+	}
+	if h := describe("models", fakeAttributes{"plain", "-"}); h.JWT.Claim("", "sub") != "" || h.Route.Name != "plain" {
+		t.Errorf("without a token the claims are %v, and the route is %+v", h.JWT, h.Route)
+	}
+	for reason, h := range map[string]*request.HTTP{"no limit reads": describe("shop", all), "Envoy lacks": describe("models", fakeAttributes{})} {
+		if h.JWT != nil || h.Route != nil {
+			t.Errorf("the request has what %s: %+v", reason, h)
+		}
+	}
+}
+
+func TestACostReadsTheRequestAndTheUsageAfterARedirect(t *testing.T) {
+	p, s := newTestProcess(t)
+	e, models := started(t, p, s), &routeSettings{Domain: "models"}
+	first := asked(s, models, "/chat")
+	admit(t, e, first)
+	next := asked(s, nil, "/unlimited")
+	next.follow(&redirected{held: first.hold(e)})
+	admit(t, e, next)
+	h, r := next.hold(e), answered{status: "200"}
+	if !first.kept || next.kept {
+		t.Error("the module must keep the first call, and only that one")
+	}
+	h.beginResponse(r.headers())
+	h.reader.Write([]byte(`{"usage": {"prompt_tokens": 60, "completion_tokens": 40}}`))
+	h.end(r)
+	if left := admit(t, e, asked(s, models, "/chat")); left != 400 {
+		t.Errorf("%d tokens are left, want 1000 - 300, and the same as the next estimate", left)
+	}
+}
+
+func TestAllCookieHeadersCount(t *testing.T) {
+	c := asked(&settings{}, nil, "/")
+	c.addHeader("cookie", "id=random")
+	c.addHeader("cookie", "id=real")
+	if got := c.headers.Get("cookie"); got != "id=random; id=real" {
+		t.Errorf("the cookies are %q", got)
+	}
+}
