@@ -27,6 +27,7 @@ type Input struct {
 	Response *request.Response
 
 	failure  error   // why the value of the current evaluation is wrong, or nil
+	tooEarly bool    // an expression has read the response although there is none
 	issuer   string  // of the last expression that read a claim
 	networks *[]byte // results of network() since the last Reuse; nil before the first Reuse
 }
@@ -119,6 +120,16 @@ func (i *Int) Tokens(in *Input) (int64, error) {
 		return math.MaxInt64, nil
 	}
 	return max(0, n), err
+}
+
+// BeforeResponse is Tokens for an Input without a response. Known is false if the expression fails, or if it reads the
+// response for this request. Conditions are evaluated from left to right, and only as far as necessary.
+func (i *Int) BeforeResponse(in *Input) (n int64, known bool) {
+	in.tooEarly = false
+	if n, err := i.Tokens(in); err == nil && !in.tooEarly {
+		return n, true
+	}
+	return 0, false
 }
 
 // CompileBool is Compiler.Bool for a single expression.

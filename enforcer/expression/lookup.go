@@ -27,7 +27,7 @@ func (l Lookup) Get(in *Input) string {
 		return value
 	}
 	if l.From.inResponse() {
-		return l.ofResponse(in.Response)
+		return l.ofResponse(in)
 	}
 	if in.HTTP == nil {
 		return ""

@@ -19,7 +19,7 @@ type tokens map[string]map[string]string
 
 func (t tokens) Claim(issuer, name string) string { return t[issuer][name] }
 
-// bothForms returns a text expression as it is, and in a form that only the interpreter can run.
+// bothForms returns an expression as it is, and in a form that only the interpreter can run.
 func bothForms(source string) []string { return []string{source, "[" + source + "][0]"} }
 
 func TestClaimsBelongToTheIssuerOfTheExpression(t *testing.T) {
@@ -102,6 +102,31 @@ func TestCosts(t *testing.T) {
 			t.Errorf("%s: %v", source, err)
 		} else if got, err := e.Tokens(in); got != want || err != nil {
 			t.Errorf("%s is %d, %v, want %d", source, got, err, want)
+		}
+	}
+}
+
+func TestACostThatTheRequestAloneDecides(t *testing.T) {
+	const unknown = -1
+	var c expression.Compiler
+	in := sample()
+	for source, want := range map[string]int64{
+		"request.path == '/login' && response.status == 401 ? 1 : 0": 0,
+		"request.method == 'GET' ? 2 : usage.total":                  2,
+		"request.method == 'GET' && response.status == 401 ? 1 : 0":  unknown,
+		"response.status == 401 && request.path == '/login' ? 1 : 0": unknown,
+		"'x-cached' in response.headers ? 0 : 1":                     unknown,
+		"usage.model == 'small' ? 1 : 2":                             unknown,
+		"request.method == 'GET' ? 1 / 0 : usage.total":              unknown,
+	} {
+		for _, source := range bothForms(source) {
+			e, err := c.Int(source)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, known := e.BeforeResponse(in); known != (want != unknown) || got != max(0, want) {
+				t.Errorf("%s is %d, known: %t", source, got, known)
+			}
 		}
 	}
 }

@@ -7,9 +7,11 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// ofResponse returns a text of a response, which may be nil.
-func (l Lookup) ofResponse(r *request.Response) string {
+// ofResponse returns a text of the response. Without a response it is "".
+func (l Lookup) ofResponse(in *Input) string {
+	r := in.Response
 	if r == nil {
+		in.tooEarly = true
 		return ""
 	}
 	switch l.From {
@@ -30,6 +32,7 @@ func (l Lookup) ofResponse(r *request.Response) string {
 // number returns the value of a numeric place. Without a response it is 0.
 func (p Place) number(in *Input) int64 {
 	if in.Response == nil {
+		in.tooEarly = true
 		return 0
 	}
 	switch u := &in.Response.Usage; p {
