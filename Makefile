@@ -247,7 +247,7 @@ manifests: ## Generate the CRDs from the types, and copy them, the roles and the
 	go tool controller-gen crd paths=./api/... output:crd:dir=config/crd/bases
 	cp config/crd/bases/*.yaml charts/sluice/files/crd/
 	cp charts/sluice/values.yaml charts/sluice/files/
-	cp config/rbac/manager.yaml config/rbac/users.yaml charts/sluice/files/rbac/
+	cp config/rbac/manager.yaml config/rbac/hooks.yaml config/rbac/users.yaml charts/sluice/files/rbac/
 	cp config/monitoring/podmonitor.yaml config/monitoring/rules.yaml config/monitoring/dashboard.json charts/sluice/files/monitoring/
 
 .PHONY: docs

@@ -32,10 +32,10 @@ func (r *poolReconciler) trustCertificates(ctx context.Context, pool *v1alpha1.E
 
 // poolsWithCertificate returns a function that maps an object to the pools whose spec.tls names
 // it. Kind is Secret or ConfigMap.
-func (r *poolReconciler) poolsWithCertificate(kind string) handler.MapFunc {
+func poolsWithCertificate(cache client.Reader, kind string) handler.MapFunc {
 	return func(ctx context.Context, o client.Object) (all []reconcile.Request) {
 		var pools v1alpha1.EnforcerPoolList
-		if err := r.client.List(ctx, &pools, client.InNamespace(o.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
+		if err := cache.List(ctx, &pools, client.InNamespace(o.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
 			logf.FromContext(ctx).Error(err, "Cannot list the pools that use a certificate", "kind", kind, "name", o.GetName())
 		}
 		for i := range pools.Items {

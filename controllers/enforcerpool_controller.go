@@ -104,6 +104,9 @@ func (r *poolReconciler) newScope(ctx context.Context, name types.NamespacedName
 	if o := r.cache.get(pool.Name).observation; o != nil {
 		s.facts.unobserved, s.facts.enforcers, s.facts.guests = false, o.enforcers, o.guests
 	}
+	if plan := r.cache.lastPlan().Pools[pool.Name]; plan.UID == pool.UID {
+		s.facts.gateways = &plan
+	}
 	return s, ctrl.Result{}, nil
 }
 

@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/attach"
 	"github.com/sluice-dev/sluice/enforcer/configmap"
 )
 
@@ -35,7 +36,8 @@ type poolFacts struct {
 	settling      bool                                   // the document is younger than settleTime
 	unobserved    bool                                   // this manager has not polled the enforcers yet
 	enforcers     []enforcer
-	guests        []enforcer // outside the pool's pods
+	guests        []enforcer       // outside the pool's pods
+	gateways      *attach.PoolPlan // nil before the first plan; may be of an older generation
 }
 
 // writeStatus writes the status of a pool if it changed. It returns the time until the next pass,
@@ -113,6 +115,7 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 		}
 	}
 	setConditions(&status.Conditions, pool.Generation, now, all...)
+	f.setGateways(pool, &status, now)
 	return status
 }
 

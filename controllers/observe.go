@@ -41,6 +41,9 @@ type observation struct {
 	guests    []enforcer // those outside the pool's pods, ordered by name
 	usage     map[types.UID]policyUsage
 	oldest    reader // of the enforcers and guests
+
+	traffic    traffic
+	unsupplied map[types.NamespacedName][]string // by policy: values that its limits read and front ends lack
 }
 
 // enforcer is the last known state of one enforcer.
@@ -168,6 +171,7 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 		o.enforcers[i].setPeers(now, records[m.Name], states)
 	}
 	o.guests = guestsOf(states)
+	o.traffic, o.unsupplied = trafficOf(states), unsuppliedOf(states)
 	setMaxVersions(o.guests, states)
 	o.oldest = t.oldest.update(now, o.enforcers, o.guests)
 	t.enforcers = records // without members that left
@@ -277,11 +281,13 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 			a.protection == b.protection
 	}
 	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest
+	arrived := next.traffic.namespacesBeyond(o.traffic)
 	for name, policy := range all {
 		runsDifferently := pool && !slices.EqualFunc(o.enforcers, next.enforcers, func(a, b enforcer) bool {
 			return a.name == b.name && a.problem == b.problem && a.rejected == b.rejected && a.versions[name] == b.versions[name]
 		})
-		if runsDifferently || !slices.Equal(o.usage[policy.uid], next.usage[policy.uid]) {
+		calledDifferently := arrived[name.Namespace] || !slices.Equal(o.unsupplied[name], next.unsupplied[name])
+		if runsDifferently || calledDifferently || !slices.Equal(o.usage[policy.uid], next.usage[policy.uid]) {
 			policies = append(policies, name)
 		}
 	}

@@ -2,10 +2,12 @@ package controllers
 
 import (
 	"maps"
+	"reflect"
 	"sync"
 
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/sluice-dev/sluice/controllers/internal/attach"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
 )
 
@@ -18,6 +20,7 @@ type poolCache struct {
 	mu    sync.Mutex
 	pools map[string]poolState
 	moves map[types.NamespacedName]move // the last one of each policy
+	plan  *attach.Plan                  // the last one; empty before the first
 }
 
 // poolState is the cached state of a pool. Each part is nil until it is set for the first time.
@@ -42,7 +45,7 @@ type policyResult struct {
 }
 
 func newPoolCache() *poolCache {
-	return &poolCache{pools: map[string]poolState{}, moves: map[types.NamespacedName]move{}}
+	return &poolCache{pools: map[string]poolState{}, moves: map[types.NamespacedName]move{}, plan: &attach.Plan{}}
 }
 
 // get returns the state of a pool.
@@ -94,6 +97,32 @@ func (c *poolCache) setObservation(pool string, next *observation) (policies []t
 	state.observation = next
 	c.pools[pool] = state
 	return policies, poolChanged, state.result.digest
+}
+
+// lastPlan returns the state of all Gateways and targets.
+func (c *poolCache) lastPlan() *attach.Plan {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.plan
+}
+
+// setPlan stores a plan, and returns the policies and the pools for which it differs from the previous one.
+func (c *poolCache) setPlan(next *attach.Plan) (policies []types.NamespacedName, pools []string) {
+	c.mu.Lock()
+	previous := c.plan
+	c.plan = next
+	c.mu.Unlock()
+	return changedKeys(previous.Policies, next.Policies), changedKeys(previous.Pools, next.Pools)
+}
+
+// changedKeys returns the keys of next whose values differ from those in previous.
+func changedKeys[K comparable, V any](previous, next map[K]V) (keys []K) {
+	for key, value := range next {
+		if !reflect.DeepEqual(previous[key], value) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }
 
 // setMove stores that a policy has left a pool.

@@ -63,13 +63,20 @@ func (r *policyReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 }
 
 // gather returns the facts for the status of a policy. They are not known before this generation
-// is checked and the enforcers are polled. The status stays unchanged until then, and both
-// enqueue the policy.
+// is checked, its targets are looked up, and the enforcers are polled. The status stays unchanged
+// until then, and each of these steps enqueues the policy.
 func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimitPolicy) (facts policyFacts, known bool, err error) {
 	name := client.ObjectKeyFromObject(policy)
 	facts = policyFacts{
 		pool:      types.NamespacedName{Namespace: r.namespace, Name: policy.Pool()},
 		movedFrom: r.cache.movedFrom(name, policy.UID, policy.Generation),
+	}
+	if len(policy.Spec.TargetRefs) > 0 {
+		plan := r.cache.lastPlan().Policies[name]
+		if plan.UID != policy.UID || plan.Generation != policy.Generation {
+			return facts, false, nil
+		}
+		facts.ancestors = plan.Ancestors
 	}
 	var pool v1alpha1.EnforcerPool
 	if err := r.client.Get(ctx, facts.pool, &pool); apierrors.IsNotFound(err) {
@@ -89,6 +96,7 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	}
 	facts.outcome, facts.publishError = result.outcome, state.result.publishError
 	facts.usage = state.observation.usage[policy.UID]
+	facts.traffic, facts.unsupplied = state.observation.traffic, state.observation.unsupplied[name]
 	for _, e := range state.observation.enforcers {
 		o := policyObservation{name: e.name, version: e.version, problem: e.problem, rejected: e.rejected}
 		if version := e.versions[name]; version.uid == policy.UID {

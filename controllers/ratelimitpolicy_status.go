@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/attach"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
 )
 
@@ -22,6 +23,9 @@ type policyFacts struct {
 	enforcers    []policyObservation     // ready enforcers of the pool
 	usage        policyUsage             // nil before the first measurement
 	movedFrom    string                  // the pool that enforced the policy until this generation; "" for none
+	ancestors    []attach.Ancestor       // of its targets
+	traffic      traffic                 // of the pool
+	unsupplied   []string                // values that its limits read and front ends lack
 }
 
 // policyObservation is the state of a policy at one enforcer.
@@ -53,7 +57,13 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	if programmed.Status == metav1.ConditionTrue {
 		programmed.Message += f.roomAdvice(policy.Spec.Limits) + f.sharingAdvice(policy.Spec.Limits) + f.chargeAdvice(policy.Spec.Limits)
 	}
-	all := append(f.setMoved(&status.Conditions, policy.Generation), accepted, programmed, readyCondition(accepted, programmed))
+	ready := readyCondition(accepted, programmed)
+	// A problem of a target comes first, because it lasts longer than a pending enforcer.
+	if problem := f.setAncestors(&status, accepted, programmed, now); problem != nil && accepted.Status == metav1.ConditionTrue {
+		ready = readyCondition(*problem)
+	}
+	all := append(f.setMoved(&status.Conditions, policy.Generation), accepted, programmed, ready)
+	all = append(all, f.setValuesMissing(&status.Conditions)...)
 	setConditions(&status.Conditions, policy.Generation, now, all...)
 	f.setUsage(policy, &status)
 	return status

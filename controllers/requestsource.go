@@ -12,6 +12,8 @@ import (
 // requestSource lets other parts of the manager enqueue objects of a controller. It is safe for
 // concurrent use, and never blocks.
 type requestSource struct {
+	first []types.NamespacedName // are enqueued when the controller starts
+
 	mu    sync.Mutex
 	queue workqueue.TypedRateLimitingInterface[reconcile.Request] // nil before the controller starts
 }
@@ -19,8 +21,9 @@ type requestSource struct {
 // Start implements source.Source.
 func (s *requestSource) Start(_ context.Context, queue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.queue = queue
+	s.mu.Unlock()
+	s.enqueue(s.first...)
 	return nil
 }
 

@@ -66,6 +66,10 @@ type Options struct {
 	// manager keeps them applied to the pool "default", and removes those of earlier managers.
 	DefaultPoolSpec map[string]any
 
+	// HookGRPCAddress and HookHTTPAddress are HOST:PORT of the enforcers of the pool "default", for the hooks of
+	// Envoy and of Traefik. The default is the pool's Service.
+	HookGRPCAddress, HookHTTPAddress string
+
 	// HTTP asks the enforcers for their state. Its Transport is an *http.Transport or nil. The
 	// default is a client that uses no proxy and follows no redirects.
 	HTTP *http.Client
@@ -169,6 +173,10 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 		now:       o.Now,
 		announced: map[types.NamespacedName]policyVersion{},
 	}
+	gateways := &gatewayReconciler{
+		client: mgr.GetClient(), namespace: o.Namespace, applier: pool.applier,
+		cache: states, policyRequests: policyRequests, poolRequests: poolRequests, now: o.Now,
+	}
 	misplaced := &misplacedPoolReconciler{mgr.GetClient(), o.Namespace, recorder, o.Now}
 	access := &accessReconciler{mgr.GetClient(), pool.applier, o.Namespace, map[string]appliedObjects{}}
 	if o.DefaultPool {
@@ -180,7 +188,8 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 			return err
 		}
 	}
-	return errors.Join(mgr.Add(collector), pool.setup(mgr, o.Namespace, poolRequests), policy.setup(mgr, policyRequests), misplaced.setup(mgr), access.setup(mgr))
+	return errors.Join(mgr.Add(collector), pool.setup(mgr, o.Namespace, poolRequests), policy.setup(mgr, policyRequests),
+		gateways.setup(ctx, mgr, &o), misplaced.setup(mgr), access.setup(mgr))
 }
 
 // specChanges selects updates with a new generation, or with another object of the same name.
@@ -203,6 +212,7 @@ var notOnlyStatus = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 //   - a certificate that it uses
 //   - the problem of one of its pods
 //   - the labels of a namespace, if it selects namespaces by labels
+//   - the state of its Gateways, or their routes
 //   - the state of its enforcers, which the collector enqueues
 func (r *poolReconciler) setup(mgr ctrl.Manager, namespace string, requests *requestSource) error {
 	toPool := func(_ context.Context, o client.Object) []reconcile.Request {
@@ -225,8 +235,8 @@ func (r *poolReconciler) setup(mgr ctrl.Manager, namespace string, requests *req
 	}
 	return pool.
 		Watches(&v1alpha1.RateLimitPolicy{}, handler.EnqueueRequestsFromMapFunc(toPool), builder.WithPredicates(specChanges)).
-		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.poolsWithCertificate("Secret"))).
-		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.poolsWithCertificate("ConfigMap"))).
+		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(poolsWithCertificate(r.client, "Secret"))).
+		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(poolsWithCertificate(r.client, "ConfigMap"))).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(poolOfPod), builder.WithPredicates(podProblemChanges)).
 		WatchesMetadata(&corev1.Namespace{}, handler.EnqueueRequestsFromMapFunc(r.poolsWithSelector), builder.WithPredicates(predicate.LabelChangedPredicate{})).
 		WatchesRawSource(requests).

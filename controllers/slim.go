@@ -5,6 +5,7 @@ import (
 	"unique"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
@@ -23,11 +24,10 @@ func slim(o any) (any, error) {
 	for i := range p.Spec.Limits {
 		slimLimit(&p.Spec.Limits[i])
 	}
-	p.Status.Conditions = slices.Clone(p.Status.Conditions) // without unused capacity
-	for i := range p.Status.Conditions {
-		c := &p.Status.Conditions[i]
-		intern(&c.Type, &c.Reason, &c.Message)
-		intern(&c.Status)
+	slimConditions(&p.Status.Conditions)
+	for i := range p.Status.Ancestors {
+		intern(&p.Status.Ancestors[i].ControllerName)
+		slimConditions(&p.Status.Ancestors[i].Conditions)
 	}
 	for i := range p.Status.Limits {
 		intern(&p.Status.Limits[i].Name, &p.Status.Limits[i].OverAdmission)
@@ -36,6 +36,15 @@ func slim(o any) (any, error) {
 		intern(&p.Status.Enforcers.Summary)
 	}
 	return p, nil
+}
+
+func slimConditions(conditions *[]metav1.Condition) {
+	*conditions = slices.Clone(*conditions) // without unused capacity
+	for i := range *conditions {
+		c := &(*conditions)[i]
+		intern(&c.Type, &c.Reason, &c.Message)
+		intern(&c.Status)
+	}
 }
 
 func slimLimit(l *v1alpha1.Limit) {

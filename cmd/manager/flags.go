@@ -23,6 +23,8 @@ type flags struct {
 	defaultPool   bool
 	defaultSpec   map[string]any
 	enforcers     []string
+	hookGRPC      string
+	hookHTTP      string
 	kubeconfig    string
 	leaderElect   bool
 	metricsListen string
@@ -62,6 +64,8 @@ func parse(args []string, out io.Writer) (*flags, error) {
 	set.BoolVar(&f.defaultPool, "default-pool", false, "create the EnforcerPool \"default\" whenever it does not exist")
 	spec := set.String("default-pool-spec", "", "`fields` of the spec of the EnforcerPool \"default\" as JSON or YAML, such as '{replicas: 5}'; the manager keeps them applied, and leaves other fields alone; needs --default-pool")
 	set.StringSliceVar(&f.enforcers, "enforcers", nil, "admin `addresses` host:port of the enforcers of the pool \"default\", separated by commas, if they don't run in pods (default: the EndpointSlices of the pool's Service)")
+	set.StringVar(&f.hookGRPC, "hook-grpc-address", "", "`address` host:port at which the hooks of Envoy Gateway and Istio call the pool \"default\", if its enforcers don't run in pods (default: the pool's Services)")
+	set.StringVar(&f.hookHTTP, "hook-http-address", "", "`address` host:port at which the hooks of Traefik call the pool \"default\", if its enforcers don't run in pods (default: the pool's Service)")
 	set.StringVar(&f.kubeconfig, "kubeconfig", "", "`path` of a kubeconfig (default: the pod's service account, or else $KUBECONFIG or ~/.kube/config)")
 	set.BoolVar(&f.leaderElect, "leader-elect", false, "work only while holding the Lease sluice-manager in the namespace; needed if you run several managers")
 	set.StringVar(&f.metricsListen, "metrics-listen", ":9090", "`address` for /metrics (plain HTTP); 0 turns it off")
@@ -96,6 +100,6 @@ func parse(args []string, out io.Writer) (*flags, error) {
 func (f *flags) options() controllers.Options {
 	return controllers.Options{
 		Namespace: f.namespace, Image: f.enforcerImage, PullPolicy: corev1.PullPolicy(f.pullPolicy),
-		DefaultPool: f.defaultPool, DefaultPoolSpec: f.defaultSpec,
+		DefaultPool: f.defaultPool, DefaultPoolSpec: f.defaultSpec, HookGRPCAddress: f.hookGRPC, HookHTTPAddress: f.hookHTTP,
 	}
 }

@@ -1,10 +1,14 @@
 package workload
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/validation"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 )
@@ -58,6 +62,9 @@ func (in Input) networkPolicy() *networkingv1.NetworkPolicy {
 	if a := in.Pool.Spec.AllowedClients; a != nil {
 		allowed = *a
 	}
+	if allowed.Proxies != nil {
+		allowed.Proxies = slices.Concat(allowed.Proxies, in.gatewayPeers())
+	}
 	if allowed.Admin != nil {
 		allowed.Admin = append([]networkingv1.NetworkPolicyPeer{{PodSelector: &metav1.LabelSelector{MatchLabels: managerLabels()}}}, allowed.Admin...)
 	}
@@ -79,6 +86,34 @@ func (in Input) networkPolicy() *networkingv1.NetworkPolicy {
 			},
 		},
 	}}
+}
+
+// gatewayPeers returns the proxies of the pool's Gateways, with the labels and in the namespaces that each
+// implementation uses by default. It does not depend on the class of a Gateway, so no proxy is locked out
+// while the manager cannot read that.
+func (in Input) gatewayPeers() (peers []networkingv1.NetworkPolicyPeer) {
+	add := func(labels map[string]string, namespaces ...string) {
+		peers = append(peers, networkingv1.NetworkPolicyPeer{
+			PodSelector: &metav1.LabelSelector{MatchLabels: labels},
+			NamespaceSelector: &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{
+				Key: corev1.LabelMetadataName, Operator: metav1.LabelSelectorOpIn, Values: slices.Compact(slices.Sorted(slices.Values(namespaces))),
+			}}},
+		})
+	}
+	traefik := []string{"traefik", "kube-system"}
+	for _, g := range in.Pool.Spec.Gateways {
+		traefik = append(traefik, g.Namespace)
+		if len(g.Name) > validation.LabelValueMaxLength {
+			continue // no pod has it as a label, and the API server would reject the selector
+		}
+		const owner = "gateway.envoyproxy.io/owning-gateway-"
+		add(map[string]string{owner + "namespace": g.Namespace, owner + "name": g.Name}, g.Namespace, "envoy-gateway-system")
+		add(map[string]string{gatewayv1.GatewayNameLabelKey: g.Name}, g.Namespace)
+	}
+	if len(in.Pool.Spec.Gateways) > 0 {
+		add(map[string]string{labelName: "traefik"}, traefik...)
+	}
+	return peers
 }
 
 func policyPort(number int32, protocol corev1.Protocol) networkingv1.NetworkPolicyPort {

@@ -84,10 +84,15 @@ var only = []struct {
 	reason   string
 }{
 	{"api/v1alpha1", nil, "the API types depend only on those of Kubernetes"},
+	{
+		"controllers/internal/attach",
+		[]string{"api/v1alpha1", "enforcer/expression", "enforcer/policy", "enforcer/report", "internal/hook"},
+		"hooks and the state of targets are a function of the objects in a cluster",
+	},
 	{"controllers/workload", []string{"api/v1alpha1"}, "the objects of a pool are a function of the API types"},
 	{
 		"controllers",
-		[]string{"api/v1alpha1", "controllers/workload", "enforcer/limit", "enforcer/policy", "enforcer/assemble", "enforcer/configmap", "enforcer/discovery", "enforcer/gossipkey", "enforcer/report", "internal/hook", "internal/version"},
+		[]string{"api/v1alpha1", "controllers/workload", "controllers/internal/attach", "enforcer/limit", "enforcer/policy", "enforcer/assemble", "enforcer/configmap", "enforcer/discovery", "enforcer/gossipkey", "enforcer/report", "internal/hook", "internal/version"},
 		"the manager uses the documents and reports of enforcers, not their implementation",
 	},
 	{"cmd/enforcer", []string{"enforcer", "enforcer/account", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, Options, Run"},

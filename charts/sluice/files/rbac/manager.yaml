@@ -1,5 +1,5 @@
 # In all namespaces, the manager reads policies and writes their status. It does the same for
-# pools, to say that they belong in its namespace. Its other objects are there.
+# pools, to say that they belong in its namespace. Its other objects are there, apart from hooks.
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: sluice-manager, namespace: sluice-system}
@@ -17,6 +17,19 @@ rules:
 - apiGroups: [""]
   resources: [namespaces]  # their labels, for spec.allowedNamespaces of pools
   verbs: [get, list, watch]
+# For spec.gateways of pools and spec.targetRefs of policies. All else works without these.
+- apiGroups: [gateway.networking.k8s.io]
+  resources: [gatewayclasses, gateways, httproutes, grpcroutes]
+  verbs: [get, list, watch]
+- apiGroups: [gateway.envoyproxy.io]
+  resources: [envoypatchpolicies]
+  verbs: [list, watch]
+- apiGroups: [networking.istio.io]
+  resources: [envoyfilters]
+  verbs: [list, watch]
+- apiGroups: [traefik.io]
+  resources: [middlewares]
+  verbs: [list, watch]
 - apiGroups: [events.k8s.io]
   resources: [events]
   verbs: [create]

@@ -1,0 +1,66 @@
+package controllers
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/attach"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// routes returns the routes for the next document. While they cannot be read, such as just after a start of the
+// manager, the published ones stay. Otherwise their policies would stop applying.
+func (s *poolScope) routes() []policy.Route {
+	switch plan, published := s.facts.gateways, s.memory.document(); {
+	case len(s.pool.Spec.Gateways) == 0:
+		return nil
+	case plan != nil && !plan.Incomplete:
+		return plan.Routes
+	case published != nil:
+		return published.Routes
+	}
+	return nil
+}
+
+// setGateways sets status.gateways and the condition GatewaysProgrammed. They stay until there is a plan for this
+// generation.
+func (f *poolFacts) setGateways(pool *v1alpha1.EnforcerPool, status *v1alpha1.EnforcerPoolStatus, now time.Time) {
+	if len(pool.Spec.Gateways) == 0 {
+		status.Gateways = nil
+		meta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionGatewaysProgrammed)
+		return
+	}
+	if f.gateways == nil || f.gateways.Generation != pool.Generation {
+		return
+	}
+	before := status.Gateways
+	status.Gateways = nil
+	var first attach.Problem
+	for _, g := range f.gateways.Gateways {
+		entry := v1alpha1.GatewayStatus{Namespace: g.Name.Namespace, Name: g.Name.Name}
+		if i := slices.IndexFunc(before, func(b v1alpha1.GatewayStatus) bool { return b.Namespace == entry.Namespace && b.Name == entry.Name }); i >= 0 {
+			entry = before[i]
+		}
+		setConditions(&entry.Conditions, pool.Generation, now,
+			g.Accepted.Condition(v1alpha1.ConditionAccepted, "the pool serves this Gateway"),
+			programmedAfter(g.Accepted, g.Programmed).Condition(v1alpha1.ConditionProgrammed, g.Hook))
+		status.Gateways = append(status.Gateways, entry)
+		first = cmp.Or(first, g.Accepted, g.Programmed)
+	}
+	all := first.Condition(v1alpha1.ConditionProgrammed, fmt.Sprintf("%[1]d of %[1]d Gateways are programmed", len(status.Gateways)))
+	all.Type = v1alpha1.ConditionGatewaysProgrammed
+	setConditions(&status.Conditions, pool.Generation, now, all)
+}
+
+// programmedAfter returns the problem of the condition Programmed, which also depends on the condition Accepted.
+func programmedAfter(accepted, programmed attach.Problem) attach.Problem {
+	if accepted.Reason != "" {
+		return attach.Problem{Reason: v1alpha1.ReasonNotAccepted, Message: "see the condition Accepted"}
+	}
+	return programmed
+}

@@ -1,0 +1,186 @@
+package controllers
+
+import (
+	"context"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/dynamic"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/attach"
+)
+
+const (
+	// targetsField indexes the policies that have targets, with the value hasTargets.
+	targetsField, hasTargets = "spec.targetRefs", "true"
+
+	// planInterval is the shortest time between two plans. Each covers all routes and targets, so a thousand routes
+	// that are applied in a row make some plans, not a thousand.
+	planInterval = 100 * time.Millisecond
+)
+
+// allGateways is the only request of the gatewayReconciler.
+var allGateways = types.NamespacedName{Name: "all"}
+
+// gatewayReconciler writes the hooks of all Gateways and routes. It stores a plan with their state in the cache, and
+// enqueues the pools and policies whose part of it changes.
+type gatewayReconciler struct {
+	client         client.Reader
+	namespace      string         // of the pools
+	grpc, http     attach.Address // of the default pool, if they are not those of its Service
+	applier        *applier       // reads certificates
+	watches        *gatewayWatches
+	hooks          *hookWriter
+	cache          *poolCache
+	policyRequests *requestSource
+	poolRequests   *requestSource
+	now            func() time.Time
+
+	planner   attach.Planner
+	plannedAt time.Time
+}
+
+// setup adds the controller of hooks to a manager. It reconciles when the spec of a pool or of a policy with
+// targets changes, when the certificate of a pool changes, and after each change of a watched object.
+func (r *gatewayReconciler) setup(ctx context.Context, mgr ctrl.Manager, o *Options) error {
+	requests := &requestSource{first: []types.NamespacedName{allGateways}} // without pools and policies, hooks may still be left
+	var err error
+	if r.grpc, err = parseAddress(o.HookGRPCAddress); err != nil {
+		return err
+	}
+	if r.http, err = parseAddress(o.HookHTTPAddress); err != nil {
+		return err
+	}
+	objects, err := dynamic.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
+	if err != nil {
+		return err
+	}
+	r.watches = newGatewayWatches(objects, mgr.GetLogger().WithName("gateways"), func() { requests.enqueue(allGateways) })
+	r.hooks = &hookWriter{client: objects, namespace: r.namespace, now: r.now, applied: map[attach.Key]appliedHook{}, attempts: map[attach.Key]*attempt{}}
+	err = mgr.GetFieldIndexer().IndexField(ctx, &v1alpha1.RateLimitPolicy{}, targetsField, func(o client.Object) []string {
+		if len(o.(*v1alpha1.RateLimitPolicy).Spec.TargetRefs) == 0 {
+			return nil
+		}
+		return []string{hasTargets}
+	})
+	if err != nil {
+		return err
+	}
+	toAll := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {
+		if p, ok := o.(*v1alpha1.RateLimitPolicy); ok && len(p.Spec.TargetRefs) == 0 {
+			return nil
+		}
+		return []reconcile.Request{{NamespacedName: allGateways}}
+	})
+	return errors.Join(mgr.Add(r.watches), ctrl.NewControllerManagedBy(mgr).Named("gateways").
+		Watches(&v1alpha1.EnforcerPool{}, toAll, builder.WithPredicates(specChanges, in(r.namespace))).
+		Watches(&v1alpha1.RateLimitPolicy{}, toAll, builder.WithPredicates(specChanges)).
+		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.ifCertificate)).
+		WatchesRawSource(requests).
+		Complete(r))
+}
+
+// ifCertificate returns the request if a Secret has the certificate of a pool.
+func (r *gatewayReconciler) ifCertificate(ctx context.Context, secret client.Object) []reconcile.Request {
+	if len(poolsWithCertificate(r.client, "Secret")(ctx, secret)) == 0 {
+		return nil
+	}
+	return []reconcile.Request{{NamespacedName: allGateways}}
+}
+
+// parseAddress reads HOST:PORT, or "".
+func parseAddress(text string) (attach.Address, error) {
+	if text == "" {
+		return attach.Address{}, nil
+	}
+	host, port, _ := net.SplitHostPort(text)
+	number, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || host == "" || number == 0 {
+		return attach.Address{}, fmt.Errorf("the address for hooks is %q: write HOST:PORT, such as 127.0.0.1:8081", text)
+	}
+	return attach.Address{Host: host, Port: int(number)}, nil
+}
+
+// Reconcile makes a plan for the whole cluster, and deletes the hooks that it does not need.
+func (r *gatewayReconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl.Result, error) {
+	if wait := planInterval - r.now().Sub(r.plannedAt); wait > 0 {
+		return ctrl.Result{RequeueAfter: wait}, nil
+	}
+	cluster, err := r.poolsAndPolicies(ctx)
+	if err != nil || !r.watches.fill(cluster) {
+		return ctrl.Result{}, err // the first answer for each kind starts another pass
+	}
+	writer := r.hooks.begin(ctx, cluster.Hooks)
+	plan := r.planner.Plan(cluster, writer)
+	policies, pools := r.cache.setPlan(plan)
+	r.policyRequests.enqueue(policies...)
+	for _, pool := range pools {
+		r.poolRequests.enqueue(types.NamespacedName{Namespace: r.namespace, Name: pool})
+	}
+	for _, h := range plan.Obsolete {
+		writer.remove(h)
+	}
+	for kind, k := range r.watches.hooks {
+		k.setNeeded(plan.HookKinds[kind])
+	}
+	r.plannedAt = r.now()
+	return ctrl.Result{RequeueAfter: writer.end()}, nil
+}
+
+// poolsAndPolicies returns a cluster with the pools, and the policies that have targets.
+func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Cluster, error) {
+	var pools v1alpha1.EnforcerPoolList
+	if err := r.client.List(ctx, &pools, client.InNamespace(r.namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("list the pools: %w", err)
+	}
+	var policies v1alpha1.RateLimitPolicyList
+	if err := r.client.List(ctx, &policies, client.MatchingFields{targetsField: hasTargets}, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("list the policies with targets: %w", err)
+	}
+	cluster := &attach.Cluster{Policies: policies.Items}
+	for i := range pools.Items {
+		pool := attach.Pool{EnforcerPool: &pools.Items[i]}
+		if !pool.DeletionTimestamp.IsZero() {
+			continue
+		}
+		if pool.Spec.TLS != nil && len(pool.Spec.Gateways) > 0 {
+			var err error
+			if pool.CA, err = r.authorityOf(ctx, pool.EnforcerPool); err != nil {
+				return nil, err
+			}
+		}
+		if pool.Name == v1alpha1.DefaultPool {
+			pool.GRPC, pool.HTTP = r.grpc, r.http
+		}
+		cluster.Pools = append(cluster.Pools, pool)
+	}
+	return cluster, nil
+}
+
+// authorityOf returns the PEM certificates that verify the enforcers of a pool, or "" if its Secret is not usable.
+// Everybody who can read a hook sees them, so anything else in the same PEM text is left out.
+func (r *gatewayReconciler) authorityOf(ctx context.Context, pool *v1alpha1.EnforcerPool) (string, error) {
+	roots, _, err := r.applier.roots(ctx, pool)
+	if certificate := (*certificateError)(nil); err != nil && !errors.As(err, &certificate) {
+		return "", fmt.Errorf("read the certificate of pool %s: %w", pool.Name, err)
+	}
+	var text []byte
+	for block, rest := pem.Decode(roots); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			text = append(text, pem.EncodeToMemory(block)...)
+		}
+	}
+	return string(text), nil
+}

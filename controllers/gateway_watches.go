@@ -1,0 +1,118 @@
+package controllers
+
+import (
+	"context"
+	"sync"
+
+	"github.com/go-logr/logr"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/dynamic"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/sluice-dev/sluice/controllers/internal/attach"
+	"github.com/sluice-dev/sluice/internal/hook"
+)
+
+// hookResources has the resource of each kind of hook.
+var hookResources = map[string]schema.GroupVersionResource{
+	hook.EnvoyPatchPolicyKind.Kind: hook.EnvoyPatchPolicyKind.GroupVersion().WithResource("envoypatchpolicies"),
+	hook.EnvoyFilterKind.Kind:      hook.EnvoyFilterKind.GroupVersion().WithResource("envoyfilters"),
+	hook.MiddlewareKind.Kind:       hook.MiddlewareKind.GroupVersion().WithResource("middlewares"),
+}
+
+// gatewayWatches caches the objects of the Gateway API, and the hooks. It runs on the leader only.
+//
+// It always watches the hooks, because an earlier manager may have left some. It watches the other kinds only
+// from their first use on, so a cluster with many routes and without targets needs no memory for them.
+type gatewayWatches struct {
+	client   dynamic.Interface
+	classes  *optionalKind[attach.Class]
+	gateways *optionalKind[gatewayv1.Gateway]
+	routes   map[string]*optionalKind[attach.Route] // by kind
+	hooks    map[string]*optionalKind[attach.Hook]  // by kind
+
+	used     chan struct{} // closed at the first use
+	markUsed func()
+}
+
+func newGatewayWatches(client dynamic.Interface, log logr.Logger, changed func()) *gatewayWatches {
+	api := schema.GroupVersion(gatewayv1.GroupVersion)
+	w := &gatewayWatches{
+		client:   client,
+		classes:  newOptionalKind(api.WithResource("gatewayclasses"), attach.ClassOf, log, changed),
+		gateways: newOptionalKind(api.WithResource("gateways"), attach.GatewayOf, log, changed),
+		routes: map[string]*optionalKind[attach.Route]{
+			attach.KindHTTPRoute: newOptionalKind(api.WithResource("httproutes"), attach.RouteOf, log, changed),
+			attach.KindGRPCRoute: newOptionalKind(api.WithResource("grpcroutes"), attach.RouteOf, log, changed),
+		},
+		hooks: map[string]*optionalKind[attach.Hook]{},
+		used:  make(chan struct{}),
+	}
+	w.markUsed = sync.OnceFunc(func() { close(w.used) })
+	for kind, resource := range hookResources {
+		w.hooks[kind] = newOptionalKind(resource, attach.HookOf, log, changed)
+		w.hooks[kind].selector = attach.LabelManagedBy + "=" + attach.Manager
+	}
+	return w
+}
+
+func newOptionalKind[T any](resource schema.GroupVersionResource, read func(*unstructured.Unstructured) (*T, error), log logr.Logger, changed func()) *optionalKind[T] {
+	return &optionalKind[T]{resource: resource, read: read, changed: changed, log: log, wake: make(chan struct{}, 1)}
+}
+
+// Start implements manager.Runnable. It watches until ctx ends.
+func (w *gatewayWatches) Start(ctx context.Context) error {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for _, k := range w.hooks {
+		running.Go(func() { k.run(ctx, w.client) })
+	}
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-w.used:
+	}
+	running.Go(func() { w.classes.run(ctx, w.client) })
+	running.Go(func() { w.gateways.run(ctx, w.client) })
+	for _, k := range w.routes {
+		running.Go(func() { k.run(ctx, w.client) })
+	}
+	return nil
+}
+
+// NeedLeaderElection implements manager.LeaderElectionRunnable.
+func (w *gatewayWatches) NeedLeaderElection() bool { return true }
+
+// fill adds the watched objects to a cluster with pools and policies. It reports false if some are not known yet,
+// or if nothing has ever needed them.
+func (w *gatewayWatches) fill(c *attach.Cluster) (complete bool) {
+	complete = true
+	needed := len(c.Policies) > 0
+	for _, pool := range c.Pools {
+		needed = needed || len(pool.Spec.Gateways) > 0
+	}
+	c.Hooks, c.Routes = map[string]attach.Objects[attach.Hook]{}, map[string]attach.Objects[attach.Route]{}
+	for kind, k := range w.hooks {
+		c.Hooks[kind] = collect(k, &complete)
+		needed = needed || len(c.Hooks[kind].Items) > 0
+	}
+	if needed {
+		w.markUsed()
+	}
+	w.classes.setNeeded(needed)
+	w.gateways.setNeeded(needed)
+	c.Classes, c.Gateways = collect(w.classes, &complete), collect(w.gateways, &complete)
+	for kind, k := range w.routes {
+		k.setNeeded(needed)
+		c.Routes[kind] = collect(k, &complete)
+	}
+	return complete
+}
+
+// collect returns the objects of a kind, and clears complete if they are not known yet.
+func collect[T any](k *optionalKind[T], complete *bool) attach.Objects[T] {
+	objects, answered := k.get()
+	*complete = *complete && answered
+	return objects
+}

@@ -1,0 +1,140 @@
+package attach
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+// Ancestor is a Gateway through which requests reach the targets of a policy, or a route without a Gateway.
+type Ancestor struct {
+	Key
+
+	// Accepted and Programmed are the first problems among the targets.
+	Accepted, Programmed Problem
+
+	Hook      string           // describes the hook that is in place
+	Ambiguous string           // which routes the enforcers confuse, or ""
+	Traffic   []report.Traffic // what enforcers report after a request for each target
+}
+
+// target is an entry of spec.targetRefs.
+type target struct {
+	Key
+	rule   string
+	policy *v1alpha1.RateLimitPolicy
+}
+
+// ancestors returns the state of a policy's targets.
+func (p *pass) ancestors(policy *v1alpha1.RateLimitPolicy) []Ancestor {
+	byKey := map[Key]Ancestor{}
+	for _, ref := range policy.Spec.TargetRefs {
+		t := target{Key{string(ref.Kind), policy.Namespace, string(ref.Name)}, string(ptr.Deref(ref.SectionName, "")), policy}
+		for _, next := range p.ancestorsOf(t) {
+			a := byKey[next.Key]
+			byKey[next.Key] = Ancestor{
+				Key: next.Key, Accepted: cmp.Or(a.Accepted, next.Accepted), Programmed: cmp.Or(a.Programmed, next.Programmed),
+				Hook: cmp.Or(a.Hook, next.Hook), Ambiguous: cmp.Or(a.Ambiguous, next.Ambiguous), Traffic: append(a.Traffic, next.Traffic...),
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Values(byKey), func(a, b Ancestor) int {
+		return cmp.Or(cmp.Compare(a.Kind, b.Kind), compareNames(a.name(), b.name()))
+	})
+}
+
+func (p *pass) ancestorsOf(t target) (all []Ancestor) {
+	if t.Kind == KindGateway {
+		if p.Gateways.Items[t.name()] == nil {
+			return []Ancestor{{Key: t.Key, Accepted: cmp.Or(p.Gateways.Problem, notFound(t.String()))}}
+		}
+		return []Ancestor{p.through(t.name(), t, nil)}
+	}
+	r := p.Routes[t.Kind].Items[t.name()]
+	if problem := p.checkRoute(t, r); !problem.none() {
+		return []Ancestor{{Key: t.Key, Accepted: problem}}
+	}
+	for _, gateway := range r.Attached {
+		all = append(all, p.through(gateway, t, r))
+	}
+	return all
+}
+
+// checkRoute returns why no request reaches a target. Its route may be nil.
+func (p *pass) checkRoute(t target, r *Route) Problem {
+	switch {
+	case r == nil:
+		return cmp.Or(p.Routes[t.Kind].Problem, notFound(t.String()))
+	case t.rule != "" && !slices.ContainsFunc(r.Rules, func(rule Rule) bool { return rule.Name == t.rule }):
+		return Problem{v1alpha1.ReasonTargetNotFound, fmt.Sprintf("%s has no rule with the name %s: name the rule, or remove sectionName", t.Key, t.rule)}
+	case len(r.Attached) > 0:
+		return Problem{}
+	case len(r.Parents) == 0 && r.OtherParent != "":
+		return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("the parent of %s is a %s: add a Gateway to its parentRefs", t.Key, r.OtherParent)}
+	case r.Rejection != "":
+		return Problem{v1alpha1.ReasonRouteNotAccepted, fmt.Sprintf("no Gateway has accepted %s; %s", t.Key, r.Rejection)}
+	}
+	return Problem{v1alpha1.ReasonRouteNotAccepted, fmt.Sprintf("no Gateway has accepted %s: check its parentRefs and its status", t.Key)}
+}
+
+// through returns the state of a target at one Gateway. The route is nil if the target is the Gateway.
+func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
+	a, g := Ancestor{Key: gatewayKey(name)}, p.gateways[name]
+	if a.Accepted = notInPool(a.Key, g, t.policy.Pool()); !a.Accepted.none() {
+		return a
+	}
+	if a.Accepted, a.Programmed, a.Hook = g.Accepted, g.Programmed, g.Hook; !a.Accepted.none() {
+		return a
+	}
+	switch {
+	case g.implementation == traefik && r == nil:
+		a.Accepted, a.Programmed = p.attachAllToTraefik(g)
+		a.Hook = "all routes refer to their Middlewares"
+	case g.implementation == traefik:
+		g, a.Accepted, a.Programmed = p.attachToTraefik(g, r)
+		a.Hook = "the route refers to " + middlewareKey(r).String()
+	case g.implementation == istio:
+		a.Ambiguous = p.ambiguity(name, t)
+	}
+	if g.implementation == traefik {
+		a.Accepted = cmp.Or(a.Accepted, ruleOfTraefik(t), p.reads.beyondForwardAuth(t.policy))
+	}
+	a.Traffic = []report.Traffic{{Gateway: g.Name.String(), Kind: t.Kind, Namespace: t.Namespace, Name: t.Name, Rule: t.rule}}
+	return a
+}
+
+// notInPool returns a problem unless a Gateway, which may be nil, belongs to a pool.
+func notInPool(key Key, g *gateway, pool string) Problem {
+	switch {
+	case g == nil:
+		return Problem{v1alpha1.ReasonGatewayNotInPool, fmt.Sprintf("%s is in no pool: ask the administrator of EnforcerPool %s to add it to spec.gateways", key, pool)}
+	case g.pool.Name != pool:
+		return Problem{v1alpha1.ReasonGatewayNotInPool, fmt.Sprintf("%s belongs to EnforcerPool %s, not to %s: name that pool in spec.poolRef", key, g.pool.Name, pool)}
+	}
+	return Problem{}
+}
+
+func ruleOfTraefik(t target) Problem {
+	if t.rule == "" {
+		return Problem{}
+	}
+	return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("Traefik does not report which rule of %s has matched: remove sectionName, and select requests with when", t.Key)}
+}
+
+// ambiguity describes a rule of a target that has the same name in Istio as a rule of another route, or returns "".
+func (p *pass) ambiguity(gateway types.NamespacedName, t target) string {
+	for _, c := range p.collisions[t.Key] {
+		if c.Route.Gateway == gateway.String() && (t.rule == "" || t.rule == c.Rule) {
+			return fmt.Sprintf("Istio has the name %s for rules of both %s and %s, so the policies of both routes apply to both rules: rename one of them",
+				c.Name, t.Key, Key{c.Other.Kind, c.Other.Namespace, c.Other.Name})
+		}
+	}
+	return ""
+}

@@ -1,0 +1,173 @@
+package attach
+
+import (
+	"cmp"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// Writer puts hooks in place.
+type Writer interface {
+	// Ensure makes an object exist with this content, and returns it as it is stored.
+	Ensure(wanted *unstructured.Unstructured) (*Hook, Problem)
+
+	// MayTryOtherNames reports whether the hook of a Gateway may change to the other names of listeners now. It
+	// limits the writes for a Gateway where both are wrong.
+	MayTryOtherNames(gateway Key) bool
+}
+
+// Plan is the result for a cluster. It is immutable.
+type Plan struct {
+	Pools    map[string]PoolPlan
+	Policies map[types.NamespacedName]PolicyPlan
+
+	// Obsolete are the hooks to delete.
+	Obsolete []*Hook
+
+	// HookKinds are the kinds of hooks that are needed, whether they could be written or not.
+	HookKinds map[string]bool
+}
+
+// PoolPlan describes the Gateways of one generation of a pool.
+type PoolPlan struct {
+	UID        types.UID
+	Generation int64
+	Gateways   []GatewayState // in the order of spec.gateways
+
+	// Routes are for the pool's document. Incomplete means that some could not be read.
+	Routes     []policy.Route
+	Incomplete bool
+}
+
+// GatewayState says whether a pool can serve a Gateway, and whether its hook is in place.
+type GatewayState struct {
+	Name                 types.NamespacedName
+	Accepted, Programmed Problem
+	Hook                 string // describes the hook that is in place
+}
+
+// PolicyPlan describes the targets of one generation of a policy.
+type PolicyPlan struct {
+	UID        types.UID
+	Generation int64
+	Ancestors  []Ancestor // ordered by kind, namespace and name
+}
+
+// Planner makes plans. Its zero value is ready for use. It is not safe for concurrent use.
+type Planner struct {
+	reads readsCache
+}
+
+// pass is the data of one plan.
+type pass struct {
+	*Cluster
+	writer Writer
+	reads  *readsCache
+	plan   *Plan
+
+	gateways    map[types.NamespacedName]*gateway // those that a pool lists
+	middlewares map[Key]middleware                // by route
+	collisions  map[Key][]policy.Collision        // by route
+	kept        map[Key]bool                      // hooks that are not obsolete
+}
+
+// Plan writes the hooks that a cluster needs, and returns the state of its pools and policies.
+func (pl *Planner) Plan(c *Cluster, w Writer) *Plan {
+	p := &pass{
+		Cluster: c, writer: w, reads: &pl.reads,
+		plan:     &Plan{Pools: map[string]PoolPlan{}, Policies: map[types.NamespacedName]PolicyPlan{}, HookKinds: map[string]bool{}},
+		gateways: map[types.NamespacedName]*gateway{}, middlewares: map[Key]middleware{},
+		collisions: map[Key][]policy.Collision{}, kept: map[Key]bool{},
+	}
+	pools := slices.SortedFunc(slices.Values(c.Pools), func(a, b Pool) int {
+		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
+	})
+	for i := range pools {
+		p.planPool(&pools[i])
+	}
+	routes := p.allRoutes()
+	p.addIstioRoutes(routes)
+	p.planMiddlewares(routes)
+	for i := range c.Policies {
+		policy := &c.Policies[i]
+		name := types.NamespacedName{Namespace: policy.Namespace, Name: policy.Name}
+		p.plan.Policies[name] = PolicyPlan{policy.UID, policy.Generation, p.ancestors(policy)}
+	}
+	pl.reads.sweep()
+	for _, hooks := range c.Hooks {
+		for _, h := range hooks.Items {
+			if h.Ours && !p.kept[h.Key] {
+				p.plan.Obsolete = append(p.plan.Obsolete, h)
+			}
+		}
+	}
+	return p.plan
+}
+
+// allRoutes returns the routes of both kinds, in a fixed order.
+func (p *pass) allRoutes() (all []*Route) {
+	for _, kind := range []string{KindHTTPRoute, KindGRPCRoute} {
+		items := p.Routes[kind].Items
+		for _, name := range sortedNames(items) {
+			all = append(all, items[name])
+		}
+	}
+	return all
+}
+
+// unreadableRoutes returns why the manager cannot read all routes.
+func (p *pass) unreadableRoutes() Problem {
+	return cmp.Or(p.Routes[KindHTTPRoute].unreadable(), p.Routes[KindGRPCRoute].unreadable())
+}
+
+// addIstioRoutes lists the routes of Istio's Gateways for their pools, and finds those that enforcers confuse.
+func (p *pass) addIstioRoutes(routes []*Route) {
+	byPool := map[string][]policy.Route{}
+	for _, r := range routes {
+		for _, name := range r.Attached {
+			if g := p.gateways[name]; g != nil && g.implementation == istio {
+				described := policy.Route{Gateway: name.String(), Kind: r.Kind, Namespace: r.Namespace, Name: r.Name, Hostnames: r.Hostnames}
+				for _, rule := range r.Rules {
+					described.Rules = append(described.Rules, rule.Name)
+				}
+				byPool[g.pool.Name] = append(byPool[g.pool.Name], described)
+			}
+		}
+	}
+	for name, list := range byPool {
+		pool := p.plan.Pools[name]
+		pool.Routes = list
+		p.plan.Pools[name] = pool
+		for _, c := range policy.Collisions(list) {
+			key := Key{c.Route.Kind, c.Route.Namespace, c.Route.Name}
+			p.collisions[key] = append(p.collisions[key], c)
+		}
+	}
+}
+
+// ensure puts a hook in place.
+func (p *pass) ensure(wanted *unstructured.Unstructured) (*Hook, Problem) {
+	key := Key{wanted.GetKind(), wanted.GetNamespace(), wanted.GetName()}
+	p.kept[key], p.plan.HookKinds[key.Kind] = true, true
+	switch problem := p.Hooks[key.Kind].Problem; {
+	case problem.Reason == v1alpha1.ReasonTargetNotFound:
+		return nil, Problem{v1alpha1.ReasonPatchDisabled, problem.Message}
+	case !problem.none():
+		return nil, problem
+	}
+	wanted.SetLabels(map[string]string{LabelManagedBy: Manager})
+	return p.writer.Ensure(wanted)
+}
+
+// stored returns a hook of the manager, or nil.
+func (p *pass) stored(key Key) *Hook {
+	if h := p.Hooks[key.Kind].Items[key.name()]; h != nil && h.Ours {
+		return h
+	}
+	return nil
+}

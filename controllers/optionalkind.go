@@ -1,0 +1,178 @@
+package controllers
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-logr/logr"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/dynamic"
+	toolscache "k8s.io/client-go/tools/cache"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/attach"
+)
+
+// unusedKindInterval is the time between two requests for a kind that cannot be read, and that nothing needs.
+const unusedKindInterval = 5 * time.Minute
+
+// optionalKind caches the objects of a kind that the cluster may lack, or that the manager may not be allowed to
+// read. Both can change at any time. The manager's cache cannot do that: it is not ready until it has read all kinds.
+//
+// It is safe for concurrent use.
+type optionalKind[T any] struct {
+	resource schema.GroupVersionResource
+	selector string // of labels; "" for all objects
+	read     func(*unstructured.Unstructured) (*T, error)
+	changed  func() // is called after each change
+	log      logr.Logger
+
+	needed atomic.Bool
+	wake   chan struct{} // has room for one request to try now
+
+	mu       sync.Mutex
+	objects  attach.Objects[T]
+	answered bool // objects has the items or a problem
+}
+
+// setNeeded says whether anything waits for the objects. Then a failed request is repeated soon.
+func (k *optionalKind[T]) setNeeded(needed bool) {
+	if !k.needed.Swap(needed) && needed {
+		select {
+		case k.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// get returns the objects. It reports false until the API server has answered once.
+func (k *optionalKind[T]) get() (attach.Objects[T], bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return attach.Objects[T]{Items: maps.Clone(k.objects.Items), Problem: k.objects.Problem}, k.answered
+}
+
+// run keeps the objects up to date until ctx ends.
+func (k *optionalKind[T]) run(ctx context.Context, client dynamic.Interface) {
+	source := &toolscache.ListWatch{
+		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
+			o.LabelSelector = k.selector
+			return client.Resource(k.resource).List(ctx, o)
+		},
+		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
+			o.LabelSelector = k.selector
+			return client.Resource(k.resource).Watch(ctx, o)
+		},
+	}
+	reflector := toolscache.NewReflectorWithOptions(source, &unstructured.Unstructured{}, k, toolscache.ReflectorOptions{Name: k.resource.Resource})
+	for {
+		wait := missingKindInterval
+		if err := reflector.ListAndWatchWithContext(ctx); err != nil && ctx.Err() == nil {
+			if permanent := k.fail(err); permanent && !k.needed.Load() {
+				wait = unusedKindInterval
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-k.wake:
+		case <-time.After(wait):
+		}
+	}
+}
+
+// fail stores why the objects cannot be read, and reports whether somebody has to act. After other errors the
+// last known objects stay.
+func (k *optionalKind[T]) fail(err error) (permanent bool) {
+	name := k.resource.GroupResource().String()
+	problem := attach.Problem{Reason: v1alpha1.ReasonReconciling, Message: "the API server does not list " + name}
+	switch {
+	case apierrors.IsNotFound(err):
+		permanent, problem = true, attach.Problem{Reason: v1alpha1.ReasonTargetNotFound, Message: fmt.Sprintf(
+			"the cluster has no CRD %s with version %s: install it", name, k.resource.Version)}
+	case apierrors.IsForbidden(err):
+		permanent, problem = true, attach.Problem{Reason: v1alpha1.ReasonForbidden, Message: fmt.Sprintf(
+			"the manager may not list and watch %s: upgrade the Helm release, or run kubectl apply -k config/rbac with the files of this release", name)}
+	default:
+		k.log.Error(err, "Cannot read objects", "resource", name)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if (permanent || !k.answered) && k.objects.Problem != problem {
+		k.objects, k.answered = attach.Objects[T]{Problem: problem}, true
+		k.changed()
+	}
+	return permanent
+}
+
+// convert returns the name and the cached form of an object. That is nil if the object is malformed.
+func (k *optionalKind[T]) convert(o any) (types.NamespacedName, *T) {
+	u := o.(*unstructured.Unstructured)
+	name := types.NamespacedName{Namespace: u.GetNamespace(), Name: u.GetName()}
+	item, err := k.read(u)
+	if err != nil {
+		k.log.Error(err, "Cannot read an object", "resource", k.resource.Resource, "name", name)
+		return name, nil
+	}
+	return name, item
+}
+
+// set stores an object, or removes it if item is nil.
+func (k *optionalKind[T]) set(name types.NamespacedName, item *T) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if reflect.DeepEqual(k.objects.Items[name], item) {
+		return
+	}
+	if item == nil {
+		delete(k.objects.Items, name)
+	} else {
+		k.objects.Items[name] = item
+	}
+	k.changed()
+}
+
+// Add implements cache.ReflectorStore.
+func (k *optionalKind[T]) Add(o any) error { return k.Update(o) }
+
+// Update implements cache.ReflectorStore.
+func (k *optionalKind[T]) Update(o any) error {
+	k.set(k.convert(o))
+	return nil
+}
+
+// Delete implements cache.ReflectorStore.
+func (k *optionalKind[T]) Delete(o any) error {
+	name, _ := k.convert(o)
+	k.set(name, nil)
+	return nil
+}
+
+// Replace implements cache.ReflectorStore.
+func (k *optionalKind[T]) Replace(all []any, _ string) error {
+	items := make(map[types.NamespacedName]*T, len(all))
+	for _, o := range all {
+		if name, item := k.convert(o); item != nil {
+			items[name] = item
+		}
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.objects, k.answered = attach.Objects[T]{Items: items}, true
+	k.changed()
+	return nil
+}
+
+// Resync implements cache.ReflectorStore.
+func (k *optionalKind[T]) Resync() error { return nil }
