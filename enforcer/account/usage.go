@@ -1,6 +1,7 @@
 package account
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"unsafe"
@@ -21,24 +22,26 @@ type Usage struct {
 
 func (u *Usage) add(o Usage) {
 	u.Active += o.Active
-	u.Admitted += o.Admitted
-	u.Limited += o.Limited
+	u.Admitted, u.Limited = addTokens(u.Admitted, o.Admitted), addTokens(u.Limited, o.Limited)
 	u.AdmittedCalls += o.AdmittedCalls
 	u.LimitedCalls += o.LimitedCalls
 }
+
+// addTokens adds two totals, which are not negative. It saturates.
+func addTokens(a, b int64) int64 { return int64(min(uint64(a)+uint64(b), math.MaxInt64)) }
 
 // count adds the tokens of a request, and the request itself if call is true. An admitted request
 // without tokens is no call: the caller only looks, and sends the real cost later.
 func (u *Usage) count(admitted bool, cost limit.Amount, call bool) {
 	n := int64(max(0, cost))
 	if admitted {
-		u.Admitted += n
+		u.Admitted = addTokens(u.Admitted, n)
 		if call && n > 0 {
 			u.AdmittedCalls++
 		}
 		return
 	}
-	u.Limited += n
+	u.Limited = addTokens(u.Limited, n)
 	if call {
 		u.LimitedCalls++
 	}

@@ -70,7 +70,7 @@ func TestChargeAlwaysCountsEachCost(t *testing.T) {
 // countsLess reports whether a counter may forget a part of so many tokens: a bucket counts a century
 // of refill, and a sliding window 32 bits.
 func countsLess(p *decide.Params, used limit.Amount) bool {
-	if p.Algorithm() == decide.Sliding {
+	if p.Slides() {
 		return used > math.MaxUint32
 	}
 	return float64(used)*float64(p.Per())/float64(p.Requests()) > float64(decide.MaxFill)

@@ -11,7 +11,8 @@ import (
 // an overdraft. They expire when the old limit would have refilled all of them.
 //
 // Buckets, fixed windows and calendar windows keep them in the third word of their state: the
-// tokens in the lowest 30 bits, and the time of expiry in the others. A sliding window needs no
+// tokens in the lowest 30 bits, and the time of expiry in the others. Fixed and calendar windows have
+// 20 more bits of the tokens in the first word, enough for MaxFixedRequests. A sliding window needs no
 // such word: its counts may exceed the quota until they leave the window.
 const (
 	asideBits    = 30 // enough for MaxRequests
@@ -20,13 +21,19 @@ const (
 	latestExpiry = 1<<(64-asideBits) - 1 // this many units after 1970 is the year 2106
 )
 
-// asideWord returns the third word of a state with tokens set aside.
-func asideWord(tokens uint64, expiry limit.Instant) uint64 {
-	if tokens == 0 {
-		return 0
+// withAside returns s with other tokens set aside.
+func (p *Params) withAside(s State, tokens uint64, expiry limit.Instant) State {
+	if p.isFixed() {
+		tokens = min(tokens, 1<<(asideBits+64-windowBits)-1)
+		s.first = tokens>>asideBits<<windowBits | s.first&windowMask
+	} else {
+		tokens = min(tokens, maxAside)
 	}
-	unit := ceilDiv(uint64(max(1, expiry)), uint64(expiryUnit))
-	return min(unit, latestExpiry)<<asideBits | min(tokens, maxAside)
+	if s.third = 0; tokens > 0 {
+		unit := ceilDiv(uint64(max(1, expiry)), uint64(expiryUnit))
+		s.third = min(unit, latestExpiry)<<asideBits | tokens&maxAside
+	}
+	return s
 }
 
 // asideExpiry returns when the tokens that are set aside expire, or 0 without such tokens.
@@ -36,8 +43,11 @@ func asideExpiry(word uint64) limit.Instant {
 
 // asideAt returns the tokens that are set aside at now.
 func (p *Params) asideAt(s State, now limit.Instant) uint64 {
-	if p.algorithm == Sliding || now >= asideExpiry(s.third) {
+	switch {
+	case p.Slides() || now >= asideExpiry(s.third):
 		return 0
+	case p.isFixed():
+		return s.first>>windowBits<<asideBits | s.third&maxAside
 	}
 	return s.third & maxAside
 }
@@ -46,8 +56,11 @@ func (p *Params) asideAt(s State, now limit.Instant) uint64 {
 // are set aside.
 func (p *Params) refundAside(s State, now limit.Instant, n uint64) State {
 	aside := p.asideAt(s, now)
-	if used := uint64(p.Used(s, now)); aside > 0 && n > used {
-		s.third = asideWord(aside-min(aside, n-used), asideExpiry(s.third))
+	if aside == 0 {
+		return s
+	}
+	if used := uint64(p.Used(s, now)); n > used {
+		return p.withAside(s, aside-min(aside, n-used), asideExpiry(s.third))
 	}
 	return s
 }
@@ -68,9 +81,9 @@ const (
 // AsideCode returns the tokens that are set aside as a number for other nodes. The lowest 30 bits
 // are the tokens, and the others the time until they expire. This time is a mantissa of 15 bits
 // and an exponent, in quarters of a second and rounded up. The code is 0 if no tokens are set
-// aside.
+// aside. It has no room for more tokens than a bucket can have.
 func (p *Params) AsideCode(s State, now limit.Instant) uint64 {
-	tokens := p.asideAt(s, now)
+	tokens := min(p.asideAt(s, now), maxAside)
 	if tokens == 0 {
 		return 0
 	}
@@ -85,25 +98,24 @@ func (p *Params) AsideCode(s State, now limit.Instant) uint64 {
 
 // SetAside returns s with the tokens of an AsideCode set aside.
 func (p *Params) SetAside(s State, now limit.Instant, code uint64) State {
-	if p.algorithm == Sliding {
+	if p.Slides() {
 		return s
 	}
 	exponent := code >> (asideBits + mantissaBits) & (1<<exponentBits - 1)
 	units := code >> asideBits & (1<<mantissaBits - 1) << exponent
-	s.third = asideWord(code&maxAside, now.Add(limit.Span(min(units, latestExpiry))*expiryUnit))
-	return s
+	return p.withAside(s, code&maxAside, now.Add(limit.Span(min(units, latestExpiry))*expiryUnit))
 }
 
 // Rescale converts a state to other parameters. A client that has used x tokens has still used x
 // tokens. If the new burst is lower, the excess is set aside. So a change neither grants a new
 // quota nor causes an overdraft. With ChargeAlways, it does not end an overdraft either.
 func Rescale(s State, now limit.Instant, from, to *Params) State {
-	if *from == *to || from.algorithm == Sliding && to.algorithm == Sliding && from.per == to.per {
+	if *from == *to || from.Slides() && from.algorithm == to.algorithm && from.per == to.per {
 		return s
 	}
 	used := uint64(from.Used(s, now))
 	total := used + from.asideAt(s, now)
-	if to.algorithm == Sliding {
+	if to.Slides() {
 		return to.add(State{}, now, total)
 	}
 	overdraft := uint64(0)
@@ -115,8 +127,7 @@ func Rescale(s State, now limit.Instant, from, to *Params) State {
 	if from.algorithm == Bucket && to.algorithm == Bucket && counted > 0 {
 		next = to.advance(next, from, from.roundedUp(s, now, used))
 	}
-	next.third = asideWord(total-counted, from.IdleAt(s))
-	return next
+	return to.withAside(next, total-counted, from.IdleAt(s))
 }
 
 // roundedUp returns by how much usedBucket rounded up, in tokens divided by per.

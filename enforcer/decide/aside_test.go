@@ -21,7 +21,7 @@ func TestRescaleKeepsUsedTokens(t *testing.T) {
 		if counted+to.Aside(next, now) != min(used, decide.MaxRequests+counted) && used < 1<<30 {
 			t.Fatalf("%d tokens count after the change and %d are set aside, want %d in all", counted, to.Aside(next, now), used)
 		}
-		if from != to && to.Algorithm() != decide.Sliding && counted != min(used, to.Burst()) {
+		if from != to && !to.Slides() && counted != min(used, to.Burst()) {
 			t.Fatalf("%d tokens count after the change, want at most the burst of %d", counted, to.Burst())
 		}
 	})
@@ -74,7 +74,7 @@ func TestNoSequenceOfChangesRefundsTokens(t *testing.T) {
 		in := p
 		for range rapid.IntRange(1, 6).Draw(t, "changes") {
 			next := params(t)
-			if next.Algorithm() == decide.Sliding { // it drops what is older than its window
+			if next.Slides() { // it drops what is older than its window
 				next = p
 			}
 			if next == in {

@@ -6,10 +6,10 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Calendar is a period of the UTC calendar. The zero value means no period.
+// Calendar is a period of the calendar. The zero value means no period.
 type Calendar uint8
 
-// The calendar periods. A week begins on Monday (ISO 8601).
+// The calendar periods. By default, a week begins on Monday (ISO 8601).
 const (
 	Day Calendar = iota + 1
 	Week
@@ -47,33 +47,49 @@ func (c Calendar) Nominal() limit.Span {
 	return 0
 }
 
+// lastStartDay returns the highest day on which the period can begin.
+func (c Calendar) lastStartDay() int {
+	switch c {
+	case Week:
+		return 7
+	case Month:
+		return 31
+	}
+	return 1
+}
+
 // The epoch was a Thursday. Its week began three days earlier.
 const daysBeforeEpoch = 3
 
-// number returns the number of the period that contains now. The period of the epoch is 0.
-func (c Calendar) number(now limit.Instant) int64 {
-	days := int64(now) / int64(limit.Day)
+// number returns the number of the period that contains a local time. Weeks and months begin daysLate days after their
+// first day. The period of the epoch is 0.
+func (c Calendar) number(local limit.Instant, daysLate int) int64 {
+	days := int64(local) / int64(limit.Day)
 	switch c {
 	case Day:
 		return days
 	case Week:
-		return (days + daysBeforeEpoch) / 7
+		return (days + daysBeforeEpoch - int64(daysLate)) / 7
 	}
-	year, month, _ := now.Time().Date()
+	year, month, day := local.Time().Date()
 	if c == Year {
 		return int64(year - 1970)
 	}
-	return int64(year-1970)*12 + int64(month-time.January)
+	number := int64(year-1970)*12 + int64(month-time.January)
+	if day <= daysLate && day < firstDay(year, month, daysLate) {
+		return max(0, number-1)
+	}
+	return number
 }
 
-// start returns when a period begins, or the highest instant after the year 2261.
-func (c Calendar) start(number int64) limit.Instant {
+// start returns the local time at which a period begins, or the highest instant after the year 2261.
+func (c Calendar) start(number int64, daysLate int) limit.Instant {
 	const lastDay = int64(limit.Never) / int64(limit.Day)
 	switch c {
 	case Day, Week:
 		days := number
 		if c == Week {
-			days = min(number, lastDay)*7 - daysBeforeEpoch
+			days = min(number, lastDay)*7 - daysBeforeEpoch + int64(daysLate)
 		}
 		if days > lastDay {
 			return limit.Never
@@ -81,9 +97,18 @@ func (c Calendar) start(number int64) limit.Instant {
 		return limit.Instant(days * int64(limit.Day))
 	}
 	const lastYear = 2262
-	year, month := min(number, lastYear), int64(0)
+	year, month := 1970+int(min(number, lastYear)), time.January
 	if c == Month {
-		year, month = min(number/12, lastYear), number%12
+		year, month = 1970+int(min(number/12, lastYear)), time.January+time.Month(number%12)
 	}
-	return limit.InstantOf(time.Date(1970+int(year), time.January+time.Month(month), 1, 0, 0, 0, 0, time.UTC))
+	return limit.InstantOf(time.Date(year, month, firstDay(year, month, daysLate), 0, 0, 0, 0, time.UTC))
+}
+
+// firstDay returns the day of a month on which its period begins.
+func firstDay(year int, month time.Month, daysLate int) int {
+	const shortestMonth = 28
+	if daysLate < shortestMonth {
+		return daysLate + 1
+	}
+	return min(daysLate+1, time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC).Day())
 }

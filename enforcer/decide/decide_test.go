@@ -221,7 +221,7 @@ func TestInvalidParameters(t *testing.T) {
 		make func() (decide.Params, error)
 		want string
 	}{
-		{"no requests", func() (decide.Params, error) { return decide.FixedWindow(0, limit.Second) }, "requests is 0: use 1 to 1000000000"},
+		{"no requests", func() (decide.Params, error) { return decide.FixedWindow(0, limit.Second) }, "requests is 0: use 1 to 1000000000000000"},
 		{"too many requests", func() (decide.Params, error) { return decide.SlidingWindow(1_000_000_001, limit.Second) }, "requests is 1000000001: use 1 to 1000000000"},
 		{"too short", func() (decide.Params, error) { return decide.FixedWindow(1, limit.Millisecond-1) }, "per is 999.999µs: use 1ms to 8784h"},
 		{"too long", func() (decide.Params, error) { return decide.FixedWindow(1, 8785*limit.Hour) }, "per is 8785h0m0s: use 1ms to 8784h"},
@@ -259,7 +259,7 @@ func TestABucketDoesNotDrift(t *testing.T) {
 func params(t *rapid.T) decide.Params {
 	requests := limit.Amount(rapid.OneOf(rapid.Int64Range(1, 20), rapid.Int64Range(1, 1_000_000_000)).Draw(t, "requests"))
 	per := limit.Span(rapid.OneOf(rapid.Int64Range(int64(limit.Millisecond), int64(10*limit.Second)), rapid.Int64Range(int64(limit.Millisecond), int64(8784*limit.Hour))).Draw(t, "per"))
-	switch rapid.IntRange(0, 3).Draw(t, "algorithm") {
+	switch rapid.IntRange(0, 6).Draw(t, "algorithm") {
 	case 0:
 		burst := limit.Amount(rapid.OneOf(rapid.Int64Range(1, 20), rapid.Int64Range(1, 1_000_000_000)).Draw(t, "burst"))
 		p, err := decide.TokenBucket(requests, per, burst)
@@ -271,6 +271,13 @@ func params(t *rapid.T) decide.Params {
 		return sliding(requests, per)
 	case 2:
 		return fixed(requests, per)
+	case 3:
+		return strict(requests, per)
+	case 4:
+		return fixed(requests*1_000_000, per)
+	case 5:
+		in := zone(rapid.SampledFrom(zoneNames).Draw(t, "zone"))
+		return must(calendar(requests, decide.Month).StartingOn(rapid.IntRange(1, 31).Draw(t, "day"), in))
 	}
 	return calendar(requests, decide.Calendar(rapid.IntRange(1, 4).Draw(t, "calendar")))
 }

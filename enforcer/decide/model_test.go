@@ -266,18 +266,26 @@ func FuzzTake(f *testing.F) {
 	f.Add(uint8(0), int64(10), int64(limit.Second), int64(10), int64(start), int64(1), int64(5))
 	f.Add(uint8(1), int64(1_000_000_000), int64(decide.MinPer), int64(1), int64(0), int64(-1), int64(1<<62))
 	f.Add(uint8(3), int64(1), int64(4), int64(1), int64(limit.Never), int64(1<<32-1), int64(1))
+	f.Add(uint8(4), int64(1000), int64(decide.MinPer), int64(1), int64(limit.Never), int64(900), int64(1<<62))
+	f.Add(uint8(5), int64(1e15), int64(3), int64(31), int64(0), int64(1e15), int64(1<<62))
+	f.Add(uint8(11), int64(1), int64(1), int64(1), int64(limit.Never), int64(1), int64(1))
 	f.Fuzz(func(t *testing.T, kind uint8, requests, per, burst, at, cost, debit int64) {
 		var p decide.Params
 		var err error
-		switch kind % 4 {
+		switch kind % 6 {
 		case 0:
 			p, err = decide.TokenBucket(limit.Amount(requests), limit.Span(per), limit.Amount(burst))
 		case 1:
 			p, err = decide.SlidingWindow(limit.Amount(requests), limit.Span(per))
 		case 2:
 			p, err = decide.FixedWindow(limit.Amount(requests), limit.Span(per))
-		default:
+		case 3:
 			p, err = decide.CalendarWindow(limit.Amount(requests), decide.Calendar(per))
+		case 4:
+			p, err = decide.StrictWindow(limit.Amount(requests), limit.Span(per))
+		default:
+			p, _ = decide.CalendarWindow(limit.Amount(requests), decide.Calendar(per))
+			p, err = p.StartingOn(int(burst), zone(zoneNames[int(kind/6)%len(zoneNames)]))
 		}
 		if err != nil {
 			return

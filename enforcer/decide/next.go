@@ -12,6 +12,8 @@ func (p *Params) NextAfter(now limit.Instant, reset limit.Span) limit.Span {
 	case Sliding: // the last sub-window leaves the window evenly
 		last := p.per / subWindows
 		return max(0, reset-limit.Span(last-last/p.burst))
+	case Strict: // all tokens may return at once
+		return reset
 	}
 	return min(reset, p.WindowEnd(now).Sub(now))
 }

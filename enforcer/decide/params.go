@@ -4,6 +4,7 @@
 package decide
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -21,8 +22,10 @@ const (
 	Sliding
 	// Fixed counts consecutive windows of length per since the epoch.
 	Fixed
-	// CalendarFixed counts each day, week, month or year of the UTC calendar.
+	// CalendarFixed counts each day, week, month or year of the calendar.
 	CalendarFixed
+	// Strict counts the time of length per before now, and never too little.
+	Strict
 )
 
 // Bounds of the parameters. Within them, no calculation in this package overflows.
@@ -45,6 +48,7 @@ const (
 type Params struct {
 	algorithm Algorithm
 	calendar  Calendar
+	daysLate  uint8  // by which a week or month begins after its first day
 	requests  uint64 // tokens per `per`
 	per       uint64 // nanoseconds; 0 for a calendar window
 	burst     uint64 // tokens; equals requests in a window
@@ -52,17 +56,23 @@ type Params struct {
 
 	// For a bucket: by how much one token, or the whole burst, delays the time when it is full.
 	token, fill span
+
+	zone *Zone // of a calendar window
 }
 
 // TokenBucket returns a bucket of burst tokens that refills by requests per per. The algorithm is
 // the virtual scheduling form of GCRA (ITU-T I.371).
 func TokenBucket(requests limit.Amount, per limit.Span, burst limit.Amount) (Params, error) {
-	if err := checkRate(requests, per); err != nil {
+	if err := checkRate(requests, MaxRequests, per); err != nil {
 		return Params{}, err
 	}
 	if burst < 1 || burst > MaxRequests {
 		return Params{}, fmt.Errorf("burst is %d: use 1 to %d", burst, MaxRequests)
 	}
+	return newBucket(requests, per, burst)
+}
+
+func newBucket(requests limit.Amount, per limit.Span, burst limit.Amount) (Params, error) {
 	p := Params{algorithm: Bucket, requests: uint64(requests), per: uint64(per), burst: uint64(burst), highest: uint64(burst)}
 	p.token = p.spanOf(1)
 	p.fill = p.spanOf(p.burst)
@@ -77,16 +87,26 @@ func TokenBucket(requests limit.Amount, per limit.Span, burst limit.Amount) (Par
 // steady traffic, each interval of length per has at most requests tokens. A client that sends
 // bursts at chosen moments can get almost twice as many.
 func SlidingWindow(requests limit.Amount, per limit.Span) (Params, error) {
-	if err := checkRate(requests, per); err != nil {
+	if err := checkRate(requests, MaxRequests, per); err != nil {
 		return Params{}, err
 	}
 	return Params{algorithm: Sliding, requests: uint64(requests), per: uint64(per), burst: uint64(requests), highest: uint64(requests)}, nil
 }
 
+// StrictWindow returns a sliding window that admits at most requests tokens in each interval of length per. In return,
+// a token is in use for up to 1/48 longer than per. From 64 requests on, up to 1/16 of them may return later still.
+func StrictWindow(requests limit.Amount, per limit.Span) (Params, error) {
+	p, err := SlidingWindow(requests, per)
+	if err == nil {
+		p.algorithm = Strict
+	}
+	return p, err
+}
+
 // FixedWindow returns a window that admits requests tokens in each interval of length per since
 // the epoch.
 func FixedWindow(requests limit.Amount, per limit.Span) (Params, error) {
-	if err := checkRate(requests, per); err != nil {
+	if err := checkRate(requests, MaxFixedRequests, per); err != nil {
 		return Params{}, err
 	}
 	return Params{algorithm: Fixed, requests: uint64(requests), per: uint64(per), burst: uint64(requests), highest: uint64(requests)}, nil
@@ -94,8 +114,8 @@ func FixedWindow(requests limit.Amount, per limit.Span) (Params, error) {
 
 // CalendarWindow returns a window that admits requests tokens in each period of the UTC calendar.
 func CalendarWindow(requests limit.Amount, c Calendar) (Params, error) {
-	if requests < 1 || requests > MaxRequests {
-		return Params{}, fmt.Errorf("requests is %d: use 1 to %d", requests, MaxRequests)
+	if err := checkRate(requests, MaxFixedRequests, limit.Day); err != nil {
+		return Params{}, err
 	}
 	if c < Day || c > Year {
 		return Params{}, fmt.Errorf("calendar period %d: use Day, Week, Month or Year", c)
@@ -103,9 +123,37 @@ func CalendarWindow(requests limit.Amount, c Calendar) (Params, error) {
 	return Params{algorithm: CalendarFixed, calendar: c, requests: uint64(requests), burst: uint64(requests), highest: uint64(requests)}, nil
 }
 
-func checkRate(requests limit.Amount, per limit.Span) error {
-	if requests < 1 || requests > MaxRequests {
-		return fmt.Errorf("requests is %d: use 1 to %d", requests, MaxRequests)
+// StartingOn returns a calendar window whose periods begin at midnight in a zone, on a day of the week (1 is Monday)
+// or of the month. In a month that lacks the day, the period begins on the last day. Days and years need day 1.
+func (p Params) StartingOn(day int, zone *Zone) (Params, error) {
+	switch last := p.calendar.lastStartDay(); {
+	case p.algorithm != CalendarFixed:
+		return Params{}, errors.New("timeZone and startDay belong to a rate per Day, Week, Month or Year: remove them, or use one of these")
+	case day != 1 && last == 1:
+		return Params{}, fmt.Errorf("startDay belongs to a rate per Week or Month, not per %s: remove it", p.calendar)
+	case day < 1 || day > last:
+		return Params{}, fmt.Errorf("startDay is %d: use 1 to %d with per: %s", day, last, p.calendar)
+	}
+	p.daysLate, p.zone = uint8(day-1), zone
+	return p, nil
+}
+
+// Part returns a token bucket with 1/n of the rate and of the burst, and at least one token.
+func (p *Params) Part(n limit.Amount) Params {
+	per := limit.Span(min(float64(p.Per())*float64(n), float64(MaxPer)))
+	part, err := newBucket(p.Requests(), per, max(1, p.Burst()/n))
+	if err != nil { // the bucket would need over 100 years to fill: allow one token in the longest time
+		part, _ = newBucket(1, MaxPer, 1)
+	}
+	if p.ChargesAlways() {
+		return part.ChargeAlways()
+	}
+	return part
+}
+
+func checkRate(requests, maxRequests limit.Amount, per limit.Span) error {
+	if requests < 1 || requests > maxRequests {
+		return fmt.Errorf("requests is %d: use 1 to %d", requests, maxRequests)
 	}
 	if per < MinPer || per > MaxPer {
 		return fmt.Errorf("per is %v: use 1ms to 8784h", per.Duration())
@@ -149,3 +197,15 @@ func (p *Params) Per() limit.Span {
 
 // Calendar returns the calendar period, or 0 if p has none.
 func (p *Params) Calendar() Calendar { return p.calendar }
+
+// StartDay returns the day of the week or month on which a calendar period begins, from 1.
+func (p *Params) StartDay() int { return int(p.daysLate) + 1 }
+
+// Zone returns the time zone of a calendar period, or nil for UTC.
+func (p *Params) Zone() *Zone { return p.zone }
+
+// Slides reports whether the algorithm is Sliding or Strict.
+func (p *Params) Slides() bool { return p.algorithm == Sliding || p.algorithm == Strict }
+
+// isFixed reports whether the algorithm is Fixed or CalendarFixed.
+func (p *Params) isFixed() bool { return p.algorithm == Fixed || p.algorithm == CalendarFixed }

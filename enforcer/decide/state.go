@@ -93,6 +93,8 @@ func (p *Params) Used(s State, now limit.Instant) limit.Amount {
 		used = p.usedBucket(s, now)
 	case Sliding:
 		used = p.usedSliding(s, now)
+	case Strict:
+		used = p.usedStrict(s, now)
 	default:
 		_, used = p.window(s, now)
 	}
@@ -149,8 +151,8 @@ func (p *Params) RetryAfter(s State, now limit.Instant, cost limit.Amount) limit
 
 // IdleAt returns when s equals the initial state, so that the counter can be removed.
 func (p *Params) IdleAt(s State) limit.Instant {
-	if p.algorithm == Sliding {
-		return p.idleSliding(s)
+	if p.Slides() {
+		return p.fullAgainAt(s)
 	}
 	return max(p.fullAgainAt(s), asideExpiry(s.third))
 }
@@ -162,6 +164,8 @@ func (p *Params) fullAgainAt(s State) limit.Instant {
 		return idleBucket(s)
 	case Sliding:
 		return p.idleSliding(s)
+	case Strict:
+		return p.idleStrict(s)
 	default:
 		return p.idleWindow(s)
 	}
@@ -183,6 +187,8 @@ func (p *Params) add(s State, now limit.Instant, n uint64) State {
 		return p.addBucket(s, now, n)
 	case Sliding:
 		return p.addSliding(s, now, n)
+	case Strict:
+		return p.addStrict(s, now, n)
 	default:
 		return p.addWindow(s, now, n)
 	}
@@ -197,6 +203,8 @@ func (p *Params) refund(s State, now limit.Instant, n uint64) State {
 		return p.refundBucket(s, now, n)
 	case Sliding:
 		return p.refundSliding(s, now, n)
+	case Strict:
+		return p.refundStrict(s, now, n)
 	default:
 		return p.refundWindow(s, now, n)
 	}
@@ -208,6 +216,8 @@ func (p *Params) retryAfter(s State, now limit.Instant, cost uint64) limit.Span 
 		return p.retryBucket(s, now, cost)
 	case Sliding:
 		return p.retrySliding(s, now, cost)
+	case Strict:
+		return p.retryStrict(s, now, cost)
 	default:
 		return p.retryWindow(s, now, cost)
 	}

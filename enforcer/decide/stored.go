@@ -18,8 +18,11 @@ func (p *Params) StateOf(words [3]uint64) (State, bool) {
 	case Sliding:
 		number, _ := p.subWindowAt(limit.Never)
 		return s, s.first <= uint64(number)
+	case Strict:
+		h := historyOf(s)
+		return s, h.step <= p.stepAt(limit.Never) && h.valid()
 	}
-	return s, s.first <= uint64(p.windowAt(limit.Never)) && s.second <= math.MaxInt64
+	return s, s.first&windowMask <= uint64(p.windowAt(limit.Never)) && s.second <= math.MaxInt64
 }
 
 // Period returns how long an empty counter takes to refill. For a calendar window it is the usual length.
@@ -31,11 +34,14 @@ func (p *Params) Period() limit.Span {
 }
 
 // StepEnd returns until when a window treats all tokens as if they were used at now: the end of a fixed
-// window, or of the sub-window of a sliding one. For a bucket it returns limit.Never.
+// window, or of the sub-window or step of a sliding one. For a bucket it returns limit.Never.
 func (p *Params) StepEnd(now limit.Instant) limit.Instant {
-	if p.algorithm != Sliding {
-		return p.WindowEnd(now)
+	switch p.algorithm {
+	case Sliding:
+		number, _ := p.subWindowAt(now)
+		return p.subWindowTime(number+1, 0)
+	case Strict:
+		return p.stepStart(p.stepAt(now) + 1)
 	}
-	number, _ := p.subWindowAt(now)
-	return p.subWindowTime(number+1, 0)
+	return p.WindowEnd(now)
 }

@@ -9,12 +9,16 @@ import (
 // The state of a fixed or calendar window has the number of the newest counted window in the
 // first word, and the tokens used in it in the second. A count above the quota is an overdraft.
 // It is carried over to the following windows, and each repays at most its quota. So the average
-// rate is exact.
+// rate is exact. The upper bits of the first word belong to the tokens that are set aside.
+const (
+	windowBits = 44 // enough for all windows of MinPer
+	windowMask = 1<<windowBits - 1
+)
 
 // window returns the number of the window that contains now, and the tokens used in it. If the
 // clock steps back, it returns the newest counted window.
 func (p *Params) window(s State, now limit.Instant) (number int64, used uint64) {
-	last, used := int64(s.first), s.second
+	last, used := int64(s.first&windowMask), s.second
 	number = p.windowAt(now)
 	switch passed := uint64(number - last); {
 	case used == 0:
@@ -32,7 +36,10 @@ func (p *Params) window(s State, now limit.Instant) (number int64, used uint64) 
 func (p *Params) windowAt(now limit.Instant) int64 {
 	now = max(0, now)
 	if p.algorithm == CalendarFixed {
-		return p.calendar.number(now)
+		if p.zone != nil {
+			now = p.zone.local(now)
+		}
+		return p.calendar.number(now, int(p.daysLate))
 	}
 	return int64(now) / int64(p.per)
 }
@@ -40,7 +47,11 @@ func (p *Params) windowAt(now limit.Instant) int64 {
 // windowStart returns when a window begins, or the highest instant.
 func (p *Params) windowStart(number int64) limit.Instant {
 	if p.algorithm == CalendarFixed {
-		return p.calendar.start(number)
+		start := p.calendar.start(number, int(p.daysLate))
+		if p.zone != nil {
+			return p.zone.instant(start)
+		}
+		return start
 	}
 	if number > math.MaxInt64/int64(p.per) {
 		return limit.Never
@@ -51,27 +62,28 @@ func (p *Params) windowStart(number int64) limit.Instant {
 // WindowEnd returns the end of the fixed or calendar window that contains now. It returns
 // limit.Never for other algorithms.
 func (p *Params) WindowEnd(now limit.Instant) limit.Instant {
-	if p.algorithm != Fixed && p.algorithm != CalendarFixed {
+	if !p.isFixed() {
 		return limit.Never
 	}
 	return p.windowStart(later(p.windowAt(now), 1))
 }
 
-func windowState(number int64, used, aside uint64) State {
+// withWindow returns s with another count, and the same tokens set aside.
+func (s State) withWindow(number int64, used uint64) State {
 	if used == 0 {
-		return State{third: aside}
+		number = 0
 	}
-	return State{first: uint64(number), second: used, third: aside}
+	return State{first: s.first&^windowMask | uint64(number), second: used, third: s.third}
 }
 
 func (p *Params) addWindow(s State, now limit.Instant, n uint64) State {
 	number, used := p.window(s, now)
-	return windowState(number, min(used+n, math.MaxInt64), s.third)
+	return s.withWindow(number, min(used+n, math.MaxInt64))
 }
 
 func (p *Params) refundWindow(s State, now limit.Instant, n uint64) State {
 	number, used := p.window(s, now)
-	return windowState(number, used-min(used, n), s.third)
+	return s.withWindow(number, used-min(used, n))
 }
 
 func (p *Params) retryWindow(s State, now limit.Instant, cost uint64) limit.Span {
@@ -88,7 +100,7 @@ func (p *Params) idleWindow(s State) limit.Instant {
 	if used == 0 {
 		return 0
 	}
-	return p.windowStart(later(int64(s.first), ceilDiv(used, p.requests)))
+	return p.windowStart(later(int64(s.first&windowMask), ceilDiv(used, p.requests)))
 }
 
 func ceilDiv(a, b uint64) uint64 { return (a-1)/b + 1 }

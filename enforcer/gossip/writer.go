@@ -84,7 +84,7 @@ func (w *writer) beginEntry(id *estimate.ID, flags byte, rate, demand float64) {
 func (w *writer) report(id *estimate.ID, rep *estimate.Report, now limit.Instant) {
 	flags := flagIf(rep.Fresh, entryFresh) | flagIf(rep.Register, entryRegister) | flagIf(rep.HandOver, entryHandOver) | flagIf(rep.Age > 0, entryAge)
 	w.beginEntry(id, flags, rep.Rate, rep.Demand)
-	w.buf = binary.AppendVarint(w.buf, rep.Used)
+	w.buf = binary.AppendVarint(w.buf, min(max(rep.Used, -maxUsed), maxUsed))
 	w.level(rep.Level)
 	w.buf = binary.AppendUvarint(w.buf, uint64(rep.Generation))
 	w.rates(rep.Rate, rep.Demand)
@@ -95,7 +95,7 @@ func (w *writer) report(id *estimate.ID, rep *estimate.Report, now limit.Instant
 	if rep.Register {
 		w.rate(rep.OthersRate)
 		w.rate(rep.OthersDemand)
-		w.buf = binary.AppendUvarint(w.buf, uint64(max(0, rep.Unreported)))
+		w.buf = binary.AppendUvarint(w.buf, uint64(min(max(0, rep.Unreported), maxUsed)))
 	}
 }
 
@@ -107,7 +107,7 @@ func (w *writer) update(id *estimate.ID, u *estimate.Update) {
 	w.rates(u.Rate, u.Demand)
 	if u.KnowsNode {
 		w.buf = binary.AppendUvarint(w.buf, uint64(u.Generation))
-		w.buf = binary.AppendVarint(w.buf, u.Seen)
+		w.buf = binary.AppendVarint(w.buf, min(max(u.Seen, -maxUsed), maxUsed))
 	}
 }
 

@@ -52,9 +52,10 @@ func (l *ledger) chargeDone(now limit.Instant, cost limit.Amount) bool {
 	return left >= 1
 }
 
-// owe adds a cost to the next Ask.
+// owe adds a cost to the next Ask. The unconfirmed tokens stay so few that a new generation has room for them. More
+// would change nothing: a counter with a record counts by its cells, and others charge no more than is left.
 func (h *holder) owe(cost limit.Amount) {
-	tokens := uint64(min(cost, decide.MaxRequests))
+	tokens := min(uint64(cost), excess(maxCount/4, h.unconfirmed))
 	h.owed += tokens
 	h.unconfirmed += tokens
 	h.mustAsk = true

@@ -170,7 +170,7 @@ func (r *reader) summary() summary {
 // ask reads an Ask. A node cannot use or return more than it was granted.
 func (r *reader) ask() Ask {
 	a := Ask{
-		Life: uint32(r.Uvarint(math.MaxUint32)), Carried: r.Uvarint(uint64(decide.MaxRequests)), Granted: r.count(),
+		Life: uint32(r.Uvarint(math.MaxUint32)), Carried: r.Uvarint(uint64(decide.MaxFixedRequests)), Granted: r.count(),
 		Settled: r.count(), Returned: r.count(), Refunded: r.count(), Owed: r.count(), Want: r.amount(), Least: r.amount(),
 		Demand: float64(math.Float32frombits(r.Uint32())), Stamp: r.Uint32(),
 	}
@@ -234,7 +234,7 @@ func (w *writer) uvarints(vs ...uint64) {
 
 func (w *writer) ask(id estimate.ID, a *Ask) {
 	w.beginNamed(kindAsk, id)
-	w.uvarints(uint64(a.Life), a.Carried, a.Granted, a.Settled, a.Returned, a.Refunded, a.Owed, amount(a.Want), amount(a.Least))
+	w.uvarints(uint64(a.Life), a.Carried, a.Granted, a.Settled, a.Returned, min(a.Refunded, maxCount), min(a.Owed, maxCount), amount(a.Want), amount(a.Least))
 	w.buf = binary.BigEndian.AppendUint32(w.buf, math.Float32bits(float32(min(a.Demand, maxDemand))))
 	w.buf = binary.BigEndian.AppendUint32(w.buf, a.Stamp)
 }

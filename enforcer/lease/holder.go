@@ -116,8 +116,8 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 }
 
 // refund returns the number of tokens that a negative cost refunds, at most
-// decide.MaxRequests.
-func refund(cost limit.Amount) uint64 { return uint64(-max(cost, -decide.MaxRequests)) }
+// decide.MaxFixedRequests.
+func refund(cost limit.Amount) uint64 { return uint64(-max(cost, -decide.MaxFixedRequests)) }
 
 // undo refunds a charge that take admitted in a generation of the lease. Tokens that were
 // reported to the owner stay used: its refill may have replaced them already, so a refund

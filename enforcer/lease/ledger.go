@@ -205,7 +205,7 @@ func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used
 	used = l.settle(b, excess(a.Settled, b.settled))
 	l.charge(now, used)
 	l.release(node, excess(a.Returned, b.returned))
-	refunded, b.refunded = limit.Amount(min(excess(a.Refunded, b.refunded), uint64(decide.MaxRequests))), max(b.refunded, a.Refunded)
+	refunded, b.refunded = limit.Amount(excess(a.Refunded, b.refunded)), max(b.refunded, a.Refunded)
 	l.charge(now, -refunded)
 	if owed := excess(a.Owed, b.owed); owed > 0 {
 		b.owed += owed

@@ -16,7 +16,7 @@ type standalone struct {
 
 // newStandalone returns the bucket for a node in a pool of poolSize nodes, with some tokens in it.
 func newStandalone(now limit.Instant, p *decide.Params, poolSize, tokens limit.Amount) *standalone {
-	s := &standalone{params: localShare(p, poolSize)}
+	s := &standalone{params: p.Part(poolSize)}
 	s.state = s.params.Debit(decide.State{}, now, s.params.Burst()-min(s.params.Burst(), tokens))
 	return s
 }
@@ -49,17 +49,4 @@ func (s *standalone) owed(now limit.Instant) limit.Amount {
 		return 0
 	}
 	return min(s.unreported, s.params.Used(s.state, now))
-}
-
-// localShare returns a bucket with 1/poolSize of the rate and of the burst, at least one token.
-func localShare(p *decide.Params, poolSize limit.Amount) decide.Params {
-	per := limit.Span(min(float64(p.Per())*float64(poolSize), float64(decide.MaxPer)))
-	share, err := decide.TokenBucket(p.Requests(), per, max(1, p.Burst()/poolSize))
-	if err != nil { // the bucket would need over 100 years to fill: allow one token in the longest time
-		share, _ = decide.TokenBucket(1, decide.MaxPer, 1)
-	}
-	if p.ChargesAlways() {
-		share = share.ChargeAlways()
-	}
-	return share
 }

@@ -274,7 +274,7 @@ const (
 // askInterval returns how often a busy node asks the owner of a counter.
 func askInterval(p *decide.Params) limit.Span {
 	every := p.Per() / asksPerSlidingWindow
-	if p.Algorithm() != decide.Sliding {
+	if !p.Slides() {
 		every = limit.Span(float64(p.Per()) / float64(p.Requests()) * float64(p.Burst()) / asksPerBurst)
 	}
 	return min(max(every, minAskInterval), maxAskInterval)

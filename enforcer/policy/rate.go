@@ -1,15 +1,20 @@
 package policy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/timezone"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
 // limitParams returns the parameters of a limit's own rate or number of slots.
 func limitParams(f *faults, field string, l *Limit) decide.Params {
+	if l.Strict && (l.Algorithm != SlidingWindow || l.InFlight != nil) {
+		f.add(field+".strict", "strict belongs to a rate with algorithm SlidingWindow: remove it, or use SlidingWindow")
+	}
 	if l.InFlight == nil {
 		return rateParams(f, field, l, l.Rate, l.Burst)
 	}
@@ -26,6 +31,10 @@ func slotParams(f *faults, field string, requests int64, timeout limit.Span) dec
 	if timeout == 0 {
 		return decide.Params{} // the limit is invalid, and already has an error
 	}
+	if requests < 1 || requests > int64(decide.MaxRequests) {
+		f.add(field, "requests is %d: use 1 to %d", requests, decide.MaxRequests)
+		return decide.Params{}
+	}
 	params, err := decide.FixedWindow(limit.Amount(requests), timeout)
 	if err != nil {
 		f.addErr(field, err)
@@ -34,20 +43,27 @@ func slotParams(f *faults, field string, requests int64, timeout limit.Span) dec
 }
 
 func rateParams(f *faults, field string, l *Limit, r Rate, burst int64) decide.Params {
-	params, err := compileRate(f, field, l.Algorithm, r, burst)
+	params, err := compileRate(f, field, l, r, burst)
+	if params != (decide.Params{}) && (r.TimeZone != "" || r.StartDay != 0) {
+		zone, zoneErr := timezone.Load(r.TimeZone)
+		if zoneErr != nil {
+			f.addErr(field+".rate.timeZone", zoneErr)
+		}
+		params, err = params.StartingOn(int(cmp.Or(r.StartDay, 1)), zone)
+	}
 	if err != nil {
 		f.addErr(field+".rate", err)
 	}
 	return params
 }
 
-func compileRate(f *faults, field, algorithm string, r Rate, burst int64) (decide.Params, error) {
+func compileRate(f *faults, field string, l *Limit, r Rate, burst int64) (decide.Params, error) {
 	per, calendar, err := ParsePer(r.Per)
 	if err != nil {
 		f.addErr(field+".rate.per", err)
 		return decide.Params{}, nil
 	}
-	requests := limit.Amount(r.Requests)
+	requests, algorithm := limit.Amount(r.Requests), l.Algorithm
 	if algorithm == FairShare {
 		algorithm = TokenBucket // for the total, see divide
 	}
@@ -62,6 +78,8 @@ func compileRate(f *faults, field, algorithm string, r Rate, burst int64) (decid
 		return decide.TokenBucket(requests, per, requests)
 	case algorithm == TokenBucket:
 		return decide.TokenBucket(requests, per, limit.Amount(burst))
+	case algorithm == SlidingWindow && l.Strict:
+		return decide.StrictWindow(requests, per)
 	case algorithm == SlidingWindow:
 		return decide.SlidingWindow(requests, per)
 	case algorithm == FixedWindow && calendar != 0:

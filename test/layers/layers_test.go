@@ -37,6 +37,7 @@ var rows = []row{
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
 	{[]string{"enforcer/limit", "enforcer/gossipkey"}, "basic types that all other packages use"},
 	{[]string{"enforcer/request", "enforcer/decide"}, "arithmetic does not depend on requests, nor requests on arithmetic"},
+	{[]string{"enforcer/internal/timezone"}, "policies and records find the same zone for a name"},
 	{[]string{"enforcer/internal/room"}, "all tables are divided among namespaces by the same rules"},
 	{[]string{"enforcer/internal/sharing/wire", "enforcer/ring"}, "all protocols read frames and choose owners alike"},
 	{[]string{"enforcer/internal/sharing/pool"}, "all protocols share one view of the pool"},

@@ -45,6 +45,9 @@ func (c *Count) add(now limit.Instant, change *usage.Change) {
 		c.Ends = now.Add(limit.Span(used/rate(p)) + limit.Second)
 	case decide.Sliding:
 		c.Ends = now.Add(2 * p.Per())
+	case decide.Strict: // a count does not say when its tokens return, so all stay until the last one does
+		c.Tokens = min(c.Tokens, float64(change.Used))
+		c.Ends = p.IdleAt(p.Debit(decide.State{}, now, 1))
 	default:
 		c.Ends = p.WindowEnd(now)
 	}

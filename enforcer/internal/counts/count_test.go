@@ -29,6 +29,7 @@ func TestTheSumOfAllEnforcersIsWhatThePoolHasUsed(t *testing.T) {
 		"bucket":         {must(decide.TokenBucket(1000, limit.Hour, 1000)), .05},
 		"fixed window":   {must(decide.FixedWindow(1000, limit.Hour)), 0},
 		"month":          {must(decide.CalendarWindow(1000, decide.Month)), 0},
+		"large month":    {must(decide.CalendarWindow(decide.MaxFixedRequests, decide.Month)), 0},
 		"sliding window": {must(decide.SlidingWindow(1000, limit.Hour)), .75}, // it assumes that requests came evenly
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -65,7 +66,7 @@ func TestTheSumOfAllEnforcersIsWhatThePoolHasUsed(t *testing.T) {
 
 func TestLeftAfterAPause(t *testing.T) {
 	bucket := must(decide.TokenBucket(60, limit.Hour, 60))
-	window := must(decide.FixedWindow(60, limit.Hour))
+	window, strict := must(decide.FixedWindow(60, limit.Hour)), must(decide.StrictWindow(60, limit.Hour))
 	for name, tc := range map[string]struct {
 		counted, now *decide.Params
 		pause        limit.Span
@@ -76,6 +77,8 @@ func TestLeftAfterAPause(t *testing.T) {
 		"it is full":               {bucket, bucket, limit.Hour, 0},
 		"the window goes on":       {window, window, limit.Minute, 30},
 		"the window has ended":     {window, window, limit.Hour, 0},
+		"a strict window goes on":  {strict, strict, limit.Hour, 30},
+		"its tokens have returned": {strict, strict, 62 * limit.Minute, 0},
 		"the algorithm is another": {bucket, window, limit.Minute, 30},
 		"the limit is gone":        {bucket, nil, limit.Minute, 30},
 		"it is gone and was full":  {bucket, nil, limit.Hour, 0},

@@ -43,7 +43,7 @@ func (s *Store) importCounts(now limit.Instant) {
 
 func (c *Count) importTo(records *record.Node, now limit.Instant, k limit.Key, rule *record.Rule, file uint64) {
 	at, p := c.At, &rule.Params
-	if c.Tokens < 0 && p.Algorithm() != decide.Bucket && p.Algorithm() != decide.Sliding && p.WindowEnd(at) > now {
+	if c.Tokens < 0 && p.Algorithm() != decide.Bucket && !p.Slides() && p.WindowEnd(at) > now {
 		at = now // a refund has an effect only after the tokens that other enforcers have counted
 	}
 	records.Import(now, k, rule, file, at, c.Left(p, c.At))

@@ -9,4 +9,4 @@ spec:
   usage: {format: Anthropic}
   limits:
   - {name: logins, algorithm: SlidingWindow, strict: true, ban: 10m, rate: {requests: 5, per: 10m}}
-  - {name: spend, algorithm: FixedWindow, rate: {requests: 1000, per: Month, timeZone: Europe/Berlin, startDay: 31}}
+  - {name: spend, algorithm: FixedWindow, rate: {requests: 1000000000000000, per: Month, timeZone: Europe/Berlin, startDay: 31}}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/internal/timezone"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -18,7 +19,8 @@ import (
 //	cell        writer (8), end, version, charged, refunded; with holds their number (1) and the holds
 //	hold        number × 2 + keeps, estimate, deadline
 //	receipt     writer (8), end, version, charged, number, time
-//	rule        length (1), limit (8), variant, flags (1), requests, per or calendar, burst
+//	rule        length (1), limit (8), variant, flags (1), requests, per or calendar, burst;
+//	            unless both have their default, the start day (1) and the name of the time zone
 //
 // Numbers without a size are varints, and times are relative to since. Fixed sizes are big-endian.
 const (
@@ -26,8 +28,8 @@ const (
 
 	exactFlag, alwaysFlag = 0x80, 0x40 // beside the algorithm
 
-	maxTokens = 1 << 53
-	maxTime   = 1 << 62
+	maxTokens, maxExtendedTokens = 1 << 53, 1 << 62 // see Rule.maxCount
+	maxTime                      = 1 << 62
 
 	// maxGroup is the size of the largest group. It leaves room for the header of a frame and an entry.
 	maxGroup = wire.MaxPayload - 100
@@ -52,6 +54,9 @@ func appendRule(b []byte, r *Rule) []byte {
 	}
 	b = binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, 0), r.Limit), uint64(r.Variant))
 	b = appendUvarints(append(b, flags), uint64(p.Requests()), per, uint64(p.Burst()))
+	if hasOwnStart(p) {
+		b = append(append(b, byte(p.StartDay())), p.Zone().Name()...)
+	}
 	b[start] = byte(len(b) - start - 1)
 	return b
 }
@@ -167,7 +172,7 @@ func readRow(r *wire.Reader, out *row, hasHolds bool) {
 		r.Require(t >= 0 && t <= maxTime)
 		return t
 	}
-	readTokens := func() limit.Amount { return limit.Amount(r.Uvarint(maxTokens)) }
+	readTokens := func() limit.Amount { return limit.Amount(r.Uvarint(uint64(out.rule.maxCount()))) }
 	if out.at = readTime(); out.kind >= cell {
 		out.writer, out.end, out.version, out.charged = r.Uint64(), readTime(), uint32(r.Uvarint(math.MaxUint32)), readTokens()
 		r.Require(out.end > 0)
@@ -190,7 +195,7 @@ func readRow(r *wire.Reader, out *row, hasHolds bool) {
 		out.details = &details{holds: make([]hold, min(count, maxHolds))}
 		for i := range out.holds {
 			number := r.Uvarint(math.MaxUint32<<1 | 1)
-			h := hold{uint32(number >> 1), number&1 != 0, limit.Amount(r.Uvarint(uint64(decide.MaxRequests))), readTime()}
+			h := hold{uint32(number >> 1), number&1 != 0, limit.Amount(r.Uvarint(uint64(out.rule.maxEstimate()))), readTime()}
 			r.Require(h.number > previous)
 			out.holds[i], previous = h, h.number
 		}
@@ -225,16 +230,32 @@ func parseRule(code []byte) *Rule {
 		p, err = decide.TokenBucket(requests, per, burst)
 	case decide.Sliding:
 		p, err = decide.SlidingWindow(requests, per)
+	case decide.Strict:
+		p, err = decide.StrictWindow(requests, per)
 	case decide.Fixed:
 		p, err = decide.FixedWindow(requests, per)
 	case decide.CalendarFixed:
 		p, err = decide.CalendarWindow(requests, decide.Calendar(min(per, math.MaxUint8)))
 	}
-	if err != nil || r.Failed() || r.Len() > 0 {
+	if err == nil && r.Len() > 0 {
+		p, err = readStart(&r, p)
+	}
+	if err != nil || r.Failed() {
 		return nil
 	}
 	if flags&alwaysFlag != 0 {
 		p = p.ChargeAlways()
 	}
 	return NewRule(id, variant, p, flags&exactFlag != 0)
+}
+
+// readStart reads the rest of a rule, which says when the periods of p begin.
+func readStart(r *wire.Reader, p decide.Params) (decide.Params, error) {
+	day := int(r.Byte())
+	zone, err := timezone.Load(string(r.Bytes(r.Len())))
+	if err != nil {
+		return p, err
+	}
+	r.Require(day != 1 || zone != nil)
+	return p.StartingOn(day, zone)
 }

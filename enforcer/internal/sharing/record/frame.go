@@ -166,5 +166,5 @@ func (n *Node) receiveRows(now limit.Instant, p *peer, e *entry, in rows) {
 
 // isNews reports whether a peer that has all rows up to a stamp may lack r. The stamp 0 means that it has none.
 func (r *row) isNews(p *peer, after uint64) bool {
-	return after == 0 || r.stamp > after && r.from != p.Number
+	return (after == 0 || r.stamp > after && r.from != p.Number) && r.rule.readableBy(p)
 }

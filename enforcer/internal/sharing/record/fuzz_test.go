@@ -42,6 +42,7 @@ func TestRowsWithExtremeValues(t *testing.T) {
 	rules := rapid.SampledFrom([]*Rule{
 		bucket(1, decide.MaxPer), budget(bucket(decide.MaxRequests, ms)), budget(bucket(1, day)), sliding(1, ms),
 		sliding(decide.MaxRequests, decide.MaxPer), budget(fixed(1, ms)), exact(fixed(1, decide.MaxPer)), budget(monthly(1)),
+		strictWindow(1, ms), budget(strictWindow(decide.MaxRequests, decide.MaxPer)), inZone(large, decide.Month, 31, "Pacific/Apia"),
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		n := lone(0)

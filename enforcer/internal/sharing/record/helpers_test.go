@@ -45,7 +45,7 @@ func exact(r *Rule) *Rule  { return NewRule(r.Limit, r.Variant, r.Params, true) 
 func drawRule(t *rapid.T) *Rule {
 	n := rapid.SampledFrom([]limit.Amount{3, 100, 3000, 1_000_000}).Draw(t, "requests")
 	per := rapid.SampledFrom([]limit.Span{2 * minute, 7 * hour, 40 * day}).Draw(t, "per")
-	rule := []*Rule{bucket(n, per), sliding(n, per), fixed(n, per), monthly(n)}[rapid.IntRange(0, 3).Draw(t, "algorithm")]
+	rule := []*Rule{bucket(n, per), sliding(n, per), fixed(n, per), monthly(n), inZone(n*1_000_000, decide.Month, 31, "Australia/Lord_Howe")}[rapid.IntRange(0, 4).Draw(t, "algorithm")]
 	if rapid.Bool().Draw(t, "always") {
 		return budget(rule)
 	}

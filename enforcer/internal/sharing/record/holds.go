@@ -4,7 +4,6 @@ import (
 	"hash/fnv"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -74,7 +73,7 @@ func (n *Node) Reserve(now limit.Instant, key limit.Key, rule *Rule, estimate li
 
 // addHold is Reserve for a record that use has returned.
 func (n *Node) addHold(now limit.Instant, sh *shard, r *record, rule *Rule, estimate limit.Amount, h *Hold) {
-	c, estimate := n.ownCell(now, sh, r, rule), min(estimate, decide.MaxRequests)
+	c, estimate := n.ownCell(now, sh, r, rule), min(estimate, rule.maxEstimate())
 	if c.details == nil {
 		c.details = &details{}
 	}
@@ -112,7 +111,7 @@ func (n *Node) Release(now limit.Instant, h *Hold, cost limit.Amount) {
 // done when a second node has it. IsNew is false if this node knew a settlement.
 func (n *Node) Settle(now limit.Instant, t *Ticket, cost limit.Amount, w Waiter) (q *Query, isNew bool) {
 	in := t.receipt
-	in.version, in.charged, in.time = settled, min(max(0, cost), maxTokens), now
+	in.version, in.charged, in.time = settled, min(max(0, cost), in.rule.maxCount()), now
 	return n.writeReceipt(now, t.Key, in, w)
 }
 
@@ -149,7 +148,7 @@ func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row, tokens l
 		return
 	}
 	c.holds = slices.DeleteFunc(c.holds, func(h hold) bool { return h.number == in.number })
-	c.version, c.charged = c.version+1, min(c.charged.Add(in.charged), maxTokens)
+	c.version, c.charged = c.version+1, min(c.charged.Add(in.charged), c.rule.maxCount())
 	n.countHold(sh, c.rule, -1)
 	n.changed(now, sh, r, c, tokens)
 	i, _ := r.rows.find(c)

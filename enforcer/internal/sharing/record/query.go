@@ -238,7 +238,7 @@ func (n *Node) answer(now limit.Instant, p *peer, e *entry, out pool.Outbox) {
 	for position := uint64(0); position == 0 || len(rest) > 0; position++ {
 		b := appendUvarints(append(n.buffer[:0], byte(kindAnswer)), e.number, position, 0)
 		last := len(b) - 1
-		if n.buffer, rest = appendGroup(b, e.key, rest, nil); len(rest) == 0 {
+		if n.buffer, rest = appendGroup(b, e.key, rest, func(r *row) bool { return r.rule.readableBy(p) }); len(rest) == 0 {
 			n.buffer[last] = 1
 		}
 		n.send(now, p, n.buffer, out)

@@ -87,6 +87,11 @@ func (r *row) absorbed(number uint32) bool { return number <= r.version && r.hol
 
 func (r *row) net() limit.Amount { return r.charged.Sub(r.refunded) }
 
+// hasRoom reports whether a cell can take another hold, and the real costs of all its holds.
+func (r *row) hasRoom() bool {
+	return len(r.openHolds()) < maxHolds && r.version < 1<<31 && max(r.charged, r.refunded) < r.rule.maxCount()/2
+}
+
 // origin returns the earliest time of which the row may contain usage. A later reset voids it.
 func (r *row) origin() limit.Instant {
 	if r.kind == checkpoint {
@@ -145,9 +150,9 @@ func (r *row) add(now limit.Instant, tokens limit.Amount) {
 	}
 	r.version++
 	if tokens < 0 {
-		r.refunded = min(r.refunded.Sub(tokens), maxTokens)
+		r.refunded = min(r.refunded.Sub(tokens), r.rule.maxCount())
 	} else {
-		r.charged = min(r.charged.Add(tokens), maxTokens)
+		r.charged = min(r.charged.Add(tokens), r.rule.maxCount())
 	}
 	r.at = max(r.at, now)
 }

@@ -5,8 +5,22 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Covers reports whether a limit needs records: it takes more than a minute to refill, or it is a budget.
-func Covers(p *decide.Params) bool { return p.Period() > limit.Minute || p.ChargesAlways() }
+// Covers reports whether a limit needs records: it takes more than a minute to refill, or it is a budget. Strict
+// windows need the time of each use, and large amounts need whole numbers. Only records carry these.
+func Covers(p *decide.Params) bool {
+	return p.Period() > limit.Minute || p.ChargesAlways() || isExtended(p)
+}
+
+// extendedRevision is the first revision of the protocols whose nodes can read all rules, see pool.Member.
+const extendedRevision = 4
+
+// isExtended reports whether a rule needs extendedRevision.
+func isExtended(p *decide.Params) bool {
+	return p.Algorithm() == decide.Strict || p.Requests() > decide.MaxRequests || hasOwnStart(p)
+}
+
+// hasOwnStart reports whether the periods of a calendar window differ from the default ones.
+func hasOwnStart(p *decide.Params) bool { return p.StartDay() != 1 || p.Zone() != nil }
 
 // Rule is the limit under which tokens were used. Each row has its own, so a record can be read without the
 // policies, and after they have changed. A Rule is immutable. Make one with NewRule.
@@ -28,6 +42,22 @@ func NewRule(id uint64, variant uint16, p decide.Params, exact bool) *Rule {
 
 func (r *Rule) equal(o *Rule) bool { return r == o || o != nil && r.code == o.code }
 
+// readableBy reports whether a peer can decode the rule. It would drop a whole frame otherwise.
+func (r *Rule) readableBy(p *peer) bool {
+	return p.Revision >= extendedRevision || !isExtended(&r.Params)
+}
+
+// maxCount returns the highest count of a row. Nodes before extendedRevision read no more than maxTokens.
+func (r *Rule) maxCount() limit.Amount {
+	if isExtended(&r.Params) {
+		return maxExtendedTokens
+	}
+	return maxTokens
+}
+
+// maxEstimate returns the highest estimate of a hold. A larger one is never admitted.
+func (r *Rule) maxEstimate() limit.Amount { return max(decide.MaxRequests, r.Params.Burst()) }
+
 // sliceLength returns the longest time that one cell covers.
 func (r *Rule) sliceLength() limit.Span {
 	if r.Params.Algorithm() == decide.Bucket {
@@ -39,8 +69,11 @@ func (r *Rule) sliceLength() limit.Span {
 // sliceEnd returns the end of the slice that contains an instant.
 func (r *Rule) sliceEnd(at limit.Instant) limit.Instant {
 	length := maxSlice
-	if r.Params.Algorithm() == decide.Bucket {
+	switch p := &r.Params; {
+	case p.Algorithm() == decide.Bucket:
 		length = r.sliceLength()
+	case p.Algorithm() == decide.Strict && p.Per() < minSteppedPer:
+		return nextMultiple(at, limit.Millisecond)
 	}
 	return min(r.Params.StepEnd(at), at.Add(length-limit.Span(at)%length))
 }
@@ -59,7 +92,7 @@ func (r *Rule) refilledAt(at limit.Instant) limit.Instant {
 // client need not repay the excess. With Gossip, the client repays up to one burst.
 func (r *Rule) mostUsed() limit.Amount {
 	switch {
-	case r.Params.ChargesAlways(), r.Params.Algorithm() == decide.Sliding:
+	case r.Params.ChargesAlways(), r.Params.Slides():
 		return limit.MaxAmount
 	case r.Exact:
 		return r.Params.Burst()

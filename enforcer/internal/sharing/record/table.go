@@ -219,7 +219,7 @@ func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *rec
 func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row {
 	covered := max(r.rows.coveredUntil(), limit.Instant(n.cellsFrom.Load()))
 	for i := len(r.rows) - 1; i >= 0 && r.rows[i].end > now; i-- {
-		if c := &r.rows[i]; c.own && c.since >= covered && c.rule.equal(rule) && len(c.openHolds()) < maxHolds && c.version < 1<<31 {
+		if c := &r.rows[i]; c.own && c.since >= covered && c.rule.equal(rule) && c.hasRoom() {
 			return c
 		}
 	}

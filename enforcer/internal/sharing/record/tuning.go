@@ -11,6 +11,10 @@ const (
 	// maxSlice is the longest slice. Larger: cells wait longer for their checkpoint. Smaller: more cells.
 	maxSlice = limit.Day
 
+	// minSteppedPer is the shortest strict window that has a slice for each of its steps. Shorter ones have slices of a
+	// millisecond. Larger: their tokens return later. Smaller: more cells.
+	minSteppedPer = 48 * limit.Millisecond
+
 	// maxHolds is the number of unsettled holds in a cell. Such a cell must fit into a frame.
 	maxHolds = 32
 
