@@ -63,6 +63,7 @@ type Charge struct {
 	chargedTo  chargedTo
 	generation uint32       // of the lease, if chargedTo is toLease
 	recorded   limit.Amount // tokens added to the record
+	taken      limit.Amount // from a ledger or a local share; a refund gives back at most what was used
 }
 
 // chargedTo says where an admitted charge was counted, so that Undo refunds it there.
@@ -174,6 +175,7 @@ func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge
 	_, admitted := s.params.Take(s.state, now, c.Cost)
 	c.Outcome = Denied
 	if admitted || c.OnUnreachable == Admit {
+		c.taken = takenBy(c.Cost, &s.params, s.state, now)
 		s.charge(now, c.Cost)
 		c.Outcome, c.chargedTo = Admitted, toStandalone
 	}
@@ -210,7 +212,7 @@ func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge) {
 	}
 	sh.decided.Here++
 	l.activate(now)
-	c.Outcome = Denied
+	c.Outcome, c.taken = Denied, takenBy(c.Cost, l.params, l.state, now)
 	switch {
 	case c.isDone():
 		if l.chargeDone(now, c.Cost) {
@@ -275,6 +277,14 @@ func (c *Charge) denyFull(sh *shard) {
 	c.Outcome, c.Reading, c.Unavailable = Denied, decide.Reading{RetryAfter: Patience}, true
 }
 
+// takenBy returns by how many tokens a cost changes a state.
+func takenBy(cost limit.Amount, p *decide.Params, s decide.State, now limit.Instant) limit.Amount {
+	if cost >= 0 {
+		return cost
+	}
+	return max(cost, -p.Used(s, now))
+}
+
 // Undo refunds an admitted charge, because another limit of the same request has denied it.
 func (n *Node) Undo(now limit.Instant, c *Charge) {
 	sh := n.shardOf(c.ID.Key)
@@ -283,12 +293,12 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	l, h := sh.ledgers.find(c.ID.Key), sh.holders.find(c.ID.Key)
 	switch {
 	case c.chargedTo == toLedger && l != nil:
-		l.charge(now, -c.Cost)
+		l.charge(now, -c.taken)
 		n.queueCopy(sh, l)
 	case c.chargedTo == toLease && h != nil:
 		h.undo(now, c.generation, c.Cost)
 	case c.chargedTo == toStandalone && h != nil && h.standalone != nil:
-		h.standalone.charge(now, -c.Cost)
+		h.standalone.charge(now, -c.taken)
 	}
 	if c.Hold != nil {
 		n.records.Release(now, c.Hold, 0)
