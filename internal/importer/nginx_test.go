@@ -67,7 +67,8 @@ var nginxKeys = []struct {
 	{"the server's name", "", "$server_name", map[string]string{"GET //any/ 10.0.0.1": "z"}},
 	{"an empty header", "", "$http_x_user", map[string]string{"GET / ::1 x-user=a": "z a", "GET / ::1 x_user=a": ""}},
 	{"underscores", "underscores_in_headers on;", "$HTTP_api_key", map[string]string{"GET / ::1 api_key=a": "z a", "GET / ::1 api-key=a": "z a", "GET / ::1": ""}},
-	{"a parameter", "", "$arg_apiKey", map[string]string{"GET /?apiKey=a ::1": "z a", "GET / ::1": ""}},
+	{"a parameter", "", "$arg_apiKey", map[string]string{"GET /?apiKey=a ::1": "z a", "GET /?APIKEY=a ::1": "z a", "GET / ::1": ""}},
+	{"a cookie", "", "$cookie_Id", map[string]string{"GET / ::1 cookie=b=1;Id=a": "z a", "GET / ::1 cookie=b=1": ""}},
 	{"an allowlist", officeGeo + outsideMap, "$key", map[string]string{
 		"GET / 10.9.9.9": "", "GET / 2001:db8::1": "", "GET / 192.0.2.1": "", "GET / 192.0.2.2": "z 192.0.2.2", "GET / ::1": "z ::1",
 	}},
@@ -123,7 +124,7 @@ func TestNginxNamesWhatItCannotKeep(t *testing.T) {
 	const byAddress = "z: 1/1m+1 [source.address]"
 	for _, c := range []struct{ definitions, key, policies, note string }{
 		{"", "$http_x_forwarded_for", byAddress, "to do: nginx: zone z has the client's address instead of X-Forwarded-For"},
-		{"", "$arg_apikey", "z: 1/1m+1 [request.query['apikey']]", "nginx ignored the case"},
+		{"", "$cookie_Id", "z: 1/1m+1 [request.cookies['Id']]", "nginx ignored the case"},
 		{"index a; location / { try_files $uri /; }", "$remote_addr", byAddress, "index or try_files can make nginx ask twice"},
 		{`access_by_lua_block { require "resty.limit.req" }`, "$remote_addr", byAddress, "access_by_lua_block has a limit in Lua"},
 		{"include sso.conf;", "$remote_addr", byAddress, "include sso.conf was not found"},
@@ -131,9 +132,9 @@ func TestNginxNamesWhatItCannotKeep(t *testing.T) {
 		{"# passes apiVersion on\n", "$remote_addr", byAddress, ""},
 		{"server { limit_req zone=y; limit_req zone=z; }", "$remote_addr", "y: 1/1m+1 [source.address]; " + byAddress, "but keep that of zone y"},
 
-		{"", "$cookie_id", "", "enforcers do not see $cookie_id"},
+		{"", "$ssl_client_serial", "", "enforcers do not see $ssl_client_serial"},
 		{"", "$http_x_forwarded_host", "", "enforcers do not see $http_x_forwarded_host"},
-		{"server { set $http_id $cookie_id; }", "$http_id", "", "set sets $http_id"},
+		{"server { set $http_id $ssl_client_serial; }", "$http_id", "", "set sets $http_id"},
 		{"map $uri $key { ~^/(.*) $1; }", "$key", "", "enforcers do not see $1"},
 		{"map $uri $key { ~^/(?!a) a; }", "$key", "", "a regular expression that CEL lacks"},
 		{"map $request_uri $key { ~page= a; }", "$key", "", "an entry for a query"},
@@ -192,5 +193,5 @@ func TestIngressesHaveTheKeyOfTheirController(t *testing.T) {
 	if inside, outside := counterOf(t, r, "GET / 10.0.0.1 x-user=a"), counterOf(t, r, "GET / 11.0.0.1 x-user=a"); inside != "" || outside != "rps a" {
 		t.Errorf("got the counters %q and %q", inside, outside)
 	}
-	checkImport(t, importTexts(t, "a.yaml", ingress, "b.yaml", fmt.Sprintf(controller, "$cookie_id")), "", "limit-conn-zone-variable: enforcers do not see $cookie_id")
+	checkImport(t, importTexts(t, "a.yaml", ingress, "b.yaml", fmt.Sprintf(controller, "$ssl_client_serial")), "", "limit-conn-zone-variable: enforcers do not see $ssl_client_serial")
 }

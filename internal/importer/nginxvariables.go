@@ -243,9 +243,11 @@ func (k *keyReader) ofRequest(written string, compared bool) (_ part, ok bool) {
 	case family == "http" && rest != "" && !slices.Contains(replacedHeaders, rest):
 		return part{value: k.header(rest), optional: true}, true
 	case family == "arg" && rest != "":
-		parameter := written[len("arg_"):]
-		k.remark(toDo, "reads the parameter %q, and nginx ignored the case of that name: spell it in the policy as clients do, or they are not limited", parameter)
-		return part{value: expression("request.query[%s]", quote(parameter)), optional: true}, true
+		return part{value: expression("request.query.anyCase(%s)", quote(rest)), optional: true}, true
+	case family == "cookie" && rest != "":
+		cookie := written[len("cookie_"):]
+		k.remark(toDo, "reads the cookie %q, and nginx ignored the case of that name: spell it in the policy as your application does", cookie)
+		return part{value: expression("request.cookies[%s]", quote(cookie)), optional: true}, true
 	}
 	return part{}, false
 }

@@ -103,7 +103,6 @@ func (r *Result) addRatelimitDomain(sources []ratelimitSource) {
 		return
 	}
 	r.note(differs, "envoyproxy/ratelimit", "a denied call charges no limit, and a call charges each counter once: set charge: Always for costs after the response")
-	r.note(differs, "envoyproxy/ratelimit", "if Envoy sends a descriptor whose keys no rule has in that combination, the limits for a part of these keys now apply to it")
 	limits := r.limitsOfRules(source, tree.Rules, newSelector(tree.Domains[domain]))
 	if validDomain.MatchString(domain) {
 		r.add(source, namespace, domain, domain, limits)
@@ -130,9 +129,6 @@ func (r *Result) limitsOfRules(source string, rules []*ratelimit.Rule, s *select
 		if err != nil {
 			r.note(leftOut, source, "limit %s: %v: write it by hand, or keep the file", rule, err)
 			continue
-		}
-		if other := s.shapeOf(rule).reordered; other != "" {
-			r.note(differs, source, "%s also applies to descriptors with the keys %s: a policy does not see the order of entries", rule, other)
 		}
 		if len(selections) > 1 {
 			r.note(differs, source, "%s becomes %d limits, each for a range of values: one limit cannot exclude so many named values", rule, len(selections))

@@ -3,6 +3,7 @@ package importer_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -93,13 +94,18 @@ func tenantRules(n int) string {
 func TestRulesOfRatelimit(t *testing.T) {
 	const inJSON = `{"domain": "shop", "descriptors": [{"key": "user", "rate_limit": {"unit": "day", "requests_per_unit": 2}}]}`
 	quoted, _ := json.Marshal(inJSON)
-	user, gold := "key: user, "+perDay(2), "key: plan, value: gold, "+perDay(100)
+	user, gold, long := "key: user, "+perDay(2), "key: plan, value: gold, "+perDay(100), strings.Repeat("x", 600)
 	for name, c := range map[string]struct {
 		files  []string
 		limits string // descriptors, each with the limits that apply
 		note   string
 	}{
-		"a longer rule": {[]string{shopRules(user + ", descriptors: [{" + gold + "}]")}, "user=a [2] user=a,plan=gold [100] user=a,plan=free []", ""},
+		"a longer rule":         {[]string{shopRules(user + ", descriptors: [{" + gold + "}]")}, "user=a [2] user=a,plan=gold [100] user=a,plan=free []", ""},
+		"keys that no rule has": {[]string{shopRules(user)}, "user=a [2] user=a,path=b [] path=b,user=a [] user=a,user=b []", ""},
+		"very long keys": {
+			[]string{shopRules("key: a" + long + ", descriptors: [{key: b" + long + ", " + perDay(2) + "}]")},
+			fmt.Sprintf("a%[1]s=1,b%[1]s=2 [2] b%[1]s=2,a%[1]s=1 [] a%[1]s=1,b%[1]s=2,c=3 []", long), "",
+		},
 		"a key at two levels": {
 			[]string{shopRules("key: ip, "+perDay(0), "key: token, descriptors: [{key: ip, "+perDay(100)+"}]")}, "ip=a [0] token=a,ip=a [100]", "",
 		},
@@ -116,7 +122,7 @@ func TestRulesOfRatelimit(t *testing.T) {
 		"two quotas":        {[]string{shopRules(user+", quota_mode: true", gold+", quota_mode: true")}, "user=a [shadow]", "quota_mode of plan_gold"},
 		"a second document": {[]string{shopRules(user) + "---\n" + shopRules(gold)}, "plan=gold []", "only the first YAML document"},
 		"two orders": {
-			[]string{shopRules("key: user, descriptors: [{"+gold+"}]", "key: plan, descriptors: [{"+user+"}]")}, "", "plan.user also applies to descriptors with the keys [user plan]",
+			[]string{shopRules("key: user, descriptors: [{"+gold+"}]", "key: plan, descriptors: [{"+user+"}]")}, "user=a,plan=gold [100] plan=gold,user=a [2]", "",
 		},
 		"CR at the ends of lines": {[]string{strings.ReplaceAll(shopRules(user), "\n", "\r")}, "user=a [2]", ""},
 		"JSON":                    {[]string{inJSON}, "user=a [2]", ""},
@@ -179,31 +185,36 @@ func drawDescriptors(t *rapid.T, depth int, rules *int) string {
 	return "[" + strings.Join(all, ", ") + "]"
 }
 
-// A descriptor with the keys of any node gets exactly its rule, unless a note names a rule that differs.
+// A descriptor gets exactly its rule, also if it leaves the tree.
 func TestPoliciesSelectLikeTheTree(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := "domain: shop\ndescriptors: " + drawDescriptors(t, 3, new(int))
 		r := importRules(t, text)
-		if strings.Contains(r.notes, "order of entries") {
-			return
-		}
 		config, _, _ := ratelimit.Parse([]byte(text))
 		tree, _ := ratelimit.Build([]ratelimit.Config{config})
-		var check func(parent *ratelimit.Node, before []ratelimit.Entry)
-		check = func(parent *ratelimit.Node, before []ratelimit.Entry) {
+		check := func(entries []ratelimit.Entry) {
+			want := "[]"
+			if rule := tree.Domains["shop"].Match(entries); rule != nil {
+				want = fmt.Sprintf("[%d]", rule.RequestsPerUnit)
+			}
+			if got := r.limitsOf(entries); got != want {
+				t.Fatalf("%s\n%v has the limits %s, want %s", text, entries, got, want)
+			}
+		}
+		var walk func(parent *ratelimit.Node, before []ratelimit.Entry)
+		walk = func(parent *ratelimit.Node, before []ratelimit.Entry) {
+			before = slices.Clip(before)
+			for _, key := range []string{"a", "unknown"} {
+				check(append(before, ratelimit.Entry{Key: key, Value: "x"}))
+			}
 			for _, n := range parent.Children {
 				for _, value := range []string{"x", "xy", "xzy", "zy", "z"} {
-					entries, want := append(before[:len(before):len(before)], ratelimit.Entry{Key: n.Key, Value: value}), "[]"
-					if rule := tree.Domains["shop"].Match(entries); rule != nil {
-						want = fmt.Sprintf("[%d]", rule.RequestsPerUnit)
-					}
-					if got := r.limitsOf(entries); got != want {
-						t.Fatalf("%s\n%v has the limits %s, want %s", text, entries, got, want)
-					}
-					check(n, entries)
+					entries := append(before, ratelimit.Entry{Key: n.Key, Value: value}) //nolint:gocritic // before is clipped
+					check(entries)
+					walk(n, entries)
 				}
 			}
 		}
-		check(tree.Domains["shop"], nil)
+		walk(tree.Domains["shop"], nil)
 	})
 }

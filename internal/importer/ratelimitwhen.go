@@ -29,13 +29,11 @@ var errTooManyConditions = errors.New("too many other descriptors have priority 
 
 // selector writes the conditions under which a descriptor leads to a rule of one domain. In the tree, a
 // descriptor has at most one rule. In a policy, all limits apply whose conditions hold. So each limit must
-// exclude the values that lead to a sibling, and the keys that lead to a longer rule.
+// exclude the values that lead to a sibling, and all descriptors with other keys.
 type selector struct {
 	siblings map[*ratelimit.Node]map[string]*siblings // by parent and key
 	rivals   map[*ratelimit.Node]*siblings            // the results of rivalsOf
-	shapes   map[*ratelimit.Node]*shape
-	withKey  map[string][]*shape
-	spent    int // of maxExclusions
+	spent    int                                      // of maxExclusions
 }
 
 // siblings are children of one node that have the same key, and a value.
@@ -45,15 +43,12 @@ type siblings struct {
 }
 
 func newSelector(root *ratelimit.Node) *selector {
-	s := &selector{
-		siblings: map[*ratelimit.Node]map[string]*siblings{}, rivals: map[*ratelimit.Node]*siblings{},
-		shapes: map[*ratelimit.Node]*shape{}, withKey: map[string][]*shape{},
-	}
-	s.addChildren(root, &shape{longer: map[string]*shape{}})
+	s := &selector{siblings: map[*ratelimit.Node]map[string]*siblings{}, rivals: map[*ratelimit.Node]*siblings{}}
+	s.addChildren(root)
 	return s
 }
 
-func (s *selector) addChildren(parent *ratelimit.Node, parentShape *shape) {
+func (s *selector) addChildren(parent *ratelimit.Node) {
 	if len(parent.Children) == 0 {
 		return
 	}
@@ -69,8 +64,7 @@ func (s *selector) addChildren(parent *ratelimit.Node, parentShape *shape) {
 		default:
 			same.named = append(same.named, n.Value)
 		}
-		s.shapes[n] = s.extend(parentShape, n.Key)
-		s.addChildren(n, s.shapes[n])
+		s.addChildren(n)
 	}
 	for _, same := range byKey {
 		slices.Sort(same.named)
@@ -143,7 +137,7 @@ func (s *selector) selections(rule *ratelimit.Rule) (all [][]v1alpha1.Expression
 			when = append(when, excluding(value, lists)...)
 		}
 	}
-	when = append(when, s.shapeOf(rule).conditions...)
+	when = append(when, hasKeys(rule.Path)...)
 	for _, inRange := range ranges {
 		conditions := joined(slices.Concat(when, inRange))
 		if len(conditions) > policy.MaxWhen {
@@ -152,6 +146,22 @@ func (s *selector) selections(rule *ratelimit.Rule) (all [][]v1alpha1.Expression
 		all = append(all, conditions)
 	}
 	return all, nil
+}
+
+// hasKeys returns the conditions that a descriptor has exactly the keys of a path, in their order.
+func hasKeys(path []*ratelimit.Node) []v1alpha1.Expression {
+	keys := make([]string, len(path))
+	for i, n := range path {
+		keys[i] = quote(n.Key)
+	}
+	if list := strings.Join(keys, ", "); len(list) < packedLength {
+		return []v1alpha1.Expression{expression("descriptor.keys() == [%s]", list)}
+	}
+	all := []v1alpha1.Expression{expression("size(descriptor.keys()) == %d", len(keys))}
+	for i, key := range keys {
+		all = append(all, expression("descriptor.keys()[%d] == %s", i, key))
+	}
+	return all
 }
 
 // exclusions returns the conditions that exclude the patterns among the rivals of a node, and the lists of

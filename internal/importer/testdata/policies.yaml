@@ -16,7 +16,6 @@
 # to do: Ingress shop/app: set auth-url to /v1/auth/shop.app, as in docs/switch/nginx.md
 # left out: Ingress shop/app: the import cannot translate nginx.ingress.kubernetes.io/limit-rate: keep it, or write its limit by hand
 # differs: envoyproxy/ratelimit: a denied call charges no limit, and a call charges each counter once: set charge: Always for costs after the response
-# differs: envoyproxy/ratelimit: if Envoy sends a descriptor whose keys no rule has in that combination, the limits for a part of these keys now apply to it
 # left out: sources/ratelimit.yaml: detailed_metric and value_to_metric: no metric has the values of clients, but the console shows the busiest
 # differs: sources/ratelimit.yaml: user_o'brien is unlimited, so it has no limit in the policy
 # left out: sources/ratelimit.yaml: limit huge: rate: requests is 4294967295: use 1 to 1000000000
@@ -154,6 +153,7 @@ spec:
     when:
     - '!descriptor[''user''].startsWith(''bot-'')'
     - '!(descriptor[''user''] in [''o\''brien''])'
+    - descriptor.keys() == ['user']
   - algorithm: FixedWindow
     key:
     - descriptor['user']
@@ -168,6 +168,7 @@ spec:
     sharing: Exact
     when:
     - descriptor['user'].startsWith('bot-')
+    - descriptor.keys() == ['user']
   - algorithm: FixedWindow
     mode: Shadow
     name: generic-key-1-generic-key-b
@@ -178,6 +179,6 @@ spec:
     when:
     - descriptor['generic_key'] == '1'
     - descriptor.values('generic_key')[1] == 'b'
-    - size(descriptor.values('generic_key')) == 2
+    - descriptor.keys() == ['generic_key', 'generic_key']
   poolRef:
     name: default
