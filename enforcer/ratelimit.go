@@ -62,6 +62,9 @@ type RatelimitOptions struct {
 
 	// DebugListen is the address of the debug port. Without it, that port is closed.
 	DebugListen string
+
+	// Metrics says where the metrics of envoyproxy/ratelimit go.
+	Metrics RatelimitMetrics
 }
 
 func (r *RatelimitOptions) on() bool { return r.Config != "" || r.XDS != "" }
@@ -101,6 +104,8 @@ func (o *Options) validateRatelimit(wrong func(format string, args ...any)) {
 		wrong("--ratelimit-config and --ratelimit-xds exclude all other sources of limits: keep one")
 	case r.on() && o.Storage != "":
 		wrong("--storage does not keep the counts of envoyproxy/ratelimit's rules: remove it, and run several replicas")
+	default:
+		r.Metrics.validate(wrong)
 	}
 }
 
@@ -185,6 +190,7 @@ func (m *dropInMode) Run(ctx context.Context) {
 	if m.opts.Ratelimit.DebugListen != "" {
 		parts.Go(guard.Func(func() { m.serveDebug(ctx) }))
 	}
+	parts.Go(guard.Func(func() { m.loader.Service.Push(ctx, m.opts.Ratelimit.Metrics.interval()) }))
 	m.loader.Run(ctx)
 }
 
@@ -205,9 +211,11 @@ func (m *dropInMode) serveDebug(ctx context.Context) {
 func (m *dropInMode) newServers() error {
 	o, r := &m.opts, &m.opts.Ratelimit
 	record, observe := m.observer.Recorder("rls"), m.observer.Latency.Observer("rls")
+	sinks, mapped := r.Metrics.sinks(m.registry, o.Log)
 	service := dropin.New(dropin.Options{
 		Node: o.Node, Tallies: m.engine.Tallies(), Now: m.clock.Now, Runner: m.runner,
 		Shadow: r.Shadow, Quota: r.Quota, Metadata: r.Metadata, Headers: r.headers(), NearRatio: r.NearRatio,
+		Sinks: sinks, TimeUnit: r.Metrics.timeUnit(),
 		Record: func(req *request.Request, ans *request.Answer, took time.Duration) {
 			record(req, ans)
 			observe(ans.Outcome.String(), took)
@@ -222,6 +230,9 @@ func (m *dropInMode) newServers() error {
 	if err != nil {
 		return err
 	}
-	m.admin = m.newHTTPServer(nil, admin)
-	return errors.Join(m.registry.Register(service), m.registry.Register(m.replicas.Metric()))
+	m.admin = m.newHTTPServer(nil, r.Metrics.withPath(admin))
+	if !mapped {
+		err = m.registry.Register(service)
+	}
+	return errors.Join(err, m.registry.Register(m.replicas.Metric()))
 }

@@ -30,6 +30,7 @@ func ratelimitFlags(set *pflag.FlagSet, o *enforcer.RatelimitOptions) {
 	set.Float32Var(&o.NearRatio, "ratelimit-near-ratio", 0, "`part` of a limit above which the metrics count hits as near it (default 0.8)")
 	set.StringVar(&o.Empty, "ratelimit-empty", "", "`state` while the configuration has no domain: healthy or unhealthy (default: unhealthy with files, healthy with a control plane)")
 	set.StringVar(&o.DebugListen, "ratelimit-debug-listen", "", "`address` for the debug port of envoyproxy/ratelimit, with /rlconfig (default: closed)")
+	ratelimitMetricsFlags(set, &o.Metrics)
 }
 
 // environment reads environment variables, like os.LookupEnv.
@@ -71,6 +72,7 @@ func (env environment) startsAsRatelimit(program string, args []string) (rest []
 func (env environment) translated() environment {
 	values := env.ratelimitServer()
 	env.addAnswers(values)
+	env.addMetrics(values)
 	if env.get("CONFIG_TYPE", "") == byXDS {
 		env.addControlPlane(values)
 	} else if env.get("SLUICE_RATELIMIT_CONFIG", "") == "" {
@@ -89,24 +91,21 @@ func (env environment) translated() environment {
 // ignored returns the variables of envoyproxy/ratelimit that are in use and have no effect.
 func (env environment) ignored() (names []string) {
 	for _, name := range []string{
-		"USE_STATSD", "USE_DOG_STATSD", "EXTRA_TAGS", "PROMETHEUS_PATH", "PROMETHEUS_MAPPER_YAML", "PROMETHEUS_RESPONSE_TIME_AS_MILLISECONDS",
 		"TRACING_ENABLED", "STOP_CACHE_KEY_INCREMENT_WHEN_OVERLIMIT", "GRPC_UDS", "GRPC_CLIENT_TLS_SAN", "GRPC_MAX_CONNECTION_AGE",
 		"GRPC_MAX_CONNECTION_AGE_GRACE", "CONFIG_GRPC_XDS_NODE_METADATA", "CONFIG_GRPC_XDS_CLIENT_ADDITIONAL_HEADERS",
 	} {
-		byDefault := name == "USE_STATSD" && !env.is("DISABLE_STATS")
-		if on, err := strconv.ParseBool(env.get(name, strconv.FormatBool(byDefault))); on || err != nil {
+		if on, err := strconv.ParseBool(env.get(name, "false")); on || err != nil {
 			names = append(names, name)
 		}
 	}
 	return names
 }
 
-// addAnswers adds the settings for answers, metrics and health.
+// addAnswers adds the settings for answers and health.
 func (env environment) addAnswers(values map[string]string) {
 	for ours, theirs := range map[string]string{"SHADOW": "SHADOW_MODE", "QUOTA": "QUOTA_MODE", "METADATA": "RESPONSE_DYNAMIC_METADATA"} {
 		values["RATELIMIT_"+ours] = strconv.FormatBool(env.is(theirs))
 	}
-	values["RATELIMIT_NEAR_RATIO"] = env.get("NEAR_LIMIT_RATIO", "")
 	if env.is("LIMIT_RESPONSE_HEADERS_ENABLED") {
 		values["RATELIMIT_HEADERS"] = strings.Join([]string{
 			env.get("LIMIT_LIMIT_HEADER", "RateLimit-Limit"), env.get("LIMIT_REMAINING_HEADER", "RateLimit-Remaining"), env.get("LIMIT_RESET_HEADER", "RateLimit-Reset"),

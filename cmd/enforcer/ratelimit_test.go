@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer"
 )
@@ -37,7 +38,7 @@ func TestTheEnvironmentOfEnvoyGateway(t *testing.T) {
 }
 
 func TestTheCommandsOfRatelimit(t *testing.T) {
-	files := map[string]string{"RUNTIME_ROOT": "/data", "RUNTIME_SUBDIRECTORY": "ratelimit", "SHADOW_MODE": "true"}
+	files := map[string]string{"RUNTIME_ROOT": "/data", "RUNTIME_SUBDIRECTORY": "ratelimit", "SHADOW_MODE": "true", "USE_STATSD": "false"}
 	inPlace := enforcer.RatelimitOptions{Config: "/data/ratelimit/config", ConfigSiblings: true, Shadow: true, DebugListen: ":6070"}
 	for command, want := range map[string]enforcer.RatelimitOptions{
 		"/bin/ratelimit": inPlace, "/enforcer": inPlace, "/enforcer /bin/ratelimit": inPlace, "/enforcer --max-keys 5": inPlace,
@@ -56,13 +57,39 @@ func TestTheSettingsOfRatelimit(t *testing.T) {
 	o, ignored := startWith(t, "ratelimit", map[string]string{
 		"RUNTIME_WATCH_ROOT": "false", "QUOTA_MODE": "true", "RESPONSE_DYNAMIC_METADATA": "true", "NEAR_LIMIT_RATIO": "0.5", "DEBUG_PORT": "7",
 		"LIMIT_RESPONSE_HEADERS_ENABLED": "true", "LIMIT_RESET_HEADER": "Reset", "HEALTHY_WITH_AT_LEAST_ONE_CONFIG_LOADED": "false",
-		"PROMETHEUS_MAPPER_YAML": "/mapper.yaml", "GRPC_MAX_CONNECTION_AGE": "1h", "TRACING_ENABLED": "0",
+		"DISABLE_STATS": "true", "GRPC_MAX_CONNECTION_AGE": "1h", "TRACING_ENABLED": "0",
 	})
 	want := enforcer.RatelimitOptions{
 		Config: "/srv/runtime_data/current/config", Quota: true, Metadata: true, NearRatio: 0.5, DebugListen: ":7",
 		Headers: "RateLimit-Limit,RateLimit-Remaining,Reset", Empty: "healthy",
 	}
-	if o.Ratelimit != want || !slices.Equal(ignored, []string{"USE_STATSD", "PROMETHEUS_MAPPER_YAML", "GRPC_MAX_CONNECTION_AGE"}) {
+	if o.Ratelimit != want || !slices.Equal(ignored, []string{"GRPC_MAX_CONNECTION_AGE"}) {
 		t.Errorf("%+v, ignored %v", o.Ratelimit, ignored)
+	}
+}
+
+func TestTheMetricsOfRatelimit(t *testing.T) {
+	for variables, want := range map[string]enforcer.RatelimitMetrics{
+		"":                   {StatsD: "tcp://localhost:8125"},
+		"USE_STATSD=false":   {},
+		"DISABLE_STATS=true": {},
+		"STATSD_HOST=stats STATSD_PORT=9125 STATSD_PROTOCOL=udp EXTRA_TAGS=env:prod STATS_FLUSH_INTERVAL=1s": {
+			StatsD: "udp://stats:9125", Tags: "env:prod", Interval: time.Second,
+		},
+		"USE_DOG_STATSD=true USE_DOG_STATSD_MOGRIFIERS=hits DOG_STATSD_MOGRIFIER_HITS_PATTERN=(.*) DOG_STATSD_MOGRIFIER_HITS_NAME=a DOG_STATSD_MOGRIFIER_HITS_TAGS=b:$1": {
+			DogStatsD: "localhost:8125", Mogrifiers: `[{"name":"a","pattern":"(.*)","tags":"b:$1"}]`,
+		},
+		"USE_PROMETHEUS=true PROMETHEUS_MAPPER_YAML=/mapper.yaml PROMETHEUS_PATH=/stats PROMETHEUS_RESPONSE_TIME_AS_MILLISECONDS=true": {
+			Mapper: "/mapper.yaml", Path: "/stats", Milliseconds: true,
+		},
+	} {
+		values := map[string]string{}
+		for variable := range strings.FieldsSeq(variables) {
+			name, value, _ := strings.Cut(variable, "=")
+			values[name] = value
+		}
+		if o, ignored := startWith(t, "ratelimit", values); o.Ratelimit.Metrics != want || len(ignored) > 0 {
+			t.Errorf("%s: %+v, ignored %v", variables, o.Ratelimit.Metrics, ignored)
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package dropin
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
@@ -12,20 +13,23 @@ import (
 
 // metrics have the names and labels that dashboards and alerts for envoyproxy/ratelimit read.
 type metrics struct {
-	series seriesTable
+	tables []*seriesTable // by naming; without a pusher, only the first
+	pusher *pusher        // nil without Options.Sinks
 
 	calls, invalidCalls, shadowedCalls, loads, failedLoads prometheus.Counter
 	responseTime                                           prometheus.Histogram
+	timeUnit                                               time.Duration // of responseTime
 }
 
-func newMetrics() *metrics {
+func newMetrics(o *Options) *metrics {
 	const prefix = "ratelimit_service_"
 	counter := func(name, help string, l prometheus.Labels) prometheus.Counter {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: prefix + name, Help: help, ConstLabels: l})
 	}
 	method := prometheus.Labels{"grpc_method": "ShouldRateLimit"}
-	return &metrics{
-		series:        seriesTable{ofValues: map[labels]*series{}},
+	m := &metrics{
+		tables:        []*seriesTable{newSeriesTable(byLabels)},
+		timeUnit:      cmp.Or(o.TimeUnit, time.Second),
 		calls:         counter("total_requests", "Calls by gRPC.", method),
 		invalidCalls:  counter("should_rate_limit_error", "Calls without a domain or a descriptor.", prometheus.Labels{"err_type": "service_error"}),
 		shadowedCalls: counter("global_shadow_mode", "Calls that only SHADOW_MODE admitted.", nil),
@@ -35,6 +39,11 @@ func newMetrics() *metrics {
 			Name: prefix + "response_time_seconds", Help: "Duration of calls by gRPC.", ConstLabels: method,
 		}),
 	}
+	if len(o.Sinks) > 0 {
+		m.pusher = newPusher(m, o.Sinks)
+		m.tables = append(m.tables, m.pusher.rules)
+	}
+	return m
 }
 
 func (m *metrics) collectors() []prometheus.Collector {
@@ -43,16 +52,20 @@ func (m *metrics) collectors() []prometheus.Collector {
 
 func (m *metrics) observeCall(began time.Time) {
 	m.calls.Inc()
-	m.responseTime.Observe(time.Since(began).Seconds())
+	took := time.Since(began)
+	m.responseTime.Observe(float64(took) / float64(m.timeUnit))
+	if m.pusher != nil {
+		m.pusher.addTime(took)
+	}
 }
 
-// hitMetrics describe the fields of a series.
-var hitMetrics = [...]*prometheus.Desc{
-	hitMetric("total_hits", "Hits of a rule."),
-	hitMetric("within_limit", "Hits of descriptors that were within their limit."),
-	hitMetric("near_limit", "Hits from NEAR_LIMIT_RATIO to 100 % of the limit."),
-	hitMetric("over_limit", "Hits above the limit."),
-	hitMetric("shadow_mode", "Hits above the limit of a rule that never denies."),
+// hitMetrics describe series.counters.
+var hitMetrics = [len(hitNames)]*prometheus.Desc{
+	hitMetric(hitNames[0], "Hits of a rule."),
+	hitMetric(hitNames[1], "Hits of descriptors that were within their limit."),
+	hitMetric(hitNames[2], "Hits from NEAR_LIMIT_RATIO to 100 % of the limit."),
+	hitMetric(hitNames[3], "Hits above the limit."),
+	hitMetric(hitNames[4], "Hits above the limit of a rule that never denies."),
 }
 
 func hitMetric(name, help string) *prometheus.Desc {
@@ -71,8 +84,8 @@ func (s *Service) Describe(out chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector. Rules that differ only after their second entry share a series.
 func (s *Service) Collect(out chan<- prometheus.Metric) {
-	for l, h := range s.metrics.series.all() {
-		for i, hits := range [len(hitMetrics)]*atomic.Uint64{&h.total, &h.within, &h.near, &h.over, &h.shadowed} {
+	for l, h := range s.metrics.tables[byLabels].all() {
+		for i, hits := range h.counters() {
 			out <- prometheus.MustNewConstMetric(hitMetrics[i], prometheus.CounterValue, float64(hits.Load()), l[:]...)
 		}
 	}
@@ -90,8 +103,10 @@ func (s *Service) addHits(c *decision, denied bool) {
 	var calls *atomic.Uint64
 	for i, h := range c.counted {
 		r, used := c.rules[i], c.used(i, h)
-		if hits := s.metrics.series.of(r, c.Domain, c.Descriptors[i].Entries); hits != nil {
-			hits.add(r, h.Hits, used, s.options.NearRatio)
+		for _, t := range s.metrics.tables {
+			if hits := t.of(r, c.Domain, c.Descriptors[i].Entries); hits != nil {
+				hits.add(r, h.Hits, used, s.options.NearRatio)
+			}
 		}
 		over := used > uint64(r.RequestsPerUnit)
 		if over {
@@ -109,6 +124,9 @@ func (s *Service) addHits(c *decision, denied bool) {
 	}
 	if calls != nil {
 		calls.Add(1)
+	}
+	if p := s.metrics.pusher; p != nil && !c.known {
+		p.addUnknown(c.Domain, len(c.Descriptors))
 	}
 	if c.shadowed {
 		s.metrics.shadowedCalls.Inc()

@@ -30,7 +30,7 @@ type rule struct {
 	current *rlsv3.RateLimitResponse_RateLimit // shared by all answers, which only read it
 	usage   *usage
 
-	series   *series          // for hits without the values of entries; nil if a descriptor brings the limit
+	series   [namings]*series // for hits without the values of entries; nil if a descriptor brings the limit
 	byValue  bool             // the labels of its hits have values of entries
 	metadata *structpb.Struct // nil without any; answers only read it
 }
@@ -92,7 +92,9 @@ func (s *Service) SetTree(tree *ratelimit.Tree) (_ *policy.Snapshot, problems er
 			p.Limits = append(p.Limits, r.describe())
 		}
 	}
-	s.metrics.series.setRules(next.all)
+	for _, t := range s.metrics.tables {
+		t.setRules(next.all)
+	}
 	s.rules.Store(next)
 	d := policy.New("ratelimit", policies)
 	digests := d.Digests()

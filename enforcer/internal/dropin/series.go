@@ -19,17 +19,42 @@ const (
 	maxLabels = 1024
 )
 
-// labels has the values of domain, key1 and key2.
+// labels identifies a series. What it has depends on the naming.
 type labels [3]string
 
-// series has the hits with the same labels.
-type series struct{ total, within, near, over, shadowed atomic.Uint64 }
+// naming is a way to divide hits into series.
+type naming uint8
 
-// seriesTable has all series of a Service. It is safe for concurrent use.
+const (
+	byLabels naming = iota // domain, key1 and key2, as in the default mapping to Prometheus
+	byName                 // only the first text: the name in StatsD, with all entries
+	namings
+)
+
+// series has the hits with the same labels.
+type series struct {
+	total, within, near, over, shadowed atomic.Uint64
+
+	pushed bool // a pusher has sent its counters; only its goroutine uses this
+}
+
+// hitNames has the names of series.counters.
+var hitNames = [...]string{"total_hits", "within_limit", "near_limit", "over_limit", "shadow_mode"}
+
+func (s *series) counters() [len(hitNames)]*atomic.Uint64 {
+	return [...]*atomic.Uint64{&s.total, &s.within, &s.near, &s.over, &s.shadowed}
+}
+
+// seriesTable has all series of one naming. It is safe for concurrent use.
 type seriesTable struct {
+	naming   naming
 	mu       sync.RWMutex
 	ofRules  map[labels]*series
 	ofValues map[labels]*series // has no labels of ofRules
+}
+
+func newSeriesTable(n naming) *seriesTable {
+	return &seriesTable{naming: n, ofValues: map[labels]*series{}}
 }
 
 // setRules gives each rule its series, and drops those of earlier rules.
@@ -38,14 +63,14 @@ func (t *seriesTable) setRules(rules []*rule) {
 	defer t.mu.Unlock()
 	next := map[labels]*series{}
 	for _, r := range rules {
-		l := r.labels(r.Domain, nil)
+		l := r.labels(t.naming, r.Domain, nil)
 		if next[l] == nil {
 			next[l] = t.findLocked(l)
 		}
 		if next[l] == nil {
 			next[l] = &series{}
 		}
-		r.series = next[l]
+		r.series[t.naming] = next[l]
 		delete(t.ofValues, l)
 	}
 	t.ofRules = next
@@ -61,9 +86,13 @@ func (t *seriesTable) findLocked(l labels) *series {
 // of returns the series for a descriptor, or nil if it has none.
 func (t *seriesTable) of(r *rule, domain string, entries []request.Entry) *series {
 	if !r.byValue {
-		return r.series
+		return r.series[t.naming]
 	}
-	l := r.labels(domain, entries)
+	return t.ofValue(r.labels(t.naming, domain, entries), r.series[t.naming])
+}
+
+// ofValue returns the series for labels that a client has chosen. If there is no room, it returns otherwise.
+func (t *seriesTable) ofValue(l labels, otherwise *series) *series {
 	t.mu.RLock()
 	s, full := t.findLocked(l), len(t.ofValues) >= maxValueSeries
 	t.mu.RUnlock()
@@ -71,7 +100,7 @@ func (t *seriesTable) of(r *rule, domain string, entries []request.Entry) *serie
 	case s != nil:
 		return s
 	case full || len(l[0])+len(l[1])+len(l[2]) > maxLabels:
-		return r.series
+		return otherwise
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -93,12 +122,20 @@ func (t *seriesTable) all() map[labels]*series {
 }
 
 // labels returns the labels for the entries of a descriptor. Without entries it returns those of the rule.
-func (r *rule) labels(domain string, entries []request.Entry) labels {
-	names := []string{domain}
-	for i := range min(2, max(len(r.Path), len(entries))) {
+func (r *rule) labels(n naming, domain string, entries []request.Entry) (l labels) {
+	names, levels := []string{domain}, max(len(r.Path), len(entries))
+	if n == byLabels {
+		levels = min(levels, len(l)-1)
+	}
+	for i := range levels {
 		names = append(names, r.levelName(i, entries))
 	}
-	return labelsOf(strings.Join(names, "."))
+	name := statsDName(strings.Join(names, "."))
+	if n == byName {
+		return labels{name}
+	}
+	copy(l[:], strings.SplitN(name, ".", len(l)+1)) // a dot in a domain or a value begins the next label
+	return l
 }
 
 func (r *rule) levelName(i int, entries []request.Entry) string {
@@ -120,15 +157,12 @@ func (r *rule) levelName(i int, entries []request.Entry) string {
 }
 
 var (
-	statsDSeparators = strings.NewReplacer(":", "_", "|", "_")
+	statsDSeparators = strings.NewReplacer(":", "_", "|", "_", "\n", "_")
 	ipv4Address      = regexp.MustCompile(`\d{1,3}(\.\d{1,3}){3}`)
 )
 
-// labelsOf divides a name of StatsD at its dots, as envoyproxy/ratelimit does. The dots of an IPv4 address
-// become '_'. Any other dot in a domain or a value begins the next label.
-func labelsOf(name string) (l labels) {
+// statsDName replaces the separators of StatsD and the dots of IPv4 addresses by '_', as envoyproxy/ratelimit does.
+func statsDName(name string) string {
 	name = statsDSeparators.Replace(strings.ToValidUTF8(name[:min(len(name), 2*maxLabels)], "?"))
-	name = ipv4Address.ReplaceAllStringFunc(name, func(address string) string { return strings.ReplaceAll(address, ".", "_") })
-	copy(l[:], strings.SplitN(name, ".", len(l)+1))
-	return l
+	return ipv4Address.ReplaceAllStringFunc(name, func(address string) string { return strings.ReplaceAll(address, ".", "_") })
 }

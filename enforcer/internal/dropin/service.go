@@ -18,6 +18,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/statsd"
 	"github.com/sluice-dev/sluice/enforcer/internal/tally"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -42,6 +43,12 @@ type Options struct {
 	// NearRatio is the part of a limit above which hits are near it, in the metrics. The default is 0.8.
 	NearRatio float32
 
+	// TimeUnit is the unit of the response times that Collect reports. The default is a second.
+	TimeUnit time.Duration
+
+	// Sinks get the metrics by their names in StatsD, see Push.
+	Sinks []statsd.Sink
+
 	// Record is called for each valid call.
 	Record func(req *request.Request, ans *request.Answer, took time.Duration)
 }
@@ -57,7 +64,7 @@ type Service struct {
 // New returns a Service without limits.
 func New(o Options) *Service {
 	o.NearRatio = cmp.Or(o.NearRatio, 0.8)
-	s := &Service{options: o, metrics: newMetrics()}
+	s := &Service{options: o, metrics: newMetrics(&o)}
 	s.rules.Store(&rules{tree: &ratelimit.Tree{}})
 	return s
 }
