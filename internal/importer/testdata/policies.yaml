@@ -18,7 +18,6 @@
 # differs: envoyproxy/ratelimit: a denied call charges no limit, and a call charges each counter once: set charge: Always for costs after the response
 # left out: sources/ratelimit.yaml: detailed_metric and value_to_metric: no metric has the values of clients, but the console shows the busiest
 # differs: sources/ratelimit.yaml: user_o'brien is unlimited, so it has no limit in the policy
-# left out: sources/ratelimit.yaml: limit huge: rate: requests is 4294967295: use 1 to 1000000000
 ---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
@@ -169,6 +168,16 @@ spec:
     when:
     - descriptor['user'].startsWith('bot-')
     - descriptor.keys() == ['user']
+  - algorithm: FixedWindow
+    key:
+    - descriptor['huge']
+    name: huge
+    rate:
+      per: 24h
+      requests: 4294967295
+    sharing: Exact
+    when:
+    - descriptor.keys() == ['huge']
   - algorithm: FixedWindow
     mode: Shadow
     name: generic-key-1-generic-key-b
