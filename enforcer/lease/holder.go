@@ -109,7 +109,7 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 			h.mustAsk = true
 		}
 		return Admitted
-	case cost > h.params.Burst() || now < h.denyUntil:
+	case cost > h.params.Burst() || now < h.denyUntil && !h.mayGetLess(cost):
 		return Denied
 	}
 	return Pending
@@ -131,6 +131,12 @@ func (h *holder) undo(now limit.Instant, generation uint32, cost limit.Amount) {
 		h.settled -= min(h.settled-min(h.settled, h.reported), uint64(cost))
 		h.expire(now)
 	}
+}
+
+// mayGetLess reports whether the owner of a budget has denied only reservations above a cost. A request then asks again
+// with what is left.
+func (h *holder) mayGetLess(cost limit.Amount) bool {
+	return h.params.ChargesAlways() && !h.ownerFull && max(1, cost) <= h.left.Add(h.held())
 }
 
 // wait adds a request that waits for the owner's answer.
