@@ -4,6 +4,7 @@
 package quotafields
 
 import (
+	"math/bits"
 	"strconv"
 	"unsafe"
 
@@ -32,7 +33,7 @@ type Writer struct {
 // contain it.
 type quota struct{ policy, name, limit string }
 
-// maxInteger is the largest integer of a structured field (RFC 9651, section 3.3.1).
+// maxInteger is the largest integer of a structured field (RFC 9651, section 3.3.1). Larger amounts become this one.
 const maxInteger = 999_999_999_999_999
 
 // neverWait is the time in Retry-After for a request that will never be admitted, such as one of
@@ -61,11 +62,14 @@ func (w *Writer) write(ans *request.Answer, borrow bool) []Field {
 	}
 	q := w.quotas.Of(v.Quota, describe)
 	state, remaining, wait := w.state(q.name, v, borrow)
+	if v.Remaining > maxInteger {
+		remaining = strconv.FormatInt(int64(v.Remaining), 10)
+	}
 	fields := w.fields[:0]
 	if q.policy != "" {
 		fields = append(fields, Field{"RateLimit-Policy", q.policy})
 	}
-	if q.name != "" && v.Remaining <= maxInteger {
+	if q.name != "" {
 		fields = append(fields, Field{"RateLimit", state})
 	}
 	if v.Denied {
@@ -88,7 +92,7 @@ func (w *Writer) state(name string, v *request.Verdict, borrow bool) (value, rem
 	seconds := WaitSeconds(v)
 	b := append(append(w.text[:0], name...), ";a="...)
 	from := len(b)
-	b = strconv.AppendInt(b, int64(v.Remaining), 10)
+	b = strconv.AppendInt(b, int64(min(v.Remaining, maxInteger)), 10)
 	to := len(b)
 	b = strconv.AppendInt(append(b, ";w="...), max(1, seconds), 10) // the draft requires at least 1
 	b = append(append(append(b, ";r="...), b[from:to]...), ";t="...)
@@ -139,12 +143,12 @@ func Name(q *request.Quota) string { return q.Policy + "/" + q.Limit }
 func policyItem(q *request.Quota) httpsfv.Item {
 	item := httpsfv.NewItem(Name(q))
 	requests, window := wholeSeconds(q)
-	item.Params.Add("q", int64(requests))
+	item.Params.Add("q", int64(min(requests, maxInteger)))
 	if window > 0 && !q.InFlight {
 		item.Params.Add("w", window)
 	}
 	if q.Burst != requests {
-		item.Params.Add("sluice-burst", int64(q.Burst))
+		item.Params.Add("sluice-burst", int64(min(q.Burst, maxInteger)))
 	}
 	return item
 }
@@ -156,8 +160,12 @@ func wholeSeconds(q *request.Quota) (requests limit.Amount, seconds int64) {
 		return q.Requests, 0
 	}
 	seconds = q.Per.CeilSeconds()
-	added := limit.Span(seconds)*limit.Second - q.Per // less than a second, so the product fits
-	return q.Requests + q.Requests*limit.Amount(added)/limit.Amount(q.Per), seconds
+	hi, lo := bits.Mul64(uint64(q.Requests), uint64(seconds)*uint64(limit.Second))
+	if hi >= uint64(q.Per) {
+		return limit.MaxAmount, seconds
+	}
+	whole, _ := bits.Div64(hi, lo, uint64(q.Per))
+	return limit.Amount(min(whole, uint64(limit.MaxAmount))), seconds
 }
 
 // list returns a list with one item, or "" if a structured field cannot contain it.

@@ -22,6 +22,8 @@ func TestFields(t *testing.T) {
 	unlimited := request.Quota{Requests: limit.MaxAmount}
 	huge := plain
 	huge.Requests, huge.Burst = 1e15, 1e15
+	large := short
+	large.Requests, large.Burst = 1e12, 1e12
 	var writer quotafields.Writer // its cache must not change later answers
 	for name, tc := range map[string]struct {
 		verdict request.Verdict
@@ -103,7 +105,19 @@ func TestFields(t *testing.T) {
 		},
 		"a number too large for a structured field": {
 			request.Verdict{Quota: &huge, Remaining: 1e15, ResetAfter: limit.Second},
-			[]quotafields.Field{{"X-RateLimit-Limit", "1000000000000000"}, {"X-RateLimit-Remaining", "1000000000000000"}, {"X-RateLimit-Reset", "1"}},
+			[]quotafields.Field{
+				{"RateLimit-Policy", `"shop/per-client";q=999999999999999;w=1`},
+				{"RateLimit", `"shop/per-client";a=999999999999999;w=1;r=999999999999999;t=1`},
+				{"X-RateLimit-Limit", "1000000000000000"}, {"X-RateLimit-Remaining", "1000000000000000"}, {"X-RateLimit-Reset", "1"},
+			},
+		},
+		"a large amount in a part of a second": {
+			request.Verdict{Quota: &large, Remaining: 1, ResetAfter: limit.Millisecond},
+			[]quotafields.Field{
+				{"RateLimit-Policy", `"shop/per-client";q=4000000000000;w=1;sluice-burst=1000000000000`},
+				{"RateLimit", `"shop/per-client";a=1;w=1;r=1;t=1`},
+				{"X-RateLimit-Limit", "1000000000000"}, {"X-RateLimit-Remaining", "1"}, {"X-RateLimit-Reset", "1"},
+			},
 		},
 		"a name with characters that a structured field cannot contain": {
 			request.Verdict{Quota: &odd, Remaining: 1, ResetAfter: limit.Second},
