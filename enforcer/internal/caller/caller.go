@@ -1,7 +1,6 @@
 package caller
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,13 +144,19 @@ func (c *Caller) Domain(domain string) (namespace string, err error) {
 }
 
 // route is Domain for the domain of a route, which belongs to the namespace of its Gateway. The policies of a route
-// apply whichever Gateway a caller names, so the caller needs the namespace of the route too.
+// apply whichever Gateway a caller names. So unless the Gateway is one of the pool's, the caller needs their namespaces too.
 func (c *Caller) route(domain string) (namespace string, err error) {
-	for needed := range request.RouteNamespaces(domain) {
-		if !c.uses(needed) {
-			return "", c.refuse(errRoute, domain)
+	gateway, _ := request.SplitRouteDomain(domain)
+	namespace, _, _ = strings.Cut(gateway, "/")
+	if !c.uses(namespace) {
+		return "", c.refuse(errRoute, domain)
+	}
+	if s := c.frontend.guard.Engine.Snapshot(); s != nil && !s.HasGateway(gateway) {
+		for target := range s.Targets(domain) {
+			if !c.uses(target.Namespace) {
+				return "", c.refuse(errRoute, domain)
+			}
 		}
-		namespace = cmp.Or(namespace, needed)
 	}
 	return namespace, nil
 }

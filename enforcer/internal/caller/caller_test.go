@@ -15,6 +15,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/token"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/tokentest"
 )
 
@@ -55,6 +57,34 @@ func TestAKnownCallerCostsAlmostNoAllocation(t *testing.T) {
 		}
 	}); n > 1 {
 		t.Errorf("gRPC: %v allocations, want only gRPC's copy of the metadata", n)
+	}
+}
+
+func TestARouteBelongsToTheNamespaceOfItsGateway(t *testing.T) {
+	f, text := restricted(t)
+	ledger := policy.Policy{
+		Namespace: "bank", Name: "ledger", Domain: "bank.ledger", Targets: []policy.Target{{Kind: request.HTTPRoute, Name: "ledger"}},
+		Limits: []policy.Limit{{Name: "all", Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"}}},
+	}
+	snapshot, err := policy.Compile(&policy.Document{
+		Version: policy.MaxVersion, Pool: "default", Policies: []policy.Policy{ledger}, Gateways: []string{"edge/public", "shop/public"},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.guard.Engine.SetPolicy(0, snapshot)
+	ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(metadataKey, text))
+	for domain, allowed := range map[string]bool{
+		"gateway:shop/public":                          true,
+		"gateway:shop/public:httproute/bank/ledger":    true,
+		"gateway:shop/invented:httproute/bank/another": true, // it has no policy
+		"gateway:shop/invented:httproute/bank/ledger":  false,
+		"gateway:edge/public":                          false,
+		"gateway:edge/public:httproute/shop/cart":      false,
+	} {
+		if err := f.AuthorizeGRPC(ctx, domain); (err == nil) != allowed {
+			t.Errorf("a caller of shop asks for %s: %v", domain, err)
+		}
 	}
 }
 

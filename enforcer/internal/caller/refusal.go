@@ -71,7 +71,7 @@ var (
 	errDomain  = newRefusal(forbidden, codes.PermissionDenied, "no policy in the caller's namespaces has this domain: correct the domain, "+
 		"or bind the caller to the policy's namespace in spec.callers of the EnforcerPool")
 	errRoute = newRefusal(forbidden, codes.PermissionDenied, "the Gateway or its route is not in the caller's namespaces: "+
-		"bind the caller to both namespaces in spec.callers of the EnforcerPool")
+		"bind the caller to the Gateway's namespace in spec.callers of the EnforcerPool, and add the Gateway to spec.gateways")
 	errHold = newRefusal(forbidden, codes.PermissionDenied, "this hold is not from the caller's namespaces, or was reserved without credentials: "+
 		"send the whole text of the hold, with the credentials of the reservation")
 	errNoSeed = newRefusal(forbidden, codes.Unavailable, call.ErrNoAnswer.Error())
