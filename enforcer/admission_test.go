@@ -89,7 +89,10 @@ clusters: [{name: c, cluster: {server: "http://`+freeAddress(t)+`"}}], users: [{
 	if h, err := healthv1.NewHealthClient(conn).Check(t.Context(), &healthv1.HealthCheckRequest{}); err != nil || h.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
 		t.Errorf("health: %v, %v", h, err)
 	}
-	for _, frontend := range []string{"rls", "http"} {
+	if err := process(t.Context(), conn, "web"); status.Code(err) != codes.Unavailable {
+		t.Errorf("ext_proc answers %v, want Unavailable", err)
+	}
+	for _, frontend := range []string{"rls", "http", "extproc"} {
 		e.hasMetric(`sluice_requests_refused_total{frontend="` + frontend + `",reason="starting"} 1`)
 	}
 }

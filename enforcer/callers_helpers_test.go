@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 	"testing"
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
+	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/grpc"
@@ -167,6 +169,25 @@ func (s *sender) envoy(domain string, d *ratelimitv3.RateLimitDescriptor) (*rlsv
 	return rlsv3.NewRateLimitServiceClient(s.conn).ShouldRateLimit(s.ctx, &rlsv3.RateLimitRequest{Domain: domain, Descriptors: []*ratelimitv3.RateLimitDescriptor{d}})
 }
 
+// process asks about a request as Envoy's ext_proc filter does.
+func process(ctx context.Context, conn *grpc.ClientConn, domain string) error {
+	ctx, cancel := context.WithCancel(metadata.AppendToOutgoingContext(ctx, "sluice-domain", domain))
+	defer cancel()
+	stream, err := extprocv3.NewExternalProcessorClient(conn).Process(ctx)
+	if err != nil {
+		return err
+	}
+	_ = stream.Send(&extprocv3.ProcessingRequest{Request: &extprocv3.ProcessingRequest_RequestHeaders{}}) // Recv returns the error
+	if _, err = stream.Recv(); err == nil {
+		_ = stream.CloseSend()
+		_, err = stream.Recv() // the slot has returned when the stream ends
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
 // domainRoutes are all calls that name a domain.
 var domainRoutes = map[string]func(s *sender, domain string) reply{
 	"forward auth":           func(s *sender, d string) reply { return s.post("/v1/auth/"+d, "") },
@@ -181,6 +202,7 @@ var domainRoutes = map[string]func(s *sender, domain string) reply{
 		_, err := s.envoy(d, &ratelimitv3.RateLimitDescriptor{Limit: &ratelimitv3.RateLimitDescriptor_RateLimitOverride{RequestsPerUnit: 99, Unit: typev3.RateLimitUnit_HOUR}})
 		return replyOf(err)
 	},
+	"ext_proc": func(s *sender, d string) reply { return replyOf(process(s.ctx, s.conn, d)) },
 	"gRPC Check": func(s *sender, d string) reply {
 		all, err := s.batch(&limitsv1.Request{Domain: d})
 		if all[0].GetPermissionDenied() {

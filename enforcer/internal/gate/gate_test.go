@@ -150,6 +150,22 @@ func TestCallsThatWaitInTheSocketAreRefused(t *testing.T) {
 	read(100, false)
 }
 
+func TestAPatientConnectionWaitsLonger(t *testing.T) {
+	s := newStage()
+	_, server := connect(t, s.Gate)
+	server.late.Store(true)
+	if SetPatience(server.LocalAddr(), time.Second); Late(server.LocalAddr()) {
+		t.Error("the first call is late by the default patience")
+	}
+	server.overdue(100, true)
+	if s.passed.Add(int64(time.Second)); server.overdue(100, true) {
+		t.Error("a call is late within its patience")
+	}
+	if s.passed.Add(1); !server.overdue(100, true) {
+		t.Error("a call is not late after its patience")
+	}
+}
+
 func TestOtherAddressesAreNeverLate(t *testing.T) {
 	if Late(nil) || Late(&net.TCPAddr{}) {
 		t.Error("an address is late that belongs to no gate")

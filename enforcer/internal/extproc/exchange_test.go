@@ -1,0 +1,185 @@
+package extproc
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	filterv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_proc/v3"
+	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/rls"
+)
+
+const (
+	failedLogin = "response.status == 401 ? 5 : 0"
+	failedCall  = "response.trailers['grpc-status'] == '16' ? 5 : 0"
+
+	chat   = "/v1/chat/completions"
+	events = "content-type: text/event-stream"
+	hello  = `data: {"choices":[{"delta":{"content":"Hello"}}]}` + "\n\n"
+	usage  = `data: {"choices":[],"usage":{"prompt_tokens":25,"completion_tokens":15}}` + "\n\n"
+	done   = "data: [DONE]\n\n"
+
+	// estimate is what the first request of a limit reserves.
+	estimate = 1
+)
+
+// parts returns what an answer asks Envoy for.
+func parts(r *extprocv3.ProcessingResponse) string {
+	var all []string
+	m := r.GetModeOverride()
+	for name, asked := range map[string]bool{
+		"upload": m.GetRequestBodyMode() == filterv3.ProcessingMode_STREAMED, "headers": m.GetResponseHeaderMode() == filterv3.ProcessingMode_SEND,
+		"body": m.GetResponseBodyMode() == filterv3.ProcessingMode_STREAMED, "trailers": m.GetResponseTrailerMode() == filterv3.ProcessingMode_SEND,
+	} {
+		if asked {
+			all = append(all, name)
+		}
+	}
+	slices.Sort(all)
+	return strings.Join(all, " ")
+}
+
+func TestEnvoyIsAskedOnlyForWhatLimitsRead(t *testing.T) {
+	for name, c := range map[string]struct {
+		limit      policy.Limit
+		path, want string
+	}{
+		"status":     {daily(100, failedLogin), chat, "headers"},
+		"trailers":   {daily(100, failedCall), chat, "headers trailers"},
+		"slot":       {oneSlot, chat, "trailers"},
+		"embeddings": {daily(100, "usage.total"), "/v1/embeddings", "body headers trailers"},
+		"chat":       {daily(100, "usage.total"), chat, "body headers trailers upload"},
+	} {
+		run(t, name, []policy.Limit{c.limit}, func(s *stage) {
+			one := s.open()
+			defer one.leave()
+			if got := parts(one.send(post(c.path))); got != c.want {
+				s.Errorf("Envoy is asked for %q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestWhatAStreamCosts(t *testing.T) {
+	type messages = []*extprocv3.ProcessingRequest
+	ok, okCall, okEvents := respond(false, ":status: 200"), respond(false, ":status: 200", "content-type: application/grpc"), respond(false, ":status: 200", events)
+	for name, c := range map[string]struct {
+		cost     string
+		messages messages
+		ends     bool // the enforcer ends the stream; otherwise Envoy does
+		want     limit.Amount
+	}{
+		"a failed login":          {failedLogin, messages{respond(false, ":status: 401")}, true, 5},
+		"a login":                 {failedLogin, messages{ok}, true, 0},
+		"an aborted login":        {failedLogin, nil, false, estimate},
+		"a failed call":           {failedCall, messages{okCall, trailers("grpc-status: 16")}, true, 5},
+		"an early failure":        {failedCall, messages{respond(true, ":status: 200", "content-type: application/grpc", "grpc-status: 16")}, true, 5},
+		"an aborted call":         {failedCall, messages{okCall}, false, estimate},
+		"no trailers":             {failedCall, messages{ok, download("text", true)}, true, 0},
+		"events":                  {"usage.total", messages{okEvents, download(hello+usage[:30], false), download(usage[30:]+done, true)}, true, 40},
+		"events without usage":    {"usage.total", messages{okEvents, download(hello+done, true)}, true, estimate},
+		"an abort before usage":   {"usage.total", messages{okEvents, download(hello, false)}, false, estimate},
+		"an abort after usage":    {"usage.total", messages{okEvents, download(hello+usage, false)}, false, 40},
+		"an error of the model":   {"usage.total", messages{respond(false, ":status: 500"), download("sorry", true)}, true, 0},
+		"an error without a body": {"usage.total", messages{respond(true, ":status: 503")}, true, 0},
+	} {
+		run(t, name, []policy.Limit{daily(100, c.cost)}, func(s *stage) {
+			one := s.open()
+			one.send(post("/"))
+			for _, m := range c.messages {
+				one.send(m)
+			}
+			if c.ends {
+				s.expectUsed(c.want) // before the client has the end of its response
+				one.expectEnd()
+			}
+			one.leave()
+			s.expectUsed(c.want)
+		})
+	}
+}
+
+func TestOnlyTheBodyShowsTheEndOfAResponseWithoutTrailers(t *testing.T) {
+	run(t, "", []policy.Limit{daily(100, failedCall)}, func(s *stage) {
+		for contentType, want := range map[string]string{"application/grpc": "", "application/grpc-web": "body headers trailers"} {
+			one := s.open()
+			one.send(post("/"))
+			if got := parts(one.send(respond(false, ":status: 200", "content-type: "+contentType))); got != want {
+				s.Errorf("for %s, the mode changes to %q, want %q", contentType, got, want)
+			}
+			one.leave()
+		}
+	})
+}
+
+func TestAChatAsksForItsUsage(t *testing.T) {
+	run(t, "", []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
+		one := s.open()
+		changes := one.send(post(chat, "accept-encoding: br")).GetRequestHeaders().GetResponse().GetHeaderMutation()
+		if !slices.Equal(linesOf(changes), []string{"Accept-Encoding: identity"}) || !slices.Equal(changes.GetRemoveHeaders(), []string{"content-length"}) {
+			s.Errorf("the changes of the headers are %v", changes)
+		}
+		s.EndStreams() // must not cut the body
+		var body []byte
+		for _, m := range []*extprocv3.ProcessingRequest{upload(`{"`, false), upload(`str`, false), upload(`eam":true}`, true)} {
+			change, replaces := one.send(m).GetRequestBody().GetResponse().GetBodyMutation().GetMutation().(*extprocv3.BodyMutation_Body)
+			if !replaces {
+				s.Fatalf("%v is not replaced", m)
+			}
+			body = append(body, change.Body...)
+		}
+		if want := `{"stream":true,"stream_options":{"include_usage":true}}`; string(body) != want {
+			s.Errorf("the body is %s, want %s", body, want)
+		}
+		one.expectEnd()
+	})
+}
+
+// Envoy does not tell how a response has ended unless it sends the body.
+func TestASlotDoesNotMakeAResponseAnAbort(t *testing.T) {
+	run(t, "", []policy.Limit{daily(100, failedLogin), oneSlot}, func(s *stage) {
+		one := s.open()
+		one.send(post("/"))
+		one.send(respond(false, ":status: 200"))
+		if got := s.status(post("/")); got != 429 {
+			s.Errorf("during the body, another request gets %d", got)
+		}
+		one.leave()
+		s.expectUsed(0)
+		if got := s.status(post("/")); got != 200 {
+			s.Errorf("after the response, another request gets %d", got)
+		}
+	})
+}
+
+func TestAStreamOutlastsTheAgeOfItsConnection(t *testing.T) {
+	run(t, "", []policy.Limit{daily(100, "usage.total"), oneSlot}, func(s *stage) {
+		one := s.open()
+		one.send(post("/"))
+		one.send(respond(false, ":status: 200", events))
+		time.Sleep(3 * rls.DefaultMaxConnectionAge)
+		if got := s.status(post("/")); got != 429 {
+			s.Errorf("another request gets %d", got)
+		}
+		one.send(download(usage+done, true))
+		s.expectUsed(40)
+	})
+}
+
+func TestStreamsDoNotBlockAStop(t *testing.T) {
+	run(t, "", []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
+		one := s.open()
+		one.send(post("/"))
+		one.send(respond(false, ":status: 200", events))
+		one.send(download(usage, false))
+		s.EndStreams()
+		s.grpc.GracefulStop()
+		one.expectEnd() // after an error, Envoy would cut the response unless it fails open
+		s.expectUsed(40)
+	})
+}
