@@ -71,7 +71,12 @@ func (a *account) tokens(c *Call) int {
 		return c.Cost
 	case c.Outcome != Admitted:
 		return 0
-	case a.Kind == Budget && !c.audit:
+	case a.Kind == Priced && !c.audit && c.client.quits != stays:
+		if c.Op == Reserve {
+			return 1 // the lowest estimate
+		}
+		return 0
+	case a.settlesCosts() && !c.audit:
 		if c.Op != Settle || c.repeats {
 			return 0
 		}

@@ -37,6 +37,7 @@ type behaviour struct {
 	parallel int           // reservations at a time; 0: it only checks
 	keeps    time.Duration // time from a reservation to its settlement
 	timeout  time.Duration // of its reservations; 0: holdTimeout
+	quits    quitting
 }
 
 const (
@@ -99,12 +100,15 @@ func behaviours(l Limit) map[string]behaviour {
 		"honest": {honest: true, every: time.Second}, "newcomer": {honest: true, every: time.Second, begins: newcomer},
 	}
 	for name, b := range all {
-		if l.Kind == Budget {
+		if l.settlesCosts() {
 			b.parallel, b.keeps = 4, 100*ms
 		}
 		all[name] = b
 	}
-	if l.Kind == Budget {
+	if l.Kind == Priced {
+		maps.Copy(all, quitters())
+	}
+	if l.settlesCosts() {
 		all[late] = behaviour{honest: true, every: time.Second, parallel: 4, keeps: 1500 * ms, timeout: 500 * ms}
 	}
 	return all

@@ -121,6 +121,10 @@ type Call struct {
 	Timeout  time.Duration // of a reservation
 	Hold     string        // result of Reserve, and argument of Settle
 
+	// Priced sends the Cost to a limit of that kind: as the usage of a settlement, or else with the descriptor. Aborted
+	// makes that settlement a response without a status.
+	Priced, Aborted bool
+
 	Interval
 	Outcome Outcome
 

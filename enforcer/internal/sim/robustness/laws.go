@@ -179,6 +179,7 @@ func (a *account) checkQuota() string {
 	if a.Kind == Always { // costs that are already incurred count in any case
 		bound += 5 * a.total(always, func(e *Event) float64 { return a.withoutOwner(e, quota, 0) })
 	}
+	bound += a.underestimated()
 	if got := a.sum(always, isLoad); got > bound {
 		return fmt.Sprintf("got %.0f tokens; the bound is %.0f", got, bound)
 	}
@@ -195,7 +196,7 @@ func (a *account) checkLost() string {
 
 func (a *account) checkDoubled() string {
 	used, rest := a.sum(always, isLoad), a.sum(always, isAudit)
-	uncertain := 0.0
+	uncertain := a.unknownEstimates()
 	for _, c := range a.calls {
 		if c.Outcome == NoAnswer && (c.Op != Settle || !a.hasRecords()) { // the client repeats a settlement
 			uncertain += float64(c.Cost)

@@ -61,7 +61,7 @@ func generateLimit(r *rand.Rand) Limit {
 	return l
 }
 
-func (l Limit) isLong() bool   { return l.Kind == Quota || l.Kind == Always || l.Kind == Budget }
+func (l Limit) isLong() bool   { return l.Kind == Quota || l.Kind == Always || l.settlesCosts() }
 func (l Limit) hasSlots() bool { return l.Kind == Slots || l.Kind == FairSlots }
 func (l Limit) isFair() bool   { return l.Kind == FairRate || l.Kind == FairSlots }
 func (l Limit) isExact() bool  { return l.Sharing == "Exact" }
@@ -114,6 +114,9 @@ func policyOf(s *Script, factor int) (all []policy.Limit) {
 		}
 		if l.isFair() {
 			out.Algorithm = policy.FairShare
+		}
+		if l.Kind == Priced {
+			out.Cost = "usage.output"
 		}
 		if l.Kind == Always {
 			out.Charge = policy.Always

@@ -84,7 +84,7 @@ func (a *account) auditExcess() float64 {
 // unsettled returns the estimates that count until their holds expire, because an event has lost their receipts.
 func (a *account) unsettled(e *Event) (tokens float64) {
 	for _, c := range a.calls {
-		if a.Kind == Budget && c.Op == Settle && a.hasRecords() && e.losesBoth() && (Interval{e.From, e.From}).widen(stored, unreplicated).contains(c.To) {
+		if a.settlesCosts() && c.Op == Settle && a.hasRecords() && e.losesBoth() && (Interval{e.From, e.From}).widen(stored, unreplicated).contains(c.To) {
 			tokens += estimated
 		}
 	}

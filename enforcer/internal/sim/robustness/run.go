@@ -198,12 +198,12 @@ func (r *runner) request(c *client, node, cost int) {
 		r.send(call, func() {})
 	default:
 		call.Op, call.Timeout = Reserve, cmp.Or(c.timeout, holdTimeout)
-		if kind == Budget {
+		if r.Script.Limits[c.limits[0]].settlesCosts() {
 			call.Cost = estimated
 		}
 		c.open++
 		r.send(call, func() {
-			if call.Outcome == Admitted {
+			if call.Outcome == Admitted && c.quits != vanishes {
 				r.releases = append(r.releases, release{reserve: call, cost: cost, at: call.To + c.keeps})
 			} else {
 				c.open--
@@ -217,13 +217,14 @@ func (r *runner) request(c *client, node, cost int) {
 func (r *runner) settle(x release, node int) {
 	c := x.reserve.client
 	call := &Call{Node: node, Op: Settle, Client: c.name, Limits: x.reserve.Limits, Cost: x.cost, Hold: x.reserve.Hold, client: c, releases: x.reserve, repeats: x.repeats}
+	call.Priced, call.Aborted = r.Script.Limits[c.limits[0]].Kind == Priced, c.quits == aborts
 	r.send(call, func() {
 		const repeatedPart = 4
 		switch {
 		case x.repeats:
 			return
 		case call.Outcome == Admitted || call.Outcome == Unknown:
-			if c.open--; r.Script.Limits[c.limits[0]].Kind != Budget || r.rand.IntN(repeatedPart) != 0 {
+			if c.open--; !r.Script.Limits[c.limits[0]].settlesCosts() || r.rand.IntN(repeatedPart) != 0 {
 				return
 			}
 			x.repeats, x.at = true, call.To+pick(r.rand, 0, 300*time.Millisecond, 4*time.Second)

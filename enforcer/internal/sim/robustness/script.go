@@ -94,6 +94,7 @@ func Generate(seed uint64) Script {
 		s.Faults = append(s.Faults, generateFault(r, &s))
 	}
 	s.Limits = append(s.Limits, banningLimit(seed)...)
+	s.Limits = append(s.Limits, pricedLimit(seed)...)
 	return s
 }
 

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/enforcer/httpcheck"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
@@ -58,13 +59,26 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 	var body struct {
 		requestjson.Request
 		Timeout string `json:"timeout,omitempty"`
+
+		Response *httpcheck.Response `json:"response,omitempty"`
+		Usage    *httpcheck.Usage    `json:"usage,omitempty"`
 	}
-	body.Cost = new(int64(call.Cost))
+	switch {
+	case call.Aborted:
+		body.Response = &httpcheck.Response{Aborted: true}
+	case call.Priced && call.Op == robustness.Settle:
+		body.Usage = &httpcheck.Usage{Output: int64(call.Cost)}
+	default:
+		body.Cost = new(int64(call.Cost))
+	}
 	path := "/v1/settle/" + call.Hold
 	if call.Op != robustness.Settle {
 		path, body.Descriptors = "/v1/check/"+robustness.Domain, make([]requestjson.Descriptor, 1)
 		for _, position := range call.Limits {
 			body.Descriptors[0].Entries = append(body.Descriptors[0].Entries, requestjson.Entry{Key: robustness.LimitName(position), Value: call.Client})
+		}
+		if call.Priced {
+			body.Descriptors[0].Cost = body.Cost
 		}
 	}
 	if call.Op == robustness.Reserve {

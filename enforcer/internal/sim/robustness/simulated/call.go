@@ -46,6 +46,7 @@ func (c *openCall) prepare(random *rand.Rand) {
 	for _, position := range c.Limits {
 		req.Descriptors[0].Entries = append(req.Descriptors[0].Entries, request.Entry{Key: robustness.LimitName(position), Value: c.Client})
 	}
+	req.Descriptors[0].Cost, req.Descriptors[0].HasCost = req.Cost, c.Priced
 	check := call.Check{Engine: e, Request: req, Answer: &c.answer}
 	switch c.Op {
 	case robustness.Check:
@@ -57,6 +58,20 @@ func (c *openCall) prepare(random *rand.Rand) {
 		var holds call.Holds
 		holds, c.refused = call.ParseHandle(c.process.now(), e, c.Hold)
 		c.operation = call.NewSettle(e, holds, req.Cost, random.Uint64())
+		if c.Priced && c.refused == nil {
+			c.itemize(random)
+		}
+	}
+}
+
+// itemize replaces the operation by a settlement with a response. If that is refused, the operation does nothing.
+func (c *openCall) itemize(random *rand.Rand) {
+	e, s := c.process.engine, &request.Settlement{Response: &request.Response{Aborted: true}}
+	if !c.Aborted {
+		s.Response = &request.Response{Usage: request.Usage{Output: int64(c.Cost), Seen: true, Final: true}}
+	}
+	if c.operation, c.refused = call.NewItemized(c.process.now(), e, c.Hold, s, random.Uint64()); c.refused != nil {
+		c.operation = call.NewSettle(e, call.Holds{}, 0, 0)
 	}
 }
 

@@ -1,0 +1,56 @@
+package robustness
+
+import "time"
+
+// This file has the clients and the bounds of a limit whose cost reads the response. Change it together with docs/guarantees.md.
+
+// Priced is a Budget whose cost is usage.output. The limit chooses the estimate, and clients settle with the usage.
+const Priced Kind = "priced"
+
+// maxCost is the highest cost of a request, and so the highest estimate.
+const maxCost = 5
+
+// pricedLimit returns a limit of the kind Priced for every fourth seed.
+func pricedLimit(seed uint64) []Limit {
+	if seed%4 != 2 {
+		return nil
+	}
+	return []Limit{{Kind: Priced, Sharing: []string{"", "Exact"}[seed/4%2]}}
+}
+
+// settlesCosts reports whether clients reserve tokens, and settle the real cost.
+func (l Limit) settlesCosts() bool { return l.Kind == Budget || l.Kind == Priced }
+
+// quitting is how a client of a Priced limit tries to get its requests for free. Each of them must cost its estimate.
+type quitting uint8
+
+const (
+	stays    quitting = iota
+	aborts            // it leaves before the response
+	vanishes          // no settlement comes, as if the front end had crashed
+)
+
+func quitters() map[string]behaviour {
+	const ms = time.Millisecond
+	return map[string]behaviour{
+		"aborting":  {every: 50 * ms, parallel: 4, keeps: 100 * ms, quits: aborts},
+		"vanishing": {every: 50 * ms, parallel: 4, timeout: 500 * ms, quits: vanishes},
+	}
+}
+
+// underestimated returns how many tokens a client may use above its quota because its estimates were too low.
+func (a *account) underestimated() float64 {
+	if a.Kind != Priced {
+		return 0
+	}
+	withoutOwner := a.total(always, func(e *Event) float64 { return a.withoutOwner(e, quota, 0) })
+	return (maxCost - 1) * (float64(a.clients[0].parallel) + withoutOwner)
+}
+
+// unknownEstimates returns how many tokens the estimates of a client that quits may have cost beyond account.tokens.
+func (a *account) unknownEstimates() float64 {
+	if a.clients[0].quits == stays {
+		return 0
+	}
+	return (maxCost - 1) * a.sum(always, isLoad)
+}
