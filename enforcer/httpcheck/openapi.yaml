@@ -159,19 +159,21 @@ paths:
         the request. The X-Forwarded and X-Original headers count only if the caller is a trusted proxy.
       parameters:
       - $ref: "#/components/parameters/domain"
-      - {name: deny, in: query, description: The status of a denial. nginx needs 403., schema: {type: integer, enum: [403, 429], default: 429}}
-      - name: headers
+      - &deny {name: deny, in: query, description: The status of a denial. nginx needs 403., schema: {type: integer, enum: [403, 429], default: 429}}
+      - &family
+        name: headers
         in: query
         description: The family of headers that the proxy sets. By default both count, and must agree.
         schema: {type: string, enum: [x-forwarded, x-original]}
-      - name: hops
+      - &hops
+        name: hops
         in: query
         description: The position of the client in X-Forwarded-For, from the end. With 0, it is the last address that is not a trusted proxy.
         schema: {type: integer, minimum: 0}
       - &forwardedFor {name: X-Forwarded-For, in: header, description: The addresses of the client and of earlier proxies., schema: {type: string}}
-      - {name: X-Forwarded-Method, in: header, description: The method of the request., schema: {type: string}}
-      - {name: X-Forwarded-Host, in: header, description: The host of the request., schema: {type: string}}
-      - {name: X-Forwarded-Uri, in: header, description: The path and query of the request., schema: {type: string}}
+      - &forwardedMethod {name: X-Forwarded-Method, in: header, description: The method of the request., schema: {type: string}}
+      - &forwardedHost {name: X-Forwarded-Host, in: header, description: The host of the request., schema: {type: string}}
+      - &forwardedUri {name: X-Forwarded-Uri, in: header, description: The path and query of the request., schema: {type: string}}
       - {name: X-Original-Method, in: header, description: The method of the request., schema: {type: string}}
       - {name: X-Original-Host, in: header, description: The host of the request., schema: {type: string}}
       - {name: X-Original-Uri, in: header, description: The path and query of the request., schema: {type: string}}
@@ -210,6 +212,27 @@ paths:
       responses:
         <<: *authResponses
         "403": *forbidden
+
+  /v1/route/{kind}/{namespace}/{name}:
+    get:
+      operationId: authForRoute
+      summary: Decide a request of a route of the Gateway API (forward auth)
+      description: |
+        It works like /v1/auth/{domain}, with the policies that target the Gateway or the route. The manager writes
+        this address into the Middleware of a Traefik route. With /RULE after the name, the policies of that rule apply too.
+      parameters:
+      - {name: kind, in: path, required: true, description: The kind of the route., schema: {type: string, enum: [httproute, grpcroute]}}
+      - {name: namespace, in: path, required: true, description: The namespace of the route., schema: {type: string}, example: shop}
+      - {name: name, in: path, required: true, description: The name of the route., schema: {type: string}, example: cart}
+      - {name: gateway, in: query, required: true, description: "The Gateway, as NAMESPACE/NAME.", schema: {type: string}, example: edge/public}
+      - *deny
+      - *family
+      - *hops
+      - *forwardedFor
+      - *forwardedMethod
+      - *forwardedHost
+      - *forwardedUri
+      responses: *authResponses
 
   /json:
     post:

@@ -20,6 +20,7 @@ func TestDescription(t *testing.T) {
 
 	checks(c, open)
 	holds(c, open)
+	itemized(c, open)
 	forwardAuth(c, open)
 	envoyJSON(c, open)
 	invalidCalls(c, open)
@@ -47,7 +48,8 @@ const alice = `"descriptors":[{"entries":[{"key":"api_key","value":"alice"}]}]`
 func checks(c *checker, url string) {
 	const check = "POST /v1/check/storefront"
 	c.send(url, 200, call{route: check, body: `{"method":"GET","path":"/a?b=c","host":"shop.example","query":{"d":"e"},"headers":{"x-api-key":"alice"},
-		"source":{"address":"192.0.2.1"},"descriptors":[{"entries":[{"key":"k","value":"v"}],"cost":1}],"cost":1}`})
+		"source":{"address":"192.0.2.1"},"descriptors":[{"entries":[{"key":"k","value":"v"}],"cost":1}],"cost":1,
+		"jwt":{"sub":"alice"},"route":{"namespace":"shop","name":"cart","rule":"add"}}`})
 	c.send(url, 200, call{route: check, body: withKey("alice")})
 	c.send(url, 429, call{route: check, body: withKey("alice")})
 	c.send(url, 429, call{route: check, body: withKey("banned")})
@@ -84,9 +86,28 @@ func holds(c *checker, url string) {
 	c.send(url, 410, call{route: "POST /v1/settle/" + hold, body: cost})
 }
 
+func itemized(c *checker, url string) {
+	settle := "POST /v1/settle/" + c.reserve(url, "chat", `{`+alice+`}`)
+	for _, body := range []string{`{"costs":{"output":1}}`, `{"response":{}}`, `{"usage":{"output":1}}`} {
+		c.send(url, 400, call{route: settle, body: body})
+	}
+	for _, body := range []string{`{"costs":{"chat/calls":-1}}`, `{"usage":{"input":-1}}`, `{"costs":{},"cost":-1}`} {
+		c.send(url, 400, call{route: settle, body: body, invalid: true})
+	}
+	c.send(url, 200, call{route: settle, body: `{"costs":{"chat/calls":3},"request":{` + alice + `},
+		"response":{"status":200,"headers":{"X-Price":"10"},"trailers":{"x-fee":"5"},"aborted":false,"neverSent":false},
+		"usage":{"input":1,"cachedInput":2,"cacheWrite":3,"output":4,"model":"large"}}`})
+	balances := fmt.Sprint(c.send(url, 200, call{route: "POST /v1/balance/chat", body: `{` + alice + `}`}))
+	if !strings.Contains(balances, "used:3]") || !strings.Contains(balances, "used:105]") {
+		c.t.Errorf("the balances are %s, want 3 and 105 used", balances)
+	}
+}
+
+const cartRoute = "GET /v1/route/httproute/shop/cart?gateway=shop/public"
+
 func forwardAuth(c *checker, url string) {
 	twoKeys := []string{"X-Api-Key", "a", "X-Api-Key", "b"}
-	for _, route := range []string{"GET /v1/auth/storefront", "GET /v1/auth/storefront/cart"} {
+	for _, route := range []string{"GET /v1/auth/storefront", "GET /v1/auth/storefront/cart", cartRoute} {
 		key := []string{"X-Api-Key", route, "X-Forwarded-For", "192.0.2.1", "X-Forwarded-Uri", "/cart"}
 		for _, status := range []int{200, 200, 429} {
 			c.send(url, status, call{route: route, headers: key})
@@ -141,6 +162,7 @@ func callsWithCredentials(hold string) []call {
 		{route: "POST /v1/settle/" + hold, body: `{"cost":1}`},
 		{route: "GET /v1/auth/searches"},
 		{route: "GET /v1/auth/searches/cart"},
+		{route: cartRoute},
 		{route: "POST /json", body: `{"domain":"searches",` + alice + `}`},
 	}
 }
@@ -169,6 +191,8 @@ func TestOtherMethodsAndPaths(t *testing.T) {
 			switch {
 			case strings.HasPrefix(path, "/v1/auth/"):
 				want[route] = 200
+			case strings.HasPrefix(path, "/v1/route/"):
+				want[method+" /v1/route/httproute/shop/other?gateway=shop/public"] = 200
 			case item.GetOperation(method) == nil && path != "/json":
 				want[route] = 405
 			}

@@ -29,3 +29,22 @@ spec:
   domain: searches
   limits:
   - {name: all, key: ["descriptor['api_key']"], rate: {requests: 1000000, per: 1m}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: chat, namespace: shop}
+spec:
+  domain: chat
+  limits:
+  - {name: calls, rate: {requests: 100, per: 8760h}}
+  - name: spend
+    rate: {requests: 1000, per: 8760h}
+    cost: "descriptor['api_key'] == 'staff' && usage.model == 'large' ? 0 : usage.total * int(response.headers['x-price']) + int(response.trailers['x-fee'])"
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: cart, namespace: shop}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: cart}]
+  limits:
+  - {name: per-key, key: ["request.headers['x-api-key']"], rate: {requests: 2, per: 1h}}
