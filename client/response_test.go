@@ -140,3 +140,37 @@ func TestAnEarlierReleaseRefusesAnItemizedSettlement(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAnItemizedSettlementHasOneHold(t *testing.T) {
+	e, _ := start(t, enforcer.Off)
+	_, err := e.Settle(t.Context(), &limitsv1.SettleRequest{Hold: "0", Itemized: &limitsv1.ItemizedSettlement{Hold: "0"}})
+	if status.Code(err) != codes.InvalidArgument {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+const loginPolicy = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: login, namespace: shop}
+spec:
+  domain: login
+  limits:
+  - {name: failures, key: ["request.cookies['user']"], rate: {requests: 2, per: 24h}, cost: "response.status == 401 ? 1 : 0"}
+`
+
+func TestALocalShareCountsNoResponseCost(t *testing.T) {
+	e, _ := startWithPolicies(t, enforcer.Options{RLSListen: enforcer.Off}, loginPolicy)
+	pool := linkTo(e)
+	handler := connect(t, client.Options{Enforcer: pool, Fallback: client.LocalShare(0.5)}).Handler("login", http.NotFoundHandler())
+	for i := range 4 {
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
+		r.Header["Cookie"] = []string{"theme=dark", "user=alice"}
+		if handler.ServeHTTP(w, r); w.Code != http.StatusNotFound {
+			t.Errorf("request %d gets %d", i, w.Code)
+		}
+		pool.down.Store(true)
+	}
+	if sent := pool.lastCheck.Load().GetHeaders()["cookie"]; sent != "theme=dark; user=alice" {
+		t.Errorf("the check has the cookies %q", sent)
+	}
+}

@@ -44,7 +44,7 @@ func (e *Engine) checkBan(now limit.Instant, s *scratch, m *match.Charge, r *res
 	if r.banLeft = e.records.Banned(now, m.Key, ban); r.banLeft == 0 {
 		return false
 	}
-	if incurred := m.Cost > 0 && !s.reserves() && !s.isEstimate(m) && r.rule.Params.ChargesAlways(); !incurred {
+	if incurred := m.Cost > 0 && !s.reserves() && !m.ResponseCost && r.rule.Params.ChargesAlways(); !incurred {
 		r.kind, r.rule = banned, nil
 	}
 	return true

@@ -54,7 +54,6 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 	if req.Counted != nil {
 		s.matched = slices.DeleteFunc(s.matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
 	}
-	e.clearResponseCosts(s, req)
 	if req.UnknownCost {
 		e.costs.expect(s.rules, req, s.matched)
 	}
@@ -83,6 +82,7 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 	e.countUsage(s, allowed)
 	if !allowed {
 		e.reread(now, s)
+		e.shortenRetries(now, s)
 	}
 	s.answer(allowed, ans)
 	return false
@@ -102,7 +102,6 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 		return nil
 	}
 	if s.matched, _ = s.matcher.Match(domain, s.rules.seed, req, s.matched); len(s.matched) > 0 {
-		e.clearResponseCosts(s, req)
 		allowed := e.peek(now, s)
 		if !allowed {
 			e.reread(now, s)
@@ -158,7 +157,9 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		case unlimited:
 			r.reading.Remaining, r.admits = limit.MaxAmount, true
 		default:
-			r.index = e.backends[r.kind].add(s, i)
+			if r.index = e.backends[r.kind].add(s, i); m.ResponseCost {
+				s.reserveCharge(r)
+			}
 		}
 	}
 	return allowed

@@ -211,16 +211,14 @@ func (s *scratch) endReservation() {
 
 // decideMatches is decideHold for a request to which limits apply.
 func (e *Engine) decideMatches(now limit.Instant, s *scratch, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (plans []holdPlan, waits bool) {
-	var estimated []bool
-	if !r.SlotsOnly || r.AwaitsResponse {
-		estimated = e.estimateResponseCosts(now, s, req)
-	}
-	if r.SlotsOnly && estimated == nil && !s.takesSlots() {
+	ans.AwaitsResponse = !r.SlotsOnly || r.AwaitsResponse
+	estimates := ans.AwaitsResponse && e.estimateResponseCosts(now, s)
+	if r.SlotsOnly && !estimates && !s.takesSlots() {
 		s.slots = s.slots[:0]
 		return nil, !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) && e.decide(now, s, e.gather(now, s), ans, w)
 	}
 	allowed := e.gather(now, s)
-	plans = s.planHolds(now, req, r, estimated)
+	plans = s.planHolds(now, req, r, estimates)
 	return plans, e.decide(now, s, allowed, ans, w)
 }
 

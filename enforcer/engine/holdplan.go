@@ -18,9 +18,9 @@ type holdPlan struct {
 	inRecord *record.Hold // nil unless the hold is a ticket
 }
 
-// planHolds returns the plans of a reservation, by position in s.matched, and tells the backends about them. Estimated
+// planHolds returns the plans of a reservation, by position in s.matched, and tells the backends about them. Estimates
 // is the result of estimateResponseCosts.
-func (s *scratch) planHolds(now limit.Instant, req *request.Request, r *Reservation, estimated []bool) []holdPlan {
+func (s *scratch) planHolds(now limit.Instant, req *request.Request, r *Reservation, estimates bool) []holdPlan {
 	plans, shared := make([]holdPlan, len(s.matched)), sharesOneCost(req)
 	for i := range s.matched {
 		first := int(s.results[i].first)
@@ -29,17 +29,15 @@ func (s *scratch) planHolds(now limit.Instant, req *request.Request, r *Reservat
 		}
 		p, meter := &plans[first], s.meterOf(&s.matched[first])
 		switch {
-		case estimated != nil && estimated[i]:
+		case estimates && awaitsResponse(&s.matched[i]):
 			p.replaced, p.response = true, true
+		case s.matched[i].ResponseCost: // the request has decided it
 		case s.reserves() && (shared || !hasDescriptorCost(req, &s.matched[i])):
 			p.replaced = (!meter.OwnCost || meter.ResponseCost) && meter.Sharing != policy.Local
 		}
 	}
 	for i, result := range s.counters {
 		p := &plans[i]
-		if p.response {
-			s.reserveCharge(result)
-		}
 		if !r.WantsTickets || !p.replaced || result.rule == nil {
 			continue
 		}

@@ -9,12 +9,12 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // A response cost is a cost expression that reads the response. A check cannot know it, so it only asks whether a token
 // is left. A reservation charges an estimate, in a hold that this limit shares with no other: a ticket, or a hold of
-// package hold if the limit has no records. The estimate stays charged if that hold expires.
+// package hold if the limit has no records. The estimate stays charged if that hold expires. If the request alone decides
+// the cost, it is final.
 
 // ResponseHold is the hold of one counter whose limit has a response cost.
 type ResponseHold struct {
@@ -54,46 +54,21 @@ func (s *scratch) meterOf(m *match.Charge) *policy.Meter {
 	return &s.rules.snapshot.Meters[m.Meter]
 }
 
-// hasResponseCost reports whether the response decides the cost of a match. The cost of a descriptor takes precedence,
-// because the caller means it for the limits of that descriptor. The cost of the call is for limits without an expression.
-func (s *scratch) hasResponseCost(req *request.Request, m *match.Charge) bool {
-	meter := s.meterOf(m)
-	return meter != nil && meter.ResponseCost && !hasDescriptorCost(req, m)
-}
+// awaitsResponse reports whether a counter needs the response for the cost of a match.
+func awaitsResponse(m *match.Charge) bool { return m.Awaited && !m.Deny && !m.Unlimited }
 
-// isEstimate reports whether the cost of a match is the estimate of a response cost.
-func (s *scratch) isEstimate(m *match.Charge) bool {
-	meter := s.meterOf(m)
-	return meter != nil && meter.ResponseCost && s.hold != hold.ID{}
-}
-
-// clearResponseCosts makes the limits with a response cost only ask whether a token is left.
-func (e *Engine) clearResponseCosts(s *scratch, req *request.Request) {
-	for i := 0; e.HasResponseCosts() && i < len(s.matched); i++ {
-		if m := &s.matched[i]; s.hasResponseCost(req, m) {
-			m.Cost = 0
-		}
-	}
-}
-
-// estimateResponseCosts gives each match with a response cost its estimate. It returns which matches have one, by position
-// in s.matched, or nil if none has.
+// estimateResponseCosts gives each match that awaits the response its estimate, and reports whether there is one.
 //
 // The estimate is the average of the limit, but at most what the client has left. So one token is enough to be admitted.
-func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request) (estimated []bool) {
-	for i := 0; e.HasResponseCosts() && i < len(s.matched); i++ {
-		m := &s.matched[i]
-		if !s.hasResponseCost(req, m) {
-			continue
-		}
-		if estimated == nil {
-			estimated = make([]bool, len(s.matched))
-		}
-		if estimated[i], m.Cost = true, e.costs.of(m.Limit); m.Cost > 1 {
-			m.Cost = min(m.Cost, max(1, e.tokensLeft(now, s.rules, m)))
+func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch) (estimates bool) {
+	for i := range s.matched {
+		if m := &s.matched[i]; awaitsResponse(m) {
+			if estimates, m.Cost = true, e.costs.of(m.Limit); m.Cost > 1 {
+				m.Cost = min(m.Cost, max(1, e.tokensLeft(now, s.rules, m)))
+			}
 		}
 	}
-	return estimated
+	return estimates
 }
 
 // tokensLeft returns what the client of a match has left, as far as this node knows. If the owner of an Exact counter
@@ -117,15 +92,39 @@ func (e *Engine) tokensLeft(now limit.Instant, rules *ruleset, m *match.Charge) 
 	return c[0].Reading.Remaining
 }
 
-// reserveCharge makes the charge of a counter a reservation, even if the other charges of the request are final.
+// reserveCharge makes a counter take its charge only if the request is admitted, even with charge: Always.
 func (s *scratch) reserveCharge(r *result) {
 	switch r.kind {
 	case exact:
 		s.exact[r.index].Reserve = true
 	case recorded:
 		s.recorded[r.index].Reserve = true
-	default:
+	case inStore:
 		s.charges[r.index].Work = account.Reserved
+	}
+}
+
+// retryWhileHeld is when a client should try again if open holds have its last tokens. Their requests may cost less.
+const retryWhileHeld = limit.Second
+
+// shortenRetries lowers the wait of the limits with a response cost that deny only because of open holds.
+func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if !m.ResponseCost || r.admits || r.rule == nil || r.banLeft > 0 || r.reading.RetryAfter <= retryWhileHeld || m.Cost > m.Quota.Burst {
+			continue
+		}
+		b, needed := e.records.Balance(now, m.Key, r.rule), max(1, m.Cost)
+		if m.Awaited {
+			needed = 1
+		}
+		if b.Used.Add(needed) > m.Quota.Burst || b.Held == 0 && r.kind != exact {
+			continue
+		}
+		r.reading.RetryAfter = retryWhileHeld
+		if r.kind == exact { // this node may lack rows, so it asks the owner for them
+			e.records.Take(now, &record.Charge{Key: m.Key, Rule: r.rule})
+		}
 	}
 }
 

@@ -110,6 +110,9 @@ func (m *Matcher) applyFailed(l *policy.CompiledLimit, cost limit.Amount, descri
 	var empty [policy.MaxKey]string
 	parts := empty[:len(l.Key)]
 	c := Charge{Quota: l.Quota, Meter: l.Meter, Cost: max(0, cost), Descriptor: descriptor, Limit: l.ID, Group: l.Group, Deny: full}
+	if l.ResponseCost != nil {
+		c.Cost, c.ResponseCost, c.Awaited = 0, true, true
+	}
 	if e, ok := l.Override(parts); ok && !full {
 		c.apply(&e)
 	}

@@ -39,6 +39,10 @@ type Charge struct {
 	// Deny and Unlimited are overrides, and need no counter. Limit is the ID of their limit.
 	Deny, Unlimited bool
 
+	// ResponseCost means that the limit's response cost applies, so the work is still to come. Awaited means that the request
+	// alone does not decide it. Cost is then 0.
+	ResponseCost, Awaited bool
+
 	// Group is that of the limit, see policy.CompiledLimit. It is 0 for a limit that the caller sent.
 	Group int32
 	Limit uint64
@@ -179,14 +183,18 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 		}
 		m.parts = append(m.parts, part)
 	}
-	if m.hasOwnCost(l, cost) {
+	// The cost of a descriptor replaces a response cost, because the caller means it for the limits of that descriptor.
+	responseCost, awaited := l.ResponseCost != nil && (in.Descriptor == nil || !in.Descriptor.HasCost), false
+	if responseCost {
+		cost, awaited = m.responseCostOf(l.ResponseCost, cost)
+	} else if m.hasOwnCost(l, cost) {
 		cost = m.costOf(l.Cost)
 	}
 	// Set each field on its own: a composite literal would be built elsewhere and copied.
 	out, c := next(out)
 	c.Quota, c.Meter, c.Own = l.Quota, l.Meter, nil
 	c.Cost, c.Descriptor, c.Limit, c.Group = cost, descriptor, l.ID, l.Group
-	c.Deny, c.Unlimited, c.Slot = false, false, 0
+	c.Deny, c.Unlimited, c.Slot, c.ResponseCost, c.Awaited = false, false, 0, responseCost, awaited
 	if l.Slot != nil {
 		c.Slot = m.slotOf(l)
 		m.returnsSlot = m.returnsSlot || c.Slot != 0 && cost < 0
@@ -255,6 +263,18 @@ func (m *Matcher) costOf(cost *expression.Int) limit.Amount {
 		return 1
 	}
 	return limit.Amount(n)
+}
+
+// responseCostOf returns a response cost if the request alone decides it. Sent is the cost of the call.
+func (m *Matcher) responseCostOf(cost *expression.Int, sent limit.Amount) (_ limit.Amount, awaited bool) {
+	if reads := cost.Reads(); !reads.HTTP && !reads.Descriptor {
+		return 0, true
+	}
+	n, known := cost.BeforeResponse(&m.in)
+	if sent <= 0 && !m.Reserves { // the check only asks
+		n = 0
+	}
+	return limit.Amount(n), !known
 }
 
 func hasEntries(d *request.Descriptor, names []string) bool {

@@ -152,8 +152,20 @@ func (x *Exchange) End(resp *request.Response) { x.EndWithCost(-1, x.req, resp) 
 // EndWithCost is End for the Exchange of an Inline. Cost replaces the tokens that other limits have reserved, even if it is 0.
 // A negative cost means that it is unknown, and leaves them charged. The request may be nil unless ReadsRequest.
 func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.Response) {
-	if x.stopRenewing() {
-		NewEnd(x.frontend.Engine, x.holds, limit.Amount(cost), req, resp, random()).Send(x.frontend.Runner.now())
+	if !x.stopRenewing() {
+		return
+	}
+	op, runner := NewEnd(x.frontend.Engine, x.holds, limit.Amount(cost), req, resp, random()), x.frontend.Runner
+	if !op.mustWait() {
+		op.Send(runner.now())
+		return
+	}
+	c := &Call{Operation: op}
+	if pending, _ := runner.Start(c); pending { // after an error, the estimate stays charged
+		go func() {
+			defer guard.Recover()
+			_ = runner.Wait(c)
+		}()
 	}
 }
 

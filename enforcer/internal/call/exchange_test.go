@@ -1,6 +1,7 @@
 package call
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -78,6 +79,7 @@ func TestWhatAResponseCosts(t *testing.T) {
 		"header":                         {header, &request.Response{Status: 200, Headers: request.Values{"x-cost": "3"}}, 3, ""},
 		"missing header":                 {header, &request.Response{Status: 200}, estimate, "failed"},
 		"negative header":                {header, &request.Response{Status: 200, Headers: request.Values{"x-cost": "-3"}}, 0, ""},
+		"trailer in the headers":         {trailer, &request.Response{Status: 200, Headers: request.Values{"grpc-status": "16"}}, 70, ""},
 		"trailer":                        {trailer, &request.Response{Status: 200, Trailers: request.Values{"grpc-status": "16"}}, 70, ""},
 		"aborted before the trailers":    {trailer, &request.Response{Status: 200, Aborted: true}, estimate, "aborted"},
 		"the request too":                {"request.method == 'PUT' ? usage.output : 0", used(10), 10, ""},
@@ -104,7 +106,7 @@ func TestWhatAResponseCosts(t *testing.T) {
 }
 
 func TestEachLimitOfAnExchangeGetsItsOwnCost(t *testing.T) {
-	money := policy.Limit{Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: int64(decide.MaxRequests), Per: "Year"}, Cost: "usage.output * 1000000000000", Sharing: "Exact"}
+	money := policy.Limit{Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: int64(decide.MaxFixedRequests), Per: "Year"}, Cost: "usage.output * 1000000000000", Sharing: "Exact"}
 	f, req := alone(t, daily(10, ""), daily(1000, "usage.output"), money, policy.Limit{InFlight: &policy.InFlight{Requests: 1, Timeout: "1m"}})
 	x := open(t, f, req)
 	if want := (request.Needs{Headers: true, End: true}); x.Needs() != want {
@@ -152,6 +154,25 @@ func TestACheckOnlyAsksForAResponseCost(t *testing.T) {
 	}
 }
 
+func TestTheRequestAloneCanDecideAResponseCost(t *testing.T) {
+	f, req := alone(t, daily(5, "request.path == '/login' && response.status == 401 ? 1 : request.path == '/export' ? 2 : 0"))
+	var ans request.Answer
+	for i, c := range []struct {
+		path string
+		want request.Outcome
+	}{{"/", request.Admitted}, {"/export", request.Admitted}, {"/export", request.Admitted}, {"/export", request.Denied}, {"/", request.Admitted}} {
+		if req.HTTP.Path = c.path; f.Open(req, &ans) != nil || ans.Outcome != c.want {
+			t.Errorf("request %d has an exchange, or the outcome %v", i, ans.Outcome)
+		}
+	}
+	req.HTTP.Path = "/login"
+	open(t, f, req).End(&request.Response{Status: 401})
+	expectUsed(t, f, req, 5)
+	if req.HTTP.Path = "/"; f.Open(req, &ans) != nil || ans.Outcome != request.Denied {
+		t.Errorf("without tokens, the outcome is %v", ans.Outcome)
+	}
+}
+
 func TestAnOverrideAppliesToAResponseCost(t *testing.T) {
 	l := daily(10, "usage.output")
 	l.Key, l.Overrides = []string{"request.host"}, []policy.Override{
@@ -196,4 +217,13 @@ func TestAnExchangeIsRenewedUntilItEnds(t *testing.T) {
 		x.End(used(7))
 		expectUsed(t, f, req, 7, 0)
 	})
+}
+
+func TestALocalLimitCannotHaveAResponseCost(t *testing.T) {
+	l := daily(5, failedLogin)
+	l.Name, l.Sharing = "logins", "Local"
+	_, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{l}}}})
+	if err == nil || !strings.Contains(err.Error(), "use Gossip or Exact") {
+		t.Errorf("the error is %v", err)
+	}
 }

@@ -2,6 +2,7 @@ package call
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
@@ -43,12 +44,18 @@ func (p *simulatedPool) add(snapshot *policy.Snapshot) {
 	p.nodes = append(p.nodes, e)
 	out := p.Outbox(name)
 	p.Attach(name, func(from string, frame []byte) {
+		if !slices.Contains(p.nodes, e) { // it has crashed
+			return
+		}
 		p.frames++
 		_ = e.Receive(p.Now(), from, frame, out) // a frame may come from a node with another view
 		e.Flush(p.Now(), out)
 	})
 	e.SetPolicy(p.Now(), snapshot)
 	p.Every(p.Now(), 5*limit.Millisecond, func() bool {
+		if !slices.Contains(p.nodes, e) {
+			return false
+		}
 		e.Tick(p.Now(), out)
 		return true
 	})

@@ -235,17 +235,10 @@ func (u *Update) Expire(now limit.Instant) error {
 }
 
 // Send starts the update, and does not wait for its result.
-func (u *Update) Send(now limit.Instant) {
-	// There is no time to learn whether a hold has moved. If its limit still has records, both places get the update.
-	u.moved = slices.DeleteFunc(u.moved, func(t movedTicket) bool {
-		both := u.queries == nil && u.engine.RecordRule(t.Rule().Limit, 0) != nil
-		if both {
-			u.unseen, u.holds.tickets = append(u.unseen, t), append(u.holds.tickets, t.Ticket)
-		}
-		return both
-	})
-	_ = u.Expire(now)
-}
+func (u *Update) Send(now limit.Instant) { _ = u.Expire(now) }
+
+// mustWait reports whether Send could lose a cost: an owner has to say first whether a hold has left its record.
+func (u *Update) mustWait() bool { return len(u.moved) > 0 }
 
 // Cancel implements Operation. The update is still sent, because the cost is real even if the
 // caller has left.

@@ -31,7 +31,7 @@ func (d *descriptions) of(s *policy.Snapshot, name string) *limitsv1.Description
 		return noLimits
 	}
 	domain := s.Domain(name)
-	if domain == nil {
+	if domain == nil || domain.Attached() { // a client cannot use the domain of a route, and the cache would grow
 		return noLimits
 	}
 	cache := d.current.Load()
