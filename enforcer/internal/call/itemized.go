@@ -58,8 +58,8 @@ type itemizer struct {
 	lostLimit bool   // the limit of a hold has been deleted, so its name is unknown
 }
 
-// NewItemized returns the Update for a settlement with a cost for each limit. Any node can make it, so the expressions are
-// those of the policies in force. Random is as for NewSettle. The errors are ErrInvalidSettlement and those of ParseHandle.
+// NewItemized returns the Update for a settlement with a cost for each limit. Any node can make it, so it uses the
+// policies in force. Random is as for NewSettle. The errors are ErrInvalidSettlement and those of ParseHandle.
 func NewItemized(now limit.Instant, e *engine.Engine, handle string, s *request.Settlement, random uint64) (*Update, error) {
 	holds, err := ParseHandle(now, e, handle)
 	if err != nil {
