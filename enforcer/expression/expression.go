@@ -27,7 +27,7 @@ type Input struct {
 	Response *request.Response
 
 	failure  error   // why the value of the current evaluation is wrong, or nil
-	tooEarly bool    // an expression has read the response although there is none
+	tooEarly bool    // an expression has read the response before its arrival
 	issuer   string  // of the last expression that read a claim
 	networks *[]byte // results of network() since the last Reuse; nil before the first Reuse
 }

@@ -22,8 +22,8 @@ type attributes interface {
 	filterState(key string) (value string, found bool)
 }
 
-// addAttributes gives the request its claims and its route, if a limit reads them. Each takes a call into Envoy. What Envoy
-// cannot supply stays nil.
+// addAttributes gives the request its claims and its route, if a limit reads them. Reading them costs a call into Envoy.
+// A value that Envoy cannot supply stays nil.
 func (c *call) addAttributes(p *enforcer.Inline, from attributes) {
 	c.http.JWT, c.http.Route = nil, nil
 	readsClaims, readsRoute := false, false

@@ -1,10 +1,7 @@
 package main
 
 import (
-	"iter"
 	"runtime/cgo"
-	"slices"
-	"strings"
 	"unsafe"
 
 	"github.com/sluice-dev/sluice/enforcer"
@@ -14,14 +11,13 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
-	rule "github.com/sluice-dev/sluice/internal/headers"
 )
 
 // call is one request of Envoy. It is reused for other requests, with its memory.
 type call struct {
 	enforcer.InlineCall
 	http    request.HTTP
-	headers headers
+	headers canonical.Headers
 	query   canonical.Query
 	text    []byte // memory of the strings above
 	cost    *cost  // nil: the cost is 1
@@ -54,80 +50,6 @@ func (l *lastHandle[T]) of(h cgo.Handle) *T {
 	return l.value
 }
 
-// headers are the fields of a request, with names in lower case, as Envoy has them.
-type headers []quotafields.Field
-
-// Get implements request.Lookup.
-func (h *headers) Get(name string) string {
-	if name == "host" {
-		name = ":authority"
-	} else if name == "cookie" {
-		return h.cookies()
-	}
-	for i := range *h {
-		if f := &(*h)[i]; f.Name == name {
-			return f.Value
-		}
-	}
-	return ""
-}
-
-// cookies joins the Cookie headers, as Envoy does only for HTTP/2 and HTTP/3.
-func (h *headers) cookies() string {
-	all := make([]string, 0, 4)
-	for i := range *h {
-		if f := &(*h)[i]; f.Name == "cookie" {
-			all = append(all, f.Value)
-		}
-	}
-	return strings.Join(all, "; ")
-}
-
-// All implements request.Lister.
-func (h *headers) All() iter.Seq2[string, string] {
-	return func(yield func(name, value string) bool) {
-		for _, f := range *h {
-			if !strings.HasPrefix(f.Name, ":") && !yield(f.Name, f.Value) {
-				return
-			}
-		}
-	}
-}
-
-// Conflicts implements request.Repeater.
-func (h *headers) Conflicts() []string {
-	if !h.mayRepeat() {
-		return nil
-	}
-	all := make(map[string][]string, len(*h))
-	for _, f := range *h {
-		all[f.Name] = append(all[f.Name], f.Value)
-	}
-	return rule.Conflicts(all)
-}
-
-// mayRepeat reports whether two fields have the same name. Only names with the same length and last byte are compared.
-// It does not compare the fields of a huge request, because that takes quadratic time.
-func (h *headers) mayRepeat() bool {
-	const maxCompared = 100 // Envoy's default for max_headers_count
-	if len(*h) > maxCompared {
-		return true
-	}
-	var seen uint64
-	for i := range *h {
-		name := (*h)[i].Name
-		if name == "" {
-			continue
-		}
-		bit := uint64(1) << ((uint(len(name))*7 + uint(name[len(name)-1])) % 64)
-		if seen&bit != 0 && slices.ContainsFunc((*h)[:i], func(f quotafields.Field) bool { return f.Name == name }) && !rule.IsList(name) {
-			return true
-		}
-		seen |= bit
-	}
-	return false
-}
-
 // reset prepares a call for a new request.
 func (c *call) reset() {
 	c.Reset()
@@ -143,16 +65,13 @@ func (c *call) keep(text string) string {
 
 // addHeader adds a field of the request.
 func (c *call) addHeader(name, value string) {
-	c.headers = append(c.headers, quotafields.Field{Name: c.keep(name), Value: c.keep(value)})
+	c.headers = append(c.headers, canonical.Header{Name: c.keep(name), Value: c.keep(value)})
 }
 
 // describe makes the Request, after all fields have been added. Route is nil if the route has no
 // settings of its own.
 func (c *call) describe(s *settings, route *routeSettings, client string) {
-	received := canonical.Received{
-		Method: c.headers.Get(":method"), Host: c.headers.Get(":authority"),
-		Target: c.headers.Get(":path"), Client: c.keep(client),
-	}
+	received := c.headers.Received(c.keep(client))
 	// A malformed escape is an error. The path then has it as plain text, and limits still apply.
 	c.query, _ = received.Describe(&c.http)
 	c.http.Headers, c.http.Query = &c.headers, &c.query

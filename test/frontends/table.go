@@ -45,7 +45,7 @@ var table = []row{
 		"no: it charges 1; use `Reserve`", "no: they charge 1; use `Reserve`",
 	}},
 	{"a cost can read the response, and a client that leaves before it still pays", (*trial).responseCost, [columns]string{
-		"no: it never sees the response", yes, "no: it never sees the response", "the caller settles with the cost", "see the row above",
+		"no: it never sees the response", yes, "no: it never sees the response", "the caller settles with the cost", yes,
 		"no: it charges 1; use `Reserve`", "no: they charge 1; use `Reserve`",
 	}},
 	{"a denied gRPC call gets `RESOURCE_EXHAUSTED`", (*trial).grpcStatus, [columns]string{
