@@ -1,0 +1,13 @@
+# At most 100 requests of a user at the same time.
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata:
+  name: concurrent
+  namespace: shop
+spec:
+  targetRefs:
+  - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
+  limits:
+  - name: concurrent
+    key: ["jwt['sub']"]
+    inFlight: {requests: 100, timeout: 1m}

@@ -1,0 +1,18 @@
+# Five failed logins in ten minutes ban an address from logging in for ten minutes. Parallel attempts count too.
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata:
+  name: failed-logins
+  namespace: shop
+spec:
+  targetRefs:
+  - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api, sectionName: login}
+  limits:
+  - name: failures
+    key: ["source.address.network(64)"]
+    cost: "response.status == 401 ? 1 : 0"
+    algorithm: SlidingWindow
+    strict: true
+    rate: {requests: 5, per: 10m}
+    sharing: Exact
+    ban: 10m

@@ -1,0 +1,19 @@
+# Separate limits for the input and the output of a language model. Reading the cache is free.
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata:
+  name: model-tokens
+  namespace: shop
+spec:
+  targetRefs:
+  - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: models}
+  usage: {format: Anthropic}
+  limits:
+  - name: input
+    key: ["jwt['org']"]
+    cost: usage.input + usage.cacheWrite
+    rate: {requests: 30000, per: 1m}
+  - name: output
+    key: ["jwt['org']"]
+    cost: usage.output
+    rate: {requests: 8000, per: 1m}
