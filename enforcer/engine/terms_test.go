@@ -148,3 +148,22 @@ func TestAPoolCountsEachTokenOfALargeWindow(t *testing.T) {
 		}
 	}
 }
+
+// Nodes lease tokens ahead by their demand, and that may be a fraction of a costly request.
+func TestLeasesLeaveRoomForTheLastCostlyRequest(t *testing.T) {
+	const requests, cost = 100, 1_000_000_000_000
+	p, admitted := newCurrentPool(t, 3, window(policy.FixedWindow, "Exact", policy.Rate{Requests: requests * cost, Per: "Month"})), 0
+	req := client("a")
+	req.Cost = cost
+	for i := range 2 * requests {
+		p.askAndWait(i%3, req, func(ans *request.Answer, _ limit.Span) {
+			if ans.Outcome == request.Admitted {
+				admitted++
+			}
+		})
+		p.Run(20 * limit.Millisecond)
+	}
+	if admitted != requests {
+		t.Errorf("%d requests were admitted, want %d", admitted, requests)
+	}
+}

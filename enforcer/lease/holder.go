@@ -49,7 +49,7 @@ type holder struct {
 
 	waiters     []Waiter
 	waitingCost limit.Amount // of all waiters
-	leastCost   limit.Amount // of the cheapest one
+	leastCost   limit.Amount // of the cheapest one; it stays when they are woken
 
 	demand    demandMeter
 	usedAt    limit.Instant // time of the last request
@@ -141,11 +141,11 @@ func (h *holder) mayGetLess(cost limit.Amount) bool {
 
 // wait adds a request that waits for the owner's answer.
 func (h *holder) wait(w Waiter, cost limit.Amount) {
-	h.waiters = append(h.waiters, w)
-	h.waitingCost = h.waitingCost.Add(max(1, cost))
-	if h.leastCost == 0 || cost < h.leastCost {
+	if len(h.waiters) == 0 || cost < h.leastCost {
 		h.leastCost = max(1, cost) // a request with cost 0 is admitted if a token is left
 	}
+	h.waiters = append(h.waiters, w)
+	h.waitingCost = h.waitingCost.Add(max(1, cost))
 	h.mustAsk = true
 }
 
@@ -155,7 +155,7 @@ func (h *holder) wake() {
 		w.Wake()
 		h.waiters[i] = nil
 	}
-	h.waiters, h.waitingCost, h.leastCost = h.waiters[:0], 0, 0
+	h.waiters, h.waitingCost = h.waiters[:0], 0
 }
 
 // shouldAsk reports whether it is time for an Ask.
@@ -176,6 +176,12 @@ func (h *holder) shouldAsk(now limit.Instant, poolSize limit.Amount) bool {
 // unused reports whether clients have stopped sending requests to this node.
 func (h *holder) unused(now limit.Instant) bool {
 	return now.Sub(h.usedAt) > prefetchTime(h.params)+minStretch
+}
+
+// holdsOnlyAFraction reports whether a counter with a record is nearly used up, and the node holds less than its requests
+// cost. If each node kept such a fraction, none could admit the last request.
+func (h *holder) holdsOnlyAFraction() bool {
+	return h.rule != nil && h.denyUntil != 0 && h.leastCost > 1 && h.held() < h.leastCost
 }
 
 // reportDue reports whether many tokens were used since the last Ask. Until the owner knows,
@@ -219,7 +225,7 @@ func (h *holder) newAsk(now limit.Instant) Ask {
 	h.expire(now)
 	h.endLong(now)
 	demand := h.demand.rate(now)
-	if h.unused(now) {
+	if h.unused(now) || h.holdsOnlyAFraction() {
 		demand = 0
 		h.returned += uint64(h.held())
 	}
@@ -227,7 +233,7 @@ func (h *holder) newAsk(now limit.Instant) Ask {
 	h.attempts = min(h.attempts+1, maxAttempts)
 	return Ask{
 		Life: h.generation, Carried: h.carried, Granted: h.granted, Settled: h.settled, Returned: h.returned,
-		Refunded: h.refunded, Owed: h.owed, Want: max(0, h.waitingCost-h.held()), Least: max(0, h.leastCost-h.held()),
+		Refunded: h.refunded, Owed: h.owed, Want: max(0, h.waitingCost-h.held()), Least: max(0, min(h.leastCost, h.waitingCost)-h.held()),
 		Demand: demand, Stamp: stampOf(now),
 	}
 }
