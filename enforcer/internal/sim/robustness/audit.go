@@ -59,7 +59,7 @@ func (r *runner) sendCrowd() {
 func (r *runner) audit() {
 	for i := range r.crowd {
 		m := &r.crowd[i]
-		m.counted = r.cluster.Used(m.limit, m.name)
+		m.counted = r.Script.Limits[m.limit].inUnits(r.cluster.Used(m.limit, m.name), m.used)
 	}
 	type drain struct {
 		client                *client

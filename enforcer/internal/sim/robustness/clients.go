@@ -132,7 +132,7 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 		for _, name := range slices.Sorted(maps.Keys(byName)) {
 			all = append(all, &client{name: name, limits: []int{i}, behaviour: byName[name]})
 		}
-		if l.Kind == Rate || l.Kind == Quota || l.Kind == Slots {
+		if l.Kind == Rate || l.Kind == Quota && !l.Huge || l.Kind == Slots { // a call has one cost for all limits
 			combined = append(combined, i)
 		}
 		if l.Kind == Slots {

@@ -128,6 +128,7 @@ type Call struct {
 	Interval
 	Outcome Outcome
 
+	unit     int // of Cost, see Tokens
 	client   *client
 	releases *Call // for Settle: the Reserve
 	repeats  bool  // for Settle: an earlier one has been answered

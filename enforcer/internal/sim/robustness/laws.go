@@ -161,6 +161,8 @@ func (a *account) rateBound(in Interval) float64 {
 	switch {
 	case a.Sharing == "Local":
 		return size * (1 + seconds) * a.maxNodes()
+	case a.isExact() && a.Strict:
+		return a.strictBound(in)
 	case a.isExact():
 		return size * (1 + seconds)
 	case a.Kind == FairRate:

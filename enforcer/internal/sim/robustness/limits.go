@@ -15,6 +15,10 @@ type Limit struct {
 	Algorithm     string `json:"algorithm,omitempty"`
 	OnUnreachable string `json:"onUnreachable,omitempty"`
 	Large         bool   `json:"large,omitempty"` // a Rate of largeRate tokens, which is enough for long leases
+
+	Strict bool `json:"strict,omitempty"` // of a SlidingWindow
+	Zoned  bool `json:"zoned,omitempty"`  // a long FixedWindow is a month with a time zone and a start day
+	Huge   bool `json:"huge,omitempty"`   // a long FixedWindow counts hugeUnit for each token
 }
 
 // Kind is a kind of limit, together with the way in which clients use it.
@@ -121,6 +125,7 @@ func policyOf(s *Script, factor int) (all []policy.Limit) {
 		if l.Kind == Always {
 			out.Charge = policy.Always
 		}
+		l.setTerms(&out, factor)
 		all = append(all, out)
 	}
 	return all

@@ -241,6 +241,7 @@ func (r *runner) send(call *Call, done func()) {
 		call.client.calls = append(call.client.calls, call)
 	}
 	r.open++
+	call.unit = r.Script.Limits[call.Limits[0]].unit()
 	r.cluster.Send(call, func() {
 		r.open--
 		done()

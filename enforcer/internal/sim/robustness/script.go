@@ -93,6 +93,7 @@ func Generate(seed uint64) Script {
 	for range pick(r, 1, 2, 2, 3) {
 		s.Faults = append(s.Faults, generateFault(r, &s))
 	}
+	vary(seed, s.Limits)
 	s.Limits = append(s.Limits, banningLimit(seed)...)
 	s.Limits = append(s.Limits, pricedLimit(seed)...)
 	return s

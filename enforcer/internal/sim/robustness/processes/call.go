@@ -67,9 +67,9 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 	case call.Aborted:
 		body.Response = &httpcheck.Response{Aborted: true}
 	case call.Priced && call.Op == robustness.Settle:
-		body.Usage = &httpcheck.Usage{Output: int64(call.Cost)}
+		body.Usage = &httpcheck.Usage{Output: call.Tokens()}
 	default:
-		body.Cost = new(int64(call.Cost))
+		body.Cost = new(call.Tokens())
 	}
 	path := "/v1/settle/" + call.Hold
 	if call.Op != robustness.Settle {
@@ -146,7 +146,7 @@ func (p *process) decide(ctx context.Context, call *robustness.Call) (d *limitsv
 	for _, position := range call.Limits {
 		descriptor.Entries = append(descriptor.Entries, &limitsv1.Entry{Key: robustness.LimitName(position), Value: call.Client})
 	}
-	req := &limitsv1.Request{Domain: robustness.Domain, Cost: new(int64(call.Cost)), Descriptors: []*limitsv1.Descriptor{descriptor}}
+	req := &limitsv1.Request{Domain: robustness.Domain, Cost: new(call.Tokens()), Descriptors: []*limitsv1.Descriptor{descriptor}}
 	if call.Op == robustness.Reserve {
 		resp, err := client.Reserve(ctx, &limitsv1.ReserveRequest{Request: req, Timeout: durationpb.New(call.Timeout)})
 		return resp.GetDecision(), resp.GetHold(), err

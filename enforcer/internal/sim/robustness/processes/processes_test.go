@@ -84,6 +84,9 @@ func adapt(s robustness.Script) robustness.Script {
 		if s.Previous && (l.Kind == robustness.Slots || l.Kind == robustness.FairSlots) {
 			s.Limits[i].OnUnreachable = "" // the previous release rejects it
 		}
+		if s.Previous { // and these
+			s.Limits[i].Strict, s.Limits[i].Zoned, s.Limits[i].Huge = false, false, false
+		}
 	}
 	return s
 }

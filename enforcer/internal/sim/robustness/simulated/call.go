@@ -42,7 +42,7 @@ func (c *Cluster) Send(in *robustness.Call, done func()) {
 
 func (c *openCall) prepare(random *rand.Rand) {
 	e := c.process.engine
-	req := &request.Request{Domain: robustness.Domain, Cost: limit.Amount(c.Cost), Patience: limit.Span(c.Deadline), Descriptors: make([]request.Descriptor, 1)}
+	req := &request.Request{Domain: robustness.Domain, Cost: limit.Amount(c.Tokens()), Patience: limit.Span(c.Deadline), Descriptors: make([]request.Descriptor, 1)}
 	for _, position := range c.Limits {
 		req.Descriptors[0].Entries = append(req.Descriptors[0].Entries, request.Entry{Key: robustness.LimitName(position), Value: c.Client})
 	}
@@ -68,7 +68,7 @@ func (c *openCall) prepare(random *rand.Rand) {
 func (c *openCall) itemize(random *rand.Rand) {
 	e, s := c.process.engine, &request.Settlement{Response: &request.Response{Aborted: true}}
 	if !c.Aborted {
-		s.Response = &request.Response{Usage: request.Usage{Output: int64(c.Cost), Seen: true, Final: true}}
+		s.Response = &request.Response{Usage: request.Usage{Output: c.Tokens(), Seen: true, Final: true}}
 	}
 	if c.operation, c.refused = call.NewItemized(c.process.now(), e, c.Hold, s, random.Uint64()); c.refused != nil {
 		c.operation = call.NewSettle(e, call.Holds{}, 0, 0)

@@ -1,0 +1,62 @@
+package robustness
+
+import (
+	"math"
+	"math/rand/v2"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// This file adds strict windows, time zones and large amounts to the limits of a script.
+
+// hugeUnit is what one token of a Huge limit stands for. A doubled quota stays just below 10^15. The number is odd, so
+// rounding would show.
+const hugeUnit = 2_499_999_999_999
+
+// vary changes some limits of a seed. It has its own random numbers, so the seed keeps its other limits and its faults.
+func vary(seed uint64, limits []Limit) {
+	const stream = 0x7465726d73
+	r := rand.New(rand.NewPCG(seed, stream))
+	for i := range limits {
+		switch l := &limits[i]; {
+		case l.Algorithm == policy.SlidingWindow && (l.Kind == Rate || l.Kind == Quota):
+			l.Strict = r.IntN(2) == 0
+		case l.Kind == Quota && l.Algorithm == policy.FixedWindow, (l.Kind == Always || l.Kind == Budget) && r.IntN(2) == 0:
+			l.Algorithm, l.Zoned, l.Huge = policy.FixedWindow, r.IntN(2) == 0, r.IntN(2) == 0
+		}
+	}
+}
+
+// unit returns how many tokens the pool counts for each one in the history.
+func (l Limit) unit() int {
+	if l.Huge {
+		return hugeUnit
+	}
+	return 1
+}
+
+// setTerms adds the terms of a limit to its policy. A fault of the kind Policy also moves the start of the month.
+func (l Limit) setTerms(out *policy.Limit, factor int) {
+	out.Strict = l.Strict
+	out.Rate.Requests *= int64(l.unit())
+	if l.Zoned {
+		out.Rate.Per, out.Rate.TimeZone, out.Rate.StartDay = "Month", "Asia/Kathmandu", 31
+		if factor > 1 {
+			out.Rate.TimeZone, out.Rate.StartDay = "America/Los_Angeles", 20
+		}
+	}
+}
+
+// Tokens returns the cost that the pool gets.
+func (c *Call) Tokens() int64 { return int64(c.Cost) * int64(max(1, c.unit)) }
+
+// inUnits converts what the pool has counted. It rounds away from the expected number, so that one wrong token shows.
+func (l Limit) inUnits(counted, expected int) int {
+	if counted > expected*l.unit() {
+		counted += l.unit() - 1
+	}
+	return counted / l.unit()
+}
+
+// strictBound returns what a strict window with sharing Exact admits in an interval without faults.
+func (a *account) strictBound(in Interval) float64 { return a.sizeAt(in.To) * math.Ceil(in.seconds()) }
