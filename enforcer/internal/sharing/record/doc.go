@@ -4,8 +4,8 @@
 //
 // # Rows
 //
-// Time is cut into slices: a thirtieth of the time in which a bucket refills, or a (sub-)window, and at most
-// a day. The record of a counter has four kinds of rows:
+// Time is cut into slices: a thirtieth of the time in which a bucket refills, or a window or its step, and at
+// most a day. The record of a counter has four kinds of rows:
 //
 //	row         says                                            merges by
 //	cell        what one process has charged, refunded and      the higher version
