@@ -12,6 +12,7 @@ import (
 	logf "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/controllers/internal/attach"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -38,7 +39,7 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 		return err
 	}
 	// Copied, so that the list of policies, which takes megabytes, is free during publishing.
-	results := policyResults(policies, assembled.Outcomes)
+	results := policyResults(policies, assembled)
 	if observed == nil && dropUndecided(results) && s.memory.published == nil {
 		// The ConfigMaps may have been deleted while enforcers run these policies. The first poll starts another pass.
 		r.cache.setResult(s.pool.Name, &poolResult{})
@@ -147,12 +148,22 @@ func (m *poolMemory) publishInterval() time.Duration {
 }
 
 // policyResults returns the result of each policy.
-func policyResults(policies []v1alpha1.RateLimitPolicy, outcomes map[types.NamespacedName]assemble.Outcome) map[types.NamespacedName]policyResult {
+func policyResults(policies []v1alpha1.RateLimitPolicy, assembled assemble.Result) map[types.NamespacedName]policyResult {
+	omitted := map[attach.Key]bool{}
+	for _, r := range assembled.Omitted {
+		omitted[attach.Key{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name}] = true
+	}
 	results := make(map[types.NamespacedName]policyResult, len(policies))
 	for i := range policies {
 		p := &policies[i]
 		name := client.ObjectKeyFromObject(p)
-		results[name] = policyResult{p.UID, p.Generation, outcomes[name]}
+		result := policyResult{uid: p.UID, generation: p.Generation, outcome: assembled.Outcomes[name]}
+		for _, t := range p.Spec.TargetRefs {
+			if key := (attach.Key{Kind: string(t.Kind), Namespace: p.Namespace, Name: string(t.Name)}); omitted[key] {
+				result.omittedRoute = key.String()
+			}
+		}
+		results[name] = result
 	}
 	return results
 }

@@ -42,6 +42,8 @@ type policyResult struct {
 	uid        types.UID
 	generation int64
 	outcome    assemble.Outcome
+
+	omittedRoute string // a target that does not fit into the document, or ""
 }
 
 func newPoolCache() *poolCache {

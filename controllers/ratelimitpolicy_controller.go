@@ -94,7 +94,7 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	if result.uid != policy.UID || result.generation != policy.Generation {
 		return facts, false, nil
 	}
-	facts.outcome, facts.publishError = result.outcome, state.result.publishError
+	facts.outcome, facts.omittedRoute, facts.publishError = result.outcome, result.omittedRoute, state.result.publishError
 	facts.usage = state.observation.usage[policy.UID]
 	facts.traffic, facts.unsupplied = state.observation.traffic, state.observation.unsupplied[name]
 	for _, e := range state.observation.enforcers {

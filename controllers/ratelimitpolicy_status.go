@@ -24,6 +24,7 @@ type policyFacts struct {
 	usage        policyUsage             // nil before the first measurement
 	movedFrom    string                  // the pool that enforced the policy until this generation; "" for none
 	ancestors    []attach.Ancestor       // of its targets
+	omittedRoute string                  // a target that does not fit into the document, or ""
 	traffic      traffic                 // of the pool
 	unsupplied   []string                // values that its limits read and front ends lack
 }
@@ -91,6 +92,9 @@ func (f *policyFacts) programmedCondition(generation int64, accepted metav1.Cond
 	case accepted.Status != metav1.ConditionTrue:
 		c.Reason = v1alpha1.ReasonNotAccepted
 		c.Message = "the last good version stays in force: " + f.summary(f.outcome.InForce)
+	case f.omittedRoute != "":
+		c.Reason = v1alpha1.ReasonBudgetExceeded
+		c.Message = fmt.Sprintf("the Gateways of pool %s have too many routes, so enforcers do not know %s: move some Gateways to another pool", f.pool.Name, f.omittedRoute)
 	case len(f.enforcers) == 0:
 		c.Reason = v1alpha1.ReasonNoEnforcers
 		c.Message = fmt.Sprintf("pool %s has no ready enforcer", f.pool.Name)

@@ -30,7 +30,7 @@ func TestStatusIsNotComparedWithAStaleOne(t *testing.T) {
 		events: &events.FakeRecorder{}, now: func() time.Time { return day }, announced: map[types.NamespacedName]policyVersion{},
 	}
 	r.cache.setResult(defaultPool.Name, &poolResult{policies: map[types.NamespacedName]policyResult{
-		name: {store.stored.UID, 1, accepted(1)},
+		name: {uid: store.stored.UID, generation: 1, outcome: accepted(1)},
 	}})
 	observe := func(generation int64) ctrl.Result {
 		runs := map[types.NamespacedName]policyVersion{name: {uid: store.stored.UID, generation: generation}}

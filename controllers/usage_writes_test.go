@@ -110,7 +110,7 @@ func newUsedWorld(t *testing.T, policies int) *usedWorld {
 		p.Name, p.UID, p.Spec.Limits = fmt.Sprint("policy-", i), types.UID(fmt.Sprint("u", i)), p.Spec.Limits[:1]
 		w.policies = append(w.policies, p)
 		w.index[client.ObjectKeyFromObject(p)] = i
-		results[client.ObjectKeyFromObject(p)] = policyResult{p.UID, p.Generation, accepted(1)}
+		results[client.ObjectKeyFromObject(p)] = policyResult{uid: p.UID, generation: p.Generation, outcome: accepted(1)}
 	}
 	w.reconciler.cache.setResult(defaultPool.Name, &poolResult{policies: results})
 	return w

@@ -11,7 +11,8 @@ import networkingv1 "k8s.io/api/networking/v1"
 //
 // +kubebuilder:validation:MinProperties=1
 type AllowedClients struct {
-	// Proxies may ask for decisions, at the ports rls and http.
+	// Proxies may ask for decisions, at the ports rls and http. The proxies of
+	// spec.gateways are allowed too, if they run in their usual namespaces.
 	//
 	// +optional
 	// +listType=atomic

@@ -1,8 +1,8 @@
 package v1alpha1
 
 // Condition types of a RateLimitPolicy and of an EnforcerPool. Each has an
-// observedGeneration. True is the wanted value of all of them, except Moved and
-// Stalled.
+// observedGeneration. True is the wanted value of all of them, except Moved,
+// Stalled and ValuesMissing.
 const (
 	// ConditionAccepted says whether the policy is valid, alone and together with
 	// the other policies. It does not say whether enforcers run it.
@@ -19,7 +19,7 @@ const (
 	// for a field of the policy.
 	//
 	// Reasons for True: Programmed.
-	// Reasons for False: Pending, NoEnforcers, NotAccepted.
+	// Reasons for False: Pending, NoEnforcers, NotAccepted, BudgetExceeded.
 	ConditionProgrammed = "Programmed"
 
 	// ConditionMoved says that a policy got another pool with this generation, so
@@ -84,9 +84,10 @@ const (
 	ConditionProtected = "Protected"
 
 	// ConditionReady summarizes the other conditions, for kstatus, Argo CD, Flux
-	// and kubectl wait. A policy is ready when it is accepted and programmed. A
-	// pool is ready when its document is published, its enforcers match the spec,
-	// and every ready enforcer runs the document.
+	// and kubectl wait. A policy is ready when it is accepted and programmed,
+	// also in each entry of status.ancestors. A pool is ready when its document is
+	// published, its enforcers match the spec, and every ready enforcer runs the
+	// document.
 	//
 	// Reasons for True: Ready.
 	// Reasons for False: the reason of the first condition that is not True. A

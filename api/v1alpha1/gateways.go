@@ -127,7 +127,8 @@ const (
 	// manager did not create it.
 	ReasonHookConflict = "HookConflict"
 
-	// ReasonPatchDisabled: Envoy Gateway ignores EnvoyPatchPolicies.
+	// ReasonPatchDisabled: Envoy Gateway ignores EnvoyPatchPolicies, or the cluster
+	// lacks the CRD of the hook.
 	ReasonPatchDisabled = "PatchDisabled"
 
 	// ReasonPatchRejected: the API server or the Gateway's controller has rejected

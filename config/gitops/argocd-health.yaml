@@ -5,7 +5,8 @@ data:
     local acting = {
       Invalid = true, DomainConflict = true, PoolNotFound = true, NotAllowedByPool = true,
       PublishFailed = true, BuildFailed = true, InvalidCertificateRef = true, Stuck = true,
-      WrongNamespace = true,
+      WrongNamespace = true, GatewayNotInPool = true, Unsupported = true, Forbidden = true,
+      HookConflict = true, PatchDisabled = true, PatchRejected = true, FilterMissing = true,
     }
     local health = {status = "Progressing", message = "the manager has not seen this generation"}
     if obj.status == nil or obj.status.observedGeneration ~= obj.metadata.generation then

@@ -263,6 +263,26 @@ func TestAllowedClients(t *testing.T) {
 	}
 }
 
+func TestTheProxiesOfGatewaysAreAllowed(t *testing.T) {
+	spec := v1alpha1.EnforcerPoolSpec{Gateways: []v1alpha1.PoolGateway{{Namespace: "edge", Name: "public"}, {Namespace: "edge", Name: strings.Repeat("n", 64)}}}
+	if from := (Input{Pool: pool("default", spec)}).networkPolicy().Spec.Ingress[0].From; from != nil {
+		t.Errorf("without allowedClients, Gateways narrow the proxies to %v", from)
+	}
+	spec.AllowedClients = &v1alpha1.AllowedClients{Proxies: []networkingv1.NetworkPolicyPeer{{PodSelector: &metav1.LabelSelector{}}}}
+	var got []string
+	for _, peer := range (Input{Pool: pool("default", spec)}).networkPolicy().Spec.Ingress[0].From[1:] {
+		got = append(got, metav1.FormatLabelSelector(peer.PodSelector)+" where "+metav1.FormatLabelSelector(peer.NamespaceSelector))
+	}
+	want := []string{
+		"gateway.envoyproxy.io/owning-gateway-name=public,gateway.envoyproxy.io/owning-gateway-namespace=edge where kubernetes.io/metadata.name in (edge,envoy-gateway-system)",
+		"gateway.networking.k8s.io/gateway-name=public where kubernetes.io/metadata.name in (edge)",
+		"app.kubernetes.io/name=traefik where kubernetes.io/metadata.name in (edge,kube-system,traefik)",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("proxies (-want +got):\n%s", diff)
+	}
+}
+
 // The NetworkPolicy allows the manager by its labels in config/manager and in the chart.
 func TestManagerLabelsMatchTheManifests(t *testing.T) {
 	want := fmt.Sprintf("{%s: sluice, %s: manager}", labelName, labelComponent)

@@ -127,6 +127,15 @@ func TestEveryValueHasItsEffect(t *testing.T) {
 	}
 }
 
+func TestGatewayNamespacesGetTheBindingOfConfigGateways(t *testing.T) {
+	var want object
+	parse(t, root+"/config/gateways/binding.yaml", &want)
+	got := render(t, "sluice-system", "gatewayNamespaces: [shop, edge]")
+	if diff := cmp.Diff(want, got["RoleBinding edge/sluice-hook-writer"]); diff != "" || got["RoleBinding shop/sluice-hook-writer"] == nil {
+		t.Errorf("want a binding in shop, and this one in edge (-want +got):\n%s", diff)
+	}
+}
+
 func TestTheChartUsesTheNamespaceOfTheRelease(t *testing.T) {
 	for name, o := range render(t, "edge", "") {
 		text, err := yaml.Marshal(o)

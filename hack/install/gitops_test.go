@@ -72,6 +72,7 @@ func TestArgoHealth(t *testing.T) {
 			"an older generation":            {ready(3, "True", "Ready"), "Progressing: the manager has not seen this generation"},
 			"ready":                          {ready(4, "True", "Ready"), "Healthy: because"},
 			"an enforcer lags":               {ready(4, "False", "Pending"), "Progressing: because"},
+			"a route lacks its filter":       {ready(4, "False", "FilterMissing"), "Degraded: because"},
 			"an invalid policy":              {ready(4, "False", "Invalid"), "Degraded: because"},
 			"a policy that the pool rejects": {ready(4, "False", "NotAllowedByPool"), "Degraded: because"},
 			"a rollout that failed":          {ready(4, "False", "Stuck"), "Degraded: because"},

@@ -38,9 +38,11 @@ type fakeEnforcer struct {
 	document   *policy.Document
 	digests    policy.Digests
 	usage      report.Usage // of every limit
-	keys       []string     // fingerprints of its gossip keys
-	old        bool         // like a release without the field cost
-	maxVersion int          // of the documents that it says it reads; 0 for that of this release
+	traffic    []report.Traffic
+	unsupplied []report.Unsupplied
+	keys       []string // fingerprints of its gossip keys
+	old        bool     // like a release without the field cost
+	maxVersion int      // of the documents that it says it reads; 0 for that of this release
 }
 
 // startFake starts an enforcer that lives until the test ends.
@@ -76,6 +78,7 @@ func (e *fakeEnforcer) start() {
 	defer e.mu.Unlock()
 	e.address = listener.Addr().String()
 	e.started, e.document, e.digests = time.Now(), nil, policy.Digests{}
+	e.traffic, e.unsupplied = nil, nil
 	e.server = &http.Server{Handler: e, TLSConfig: e.tls}
 	if e.tls != nil {
 		listener = tls.NewListener(listener, e.tls)
@@ -126,6 +129,23 @@ func (e *fakeEnforcer) use(usage report.Usage) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.usage = usage
+}
+
+// receive sets what the enforcer reports about its calls, until it restarts.
+func (e *fakeEnforcer) receive(traffic []report.Traffic, unsupplied ...report.Unsupplied) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.traffic, e.unsupplied = traffic, unsupplied
+}
+
+// routes returns the routes in the enforcer's document.
+func (e *fakeEnforcer) routes() []policy.Route {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.document == nil {
+		return nil
+	}
+	return e.document.Routes
 }
 
 // loadKeys reads the gossip keys of the pool. A real enforcer does so when the kubelet has
@@ -201,6 +221,7 @@ func (e *fakeEnforcer) ServeHTTP(resp http.ResponseWriter, req *http.Request) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	state := report.State{Node: e.name, Version: "v0.9.0", Started: e.started, Now: time.Now(), Ready: e.document != nil, GossipKeys: e.keys}
+	state.Traffic, state.Unsupplied = e.traffic, e.unsupplied
 	state.MaxVersion = cmp.Or(e.maxVersion, policy.MaxVersion)
 	if e.document != nil {
 		state.Document = &report.Document{Digest: e.digests.Document}

@@ -99,13 +99,6 @@ func (w *rolesWorld) replaceEnforcer() {
 	w.create(w.pod("--protection=Baseline"))
 }
 
-func (w *rolesWorld) must(err error) {
-	w.Helper()
-	if err != nil {
-		w.Fatal(err)
-	}
-}
-
 func (w *rolesWorld) writeFile(text []byte) string {
 	w.Helper()
 	path := filepath.Join(w.TempDir(), "file")

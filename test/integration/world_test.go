@@ -142,6 +142,13 @@ func (w *world) startManagerAs(user *rest.Config, elect bool, o controllers.Opti
 	w.Cleanup(w.stop)
 }
 
+func (w *world) must(err error) {
+	w.Helper()
+	if err != nil {
+		w.Fatal(err)
+	}
+}
+
 func (w *world) create(o client.Object) {
 	w.Helper()
 	if err := w.client.Create(w.Context(), o); err != nil {

@@ -127,14 +127,3 @@ func ruleOfTraefik(t target) Problem {
 	}
 	return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("Traefik does not report which rule of %s has matched: remove sectionName, and select requests with when", t.Key)}
 }
-
-// ambiguity describes a rule of a target that has the same name in Istio as a rule of another route, or returns "".
-func (p *pass) ambiguity(gateway types.NamespacedName, t target) string {
-	for _, c := range p.collisions[t.Key] {
-		if c.Route.Gateway == gateway.String() && (t.rule == "" || t.rule == c.Rule) {
-			return fmt.Sprintf("Istio has the name %s for rules of both %s and %s, so the policies of both routes apply to both rules: rename one of them",
-				c.Name, t.Key, Key{c.Other.Kind, c.Other.Namespace, c.Other.Name})
-		}
-	}
-	return ""
-}

@@ -70,7 +70,7 @@ func verdict(h *Hook) (accepted, programmed Problem) {
 
 // namingOf returns the names of listeners that a hook uses, and the other ones. The hook may be nil.
 func namingOf(h *Hook) (used, other hook.Naming) {
-	if names := patchedListeners(h); len(names) > 0 && !strings.Contains(names[0], "/") {
+	if h != nil && h.Naming == hook.ByPort {
 		return hook.ByPort, hook.ByListener
 	}
 	return hook.ByListener, hook.ByPort
@@ -89,12 +89,12 @@ func findsNoListener(h *Hook) bool {
 	return !slices.ContainsFunc(patchedListeners(h), func(name string) bool { return !strings.Contains(missing, "Listener/"+name+",") })
 }
 
-// patchedListeners returns Envoy's names of the listeners in an EnvoyPatchPolicy, which may be nil.
+// patchedListeners returns Envoy's names of the listeners in an EnvoyPatchPolicy.
 func patchedListeners(h *Hook) (names []string) {
 	var spec struct {
 		Patches []struct{ Type, Name string } `json:"jsonPatches"`
 	}
-	if h == nil || json.Unmarshal([]byte(h.Spec), &spec) != nil {
+	if json.Unmarshal([]byte(h.Spec), &spec) != nil {
 		return nil
 	}
 	for _, patch := range spec.Patches {

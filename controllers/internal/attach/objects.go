@@ -37,7 +37,7 @@ func GatewayOf(u *unstructured.Unstructured) (*gatewayv1.Gateway, error) {
 	g := &gatewayv1.Gateway{ObjectMeta: metav1.ObjectMeta{Namespace: full.Namespace, Name: full.Name, UID: full.UID}}
 	g.Spec.GatewayClassName = full.Spec.GatewayClassName
 	for _, l := range full.Spec.Listeners {
-		g.Spec.Listeners = append(g.Spec.Listeners, gatewayv1.Listener{Name: l.Name, Port: l.Port, Protocol: l.Protocol})
+		g.Spec.Listeners = append(g.Spec.Listeners, gatewayv1.Listener{Name: l.Name, Port: l.Port, Protocol: l.Protocol, Hostname: l.Hostname})
 	}
 	const programmed = string(gatewayv1.ListenerConditionProgrammed)
 	for _, l := range full.Status.Listeners {
@@ -58,6 +58,9 @@ type Route struct {
 
 	// Parents are the Gateways in parentRefs, ordered by name. Attached are those of them that have accepted the route.
 	Parents, Attached []types.NamespacedName
+
+	// Sections has the sectionName of each reference to an attached Gateway, or "" for one to all its listeners.
+	Sections map[types.NamespacedName][]string
 
 	OtherParent string // kind of a parent that is no Gateway, or ""
 	Rejection   string // why a Gateway has not accepted the route, or ""
@@ -84,7 +87,7 @@ func RouteOf(u *unstructured.Unstructured) (*Route, error) {
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &full); err != nil {
 		return nil, err
 	}
-	r := &Route{Key: Key{u.GetKind(), u.GetNamespace(), u.GetName()}, UID: u.GetUID()}
+	r := &Route{Key: Key{u.GetKind(), u.GetNamespace(), u.GetName()}, UID: u.GetUID(), Sections: map[types.NamespacedName][]string{}}
 	for _, host := range full.Spec.Hostnames {
 		r.Hostnames = append(r.Hostnames, string(host))
 	}
@@ -95,8 +98,7 @@ func RouteOf(u *unstructured.Unstructured) (*Route, error) {
 		r.addParent(r.complete(ref), full.Status.Parents)
 	}
 	slices.SortFunc(r.Parents, compareNames)
-	slices.SortFunc(r.Attached, compareNames)
-	r.Parents, r.Attached = slices.Compact(r.Parents), slices.Compact(r.Attached)
+	r.Parents, r.Attached = slices.Compact(r.Parents), sortedNames(r.Sections)
 	return r, nil
 }
 
@@ -123,7 +125,7 @@ func (r *Route) addParent(ref gatewayv1.ParentReference, statuses []gatewayv1.Ro
 		switch {
 		case accepted == nil || !describes(r.complete(s.ParentRef), ref):
 		case accepted.Status == metav1.ConditionTrue:
-			r.Attached = append(r.Attached, gateway)
+			r.Sections[gateway] = append(r.Sections[gateway], string(ptr.Deref(ref.SectionName, "")))
 		default:
 			r.Rejection = gatewayKey(gateway).String() + " says " + accepted.Reason + ": " + accepted.Message
 		}
@@ -165,6 +167,9 @@ type Hook struct {
 	// Conditions are those that Envoy Gateway has written for this generation.
 	Conditions []metav1.Condition
 
+	// Naming is that of the listeners in an EnvoyPatchPolicy.
+	Naming hook.Naming
+
 	// Merged means that Envoy Gateway runs all Gateways of the class in the same proxies.
 	Merged bool
 }
@@ -179,7 +184,7 @@ const (
 func HookOf(u *unstructured.Unstructured) (*Hook, error) {
 	h := &Hook{
 		Key: Key{u.GetKind(), u.GetNamespace(), u.GetName()}, UID: u.GetUID(), Generation: u.GetGeneration(),
-		Spec: SpecOf(u), Labeled: u.GetLabels()[LabelManagedBy] == Manager,
+		Spec: SpecOf(u), Labeled: u.GetLabels()[LabelManagedBy] == Manager, Naming: hook.NamingOf(u),
 	}
 	for _, o := range u.GetOwnerReferences() {
 		if owner := (Key{o.Kind, h.Namespace, o.Name}); slices.Contains(hookNames(owner), h.Name) {

@@ -125,31 +125,6 @@ func (p *pass) unreadableRoutes() Problem {
 	return cmp.Or(p.Routes[KindHTTPRoute].unreadable(), p.Routes[KindGRPCRoute].unreadable())
 }
 
-// addIstioRoutes lists the routes of Istio's Gateways for their pools, and finds those that enforcers confuse.
-func (p *pass) addIstioRoutes(routes []*Route) {
-	byPool := map[string][]policy.Route{}
-	for _, r := range routes {
-		for _, name := range r.Attached {
-			if g := p.gateways[name]; g != nil && g.implementation == istio {
-				described := policy.Route{Gateway: name.String(), Kind: r.Kind, Namespace: r.Namespace, Name: r.Name, Hostnames: r.Hostnames}
-				for _, rule := range r.Rules {
-					described.Rules = append(described.Rules, rule.Name)
-				}
-				byPool[g.pool.Name] = append(byPool[g.pool.Name], described)
-			}
-		}
-	}
-	for name, list := range byPool {
-		pool := p.plan.Pools[name]
-		pool.Routes = list
-		p.plan.Pools[name] = pool
-		for _, c := range policy.Collisions(list) {
-			key := Key{c.Route.Kind, c.Route.Namespace, c.Route.Name}
-			p.collisions[key] = append(p.collisions[key], c)
-		}
-	}
-}
-
 // ensure puts a hook in place.
 func (p *pass) ensure(wanted *unstructured.Unstructured) (*Hook, Problem) {
 	key := Key{wanted.GetKind(), wanted.GetNamespace(), wanted.GetName()}

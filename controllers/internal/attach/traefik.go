@@ -106,7 +106,7 @@ func (p *pass) attachToTraefik(g *gateway, r *Route) (via *gateway, accepted, pr
 	if m.gateway.pool != g.pool {
 		return g, sharedMiddleware(r, m.gateway), Problem{}
 	}
-	return m.gateway, Problem{}, cmp.Or(m.problem, filterMissing(r))
+	return m.gateway, Problem{}, cmp.Or(m.problem, filterMissing(r, true))
 }
 
 // attachAllToTraefik checks that Traefik asks about all routes of a Gateway, as the Gateway's policies need.
@@ -117,7 +117,7 @@ func (p *pass) attachAllToTraefik(g *gateway) (accepted, programmed Problem) {
 	others := 0
 	for _, r := range g.routes {
 		m := p.middlewares[r.Key]
-		switch problem := cmp.Or(m.problem, filterMissing(r)); {
+		switch problem := cmp.Or(m.problem, filterMissing(r, false)); {
 		case m.gateway != g:
 			return sharedMiddleware(r, m.gateway), Problem{}
 		case problem.none():
@@ -138,12 +138,13 @@ func sharedMiddleware(r *Route, named *gateway) Problem {
 		r.Key, gatewayKey(named.Name))}
 }
 
-// filterMissing returns the lines to add if a rule with backends does not refer to the route's Middleware.
-func filterMissing(r *Route) Problem {
+// filterMissing returns the lines to add if a rule does not refer to the route's Middleware. Rules without
+// backends, such as redirects, count only if a policy names the route itself.
+func filterMissing(r *Route, named bool) Problem {
 	key := middlewareKey(r)
 	var rules []string
 	for i, rule := range r.Rules {
-		if rule.Forwards && !slices.Contains(rule.Middlewares, key.Name) {
+		if (named || rule.Forwards) && !slices.Contains(rule.Middlewares, key.Name) {
 			rules = append(rules, fmt.Sprintf("spec.rules[%d]", i))
 		}
 	}

@@ -1,0 +1,242 @@
+package attach
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+)
+
+var forbidden = Problem{v1alpha1.ReasonForbidden, "no permission"}
+
+func TestAncestors(t *testing.T) {
+	const cart = "HTTPRoute/cart"
+	onTraefik := func(limit v1alpha1.Limit) func(*world) {
+		return func(w *world) {
+			w.route("cart", true, "name: traefik")
+			p := w.policy(cart)
+			w.plan()
+			limit.Name = "second"
+			p.Spec.Limits, p.Generation = append(p.Spec.Limits, limit), 2
+		}
+	}
+	for name, tc := range map[string]struct {
+		arrange func(*world) // the policy targets the route cart, unless this sets another
+		want    string       // a regular expression for all lines
+	}{
+		"no route":          {func(*world) {}, "cart: not accepted, TargetNotFound: HTTPRoute shop/cart does not exist"},
+		"no Gateway":        {func(w *world) { w.policy("Gateway/gone") }, "gone: not accepted, TargetNotFound.*"},
+		"unreadable routes": {func(w *world) { w.Routes[KindHTTPRoute] = Objects[Route]{Problem: forbidden} }, "cart: not accepted, Forbidden.*"},
+		"no such rule":      {func(w *world) { w.route("cart", false, "name: istio"); w.policy(cart + "/pay") }, "cart: .*has no rule with the name pay.*"},
+		"two targets at one Gateway": {func(w *world) {
+			w.route("cart", false, "name: istio", "name: istio, sectionName: http")
+			w.policy(cart+"/checkout", "Gateway/istio")
+		}, "istio: fine"},
+		"a rejected route": {func(w *world) {
+			w.rawRoute("cart", `spec: {parentRefs: [{name: istio}]}, status: {parents: [{parentRef: {name: istio}, conditions: [{type: Accepted, status: "False", reason: NotAllowed}]}]}`)
+		}, "cart: not accepted, RouteNotAccepted: .*Gateway shop/istio says NotAllowed.*"},
+		"the status is of a former parent": {func(w *world) {
+			w.rawRoute("cart", `spec: {parentRefs: [{name: envoy}]}, status: {parents: [{parentRef: {name: istio}, conditions: [{type: Accepted, status: "True"}]}]}`)
+		}, "cart: not accepted, RouteNotAccepted.*"},
+		"only the accepting parent counts": {func(w *world) {
+			w.rawRoute("cart", `spec: {parentRefs: [{name: other}, {name: istio, port: 80}]},
+				status: {parents: [{parentRef: {namespace: shop, kind: Gateway, name: istio}, conditions: [{type: Accepted, status: "True"}]}]}`)
+		}, "istio: fine"},
+		"a route of a mesh":    {func(w *world) { w.route("cart", false, `group: "", kind: Service, name: istio`) }, "cart: not accepted, Unsupported: the parent .* is a Service.*"},
+		"a Gateway in no pool": {func(w *world) { w.route("cart", false, "name: istio", "name: other") }, "istio: fine\nother: not accepted, GatewayNotInPool.*"},
+		"a younger pool": {func(w *world) {
+			w.pool("a", "istio")
+			w.policy("Gateway/istio").Spec.PoolRef.Name = "a"
+		}, "istio: not accepted, GatewayNotInPool: .*belongs to EnforcerPool default, not to a.*"},
+		"an unknown controller": {func(w *world) { w.gateway("istio", "example.com/x"); w.policy("Gateway/istio") }, "istio: not accepted, Unsupported: .*example.com/x.*"},
+		"Istio confuses two rules": {func(w *world) {
+			w.route("cart", false, "name: istio")
+			w.route("till", false, "name: istio, sectionName: https")
+		}, "istio: Istio has the name checkout for rules of both HTTPRoute shop/cart and HTTPRoute shop/till.*"},
+		"listeners with different hosts": {func(w *world) {
+			w.route("cart", false, "name: istio, sectionName: http")
+			w.route("till", false, "name: istio, sectionName: https")
+		}, "istio: fine"},
+
+		"Traefik":                {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"route.name", "invalid("}}), "traefik: fine"},
+		"Traefik and a key":      {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"jwt['sub']"}}), "traefik: not accepted, Unsupported: limit second reads jwt.*"},
+		"Traefik and when":       {onTraefik(v1alpha1.Limit{When: []v1alpha1.Expression{"jwt['plan'] == 'a'"}}), "traefik: .*limit second reads jwt.*"},
+		"Traefik and a response": {onTraefik(v1alpha1.Limit{Cost: new(v1alpha1.Expression("response.status"))}), "traefik: .*limit second reads response.*"},
+		"Traefik and usage":      {onTraefik(v1alpha1.Limit{Cost: new(v1alpha1.Expression("usage.total"))}), "traefik: .*limit second reads usage.*"},
+		"Traefik and inFlight":   {onTraefik(v1alpha1.Limit{InFlight: &v1alpha1.InFlight{}}), "traefik: .*limit second has inFlight.*"},
+		"Traefik and a rule":     {func(w *world) { w.route("cart", true, "name: traefik"); w.policy(cart + "/checkout") }, "traefik: .*remove sectionName.*"},
+		"Traefik's Gateway needs the filter where rules have backends": {func(w *world) {
+			w.route("cart", true, "name: traefik")
+			w.rawRoute("redirect", `spec: {parentRefs: [{name: traefik}], rules: [{}]}, status: {parents: [{parentRef: {name: traefik}, conditions: [{type: Accepted, status: "True"}]}]}`)
+			w.route("search", false, "name: traefik")
+			w.route("till", false, "name: traefik")
+			w.policy("Gateway/traefik")
+		}, `traefik: not programmed, FilterMissing: 2 routes .* shop/search: .*spec.rules\[0\].*\n- type: ExtensionRef\n.*name: sluice-search}`},
+		"two Gateways of Traefik": {func(w *world) {
+			w.gateway("z", "traefik.io/gateway-controller")
+			w.Pools = nil
+			w.pool("default", "traefik", "z")
+			w.route("cart", true, "name: z", "name: traefik")
+			w.policy(cart, "Gateway/z")
+		}, "traefik: fine\nz: not accepted, Unsupported: .*can name only Gateway shop/traefik.*"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			w.policy(cart)
+			tc.arrange(w)
+			if got := w.ancestors(); !regexp.MustCompile("^" + tc.want + "$").MatchString(got) {
+				t.Errorf("ancestors:\n%s\nwant:\n%s", got, tc.want)
+			}
+		})
+	}
+}
+
+func TestSettingsOfThePool(t *testing.T) {
+	const unsupported = v1alpha1.ReasonUnsupported
+	mutual := &v1alpha1.ClientValidation{}
+	for name, tc := range map[string]struct {
+		edit           func(*Pool)
+		istio, traefik string // reasons
+		hook           string // part of the spec of Istio's hook; "" for no hook
+	}{
+		"defaults":          {func(*Pool) {}, "", "", `"failure_mode_allow":true`},
+		"Deny":              {func(p *Pool) { p.Spec.Gateways[1].OnFailure, p.Spec.Gateways[2].OnFailure = "Deny", "Deny" }, "", "", `"failure_mode_allow":false`},
+		"Admit":             {func(p *Pool) { p.Spec.Gateways[2].OnFailure = "Admit" }, "", unsupported, "default-enforcers.sluice-system.svc"},
+		"Baseline":          {func(p *Pool) { p.Spec.Protection = v1alpha1.ProtectionBaseline }, "", "", "sluice.sluice-system.svc"},
+		"Restricted":        {func(p *Pool) { p.Spec.Protection = v1alpha1.ProtectionRestricted }, unsupported, unsupported, ""},
+		"TLS":               {func(p *Pool) { p.Spec.TLS, p.CA = &v1alpha1.TLS{}, "PEM" }, "", unsupported, `"inline_string":"PEM"`},
+		"TLS, no Secret":    {func(p *Pool) { p.Spec.TLS = &v1alpha1.TLS{} }, v1alpha1.ReasonReconciling, unsupported, ""},
+		"mutual TLS":        {func(p *Pool) { p.Spec.TLS, p.CA = &v1alpha1.TLS{ClientValidation: mutual}, "PEM" }, unsupported, unsupported, ""},
+		"Permissive":        {func(p *Pool) { p.Spec.TLS, p.CA = &v1alpha1.TLS{Mode: "Permissive", ClientValidation: mutual}, "PEM" }, "", "", "sluice"},
+		"your own Service":  {func(p *Pool) { p.Spec.ServiceName = "mine" }, "", "", "mine.sluice-system.svc"},
+		"a special address": {func(p *Pool) { p.GRPC = Address{"127.0.0.1", 7} }, "", "", `"address":"127.0.0.1","port_value":7`},
+	} {
+		w := newWorld(t)
+		tc.edit(&w.Pools[0])
+		states := w.plan().Pools["default"].Gateways
+		for i, want := range []string{tc.istio, tc.traefik} {
+			if g := states[i+1]; g.Accepted.Reason+g.Programmed.Reason != want {
+				t.Errorf("%s: %+v, want the reason %q", name, g, want)
+			}
+		}
+		if h := w.hook("EnvoyFilter", "sluice-istio"); (h == nil) != (tc.hook == "") || h != nil && !strings.Contains(h.Spec, tc.hook) {
+			t.Errorf("%s: the hook is %+v, want %q in it", name, h, tc.hook)
+		}
+	}
+}
+
+// While a pool changes to Permissive, its old enforcers accept only the old protocol.
+func TestPermissiveKeepsTheProtocolOfAHook(t *testing.T) {
+	w := newWorld(t)
+	w.Pools[0].CA = "PEM"
+	permissive := &v1alpha1.TLS{Mode: v1alpha1.TLSPermissive}
+	for i, step := range []struct {
+		tls  *v1alpha1.TLS
+		want bool
+	}{{nil, false}, {permissive, false}, {&v1alpha1.TLS{}, true}, {permissive, true}, {nil, false}} {
+		w.Pools[0].Spec.TLS = step.tls
+		w.plan()
+		if got := strings.Contains(w.hook("EnvoyPatchPolicy", "sluice-envoy").Spec, "PEM"); got != step.want {
+			t.Errorf("step %d: TLS is %t, want %t", i, got, step.want)
+		}
+	}
+}
+
+func TestWhichHooksStay(t *testing.T) {
+	all := []string{
+		"EnvoyFilter sluice-istio", "EnvoyPatchPolicy sluice-envoy", "EnvoyPatchPolicy sluice.http3-envoy", "Middleware sluice-cart", "Middleware sluice-search",
+	}
+	for name, tc := range map[string]struct {
+		change func(*world)
+		want   []string
+		idle   bool // the referenced Middleware no longer calls the pool
+	}{
+		"unreadable Gateways": {func(w *world) { w.Gateways = Objects[gatewayv1.Gateway]{Problem: forbidden} }, all, false},
+		"unreadable classes":  {func(w *world) { w.Classes = Objects[Class]{Problem: forbidden} }, all, false},
+		"unreadable routes":   {func(w *world) { w.Routes[KindHTTPRoute] = Objects[Route]{Problem: forbidden} }, all, false},
+		"a wrong setting":     {func(w *world) { w.Pools[0].Spec.Protection = v1alpha1.ProtectionRestricted }, all, false},
+		"no policy":           {func(w *world) { w.Policies = nil }, all[:4], false},
+		"not yet accepted": {func(w *world) {
+			w.rawRoute("cart", "spec: {parentRefs: [{name: traefik}]}")
+			w.policy("HTTPRoute/cart", "HTTPRoute/search")
+		}, all, false},
+		"no pool":           {func(w *world) { w.Pools = nil }, all[3:4], true},
+		"another Gateway":   {func(w *world) { w.route("cart", true, "name: other") }, all, true},
+		"another class":     {func(w *world) { w.gateway("istio", "traefik.io/gateway-controller") }, all[1:], false},
+		"an unused Gateway": {func(w *world) { w.Pools[0].Spec.Gateways = w.Pools[0].Spec.Gateways[2:] }, all[3:], false},
+	} {
+		w := newWorld(t)
+		w.route("cart", true, "name: traefik")
+		w.route("search", false, "name: traefik")
+		w.route("untouched", false, "name: traefik")
+		w.policy("HTTPRoute/search")
+		if got := w.hookNames(); !slices.Equal(got, all) {
+			t.Fatalf("the first hooks are %q, want %q", got, all)
+		}
+		tc.change(w)
+		if got := w.hookNames(); !slices.Equal(got, tc.want) {
+			t.Errorf("%s: the hooks are %q, want %q", name, got, tc.want)
+		} else if spec := w.hook("Middleware", "sluice-cart").Spec; strings.Contains(spec, "forwardAuth") == tc.idle {
+			t.Errorf("%s: the referenced Middleware is %s", name, spec)
+		}
+	}
+}
+
+func TestTheStatusOfAnEnvoyPatchPolicy(t *testing.T) {
+	ancestor := func(kind, condition, status, reason string, generation int) string {
+		return fmt.Sprintf(`{ancestorRef: {kind: %s}, conditions: [{type: %s, status: %q, reason: %s, observedGeneration: %d}]}`, kind, condition, status, reason, generation)
+	}
+	merged, applied := ancestor("GatewayClass", "Accepted", "False", "Invalid", 2), ancestor("Gateway", "Programmed", "True", "Programmed", 2)
+	for ancestors, want := range map[string]string{
+		"":                      v1alpha1.ReasonReconciling,
+		applied:                 "",
+		merged:                  v1alpha1.ReasonUnsupported,
+		merged + ", " + applied: "",
+		ancestor("Gateway", "Programmed", "True", "Programmed", 1): v1alpha1.ReasonReconciling,
+		ancestor("Gateway", "Accepted", "False", "Disabled", 2):    v1alpha1.ReasonPatchDisabled,
+		ancestor("Gateway", "Programmed", "False", "Invalid", 2):   v1alpha1.ReasonPatchRejected,
+	} {
+		text := `{kind: EnvoyPatchPolicy, metadata: {generation: 2}, status: {ancestors: [` + ancestors + `]}}`
+		for _, h := range with(newWorld(t), Objects[Hook]{}, HookOf, text).Items {
+			if accepted, programmed := verdict(h); accepted.Reason+programmed.Reason != want {
+				t.Errorf("%s: %v and %v, want the reason %q", ancestors, accepted, programmed, want)
+			}
+		}
+	}
+}
+
+func TestTheNamesOfListeners(t *testing.T) {
+	w := newWorld(t)
+	w.plan()
+	byListener, byPort := []string{"shop/envoy/http", "shop/envoy/https"}, []string{"tcp-80", "tcp-443"}
+	for i, step := range []struct {
+		missing  []string
+		mayRetry bool
+		want     []string
+	}{
+		{byListener[1:], true, byListener}, // the other listener was found, so the scheme is right
+		{byListener, false, byListener},
+		{byListener, true, byPort},
+		{byPort[:1], true, byPort},
+		{byPort, false, byListener},
+	} {
+		const kind = "type.googleapis.com/envoy.config.listener.v3.Listener/"
+		w.hook("EnvoyPatchPolicy", "sluice-envoy").Conditions = []metav1.Condition{{
+			Type: "Programmed", Status: "False", Reason: "ResourceNotFound", Message: "Unable to find xds resources: " + kind + strings.Join(step.missing, ","+kind),
+		}}
+		w.mayRetry = step.mayRetry
+		w.plan()
+		if got := patchedListeners(w.hook("EnvoyPatchPolicy", "sluice-envoy")); !slices.Equal(got, step.want) {
+			t.Fatalf("step %d: the hook patches %q, want %q", i, got, step.want)
+		}
+		if http3 := w.hook("EnvoyPatchPolicy", "sluice.http3-envoy").Spec; strings.Contains(http3, "udp-443") != slices.Equal(step.want, byPort) {
+			t.Errorf("step %d: the hook for HTTP/3 has the other names: %s", i, http3)
+		}
+	}
+}
