@@ -156,7 +156,7 @@ type total struct {
 }
 
 func (t *total) round() limitUsage {
-	whole := func(v float64) int64 { return int64(math.Round(v)) }
+	whole := func(v float64) int64 { return int64(math.Round(min(v, 1<<62))) }
 	return limitUsage{t.name, t.activeKeys, whole(t.admitted), whole(t.limited), t.overAdmission(), whole(t.admittedCalls), whole(t.limitedCalls), t.losesCosts, t.full, t.shares}
 }
 
