@@ -11,6 +11,7 @@ import (
 
 	"github.com/go-logr/logr"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metainternalversion "k8s.io/apimachinery/pkg/apis/meta/internalversion"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -24,8 +25,13 @@ import (
 	"github.com/sluice-dev/sluice/controllers/internal/attach"
 )
 
-// unusedKindInterval is the time between two requests for a kind that cannot be read, and that nothing needs.
-const unusedKindInterval = 5 * time.Minute
+const (
+	// unusedKindInterval is the time between two requests for a kind that cannot be read, and that nothing needs.
+	unusedKindInterval = 5 * time.Minute
+
+	// listPageSize is how many objects are in memory in full. Ten thousand routes could exceed the manager's limit.
+	listPageSize = 250
+)
 
 // optionalKind caches the objects of a kind that the cluster may lack, or that the manager may not be allowed to
 // read. Both can change at any time. The manager's cache cannot do that: it is not ready until it has read all kinds.
@@ -67,8 +73,7 @@ func (k *optionalKind[T]) get() (attach.Objects[T], bool) {
 func (k *optionalKind[T]) run(ctx context.Context, client dynamic.Interface) {
 	source := &toolscache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
-			o.LabelSelector = k.selector
-			return client.Resource(k.resource).List(ctx, o)
+			return k.listPage(ctx, client, o)
 		},
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
 			o.LabelSelector = k.selector
@@ -76,6 +81,7 @@ func (k *optionalKind[T]) run(ctx context.Context, client dynamic.Interface) {
 		},
 	}
 	reflector := toolscache.NewReflectorWithOptions(source, &unstructured.Unstructured{}, k, toolscache.ReflectorOptions{Name: k.resource.Resource})
+	reflector.WatchListPageSize = listPageSize
 	for {
 		wait := missingKindInterval
 		if err := reflector.ListAndWatchWithContext(ctx); err != nil && ctx.Err() == nil {
@@ -90,6 +96,20 @@ func (k *optionalKind[T]) run(ctx context.Context, client dynamic.Interface) {
 		case <-time.After(wait):
 		}
 	}
+}
+
+// listPage returns a page of objects in their cached form.
+func (k *optionalKind[T]) listPage(ctx context.Context, client dynamic.Interface, o metav1.ListOptions) (runtime.Object, error) {
+	o.LabelSelector, o.ResourceVersion = k.selector, "" // with version 0, the API server ignores the page size
+	full, err := client.Resource(k.resource).List(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	page := &metainternalversion.List{ListMeta: metav1.ListMeta{ResourceVersion: full.GetResourceVersion(), Continue: full.GetContinue()}}
+	for i := range full.Items {
+		page.Items = append(page.Items, k.convert(&full.Items[i]))
+	}
+	return page, nil
 }
 
 // fail stores why the objects cannot be read, and reports whether somebody has to act. After other errors the
@@ -116,16 +136,34 @@ func (k *optionalKind[T]) fail(err error) (permanent bool) {
 	return permanent
 }
 
-// convert returns the name and the cached form of an object. That is nil if the object is malformed.
-func (k *optionalKind[T]) convert(o any) (types.NamespacedName, *T) {
-	u := o.(*unstructured.Unstructured)
-	name := types.NamespacedName{Namespace: u.GetNamespace(), Name: u.GetName()}
-	item, err := k.read(u)
-	if err != nil {
-		k.log.Error(err, "Cannot read an object", "resource", k.resource.Resource, "name", name)
-		return name, nil
+// converted is an object in its cached form, with the metadata that a reflector needs.
+type converted[T any] struct {
+	metav1.PartialObjectMetadata
+	item *T // nil if the object is malformed
+}
+
+// convert returns the cached form of an object, which may have it already.
+func (k *optionalKind[T]) convert(o any) *converted[T] {
+	if c, ok := o.(*converted[T]); ok {
+		return c
 	}
-	return name, item
+	u, c := o.(*unstructured.Unstructured), &converted[T]{}
+	c.Namespace, c.Name = u.GetNamespace(), u.GetName()
+	if item, err := k.read(u); err != nil {
+		k.log.Error(err, "Cannot read an object", "resource", k.resource.Resource, "namespace", c.Namespace, "name", c.Name)
+	} else {
+		c.item = item
+	}
+	return c
+}
+
+func (c *converted[T]) name() types.NamespacedName {
+	return types.NamespacedName{Namespace: c.Namespace, Name: c.Name}
+}
+
+// Transformer implements cache.TransformingStore, for API servers that stream a list.
+func (k *optionalKind[T]) Transformer() toolscache.TransformFunc {
+	return func(o any) (any, error) { return k.convert(o), nil }
 }
 
 // set stores an object, or removes it if item is nil.
@@ -148,14 +186,14 @@ func (k *optionalKind[T]) Add(o any) error { return k.Update(o) }
 
 // Update implements cache.ReflectorStore.
 func (k *optionalKind[T]) Update(o any) error {
-	k.set(k.convert(o))
+	c := k.convert(o)
+	k.set(c.name(), c.item)
 	return nil
 }
 
 // Delete implements cache.ReflectorStore.
 func (k *optionalKind[T]) Delete(o any) error {
-	name, _ := k.convert(o)
-	k.set(name, nil)
+	k.set(k.convert(o).name(), nil)
 	return nil
 }
 
@@ -163,8 +201,8 @@ func (k *optionalKind[T]) Delete(o any) error {
 func (k *optionalKind[T]) Replace(all []any, _ string) error {
 	items := make(map[types.NamespacedName]*T, len(all))
 	for _, o := range all {
-		if name, item := k.convert(o); item != nil {
-			items[name] = item
+		if c := k.convert(o); c.item != nil {
+			items[c.name()] = c.item
 		}
 	}
 	k.mu.Lock()

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/certtest"
 	"github.com/sluice-dev/sluice/internal/hook"
 )
 
@@ -41,6 +42,7 @@ func TestGateways(t *testing.T) {
 	search, middleware := w.checkTraefik()
 	w.awaitPool(w.epool, v1alpha1.ConditionGatewaysProgrammed, isTrue, "Programmed: 3 of 3 Gateways are programmed")
 	w.checkEditsWriteNoHook(cart, stock, search)
+	w.checkTLS()
 	w.checkLeaving(cart, patch, filter, middleware)
 	w.unchanged(users...)()
 
@@ -155,6 +157,16 @@ func (w *gatewayWorld) checkEditsWriteNoHook(policies ...*v1alpha1.RateLimitPoli
 		w.Errorf("the manager wrote %d hooks during the edits and %d before, want none and some", writes, before)
 	}
 	w.awaitAncestor(policies[0], v1alpha1.ConditionEnforced, v1alpha1.ReasonEnforced)
+}
+
+// checkTLS turns TLS on, and replaces the authority.
+func (w *gatewayWorld) checkTLS() {
+	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.TLS = &v1alpha1.TLS{SecretName: "sluice-tls"} })
+	for range 2 {
+		authority := certtest.New(w.T)
+		w.writeCertificate(authority, authority.Issue(w.serverName()))
+		w.awaitHook(hook.EnvoyFilterKind, w.edge, "sluice-istio", string(authority.PEM))
+	}
 }
 
 // checkLeaving removes a Gateway from the pool, and then the pool while no manager runs.

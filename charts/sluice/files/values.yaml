@@ -17,6 +17,10 @@ defaultPool: true
 # Write {protection: Baseline} in a new installation: see docs/security.md.
 defaultPoolSpec: {}
 
+# Namespaces in which the manager may write the objects that make a Gateway ask a pool: those of the
+# Gateways in spec.gateways and, for Traefik, those of their routes. They must exist. See docs/gateway-api.md.
+gatewayNamespaces: []
+
 # A hook that waits until the pools run the enforcer image of this release and are ready. Without
 # it, an upgrade succeeds even if no new enforcer can start. Helm runs it with and without --wait.
 waitForPools:

@@ -1152,8 +1152,9 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   proxies:
-                    description: Proxies may ask for decisions, at the ports rls and
-                      http.
+                    description: |-
+                      Proxies may ask for decisions, at the ports rls and http. The proxies of
+                      spec.gateways are allowed too, if they run in their usual namespaces.
                     items:
                       description: |-
                         NetworkPolicyPeer describes a peer to allow traffic to/from. Only certain combinations of
