@@ -1,6 +1,7 @@
 package call
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -225,5 +227,14 @@ func TestALocalLimitCannotHaveAResponseCost(t *testing.T) {
 	_, err := policy.Compile(&policy.Document{Version: policy.Version, Policies: []policy.Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: []policy.Limit{l}}}})
 	if err == nil || !strings.Contains(err.Error(), "use Gossip or Exact") {
 		t.Errorf("the error is %v", err)
+	}
+}
+
+func TestTooManySlotsDenyTheRequestOfARoute(t *testing.T) {
+	f, req := alone(t, slices.Repeat([]policy.Limit{oneSlot("1m")}, hold.MaxSlots+1)...)
+	req.HTTP.Route = &request.Route{Gateway: "edge/public"}
+	var ans request.Answer
+	if f.Open(req, &ans) != nil || !ans.Unavailable() {
+		t.Errorf("the outcome is %v", ans.Outcome)
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // Reserve is the Operation that decides a request, and keeps its charges and slots until they are
 // settled. It waits as long as a Check. Its errors are those of engine.Engine.Reserve; nothing is
-// charged then. With engine.ErrTooManyHolds, the answer is also set to unavailable.
+// charged then. Most errors also set the answer to unavailable, see deniesAfter.
 type Reserve struct {
 	Check
 	Reservation engine.Reservation // its Hold must be random
@@ -24,8 +24,7 @@ func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	r.Reservation.WantsTickets = true
 	r.Reservation.KeepsEstimate = r.Reservation.KeepsEstimate || r.Request.KeepEstimate
 	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)
-	// A caller that takes only slots ignores errors. It must not admit a request that no response cost would count.
-	if errors.Is(err, engine.ErrTooManyHolds) || err != nil && r.Reservation.SlotsOnly && len(r.Reservation.ResponseHolds()) > 0 {
+	if err != nil && r.deniesAfter(err) {
 		r.Answer.Reset(len(r.Request.Descriptors))
 		r.Answer.Outcome, r.Answer.KnownDomain = request.Denied, true
 		r.Answer.Verdict = request.Verdict{Denied: true, Unavailable: true, RetryAfter: limit.Second}
@@ -33,6 +32,12 @@ func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	r.noteAnswer(now, pending || w == nil)
 	r.granted = !pending && err == nil && r.Answer.Outcome != request.Denied
 	return pending, err
+}
+
+// deniesAfter reports whether an error makes the answer unavailable. A front end may ignore the error, and admit a request
+// with too many holds. Its response cost would not count then, and the limits of a route could disable those of its Gateway.
+func (r *Reserve) deniesAfter(err error) bool {
+	return errors.Is(err, engine.ErrTooManyHolds) || r.Request.Attached() || r.Reservation.SlotsOnly && len(r.Reservation.ResponseHolds()) > 0
 }
 
 // Expire implements Operation.
