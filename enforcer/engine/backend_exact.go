@@ -1,7 +1,6 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -118,7 +117,7 @@ func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, 
 		b.records.Reset(now, c.Key, c.rule)
 		b.lease.Refresh(c.Key)
 	case why == reset:
-		charge.Cost = -decide.MaxRequests // also repays an overdraft, and tokens that a lower limit has set aside
+		charge.Cost = -limit.MaxAmount // also repays an overdraft, and tokens that a lower limit has set aside
 		b.lease.Take(now, &charge, nil)
 	default:
 		b.lease.Take(now, &charge, nil)
