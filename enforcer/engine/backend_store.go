@@ -83,7 +83,7 @@ func (s *scratch) prepareCharges(allowed bool) {
 		if allowed || r.kind != inStore {
 			continue
 		}
-		if m := &s.matched[i]; !m.Quota.Shadow && (m.Meter == match.OwnMeter || s.charges[r.index].Work == account.Reserved || !s.rules.meters[m.Meter].Params.ChargesAlways()) {
+		if m := &s.matched[i]; !m.Quota.Shadow && s.isRevocable(m, &s.charges[r.index]) {
 			s.charges[r.index].Cost = 0
 		}
 	}

@@ -19,7 +19,7 @@ const (
 	maxLabels = 1024
 )
 
-// labels identifies a series. What it has depends on the naming.
+// labels identifies a series. Its texts depend on the naming.
 type labels [3]string
 
 // naming is a way to divide hits into series.
