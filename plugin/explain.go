@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"reflect"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Explain shows which limits apply to a request, and why.
@@ -63,8 +65,19 @@ func explanationText(e *inspect.Explanation) string {
 		_ = table.Flush() // to a strings.Builder
 		fmt.Fprintln(&out)
 	}
-	fmt.Fprintf(&out, "%d of %d limits of domain %s apply.\n", applying, len(e.Limits), e.Domain)
-	return out.String()
+	fmt.Fprintf(&out, "%d of %d limits of %s apply.\n", applying, len(e.Limits), domainText(e.Domain))
+	return out.String() + hiddenText(e.Hidden) + morePolicies(e)
+}
+
+// morePolicies says how to see policies that the question has not selected, if there may be any.
+func morePolicies(e *inspect.Explanation) string {
+	switch route, isRoute := request.ParseRoute(e.Domain); {
+	case len(e.Rules) > 0:
+		return fmt.Sprintf("Rules with further policies: %s. To see them, ask for %s/%s/%s.\n", strings.Join(e.Rules, ", "), strings.ToLower(route.Kind), route.Name, e.Rules[0])
+	case !isRoute && len(e.Limits) > 0 && len(e.Limits[0].Targets) > 0:
+		return fmt.Sprintf("To see all policies that apply to a target, ask for %s.\n", e.Limits[0].Targets[0])
+	}
+	return ""
 }
 
 // verdictText says in words whether a limit applies.
@@ -89,6 +102,9 @@ func verdictText(f *inspect.Finding) string {
 
 // rows returns the reasons for a verdict. Each row has a keyword, its subject and its value.
 func rows(f *inspect.Finding) (all [][]string) {
+	if len(f.Targets) > 0 {
+		all = append(all, []string{"target", strings.Join(f.Targets, ", ")})
+	}
 	for _, m := range f.Missing {
 		all = append(all, []string{"reads", m, "which the request does not have"})
 	}
@@ -111,19 +127,36 @@ func rows(f *inspect.Finding) (all [][]string) {
 	if f.Override != nil {
 		all = append(all, []string{"override", fmt.Sprintf("overrides[%d]", f.Override.Index), fmt.Sprintf("%q", f.Override.Key)})
 	}
-	if from := f.CostFrom; from != "" {
-		all = append(all, []string{"cost", from, fmt.Sprint(f.Cost)})
-	} else {
+	switch {
+	case f.AfterResponse:
+		all = append(all, []string{"cost", f.CostFrom, "known after the response"})
+	case f.CostFrom != "":
+		all = append(all, []string{"cost", f.CostFrom, fmt.Sprint(f.Cost)})
+	default:
 		all = append(all, []string{"cost", fmt.Sprint(f.Cost)})
 	}
 	if f.Rate != nil {
-		all = append(all, []string{"rate", f.Rate.String()})
-		for _, row := range [][]string{{"sharing", f.Sharing}, {"onUnreachable", f.OnUnreachable}, {"firstBurst", f.FirstBurst}, {"charge", f.Charge}, {"refunds", f.Refunds}} {
-			if row[1] != "" {
-				all = append(all, row)
-			}
+		all = append(append(all, []string{"rate", f.Rate.String()}), optionRows(f)...)
+	}
+	return all
+}
+
+// optionRows returns a row for each option of a limit that differs from its default.
+func optionRows(f *inspect.Finding) (all [][]string) {
+	add := func(name string, value any) {
+		if !reflect.ValueOf(value).IsZero() {
+			all = append(all, []string{name, fmt.Sprint(value)})
 		}
 	}
+	add("timeZone", f.TimeZone)
+	add("startDay", f.StartDay)
+	add("strict", f.Strict)
+	add("ban", f.Ban)
+	add("sharing", f.Sharing)
+	add("onUnreachable", f.OnUnreachable)
+	add("firstBurst", f.FirstBurst)
+	add("charge", f.Charge)
+	add("refunds", f.Refunds)
 	return all
 }
 

@@ -108,6 +108,9 @@ type pools interface {
 	// find returns a policy and its enforcers.
 	find(ctx context.Context, policy string) (*target, error)
 
+	// attach completes the namespace and the Gateway of an attachment, and returns its enforcers.
+	attach(ctx context.Context, a *attachment) ([]enforcer, error)
+
 	// pool returns the enforcers of Options.Pool. With team, it is enough if they show only the
 	// namespace of the policies.
 	pool(ctx context.Context, team bool) ([]enforcer, error)

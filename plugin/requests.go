@@ -20,6 +20,9 @@ import (
 type Requests struct {
 	Domain string // "" for all domains
 	Limit  int    // highest number of requests
+
+	// Target selects a Gateway, a route or a rule instead of a domain, as in Question.
+	Target string
 }
 
 func (r Requests) run(ctx context.Context, o *Options) error {
@@ -30,7 +33,7 @@ func (r Requests) run(ctx context.Context, o *Options) error {
 	if err != nil {
 		return err
 	}
-	enforcers, err := where.pool(ctx, true)
+	enforcers, err := r.enforcers(ctx, o, where)
 	if err != nil {
 		return err
 	}
@@ -57,6 +60,21 @@ func (r Requests) run(ctx context.Context, o *Options) error {
 	return err
 }
 
+// enforcers returns those to ask. For a target it sets the domain, which selects a route at all its Gateways.
+func (r *Requests) enforcers(ctx context.Context, o *Options, where pools) ([]enforcer, error) {
+	if r.Target == "" {
+		return where.pool(ctx, true)
+	}
+	a, err := parseTarget(r.Target, o.Namespace, "")
+	if err != nil {
+		return nil, err
+	}
+	a.anyGateway = true
+	enforcers, err := where.attach(ctx, a)
+	r.Domain = a.route().Domain()
+	return enforcers, err
+}
+
 // table returns a table with a line for each request, newest last.
 func (r Requests) table(answers []*inspect.Requests) string {
 	var all []inspect.Seen
@@ -71,7 +89,7 @@ func (r Requests) table(answers []*inspect.Requests) string {
 	fmt.Fprintln(table, "TIME\tDOMAIN\tREQUEST\tCLIENT\tOUTCOME\tLIMIT")
 	for _, s := range inspect.Latest(all, r.Limit) {
 		outcome, limit := outcomeOf(&s)
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", s.Time.Format("15:04:05"), printable(s.Domain),
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\n", s.Time.Format("15:04:05"), printable(domainCell(s.Domain)),
 			printable(requestText(&s)), printable(cmp.Or(s.Source.Address, "-")), outcome, limit)
 	}
 	_ = table.Flush() // to a strings.Builder

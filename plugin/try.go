@@ -89,6 +89,9 @@ func answersText(answers []*inspect.Answer) string {
 		fmt.Fprintln(&out)
 		out.WriteString(verdictTable(strictest.Limits))
 	}
+	if strictest.Hidden > 0 {
+		out.WriteString("\n" + hiddenText(strictest.Hidden))
+	}
 	var others []string
 	for _, a := range answers {
 		if a.Outcome != strictest.Outcome {

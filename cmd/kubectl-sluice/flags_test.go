@@ -35,6 +35,17 @@ func TestParse(t *testing.T) {
 				Headers: map[string]string{"X-Api-Key": "alice", "x-api-key2": "b"}, Source: requestjson.Source{Address: "10.0.0.1"}, Cost: &five,
 			})},
 		},
+		"a route with claims and cookies": {
+			args: []string{"try", "httproute/cart", "--gateway", "edge/public", "--claim", "sub=a=b", "-b", "x=1", "--cookie", "y=2", "-H", "cookie: z=3"},
+			want: plugin.Try{Question: plugin.Question{Target: "httproute/cart", Gateway: "edge/public", Request: inspect.Request{Request: requestjson.Request{
+				Method: "GET", Path: "/", Headers: map[string]string{"Cookie": "x=1; y=2; z=3"}, JWT: map[string]any{"sub": "a=b"},
+			}}}},
+		},
+		"a claim without a value":      {args: []string{"explain", "web", "--claim", "sub"}, wantErr: "write name=value"},
+		"a cookie without a value":     {args: []string{"explain", "web", "-b", "jar.txt"}, wantErr: "write name=value"},
+		"the requests of a route":      {args: []string{"requests", "httproute/cart"}, want: plugin.Requests{Target: "httproute/cart", Limit: 20}},
+		"a domain with a slash":        {args: []string{"requests", "edge/public/http"}, want: plugin.Requests{Domain: "edge/public/http", Limit: 20}},
+		"a domain like a Gateway name": {args: []string{"requests", "--domain", "gateway/a"}, want: plugin.Requests{Domain: "gateway/a", Limit: 20}},
 		"only a policy": {
 			args: []string{"try", "web"},
 			want: plugin.Try{Question: question("web", "", requestjson.Request{Method: "GET", Path: "/"})},

@@ -11,19 +11,29 @@ import (
 	"github.com/sluice-dev/sluice/plugin"
 )
 
+const targetHelp = `A TARGET is gateway/NAME, httproute/NAME or grpcroute/NAME. For a rule of a route, add /RULE.
+The policies of the Gateway, the route and the rule all apply.`
+
 var explainCommand = command{
 	name: "explain",
-	usage: `Shows for every limit of a domain whether it applies to a request, and why: the value
-of each condition, the client's key, the override that matched, the rate and the cost.
+	usage: `Shows for every limit of a domain or a route whether it applies to a request, and why: the
+value of each condition, the client's key, the override that matched, the rate and the cost.
 It does not read any counter.
+
+` + targetHelp + `
 
 Usage:
   kubectl sluice explain POLICY [flags]           use the limits of the policy's domain
+  kubectl sluice explain TARGET [flags]           use the limits of a Gateway, route or rule
   kubectl sluice explain --domain DOMAIN [flags]  use the limits of this domain
   kubectl sluice explain -f PATH [flags]          use the limits in files, without a cluster
 
 Examples:
   kubectl sluice explain storefront -n shop -X POST --path '/api/orders?page=2' -H 'X-Api-Key: alice'
+  kubectl sluice explain httproute/cart -n shop --claim sub=alice
+  kubectl sluice explain httproute/cart/checkout -n shop --gateway edge/public --cookie session=4f2a
+  kubectl sluice explain gateway/public -n edge --source 203.0.113.9
+  kubectl sluice explain httproute/cart -f policies/
   kubectl sluice explain --domain envoy --descriptor generic_key=checkout,user=alice
   kubectl sluice explain -f config/samples/overrides.yaml -H 'X-Api-Key: acme'
 `,
@@ -41,12 +51,16 @@ var tryCommand = command{
 	usage: `Shows how every enforcer would answer a request now: whether it would be admitted, which
 limit decides, and how much would be left. Nothing is charged.
 
+` + targetHelp + `
+
 Usage:
   kubectl sluice try POLICY [flags]           send the request to the policy's domain
+  kubectl sluice try TARGET [flags]           send it through a Gateway, route or rule
   kubectl sluice try --domain DOMAIN [flags]  send it to this domain
 
 Examples:
   kubectl sluice try storefront -n shop --path /api/orders -H 'X-Api-Key: alice'
+  kubectl sluice try httproute/cart -n shop --claim sub=alice
   kubectl sluice try --enforcer http://127.0.0.1:9090 --domain storefront -H 'X-Api-Key: alice' --cost 5
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
@@ -62,27 +76,64 @@ Examples:
 func readQuestion(set *pflag.FlagSet) func(args []string) (plugin.Question, error) {
 	var q plugin.Question
 	var cost int64
-	var headers, query, descriptors []string
+	var headers, query, descriptors, claims, cookies []string
 	r := &q.Request
 	set.StringVar(&r.Domain, "domain", "", "`domain` of the request, instead of a policy's domain")
+	set.StringVar(&q.Gateway, "gateway", "", "`Gateway` of the route, as NAMESPACE/NAME (default: the route's only one, or with -f and --enforcer the only one with policies)")
 	set.StringVarP(&r.Method, "method", "X", "", "HTTP `method` of the request (default GET)")
 	set.StringVar(&r.Path, "path", "", "`path` of the request, with an optional query after '?' (default /)")
 	set.StringVar(&r.Host, "host", "", "`host` of the request")
 	set.StringArrayVarP(&headers, "header", "H", nil, "`header` of the request, as 'Name: value'; repeat it for several")
 	set.StringArrayVar(&query, "query", nil, "query `parameter`, as name=value; repeat it for several")
+	set.StringArrayVarP(&cookies, "cookie", "b", nil, "`cookie` of the request, as name=value; repeat it for several")
+	set.StringArrayVar(&claims, "claim", nil, "verified `claim` of the client's token, as name=value; repeat it for several, and add iss if the policy has spec.jwt")
 	set.StringVar(&r.Source.Address, "source", "", "IP `address` of the client")
 	set.StringArrayVar(&descriptors, "descriptor", nil, "`entries` of a descriptor of Envoy's rate limit protocol, as name=value, separated by commas; repeat it for several descriptors")
 	set.Int64Var(&cost, "cost", 1, "number of `tokens` that the request takes; limits with their own cost ignore it")
 	return func(args []string) (plugin.Question, error) {
-		if err := atMost(args, 1, "POLICY"); err != nil {
+		if err := atMost(args, 1, "POLICY or TARGET"); err != nil {
 			return q, err
 		}
-		q.Policy = strings.Join(args, "")
+		if q.Policy = strings.Join(args, ""); strings.Contains(q.Policy, "/") {
+			q.Policy, q.Target = "", q.Policy
+		}
 		if set.Changed("cost") {
 			r.Cost = &cost
 		}
+		if err := identify(&r.Request, claims, cookies); err != nil {
+			return q, err
+		}
 		return q, describe(&r.Request, headers, query, descriptors)
 	}
+}
+
+// identify adds claims and cookies to the request.
+func identify(r *requestjson.Request, claims, cookies []string) error {
+	for _, c := range claims {
+		name, value, ok := strings.Cut(c, "=")
+		if !ok {
+			return fmt.Errorf("--claim %q: write name=value", c)
+		}
+		if r.JWT == nil {
+			r.JWT = map[string]any{}
+		}
+		r.JWT[name] = value
+	}
+	for _, c := range cookies {
+		if !strings.Contains(c, "=") {
+			return fmt.Errorf("--cookie %q: write name=value", c)
+		}
+		addCookie(r, c)
+	}
+	return nil
+}
+
+// addCookie appends to the header Cookie, as a proxy does for several such headers.
+func addCookie(r *requestjson.Request, cookie string) {
+	if earlier, ok := r.Headers["Cookie"]; ok {
+		r.Headers["Cookie"] = earlier + "; " + cookie
+	}
+	put(&r.Headers, "Cookie", cookie)
 }
 
 // describe completes the request. With only descriptors, it is a call of Envoy's protocol and
@@ -97,7 +148,11 @@ func describe(r *requestjson.Request, headers, query, descriptors []string) (err
 		if !ok {
 			return fmt.Errorf("-H %q: write 'Name: value'", h)
 		}
-		put(&r.Headers, strings.TrimSpace(name), strings.TrimSpace(value))
+		if name, value = strings.TrimSpace(name), strings.TrimSpace(value); strings.EqualFold(name, "Cookie") {
+			addCookie(r, value)
+		} else {
+			put(&r.Headers, name, value)
+		}
 	}
 	for _, d := range descriptors {
 		var entries []requestjson.Entry
@@ -110,7 +165,7 @@ func describe(r *requestjson.Request, headers, query, descriptors []string) (err
 		}
 		r.Descriptors = append(r.Descriptors, requestjson.Descriptor{Entries: entries})
 	}
-	if len(r.Descriptors) > 0 && r.Method+r.Path+r.Host+r.Source.Address == "" && r.Query == nil && r.Headers == nil {
+	if len(r.Descriptors) > 0 && r.Method+r.Path+r.Host+r.Source.Address == "" && r.Query == nil && r.Headers == nil && r.JWT == nil {
 		return nil
 	}
 	r.Path = path

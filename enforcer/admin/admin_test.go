@@ -61,6 +61,8 @@ func TestMetrics(t *testing.T) {
 			{Namespace: "shop", Policy: "web", Limit: "a", ActiveKeys: 2, Admitted: 10, Limited: 3, OverAdmitted: .5, Uncounted: 8, Mode: "Shadow", AdmittedCalls: 5, LimitedCalls: 2},
 			{Namespace: "shop", Policy: "web", Limit: "b"},
 		},
+		Estimates: []admin.Estimates{{Namespace: "shop", Policy: "web", Limit: "a", Reason: "aborted", Requests: 4}},
+
 		Keys: 5, MaxKeys: 100, Evicted: 1, Expired: 2, StoreBytes: 400,
 		Frames: []admin.Traffic{
 			{Direction: "sent", Protocol: "udp", Frames: 7, Bytes: 70},
@@ -96,6 +98,7 @@ func TestMetrics(t *testing.T) {
 		`sluice_limit_uncounted_tokens_total{limit="a",namespace="shop",policy="web"} 8`,
 		`sluice_policy_calls_total{limit="a",mode="Shadow",namespace="shop",outcome="admitted",policy="web"} 5`,
 		`sluice_policy_calls_total{limit="a",mode="Shadow",namespace="shop",outcome="limited",policy="web"} 2`,
+		`sluice_limit_costs_estimated_total{limit="a",namespace="shop",policy="web",reason="aborted"} 4`,
 		`sluice_limit_active_keys{limit="a",namespace="shop",policy="web"} 2`,
 		`sluice_limit_tokens_total{limit="b",namespace="shop",outcome="limited",policy="web"} 0`,
 		"sluice_keys 5", "sluice_keys_max 100", "sluice_keys_evicted_total 1", "sluice_keys_expired_total 2", "sluice_store_bytes 400",

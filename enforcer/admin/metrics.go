@@ -22,6 +22,12 @@ type Usage struct {
 	Lost, Refused uint64 // counters or holds, and requests, that had no room
 }
 
+// Estimates counts the requests for which one limit did not learn the cost from the response, for one reason.
+type Estimates struct {
+	Namespace, Policy, Limit, Reason string
+	Requests                         uint64
+}
+
 // Refunds counts the calls with a negative cost for one limit. The names are empty for limits that
 // callers send.
 type Refunds struct {
@@ -39,6 +45,8 @@ type Traffic struct {
 type Counts struct {
 	Limits  []Usage
 	Refunds []Refunds // only limits that have had one
+
+	Estimates []Estimates // only limits and reasons that have had one
 
 	Keys, MaxKeys    int
 	Evicted, Expired uint64
@@ -103,6 +111,7 @@ var (
 	overTokens  = desc("limit_over_admitted_tokens_total", "Tokens that the pool admitted above the limit, for the counters that this enforcer owns. As many are denied afterwards. The over-admission ratio is the sum over all enforcers, divided by the sum of limit_tokens_total with outcome admitted.", "namespace", "policy", "limit")
 	uncounted   = desc("limit_uncounted_tokens_total", "Costs of work that is done, which the limit denied and did not count. Its callers ask with a cost of 0 first, so it needs charge: Always.", "namespace", "policy", "limit")
 	refunds     = desc("limit_refunds_total", "Calls with a negative cost for a limit, by outcome: granted, or refused (by refunds: Deny). A limit has this metric from its first refund on. The other labels are empty for limits that callers send. Settlements and returned slots do not count.", "namespace", "policy", "limit", "outcome")
+	estimates   = desc("limit_costs_estimated_total", "Requests whose cost from the response was unknown, so that a limit charged at least its estimate, by reason: aborted (the response ended early), incomplete (it had no final usage, or the settlement lacked what the cost reads), or failed (the expression). Each guest counts its own.", "namespace", "policy", "limit", "reason")
 	limitFull   = desc("limit_full", "1 for ten minutes after a limit has lacked room for a counter, a hold or a slot. A limit has this metric from the first time on.", "namespace", "policy", "limit")
 	noRoom      = desc("limit_no_room_total", "Times that a limit has lacked room, by effect: lost (a counter or hold was evicted, or not shared or stored) or refused (a request was denied). A limit has this metric from the first time on.", "namespace", "policy", "limit", "effect")
 	activeKeys  = desc("limit_active_keys", "Clients that have used some of a limit's quota.", "namespace", "policy", "limit")
@@ -142,7 +151,7 @@ var (
 // Describe implements prometheus.Collector.
 func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		limitTokens, policyCalls, overTokens, uncounted, refunds, limitFull, noRoom, activeKeys, keys, maxKeys, evicted, expired, storeBytes,
+		limitTokens, policyCalls, overTokens, uncounted, refunds, estimates, limitFull, noRoom, activeKeys, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
 		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
 	} {
@@ -176,6 +185,9 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	for _, r := range n.Refunds {
 		counter(refunds, float64(r.Granted), r.Namespace, r.Policy, r.Limit, "granted")
 		counter(refunds, float64(r.Refused), r.Namespace, r.Policy, r.Limit, "refused")
+	}
+	for _, e := range n.Estimates {
+		counter(estimates, float64(e.Requests), e.Namespace, e.Policy, e.Limit, e.Reason)
 	}
 	gauge(keys, float64(n.Keys))
 	gauge(maxKeys, float64(n.MaxKeys))

@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // forbidden means that a question is about another namespace than the caller's.
@@ -25,6 +26,9 @@ type view struct {
 
 // owns reports whether the policies of a domain are in the caller's namespace.
 func (v view) owns(domain string) bool {
+	if request.IsRouteDomain(domain) {
+		return v.ownsRoute(domain)
+	}
 	return v.o.Owner != nil && v.o.Owner(domain) == v.namespace
 }
 
@@ -40,7 +44,11 @@ func (v view) state(known []string) report.State {
 			own = append(own, s.Policies[i])
 		}
 	}
-	return report.State{Node: s.Node, Version: s.Version, Started: s.Started, Now: s.Now, Ready: s.Ready, Policies: own, Peers: []report.Peer{}}
+	return report.State{
+		Node: s.Node, Version: s.Version, Started: s.Started, Now: s.Now, Ready: s.Ready, Policies: own, Peers: []report.Peer{},
+		Traffic:    slices.DeleteFunc(s.Traffic, func(t report.Traffic) bool { return t.Namespace != v.namespace }),
+		Unsupplied: slices.DeleteFunc(s.Unsupplied, func(u report.Unsupplied) bool { return u.Namespace != v.namespace }),
+	}
 }
 
 func (v view) requests(domain string, limit int) *inspect.Requests {
@@ -49,6 +57,9 @@ func (v view) requests(domain string, limit int) *inspect.Requests {
 	}
 	all := v.o.Requests(domain, math.MaxInt)
 	own := slices.DeleteFunc(slices.Clone(all.Requests), func(s inspect.Seen) bool { return !v.sees(&s) })
+	for i := range own {
+		v.narrowSeen(&own[i])
+	}
 	return &inspect.Requests{Node: all.Node, Requests: inspect.Latest(own, limit)}
 }
 
@@ -56,6 +67,9 @@ func (v view) requests(domain string, limit int) *inspect.Requests {
 func (v view) sees(s *inspect.Seen) bool {
 	if !s.KnownDomain {
 		return strings.HasPrefix(s.Domain, v.namespace+".")
+	}
+	if request.IsRouteDomain(s.Domain) { // the namespace of a Gateway sees the requests of all its routes
+		return v.ownsRoute(s.Domain) || strings.HasPrefix(s.Domain, request.RoutePrefix+v.namespace+"/")
 	}
 	return v.owns(s.Domain) && !slices.ContainsFunc(s.Limits, func(l inspect.Verdict) bool { return l.Namespace != v.namespace })
 }
@@ -80,14 +94,22 @@ func (v view) explain(r *inspect.Request) (*inspect.Explanation, error) {
 	if err := v.checkDomain(r.Domain); err != nil {
 		return nil, err
 	}
-	return v.o.Inspect.Explain(r)
+	e, err := v.o.Inspect.Explain(r)
+	if err == nil && v.namespace != "" && request.IsRouteDomain(r.Domain) {
+		v.narrowExplanation(e)
+	}
+	return e, err
 }
 
 func (v view) try(r *inspect.Request) (*inspect.Answer, error) {
 	if err := v.checkDomain(r.Domain); err != nil {
 		return nil, err
 	}
-	return v.o.Inspect.Try(r)
+	a, err := v.o.Inspect.Try(r)
+	if err == nil && v.namespace != "" && request.IsRouteDomain(r.Domain) {
+		v.narrowAnswer(a)
+	}
+	return a, err
 }
 
 func (v view) look(c *inspect.Client) (*inspect.Counter, error) {

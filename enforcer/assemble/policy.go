@@ -1,6 +1,7 @@
 package assemble
 
 import (
+	"regexp"
 	"slices"
 
 	"k8s.io/utils/ptr"
@@ -61,6 +62,9 @@ func domainOf(p *v1alpha1.RateLimitPolicy) string {
 	return p.Namespace + "." + p.Name
 }
 
+// mayReadResponse matches the costs that can have the variable response or usage outside a string.
+var mayReadResponse = regexp.MustCompile(`^(?:[^'"]|'[^']*'|"[^"]*")*\b(?:response|usage)\s*\.`)
+
 func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 	out := policy.Limit{
 		Name: l.Name, When: texts(l.When), Key: texts(l.Key),
@@ -87,6 +91,10 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 	}
 	if l.Cost != nil {
 		out.Cost = string(*l.Cost)
+	}
+	// Only a cost from the response contradicts WhenAdmitted. Other limits omit this default, so that their digests stay.
+	if l.Charge == v1alpha1.ChargeWhenAdmitted && mayReadResponse.MatchString(out.Cost) {
+		out.Charge = policy.WhenAdmitted
 	}
 	for i := range l.Overrides {
 		out.Overrides = append(out.Overrides, overrideOf(&l.Overrides[i]))

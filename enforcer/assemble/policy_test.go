@@ -35,3 +35,19 @@ func TestProtectionSetsTheDefaultOfRefunds(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyACostFromTheResponseKeepsWhenAdmitted(t *testing.T) {
+	for cost, reason := range map[v1alpha1.Expression]string{
+		"int(request.headers['x-usage.total'])":                  v1alpha1.ReasonAccepted,
+		"request.path == '/a' && response.status == 401 ? 1 : 0": v1alpha1.ReasonInvalid,
+	} {
+		p := resource("shop/p", 1, 0, "", good)
+		p.Spec.Limits[0].Cost, p.Spec.Limits[0].Charge = &cost, v1alpha1.ChargeWhenAdmitted
+		result := Document(Input{Policies: []v1alpha1.RateLimitPolicy{p}})
+		for _, o := range result.Outcomes {
+			if o.Reason != reason || result.Document.Version != 1 {
+				t.Errorf("%s: %+v in a document of version %d, want %s and 1", cost, o, result.Document.Version, reason)
+			}
+		}
+	}
+}

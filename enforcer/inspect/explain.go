@@ -9,12 +9,21 @@ import (
 type Explanation struct {
 	Domain string    `json:"domain"`
 	Limits []Finding `json:"limits"`
+
+	// Rules names the rules of a route that have further policies, if the request names no rule.
+	Rules []string `json:"rules,omitempty"`
+
+	// Hidden is the number of limits of a route that belong to other namespaces, and that the caller may not see.
+	Hidden int `json:"hidden,omitempty"`
 }
 
 // Finding says whether one limit applies to a request, and why.
 type Finding struct {
 	Name
 	Applies bool `json:"applies"`
+
+	// Targets are those of the limit's policy, as in report.Policy. For the request of a route, only those that select it.
+	Targets []string `json:"targets,omitempty"`
 
 	// Descriptor is the index of the descriptor that the limit was compared with. It is nil for
 	// a limit that applies to the request as a whole.
@@ -35,6 +44,15 @@ type Finding struct {
 	Cost     int64     `json:"cost"`
 	CostFrom string    `json:"costFrom,omitempty"`
 	Shadow   bool      `json:"shadow,omitempty"` // the limit never denies
+
+	// AfterResponse means that CostFrom reads the response. Cost is then 0, because it is not known yet.
+	AfterResponse bool `json:"afterResponse,omitempty"`
+
+	// These are the fields of the limit and its rate with the same names.
+	Ban      string `json:"ban,omitempty"`
+	Strict   bool   `json:"strict,omitempty"`
+	TimeZone string `json:"timeZone,omitempty"`
+	StartDay int32  `json:"startDay,omitempty"`
 
 	// Sharing is how the enforcers count together, or "" for Gossip. OnUnreachable is what an
 	// enforcer does while it cannot reach the owner of the count, with sharing Exact or inFlight.
@@ -92,6 +110,7 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 	for _, f := range match.Explain(domain, req) {
 		out.Limits = append(out.Limits, findingOf(s, &f))
 	}
+	out.addWritten(s)
 	return out, nil
 }
 
@@ -129,6 +148,9 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 		}
 		if f.Limit.Cost != nil {
 			out.CostFrom = f.Limit.Cost.Source()
+		}
+		if f.Limit.ResponseCost != nil {
+			out.CostFrom, out.AfterResponse, out.Cost = f.Limit.ResponseCost.Source(), true, 0
 		}
 		if f.Override >= 0 {
 			out.Override = &Override{f.Override, f.Patterns, c.Deny, c.Unlimited}

@@ -4,6 +4,7 @@
 package inspect
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -24,7 +25,7 @@ type Unavailable string
 // Error returns the text.
 func (u Unavailable) Error() string { return string(u) }
 
-// Request is a request to a domain.
+// Request is a request to a domain. That may be the domain of a request.Route, whose Gateway may be empty.
 type Request struct {
 	Domain string `json:"domain"`
 	requestjson.Request
@@ -33,7 +34,18 @@ type Request struct {
 // request converts r for the engine. Its cost is 1 unless r has another.
 func (r *Request) request() (*request.Request, error) {
 	req := &request.Request{Domain: r.Domain, Cost: 1}
-	return req, r.Fill(req, &request.HTTP{})
+	if err := r.Fill(req, &request.HTTP{}); err != nil || !request.IsRouteDomain(r.Domain) {
+		return req, err
+	}
+	route, ok := request.ParseRoute(r.Domain)
+	switch {
+	case !ok || route.Gateway+route.Kind == "":
+		return nil, fmt.Errorf("the domain %q names no route: write gateway:NAMESPACE/NAME:httproute/NAMESPACE/NAME", r.Domain)
+	case len(req.Descriptors) > 0:
+		return nil, errors.New("the requests of a route have no descriptors: remove them, or ask for a domain")
+	}
+	req.HTTP.Route = &route
+	return req, nil
 }
 
 // noDomain returns the error for a domain without a policy.
@@ -108,6 +120,9 @@ type Answer struct {
 
 	// Limits are all limits that apply.
 	Limits []Verdict `json:"limits"`
+
+	// Hidden is as in Explanation. Outcome and Decided ignore those limits.
+	Hidden int `json:"hidden,omitempty"`
 }
 
 // Verdict is the decision of one limit.

@@ -17,7 +17,7 @@ type Requests struct {
 // that may identify a client are hashed or shortened.
 type Seen struct {
 	Time     time.Time `json:"time"`
-	Frontend string    `json:"frontend"` // "http", or "rls" for Envoy's protocol
+	Frontend string    `json:"frontend"` // as in the label frontend of metrics
 
 	Request
 

@@ -36,6 +36,14 @@ func (t Target) String() string {
 	return strings.TrimSuffix(strings.ToLower(t.Kind)+"/"+t.Name+"/"+t.Rule, "/")
 }
 
+// TargetNames returns the targets of a policy as Target.String does.
+func (p *Policy) TargetNames() (names []string) {
+	for _, t := range p.Targets {
+		names = append(names, t.String())
+	}
+	return names
+}
+
 // TargetKeys returns the distinct keys of the targets of a policy.
 func (p *Policy) TargetKeys() (keys []string) {
 	for _, t := range p.Targets {

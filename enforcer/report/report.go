@@ -99,6 +99,9 @@ type Policy struct {
 	// it does not know are not included. Enforcers of older releases have no digest.
 	Digest Digest `json:"digest,omitzero"`
 
+	// Targets are in the policy's namespace: gateway/NAME, httproute/NAME, grpcroute/NAME, or a route and /RULE.
+	Targets []string `json:"targets,omitempty"`
+
 	Domain string  `json:"domain"`
 	Limits []Usage `json:"limits"`
 }
@@ -223,6 +226,10 @@ type Guest struct {
 
 	// MaxVersion is as in State. For an older guest, its host may report a lower bound.
 	MaxVersion int `json:"maxVersion,omitempty"`
+
+	// Traffic and Unsupplied are only for its host, which adds them to its own State. Traffic may be a sample.
+	Traffic    []Traffic    `json:"traffic,omitempty"`
+	Unsupplied []Unsupplied `json:"unsupplied,omitempty"`
 
 	// LastHeard is the time of its last message to the enforcer that reports it.
 	LastHeard time.Time `json:"lastHeard,omitzero"`

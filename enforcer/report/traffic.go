@@ -12,13 +12,14 @@ type Traffic struct {
 	Rule      string `json:"rule,omitempty"`
 }
 
-// Unsupplied says that a limit reads a value that a front end could not supply, for calls of the last ten minutes.
+// Unsupplied says that a limit reads a value that a front end has not supplied in any call of the last ten minutes.
+// A policy has at most one for each value and front end.
 type Unsupplied struct {
 	Namespace string `json:"namespace"`
 	Policy    string `json:"policy"`
 	Limit     string `json:"limit"`
 
-	Value    string `json:"value"`    // jwt, route, response or usage
+	Value    string `json:"value"`    // jwt, route, route.rule, response or usage
 	Frontend string `json:"frontend"` // as in the label frontend of metrics
 
 	// Message describes the effect and the remedy to the author of the policy. It names the limit.

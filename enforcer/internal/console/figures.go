@@ -56,6 +56,9 @@ type Limit struct {
 	Rate   string `json:"rate"`
 	Shadow bool   `json:"shadow,omitempty"`
 
+	// Targets are those of the policy, as in report.Policy.
+	Targets []string `json:"targets,omitempty"`
+
 	// PerClient reports whether each client has its own counter.
 	PerClient bool `json:"perClient"`
 
@@ -110,7 +113,10 @@ func (u *Usage) add(o *Usage) {
 func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, usage *Usage) Limit {
 	out := Limit{
 		Usage: Usage{Name: name}, Domain: p.Domain, Shadow: l.Mode == policy.Shadow, PerClient: len(l.Key) > 0 && l.Algorithm != policy.FairShare,
-		Rate: fmt.Sprintf("%d per %s", l.Rate.Requests, strings.ToLower(l.Rate.Per)),
+		Rate: fmt.Sprintf("%d per %s", l.Rate.Requests, strings.ToLower(l.Rate.Per)), Targets: p.TargetNames(),
+	}
+	if l.Ban != "" {
+		out.Rate += ", then a ban of " + l.Ban
 	}
 	if f := l.InFlight; f != nil {
 		out.Rate = fmt.Sprintf("%d in flight", f.Requests)

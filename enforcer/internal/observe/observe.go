@@ -1,5 +1,6 @@
 // Package observe records the calls of all front ends for operators: the latest requests, the busiest
-// clients, requests without a policy, and proxies whose configuration needs a correction.
+// clients, requests without a policy, the targets with traffic, values that limits lack, and proxies
+// whose configuration needs a correction.
 package observe
 
 import (
@@ -37,6 +38,8 @@ type Observer struct {
 	clients  recent.Clients
 	domains  recent.Warnings[string]
 	proxies  recent.Warnings[proxyProblem]
+	traffic  traffic
+	supplies supplies
 
 	unavailable atomic.Int64
 }
@@ -71,8 +74,22 @@ func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Ans
 		}
 		kept := o.requests.Add(frontend, req, ans)
 		o.clients.Add(req, ans, o.now, snapshot)
-		if !ans.KnownDomain {
+		if req.Attached() && request.IsRouteDomain(req.Domain) {
+			o.traffic.add(snapshot(), req.Domain)
+		} else if !ans.KnownDomain {
 			o.unknownDomain(req.Domain, kept)
+		}
+		if kept && ans.KnownDomain {
+			o.noteSupplies(frontend, req, ans)
+		}
+	}
+}
+
+// noteSupplies notes the values of a request. The snapshot may lack its domain by now, and has none in drop-in mode.
+func (o *Observer) noteSupplies(frontend string, req *request.Request, ans *request.Answer) {
+	if s := o.engine.Snapshot(); s != nil {
+		if domain := s.Domain(req.Domain); domain != nil {
+			o.supplies.add(o.now(), frontend, domain, req, ans)
 		}
 	}
 }

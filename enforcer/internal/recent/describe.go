@@ -22,7 +22,8 @@ const (
 	maxHost   = 100
 )
 
-// describe copies what operators may see of a request and its answer.
+// describe copies what operators may see of a request and its answer. That includes no claims, and of cookies only
+// the hash of the header.
 func describe(req *request.Request, ans *request.Answer) *inspect.Seen {
 	seen := new(inspect.Seen)
 	seen.SetAnswer(ans, maxLimits)

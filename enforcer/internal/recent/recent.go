@@ -3,6 +3,8 @@
 package recent
 
 import (
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -71,12 +73,31 @@ func (r *Requests) List(domain string, limit int) []inspect.Seen {
 	var all []inspect.Seen
 	for i := range r.shelves {
 		for j := range r.shelves[i].requests {
-			if seen := r.shelves[i].requests[j].Load(); seen != nil && (domain == "" || seen.Domain == domain) {
+			if seen := r.shelves[i].requests[j].Load(); seen != nil && selects(domain, seen) {
 				all = append(all, *seen)
 			}
 		}
 	}
 	return inspect.Latest(all, limit)
+}
+
+// selects reports whether a request belongs to a domain. The domain of a route also selects the requests of its rules, and of
+// all Gateways if it names none. That of a Gateway selects all its routes. NAMESPACE.NAME also selects the requests of
+// routes to which that policy has applied.
+func selects(domain string, seen *inspect.Seen) bool {
+	switch {
+	case domain == "" || domain == seen.Domain:
+		return true
+	case !request.IsRouteDomain(seen.Domain):
+		return false
+	case !request.IsRouteDomain(domain):
+		return slices.ContainsFunc(seen.Limits, func(v inspect.Verdict) bool { return v.Namespace+"."+v.Policy == domain })
+	}
+	gateway, path := request.SplitRouteDomain(domain)
+	through, paths := request.SplitRouteDomain(seen.Domain)
+	return (gateway == "" || gateway == through) && (path == "" || slices.ContainsFunc(strings.Split(paths, ":"), func(p string) bool {
+		return p == path || strings.HasPrefix(p, path+"/")
+	}))
 }
 
 // shelf has the latest requests of one kind in one group of domains.

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Register registers the metrics of the enforcer's state.
@@ -74,7 +75,25 @@ func (e *Reporter) counts() admin.Counts {
 		}
 	}
 	c.Limits, c.Refunds = limitsOf(now, &r), refundsOf(&r)
+	c.Estimates = estimatesOf(r.Snapshot, e.Engine.EstimatedCosts())
 	return c
+}
+
+// estimatesOf names the limits of the engine's counts.
+func estimatesOf(s *policy.Snapshot, counts map[engine.Estimates]uint64) (all []admin.Estimates) {
+	if len(counts) == 0 || s == nil {
+		return nil
+	}
+	quotas := map[uint64]*request.Quota{}
+	for i := range s.Meters {
+		quotas[s.Meters[i].Limit] = s.Meters[i].Quota
+	}
+	for key, n := range counts {
+		if q := quotas[key.Limit]; q != nil {
+			all = append(all, admin.Estimates{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit, Reason: key.Reason.String(), Requests: n})
+		}
+	}
+	return all
 }
 
 // refundsOf returns the refunds of each limit that has had one.

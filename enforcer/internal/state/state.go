@@ -79,6 +79,7 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	if e.Host != nil {
 		s.Guests = withVersions(e.Host.Guests(), &r)
 	}
+	e.addObserved(&s)
 	if e.Store != nil {
 		s.Storage = e.Store.Report()
 	}
@@ -102,6 +103,7 @@ func (e *Reporter) Guest() report.Guest {
 	if s := e.Engine.Snapshot(); s != nil {
 		g.Document = s.Digest
 	}
+	g.Traffic, g.Unsupplied = someOf(e.Observer.Traffic()), firstOfEachNamespace(e.Observer.Unsupplied())
 	return g
 }
 
@@ -163,7 +165,7 @@ func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
 		p := &r.Snapshot.Document.Policies[i]
 		entry := report.Policy{
 			Namespace: p.Namespace, Name: p.Name, UID: p.UID, Generation: p.Generation,
-			Digest: report.Digest(r.Snapshot.PolicyDigests[i]), Domain: p.Domain,
+			Digest: report.Digest(r.Snapshot.PolicyDigests[i]), Domain: p.Domain, Targets: p.TargetNames(),
 			Limits: make([]report.Usage, 0, len(p.Limits)),
 		}
 		for j := range p.Limits {

@@ -81,7 +81,7 @@ const rate = (value, hot) => ({ kind: "number", parts: [latest.measured
   : { text: "…", kind: "quiet" }] });
 const nameCell = (l) => ({ parts: [
   { text: l.limit, kind: "name" },
-  { text: `${limitName(l)} · ${l.rate}${l.perClient ? " for each client" : ""}`, kind: "sub" },
+  { text: `${limitName(l)} · ${l.rate}${l.perClient ? " for each client" : ""}${l.targets ? ` · ${l.targets.join(", ")}` : ""}`, kind: "sub" },
 ] });
 
 // use returns a cell with a bar of the used part.
@@ -102,7 +102,7 @@ function usedOfLimit(l) {
 function showLimits(f) {
   const all = f.limits.filter((l) => !l.shadow);
   const wanted = $("filter").value.trim().toLowerCase();
-  const shown = all.filter((l) => `${limitName(l)}/${l.limit} ${l.domain}`.toLowerCase().includes(wanted));
+  const shown = all.filter((l) => `${limitName(l)}/${l.limit} ${l.domain} ${l.targets ?? ""}`.toLowerCase().includes(wanted));
   $("filter").hidden = all.length <= 10 && !wanted;
   $("limits-none").textContent = wanted ? "No limit has this name." : f.policies ? "All limits are trials." : "No policy is in force, so all requests are admitted.";
   fill("limits", shown.map((l) => [nameCell(l), rate(l.admittedPerSecond), rate(l.limitedPerSecond, true), usedOfLimit(l)]));

@@ -1,0 +1,50 @@
+package inspect
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// addWritten adds the fields that only the document has to an explanation.
+func (e *Explanation) addWritten(s *policy.Snapshot) {
+	byPolicy := map[Name][]*Finding{}
+	for i := range e.Limits {
+		f := &e.Limits[i]
+		name := Name{Namespace: f.Namespace, Policy: f.Policy}
+		byPolicy[name] = append(byPolicy[name], f)
+	}
+	route, isRoute := request.ParseRoute(e.Domain)
+	selected := map[string]bool{}
+	for t := range s.Targets(e.Domain) {
+		selected[t.Key] = true
+	}
+	for i := range s.Document.Policies {
+		p := &s.Document.Policies[i]
+		var targets []string
+		for _, t := range p.Targets {
+			if !isRoute || selected[t.Key(p.Namespace)] {
+				targets = append(targets, t.String())
+			} else if route.Rule == "" && t.Kind == route.Kind && p.Namespace == route.Namespace && t.Name == route.Name {
+				e.Rules = append(e.Rules, t.Rule)
+			}
+		}
+		for _, f := range byPolicy[Name{Namespace: p.Namespace, Policy: p.Name}] {
+			f.Targets = targets
+			if at := slices.IndexFunc(p.Limits, func(l policy.Limit) bool { return l.Name == f.Limit }); at >= 0 && f.Rate != nil {
+				f.addWritten(&p.Limits[at])
+			}
+		}
+	}
+	slices.Sort(e.Rules)
+	e.Rules = slices.Compact(e.Rules)
+}
+
+func (f *Finding) addWritten(l *policy.Limit) {
+	rate := &l.Rate
+	if o := f.Override; o != nil && l.Overrides[o.Index].Rate != nil {
+		rate = l.Overrides[o.Index].Rate
+	}
+	f.Ban, f.Strict, f.TimeZone, f.StartDay = l.Ban, l.Strict, rate.TimeZone, rate.StartDay
+}

@@ -1,0 +1,50 @@
+package state
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+// maxListed bounds the unsupplied values in a state, and both lists of a guest.
+const maxListed = 256
+
+// addObserved adds what this enforcer and its guests have seen of targets and missing values, and removes it from the guests.
+func (e *Reporter) addObserved(s *report.State) {
+	s.Traffic, s.Unsupplied = e.Observer.Traffic(), e.Observer.Unsupplied()
+	for i := range s.Guests {
+		g := &s.Guests[i]
+		s.Traffic, s.Unsupplied = append(s.Traffic, g.Traffic...), append(s.Unsupplied, g.Unsupplied...)
+		g.Traffic, g.Unsupplied = nil, nil
+	}
+	slices.SortFunc(s.Traffic, func(a, b report.Traffic) int {
+		return slices.Compare([]string{a.Namespace, a.Name, a.Kind, a.Rule, a.Gateway}, []string{b.Namespace, b.Name, b.Kind, b.Rule, b.Gateway})
+	})
+	s.Traffic, s.Unsupplied = slices.Compact(s.Traffic), firstOfEachNamespace(s.Unsupplied)
+}
+
+// firstOfEachNamespace sorts a list, and shortens it to maxListed. Namespaces with the most entries lose theirs first.
+func firstOfEachNamespace(all []report.Unsupplied) []report.Unsupplied {
+	order := func(a, b report.Unsupplied) int {
+		return slices.Compare([]string{a.Namespace, a.Policy, a.Value, a.Frontend, a.Limit}, []string{b.Namespace, b.Policy, b.Value, b.Frontend, b.Limit})
+	}
+	slices.SortFunc(all, order)
+	if all = slices.Compact(all); len(all) <= maxListed {
+		return all
+	}
+	counts, rank := map[string]int{}, map[report.Unsupplied]int{}
+	for _, u := range all {
+		rank[u] = counts[u.Namespace]
+		counts[u.Namespace]++
+	}
+	slices.SortStableFunc(all, func(a, b report.Unsupplied) int { return cmp.Compare(rank[a], rank[b]) })
+	return slices.SortedFunc(slices.Values(all[:maxListed]), order)
+}
+
+// someOf returns at most maxListed random entries of a list. So a guest reports each of them in time.
+func someOf(all []report.Traffic) []report.Traffic {
+	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all[:min(len(all), maxListed)]
+}
