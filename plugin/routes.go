@@ -208,7 +208,7 @@ func domainCell(domain string) string {
 	return cmp.Or(strings.ReplaceAll(paths, ":", " or "), "gateway/"+gateway)
 }
 
-// hiddenText says that an answer lacks the limits of other namespaces. It is empty if there are none.
+// hiddenText says that an answer lacks the limits of other namespaces. With 0 hidden limits, it returns "".
 func hiddenText(hidden int) string {
 	if hidden == 0 {
 		return ""

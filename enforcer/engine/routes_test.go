@@ -49,7 +49,8 @@ func TestOnlyARouteHasTheDomainOfARoute(t *testing.T) {
 	plain, empty := client("a"), client("a")
 	plain.Domain, empty.Domain = through("cart", client("a")).Domain, ""
 	plain.HTTP.Route = &request.Route{Namespace: "shop", Name: "cart"} // as an application can send it
-	for range 2 { // the second time, the Answer has the last domain
+	// The second time, the Answer has the last domain.
+	for range 2 {
 		for _, c := range []struct {
 			req     *request.Request
 			known   bool

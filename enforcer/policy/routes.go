@@ -67,13 +67,11 @@ type Attached struct {
 type attachments struct {
 	gateways, routes map[string]*Attached // by key
 	names            routeNames
+	none             Domain // of a route without policies, whose requests are normal
 
 	joined   cache[[maxParts]*Domain, *Domain]
 	resolved cache[routeName, *request.Route]
 }
-
-// unattached is the domain of a route without policies. Its requests are normal, so the domain is known.
-var unattached = &Domain{attached: true}
 
 // attach adds the limits of a policy to its targets.
 func (a *attachments) attach(f *faults, p *Policy, limits []*CompiledLimit) {
@@ -127,7 +125,7 @@ func (a *attachments) finish(routes []Route) {
 			t.domain.finish()
 		}
 	}
-	a.names = newRouteNames(routes)
+	a.names, a.none = newRouteNames(routes), Domain{attached: true}
 }
 
 // Attached reports whether the domain is that of a route. Its Name is then empty.
@@ -182,7 +180,7 @@ func (a *attachments) domain(name string) *Domain {
 	})
 	switch n {
 	case 0:
-		return unattached
+		return &a.none
 	case 1:
 		return parts[0]
 	}

@@ -34,10 +34,10 @@ const MaxCallCost = expression.MaxCallCost
 // Bytes that an enforcer keeps, in the document, the snapshot and the engine. TestMemoryIsNotUnderestimated in package
 // engine compares them with the heap.
 const (
-	policyBytes   = 768 // with a domain of its own
+	policyBytes   = 960 // with a domain of its own
 	limitBytes    = 704
 	overrideBytes = 320
-	meterBytes    = 832
+	meterBytes    = 864
 	partBytes     = 96  // an expression of a limit, a pattern of an override, or an entry that a limit reads
 	requireBytes  = 448 // the maps of an index for one look-up
 	valueBytes    = 96  // a value in these maps

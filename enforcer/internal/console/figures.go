@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -104,8 +105,8 @@ func merge(d *policy.Document, shares []Share, peers []Peer) *Figures {
 func (u *Usage) add(o *Usage) {
 	u.Admitted += o.Admitted
 	u.Limited += o.Limited
-	u.AdmittedTotal += o.AdmittedTotal
-	u.LimitedTotal += o.LimitedTotal
+	u.AdmittedTotal += min(o.AdmittedTotal, math.MaxInt64-u.AdmittedTotal)
+	u.LimitedTotal += min(o.LimitedTotal, math.MaxInt64-u.LimitedTotal)
 	u.Fullest = u.Fullest.fuller(o.Fullest)
 }
 

@@ -1,6 +1,7 @@
 package guest
 
 import (
+	"math"
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
@@ -37,8 +38,8 @@ func combine(a, b LimitUsage, f func(a, b int64) int64) LimitUsage {
 	}
 }
 
-// add ignores a negative increment, because a counter must never decrease.
-func add(total, increment int64) int64 { return total + max(0, increment) }
+// add ignores a negative increment, because a counter must never decrease. It saturates.
+func add(total, increment int64) int64 { return total + min(max(0, increment), math.MaxInt64-total) }
 
 // increase returns how much a counter has grown. If it has decreased, it started again at zero.
 func increase(before, after int64) int64 {

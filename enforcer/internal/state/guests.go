@@ -1,6 +1,7 @@
 package state
 
 import (
+	"math"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
@@ -52,8 +53,8 @@ func (e *Reporter) reportWithGuests() engine.Report {
 	}
 	for id, hosted := range e.Host.Usage() {
 		u := r.Usage[id]
-		u.Admitted += hosted.Admitted
-		u.Limited += hosted.Limited
+		u.Admitted += min(hosted.Admitted, math.MaxInt64-u.Admitted)
+		u.Limited += min(hosted.Limited, math.MaxInt64-u.Limited)
 		u.AdmittedCalls += hosted.AdmittedCalls
 		u.LimitedCalls += hosted.LimitedCalls
 		r.Usage[id] = u

@@ -174,7 +174,7 @@ func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
 			entry.Limits = append(entry.Limits, report.Usage{
 				Name: p.Limits[j].Name, ActiveKeys: u.Active, Apart: p.Limits[j].Sharing == policy.Exact.String() || p.Limits[j].InFlight != nil, Admitted: u.Admitted, Limited: u.Limited,
 				Calls:        &report.Calls{Admitted: u.AdmittedCalls, Limited: u.LimitedCalls},
-				OverAdmitted: int64(1000 * r.Gossip.Over[id]), Uncounted: int64(r.Uncounted[id]), Capacity: capacityOf(&p.Limits[j]),
+				OverAdmitted: thousandths(r.Gossip.Over[id]), Uncounted: int64(r.Uncounted[id]), Capacity: capacityOf(&p.Limits[j]),
 				Shares: sharesOf(r, id, &p.Limits[j]), Full: now.Sub(r.Shortages[id].Last) < fullTime,
 			})
 		}
@@ -193,8 +193,11 @@ func capacityOf(l *policy.Limit) int64 {
 	if calendar != 0 {
 		per = calendar.Nominal()
 	}
-	return int64(1000 * float64(l.Rate.Requests) / per.Duration().Seconds())
+	return thousandths(float64(l.Rate.Requests) / per.Duration().Seconds())
 }
+
+// thousandths converts tokens, and saturates.
+func thousandths(tokens float64) int64 { return int64(min(1000*tokens, 1<<62)) }
 
 // sharesOf describes a capacity. It returns nil for other limits, and if another enforcer owns it.
 func sharesOf(r *engine.Report, id uint64, l *policy.Limit) *report.Shares {
