@@ -173,8 +173,8 @@ func (n *routeNames) resolve(key routeName) *request.Route {
 	if r, ok := n.ofEnvoyGateway(key); ok {
 		return request.NewRoute(r)
 	}
-	if r := n.withNewRule(key); r != nil {
-		return request.NewRoute(rule{r, -1}.describe())
+	if r := n.byIndex(key); r.route != nil {
+		return request.NewRoute(r.describe())
 	}
 	return request.NewRoute(request.Route{Gateway: key.gateway})
 }
@@ -193,16 +193,17 @@ func (n *routeNames) ofEnvoyGateway(key routeName) (_ request.Route, ok bool) {
 	return request.Route{Gateway: id.gateway, Kind: id.kind, Namespace: id.namespace, Name: id.name}, true
 }
 
-// withNewRule returns the route for Istio's name of an unnamed rule, whatever its index and hosts are, or nil. So the
-// policies of a route also apply while the proxy has a newer version of it than the document.
-func (n *routeNames) withNewRule(key routeName) *Route {
+// byIndex returns the rule for NAMESPACE.NAME.INDEX, whatever its name and hosts are. Its route is nil if there is none. Older
+// releases of Istio name all rules that way. The proxy may also have a newer version of the route than the document.
+func (n *routeNames) byIndex(key routeName) rule {
 	namespace, rest, _ := strings.Cut(key.name, ".")
 	end := strings.LastIndexByte(rest, '.')
-	if _, err := strconv.ParseUint(rest[end+1:], 10, 16); end < 0 || err != nil {
-		return nil
+	index, err := strconv.Atoi(rest[end+1:])
+	if end < 0 || err != nil {
+		return rule{}
 	}
-	return cmp.Or(n.routes[routeID{key.gateway, request.HTTPRoute, namespace, rest[:end]}],
-		n.routes[routeID{key.gateway, request.GRPCRoute, namespace, rest[:end]}])
+	find := func(kind string) *Route { return n.routes[routeID{key.gateway, kind, namespace, rest[:end]}] }
+	return rule{cmp.Or(find(request.HTTPRoute), find(request.GRPCRoute)), index}
 }
 
 // Collision says that an enforcer cannot tell the requests of a rule from those of another route. Both have the same name in

@@ -137,6 +137,7 @@ func TestEnvoysNamesOfRoutes(t *testing.T) {
 		{"shop.cart.0", "cart.example", ":httproute/shop/cart"},
 		{"bank.v1.pay.0", "any.example", ":grpcroute/bank/v1.pay"},
 		{"shop.cart.3", "new.example", ":httproute/shop/cart"},
+		{"shop.cart.1", "shop.example", ":httproute/shop/cart/checkout"},
 		{"shop.other.0", "shop.example", ""},
 		{"checkout", "shop.example", ":httproute/shop/cart/checkout"},
 		{"checkout", "other.example", ""},
