@@ -66,7 +66,7 @@ func (s *stage) checkHook() error {
 	if err != nil {
 		return fmt.Errorf("the hook: %w; files and logs are in %s", err, s.Dir)
 	}
-	program.Stop(g.envoy)
+	g.envoy.Kill()
 	for _, e := range g.pool {
 		e.Kill()
 	}
@@ -157,7 +157,7 @@ func hookRoutes() []object {
 	for _, name := range []string{"login", "model", "streams", "export", "closed"} {
 		routes = append(routes, anonymous(envoytest.Route("/"+name, "app", "HTTPRoute/shop/"+name)))
 	}
-	delete(routes[len(routes)-2], "metadata") // the export has only the name of its route
+	delete(routes[len(routes)-2], "metadata") // as with Istio, so the attribute for the rule fails
 
 	table := anonymous(envoytest.Route(frontends.PathPrefix, "app", "HTTPRoute/shop/table"))
 	find(table, "typed_per_filter_config")[hook.EnvoyName] = object{

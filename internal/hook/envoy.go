@@ -12,6 +12,11 @@ const (
 	routerFilter = "envoy.filters.http.router"
 	typePrefix   = "type.googleapis.com/"
 
+	// ruleAttribute gives the name of the route's rule at Envoy Gateway. Envoy's name of the route has only its index, which
+	// shifts when rules move. Sending all the metadata would cost Envoy a tenth more CPU.
+	ruleAttribute = "has(" + sectionName + ") ? " + sectionName + " : ''"
+	sectionName   = "xds.route_metadata.filter_metadata['envoy-gateway'].resources[0].sectionName"
+
 	// unlimited is the threshold of all circuit breakers. A request holds a stream to an enforcer for as long as
 	// a limit waits for its response. With Envoy's default, 1,024 such requests would let all others pass unchecked.
 	unlimited int64 = math.MaxInt32
@@ -33,7 +38,7 @@ func Filter(gateway string, onFailure OnFailure) map[string]any {
 			"message_timeout":     "1s", // for all tries; a request that waits longer is unchecked
 			"allow_mode_override": true,
 			"processing_mode":     fields{"request_header_mode": "SEND", "response_header_mode": "SKIP"},
-			"request_attributes":  list{"xds.route_name", "xds.route_metadata", "source.address"},
+			"request_attributes":  list{"xds.route_name", ruleAttribute, "source.address"},
 			"metadata_options":    fields{"forwarding_namespaces": fields{"untyped": list{"envoy.filters.http.jwt_authn"}}},
 		},
 	}

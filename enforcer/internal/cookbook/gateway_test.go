@@ -129,17 +129,14 @@ func headersOf(text string) *extprocv3.HttpHeaders {
 func (x *exchange) requestHeaders() *extprocv3.ProcessingRequest {
 	method, path, _ := strings.Cut(cmp.Or(x.line, "GET /"), " ")
 	route, rule, _ := strings.Cut(cmp.Or(x.route, "api"), "/")
-	field := func(name, value string) string {
-		return fmt.Sprintf(`fields {key: %q value {string_value: %q}} `, name, value)
-	}
-	resource := field("kind", "HTTPRoute") + field("namespace", "shop") + field("name", route) + field("sectionName", rule)
 	h := headersOf(fmt.Sprintf(":method=%s :path=%s :authority=example.com %s", method, path, x.headers))
 	h.EndOfStream = true
 	m := &extprocv3.ProcessingRequest{
 		Request: &extprocv3.ProcessingRequest_RequestHeaders{RequestHeaders: h},
 		Attributes: map[string]*structpb.Struct{"envoy.filters.http.ext_proc": structOf(map[string]string{
-			"source.address":     netip.AddrPortFrom(netip.MustParseAddr(cmp.Or(x.address, "192.0.2.1")), 1234).String(),
-			"xds.route_metadata": `filter_metadata {key: "envoy-gateway" value {fields {key: "resources" value {list_value {values {struct_value {` + resource + `}}}}}}}`,
+			"source.address": netip.AddrPortFrom(netip.MustParseAddr(cmp.Or(x.address, "192.0.2.1")), 1234).String(),
+			"xds.route_name": "httproute/shop/" + route + "/rule/0/match/0/example_com",
+			"xds.route_metadata.filter_metadata['envoy-gateway'].resources[0].sectionName": rule,
 		})},
 	}
 	if x.claims != "" {

@@ -1,6 +1,7 @@
 package extproc
 
 import (
+	"strings"
 	"unsafe"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -46,8 +47,8 @@ type message struct {
 
 	observes bool // Envoy ignores all answers
 
-	routeName, routeMetadata, source string // the attributes
-	tokens                           []byte // an encoded Struct
+	routeName, rule, source string // the attributes
+	tokens                  []byte // an encoded Struct
 }
 
 // Decode implements rls.Decoder. The message shares the memory of data. It reuses the list of headers.
@@ -100,13 +101,13 @@ func (m *message) decodeAttributes(d *decoder, data []byte) {
 	for entry := range d.repeated(data, firstField) {
 		name, value := d.entry(entry)
 		for content := range d.repeated(value, valueString) {
-			switch name {
-			case "xds.route_name":
+			switch {
+			case name == "xds.route_name":
 				m.routeName = text(content)
-			case "xds.route_metadata":
-				m.routeMetadata = text(content)
-			case "source.address":
+			case name == "source.address":
 				m.source = text(content)
+			case strings.Contains(name, ".sectionName"): // the name is an expression, which may differ between releases
+				m.rule = text(content)
 			}
 		}
 	}

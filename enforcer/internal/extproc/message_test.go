@@ -27,24 +27,21 @@ func encode(t testing.TB, m proto.Message) []byte {
 // usualRequest returns the first message of a usual request.
 func usualRequest() *extprocv3.ProcessingRequest {
 	m := withAttributes(post("/cart?page=2", "user-agent: curl", "x-api-key: ann"), map[string]any{
-		"xds.route_name": "httproute/shop/cart/rule/0/match/0/*", "xds.route_metadata": cartMetadata, "source.address": "192.0.2.7:4711",
+		"xds.route_name": cartName, ruleAttribute: "checkout", "source.address": "192.0.2.7:4711",
 	})
 	tokens := &structpb.Struct{Fields: map[string]*structpb.Value{"provider": structpb.NewBoolValue(true)}}
 	m.MetadataContext = &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{claims.Namespace: tokens, "other": {}}}
 	return m
 }
 
-// FuzzMessages compares Decode with the generated code. Its input is also tried as the metadata of a route.
+// FuzzMessages compares Decode with the generated code.
 func FuzzMessages(f *testing.F) {
 	for _, m := range []*extprocv3.ProcessingRequest{
 		usualRequest(), upload("{}", true), respond(true, ":status: 204"), download("text", false), trailers("grpc-status: 0"), {ObservabilityMode: true},
 	} {
 		f.Add(encode(f, m))
 	}
-	f.Add([]byte(cartMetadata))
-	f.Add([]byte("goo.gle/debugonly  " + cartMetadata))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		checkRoute(t, parseRoute("edge/public", string(data)))
 		var got message
 		err := got.Decode(data)
 		var want extprocv3.ProcessingRequest
@@ -82,7 +79,7 @@ func compare(t *testing.T, got *message, want *extprocv3.ProcessingRequest) {
 		"kind": got.kind == k, "headers": slices.Equal(got.headers, lines), "body": bytes.Equal(got.body, body.GetBody()),
 		"end":      got.end == (headers.GetEndOfStream() || body.GetEndOfStream() || trailing != nil),
 		"observes": got.observes == want.GetObservabilityMode(), "source": got.source == attribute("source.address"),
-		"route":  got.routeName == attribute("xds.route_name") && got.routeMetadata == attribute("xds.route_metadata"),
+		"route":  got.routeName == attribute("xds.route_name"),
 		"tokens": len(tokens.GetFields()) == len(want.GetMetadataContext().GetFilterMetadata()[claims.Namespace].GetFields()),
 	} {
 		if !equal {

@@ -4,81 +4,49 @@ import (
 	"strings"
 	"sync"
 
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	"google.golang.org/protobuf/encoding/prototext"
-
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// maxCachedBytes bounds the memory of routeCache. It is enough for about 20,000 rules of routes. Smaller: large
-// Gateways parse metadata again and again, which takes about 30 µs.
-const maxCachedBytes = 16 << 20
+const (
+	// maxRules is the capacity of a ruleCache. An entry takes about 300 bytes. Smaller: a request to a huge Gateway
+	// allocates its route again.
+	maxRules = 20_000
 
-// entryBytes is the memory of an entry of routeCache without its metadata.
-const entryBytes = 256
+	// maxName is the highest length of the name of a rule or a route in the Gateway API.
+	maxName = 253
 
-// routeCache has the routes in the metadata that proxies have sent. When it is full, it starts again. It is safe for
-// concurrent use, and its zero value is ready to use.
-type routeCache struct {
+	// maxRouteName is the number of bytes that count in Envoy's name of a route. It bounds the memory of caches.
+	maxRouteName = 1024
+)
+
+// ruleCache has the routes whose rule the proxy has named. When it is full, it starts again. It is safe for concurrent
+// use, and its zero value is ready to use.
+type ruleCache struct {
 	mu     sync.RWMutex
-	routes map[routeKey]*request.Route // nil for metadata without a route; guarded by mu
-	bytes  int                         // guarded by mu
+	routes map[ruleKey]*request.Route // guarded by mu
 }
 
-type routeKey struct{ gateway, metadata string }
+type ruleKey struct{ domain, rule string }
 
-// find returns the route in the value of the attribute xds.route_metadata, or nil.
-func (c *routeCache) find(gateway, metadata string) *request.Route {
-	if metadata == "" {
-		return nil
+// of returns a route with the name of its rule. It ignores names that the Gateway API does not allow.
+func (c *ruleCache) of(route *request.Route, rule string) *request.Route {
+	if rule == "" || route.Kind == "" || max(len(rule), len(route.Namespace), len(route.Name)) > maxName || strings.ContainsAny(rule, "/:") {
+		return route
 	}
 	c.mu.RLock()
-	r, found := c.routes[routeKey{gateway, metadata}]
+	named := c.routes[ruleKey{route.Domain(), rule}]
 	c.mu.RUnlock()
-	if found {
-		return r
+	if named != nil {
+		return named
 	}
-	key := routeKey{strings.Clone(gateway), strings.Clone(metadata)}
-	r = parseRoute(key.gateway, metadata)
-	c.add(key, r)
-	return r
-}
-
-func (c *routeCache) add(key routeKey, r *request.Route) {
-	size := entryBytes + len(key.gateway) + len(key.metadata)
-	if r != nil {
-		size += 2 * len(r.Domain()) // its fields have the same texts
-	}
-	if size > maxCachedBytes {
-		return
-	}
+	fields := *route
+	fields.Rule = strings.Clone(rule)
+	named = request.NewRoute(fields)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.routes == nil || c.bytes+size > maxCachedBytes {
-		c.routes, c.bytes = map[routeKey]*request.Route{}, 0
+	if c.routes == nil || len(c.routes) >= maxRules {
+		c.routes = map[ruleKey]*request.Route{}
 	}
-	c.routes[key] = r
-	c.bytes += size
-}
-
-// parseRoute returns the route that Envoy Gateway has noted in the metadata of an Envoy route, or nil. Envoy sends
-// the metadata in the text format of protobuf.
-func parseRoute(gateway, text string) *request.Route {
-	// Some releases of Envoy print a debug string, which protobuf begins with a marker such as goo.gle/debugonly.
-	if text = strings.TrimSpace(text); strings.HasPrefix(text, "goo.gle/") {
-		text = text[max(0, strings.IndexAny(text, " \n")):]
-	}
-	var metadata corev3.Metadata
-	if err := (prototext.UnmarshalOptions{DiscardUnknown: true}).Unmarshal([]byte(text), &metadata); err != nil {
-		return nil
-	}
-	for _, resource := range metadata.GetFilterMetadata()["envoy-gateway"].GetFields()["resources"].GetListValue().GetValues() {
-		get := func(name string) string { return resource.GetStructValue().GetFields()[name].GetStringValue() }
-		r := request.Route{Gateway: gateway, Kind: get("kind"), Namespace: get("namespace"), Name: get("name"), Rule: get("sectionName")}
-		if (r.Kind == request.HTTPRoute || r.Kind == request.GRPCRoute) && r.Namespace != "" && r.Name != "" &&
-			!strings.ContainsAny(r.Namespace+r.Name+r.Rule, "/:") {
-			return request.NewRoute(r)
-		}
-	}
-	return nil
+	c.routes[ruleKey{route.Domain(), named.Rule}] = named
+	return named
 }

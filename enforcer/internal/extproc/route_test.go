@@ -9,33 +9,24 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// cartMetadata is the metadata of a route of Envoy Gateway, as Envoy prints it.
-const cartMetadata = `filter_metadata { key: "envoy-gateway" value { fields { key: "resources" value { list_value { values { struct_value { ` +
-	`fields { key: "kind" value { string_value: "HTTPRoute" } } fields { key: "name" value { string_value: "cart" } } ` +
-	`fields { key: "namespace" value { string_value: "shop" } } fields { key: "sectionName" value { string_value: "checkout" } } } } } } } } }`
-
-// checkRoute checks that the domain of a route, which may be nil, names nothing else.
-func checkRoute(t *testing.T, r *request.Route) {
-	t.Helper()
-	if r != nil && (strings.Count(r.Domain(), ":") != 2 || strings.Count(r.Path(), "/") != 2+min(1, len(r.Rule))) {
-		t.Errorf("%+v has the domain %s", r, r.Domain())
-	}
-}
+const (
+	cartName      = "httproute/shop/cart/rule/0/match/0/*"
+	ruleAttribute = "xds.route_metadata.filter_metadata['envoy-gateway'].resources[0].sectionName"
+)
 
 func TestTheRouteOfARequest(t *testing.T) {
-	const gateway, byName, name = "gateway:edge/public", ":grpcroute/blog/posts", "grpcroute/blog/posts/rule/0/match/0/*"
+	const gateway, cart = "gateway:edge/public", ":httproute/shop/cart"
 	run(t, "", []policy.Limit{daily(1, "")}, func(s *stage) {
-		for what, c := range map[string]struct{ metadata, name, want string }{
-			"metadata":           {cartMetadata, name, gateway + ":httproute/shop/cart/checkout"},
-			"a debug string":     {"goo.gle/debugstr   " + cartMetadata, name, gateway + ":httproute/shop/cart/checkout"},
-			"no metadata":        {"", name, gateway + byName},
-			"malformed metadata": {cartMetadata[:99], name, gateway + byName},
-			"another kind":       {strings.Replace(cartMetadata, "HTTPRoute", "Gateway", 1), name, gateway + byName},
-			"an invalid name":    {strings.Replace(cartMetadata, `"cart"`, `"cart:httproute/bank/ledger"`, 1), name, gateway + byName},
-			"no route":           {"NULL", "", gateway},
+		for what, c := range map[string]struct{ name, rule, want string }{
+			"a named rule":    {cartName, "checkout", gateway + cart + "/checkout"},
+			"another rule":    {cartName, "items", gateway + cart + "/items"},
+			"an unnamed rule": {cartName, "", gateway + cart},
+			"an invalid rule": {cartName, "a:httproute/bank/ledger", gateway + cart},
+			"a long rule":     {cartName, strings.Repeat("a", maxName+1), gateway + cart},
+			"no route":        {"", "checkout", gateway},
 		} {
 			one := s.open(gatewayKey, "edge/public")
-			one.send(withAttributes(post("/"), map[string]any{"xds.route_metadata": c.metadata, "xds.route_name": c.name}))
+			one.send(withAttributes(post("/"), map[string]any{"xds.route_name": c.name, ruleAttribute: c.rule}))
 			if one.expectEnd(); s.domain != c.want || s.decided.Route.Domain() != c.want {
 				s.Errorf("%s: the domain is %s, want %s", what, s.domain, c.want)
 			}
@@ -43,16 +34,16 @@ func TestTheRouteOfARequest(t *testing.T) {
 	})
 }
 
-func TestTheCacheOfRoutesIsBounded(t *testing.T) {
-	var c routeCache
-	if first := c.find("edge/public", cartMetadata); first != c.find("edge/public", cartMetadata) || first == c.find("edge/other", cartMetadata) {
-		t.Error("the cache does not keep one route for each Gateway")
+func TestTheCacheOfRulesIsBounded(t *testing.T) {
+	var c ruleCache
+	cart := request.NewRoute(request.Route{Gateway: "edge/public", Kind: request.HTTPRoute, Namespace: "shop", Name: "cart"})
+	if n := testing.AllocsPerRun(10, func() { c.of(cart, "checkout").Domain() }); n > 0 {
+		t.Errorf("a known rule takes %v allocations", n)
 	}
-	large := strings.Repeat("!", maxCachedBytes/4)
-	for i := range 10 {
-		c.find("edge/"+strconv.Itoa(i), large)
-		if len(c.routes) > 5 || c.bytes > maxCachedBytes {
-			t.Fatalf("the cache has %d routes and %d bytes", len(c.routes), c.bytes)
-		}
+	for i := range maxRules + 1 {
+		c.of(cart, strconv.Itoa(i))
+	}
+	if len(c.routes) > maxRules {
+		t.Errorf("the cache has %d routes", len(c.routes))
 	}
 }

@@ -50,7 +50,7 @@ type Options struct {
 // Server implements the service ExternalProcessor. Create one with New.
 type Server struct {
 	options Options
-	routes  routeCache
+	rules   ruleCache
 	scratch sync.Pool
 
 	stopping chan struct{}
@@ -143,20 +143,12 @@ func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 	w.http.Headers, w.http.Query, w.http.JWT, w.http.Route = &m.headers, &w.query, &w.tokens, nil
 	w.req = request.Request{Domain: h.domain, HTTP: &w.http, Cost: 1, Patience: decisionTimeout, Caller: ctx}
 	if h.gateway != "" {
-		w.http.Route = s.route(h.gateway, m, w.http.Host)
+		name := m.routeName[:min(len(m.routeName), maxRouteName)]
+		w.http.Route = s.rules.of(s.options.Frontend.Route(h.gateway, name, w.http.Host), m.rule)
 		w.req.Domain = w.http.Route.Domain()
 	}
 	_, err = c.Domain(w.req.Domain)
 	return h, err
-}
-
-// route returns the route of a request. Metadata comes first, because the name of an Envoy route has the index of a
-// rule, which shifts when rules move.
-func (s *Server) route(gateway string, m *message, host string) *request.Route {
-	if r := s.routes.find(gateway, m.routeMetadata); r != nil {
-		return r
-	}
-	return s.options.Frontend.Route(gateway, m.routeName, host)
 }
 
 // invalid reports the error of a wrong hook, and returns it.
