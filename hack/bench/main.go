@@ -60,7 +60,7 @@ type options struct {
 }
 
 // parts are the parts of the command cost.
-var parts = []string{"speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "release"}
+var parts = []string{"speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "release", "hook"}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)

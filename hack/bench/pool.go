@@ -24,6 +24,7 @@ type quota struct {
 	burst    int
 	key      string // an expression; "" for the entry client of the descriptor
 	when     string // a condition; "" for none
+	route    string // the name of an HTTPRoute to attach to; "" for none
 	sharing  string // as in a policy; "" for the default of the pool
 
 	// over is the quota of clients named over-*; nil if it is the same.
@@ -69,6 +70,9 @@ spec:
 	}
 	if o := q.over; o != nil {
 		text += fmt.Sprintf("    overrides:\n    - {key: [%q], rate: {requests: %d, per: %s}, burst: %d}\n", overPrefix+"*", o.requests, o.per, o.burst)
+	}
+	if q.route != "" {
+		text = strings.Replace(text, "domain: "+q.domain, "targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: "+q.route+"}]", 1)
 	}
 	return text
 }
