@@ -58,7 +58,12 @@ func hookCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	for _, c := range []struct {
 		name   string
 		filter object
-	}{{"the hook", hooked}, {"the rate limit filter", rateLimitFilter(true)}, {"that filter without retries", rateLimitFilter(false)}} {
+	}{
+		{"the hook", hooked},
+		{"the rate limit filter of envoy.yaml", rateLimitFilter(true, usualEntries()...)},
+		{"that filter with one entry", rateLimitFilter(true)},
+		{"that filter with one entry, without retries", rateLimitFilter(false)},
+	} {
 		envoy, address, err := s.startEnvoy(strings.TrimSpace(string(path)), c.filter, pods[0].RLS, addresses[0])
 		if err != nil {
 			return false, err
@@ -73,17 +78,23 @@ func hookCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	if err := expectLimited(pods[0]); err != nil {
 		return false, err
 	}
+	return printSides(t, sides), nil
+}
+
+// printSides prints the CPU of each side, and that of the first relative to the others. The goal applies to the first ratio.
+func printSides(t *tabwriter.Writer, sides []*side) (met bool) {
 	for _, one := range sides {
 		line(t, "CPU of a request with "+one.name, fmt.Sprintf("%.0f µs in Envoy, %.0f µs in the enforcer",
 			micros(one.inEnvoy)/float64(one.requests), micros(one.inEnforcer)/float64(one.requests)), "", true)
 	}
-	ratio := func(to *side) float64 {
-		return float64(sides[0].inEnvoy+sides[0].inEnforcer) / float64(to.inEnvoy+to.inEnforcer)
+	for i, one := range sides[1:] {
+		ratio, goal := float64(sides[0].inEnvoy+sides[0].inEnforcer)/float64(one.inEnvoy+one.inEnforcer), ""
+		if i == 0 {
+			met, goal = ratio <= maxHookRatio, fmt.Sprintf("≤ %.1f", maxHookRatio)
+		}
+		line(t, "the hook, relative to "+one.name, fmt.Sprintf("%.2f", ratio), goal, met)
 	}
-	met = ratio(sides[1]) <= maxHookRatio
-	line(t, "the hook, relative to "+sides[1].name, fmt.Sprintf("%.2f", ratio(sides[1])), fmt.Sprintf("≤ %.1f", maxHookRatio), met)
-	line(t, "the hook, relative to "+sides[2].name, fmt.Sprintf("%.2f", ratio(sides[2])), "", true)
-	return met, nil
+	return met
 }
 
 // side is an Envoy with one filter, and the CPU of its requests so far.
@@ -158,9 +169,21 @@ func expectLimited(p *pod) error {
 	return nil
 }
 
-// rateLimitFilter returns the filter with the smallest descriptor for the limit. With retries, it has those of the hook,
-// and so also lets no request pass during a rollout.
-func rateLimitFilter(retries bool) object {
+// usualEntries returns the actions that config/proxies/envoy.yaml has beside the API key.
+func usualEntries() []object {
+	return []object{
+		{"remote_address": object{}}, headerEntry(":method", "method"), headerEntry(":authority", "host"), headerEntry(":path", "path"),
+		{"query_parameters": object{"query_parameter_name": "user", "descriptor_key": "user", "skip_if_absent": true}},
+	}
+}
+
+func headerEntry(header, key string) object {
+	return object{"request_headers": object{"header_name": header, "descriptor_key": key}}
+}
+
+// rateLimitFilter returns the filter with one descriptor, which has the API key and more entries. Its retries are those of
+// the hook. Without them, a rollout lets requests pass unchecked.
+func rateLimitFilter(retries bool, more ...object) object {
 	service := hook.Filter("", hook.Deny)["typed_config"].(object)["grpc_service"].(object)
 	delete(service, "initial_metadata")
 	if retries {
@@ -170,7 +193,7 @@ func rateLimitFilter(retries bool) object {
 	}
 	return object{"name": "ratelimit", "typed_config": object{
 		"@type": envoytest.Filters + "http.ratelimit.v3.RateLimit", "domain": farQuota.domain, "timeout": timeout, "failure_mode_deny": true,
-		"rate_limits":        []object{{"actions": []object{{"request_headers": object{"header_name": "x-api-key", "descriptor_key": "client"}}}}},
+		"rate_limits":        []object{{"actions": append(more, headerEntry("x-api-key", "client"))}},
 		"rate_limit_service": object{"transport_api_version": "V3", "grpc_service": service},
 	}}
 }
