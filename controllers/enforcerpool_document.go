@@ -68,7 +68,8 @@ func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []
 		return assemble.Result{}, err
 	}
 	return assemble.Document(assemble.Input{
-		Pool: s.pool.Name, Policies: policies, Routes: s.routes(), Barred: rejected, Domains: s.pool.Spec.Domains, Namespaces: named,
+		Pool: s.pool.Name, Policies: policies, Gateways: s.gateways(), Routes: s.routes(),
+		Barred: rejected, Domains: s.pool.Spec.Domains, Namespaces: named,
 		Defaults: s.pool.Spec.Defaults, Protection: s.pool.Spec.Protection, Oldest: oldestOf(s.pool, observed, r.applier.image),
 		Previous: s.memory.document(), Cache: s.memory.compiled,
 	}), nil

@@ -13,6 +13,22 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
+// gateways returns the Gateways that belong to the pool, for the next document. Until the first plan the published ones stay.
+func (s *poolScope) gateways() (names []string) {
+	switch published := s.memory.document(); {
+	case len(s.pool.Spec.Gateways) == 0 || s.facts.gateways == nil && published == nil:
+		return nil
+	case s.facts.gateways == nil:
+		return published.Gateways
+	}
+	for _, g := range s.facts.gateways.Gateways {
+		if g.Accepted.Reason != v1alpha1.ReasonGatewayNotInPool {
+			names = append(names, g.Name.String())
+		}
+	}
+	return names
+}
+
 // routes returns the routes for the next document. While they cannot be read, such as just after a start of the
 // manager, the published ones stay. Otherwise their policies would stop applying.
 func (s *poolScope) routes() []policy.Route {

@@ -157,7 +157,7 @@ func (p *hookPass) apply(ctx context.Context, key attach.Key, wanted *unstructur
 		if !stored.Ours {
 			return nil, foreignError{fmt.Errorf("%s exists, and the manager did not create it: delete it, or give it another name", key)}
 		}
-		wanted.SetUID(stored.UID) // fails if somebody replaces the object just now
+		wanted.SetUID(stored.UID) // the apply fails if a user has just replaced the object
 		options.Force = true
 	}
 	result, err := objects.Apply(ctx, key.Name, wanted, options)

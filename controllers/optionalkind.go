@@ -112,7 +112,7 @@ func (k *optionalKind[T]) listPage(ctx context.Context, client dynamic.Interface
 	return page, nil
 }
 
-// fail stores why the objects cannot be read, and reports whether somebody has to act. After other errors the
+// fail stores why the objects cannot be read, and reports whether an administrator has to act. After other errors the
 // last known objects stay.
 func (k *optionalKind[T]) fail(err error) (permanent bool) {
 	name := k.resource.GroupResource().String()

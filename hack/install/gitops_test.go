@@ -94,9 +94,13 @@ func TestArgoHealth(t *testing.T) {
 func TestReasonsInTheArgoHealthScript(t *testing.T) {
 	var patch struct{ Data map[string]string }
 	parse(t, root+"/config/gitops/argocd-health.yaml", &patch)
-	text, err := os.ReadFile(root + "/api/v1alpha1/conditions.go")
-	if err != nil {
-		t.Fatal(err)
+	var text []byte
+	for _, file := range []string{"conditions.go", "gateways.go"} {
+		part, err := os.ReadFile(root + "/api/v1alpha1/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, part...)
 	}
 	_, list, _ := strings.Cut(patch.Data["resource.customizations.health.sluice.dev_EnforcerPool"], "{")
 	list, _, _ = strings.Cut(list, "}")

@@ -138,14 +138,14 @@ func (e *fakeEnforcer) receive(traffic []report.Traffic, unsupplied ...report.Un
 	e.traffic, e.unsupplied = traffic, unsupplied
 }
 
-// routes returns the routes in the enforcer's document.
-func (e *fakeEnforcer) routes() []policy.Route {
+// attachments returns the Gateways and the routes in the enforcer's document.
+func (e *fakeEnforcer) attachments() ([]string, []policy.Route) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.document == nil {
-		return nil
+		return nil, nil
 	}
-	return e.document.Routes
+	return e.document.Gateways, e.document.Routes
 }
 
 // loadKeys reads the gossip keys of the pool. A real enforcer does so when the kubelet has

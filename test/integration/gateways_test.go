@@ -113,9 +113,10 @@ func (w *gatewayWorld) checkTraffic(p *v1alpha1.RateLimitPolicy) {
 func (w *gatewayWorld) checkIstio() (*v1alpha1.RateLimitPolicy, *unstructured.Unstructured) {
 	p := w.attach("GRPCRoute", "stock")
 	w.awaitReady(p)
-	w.eventually("the enforcer knows the route of Istio", func() error {
-		if routes := w.enforcers[0].routes(); len(routes) != 1 || routes[0].Name != "stock" || !slices.Equal(routes[0].Rules, []string{"checkout"}) {
-			return fmt.Errorf("routes %+v", routes)
+	w.eventually("the enforcer knows all Gateways, and the route of Istio", func() error {
+		gateways, routes := w.enforcers[0].attachments()
+		if len(gateways) != 3 || len(routes) != 1 || routes[0].Name != "stock" || !slices.Equal(routes[0].Rules, []string{"checkout"}) {
+			return fmt.Errorf("Gateways %q, routes %+v", gateways, routes)
 		}
 		return nil
 	})

@@ -22,7 +22,7 @@ type Ancestor struct {
 
 	Hook      string           // describes the hook that is in place
 	Ambiguous string           // which routes the enforcers confuse, or ""
-	Traffic   []report.Traffic // what enforcers report after a request for each target
+	Traffic   []report.Traffic // the entry in the report of an enforcer, after a request for each target
 }
 
 // target is an entry of spec.targetRefs.

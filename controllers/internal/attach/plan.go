@@ -70,7 +70,7 @@ type pass struct {
 	reads  *readsCache
 	plan   *Plan
 
-	gateways    map[types.NamespacedName]*gateway // those that a pool lists
+	gateways    map[types.NamespacedName]*gateway // of all pools
 	middlewares map[Key]middleware                // by route
 	collisions  map[Key][]policy.Collision        // by route
 	kept        map[Key]bool                      // hooks that are not obsolete

@@ -92,7 +92,7 @@ func (p *pass) traefikOf(r *Route) (_ *gateway, undecided bool) {
 	return nil, undecided
 }
 
-// idleMiddleware returns the Middleware of a route that no pool serves. It only removes a header that nobody sends,
+// idleMiddleware returns the Middleware of a route that no pool serves. It only removes an unused header,
 // because Traefik rejects an empty one.
 func idleMiddleware(kind string, route metav1.Object) *unstructured.Unstructured {
 	u := hook.Middleware(kind, route, "", hook.Pool{})
