@@ -217,9 +217,13 @@ proxies: build module ## Check docs/proxies.md with real nginx, HAProxy, Caddy a
 	go build -o bin/local/proxies ./hack/proxies
 	@exec bin/local/proxies $(PROXIES)
 
+.PHONY: traefik
+traefik: build kube ## Follow a policy with targetRefs to a 429 of the real Traefik, which must be in PATH
+	@KUBEBUILDER_ASSETS="$(ASSETS)" SLUICE_PROGRAMS="$(CURDIR)/bin" go test -count 1 -v ./test/gatewayapi
+
 .PHONY: gateway
-gateway: ## Check three enforcers as the limiter of a real Envoy Gateway (root on Linux); needs ENVOY_GATEWAY=PROGRAM
-	@hack/gateway/run.sh
+gateway: ## Check targetRefs and the drop-in mode with a real Envoy Gateway (root on Linux); needs ENVOY_GATEWAY=PROGRAM
+	@hack/gateway/run.sh $(SCENARIO)
 
 .PHONY: scale
 scale: build kube ## Measure the time of a change with 1,000 policies, and the manager's memory with 10,000 (5 minutes)

@@ -35,7 +35,7 @@ func check(in io.Reader) (wrong error) {
 		return err
 	}
 	go func() {
-		_ = http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { w.Header()["X-Tokens"] = r.Header["X-Tokens"] }))
+		_ = http.Serve(l, http.HandlerFunc(echo))
 	}()
 	for lines := bufio.NewScanner(in); lines.Scan(); {
 		request, want, _ := strings.Cut(lines.Text(), " => ")
@@ -53,6 +53,14 @@ func check(in io.Reader) (wrong error) {
 	return wrong
 }
 
+// echo is the application. A request says which status and which cost its response has.
+func echo(w http.ResponseWriter, r *http.Request) {
+	w.Header()["X-Tokens"] = r.Header["X-Tokens"]
+	if status, err := strconv.Atoi(r.Header.Get("X-Status")); err == nil {
+		w.WriteHeader(status)
+	}
+}
+
 // send sends the requests of a line, and describes their answers.
 func send(words []string) (string, error) {
 	count, countErr := strconv.Atoi(words[0])
@@ -62,21 +70,36 @@ func send(words []string) (string, error) {
 	}
 	for _, field := range words[3:] {
 		name, value, _ := strings.Cut(field, ":")
-		req.Header.Set(name, value)
+		req.Header.Set(name, strings.ReplaceAll(value, "+", " "))
 	}
 	var codes, fields []string
 	for range count {
-		answer, err := http.DefaultClient.Do(req)
+		status, header, err := do(req)
 		if err != nil {
 			return "", err
 		}
-		answer.Body.Close()
-		codes, fields = append(codes, strconv.Itoa(answer.StatusCode)), limitFields(answer.Header)
+		codes, fields = append(codes, strconv.Itoa(status)), limitFields(header)
 		if req.Header.Get("X-Tokens")+req.Header.Get("X-Cost") != "" {
 			time.Sleep(30 * time.Millisecond) // Envoy charges after the response, within its timeout of 20 ms
 		}
 	}
 	return strings.Join(append([]string{strings.Join(codes, " ")}, fields...), " | "), nil
+}
+
+// do sends a request, and repeats it up to three times if it is told to come back in a second. That is the answer of
+// an exact limit while other enforcers hold its last tokens.
+func do(req *http.Request) (status int, header http.Header, err error) {
+	for repeats := 0; ; repeats++ {
+		answer, err := http.DefaultClient.Do(req)
+		if err != nil {
+			return 0, nil, err
+		}
+		answer.Body.Close()
+		if answer.Header.Get("Retry-After") != "1" || repeats == 3 {
+			return answer.StatusCode, answer.Header, nil
+		}
+		time.Sleep(time.Second)
+	}
 }
 
 func limitFields(h http.Header) (all []string) {

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
-# Runs Envoy Gateway with a real API server, a real Envoy, and three enforcers in place of its rate limiter.
-# They get the environment, the files and the user of its Deployment. The script checks their answers and restarts.
+# Runs Envoy Gateway with a real API server, a real Envoy and three enforcers. SCENARIO selects one of:
+#
+#   attach   policies with targetRefs, and the hook that the manager writes
+#   dropin   enforcers in place of Envoy Gateway's own rate limiter
 #
 #   make gateway ENVOY_GATEWAY=$HOME/eg/envoy-gateway ENVOY_GATEWAY_CRDS=$HOME/eg/gateway-helm/charts/crds/crds
 #
@@ -10,14 +12,17 @@
 #   ENVOY_GATEWAY_CRDS   a file or folder with its CRDs and those of the Gateway API, as in its Helm chart;
 #                        the default is the folder crds beside the program
 #
+# The scenario attach also works with 1.9.0.
+#
 # Envoy Gateway, Envoy and each enforcer have a network namespace of their own, as pods do, and so keep
-# their usual ports. All programs end with this script. Logs stay in bin/gateway.
+# their usual ports. All programs end with this script. The logs of the last scenario stay in bin/gateway.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 cd "$here/../.."
 S=$PWD/bin/gateway
 ns=envoy-gateway-system
 host=198.18.0.254 gateway_address=198.18.0.10 # cluster/endpoints.yaml has the addresses of the limiters
+hosts=()                                      # further lines for /etc/hosts of all pods
 fail() { echo "FAILED: $*" >&2; exit 1; }
 
 usage() { sed -n '2,/^set /s/^# \{0,1\}//p' "$here/run.sh"; }
@@ -35,7 +40,7 @@ check_requirements() {
 build() {
   mkdir -p "$S/bin"
   hack/kube/build.sh >"$S/kube" # prints the folder of etcd, kube-apiserver and kubectl
-  CGO_ENABLED=0 go build -trimpath -o "$S/bin/" ./cmd/enforcer ./hack/gateway
+  CGO_ENABLED=0 go build -trimpath -o "$S/bin/" ./cmd/enforcer ./cmd/manager ./hack/gateway
   hack/proxies/install.sh envoy >"$S/envoy"
 }
 
@@ -80,8 +85,6 @@ X
   k wait --for=condition=Established crd --all --timeout=30s >/dev/null
   k create ns $ns >/dev/null; k create ns shop >/dev/null
   k apply -f "$here/cluster/objects.yaml" >/dev/null
-  for r in headers addresses requests shared-a shared-b tokens costs plans modes other many twice; do sed "s/NAME/$r/g" "$here/cluster/route.yaml"; echo ---; done | k apply -f - >/dev/null
-  k apply -f "$here/policies" >/dev/null
   HOME=$S KUBECONFIG=$S/kubeconfig "$ENVOY_GATEWAY" certgen --disable-topology-injector >"$S/certgen.log" 2>&1
 }
 
@@ -89,19 +92,18 @@ X
 pod() {
   local p=$S/pods/$1 f; mkdir -p "$p"/{bin,certs,etc,tmp,dev,proc}; chmod 1777 "$p/tmp"; rm -f "$p/bin/$3"; cp "$4" "$p/bin/$3"
   mountpoint -q "$p/dev" || { mount --rbind /dev "$p/dev"; mount --rbind /proc "$p/proc"; }
-  printf '%s\n' "127.0.0.1 localhost app.example" "$gateway_address envoy-gateway" >"$p/etc/hosts"; echo "hosts: files" >"$p/etc/nsswitch.conf"; echo "nameserver 127.0.0.1" >"$p/etc/resolv.conf"
+  printf '%s\n' "127.0.0.1 localhost app.example" "$gateway_address envoy-gateway" "${hosts[@]}" >"$p/etc/hosts"; echo "hosts: files" >"$p/etc/nsswitch.conf"; echo "nameserver 127.0.0.1" >"$p/etc/resolv.conf"
   for f in tls.crt tls.key ca.crt; do k -n $ns get secret "$2" -o json | jq -r ".data[\"$f\"]" | base64 -d >"$p/certs/$f"; done
   chmod 644 "$p"/certs/*
 }
 
+# envoy_gateway CONFIG starts Envoy Gateway, and waits for the Deployment of its Envoy.
 envoy_gateway() {
   pod eg envoy-gateway envoy-gateway "$ENVOY_GATEWAY"
-  mkdir -p "$S/pods/eg/var/lib/eg/wasm"; cp "$S/kubeconfig" "$here/cluster/envoy-gateway.yaml" "$S/pods/eg/"
+  mkdir -p "$S/pods/eg/var/lib/eg/wasm"; cp "$S/kubeconfig" "$S/pods/eg/"; cp "$1" "$S/pods/eg/envoy-gateway.yaml"
   ip netns exec eg env -i HOME=/tmp KUBECONFIG=/kubeconfig ENVOY_GATEWAY_NAMESPACE=$ns ENVOY_POD_NAMESPACE=$ns /usr/sbin/chroot "$S/pods/eg" /bin/envoy-gateway server --config-path /envoy-gateway.yaml >"$S/envoy-gateway.log" 2>&1 &
   gateway=$!
-  until_ok 60 k -n $ns get deployment envoy-ratelimit
   until_ok 60 sh -c "[ -n \"\$('$K/kubectl' --kubeconfig '$S/kubeconfig' -n $ns get deployment -l gateway.envoyproxy.io/owning-gateway-name=edge -o name)\" ]"
-  k apply -f "$here/cluster/endpoints.yaml" >/dev/null
 }
 
 # envoy starts Envoy with the arguments of its Deployment. It replaces only the name that needs DNS.
@@ -114,67 +116,26 @@ envoy() {
     | gsub("address: envoy-gateway[a-z.-]*";"address: " + $gateway), "\u0000"')
   : >"$S/envoy.log"; chmod 666 "$S/envoy.log"
   env -i HOME=/tmp /usr/sbin/chroot --userspec=65532:65532 "$p" /bin/envoy "${args[@]}" --disable-hot-restart >>"$S/envoy.log" 2>&1 &
+  proxy=$!
   until_ok 60 curl -s -o /dev/null 127.0.0.1:10080/
-}
-
-# limiter N starts a replica, and waits until it is ready.
-limiter() {
-  local address=198.18.0.$1 set
-  pod "limiter-$1" envoy-rate-limit ratelimit "$S/bin/enforcer"
-  mapfile -t set < <(k -n $ns get deployment envoy-ratelimit -o json | jq -r '.spec.template.spec.containers[0].env[] | .name + "=" + .value')
-  ip netns exec "limiter-$1" env -i "${set[@]}" SLUICE_NODE_NAME="limiter-$1" \
-    /usr/sbin/chroot --userspec=65534:65534 "$S/pods/limiter-$1" /bin/ratelimit >>"$S/limiter-$1.log" 2>&1 &
-  limiters[$1]=$!
-  until_ok 60 curl -fs "$address:8080/healthcheck"
-}
-
-has_peers() { curl -fs "198.18.0.$1:19001/metrics" | grep -x 'sluice_peers 2'; }
-reconnected() { [ "$(grep -c 'connected to the control plane' "$S/limiter-$1.log")" -gt 1 ]; }
-early_in_the_hour() { [ "$(date -u +%-M)" -lt 58 ]; }
-
-# warm opens Envoy's connections with a route that the checks do not use: a first call may miss its timeout.
-warm() {
-  for n in 1 2 3; do until_ok 60 has_peers $n; done
-  "$S/bin/gateway" <<<'60 GET /other'
 }
 
 # check WHAT sends the requests on its standard input.
 check() { "$S/bin/gateway" || fail "$1; the logs are in $S"; echo "right: $1"; }
 
-# keeps_counts WHAT asks for clients that answers.txt has left at their limits.
-keeps_counts() {
-  check "$1 resets nothing" <<X
-6 GET /headers x-team:core x-api-key:alice => 429 429 429 429 429 429
-6 GET /addresses x-client-ip:198.51.100.1 => 429 429 429 429 429 429
-6 GET /tokens x-api-key:bob => 429 429 429 429 429 429
-6 GET /many => 429 429 429 429 429 429
-X
-}
-
 case ${1:-} in
   inside) ;;
-  "") check_requirements; build; exec unshare --net --mount --pid --fork --kill-child --mount-proc bash "$here/run.sh" inside ;;
+  "" | attach | dropin)
+    check_requirements; build
+    for scenario in ${1:-attach dropin}; do
+      echo "== $scenario"
+      unshare --net --mount --pid --fork --kill-child --mount-proc bash "$here/run.sh" inside "$scenario"
+    done
+    exit ;;
   *) usage; exit ;;
 esac
 K=$(cat "$S/kube")
 rm -f "$S"/*.log
-network; control_plane; envoy_gateway; envoy
-for n in 1 2 3; do limiter $n; done
-until_ok 300 early_in_the_hour
-warm
-check "three replicas answer as envoyproxy/ratelimit does" <"$here/answers.txt"
-check "two rules for one network both apply" <<X
-3 GET /twice x-client-ip:192.0.2.1 => 200 200 429
-2 GET /twice x-client-ip:192.0.2.2 => 200 429
-X
-curl -sk --http2 https://198.18.0.1:8081/ && fail "a caller without a certificate gets an answer"
-echo "right: a caller without a certificate gets no answer"
-
-kill $gateway; wait $gateway || true
-envoy_gateway
-for n in 1 2 3; do until_ok 60 reconnected $n; done
-keeps_counts "a restart of Envoy Gateway"
-
-kill -9 "${limiters[1]}" "${limiters[2]}"; wait "${limiters[1]}" "${limiters[2]}" 2>/dev/null || true
-limiter 1; limiter 2; warm
-keeps_counts "a crash of two replicas"
+network; control_plane
+# shellcheck source=/dev/null
+. "$here/$2.sh"

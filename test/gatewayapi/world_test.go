@@ -1,0 +1,171 @@
+package gatewayapi
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/go-logr/logr"
+	"sigs.k8s.io/controller-runtime/pkg/envtest"
+	logf "sigs.k8s.io/controller-runtime/pkg/log"
+
+	"github.com/sluice-dev/sluice/internal/program"
+)
+
+const root = "../.."
+
+// world is an API server without nodes, with the manager, an enforcer and Traefik as processes. The first two
+// have the roles of their pods.
+type world struct {
+	t        *testing.T
+	stage    *program.Stage
+	cluster  *envtest.Environment
+	enforcer *program.Enforcer
+	admin    string // path of a kubeconfig with all rights
+	traefik  string // its address
+	app      string // URL of the application
+}
+
+func start(t *testing.T) *world {
+	programs := os.Getenv("SLUICE_PROGRAMS")
+	if programs == "" {
+		t.Skip("run `make traefik`, which builds the programs for this test")
+	}
+	traefik, err := exec.LookPath("traefik")
+	if err != nil {
+		t.Fatal("this test needs Traefik 3 in PATH; conda-forge has it")
+	}
+	w := &world{t: t}
+	w.stage, err = program.NewStageIn(t.Context(), filepath.Join(programs, "local", "traefik"), t.Output())
+	w.must(err)
+	t.Logf("the logs are in %s", w.stage.Dir)
+	app := httptest.NewServer(http.HandlerFunc(application))
+	t.Cleanup(app.Close)
+	w.app, w.traefik = app.URL, w.freeAddress()
+
+	w.startCluster()
+	t.Cleanup(w.stage.Kill)
+	w.apply("platform.yaml")
+	w.startTraefik(traefik)
+	w.startSluice(programs)
+	return w
+}
+
+// application answers 200. At /login it is the user's authentication, which knows alice and locks out mallory.
+func application(w http.ResponseWriter, r *http.Request) {
+	switch user := r.Header.Get("Authorization"); {
+	case r.URL.Path != "/login" || user == "alice":
+	case user == "mallory":
+		w.WriteHeader(http.StatusForbidden)
+	default:
+		w.WriteHeader(http.StatusUnauthorized)
+	}
+}
+
+func (w *world) startCluster() {
+	logf.SetLogger(logr.Discard()) // envtest returns its errors
+	w.cluster = &envtest.Environment{
+		CRDDirectoryPaths: []string{
+			filepath.Join(w.module(root, "sigs.k8s.io/gateway-api"), "config/crd/standard"),
+			filepath.Join(w.module(root+"/hack/schemas", "github.com/traefik/traefik/v3"), "docs/content/reference/dynamic-configuration/kubernetes-crd-definition-v1.yml"),
+			root + "/config/crd/bases",
+		},
+		CRDInstallOptions:        envtest.CRDInstallOptions{MaxTime: time.Minute},
+		ErrorIfCRDPathMissing:    true,
+		ControlPlaneStartTimeout: 2 * time.Minute,
+		ControlPlaneStopTimeout:  time.Second,
+	}
+	_, err := w.cluster.Start()
+	w.t.Cleanup(func() { _ = w.cluster.Stop() })
+	w.must(err)
+	w.admin = filepath.Join(w.stage.Dir, "kubeconfig")
+	w.must(os.WriteFile(w.admin, w.cluster.KubeConfig, 0o600))
+	w.kubectl("apply", "--server-side", "--force-conflicts", "-k", root+"/hack/local/manifests")
+}
+
+// module returns the folder of a module that the Go module in dir requires.
+func (w *world) module(dir, path string) string {
+	w.run("go", "-C", dir, "mod", "download", path)
+	return w.run("go", "-C", dir, "list", "-m", "-f", "{{.Dir}}", path)
+}
+
+func (w *world) startTraefik(path string) {
+	services := filepath.Join(w.stage.Dir, "services.yaml")
+	w.must(os.WriteFile(services, fmt.Appendf(nil, "http: {services: {app: {loadBalancer: {servers: [{url: %q}]}}}}", w.app), 0o600))
+	_, err := w.stage.Start("traefik", []string{"KUBECONFIG=" + w.admin, "KUBERNETES_SERVICE_HOST="}, path,
+		"--entryPoints.web.address="+w.traefik, "--providers.kubernetesGateway", "--providers.kubernetesCRD", "--providers.file.filename="+services,
+		"--global.checkNewVersion=false", "--log.level=INFO", "--log.noColor")
+	w.must(err)
+}
+
+func (w *world) startSluice(programs string) {
+	pool, err := w.stage.LaunchPool(program.PoolOptions{
+		Size: 1, Binary: filepath.Join(programs, "enforcer"),
+		Flags: []string{"--kubeconfig", w.serviceAccount("sluice-enforcer"), "--pool-namespace", "sluice-system", "--pool-name", "default"},
+	})
+	w.must(err)
+	_, err = w.stage.Start("manager", nil, filepath.Join(programs, "manager"), "--kubeconfig", w.serviceAccount("sluice-manager"),
+		"--enforcers", pool[0].Admin, "--hook-http-address", pool[0].HTTP, "--metrics-listen", "0", "--health-listen", "0")
+	w.must(err)
+	w.must(pool.AwaitConnected())
+	w.enforcer = pool[0]
+}
+
+// serviceAccount returns the path of a kubeconfig with the rights of a service account.
+func (w *world) serviceAccount(name string) string {
+	user, err := w.cluster.AddUser(envtest.User{Name: "system:serviceaccount:sluice-system:" + name}, nil)
+	w.must(err)
+	text, err := user.KubeConfig()
+	w.must(err)
+	path := filepath.Join(w.stage.Dir, name+".kubeconfig")
+	w.must(os.WriteFile(path, text, 0o600))
+	return path
+}
+
+func (w *world) freeAddress() string {
+	address, err := w.stage.Ports.Free(w.t.Context())
+	w.must(err)
+	return address
+}
+
+// apply applies a file of testdata, with the addresses of this run.
+func (w *world) apply(name string) {
+	w.t.Helper()
+	text, err := os.ReadFile(filepath.Join("testdata", name))
+	w.must(err)
+	_, port, _ := net.SplitHostPort(w.traefik)
+	path := filepath.Join(w.stage.Dir, name)
+	w.must(os.WriteFile(path, []byte(strings.NewReplacer("$PORT", port, "$APP", w.app).Replace(string(text))), 0o600))
+	w.kubectl("apply", "--server-side", "-f", path)
+}
+
+func (w *world) kubectl(args ...string) string {
+	w.t.Helper()
+	return w.run(w.cluster.ControlPlane.KubectlPath, append([]string{"--kubeconfig", w.admin, "--cache-dir", filepath.Join(w.stage.Dir, "cache")}, args...)...)
+}
+
+func (w *world) run(name string, args ...string) string {
+	w.t.Helper()
+	var errors strings.Builder
+	command := exec.CommandContext(w.t.Context(), name, args...)
+	command.Stderr = &errors
+	out, err := command.Output()
+	if err != nil {
+		w.t.Fatalf("%s: %v\n%s", command, err, &errors)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
