@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -64,13 +66,21 @@ func (e *Engine) beginBans(now limit.Instant, s *scratch, allowed bool) {
 		case charged, r.admits, r.reading.RetryAfter == limit.Forever: // a cost above the burst uses nothing up
 		case r.rule.Params.ChargesAlways(): // its cost is an estimate
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
-		case r.kind == exact && s.exact[r.index].Hold == nil: // of a reservation, other holds may have the tokens
+		case r.kind == exact && s.exact[r.index].Hold == nil && provesUsedUp(now, r, m.Cost): // other holds may have the tokens of a reservation
 			r.banLeft = e.records.BanDenied(now, m.Key, ban)
 		default:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, max(1, m.Cost))
 		}
 		r.showBan()
 	}
+}
+
+// provesUsedUp reports whether the denial of an Exact limit may begin a ban. If leases have the missing tokens, the wait is at
+// most their term, and the record shows later whether they were used. A limit that refills that fast never looks used up there.
+func provesUsedUp(now limit.Instant, r *result, cost limit.Amount) bool {
+	p := &r.rule.Params
+	empty := p.Debit(decide.State{}, now, p.Burst())
+	return r.reading.RetryAfter > lease.Term || p.Per() <= lease.Term || p.RetryAfter(empty, now, cost) <= lease.Term
 }
 
 // applyBans denies the matches that checkBan has found banned. Call it after the backends.

@@ -221,9 +221,18 @@ func TestAResetLiftsABanAtAllNodes(t *testing.T) {
 	forSharings(t, func(t *testing.T, l policy.Limit) {
 		p := newBanningPool(t, 1, 5, l)
 		p.useUp()
+		reported := func() (clients int) {
+			for _, e := range p.nodes {
+				clients += e.Report().Banned[p.snapshot.Meters[0].Limit]
+			}
+			return clients
+		}
+		before := reported()
 		p.nodes[3].Fill(p.Now(), logins, []string{"a"})
 		p.Run(2 * limit.Second)
-		p.expectBanned(false)
+		if p.expectBanned(false); before != 1 || reported() != 0 {
+			t.Errorf("the pool reports %d banned clients, and %d after the reset; want 1 and 0", before, reported())
+		}
 	})
 }
 
@@ -253,5 +262,28 @@ func TestAFastExactLimitBansOnlyAClientAboveIt(t *testing.T) {
 		p.offerAndWait(&history{params: p.snapshot.Meters[0].Params}, client("a"), perSecond, 10*limit.Second, func(i int) int { return i % 3 })
 		p.Run(5 * limit.Second)
 		p.expectBanned(want)
+	}
+}
+
+// A node may deny while the last tokens are leased to others.
+func TestLeasedTokensBeginNoBanOfALongLimit(t *testing.T) {
+	denials := 0
+	for seed := range uint64(20) {
+		l := banning([]string{policy.TokenBucket, policy.FixedWindow}[seed%2], "Exact")
+		l.Rate = policy.Rate{Requests: 40, Per: "24h"}
+		p := newBanningPool(t, seed, 3, l)
+		for i := range 39 {
+			p.askAndWait(i/13, client("a"), func(ans *request.Answer, _ limit.Span) {
+				if ans.Outcome == request.Denied {
+					denials++
+				}
+			})
+			p.Run(limit.Millisecond)
+		}
+		p.Run(5 * limit.Second)
+		p.expectBanned(false)
+	}
+	if denials == 0 {
+		t.Error("no request was denied, so the test shows nothing")
 	}
 }
