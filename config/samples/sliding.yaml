@@ -1,7 +1,6 @@
-# About 5 attempts in any 15 minutes. The window slides, so a client never gets a whole new
-# quota at once. A client that times its attempts can reach 9 in 15 minutes. If it must
-# never exceed 5, write `requests: 3`. FixedWindow admits at most 5 in each quarter of the
-# clock, but up to 10 around its end.
+# At most 5 attempts in any 15 minutes. Without `strict`, a client that times its attempts
+# can reach 9. FixedWindow admits at most 5 in each quarter of the clock, but up to 10
+# around its end.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:
@@ -14,5 +13,6 @@ spec:
     when: ["request.path == '/login' && request.method == 'POST'"]
     key: [source.address.network(64)]
     algorithm: SlidingWindow
+    strict: true
     rate: {requests: 5, per: 15m}
     sharing: Exact

@@ -20,6 +20,9 @@ type Usage struct {
 
 	Full          bool   // as in report.Usage
 	Lost, Refused uint64 // counters or holds, and requests, that had no room
+
+	Bans   bool // the limit has a ban
+	Banned int  // clients that this enforcer owns
 }
 
 // Estimates counts the requests for which one limit did not learn the cost from the response, for one reason.
@@ -115,6 +118,7 @@ var (
 	limitFull   = desc("limit_full", "1 for ten minutes after a limit has lacked room for a counter, a hold or a slot. A limit has this metric from the first time on.", "namespace", "policy", "limit")
 	noRoom      = desc("limit_no_room_total", "Times that a limit has lacked room, by effect: lost (a counter or hold was evicted, or not shared or stored) or refused (a request was denied). A limit has this metric from the first time on.", "namespace", "policy", "limit", "effect")
 	activeKeys  = desc("limit_active_keys", "Clients that have used some of a limit's quota.", "namespace", "policy", "limit")
+	banned      = desc("limit_banned_clients", "Banned clients of a limit with a ban. One enforcer counts each client, so add up the pool. A ban may count for ten seconds after its end.", "namespace", "policy", "limit")
 	keys        = desc("keys", "Counters in memory.")
 	maxKeys     = desc("keys_max", "Highest number of counters in memory.")
 	evicted     = desc("keys_evicted_total", "Counters dropped because memory was full. If this grows, raise --max-keys.")
@@ -151,7 +155,7 @@ var (
 // Describe implements prometheus.Collector.
 func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		limitTokens, policyCalls, overTokens, uncounted, refunds, estimates, limitFull, noRoom, activeKeys, keys, maxKeys, evicted, expired, storeBytes,
+		limitTokens, policyCalls, overTokens, uncounted, refunds, estimates, limitFull, noRoom, activeKeys, banned, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
 		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
 	} {
@@ -176,6 +180,9 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		counter(overTokens, u.OverAdmitted, u.Namespace, u.Policy, u.Limit)
 		counter(uncounted, float64(u.Uncounted), u.Namespace, u.Policy, u.Limit)
 		gauge(activeKeys, float64(u.ActiveKeys), u.Namespace, u.Policy, u.Limit)
+		if u.Bans {
+			gauge(banned, float64(u.Banned), u.Namespace, u.Policy, u.Limit)
+		}
 		if u.Lost+u.Refused > 0 {
 			gauge(limitFull, map[bool]float64{true: 1}[u.Full], u.Namespace, u.Policy, u.Limit)
 			counter(noRoom, float64(u.Lost), u.Namespace, u.Policy, u.Limit, "lost")

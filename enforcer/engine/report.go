@@ -46,6 +46,9 @@ type Report struct {
 	// Shortages has the limits that have lacked room on this node, by policy.Meter.Limit.
 	Shortages map[uint64]room.Shortage
 
+	// Banned has the number of banned clients that this node owns, for each limit with a ban, by policy.Meter.Limit.
+	Banned map[uint64]int
+
 	// Shares describes the capacities that this node owns, by policy.Meter.Limit.
 	Shares map[uint64]fair.Status
 
@@ -73,7 +76,12 @@ func (e *Engine) Report() Report {
 		u.Active++
 		r.Usage[id] = u
 	})
-	for id, records := range e.records.Counts() {
+	counts := e.records.Counts()
+	r.Banned = make(map[uint64]int, len(rules.bans))
+	for id, ban := range rules.bans {
+		r.Banned[id] = counts[ban.Limit].Owned
+	}
+	for id, records := range counts {
 		u := r.Usage[id]
 		switch rule := rules.recordRuleOf[meterID{id, 0}]; {
 		case rule == nil:

@@ -50,9 +50,15 @@ type metric struct {
 
 // metricsPage lists the metrics of both programs.
 func metricsPage(ctx context.Context) (string, error) {
-	ofEnforcer, err := enforcerMetrics(ctx)
-	if err != nil {
+	ofEnforcer, err := enforcerMetrics(ctx, "config/samples/per-client.yaml")
+	ofLogins, loginsErr := enforcerMetrics(ctx, "config/cookbook/failed-logins.yaml") // has a ban, and a cost from the response
+	if err := errors.Join(err, loginsErr); err != nil {
 		return "", fmt.Errorf("enforcer: %w", err)
+	}
+	for _, m := range ofLogins {
+		if !slices.ContainsFunc(ofEnforcer, func(known metric) bool { return known.name == m.name }) {
+			ofEnforcer = append(ofEnforcer, m)
+		}
 	}
 	ofManager, err := managerMetrics(ctx)
 	if err != nil {
@@ -75,7 +81,7 @@ func metricTable(all []metric) string {
 
 // enforcerMetrics runs an enforcer with one policy on loopback and reads its metrics. The
 // enforcer uses TLS, because some metrics exist only with it.
-func enforcerMetrics(ctx context.Context) ([]metric, error) {
+func enforcerMetrics(ctx context.Context, policyFile string) ([]metric, error) {
 	dir, err := os.MkdirTemp("", "sluice-docs")
 	if err != nil {
 		return nil, err
@@ -87,7 +93,7 @@ func enforcerMetrics(ctx context.Context) ([]metric, error) {
 	}
 	const free = "127.0.0.1:0"
 	e, err := enforcer.New(ctx, enforcer.Options{
-		Node: "docs", Policies: "config/samples/per-client.yaml", TLSCertFile: certificate, TLSPrivateKeyFile: key, MaxKeys: account.MinKeys,
+		Node: "docs", Policies: policyFile, TLSCertFile: certificate, TLSPrivateKeyFile: key, MaxKeys: account.MinKeys,
 		HTTPListen: free, RLSListen: free, GossipListen: free, AdminListen: free,
 	})
 	if err != nil {

@@ -10,7 +10,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Register registers the metrics of the enforcer's state.
@@ -81,16 +80,13 @@ func (e *Reporter) counts() admin.Counts {
 
 // estimatesOf names the limits of the engine's counts.
 func estimatesOf(s *policy.Snapshot, counts map[engine.Estimates]uint64) (all []admin.Estimates) {
-	if len(counts) == 0 || s == nil {
-		return nil
-	}
-	quotas := map[uint64]*request.Quota{}
-	for i := range s.Meters {
-		quotas[s.Meters[i].Limit] = s.Meters[i].Quota
-	}
-	for key, n := range counts {
-		if q := quotas[key.Limit]; q != nil {
-			all = append(all, admin.Estimates{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit, Reason: key.Reason.String(), Requests: n})
+	for i := 0; s != nil && i < len(s.Meters); i++ {
+		m := &s.Meters[i]
+		for reason := engine.Aborted; m.ResponseCost && m.Variant == 0 && reason <= engine.Failed; reason++ {
+			all = append(all, admin.Estimates{
+				Namespace: m.Quota.Namespace, Policy: m.Quota.Policy, Limit: m.Quota.Limit,
+				Reason: reason.String(), Requests: counts[engine.Estimates{Limit: m.Limit, Reason: reason}],
+			})
 		}
 	}
 	return all
@@ -118,13 +114,15 @@ func limitsOf(now limit.Instant, r *engine.Report) (all []admin.Usage) {
 	for i, p := range policiesOf(now, r) {
 		written := &r.Snapshot.Document.Policies[i]
 		for j, l := range p.Limits {
-			short := r.Shortages[policy.LimitID(written, &written.Limits[j])]
+			id := policy.LimitID(written, &written.Limits[j])
+			short := r.Shortages[id]
 			all = append(all, admin.Usage{
 				Namespace: p.Namespace, Policy: p.Name, Limit: l.Name,
 				ActiveKeys: l.ActiveKeys, Admitted: l.Admitted, Limited: l.Limited, OverAdmitted: float64(l.OverAdmitted) / 1000, Uncounted: l.Uncounted,
 				Mode:          cmp.Or(written.Limits[j].Mode, policy.Enforce),
 				AdmittedCalls: l.Calls.Admitted, LimitedCalls: l.Calls.Limited,
 				Full: l.Full, Lost: short.Lost, Refused: short.Refused,
+				Bans: written.Limits[j].Ban != "", Banned: r.Banned[id],
 			})
 		}
 	}
