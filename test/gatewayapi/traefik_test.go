@@ -64,7 +64,7 @@ func TestTraefik(t *testing.T) {
 
 	w.stage.Say("the route needs no enforcer after its Gateway has left the pool")
 	w.kubectl("patch", "-n", "sluice-system", "enforcerpool/default", "--type=json", "-p", `[{"op": "remove", "path": "/spec/gateways"}]`)
-	w.must(w.stage.Eventually("a Middleware that asks nobody", func() error {
+	w.must(w.stage.Eventually("a Middleware without forwardAuth", func() error {
 		if address := w.kubectl("get", "-n", "shop", "middleware.traefik.io/sluice-cart", "-o", "jsonpath={.spec.forwardAuth.address}"); address != "" {
 			return fmt.Errorf("it asks %s", address)
 		}
