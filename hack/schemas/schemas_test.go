@@ -29,6 +29,7 @@ const config = "../../config/proxies"
 var checks = map[string]func(document []byte) error{
 	"envoy.yaml":               envoyBootstrap,
 	"envoy-ext-authz.yaml":     envoyBootstrap,
+	"envoy-ext-proc.yaml":      envoyBootstrap,
 	"envoy-module.yaml":        envoyBootstrap,
 	"envoy-budget.yaml":        envoyRoute,
 	"envoy-in-flight.yaml":     envoyRoute,
