@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -23,13 +24,14 @@ const hookName = "hook"
 //go:embed hook-limits.yaml
 var hookLimits string
 
-// gateway is an Envoy with the hook, in front of a pool of its own.
+// gateway is an Envoy with the hook, in front of enforcers of its own.
 type gateway struct {
 	*stage
-	pool        program.Pool
+	pool, alone program.Pool
 	envoy       *program.Program
 	admin       string
 	admit, deny string // addresses of the listeners for the two values of onFailure
+	exact       string // address of a listener that asks a pool of one, whose counts are exact at once
 	app         *hookApplication
 	client      *http.Client
 }
@@ -67,7 +69,7 @@ func (s *stage) checkHook() error {
 		return fmt.Errorf("the hook: %w; files and logs are in %s", err, s.Dir)
 	}
 	g.envoy.Kill()
-	for _, e := range g.pool {
+	for _, e := range slices.Concat(g.pool, g.alone) {
 		e.Kill()
 	}
 	return nil
@@ -97,28 +99,32 @@ func (g *gateway) checkAll(checks map[string]func() error) error {
 	return nil
 }
 
-// start starts the pool and Envoy.
+// start starts the enforcers and Envoy.
 func (g *gateway) start(envoy, app string) (err error) {
 	policies, config := filepath.Join(g.Dir, "hook-limits.yaml"), filepath.Join(g.Dir, "hook.json")
 	if err := os.WriteFile(policies, []byte(hookLimits+"---\n"+frontends.Policies), 0o644); err != nil {
 		return err
 	}
-	g.pool, err = g.StartPool(program.PoolOptions{
-		Name: "hooked", Size: poolSize, Binary: filepath.Join(g.opts.bin, "enforcer"), Flags: []string{"--policies", policies},
-	})
-	if err != nil {
+	o := program.PoolOptions{Name: "hooked", Size: poolSize, Binary: filepath.Join(g.opts.bin, "enforcer"), Flags: []string{"--policies", policies}}
+	if g.pool, err = g.StartPool(o); err != nil {
 		return err
 	}
+	o.Name, o.Size = "hooked-alone", 1
+	if g.alone, err = g.StartPool(o); err != nil {
+		return err
+	}
+	alone := envoytest.Enforcers(g.alone[0].RLS)
+	alone["name"] = "alone"
 	var down string // nothing listens there
-	for _, address := range []*string{&g.admin, &g.admit, &g.deny, &down} {
+	for _, address := range []*string{&g.admin, &g.admit, &g.deny, &g.exact, &down} {
 		if *address, err = g.Ports.Free(g.Context); err != nil {
 			return err
 		}
 	}
 	text, err := json.Marshal(envoytest.Bootstrap(g.admin,
-		[]object{g.listener(g.admit, hook.Admit), g.listener(g.deny, hook.Deny)},
+		[]object{g.listener(g.admit, hook.Admit, hook.EnvoyName), g.listener(g.deny, hook.Deny, hook.EnvoyName), g.listener(g.exact, hook.Admit, "alone")},
 		envoytest.Enforcers(g.pool.Each(func(e *program.Enforcer) string { return e.RLS })...),
-		envoytest.Cluster("app", app), envoytest.Cluster("down", down)))
+		alone, envoytest.Cluster("app", app), envoytest.Cluster("down", down)))
 	if err != nil {
 		return err
 	}
@@ -132,8 +138,9 @@ func (g *gateway) start(envoy, app string) (err error) {
 }
 
 // listener returns a listener with the user's authentication, and then the hook.
-func (g *gateway) listener(address string, onFailure hook.OnFailure) object {
+func (g *gateway) listener(address string, onFailure hook.OnFailure, cluster string) object {
 	filter := hook.Filter("edge/public", onFailure)
+	find(filter, "typed_config", "grpc_service", "envoy_grpc")["cluster_name"] = cluster
 	if g.opts.hookTimeout > 0 {
 		find(filter, "typed_config")["message_timeout"] = fmt.Sprintf("%gs", g.opts.hookTimeout.Seconds())
 	}

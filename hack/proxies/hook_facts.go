@@ -71,21 +71,10 @@ func (r *reply) finish() (rest string, err error) {
 	return string(text), errors.Join(err, r.Close())
 }
 
-// begin is open for a check. It repeats the request while a limit cannot be checked, because a busy machine causes that.
-func (g *gateway) begin(path string, header http.Header) (r *reply, err error) {
-	err = g.Eventually("the limits to be checked", func() (err error) {
-		if r, err = g.open(g.admit, path, header); err == nil && r.status == http.StatusServiceUnavailable && r.header.Get("Retry-After") != "" {
-			return errors.Join(errUnanswered, r.Close())
-		}
-		return err
-	})
-	return r, err
-}
-
 // expect sends one request after the other, and compares their statuses.
 func (g *gateway) expect(path string, header http.Header, statuses ...int) error {
 	for i, want := range statuses {
-		r, err := g.begin(path, header)
+		r, err := g.open(g.exact, path, header)
 		if err != nil {
 			return err
 		}
@@ -125,7 +114,7 @@ func (g *gateway) checkOutage() error { return g.expect("/down", user(), 503, 50
 
 func (g *gateway) checkTokens() error {
 	ann := user("Accept-Encoding", "gzip, br")
-	r, err := g.begin(modelPath, ann)
+	r, err := g.open(g.exact, modelPath, ann)
 	if err != nil {
 		return err
 	}
@@ -140,7 +129,7 @@ func (g *gateway) checkAbort() error {
 	const budget = 100 // each abort costs at least one token
 	ann := user(holdHeader, "never")
 	for range budget + 1 {
-		r, err := g.begin(modelPath, ann)
+		r, err := g.open(g.exact, modelPath, ann)
 		if err != nil {
 			return err
 		}
@@ -153,7 +142,7 @@ func (g *gateway) checkAbort() error {
 
 func (g *gateway) checkSlot() error {
 	ann := user()
-	r, err := g.begin("/export", with(ann, holdHeader, "export"))
+	r, err := g.open(g.exact, "/export", with(ann, holdHeader, "export"))
 	if err != nil {
 		return err
 	}
@@ -164,19 +153,12 @@ func (g *gateway) checkSlot() error {
 }
 
 func (g *gateway) checkTrailers() error {
-	ann, call := user(), frontends.CallUnary(g.admit)
+	ann, call := user(), frontends.CallUnary(g.exact)
 	for i, step := range []struct {
 		method string
 		want   int
 	}{{"Fail", 400}, {"Fail", 400}, {"Fail", 400}, {"Fail", 400}, {"Succeed", 200}, {"Succeed", 200}, {"Succeed", 429}} {
-		var got int
-		err := g.Eventually("the limit to be checked", func() (err error) {
-			if got, err = call(g.Context, callsPrefix+step.method, ann); got == http.StatusServiceUnavailable {
-				return errUnanswered
-			}
-			return err
-		})
-		if err != nil || got != step.want {
+		if got, err := call(g.Context, callsPrefix+step.method, ann); err != nil || got != step.want {
 			return errors.Join(err, fmt.Errorf("call %d gets %d, want %d", i+1, got, step.want))
 		}
 	}
@@ -184,7 +166,7 @@ func (g *gateway) checkTrailers() error {
 }
 
 func (g *gateway) checkTable() error {
-	f := &frontends.Frontend{Application: g.app.table, Call: frontends.CallHTTP(g.admit), CallGRPC: frontends.CallUnary(g.admit)}
+	f := &frontends.Frontend{Application: g.app.table, Call: frontends.CallHTTP(g.exact), CallGRPC: frontends.CallUnary(g.exact)}
 	var errs []error
 	for behaviour, err := range f.Check(g.Context, frontends.ExtProc) {
 		if err != nil {

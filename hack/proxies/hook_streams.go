@@ -39,10 +39,15 @@ func (g *gateway) checkStreams() error {
 	if held, err := envoytest.Statistic(g.admin, `^cluster\.sluice\.upstream_rq_active$`); err != nil || held < openStreams {
 		return errors.Join(err, fmt.Errorf("%d responses are open, but only %d streams to the enforcers", openStreams, held))
 	}
-	if err := g.expect("/closed", user(), 429, 429, 429); err != nil {
+	if err := errors.Join(g.probe(g.admit), g.probe(g.deny)); err != nil {
 		return fmt.Errorf("with %d open streams: %w", openStreams, err)
 	}
-	g.Say("hook: ✓ %d open streams disable no limit", openStreams)
+	m, err := g.pool.Metrics()
+	if err != nil {
+		return err
+	}
+	g.Say("hook: ✓ %d open streams disable no limit; the enforcers use %.0f MB of heap and stacks", openStreams,
+		(m.Sum("go_memstats_heap_inuse_bytes")+m.Sum("go_memstats_stack_inuse_bytes"))/1e6)
 	if err := g.rollOut(); err != nil {
 		return err
 	}
@@ -112,13 +117,7 @@ func (g *gateway) startProbes() *probes {
 		sending.Go(func() {
 			for every := time.Tick(probePause); ctx.Err() == nil; <-every {
 				p.sent.Add(1)
-				r, err := g.open([]string{g.admit, g.deny}[i%2], "/closed", user())
-				if err == nil {
-					if _, err = r.finish(); r.status != http.StatusTooManyRequests {
-						err = fmt.Errorf("status %d", r.status)
-					}
-				}
-				if err != nil {
+				if err := g.probe([]string{g.admit, g.deny}[i%2]); err != nil {
 					p.wrong.Add(1)
 					p.last.Store(err.Error())
 				}
@@ -126,4 +125,16 @@ func (g *gateway) startProbes() *probes {
 		})
 	}
 	return p
+}
+
+// probe sends a request that a limit must deny.
+func (g *gateway) probe(address string) error {
+	r, err := g.open(address, "/closed", user())
+	if err != nil {
+		return err
+	}
+	if _, err = r.finish(); r.status != http.StatusTooManyRequests {
+		return fmt.Errorf("a request gets %d, want 429", r.status)
+	}
+	return err
 }
