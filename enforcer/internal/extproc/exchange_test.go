@@ -1,6 +1,7 @@
 package extproc
 
 import (
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -181,5 +182,33 @@ func TestStreamsDoNotBlockAStop(t *testing.T) {
 		s.grpc.GracefulStop()
 		one.expectEnd() // after an error, Envoy would cut the response unless it fails open
 		s.expectUsed(40)
+	})
+}
+
+// The measure includes the client's side of each stream.
+func TestAStreamKeepsNoBody(t *testing.T) {
+	const streams, maxBytes = 50, 64 << 10
+	live := func() int64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.GC() // empties the pools of buffers
+		runtime.ReadMemStats(&stats)
+		return int64(stats.HeapAlloc)
+	}
+	run(t, "", []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
+		s.status(post(chat)) // opens the connection
+		text, before := strings.Repeat("a", 2*maxBytes), live()
+		for range streams {
+			one := s.open()
+			one.send(post(chat))
+			one.send(upload(`{"prompt":"`+text, false))
+			one.send(respond(false, ":status: 200", events))
+			one.send(download(`data: {"text":"`+text, false))
+		}
+		if each := (live() - before) / streams; each > maxBytes {
+			s.Errorf("an open stream takes %d bytes, want at most %d", each, maxBytes)
+		} else {
+			s.Logf("an open stream takes %d bytes", each)
+		}
 	})
 }
