@@ -108,7 +108,9 @@ func TestFields(t *testing.T) {
 			[]quotafields.Field{
 				{"RateLimit-Policy", `"shop/per-client";q=999999999999999;w=1`},
 				{"RateLimit", `"shop/per-client";a=999999999999999;w=1;r=999999999999999;t=1`},
-				{"X-RateLimit-Limit", "1000000000000000"}, {"X-RateLimit-Remaining", "1000000000000000"}, {"X-RateLimit-Reset", "1"},
+				{"X-RateLimit-Limit", "1000000000000000"},
+				{"X-RateLimit-Remaining", "1000000000000000"},
+				{"X-RateLimit-Reset", "1"},
 			},
 		},
 		"a large amount in a part of a second": {
@@ -116,7 +118,9 @@ func TestFields(t *testing.T) {
 			[]quotafields.Field{
 				{"RateLimit-Policy", `"shop/per-client";q=4000000000000;w=1;sluice-burst=1000000000000`},
 				{"RateLimit", `"shop/per-client";a=1;w=1;r=1;t=1`},
-				{"X-RateLimit-Limit", "1000000000000"}, {"X-RateLimit-Remaining", "1"}, {"X-RateLimit-Reset", "1"},
+				{"X-RateLimit-Limit", "1000000000000"},
+				{"X-RateLimit-Remaining", "1"},
+				{"X-RateLimit-Reset", "1"},
 			},
 		},
 		"a name with characters that a structured field cannot contain": {

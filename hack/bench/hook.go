@@ -172,7 +172,10 @@ func expectLimited(p *pod) error {
 // usualEntries returns the actions that config/proxies/envoy.yaml has beside the API key.
 func usualEntries() []object {
 	return []object{
-		{"remote_address": object{}}, headerEntry(":method", "method"), headerEntry(":authority", "host"), headerEntry(":path", "path"),
+		{"remote_address": object{}},
+		headerEntry(":method", "method"),
+		headerEntry(":authority", "host"),
+		headerEntry(":path", "path"),
 		{"query_parameters": object{"query_parameter_name": "user", "descriptor_key": "user", "skip_if_absent": true}},
 	}
 }

@@ -36,8 +36,8 @@ func newExchange(stream grpc.ServerStream, w *scratch, open *call.Exchange, quot
 	return x
 }
 
-// follow answers messages until the limits are settled, the stream ends, or stopping is closed. Envoy treats the end
-// of a stream without an error as a wish to see no more.
+// follow answers messages until the limits are settled, the stream ends, or stopping is closed. If the stream ends
+// without an error, Envoy continues the request on its own.
 func (x *exchange) follow(stopping <-chan struct{}) error {
 	defer x.settle()
 	if err := x.stream.SendMsg(x.admit()); err != nil {
