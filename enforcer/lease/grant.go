@@ -23,8 +23,8 @@ func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a
 	spare, totalDemand := left-granted, l.totalDemand(now)
 	expected := tokens(b.demand, prefetchTime(l.params))
 	missing := expected - float64(l.heldAfterRequests(b, a)+granted-needed)
-	if missing > 0 && expected >= 1 && spare > 0 && !unmet {
-		ahead := l.prefetch(now, sinceLastAsk, b, missing, spare, totalDemand)
+	if kept := l.keptTokens(); missing > 0 && expected >= 1 && spare > kept && !unmet {
+		ahead := l.prefetch(now, sinceLastAsk, b, missing, spare-kept, totalDemand)
 		granted, spare, l.ahead = granted+ahead, spare-ahead, l.ahead || ahead > 0
 	}
 	b.granted += uint64(granted)
@@ -38,10 +38,20 @@ func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a
 	// If the spare tokens would not last until the next Ask, a busy node gets its share of the
 	// refill with each Ask. It denies its other requests at once, because waiting would not help.
 	untilNextAsk := tokens(totalDemand, prefetchTime(l.params)) / prefetchAsks
-	if float64(spare) < untilNextAsk && !l.refillSuffices(now, totalDemand) && expected >= 1 {
+	onRequest := spare > 0 && l.keptTokens() > 0
+	if float64(spare) < untilNextAsk && !l.refillSuffices(now, totalDemand) && expected >= 1 && !onRequest {
 		g.Deny = scarceDenial
 	}
 	return g
+}
+
+// keptTokens returns how many of its last tokens the owner grants only to waiting requests. A quota that hardly refills
+// would otherwise deny its client while another node has them.
+func (l *ledger) keptTokens() limit.Amount {
+	if l.params.Period() > slowPeriod && (l.params.Algorithm() != decide.Bucket || refillRate(l.params) < 1) {
+		return lastTokens
+	}
+	return 0
 }
 
 // prefetch returns how many of the spare tokens a node gets ahead of its requests: the missing

@@ -40,7 +40,7 @@ func TestTheOwnerAdmitsOnlyItsShare(t *testing.T) {
 // A denied client should retry soon while other nodes hold tokens: they may return them long
 // before the limit is refilled.
 func TestADeniedClientRetriesWhenLeasedTokensMayReturn(t *testing.T) {
-	p := newPool(t, 1, 2, bucket(20, 24*limit.Hour, 20))
+	p := newPool(t, 1, 2, bucket(40, 24*limit.Hour, 40))
 	owner := p.owner(7)
 	other := p.nodes[0]
 	if other == owner {
@@ -52,8 +52,10 @@ func TestADeniedClientRetriesWhenLeasedTokensMayReturn(t *testing.T) {
 		return c
 	}
 	stop := p.load(100, oneKey, func(int) *member { return other })
-	for owner.node.Leased(p.world.Now(), id(7).Key) < 5 {
-		p.world.Run(ms)
+	for began := p.world.Now(); owner.node.Leased(p.world.Now(), id(7).Key) < 5; p.world.Run(ms) {
+		if p.world.Now().Sub(began) > limit.Second {
+			t.Fatal("the other node gets no lease")
+		}
 	}
 	stop()
 	for range 2 {

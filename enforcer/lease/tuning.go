@@ -148,6 +148,10 @@ const (
 	// take all tokens of a slow limit before other nodes ask.
 	minScarce = 2
 
+	// The lastTokens of a limit with a period above slowPeriod are not leased ahead. More tokens: more requests wait for
+	// the owner. Fewer: a quick client is denied shortly before its limit, because other nodes have the rest.
+	lastTokens, slowPeriod = 16, 10 * limit.Second
+
 	// plentyFraction: a bucket with less than 1/2 of its burst used is never rationed. Larger:
 	// nodes deny without asking while more of the burst is left. Smaller: requests at the owner
 	// take more than their share.
