@@ -193,7 +193,7 @@ func (n *routeNames) ofEnvoyGateway(key routeName) (_ request.Route, ok bool) {
 	return request.Route{Gateway: id.gateway, Kind: id.kind, Namespace: id.namespace, Name: id.name}, true
 }
 
-// byIndex returns the rule for NAMESPACE.NAME.INDEX, whatever its name and hosts are. Its route is nil if there is none. Older
+// byIndex returns the rule for NAMESPACE.NAME.INDEX, whatever its name and hosts are. Its route is nil if no such rule exists. Older
 // releases of Istio name all rules that way. The proxy may also have a newer version of the route than the document.
 func (n *routeNames) byIndex(key routeName) rule {
 	namespace, rest, _ := strings.Cut(key.name, ".")

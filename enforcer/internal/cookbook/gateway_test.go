@@ -33,7 +33,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/rls"
 )
 
-// gateway plays the Envoy of the Gateway shop/public, with an enforcer whose clock only moves when a test says so.
+// gateway plays the Envoy of the Gateway shop/public, with an enforcer whose clock the test moves.
 type gateway struct {
 	t        *testing.T
 	now      atomic.Int64
