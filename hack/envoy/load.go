@@ -10,6 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/internal/stall"
 )
 
 // growth is the memory that Envoy may take in addition during the second half of the load. Larger:
@@ -24,6 +27,8 @@ func (g *guests) checkLoad() error {
 	}
 	end := time.Now().Add(g.opts.load)
 	var failed, sent atomic.Int64
+	var unavailable unavailableTimes
+	stalls := stall.Start()
 	var sending sync.WaitGroup
 	const senders = 16
 	for sender := range senders {
@@ -32,8 +37,11 @@ func (g *guests) checkLoad() error {
 			defer tick.Stop()
 			for i := sender; time.Now().Before(end) && g.Context.Err() == nil; i += senders {
 				path := []string{"/steady", "/few", "/exact", "/chat"}[i/2%4]
+				began := time.Now()
 				status, err := g.ask(i%2, path, strconv.Itoa(i%5000))
-				if err != nil || status != http.StatusOK && status != http.StatusTooManyRequests {
+				if path == "/exact" && status == http.StatusServiceUnavailable {
+					unavailable.add(began)
+				} else if err != nil || status != http.StatusOK && status != http.StatusTooManyRequests {
 					if failed.Add(1) == 1 {
 						g.Say("the first failure: %s has the status %d (%v)", path, status, err)
 					}
@@ -49,6 +57,11 @@ func (g *guests) checkLoad() error {
 		return err
 	}
 	g.Say("%d requests; the Envoys take %.0f MB, and took %.0f MB after the first half", sent.Load(), memory[1], memory[0])
+	if all := len(unavailable.times); all > 0 {
+		unexplained := unavailable.outside(stalls)
+		g.Say("%d requests to /exact got 503, %d of them while the machine stalled", all, all-unexplained)
+		failed.Add(int64(unexplained))
+	}
 	if n := failed.Load(); n > 0 {
 		return fmt.Errorf("%d of %d requests fail", n, sent.Load())
 	}
@@ -60,6 +73,33 @@ func (g *guests) checkLoad() error {
 		err = fmt.Errorf("there were %+v, and now %+v", before, after)
 	}
 	return err
+}
+
+// unavailableTimes has the beginning and the end of each request that found no owner of its count in time.
+type unavailableTimes struct {
+	mu    sync.Mutex
+	times [][2]time.Time
+}
+
+func (u *unavailableTimes) add(began time.Time) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.times = append(u.times, [2]time.Time{began, time.Now()})
+}
+
+// outside returns the number of requests that no stall explains. An owner cannot answer in time if the machine takes away
+// half of a request's wait.
+func (u *unavailableTimes) outside(m *stall.Monitor) (n int) {
+	for _, t := range u.times {
+		took, stalled := t[1].Sub(t[0]), time.Duration(0)
+		for _, s := range m.Since(t[0]) {
+			stalled += max(0, min(s.To, took)-max(s.From, 0))
+		}
+		if stalled < lease.Patience.Duration()/2 {
+			n++
+		}
+	}
+	return n
 }
 
 // troubles are the counters of both Envoys that must not rise under load.

@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/stall"
 )
 
 const (
@@ -39,7 +40,7 @@ type Cluster struct {
 	binaries Binaries
 	stage    *program.Stage
 	subnet   *subnet
-	stalls   *StallMonitor
+	stalls   *stall.Monitor
 	began    time.Time
 	nodes    []*node
 
@@ -49,7 +50,7 @@ type Cluster struct {
 
 // New returns a Cluster that keeps its files and logs in dir. The script must be Static. Call Isolate first,
 // and Close at the end.
-func New(t testing.TB, s robustness.Script, binaries Binaries, stalls *StallMonitor, dir string) *Cluster {
+func New(t testing.TB, s robustness.Script, binaries Binaries, stalls *stall.Monitor, dir string) *Cluster {
 	c := &Cluster{
 		t: t, script: s, binaries: binaries, subnet: newSubnet(), stalls: stalls, began: time.Now(),
 		tick: time.NewTicker(step), finished: make(chan func(), 1024),
@@ -203,4 +204,9 @@ func (c *Cluster) Frames() (frames uint64) {
 }
 
 // Stalls implements robustness.Cluster.
-func (c *Cluster) Stalls() []robustness.Interval { return c.stalls.since(c.began) }
+func (c *Cluster) Stalls() (all []robustness.Interval) {
+	for _, s := range c.stalls.Since(c.began) {
+		all = append(all, robustness.Interval(s))
+	}
+	return all
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness/processes"
 	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/stall"
 )
 
 const (
@@ -31,7 +32,7 @@ var (
 	previous = flag.String("previous", "", "commit of the previous release (default: no mixed pools)")
 
 	binaries processes.Binaries
-	stalls   *processes.StallMonitor
+	stalls   *stall.Monitor
 )
 
 func TestMain(m *testing.M) {
@@ -59,7 +60,7 @@ func prepare(ctx context.Context) (err error) {
 	if err := processes.Isolate(); err != nil {
 		return err
 	}
-	stalls = processes.MonitorStalls()
+	stalls = stall.Start()
 	return os.MkdirAll(workDir, 0o755)
 }
 
