@@ -223,7 +223,7 @@ func (h *History) checkHonestClients() (all []Violation) {
 		}
 		if c.honest && len(refused) > 0 {
 			call := refused[0]
-			all = append(all, Violation{Denial, h.Script.Limits[c.limits[0]], fmt.Sprintf("client %s: %v by node %d at %v", c.name, call.Outcome, call.Node, call.To)})
+			all = append(all, Violation{Denial, h.Script.Limits[c.limits[0]], fmt.Sprintf("client %s: %v by node %d at %v, after %v", c.name, call.Outcome, call.Node, call.To, call.To-call.From)})
 		}
 	}
 	return all
