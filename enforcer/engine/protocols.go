@@ -203,10 +203,10 @@ func (e *Engine) HandingOver(now limit.Instant) bool {
 // of a full enforcer.
 const busyTime = 30 * limit.Second
 
-// NoteSlowAnswer records that an owner has answered a request, but slowly.
+// NoteSlowAnswer records that an owner has answered a request slowly, or is likely to.
 func (e *Engine) NoteSlowAnswer(now limit.Instant) { e.busyUntil.Store(int64(now.Add(busyTime))) }
 
-// OwnersAreBusy reports whether there was such an answer recently. A request should then wait longer than lease.Patience.
+// OwnersAreBusy reports whether NoteSlowAnswer was called recently. A request should then wait longer than lease.Patience.
 func (e *Engine) OwnersAreBusy(now limit.Instant) bool { return int64(now) < e.busyUntil.Load() }
 
 // Flush sends the messages that requests wait for. A driver calls it after Receive, when there is

@@ -71,7 +71,7 @@ func (e *Engine) updateViewLocked(now limit.Instant) {
 	u, v := &e.upgrade, e.gossip.PoolView()
 	if v != e.protocols.view {
 		u.see(now, v)
-		if guestsIn(v) != guestsIn(e.protocols.view) { // owners have been seen to answer late just then
+		if guestsIn(v) != guestsIn(e.protocols.view) { // owners may answer late while guests join
 			e.NoteSlowAnswer(now)
 		}
 	}

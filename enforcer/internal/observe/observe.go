@@ -1,6 +1,6 @@
 // Package observe records the calls of all front ends for operators: the latest requests, the busiest
-// clients, requests without a policy, the targets with traffic, values that limits lack, and proxies
-// whose configuration needs a correction.
+// clients, requests without a policy, the targets with traffic, values that limits lack, and
+// misconfigured proxies.
 package observe
 
 import (
