@@ -140,6 +140,9 @@ type Options struct {
 	// enforcers. Each enforcer needs its own. By default, clients start with full quotas then.
 	Storage string
 
+	// Postgres is a database in which the enforcer keeps its counts. It may be combined with Storage.
+	Postgres PostgresOptions
+
 	// MaxKeys is the highest number of counters in memory. The default is
 	// account.DefaultMaxKeys.
 	MaxKeys int

@@ -90,6 +90,9 @@ type Meter struct {
 	// RefusesRefunds means that a request with a negative cost is denied.
 	RefusesRefunds bool
 
+	// Global means that all pools with the same database count the limit together (scope: Global).
+	Global bool
+
 	// InFlight means that the limit is for requests in flight: Params has their number as the burst,
 	// and the timeout as the period.
 	InFlight bool

@@ -75,6 +75,33 @@ type Storage struct {
 
 	// Lost means that Problem is about earlier counts, and the newest ones are stored.
 	Lost bool `json:"lost,omitempty"`
+
+	// Database is nil unless the enforcer stores its counts in PostgreSQL.
+	Database *Database `json:"database,omitempty"`
+}
+
+// Database describes how an enforcer syncs with PostgreSQL.
+type Database struct {
+	// SyncAge is the time in seconds since the enforcer last had written its changes and read those of other pools.
+	// Before the first sync, it is the time since the start.
+	SyncAge float64 `json:"syncAge"`
+
+	// Problem is the reason why the last sync failed, or "". It never contains the password.
+	Problem string `json:"problem,omitempty"`
+
+	// Apart is the reason why the pool counts its Global limits apart from other pools although it syncs, or "".
+	Apart string `json:"apart,omitempty"`
+
+	// Pools are the names of the pools with which this one shares its Global limits, itself included.
+	Pools []string `json:"pools,omitempty"`
+
+	// Rows of usage records since the start.
+	RowsWritten uint64 `json:"rowsWritten"`
+	RowsRead    uint64 `json:"rowsRead"`
+
+	// Unwritten counts the records that have lost rows which the database may lack, because memory was full or an outage
+	// too long. The usage view misses such rows.
+	Unwritten uint64 `json:"unwritten,omitempty"`
 }
 
 // Known is a parameter of GET /v1/state: the digest of a document that the caller knows. It may

@@ -56,6 +56,7 @@ var rows = []row{
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
 	{[]string{"enforcer/internal/follow"}, "watches files for changes"},
 	{[]string{"enforcer/report", "enforcer/discovery", "enforcer/assemble", "enforcer/backup", "enforcer/configmap", "enforcer/quotafields", "enforcer/inspect", "enforcer/jsonhttp", "enforcer/internal/schema", "enforcer/internal/seal", "internal/heap", "internal/logging", "internal/version"}, "packages that several edges use"},
+	{[]string{"enforcer/internal/postgres"}, "stored counts and shared records use one schema"},
 	{[]string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "enforcer/internal/...", "controllers/..."}, "edges do I/O; no edge imports another"},
 	{[]string{"enforcer/internal/caller"}, "identifies callers for all front ends, with tokens and the gate's connections"},
 	{
