@@ -30,6 +30,7 @@ type row struct {
 // rows are the layers, lowest first.
 var rows = []row{
 	{[]string{"internal/certtest", "internal/tokentest", "internal/loopback", "internal/stall", "enforcer/internal/sim/memnet"}, "certificates, tokens, ports, probes and networks for tests do not depend on Sluice"},
+	{[]string{"internal/pgtest"}, "a database for tests does not depend on Sluice"},
 	{[]string{"internal/textfile"}, "all readers of files accept the same encodings"},
 	{[]string{"internal/headers"}, "all front ends and the client have one rule for repeated headers"},
 	{[]string{"internal/hook"}, "a hook has nothing of a policy, so it needs no type of Sluice"},
