@@ -68,6 +68,15 @@ func (p *Params) WindowEnd(now limit.Instant) limit.Instant {
 	return p.windowStart(later(p.windowAt(now), 1))
 }
 
+// WindowStart returns the beginning of the fixed or calendar window that contains now. It returns 0 for other
+// algorithms.
+func (p *Params) WindowStart(now limit.Instant) limit.Instant {
+	if !p.isFixed() {
+		return 0
+	}
+	return p.windowStart(p.windowAt(now))
+}
+
 // withWindow returns s with another count, and the same tokens set aside.
 func (s State) withWindow(number int64, used uint64) State {
 	if used == 0 {

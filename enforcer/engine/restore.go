@@ -54,12 +54,20 @@ func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) error {
 func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, rows []byte) (changed int, err error) {
 	e.mu.Lock() // the seed must not change meanwhile
 	defer e.mu.Unlock()
+	if err := e.acceptRecordsLocked(now, seed); err != nil {
+		return 0, err
+	}
+	return e.records.Restore(now, rows)
+}
+
+// acceptRecordsLocked prepares for rows from outside the pool, unless it cannot use them.
+func (e *Engine) acceptRecordsLocked(now limit.Instant, seed match.Seed) error {
 	switch {
 	case e.upgrade.mixed:
-		return 0, ErrMixedPool
+		return ErrMixedPool
 	case seed != e.gossip.Seed().Value:
-		return 0, ErrOtherSeed
+		return ErrOtherSeed
 	}
 	e.protocols.start(now, record.Version)
-	return e.records.Restore(now, rows)
+	return nil
 }

@@ -1,7 +1,6 @@
 package record
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -25,8 +24,7 @@ func Combine(copies ...[]byte) (b []byte, records int, err error) {
 			return nil, 0, err
 		}
 	}
-	byKey := func(a, b limit.Key) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
-	for _, key := range slices.SortedFunc(maps.Keys(all), byKey) {
+	for _, key := range slices.SortedFunc(maps.Keys(all), CompareKeys) {
 		b = appendGroups(b, key, all[key], nil)
 	}
 	return b, len(all), nil

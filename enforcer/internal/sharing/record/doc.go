@@ -54,6 +54,8 @@
 // owner of an Exact counter asks for its record before it grants. A node deletes a record that it does not keep
 // only after the view has been stable for a while, and the owner has acknowledged all rows.
 //
+// A database is one more copy, see database.go.
+//
 // # Decisions
 //
 // With sharing Gossip, each node decides by its own copy of the record, see Node.Take. The nearer the counter

@@ -50,6 +50,7 @@ type Node struct {
 	cellsFrom atomic.Int64 // see CloseCells
 	view      atomic.Pointer[view]
 	bans      atomic.Pointer[Bans]
+	stored    atomic.Pointer[Stored] // nil without a database
 	watchdog  pool.Watchdog
 	inbox     inbox
 	census    census
@@ -112,6 +113,7 @@ func (n *Node) Clear() {
 		for len(sh.list) > 0 {
 			n.remove(sh, sh.list[len(sh.list)-1])
 		}
+		sh.voided = nil
 		sh.mu.Unlock()
 	}
 }

@@ -84,8 +84,11 @@ func (r *Rule) keptFor() limit.Span {
 }
 
 // refilledAt returns when a whole burst that was used at an instant no longer counts.
-func (r *Rule) refilledAt(at limit.Instant) limit.Instant {
-	return r.Params.IdleAt(r.Params.Debit(decide.State{}, at, r.Params.Burst()))
+func (r *Rule) refilledAt(at limit.Instant) limit.Instant { return r.refillOf(at, r.Params.Burst()) }
+
+// refillOf returns when tokens that were used at an instant no longer count.
+func (r *Rule) refillOf(at limit.Instant, tokens limit.Amount) limit.Instant {
+	return r.Params.IdleAt(r.Params.Debit(decide.State{}, at, tokens))
 }
 
 // mostUsed returns how many tokens count at most. Exact exceeds its burst only if onUnreachable allows it, so the

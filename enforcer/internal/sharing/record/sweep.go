@@ -54,6 +54,7 @@ func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 	if sh == &n.shards[0] {
 		n.census.finishRound()
 	}
+	n.dropVoided(now, sh)
 	for i := len(sh.list) - 1; i >= 0; i-- {
 		r := sh.list[i]
 		n.census.add(r, v.owns(r.key))
@@ -66,7 +67,8 @@ func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 			r.epoch = v.epoch
 		}
 		switch owner, _ := v.table.Owner(r.key); {
-		case r.activity == nil && endsAt <= now:
+		case r.activity == nil && endsAt <= now && (!v.keeps(r.key) && stable || endsAt <= n.storedUntil(now, r)):
+			n.noteUnwritten(now, sh, r, false)
 			n.remove(sh, r)
 		case v.keeps(r.key) || owner < 0:
 			n.compact(now, v, sh, r)
@@ -127,10 +129,13 @@ func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
 	if mayLackRows && len(r.rows) <= maxRows {
 		return
 	}
-	before := r.rows.horizon(now, complete && stableFor >= stableTime)
+	until := n.storedUntil(now, r)
+	early := complete && stableFor >= stableTime && (until == now || len(r.rows) > crowdedStoredRows)
+	before := r.rows.horizon(until, early)
 	if before == 0 {
 		return
 	}
+	n.noteUnwritten(now, sh, r, false)
 	if c := n.replace(now, r, before); v.owns(r.key) {
 		n.changed(now, sh, r, c, 0)
 	}

@@ -26,6 +26,8 @@ type record struct {
 	epoch   uint32        // of the view in which the sweep saw it last
 	unsaved bool          // is in shard.unsaved
 	holding bool          // is in shard.holding
+
+	unexported bool // is in shard.unexported
 }
 
 // activity is the state of a record that is in use, or on its way to another node.
@@ -74,6 +76,12 @@ type shard struct {
 	unsaved []*record
 	saved   uint64       // stamp up to which AppendChanges has returned the rows
 	dueAt   atomic.Int64 // when to send the dirty records; limit.Never without any
+
+	// For a database.
+	unexported []*record
+	exported   uint64 // stamp up to which TakeChanges has returned the rows
+	voided     []voided
+	unwritten  uint64
 
 	holds   holdCount
 	evicted uint64
@@ -147,6 +155,7 @@ func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *room.Lim
 		sh.evicted++
 		victim.room.NoteLost(now)
 	}
+	n.noteUnwritten(now, sh, victim, true)
 	n.remove(sh, victim)
 	return true
 }
@@ -239,12 +248,13 @@ func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *row, to
 	n.schedule(now, sh, r, changed.rule, tokens)
 }
 
-// noteChange lists a record for the disk and for the sweep.
+// noteChange lists a record for the disk, the database and the sweep.
 func (n *Node) noteChange(sh *shard, r *record, changed *row) {
 	r.checkAt = 0
 	if n.saves && !r.unsaved {
 		r.unsaved, sh.unsaved = true, append(sh.unsaved, r)
 	}
+	n.listChange(sh, r)
 	sh.trackHolds(r, changed)
 }
 
@@ -260,6 +270,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 	for i := range in {
 		row := &in[i]
 		row.stamp, row.from = sh.stamp+1, from
+		n.keepVoided(now, sh, r, row)
 		tokens, isNew := r.rows.merge(row)
 		if from != self && row.kind == cell && row.end > now && (isNew && row.since < r.rows.coveredUntil() || row.since < r.rows.resetAt()) {
 			n.correctWriter(sh, r, row, from)

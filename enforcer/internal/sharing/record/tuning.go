@@ -38,6 +38,24 @@ const (
 	settledTime, incompleteTime = limit.Minute, limit.Hour
 )
 
+// With a database.
+const (
+	// repairTime is how much longer rows stay, so that they can repair a database that has lost its latest
+	// writes. Larger: more memory.
+	repairTime = 10 * limit.Minute
+
+	// Rows wait for the database, or for another pool, for at most maxOutage, and only in a record of at most
+	// maxUnstoredRows. Larger: more memory in an outage. Smaller: usage is lost after a shorter outage.
+	maxOutage, maxUnstoredRows = 25 * limit.Hour, 256
+
+	// crowdedStoredRows replaces crowdedRows. Several pools write more cells, and the rows of yesterday repair the
+	// restore of a nightly backup.
+	crowdedStoredRows = 64
+
+	// maxVoided is the number of rows in each part of the table that stay after their reset.
+	maxVoided = 256
+)
+
 // When changes are sent.
 const (
 	// routineDelay is how long a change of a Gossip counter far from its limit waits, and exactDelay a change

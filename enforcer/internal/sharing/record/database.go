@@ -1,0 +1,205 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// A database is one more copy of the records, which several pools may share. This file lists the rows that it lacks,
+// and keeps rows in memory until it has them.
+
+// database is the sender of rows from MergeStored.
+const database = -2
+
+// Stored says which rows a database has. It is immutable.
+type Stored struct {
+	// Lists makes the node list its changes for TakeChanges. Turn it off while nobody takes them, and compare
+	// all records afterwards.
+	Lists bool
+
+	// Behind means that the database may lack other rows than the listed ones.
+	Behind bool
+
+	// The database has all rows that this pool made before Pool. This node also has all that other pools made before Global.
+	Pool, Global limit.Instant
+
+	// GlobalLimits are the limits whose records other pools add to.
+	GlobalLimits map[uint64]bool
+}
+
+// SetStored tells a node that it has a database, and what the database has.
+func (n *Node) SetStored(s *Stored) { n.stored.Store(s) }
+
+// voided is a cell or receipt that a reset has removed. It no longer counts against the limit, but it is still billed.
+type voided struct {
+	key      limit.Key
+	row      row
+	voidedAt limit.Instant
+	listed   bool // for TakeChanges
+}
+
+// listChange lists a record for TakeChanges.
+func (n *Node) listChange(sh *shard, r *record) {
+	if s := n.stored.Load(); s != nil && s.Lists && !r.unexported {
+		r.unexported, sh.unexported = true, append(sh.unexported, r)
+	}
+}
+
+// TakeChanges appends the rows of one of the Parts that have changed since its last call. It omits rows from the
+// database, and those from their owner. So the writer of a row and its owner each pass it on, in case the other fails.
+func (n *Node) TakeChanges(out []Row, part int) []Row {
+	sh, v := &n.shards[part], n.view.Load()
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for _, r := range sh.unexported {
+		r.unexported = false
+		owner, _ := v.table.Owner(r.key)
+		for i := range r.rows {
+			if c := &r.rows[i]; c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self) {
+				out = append(out, c.export(r.key))
+			}
+		}
+	}
+	for i := range sh.voided {
+		if c := &sh.voided[i]; c.listed {
+			c.listed, out = false, append(out, c.row.export(c.key))
+		}
+	}
+	sh.unexported, sh.exported = nil, sh.stamp
+	return out
+}
+
+// Export appends all rows of the wanted keys in one of the Parts.
+func (n *Node) Export(out []Row, part int, wanted func(limit.Key) bool) []Row {
+	sh := &n.shards[part]
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for _, r := range sh.list {
+		if !wanted(r.key) {
+			continue
+		}
+		for i := range r.rows {
+			out = append(out, r.rows[i].export(r.key))
+		}
+	}
+	for i := range sh.voided {
+		if c := &sh.voided[i]; wanted(c.key) {
+			out = append(out, c.row.export(c.key))
+		}
+	}
+	return out
+}
+
+// Partitions has one bit for each partition of the keys, beginning with the lowest bit of the first byte.
+type Partitions [ring.Partitions / 8]byte
+
+// Has reports whether the set contains the partition of a key.
+func (s *Partitions) Has(k limit.Key) bool {
+	return s[ring.Partition(k)/8]>>(ring.Partition(k)%8)&1 != 0
+}
+
+// Owned returns the partitions that a node owns by its table.
+func Owned(t *ring.Table) *Partitions {
+	s := new(Partitions)
+	for p := range ring.Partitions {
+		if owner, _ := t.At(uint16(p)); owner == self {
+			s[p/8] |= 1 << (p % 8)
+		}
+	}
+	return s
+}
+
+// MergeStored merges rows from a database, and passes them on. It belongs to the driver.
+func (n *Node) MergeStored(now limit.Instant, b []byte) error {
+	return n.eachGroup(now, b, nil, func(sh *shard, r *record, in rows) {
+		if n.merge(now, sh, r, in, database); len(r.rows) == 0 && r.activity == nil {
+			n.remove(sh, r)
+		}
+	})
+}
+
+// keepVoided saves the rows that merging a row is going to void, which may be that row itself.
+func (n *Node) keepVoided(now limit.Instant, sh *shard, r *record, in *row) {
+	if n.stored.Load() == nil {
+		return
+	}
+	if in.since < r.rows.resetAt() && in.from != database {
+		sh.addVoided(now, r.key, in)
+	}
+	for i := 0; in.kind == reset && i < len(r.rows); i++ {
+		if r.rows[i].since < in.since {
+			sh.addVoided(now, r.key, &r.rows[i])
+		}
+	}
+}
+
+func (sh *shard) addVoided(now limit.Instant, key limit.Key, c *row) {
+	if c.kind < cell || !c.rule.IsLong() {
+		return
+	}
+	i := slices.IndexFunc(sh.voided, func(v voided) bool { return v.key == key && v.row.compare(c) == 0 })
+	switch {
+	case i < 0 && len(sh.voided) == maxVoided:
+		if sh.voided[0].listed {
+			sh.unwritten++
+		}
+		sh.voided = append(slices.Delete(sh.voided, 0, 1), voided{key, *c, now, true})
+	case i < 0:
+		sh.voided = append(sh.voided, voided{key, *c, now, true})
+	case c.replaces(&sh.voided[i].row):
+		sh.voided[i] = voided{key, *c, now, true}
+	}
+}
+
+// dropVoided removes the voided rows that the database has had for as long as other rows stay.
+func (n *Node) dropVoided(now limit.Instant, sh *shard) {
+	if s := n.stored.Load(); s != nil {
+		before := max(s.Pool, now.Add(-maxOutage)).Add(-repairTime)
+		sh.voided = slices.DeleteFunc(sh.voided, func(v voided) bool { return v.voidedAt.Add(v.row.rule.keptFor()) < before })
+	}
+}
+
+// billed reports whether a record has usage that a database bills.
+func (r *record) billed() bool {
+	last := len(r.rows) - 1
+	return last >= 0 && r.rows[last].kind >= cell && r.rows[last].rule.IsLong()
+}
+
+// storedUntil returns the time by which to judge whether the rows of a record are old enough to go. A checkpoint
+// must wait for the rows of other pools, or it would hide them. And the database must get the rows that a checkpoint replaces.
+func (n *Node) storedUntil(now limit.Instant, r *record) limit.Instant {
+	s := n.stored.Load()
+	if s == nil || !r.billed() || len(r.rows) > maxUnstoredRows {
+		return now
+	}
+	until := s.Pool
+	if s.GlobalLimits[r.rows[len(r.rows)-1].rule.Limit] {
+		until = min(until, s.Global)
+	}
+	return min(max(until, now.Add(-maxOutage)), now).Add(-repairTime)
+}
+
+// noteUnwritten counts a record that is about to lose rows which the database may lack.
+func (n *Node) noteUnwritten(now limit.Instant, sh *shard, r *record, evicted bool) {
+	s := n.stored.Load()
+	if s == nil || !r.billed() || !n.view.Load().owns(r.key) {
+		return
+	}
+	forced := evicted || len(r.rows) > maxUnstoredRows || now.Sub(s.Pool) > maxOutage
+	if s.Behind && forced || evicted && r.unexported {
+		sh.unwritten++
+	}
+}
+
+// Unwritten returns how often a record has lost rows that the database may lack.
+func (n *Node) Unwritten() (count uint64) {
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		count += sh.unwritten
+		sh.mu.Unlock()
+	}
+	return count
+}

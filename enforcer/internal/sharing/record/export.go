@@ -1,0 +1,138 @@
+package record
+
+import (
+	"cmp"
+	"encoding/binary"
+	"hash/fnv"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file describes rows for a database, which merges them and sums them up without the code of this package.
+
+// RowID is the same for all versions of a row. A database cannot compare the levels of two checkpoints, so
+// different checkpoints and resets have different IDs.
+type RowID struct {
+	Key        limit.Key
+	End, Since limit.Instant // End is 0 for a reset or checkpoint
+	Writer     uint64
+	Hold       uint32 // 0 unless it is a receipt
+}
+
+// Compare orders IDs like the primary key of the database.
+func (a *RowID) Compare(b *RowID) int {
+	return cmp.Or(CompareKeys(a.Key, b.Key), cmp.Compare(a.End, b.End), cmp.Compare(a.Since, b.Since),
+		cmp.Compare(int64(a.Writer), int64(b.Writer)), cmp.Compare(a.Hold, b.Hold))
+}
+
+// CompareKeys orders keys like their binary form.
+func CompareKeys(a, b limit.Key) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
+
+// Row is a copy of a row for a database.
+type Row struct {
+	RowID
+	Limit uint64
+
+	// Of two versions of a row, the one with the higher Rank wins, as bytes.Compare orders them.
+	Rank []byte
+
+	// Data is the whole row, for AppendData.
+	Data []byte
+
+	// Expires is the time after which the row affects no level.
+	Expires limit.Instant
+
+	// CoversFrom is the earliest Since of the rows that a reset or checkpoint replaces.
+	CoversFrom limit.Instant
+
+	// PeriodStart and PeriodEnd say where the usage of a cell or receipt is billed. They are 0 for other rows, and for
+	// limits that refill within a minute.
+	PeriodStart, PeriodEnd limit.Instant
+
+	Tokens  limit.Amount // without the open holds
+	Version uint32
+	Holds   []OpenHold
+}
+
+// OpenHold is a hold that the writer of its cell has not seen settled.
+type OpenHold struct {
+	Number uint32
+	Kept   limit.Amount // stays charged if it is never settled
+}
+
+// AppendData appends the Data of a Row in the form that Load and MergeStored take.
+func AppendData(b []byte, key limit.Key, data []byte) []byte {
+	return append(wire.AppendKey(b, key), data...)
+}
+
+// IsLong reports whether a limit takes more than a minute to refill. A database bills only such limits.
+func (r *Rule) IsLong() bool { return r.Params.Period() > limit.Minute }
+
+func (r *row) export(key limit.Key) Row {
+	data := appendRow(append(make([]byte, 0, 64), 1), r, nil)
+	out := Row{
+		RowID: RowID{Key: key, End: r.end, Since: r.since, Writer: r.writer, Hold: r.number},
+		Limit: r.rule.Limit, Rank: r.rank(), Data: data, Expires: r.expires(), Tokens: r.net(), Version: r.version,
+	}
+	if r.kind < cell {
+		h := fnv.New64a()
+		h.Write(data)
+		out.Writer, out.CoversFrom = h.Sum64(), r.time
+		return out
+	}
+	if r.rule.IsLong() && r.since != imported { // an import does not say when its tokens were used
+		out.PeriodStart, out.PeriodEnd = r.rule.billingPeriod(r.end - 1)
+	}
+	for _, h := range r.openHolds() {
+		open := OpenHold{Number: h.number}
+		if h.keeps {
+			open.Kept = h.estimate
+		}
+		out.Holds = append(out.Holds, open)
+	}
+	return out
+}
+
+// rank orders the versions of a row as replaces does.
+func (r *row) rank() []byte {
+	b := binary.BigEndian.AppendUint32(make([]byte, 0, 12), r.version)
+	switch {
+	case r.kind < cell:
+		return b
+	case r.kind == cell:
+		return binary.BigEndian.AppendUint64(b, uint64(r.at))
+	case r.version == renewed:
+		return binary.BigEndian.AppendUint64(b, uint64(r.time))
+	}
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, ^uint64(r.time)), uint64(r.charged))
+}
+
+// expires returns when a row no longer affects a level. The tokens of a busy bucket wait for those of earlier
+// rows, so a row lasts at least until a checkpoint has replaced it.
+func (r *row) expires() limit.Instant {
+	p := &r.rule.Params
+	end := max(r.since, r.end, r.rule.refilledAt(r.at))
+	if r.kind == checkpoint {
+		end = max(end, p.IdleAt(r.state))
+	} else if tokens := rows(nil).weigh(r); tokens > 0 {
+		end = max(end, r.rule.refillOf(r.at, tokens))
+	}
+	for _, h := range r.openHolds() {
+		end = max(end, h.deadline)
+	}
+	if r.rule.IsLong() {
+		end = end.Add(repairTime)
+	}
+	return min(end.Add(r.rule.keptFor()+settledTime), maxTime)
+}
+
+// billingPeriod returns the window that contains an instant, if the limit has fixed windows of at least an hour.
+// Otherwise it returns the day in UTC.
+func (r *Rule) billingPeriod(at limit.Instant) (start, end limit.Instant) {
+	if p := &r.Params; p.WindowEnd(at) != limit.Never && p.Per() >= limit.Hour {
+		return p.WindowStart(at), p.WindowEnd(at)
+	}
+	end = nextMultiple(at, limit.Day)
+	return end.Add(-limit.Day), end
+}
