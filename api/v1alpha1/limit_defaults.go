@@ -15,6 +15,7 @@ type LimitDefaults struct {
 	Mode Mode `json:"mode,omitempty"`
 
 	// Sharing of limits without sharing and firstBurst. The default is Gossip.
+	// Local does not apply to limits with scope Global.
 	//
 	// +optional
 	Sharing Sharing `json:"sharing,omitempty"`
@@ -41,9 +42,10 @@ func (d *LimitDefaults) ModeOf(l *Limit) Mode {
 }
 
 // SharingOf returns the sharing of a limit: its own or the default. A limit with
-// firstBurst uses Gossip, the only sharing with that field. D may be nil.
+// firstBurst uses Gossip, the only sharing with that field. So does a Global limit
+// if the default is Local. D may be nil.
 func (d *LimitDefaults) SharingOf(l *Limit) Sharing {
-	if d == nil || l.FirstBurst != "" || l.Algorithm == AlgorithmFairShare {
+	if d == nil || l.FirstBurst != "" || l.Algorithm == AlgorithmFairShare || l.Scope == ScopeGlobal && d.Sharing == SharingLocal {
 		d = &LimitDefaults{}
 	}
 	return cmp.Or(l.Sharing, d.Sharing, SharingGossip)

@@ -151,6 +151,11 @@ type PoolReference struct {
 // +kubebuilder:validation:XValidation:rule="self.algorithm == 'FixedWindow' || (!has(self.rate) || self.rate.requests <= 1000000000) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate) || o.rate.requests <= 1000000000))",message="rate.requests above 1000000000 needs algorithm FixedWindow: use it, or a larger unit"
 // +kubebuilder:validation:XValidation:rule="!has(self.strict) || !self.strict || self.algorithm == 'SlidingWindow'",message="strict belongs to algorithm SlidingWindow: remove it, or use SlidingWindow"
 // +kubebuilder:validation:XValidation:rule="!has(self.ban) || has(self.rate) && self.algorithm != 'FairShare'",message="a ban follows when a client has used up its own rate: remove ban from a limit with inFlight or algorithm FairShare"
+// +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.inFlight)",message="pools do not share the slots of inFlight: remove scope, and give each pool its part of inFlight.requests",fieldPath=".scope"
+// +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || self.algorithm != 'FairShare'",message="algorithm FairShare divides the capacity of one pool: remove scope, and give each pool its part of the capacity",fieldPath=".scope"
+// +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.sharing) || self.sharing != 'Local'",message="with sharing Local each enforcer counts for itself: use Gossip or Exact, or remove scope",fieldPath=".scope"
+// +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.rate) || self.algorithm == 'FairShare' || self.rate.per in ['Day', 'Week', 'Month', 'Year'] || double(int(duration(self.rate.per))) * double(has(self.burst) ? self.burst : self.rate.requests) > 6e10 * double(self.rate.requests)",message="scope Global needs a rate that takes more than a minute to refill, because pools sync only about once a second: use a longer rate.per or a larger burst, or remove scope",fieldPath=".scope"
+// +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.overrides) || self.overrides.all(o, !has(o.rate) || o.rate.per in ['Day', 'Week', 'Month', 'Year'] || double(int(duration(o.rate.per))) * double(has(o.burst) ? o.burst : o.rate.requests) > 6e10 * double(o.rate.requests))",message="with scope Global the rate of each override must take more than a minute to refill too: use a longer rate.per, a larger burst or unlimited: true, or remove scope",fieldPath=".scope"
 type Limit struct {
 	// Name of the limit, unique within the policy. Answers, metrics and status
 	// show it. If you rename a limit, its counters start anew.
@@ -178,6 +183,19 @@ type Limit struct {
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=4
 	Key []Expression `json:"key,omitempty"`
+
+	// KeyVisibility is Hash or Plain. The default is Hash. If you change it, the
+	// limit keeps its counts.
+	//
+	// Hash: only a hash of each client's key is stored. Use it for secrets, such
+	// as API keys.
+	//
+	// Plain: the key is no secret, such as the name of a customer. A pool with
+	// spec.storage.postgres stores it as text, and the view sluice.usage shows it.
+	// Values above 255 bytes are cut.
+	//
+	// +optional
+	KeyVisibility KeyVisibility `json:"keyVisibility,omitempty"`
 
 	// Algorithm is the way to count. The default is TokenBucket. If you change it,
 	// the usage so far still counts, except to or from FairShare.
@@ -281,6 +299,25 @@ type Limit struct {
 	//
 	// +optional
 	Mode Mode `json:"mode,omitempty"`
+
+	// Scope is Pool or Global. The default is Pool. If you change it, the limit
+	// keeps its counts.
+	//
+	// Pool: each pool counts its own requests.
+	//
+	// Global: all pools with the same database in spec.storage.postgres count
+	// together. The policy needs the same namespace and name in each cluster, and
+	// the limit the same name, key and rates. Pools sync about once a second, so
+	// sharing Exact is exact only within a pool. A pool without a database counts
+	// its own requests, and the status of the policy says so.
+	//
+	// Each rate of a Global limit, also in an override, must take more than a
+	// minute to refill. That time is rate.per, or for a token bucket rate.per ×
+	// burst / rate.requests. The limit cannot have inFlight, algorithm FairShare or
+	// sharing Local. If Local is the default of the pool, it uses Gossip.
+	//
+	// +optional
+	Scope Scope `json:"scope,omitempty"`
 
 	// Sharing is how the enforcers of the pool count together: Gossip, Exact or
 	// Local. The default is Gossip, unless spec.defaults of the pool changes it.

@@ -55,6 +55,9 @@ type Input struct {
 	// Protection is that of the pool. It sets the default of refunds.
 	Protection v1alpha1.Protection
 
+	// Database says whether the pool stores its counts in PostgreSQL. It affects only Outcome.Apart.
+	Database bool
+
 	// Previous is the document in force, or nil. If the new version of a policy is rejected, the
 	// version in Previous stays, unless its domain now belongs to another namespace.
 	Previous *policy.Document
@@ -84,6 +87,10 @@ type Outcome struct {
 	// Warning says why an accepted policy would be rejected if it were new, or is "". Message
 	// includes it.
 	Warning string
+
+	// Apart tells the author that the version in force has Global limits, but the pool has no database to share them.
+	// They then count within the pool. It is "" otherwise. Message does not include it.
+	Apart string
 
 	// Domain is the domain of the policy's new version.
 	Domain string
@@ -143,7 +150,7 @@ func (in *Input) assemble() (_ Result, again bool) {
 	policies, outcomes := make([]policy.Policy, 0, len(candidates)), make(map[types.NamespacedName]Outcome, len(candidates))
 	for _, c := range candidates {
 		if c.version != nil {
-			c.outcome.InForce = c.version.Generation
+			c.outcome.InForce, c.outcome.Apart = c.version.Generation, in.apart(c.version.Policy)
 			policies = append(policies, *c.version.Policy)
 			if !c.outcome.Accepted() {
 				c.outcome.Message = fmt.Sprintf("%s; generation %d stays in force", c.outcome.Message, c.version.Generation)
@@ -205,7 +212,9 @@ func (in *Input) taken(p *v1alpha1.RateLimitPolicy) string {
 	}
 	hasSharing := func(l v1alpha1.Limit) bool { return l.InFlight == nil && l.Algorithm != v1alpha1.AlgorithmFairShare }
 	add("mode", string(d.Mode), func(l v1alpha1.Limit) bool { return l.Mode == "" })
-	add("sharing", string(d.Sharing), func(l v1alpha1.Limit) bool { return hasSharing(l) && l.Sharing == "" && l.FirstBurst == "" })
+	add("sharing", string(d.Sharing), func(l v1alpha1.Limit) bool {
+		return hasSharing(l) && l.Sharing == "" && l.FirstBurst == "" && d.SharingOf(&l) == d.Sharing
+	})
 	add("onUnreachable", string(d.OnUnreachable), func(l v1alpha1.Limit) bool {
 		return hasSharing(l) && l.OnUnreachable == "" && d.OnUnreachableOf(&l) != ""
 	})

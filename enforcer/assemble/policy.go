@@ -86,6 +86,12 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 	if l.Charge == v1alpha1.ChargeAlways {
 		out.Charge = policy.Always
 	}
+	if l.Scope != v1alpha1.ScopePool {
+		out.Scope = string(l.Scope)
+	}
+	if l.KeyVisibility != v1alpha1.KeyVisibilityHash {
+		out.KeyVisibility = string(l.KeyVisibility)
+	}
 	if l.Burst != nil {
 		out.Burst = *l.Burst
 	}

@@ -55,6 +55,7 @@ func (c counters) Reset(limit.Instant) {
 	next := *c.rules.Load()
 	if next.seed != c.gossip.Seed().Value { // otherwise the keys stay the same
 		c.records.Clear()
+		c.names.Clear()
 		c.clears++
 	}
 	next.seed = c.gossip.Seed().Value

@@ -47,6 +47,7 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 		return false
 	}
 	failed := 0
+	s.matcher.NoteName = e.noteName
 	s.matched, failed = s.matcher.Match(domain, s.rules.seed, req, s.matched[:0])
 	if failed > 0 {
 		e.failed.Add(uint64(failed))

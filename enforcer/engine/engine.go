@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/names"
 	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -58,6 +59,9 @@ type Options struct {
 	// KeepRecords lists the changes of usage records, see Engine.Records. TakeOwn then omits their counters.
 	KeepRecords bool
 
+	// KeepNames keeps the names of clients, see Engine.AppendNames.
+	KeepNames bool
+
 	// Guest makes this node use the counters of the pool without owning any, see gossip.Options.
 	Guest bool
 
@@ -91,6 +95,9 @@ type Engine struct {
 	refusedHolds           atomic.Uint64 // see HoldStats
 	busyUntil              atomic.Int64  // an Instant, see OwnersAreBusy
 	startedAt              atomic.Int64  // the Instant of the first SetPolicy
+
+	names    *names.Table
+	noteName func(uint64, limit.Key, []string) // adds to names; nil without Options.KeepNames
 
 	// mu serializes the calls of drivers. Decide needs it only for a limit that a caller sends
 	// for the first time.
@@ -173,6 +180,9 @@ func New(o Options) (*Engine, error) {
 	e.holds = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), Room: plan, KeepChanges: o.KeepOwn})
 	e.fair = fair.NewNode(e.gossip.Life())
 	e.tallies = tally.New(store.Stats().MaxKeys)
+	if e.names = names.New(store.Stats().MaxKeys, plan); o.KeepNames {
+		e.noteName = e.names.Note
+	}
 	e.backends = [...]backend{inFlight: slotBackend{e}, exact: exactBackend{e}, recorded: recordBackend{e}, inStore: fairBackend{storeBackend{store}, e}}
 	e.registerProtocols()
 	if o.Tallies {

@@ -144,6 +144,7 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset) {
 	}
 	rules.recording = !e.upgrade.mixed
 	e.costs.setLimits(rules.snapshot)
+	e.setNamedLimitsLocked(now, rules)
 	e.switchRulesLocked(now, old, rules)
 }
 

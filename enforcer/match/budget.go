@@ -117,5 +117,8 @@ func (m *Matcher) applyFailed(l *policy.CompiledLimit, cost limit.Amount, descri
 		c.apply(&e)
 	}
 	c.Key = m.keys.compute(l.ID, parts)
+	if l.PlainKey {
+		m.noteName(&c, make([]string, len(parts))) // parts would escape to the heap for all limits
+	}
 	return append(out, c)
 }

@@ -58,6 +58,10 @@ type Matcher struct {
 	// In a check, it only asks whether tokens are left, and the caller sends the cost in a second check.
 	Reserves bool
 
+	// NoteName is called for each counter of a limit with keyVisibility: Plain, with the ID of the limit and the values of
+	// its key. They are valid only during the call. It may be nil.
+	NoteName func(id uint64, key limit.Key, parts []string)
+
 	in        expression.Input
 	positions []int
 	parts     []string
@@ -209,7 +213,17 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	} else {
 		c.Key = m.keys.hash(l.ID, m.parts)
 	}
+	if l.PlainKey {
+		m.noteName(c, m.parts)
+	}
 	return out
+}
+
+// noteName calls NoteName if the charge has a counter.
+func (m *Matcher) noteName(c *Charge, parts []string) {
+	if m.NoteName != nil && !c.Deny && !c.Unlimited {
+		m.NoteName(c.Limit, c.Key, parts)
+	}
 }
 
 // apply gives the charge the effect of an override.

@@ -117,7 +117,7 @@ func (c *compiler) add(p *Policy) error {
 }
 
 func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *CompiledLimit {
-	out := &CompiledLimit{ID: LimitID(p, l), Group: 2*c.policies + 1}
+	out := &CompiledLimit{ID: LimitID(p, l), Group: 2*c.policies + 1, PlainKey: l.KeyVisibility == KeyPlain}
 	if l.Mode == Shadow {
 		out.Group++
 	}
@@ -133,6 +133,8 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	}
 	checkSharing(f, field, l)
 	checkBan(f, field, l)
+	checkScope(f, field, l)
+	checkKeyVisibility(f, field, l)
 	c.compileExpressions(f, field, out, p, l)
 	l = withImpliedCharge(out, l)
 	out.Meter, out.Quota = c.meter(p, l, 0, limitParams(f, field, l))
@@ -205,7 +207,7 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 		Limit: LimitID(p, l), Variant: variant, Params: params,
 		Sharing: sharing, OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
 		Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
-		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l),
+		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l), Global: l.Scope == ScopeGlobal, PlainKey: l.KeyVisibility == KeyPlain,
 	})
 	return len(s.Meters) - 1, q
 }

@@ -26,7 +26,8 @@ import (
 // and Limit.InFlight. Version 4 added algorithm FairShare. Version 5 added Override.InFlight,
 // and Limit.OnUnreachable for limits with InFlight. Version 6 added Limit.Refunds. Version 7 added
 // targets, costs from the response, bans, and the other features that version.go lists for it.
-const MaxVersion = 7
+// Version 8 added Limit.Scope and Limit.KeyVisibility.
+const MaxVersion = 8
 
 // Version is a version that Decode accepts. It stays at 4 for programs that depend on its value.
 // Use New to give a document the version that it needs.
@@ -104,6 +105,12 @@ type Limit struct {
 	// FirstBurst is how much of its burst a new client gets from one enforcer: Full or Share.
 	// Empty means Full. It needs sharing Gossip.
 	FirstBurst string `json:"firstBurst,omitempty"`
+
+	// Scope is Global, or empty for Pool.
+	Scope string `json:"scope,omitempty"`
+
+	// KeyVisibility is Plain, or empty for Hash.
+	KeyVisibility string `json:"keyVisibility,omitempty"`
 
 	Overrides []Override `json:"overrides,omitempty"`
 }

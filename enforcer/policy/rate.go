@@ -54,6 +54,7 @@ func rateParams(f *faults, field string, l *Limit, r Rate, burst int64) decide.P
 	if err != nil {
 		f.addErr(field+".rate", err)
 	}
+	checkGlobalRate(f, field+".rate", l, &params)
 	return params
 }
 

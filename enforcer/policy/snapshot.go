@@ -93,6 +93,9 @@ type Meter struct {
 	// Global means that all pools with the same database count the limit together (scope: Global).
 	Global bool
 
+	// PlainKey is that of the CompiledLimit.
+	PlainKey bool
+
 	// InFlight means that the limit is for requests in flight: Params has their number as the burst,
 	// and the timeout as the period.
 	InFlight bool
@@ -176,6 +179,9 @@ type CompiledLimit struct {
 	// Group is a number for the limits of the same policy and mode, from 1. Each group counts its
 	// calls.
 	Group int32
+
+	// PlainKey means that the values of Key are no secret (keyVisibility: Plain).
+	PlainKey bool
 
 	// Slot identifies a request in flight. It is nil for limits without it. A request may lack what
 	// it reads.

@@ -12,6 +12,8 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{8, "scope: Global", func(l *Limit) bool { return l.Scope == ScopeGlobal }},
+		{8, "keyVisibility: Plain", func(l *Limit) bool { return l.KeyVisibility == KeyPlain }},
 		{7, "ban", func(l *Limit) bool { return l.Ban != "" }},
 		{7, "strict", func(l *Limit) bool { return l.Strict }},
 		{7, "rate.timeZone or rate.startDay", anyRate(func(r *Rate) bool { return r.TimeZone != "" || r.StartDay != 0 })},
@@ -44,22 +46,23 @@ const newVariablesVersion = 7
 
 // newestFeature returns the feature of a policy that needs the highest version.
 func (p *Policy) newestFeature() feature {
+	newest := feature{version: 1}
 	switch {
 	case len(p.Targets) > 0:
-		return feature{version: 7, name: "targetRefs"}
+		newest = feature{version: 7, name: "targetRefs"}
 	case p.Issuer != "":
-		return feature{version: 7, name: "spec.jwt"}
+		newest = feature{version: 7, name: "spec.jwt"}
 	case p.Usage != "":
-		return feature{version: 7, name: "spec.usage"}
+		newest = feature{version: 7, name: "spec.usage"}
 	}
 	for _, f := range features() {
 		for i := range p.Limits {
-			if f.in(&p.Limits[i]) {
+			if f.version > newest.version && f.in(&p.Limits[i]) {
 				return f
 			}
 		}
 	}
-	return feature{version: 1}
+	return newest
 }
 
 // Needs returns the MaxVersion that an enforcer must have to load a policy, and the part of the policy that needs it. Size

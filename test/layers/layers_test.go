@@ -46,6 +46,7 @@ var rows = []row{
 	{[]string{"internal/ratelimit"}, "enforcers and the plugin read the configuration of envoyproxy/ratelimit alike"},
 	{[]string{"enforcer/expression"}, "expressions read only requests"},
 	{[]string{"enforcer/policy"}, "a document compiles in the manager and in an enforcer"},
+	{[]string{"enforcer/internal/names"}, "the names of clients are text beside the counters, which need only hashes"},
 	{[]string{"enforcer/match", "enforcer/account"}, "selecting the counters of a request is separate from storing them"},
 	{[]string{"enforcer/gossip", "enforcer/lease"}, "sharing uses counters, not requests"},
 	{[]string{"enforcer/hold", "enforcer/internal/tally"}, "holds and tallies see the pool as exact sharing does"},
@@ -116,7 +117,7 @@ var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide",
 	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/internal/sharing/pool", "enforcer/internal/sharing/record", "enforcer/ring",
 	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/tally", "enforcer/engine", "enforcer/internal/canonical",
-	"enforcer/internal/usage", "enforcer/internal/room", "internal/hook",
+	"enforcer/internal/usage", "enforcer/internal/names", "enforcer/internal/room", "internal/hook",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}

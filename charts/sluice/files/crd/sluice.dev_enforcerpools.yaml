@@ -1525,8 +1525,9 @@ spec:
                     - Admit
                     type: string
                   sharing:
-                    description: Sharing of limits without sharing and firstBurst.
-                      The default is Gossip.
+                    description: |-
+                      Sharing of limits without sharing and firstBurst. The default is Gossip.
+                      Local does not apply to limits with scope Global.
                     enum:
                     - Gossip
                     - Exact
