@@ -115,7 +115,7 @@ SIMULATIONS := ./enforcer/gossip ./enforcer/internal/sim ./enforcer/internal/sim
 MEASUREMENTS := ./enforcer/account ./enforcer/engine ./enforcer/lease
 
 .PHONY: test-all
-test-all: test kube ## Also run the long tests, those with a real API server, and the race detector; needs a C compiler
+test-all: test kube ## Also run the long tests, those with a real API server or database, and the race detector; needs a C compiler and PostgreSQL
 	@KUBEBUILDER_ASSETS="$(ASSETS)" CGO_ENABLED=1 go test -race -timeout 20m $(call except,$(SIMULATIONS) ./test/exports ./test/storage)
 	go test -timeout 20m $(PARALLEL) ./test/storage $(SIMULATIONS) $(MEASUREMENTS)
 

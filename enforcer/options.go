@@ -159,6 +159,7 @@ func (o *Options) validate() error {
 	o.validateRatelimit(wrong)
 	o.validateProtection(wrong)
 	o.validateCallers(wrong)
+	o.validatePostgres(wrong)
 	if o.PoolNamespace == "" && o.PoolName != "" {
 		wrong("--pool-name needs --pool-namespace: add it, or remove --pool-name")
 	}

@@ -78,17 +78,21 @@ func parse(args []string, env func(string) (string, bool), out io.Writer) (*flag
 	set.StringArrayVar(&o.Callers, "callers", nil, "`binding` of a caller to namespaces, as in spec.callers of an EnforcerPool: serviceaccount:NAMESPACE/NAME=shop,blog or certificate:NAME=* for all; repeat the flag, or separate bindings by spaces (default: each ServiceAccount has its own namespace)")
 	set.StringVar(&o.Journal, "journal", "", "`folder` for the last policies and peers, so that the enforcer can start while the API server is down; needs --pool-namespace or --policies-from-peers")
 	set.StringVar(&o.Storage, "storage", "", "`folder` for the counts, so that they survive a restart of all enforcers; each enforcer needs its own (default: counts are only in memory)")
+	postgresFlags(set, &o.Postgres)
 	set.IntVar(&o.MaxKeys, "max-keys", account.DefaultMaxKeys, "highest number of clients to count at the same time, about 80 bytes each, and as many usage records of long limits and budgets, at least 260 bytes each; above it, the enforcer drops the clients that used the least; with sharing Exact at most 250000, or a quarter of this if that is more, about 400 bytes each")
 	ratelimitFlags(set, &o.Ratelimit)
 	f.log.AddFlags(set)
 	set.BoolVar(&f.version, "version", false, "print the version and exit")
 	if err := set.Parse(args); err != nil {
-		return nil, err
+		return nil, withoutPassword(err)
 	}
-	if set.NArg() > 0 {
-		return nil, fmt.Errorf("unexpected argument %q: the enforcer takes flags only", strings.Join(set.Args(), " "))
+	switch {
+	case set.NArg() > 0 && o.Postgres.URL != "": // the shell may have split it
+		return nil, errMisplacedURL
+	case set.NArg() > 0:
+		return nil, withoutPassword(fmt.Errorf("unexpected argument %q: the enforcer takes flags only", strings.Join(set.Args(), " ")))
 	}
-	return f, fromEnvironment(set, env)
+	return f, withoutPassword(fromEnvironment(set, env))
 }
 
 // networks parses a list of networks in CIDR notation.

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // The file migrations/N.sql changes the schema from version N-1 to N. A released file never changes.
@@ -45,7 +44,7 @@ const selectVersion = "SELECT version, oldest FROM sluice.schema_version"
 // migrate applies the steps that the database lacks. If it lacks none, that takes one query.
 func migrate(ctx context.Context, conn *pgx.Conn, steps []string) error {
 	var found schemaVersion
-	err := conn.QueryRow(ctx, selectVersion, pgx.QueryExecModeSimpleProtocol).Scan(&found.version, &found.oldest)
+	err := conn.QueryRow(ctx, selectVersion, pgx.QueryExecModeExec).Scan(&found.version, &found.oldest)
 	if err != nil && code(err) != undefinedTable {
 		return err
 	}
@@ -68,14 +67,14 @@ func migrate(ctx context.Context, conn *pgx.Conn, steps []string) error {
 
 // upgrade waits for other enforcers that migrate, and applies the steps that are still missing.
 func upgrade(ctx context.Context, tx pgx.Tx, steps []string) (found schemaVersion, err error) {
-	// A migration of a large table may take long.
-	if _, err := tx.Exec(ctx, fmt.Sprintf("SET LOCAL statement_timeout = 0; SELECT pg_advisory_xact_lock(%d)", int64(migrationLock))); err != nil {
+	// The wait for the lock has the session's timeout. A migration of a large table may take longer.
+	if _, err := tx.Exec(ctx, fmt.Sprintf("SELECT pg_advisory_xact_lock(%d); SET LOCAL statement_timeout = 0", int64(migrationLock))); err != nil {
 		return found, err
 	}
 	if err := createVersionTable(ctx, tx); err != nil {
 		return found, err
 	}
-	err = tx.QueryRow(ctx, selectVersion, pgx.QueryExecModeSimpleProtocol).Scan(&found.version, &found.oldest)
+	err = tx.QueryRow(ctx, selectVersion, pgx.QueryExecModeExec).Scan(&found.version, &found.oldest)
 	if err != nil || found.version >= len(steps) {
 		return found, err
 	}
@@ -89,12 +88,14 @@ func createVersionTable(ctx context.Context, tx pgx.Tx) error {
 	var hasSchema, hasTable bool
 	err := tx.QueryRow(ctx, `SELECT EXISTS (SELECT FROM pg_namespace WHERE nspname = 'sluice'),
 		EXISTS (SELECT FROM pg_tables WHERE schemaname = 'sluice' AND tablename = 'schema_version')`,
-		pgx.QueryExecModeSimpleProtocol).Scan(&hasSchema, &hasTable)
+		pgx.QueryExecModeExec).Scan(&hasSchema, &hasTable)
 	if err != nil || hasTable {
 		return err
 	}
 	if !hasSchema {
-		if _, err := tx.Exec(ctx, "CREATE SCHEMA sluice"); err != nil {
+		if _, err := tx.Exec(ctx, "CREATE SCHEMA sluice"); code(err) == insufficientPrivilege {
+			return errors.New("the role may not create it: run CREATE SCHEMA sluice AUTHORIZATION role_name as the owner of the database")
+		} else if err != nil {
 			return err
 		}
 	}
@@ -105,15 +106,4 @@ func createVersionTable(ctx context.Context, tx pgx.Tx) error {
 		);
 		INSERT INTO sluice.schema_version (version, oldest) VALUES (0, 1)`)
 	return err
-}
-
-// Error codes of PostgreSQL.
-const undefinedTable = "42P01"
-
-// code returns the SQLSTATE of an error, or "" if it does not come from the server.
-func code(err error) string {
-	if server, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return server.Code
-	}
-	return ""
 }
