@@ -183,9 +183,9 @@ func (db usageDB) beat(beats ...beat) {
 	db.t.Helper()
 	for _, b := range beats {
 		db.exec("DELETE FROM sluice.enforcers WHERE pool = $1 AND node = $2", b.pool, b.node)
-		db.exec(`INSERT INTO sluice.enforcers (pool, node, space, heartbeat, seen_at, stopped, counters, shares, retention,
+		db.exec(`INSERT INTO sluice.enforcers (pool, node, space, heartbeat, seen_at, stopped, counters, retention,
 				written_until, pool_written_until, owned)
-			VALUES ($1, $2, CASE $1 WHEN 'eu' THEN 1 ELSE 2 END, 0, $3, $4, 0, false, $5, $6, $6, '')`,
+			VALUES ($1, $2, CASE $1 WHEN 'eu' THEN 1 ELSE 2 END, 0, $3, $4, 0, $5, $6, $6, '')`,
 			b.pool, b.node, b.seen, b.stopped, b.retention, b.written.UnixNano())
 	}
 }

@@ -7,6 +7,7 @@ CREATE TABLE sluice.spaces (
     pool       text NOT NULL,
     seed       bytea NOT NULL,
     born       bigint NOT NULL,      -- decides between two seeds
+    global_limits bigint[] NOT NULL DEFAULT '{}', -- whose rows the pool takes from the space of the Global limits
     written_at timestamptz NOT NULL,
     expires_at timestamptz NOT NULL  -- no record of the pool counts after this time
 );
@@ -26,7 +27,6 @@ CREATE TABLE sluice.enforcers (
     seen_at            timestamptz NOT NULL,
     stopped            boolean NOT NULL,     -- it has written all that it had
     counters           bigint NOT NULL,      -- in its memory
-    shares             boolean NOT NULL,     -- its pool has Global limits
     retention          interval NOT NULL,
     written_until      bigint NOT NULL,      -- it has written all earlier changes
     pool_written_until bigint NOT NULL,      -- so have all enforcers that it knows

@@ -187,7 +187,7 @@ func (n *Node) noteUnwritten(now limit.Instant, sh *shard, r *record, evicted bo
 	if s == nil || !r.billed() || !n.view.Load().owns(r.key) {
 		return
 	}
-	forced := evicted || len(r.rows) > maxUnstoredRows || now.Sub(s.Pool) > maxOutage
+	forced := evicted || len(r.rows) > maxUnstoredRows || s.Pool != 0 && now.Sub(s.Pool) > maxOutage
 	if s.Behind && forced || evicted && r.unexported {
 		sh.unwritten++
 	}

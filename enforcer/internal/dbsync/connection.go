@@ -1,0 +1,58 @@
+package dbsync
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/postgres"
+)
+
+// connection connects when it is first used. It is not safe for concurrent use.
+type connection struct {
+	source   postgres.Source
+	settings string // more SQL for a new connection
+	conn     *pgx.Conn
+}
+
+// commonSettings plan each statement anew. Tables grow from nothing to millions of rows within minutes, and a
+// cached plan would go on scanning them.
+const commonSettings = "SET plan_cache_mode = force_custom_plan; SET jit = off;"
+
+// do calls f with a timeout. The end of ctx does not interrupt f, because that would close the connection.
+func (c *connection) do(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
+	ctx = context.WithoutCancel(ctx)
+	if c.conn == nil {
+		if err := c.connect(ctx); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return f(ctx, c.conn)
+}
+
+func (c *connection) connect(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if c.conn, err = c.source.Connect(ctx); err != nil {
+		return err
+	}
+	_, err = c.conn.Exec(ctx, commonSettings+c.settings)
+	return err
+}
+
+// send runs a batch as one transaction, in one round trip.
+func (c *connection) send(ctx context.Context, b *pgx.Batch) error {
+	return c.do(ctx, func(ctx context.Context, conn *pgx.Conn) error { return conn.SendBatch(ctx, b).Close() })
+}
+
+func (c *connection) close() {
+	if c.conn != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+		defer cancel()
+		_ = c.conn.Close(ctx) // it closes the socket in any case
+		c.conn = nil
+	}
+}

@@ -1,0 +1,71 @@
+package dbsync
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+)
+
+// This file writes the names of limits and clients for the usage view.
+
+const limitsSQL = `
+INSERT INTO sluice.limits (id, namespace, policy, name)
+SELECT * FROM unnest($1::bigint[], $2::text[], $3::text[], $4::text[]) ORDER BY 1 ON CONFLICT DO NOTHING`
+
+// queueLimits writes the names of the limits with records, if the policies have changed.
+func (s *session) queueLimits(b *pgx.Batch) {
+	snapshot := s.engine.Snapshot()
+	if snapshot == s.snapshot {
+		return
+	}
+	s.snapshot = snapshot
+	var ids []int64
+	var namespaces, policies, names []string
+	for i := range snapshot.Meters {
+		if m := &snapshot.Meters[i]; m.Variant == 0 && s.engine.RecordRule(m.Limit, 0) != nil {
+			ids, names = append(ids, int64(m.Limit)), append(names, validText(m.Quota.Limit))
+			namespaces, policies = append(namespaces, validText(m.Quota.Namespace)), append(policies, validText(m.Quota.Policy))
+		}
+	}
+	b.Queue(limitsSQL, ids, namespaces, policies, names)
+}
+
+const clientsSQL = `
+INSERT INTO sluice.clients AS old (counter, key)
+SELECT counter, ARRAY(SELECT jsonb_array_elements_text(key::jsonb)) FROM unnest($1::uuid[], $2::text[]) AS new (counter, key)
+ORDER BY counter ON CONFLICT (counter) DO UPDATE SET written_at = now() WHERE old.written_at < now() - interval '30 minutes'`
+
+// writeNames writes one batch of the names of clients.
+func (s *session) writeNames(ctx context.Context) (more bool, _ error) {
+	const batchBytes = 256 << 10
+	batch := s.engine.Names().Take(nil, batchBytes)
+	if len(batch) == 0 {
+		return false, nil
+	}
+	slices.SortFunc(batch, func(a, b engine.Name) int { return record.CompareKeys(a.Key, b.Key) })
+	batch = slices.CompactFunc(batch, func(a, b engine.Name) bool { return a.Key == b.Key })
+	counters, keys := make([][16]byte, len(batch)), make([]string, len(batch))
+	for i, name := range batch {
+		parts := make([]string, len(name.Parts))
+		for j, part := range name.Parts {
+			parts[j] = validText(part)
+		}
+		key, _ := json.Marshal(parts) //nolint:errchkjson // strings always have a JSON form
+		counters[i], keys[i] = uuidOf(name.Key), string(key)
+	}
+	return len(batch) > batchRows/4, s.tender.do(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, clientsSQL, counters, keys)
+		return err
+	})
+}
+
+// validText replaces what PostgreSQL does not accept in text.
+func validText(s string) string {
+	return strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", "\uFFFD")
+}

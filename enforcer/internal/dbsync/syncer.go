@@ -1,0 +1,228 @@
+package dbsync
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/postgres"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+const (
+	// syncInterval is the time between two writes, and between two polls. Larger: a crash loses more, and pools admit
+	// more above a Global limit. Smaller: more rows.
+	syncInterval = 250 * time.Millisecond
+
+	heartbeatInterval = limit.Second
+
+	// timeout bounds each call of the database. Larger: a silent database delays the start and the next session for
+	// longer. Smaller: a busy one ends sessions.
+	timeout = 5 * time.Second
+
+	// retryDelay is the time between two sessions.
+	retryDelay = 500 * time.Millisecond
+
+	// readyTimeout is how long a starting enforcer waits for its first comparison.
+	readyTimeout = 5 * limit.Second
+
+	// lossTime is how long a reset of the counts is reported. It is long enough for an alert.
+	lossTime = limit.Hour
+)
+
+// Options configure a Syncer.
+type Options struct {
+	Source      postgres.Source
+	Pool, Node  string
+	Retention   time.Duration
+	ResetToJoin bool
+	MaxRecords  int // that Load reads
+
+	Now func() limit.Instant
+	Log *slog.Logger
+
+	// Counters returns how many stored counts a new hash seed would reset at this enforcer.
+	Counters func() int
+}
+
+// Syncer syncs the records of one enforcer. An enforcer also works without its database, so errors are logged and
+// reported, not returned. Create one with Open, and then call Load and Run.
+type Syncer struct {
+	Options
+	engine  *engine.Engine
+	started limit.Instant
+
+	// The rest belongs to Run, and to the loops of its session.
+	writer, poller, tender connection
+	found                  space // what Open has found for the pool
+	startedWithout         bool  // Open did not reach the database
+
+	mu        sync.Mutex
+	stored    record.Stored
+	runsSince limit.Instant
+	syncedAt  limit.Instant
+	status    report.Database // without SyncAge and Unwritten
+	conflict  string          // another pool has the same name
+	loss      loss
+}
+
+// loss describes counts that no longer apply, because the pool has left their hash seed.
+type loss struct {
+	seed  [16]byte
+	text  string
+	until limit.Instant
+}
+
+// Open looks up the hash seed of the pool. It waits for the database for a few seconds.
+func Open(ctx context.Context, o Options) *Syncer {
+	s := &Syncer{Options: o, started: o.Now()}
+	s.syncedAt, s.stored.Behind = s.started, true
+	s.writer, s.tender = connection{source: o.Source}, connection{source: o.Source}
+	s.poller = connection{source: o.Source, settings: "SET enable_seqscan = off"} // a new table has no statistics
+	if err := s.findSeed(ctx); err != nil {
+		s.startedWithout = true
+		s.fail(err)
+	}
+	return s
+}
+
+// Seed returns the hash seed that the enforcer should propose to its pool. It is zero if the database did not answer.
+func (s *Syncer) Seed() gossip.Seed { return s.found.seed }
+
+// Load gives the stored records to an engine that has neither policies nor a view yet.
+func (s *Syncer) Load(ctx context.Context, e *engine.Engine) {
+	s.engine = e
+	s.setStored(func(*record.Stored) {})
+	if s.startedWithout || e.Seed().Value != s.found.seed.Value {
+		return
+	}
+	if err := s.load(ctx); err != nil {
+		s.fail(err)
+	}
+}
+
+// load reads the records of the whole pool, because the enforcer may own any key once it has joined.
+func (s *Syncer) load(ctx context.Context) error {
+	records, began := s.engine.Records(), s.Now()
+	f := newFilter(s.Pool, s.found.seed.Value, s.found.globals)
+	for after, loggedAt := (limit.Key{}), began; after != lastKey && records.Len() < s.MaxRecords; {
+		p, err := s.readPage(ctx, f, after, nil)
+		if err != nil {
+			return err
+		}
+		if err := records.Load(s.Now(), p.data); err != nil {
+			return err
+		}
+		if after = p.last; s.Now().Sub(loggedAt) > 5*limit.Second {
+			loggedAt = s.Now()
+			s.Log.Info("reading the usage records from the database", "records", records.Len())
+		}
+	}
+	s.Log.Info("read the usage records from the database", "records", records.Len(), "took", time.Duration(s.Now().Sub(began)).Round(time.Millisecond))
+	return nil
+}
+
+// Run syncs until ctx ends. It then writes the last changes, and closes the connections.
+func (s *Syncer) Run(ctx context.Context) {
+	defer s.Close()
+	var cleaner sync.WaitGroup
+	defer cleaner.Wait()
+	cleaner.Go(guard.Func(func() { s.cleanUp(ctx) }))
+	for ctx.Err() == nil {
+		delay := time.Duration(0)
+		if recording, _ := s.engine.Recording(); !recording || s.engine.Snapshot() == nil || !s.engine.Joined() {
+			delay = syncInterval / 10
+			s.waitForPool(recording)
+		} else if err := newSession(s).run(ctx); err != nil && !errors.Is(err, errChanged) {
+			delay = retryDelay
+			s.fail(err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(delay):
+		}
+	}
+}
+
+func (s *Syncer) waitForPool(recording bool) {
+	if !recording {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.status.Problem = engine.ErrMixedPool.Error()
+	}
+}
+
+// Close closes the connections of a Syncer that is not running.
+func (s *Syncer) Close() {
+	for _, c := range []*connection{&s.writer, &s.poller, &s.tender} {
+		c.close()
+	}
+}
+
+// fail ends a session, and logs each new reason once.
+func (s *Syncer) fail(err error) {
+	s.Close()
+	problem := postgres.Describe(err)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if problem != s.status.Problem {
+		s.Log.Warn("cannot sync with the database; the enforcer goes on counting in memory", "error", problem)
+	}
+	s.status.Problem = problem
+}
+
+// setStored changes what the engine knows about the database.
+func (s *Syncer) setStored(change func(*record.Stored)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.stored)
+	stored := s.stored
+	s.engine.Records().SetStored(&stored)
+}
+
+// noteSync says that the enforcer has written and read all changes before an instant.
+func (s *Syncer) noteSync(at limit.Instant) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.status.Problem != "" {
+		s.Log.Info("the enforcer syncs with the database again")
+	}
+	s.syncedAt, s.status.Problem = at, ""
+}
+
+// Ready reports whether a starting enforcer has its records, or has waited long enough for them.
+func (s *Syncer) Ready() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.Now()
+	if s.runsSince == 0 {
+		s.runsSince = now
+	}
+	return s.syncedAt != s.started || s.status.Problem != "" || now.Sub(s.runsSince) > readyTimeout
+}
+
+// Describe adds the state of the database to a report.
+func (s *Syncer) Describe(r *report.Storage) {
+	unwritten := s.engine.Records().Unwritten()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, status := s.Now(), s.status
+	status.SyncAge, status.Unwritten = time.Duration(now.Sub(s.syncedAt)).Seconds(), unwritten
+	if s.syncedAt == s.started && status.Problem == "" {
+		status.Problem = "the first sync has not finished"
+	}
+	switch r.Database = &status; {
+	case r.Problem != "":
+	case s.conflict != "":
+		r.Problem = s.conflict
+	case now < s.loss.until:
+		r.Problem, r.Lost = s.loss.text, true
+	}
+}
