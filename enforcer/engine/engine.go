@@ -59,6 +59,9 @@ type Options struct {
 	// KeepRecords lists the changes of usage records, see Engine.Records. TakeOwn then omits their counters.
 	KeepRecords bool
 
+	// NoRecordFile means that only a database stores the records. KeepRecords then lists no changes for a file.
+	NoRecordFile bool
+
 	// KeepNames keeps the names of clients, see Engine.AppendNames.
 	KeepNames bool
 
@@ -168,7 +171,7 @@ func New(o Options) (*Engine, error) {
 	e.requestTick, e.requestFlush = orNothing(o.Wake), orNothing(o.Hurry)
 	e.records = record.New(record.Options{
 		Name: o.Node, Incarnation: e.gossip.Life(), MaxRecords: store.Stats().MaxKeys, Room: plan,
-		Saves: o.KeepRecords, Wake: e.requestTick, Hurry: e.requestFlush,
+		Saves: o.KeepRecords && !o.NoRecordFile, Wake: e.requestTick, Hurry: e.requestFlush,
 	})
 	e.lease, err = lease.New(lease.Options{
 		Name: o.Node, Life: e.gossip.Life(), Params: counters{e}.params, Wake: o.Wake, Hurry: o.Hurry,

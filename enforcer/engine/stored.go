@@ -88,6 +88,14 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 	}
 }
 
+// IsLocal reports whether the counters of a meter are private to this node. The meter may be of an earlier policy.
+func (e *Engine) IsLocal(id estimate.ID) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	_, ref, ok := e.currentMeterLocked(id)
+	return ok && e.store.Local(ref)
+}
+
 // currentMeterLocked returns the meter for a counter that was charged under an earlier policy, and the counter's ID
 // with that meter. It returns false if the limit is gone.
 //

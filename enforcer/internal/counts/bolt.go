@@ -42,6 +42,10 @@ func (d folder) open(name string) (file, error) {
 	return f, err
 }
 
+func (d folder) setAside(name, suffix string) (string, error) { return renameAside(d, name, suffix) }
+
+func (d folder) earlier(name string, keys [16]byte) string { return renamedEarlier(d, name, keys) }
+
 func (d folder) rename(from, to string) error { return os.Rename(d.path(from), d.path(to)) }
 
 func (d folder) exists(name string) bool {

@@ -3,6 +3,7 @@ package counts
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -22,16 +23,39 @@ var buckets = []string{metaBucket, logBucket, partsBucket, holdsBucket}
 // errDamaged means that the content of a file is wrong. Opening it again does not help.
 var errDamaged = errors.New("the file is damaged")
 
-// disk is where a Store keeps its files: a folder, or a MemoryDisk. A Store never calls it concurrently.
+// disk is where a Store keeps its files: a folder, a database, or a MemoryDisk. A Store never calls it concurrently.
 type disk interface {
 	// open opens a file, and creates it if necessary. It returns both a file and an error if the file can
 	// only be read.
 	open(name string) (file, error)
 
+	// setAside moves a closed file to a place that no other file has.
+	setAside(name, suffix string) (place string, err error)
+
+	// earlier returns the place of a file that was set aside for a hash seed, or "".
+	earlier(name string, keys [16]byte) (place string)
+
 	// rename replaces the file with the new name, if there is one.
 	rename(from, to string) error
 
-	exists(name string) bool
+	exists(place string) bool
+}
+
+// renameAside is setAside for a disk whose places are names of files.
+func renameAside(d disk, name, suffix string) (place string, err error) {
+	place = name + suffix
+	for i := 2; d.exists(place); i++ {
+		place = fmt.Sprintf("%s%s-%d", name, suffix, i)
+	}
+	return place, d.rename(name, place)
+}
+
+// renamedEarlier is earlier for such a disk.
+func renamedEarlier(d disk, name string, keys [16]byte) (place string) {
+	if place = name + seedSuffix(keys); d.exists(place) {
+		return place
+	}
+	return ""
 }
 
 // file is an open file of a disk.
@@ -55,11 +79,15 @@ type file interface {
 type batch struct {
 	number    uint64
 	seed      gossip.Seed
-	origin    []byte               // nil in countsFile
+	origin    []byte               // nil in the countsFile of a folder
 	log       []byte               // nil: nothing has changed
 	parts     map[int][]byte       // rewritten
 	deleteLog uint64               // entries of the log below this number are in the parts
 	holds     map[limit.Key][]byte // a nil value deletes the hold
+
+	// Only a database needs these.
+	allHolds bool          // the file must lose all other holds
+	ends     limit.Instant // no count or hold matters afterwards
 }
 
 // each calls put for each value of a batch, until it fails. A nil value deletes its key.

@@ -11,6 +11,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
+// holdTime is longer than any hold lasts without a change.
+const holdTime = 25 * limit.Hour
+
 // holds has the stored holds in the form of the file: a checksum, the time of the change, and the
 // value of hold.Node.TakeChanges.
 type holds struct {

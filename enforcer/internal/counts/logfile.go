@@ -65,6 +65,8 @@ type logFile struct {
 	log     *slog.Logger
 	content content
 
+	retryDelay limit.Span
+
 	file     file  // nil: not open
 	readOnly error // why the open file cannot be written
 	loaded   bool  // content has what the file had
@@ -92,7 +94,7 @@ type logFile struct {
 func (f *logFile) write(now limit.Instant, keys [16]byte) {
 	f.expireLosses(now)
 	if f.problem != "" && f.retryAt == 0 {
-		f.retryAt = now.Add(retryDelay)
+		f.retryAt = now.Add(f.retryDelay)
 	}
 	if now >= f.retryAt && f.file == nil {
 		f.attach(now, keys)
@@ -119,6 +121,9 @@ func (f *logFile) write(now limit.Instant, keys [16]byte) {
 func (f *logFile) failWrite(now limit.Instant, err error) {
 	f.missing = partCount
 	f.fail(err)
+	if errors.Is(err, errGivenUp) {
+		_ = f.close() // it is not written again
+	}
 	if errors.Is(err, errDamaged) { // nothing is lost, because the content is in memory
 		if name, ok := f.setAside(damagedSuffix); ok {
 			f.log.Warn("a file with counts is damaged; the enforcer writes a new one", "file", f.name, "moved_to", name)

@@ -52,6 +52,12 @@ func (d *MemoryDisk) open(name string) (file, error) {
 	return d.create(name), nil
 }
 
+func (d *MemoryDisk) setAside(name, suffix string) (string, error) {
+	return renameAside(d, name, suffix)
+}
+
+func (d *MemoryDisk) earlier(name string, keys [16]byte) string { return renamedEarlier(d, name, keys) }
+
 func (d *MemoryDisk) rename(from, to string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -77,8 +77,8 @@ func (f *logFile) attach(now limit.Instant, keys [16]byte) {
 		f.used, f.counters = true, 1 // it is not read, so it may have counts
 		f.leave(f.seed.Value, false)
 	}
-	if earlier := f.name + seedSuffix(keys); f.file != nil && f.seed == (gossip.Seed{}) && f.disk.exists(earlier) {
-		f.resume(earlier)
+	if f.file != nil && f.seed == (gossip.Seed{}) {
+		f.resume(keys)
 	}
 	if f.file == nil {
 		return
@@ -86,7 +86,9 @@ func (f *logFile) attach(now limit.Instant, keys [16]byte) {
 	if f.loaded || f.content.len() > 0 {
 		f.missing = partCount
 	}
-	if err := f.read(now); err != nil && f.abandon(err) {
+	if err := f.read(now); errors.Is(err, errGivenUp) {
+		f.failWrite(now, err)
+	} else if err != nil && f.abandon(err) {
 		f.open()
 		f.missing = partCount
 	}
@@ -169,8 +171,12 @@ func (f *logFile) leave(keys [16]byte, requested bool) {
 	f.open()
 }
 
-// resume replaces the file, which has no counts, by one that was set aside.
-func (f *logFile) resume(earlier string) {
+// resume replaces the file, which has no counts, by one that was set aside for a hash seed, if there is one.
+func (f *logFile) resume(keys [16]byte) {
+	earlier := f.disk.earlier(f.name, keys)
+	if earlier == "" {
+		return
+	}
 	if err := errors.Join(f.close(), f.disk.rename(earlier, f.name)); err != nil {
 		f.fail(err)
 		return
@@ -183,11 +189,7 @@ func (f *logFile) resume(earlier string) {
 // setAside closes the file, and gives it a name that no other file has.
 func (f *logFile) setAside(suffix string) (name string, ok bool) {
 	_ = f.close() // it is not written again
-	name = f.name + suffix
-	for i := 2; f.disk.exists(name); i++ {
-		name = fmt.Sprintf("%s%s-%d", f.name, suffix, i)
-	}
-	err := f.disk.rename(f.name, name)
+	name, err := f.disk.setAside(f.name, suffix)
 	if err != nil {
 		f.fail(err)
 	}

@@ -14,7 +14,7 @@ import (
 // A part of the records is a part of the file.
 var _ [partCount]struct{} = [record.Parts]struct{}{}
 
-// origin is what recordsFile says about itself. In the file it is a value with the time of the write as its
+// origin is what recordsFile or a volume says about itself. In the file it is a value with the time of the write as its
 // number. Then come id, and each limit of imported with its time, all in 8 bytes.
 type origin struct {
 	writtenAt limit.Instant
@@ -46,6 +46,13 @@ func decodeOrigin(value []byte) origin {
 	return o
 }
 
+// takeOrigin returns the origin for a write, and whether it is a reason for one. The caller holds mu.
+func (s *Store) takeOrigin(now limit.Instant) (value []byte, changed bool) {
+	s.origin.writtenAt = max(s.origin.writtenAt, now)
+	changed, s.originChanged = s.originChanged, false
+	return s.origin.encode(), changed
+}
+
 // recordContent is the content of recordsFile. The engine has the only copy in memory.
 type recordContent struct{ *Store }
 
@@ -67,8 +74,7 @@ func (recordContent) loadHold(_, _ []byte) error { return errDamaged }
 func (s recordContent) takeChanges(now limit.Instant, b *batch, _ bool) (changed bool) {
 	seed := s.engine.Seed()
 	s.mu.Lock() // before the rows, so that the batch has all rows of the imports that it names
-	s.origin.writtenAt = max(s.origin.writtenAt, now)
-	b.origin, changed, s.originChanged = s.origin.encode(), s.originChanged, false
+	b.origin, changed = s.takeOrigin(now)
 	agreed := s.seed != gossip.Seed{}
 	s.mu.Unlock()
 	if log := s.engine.Records().AppendChanges(newValue(b.number, 0)); len(log) > headerSize {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -74,6 +75,11 @@ type Recovery struct {
 	// The counts as of the moment when the engine started over with empty counters. The engine already
 	// has any later usage.
 	charges, refunds []keyedCount
+
+	// The negative counts of spare volumes, when they are due, and the seed under which they were read.
+	spareRefunds  []keyedCount
+	spareRefundAt limit.Instant
+	spareSeed     gossip.Seed
 }
 
 // NewRecovery returns a Recovery in the phase Starting.
@@ -95,7 +101,7 @@ func (r *Recovery) Start(now limit.Instant) (done bool) {
 		return true
 	}
 	if !r.Store.follows() {
-		r.Store.Write(now)
+		r.Store.write(now)
 	}
 	r.noteGeneration()
 	r.migrate(now) // first, so that the owners get the counts while the pool settles
@@ -138,6 +144,9 @@ func (r *Recovery) Step(now limit.Instant) (write bool) {
 	if r.phase != Starting {
 		r.migrate(now)
 	}
+	if r.phase >= Refunding {
+		r.chargeSpare(now)
+	}
 	return write
 }
 
@@ -167,7 +176,7 @@ func (r *Recovery) Stop(now limit.Instant) error {
 	if r.Store.follows() {
 		r.drain(now)
 	}
-	r.Store.Write(now)
+	r.Store.write(now)
 	return r.Store.Close()
 }
 
@@ -228,13 +237,17 @@ func (r *Recovery) restore(now limit.Instant) {
 		s.dropHolds()
 	} else {
 		r.phase, r.refundAt = Refunding, now.Add(refundDelay)
-		s.EachHold(func(at limit.Instant, value []byte) {
-			if err := r.Engine.RestoreHold(now, value, now.Sub(at)); err != nil {
-				s.log.Warn("a stored hold is lost", "error", err)
-			}
-		})
+		r.restoreHolds(now, s)
 	}
 	s.log.Info("read the stored counts", "counters", s.Report().Counters, "kept_by_the_pool", keptByPool)
+}
+
+func (r *Recovery) restoreHolds(now limit.Instant, from *Store) {
+	from.EachHold(func(at limit.Instant, value []byte) {
+		if err := r.Engine.RestoreHold(now, value, now.Sub(at)); err != nil {
+			from.log.Warn("a stored hold is lost", "error", err)
+		}
+	})
 }
 
 func (r *Recovery) charge(now limit.Instant, counts []keyedCount, onlyLocal bool) {

@@ -18,11 +18,14 @@ import (
 )
 
 // Store keeps the counts and the records of one enforcer. An enforcer also works without its disk, so errors
-// are logged and reported, not returned. It is safe for concurrent use. Create one with Open or OpenMemory, and
-// then call Configure and Attach.
+// are logged and reported, not returned. It is safe for concurrent use. Create one with Open, OpenDatabase or
+// OpenMemory, and then call Configure and Attach.
 type Store struct {
 	log    *slog.Logger
 	engine *engine.Engine // nil before Attach
+
+	// database is the disk, or nil for other disks. With it, records is never open.
+	database *database
 
 	diskMu          sync.Mutex // held while the disk is in use, and guards the next fields
 	counts, records logFile
@@ -34,6 +37,8 @@ type Store struct {
 	table         *table
 	holds         holds
 	seed          gossip.Seed // with which the counts are charged; zero before the first time
+	proposal      gossip.Seed // see ProposeSeed
+	spare         *Store      // what readSpare has got, until the Recovery takes it
 	clears        uint64      // of the engine's records, when the files last followed its seed
 	origin        origin
 	originChanged bool
@@ -54,29 +59,51 @@ func OpenMemory(d *MemoryDisk, maxCounts int, log *slog.Logger) *Store {
 }
 
 func newStore(d disk, maxCounts int, log *slog.Logger) *Store {
-	s := &Store{log: log, table: newTable(maxCounts), holds: newHolds()}
-	s.counts = logFile{disk: d, name: countsFile, log: log, content: countContent{s}}
-	s.records = logFile{disk: d, name: recordsFile, log: log, content: recordContent{s}}
-	s.counts.open()
+	s := emptyStore(d, maxCounts, log)
 	s.records.open()
+	s.load()
+	return s
+}
+
+func emptyStore(d disk, maxCounts int, log *slog.Logger) *Store {
+	s := &Store{log: log, table: newTable(maxCounts), holds: newHolds()}
+	s.counts = logFile{disk: d, name: countsFile, log: log, content: countContent{s}, retryDelay: retryDelay}
+	s.records = logFile{disk: d, name: recordsFile, log: log, content: recordContent{s}, retryDelay: retryDelay}
+	return s
+}
+
+// load reads countsFile.
+func (s *Store) load() {
+	s.counts.open()
 	s.seed = cmp.Or(s.counts.seed, s.records.seed) // an earlier release changes only the first
-	s.keys, s.origin = s.seed.Value, decodeOrigin(s.records.origin)
+	if s.keys, s.origin = s.seed.Value, decodeOrigin(s.records.origin); s.database != nil {
+		s.useVolumeOrigin()
+	}
 	if s.counts.file != nil {
 		s.counts.attach(0, s.keys)
 	}
 	s.updateReport()
-	return s
+}
+
+// ProposeSeed sets the hash seed that Configure proposes if the Store has none. Call it first.
+func (s *Store) ProposeSeed(seed gossip.Seed) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.proposal = seed
 }
 
 // Configure makes an engine list its usage, and propose the stored hash seed, so that the stored counts
 // keep their keys. Random must differ for each start.
 func (s *Store) Configure(o *engine.Options, random uint64) {
 	o.KeepOwn, o.KeepRecords, o.Incarnation = true, true, random
+	if o.NoRecordFile = s.database != nil; o.NoRecordFile {
+		s.database.node = string(o.Node)
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.origin.id = cmp.Or(s.origin.id, ring.Hash(o.Node))
-	if s.seed != (gossip.Seed{}) {
-		next := s.seed.AfterRestart(uint16(random >> 48))
+	if seed := cmp.Or(s.seed, s.proposal); seed != (gossip.Seed{}) {
+		next := seed.AfterRestart(uint16(random >> 48))
 		o.Seed, o.Born = next.Value, next.Born
 	}
 }
@@ -94,7 +121,8 @@ func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
 		s.attachRecords(now)
 	}
 	s.running = true
-	if s.Seed() != (gossip.Seed{}) && s.hasUsage(now) {
+	// A volume in a database may be left over from an older pool, and its counts are not worth a reset of this one.
+	if s.database == nil && s.Seed() != (gossip.Seed{}) && s.hasUsage(now) {
 		e.KeepSeed()
 	}
 	s.updateReport()
@@ -143,16 +171,40 @@ func (s *Store) follow(now limit.Instant) {
 		s.records.leave(s.keys, requested)
 		s.keys, s.followed, s.counts.loaded, s.records.loaded = seed.Value, seed, false, false
 		s.mu.Lock()
-		parts := s.table.room
-		s.table, s.holds = newTable(s.table.max), newHolds()
-		s.table.useRoom(parts)
+		s.clearTable()
+		s.holds = newHolds()
 		s.mu.Unlock()
+		s.attachCounts(now)
+		s.mu.Lock()
+		s.seed, s.clears = s.counts.seed, clears
+		s.mu.Unlock()
+		if s.database == nil {
+			s.attachRecords(now)
+		}
+	}
+}
+
+// clearTable drops all counts. The caller holds mu.
+func (s *Store) clearTable() {
+	parts := s.table.room
+	s.table = newTable(s.table.max)
+	s.table.useRoom(parts)
+}
+
+// attachCounts loads the countsFile of another hash seed into an empty Store.
+func (s *Store) attachCounts(now limit.Instant) {
+	d := s.database
+	if d == nil {
 		s.counts.attach(now, s.keys)
 		s.mu.Lock()
-		s.seed, s.clears, s.origin.imported = s.counts.seed, clears, map[uint64]limit.Instant{}
-		s.mu.Unlock()
-		s.attachRecords(now)
+		defer s.mu.Unlock()
+		s.origin.imported = map[uint64]limit.Instant{}
+		return
 	}
+	d.mayResume = true
+	s.counts.attach(now, s.keys)
+	d.mayResume = false
+	s.useVolumeOrigin()
 }
 
 // Seed returns the hash seed of the stored counts, or the zero one.
@@ -218,9 +270,14 @@ func (s *Store) Consume(now limit.Instant, changes []usage.Change) {
 }
 
 // Write writes all changes to the files. It waits for the disk, so the caller must not hold up decisions.
-func (s *Store) Write(now limit.Instant) { s.write(now) }
+func (s *Store) Write(now limit.Instant) {
+	s.write(now)
+	s.diskMu.Lock()
+	defer s.diskMu.Unlock()
+	s.visit(now)
+}
 
-// write is Write. It returns the seed that countsFile has afterwards.
+// write is Write without a visit. It returns the seed that countsFile has afterwards.
 func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
@@ -228,8 +285,9 @@ func (s *Store) write(now limit.Instant) (written gossip.Seed) {
 		return s.counts.seed
 	}
 	if s.running {
-		s.follow(now)
-		s.records.write(now, s.keys)
+		if s.follow(now); s.database == nil {
+			s.records.write(now, s.keys)
+		}
 	}
 	s.counts.write(now, s.keys)
 	s.updateReport()
@@ -266,6 +324,8 @@ func (s *Store) Report() *report.Storage {
 func (s *Store) Close() error {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
-	s.closed = true
+	if s.closed = true; s.database != nil {
+		defer s.database.disconnect()
+	}
 	return errors.Join(s.counts.close(), s.records.close())
 }

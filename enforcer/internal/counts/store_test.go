@@ -226,6 +226,10 @@ func (d readOnlyDisk) open(name string) (file, error) {
 	return f, os.ErrPermission
 }
 
+func (d readOnlyDisk) setAside(name, suffix string) (string, error) {
+	return renameAside(d, name, suffix)
+}
+
 func (readOnlyDisk) rename(_, _ string) error { return os.ErrPermission }
 
 func TestADiskThatCanOnlyBeRead(t *testing.T) {

@@ -18,6 +18,7 @@ type table struct {
 	max      int
 	room     *room.Table   // divides max among namespaces and limits
 	latest   limit.Instant // of the last change
+	ends     limit.Instant // of the count that lasts longest
 	changed  []limit.Key   // not in the file yet
 }
 
@@ -107,7 +108,7 @@ func (t *table) set(k limit.Key, c Count) {
 		t.perLimit[c.Limit]++
 		t.room.Of(c.Limit, c.Variant).Add(1)
 	}
-	t.latest = max(t.latest, c.At)
+	t.latest, t.ends = max(t.latest, c.At), max(t.ends, c.Ends)
 }
 
 // removeEnded removes the counts of a part that have no tokens left.
@@ -148,9 +149,15 @@ func (s countContent) takeChanges(now limit.Instant, b *batch, all bool) (change
 	s.table.swept = (s.table.swept + 1) % partCount
 	s.table.removeEnded(s.table.swept, now)
 	if b.seed, b.log = s.seed, s.table.takeChanged(b.number); b.number > 0 {
-		b.holds = s.holds.pending(all)
+		b.holds, b.allHolds = s.holds.pending(all), all
 	}
-	return b.log != nil || len(b.holds) > 0
+	if b.ends = s.table.ends; len(s.holds.values) > 0 {
+		b.ends = max(b.ends, now.Add(holdTime))
+	}
+	if s.database != nil { // there is no recordsFile
+		b.origin, changed = s.takeOrigin(now)
+	}
+	return changed || b.log != nil || len(b.holds) > 0
 }
 
 func (s countContent) stored(b *batch) {

@@ -1,0 +1,161 @@
+package counts
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/postgres"
+)
+
+// timeouts bound how long a Store waits for its database. Larger: a frozen database delays the start and the stop of an
+// enforcer for longer. Smaller: a slow one counts as unreachable.
+type timeouts struct {
+	start     time.Duration // for the first connection
+	reconnect time.Duration // for a later one; the attempt goes on in the background
+	dial      time.Duration // for such an attempt
+	answer    time.Duration // for an answer, or for its next row
+}
+
+var defaultTimeouts = timeouts{start: 4 * time.Second, reconnect: time.Second, dial: 10 * time.Second, answer: 3 * time.Second}
+
+// timePerByte is added to the timeout of a write, so that a link with 1 MB/s is enough.
+const timePerByte = time.Microsecond
+
+// sessionSettings make the server end the session of a lost node within 20 s, which frees its volume. A Store calls
+// more often than that, see visitInterval. PostgreSQL 13 lacks the first setting.
+const sessionSettings = `SELECT set_config(name, value, false) FROM pg_settings JOIN (VALUES
+	('idle_session_timeout', '20s'), ('tcp_user_timeout', '20s'),
+	('tcp_keepalives_idle', '10'), ('tcp_keepalives_interval', '2'), ('tcp_keepalives_count', '5'),
+	('default_transaction_isolation', 'read committed')) AS wanted (name, value) USING (name)`
+
+var errNoAnswer = errors.New("the database does not answer")
+
+// session is the connection of a Store. It is not safe for concurrent use.
+type session struct {
+	source   postgres.Source
+	timeouts timeouts
+
+	conn    *pgx.Conn // nil: not connected
+	dialing *dial     // nil: no attempt is under way
+	failure error     // of the last attempt
+}
+
+// dial is an attempt to connect. Conn and err are set when done is closed.
+type dial struct {
+	waitUntil time.Time
+	cancel    context.CancelFunc
+	done      chan struct{}
+	conn      *pgx.Conn
+	err       error
+}
+
+// connect sets conn, or returns an error. All calls together wait at most for patience for one attempt.
+func (s *session) connect(ctx context.Context, patience time.Duration) error {
+	if s.conn != nil {
+		return nil
+	}
+	if s.dialing == nil {
+		s.dialing = s.startDial(ctx, patience)
+	}
+	d := s.dialing
+	select {
+	case <-d.done:
+	case <-ctx.Done():
+	case <-time.After(time.Until(d.waitUntil)):
+	}
+	select {
+	case <-d.done:
+		s.conn, s.dialing, s.failure = d.conn, nil, d.err
+		return d.err
+	default:
+		return cmp.Or(s.failure, errNoAnswer)
+	}
+}
+
+func (s *session) startDial(ctx context.Context, patience time.Duration) *dial {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timeouts.dial)
+	d := &dial{waitUntil: time.Now().Add(patience), cancel: cancel, done: make(chan struct{})}
+	go guard.Func(func() {
+		defer close(d.done)
+		defer cancel()
+		conn, err := s.source.Connect(ctx)
+		if err == nil {
+			if _, err = conn.Exec(ctx, sessionSettings); err == nil {
+				d.conn = conn
+				return
+			}
+			_ = conn.Close(ctx)
+		}
+		d.err = describe(ctx, err)
+	})()
+	return d
+}
+
+// call runs f on the connection, and closes that after an error. F sends about size bytes. If it reads many rows, it
+// calls progress for each.
+func (s *session) call(size int, f func(ctx context.Context, progress func()) error) error {
+	if s.conn == nil {
+		return errNoAnswer
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	timer := time.AfterFunc(s.timeouts.answer+time.Duration(size)*timePerByte, guard.Func(cancel))
+	defer timer.Stop()
+	err := f(ctx, func() { timer.Reset(s.timeouts.answer) })
+	if err != nil {
+		err = describe(ctx, err)
+		s.disconnect()
+	}
+	return err
+}
+
+// exec is call for one statement. It returns the number of its rows.
+func (s *session) exec(sql string, args ...any) (rows int64, err error) {
+	err = s.call(0, func(ctx context.Context, _ func()) error {
+		tag, err := s.conn.Exec(ctx, sql, args...)
+		rows = tag.RowsAffected()
+		return err
+	})
+	return rows, err
+}
+
+// query is call for one statement. It copies each row to the targets, and then calls f.
+func (s *session) query(sql string, args, targets []any, f func()) error {
+	return s.call(0, func(ctx context.Context, progress func()) error {
+		rows, _ := s.conn.Query(ctx, sql, args...) // the rows return the error
+		_, err := pgx.ForEachRow(rows, targets, func() error {
+			f()
+			progress()
+			return nil
+		})
+		return err
+	})
+}
+
+// describe returns an error whose text is fit for a report.
+func describe(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return errNoAnswer
+	}
+	return errors.New(postgres.Describe(err))
+}
+
+// disconnect closes the connection, and ends an attempt to make one.
+func (s *session) disconnect() {
+	if d := s.dialing; d != nil {
+		d.cancel()
+		<-d.done
+		s.conn, s.dialing = d.conn, nil
+	}
+	if s.conn != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), s.timeouts.reconnect)
+		defer cancel()
+		_ = s.conn.Close(ctx) // it is closed in any case
+		s.conn = nil
+	}
+}
