@@ -114,12 +114,12 @@ func (r recordRow) unbilled() recordRow { return r.during(time.Time{}, time.Time
 
 // usageDB is a connection to a database with the schema.
 type usageDB struct {
-	t    *testing.T
+	t    testing.TB
 	url  string
 	conn *pgx.Conn
 }
 
-func newUsageDB(t *testing.T) usageDB {
+func newUsageDB(t testing.TB) usageDB {
 	return usageDB{t: t, url: pgtest.Database(t)}.another().cleared(t)
 }
 
@@ -136,7 +136,7 @@ func (db usageDB) another() usageDB {
 }
 
 // cleared leaves only two pools and one limit, for a subtest.
-func (db usageDB) cleared(t *testing.T) usageDB {
+func (db usageDB) cleared(t testing.TB) usageDB {
 	db.t = t
 	db.exec(`DELETE FROM sluice.records; DELETE FROM sluice.totals; DELETE FROM sluice.clients; DELETE FROM sluice.enforcers;
 		DELETE FROM sluice.spaces; DELETE FROM sluice.limits; DELETE FROM sluice.cleanup; INSERT INTO sluice.cleanup DEFAULT VALUES;

@@ -89,17 +89,18 @@ CREATE TABLE sluice.totals (
     day          integer NOT NULL, -- in which the slices end, in days since 1970
     global       boolean NOT NULL,
     tokens       numeric NOT NULL,
-    PRIMARY KEY (counter, period_end, period_start, day, space)
-);
+    PRIMARY KEY (counter, period_end, day, period_start, space)
+) WITH (autovacuum_analyze_scale_factor = 0.01);
 
 CREATE INDEX ON sluice.totals (space);
 
--- For the filters of sluice.usage. A B-tree would reject long keys.
+-- For the filters of sluice.usage.
 CREATE INDEX ON sluice.records ((encode(uuid_send(counter), 'hex') COLLATE "C")) WHERE period_start IS NOT NULL;
+CREATE STATISTICS sluice.records_client ON (encode(uuid_send(counter), 'hex') COLLATE "C") FROM sluice.records; -- a partial index has none
 CREATE INDEX ON sluice.totals ((encode(uuid_send(counter), 'hex') COLLATE "C"));
 CREATE INDEX ON sluice.records (period_start, limit_id) WHERE period_start IS NOT NULL;
 CREATE INDEX ON sluice.totals (period_start, limit_id);
-CREATE INDEX ON sluice.clients USING hash (key);
+CREATE INDEX ON sluice.clients USING hash (key); -- a B-tree would reject long keys
 
 -- What each cell and receipt adds to the usage, unless it has a total. Compare rows.weigh of package record.
 CREATE VIEW sluice.unsummed AS
@@ -120,8 +121,10 @@ SELECT r.ctid AS row_id, r.counter, r.period_end, r.period_start, r.spaces[1] AS
        r.since, r.spaces, r.expires_at
 FROM sluice.records r, LATERAL (SELECT ((r.slice_end - 1) / 86400000000000)::integer AS day) d
 WHERE r.period_start IS NOT NULL AND NOT EXISTS (
+    -- This form allows only a lookup by primary key. The statistics lack new periods, so a join may be quadratic.
     SELECT FROM sluice.totals t
-    WHERE (t.counter, t.period_end, t.period_start, t.day) = (r.counter, r.period_end, r.period_start, d.day));
+    WHERE (t.counter, t.period_end, t.day) = (r.counter, r.period_end, d.day) AND t.period_start IS NOT DISTINCT FROM r.period_start
+    OFFSET 0);
 
 -- The only relation for users, see docs/usage.md. Each half has its own joins, so that a filter reaches the indexes.
 CREATE VIEW sluice.usage AS
@@ -251,7 +254,7 @@ BEGIN
       AND NOT EXISTS (
           SELECT FROM sluice.records r WHERE r.counter = t.counter AND r.period_end = t.period_end OFFSET 0);
 
-    -- An enforcer may write a key before the first record.
+    -- A key may come before the first record, and an enforcer waits for up to two hours before it writes a key again.
     DELETE FROM sluice.clients WHERE ctid = ANY (ARRAY(
         SELECT ctid FROM sluice.clients c
         WHERE counter BETWEEN lo AND hi AND written_at < at - interval '24 hours'
@@ -292,7 +295,8 @@ END $$;
 
 -- Takes one step if it is due. The settings keep each statement within its range, whatever the statistics say.
 CREATE FUNCTION sluice.clean_up(at timestamptz, every interval, width integer, max_rows integer) RETURNS void LANGUAGE plpgsql
-SET enable_seqscan = off SET enable_hashjoin = off SET enable_mergejoin = off SET enable_bitmapscan = off SET jit = off AS $$
+SET enable_seqscan = off SET enable_hashjoin = off SET enable_mergejoin = off SET enable_bitmapscan = off
+SET plan_cache_mode = force_custom_plan SET jit = off AS $$
 DECLARE
     round sluice.cleanup;
     lo uuid;
