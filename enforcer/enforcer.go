@@ -166,7 +166,7 @@ func (e *Enforcer) newEngine() (err error) {
 	o := engine.Options{
 		Node: limit.NodeID(e.opts.Node), MaxKeys: e.opts.MaxKeys, Seed: seed, Born: e.started, Guest: e.opts.PoliciesFromPeers,
 		Wake: func() { e.transport.RequestTick() }, Hurry: func() { e.transport.RequestFlush() },
-		FailOpen: e.opts.FailOpen,
+		FailOpen: e.opts.FailOpen, KeepNames: e.opts.PoliciesFromPeers || e.opts.Postgres.on(),
 	}
 	e.mode.configure(&o)
 	e.storage.configure(&o)

@@ -152,6 +152,8 @@ func optionRows(f *inspect.Finding) (all [][]string) {
 	add("startDay", f.StartDay)
 	add("strict", f.Strict)
 	add("ban", f.Ban)
+	add("scope", f.Scope)
+	add("keyVisibility", f.KeyVisibility)
 	add("sharing", f.Sharing)
 	add("onUnreachable", f.OnUnreachable)
 	add("firstBurst", f.FirstBurst)

@@ -78,6 +78,26 @@ func ask(policy string, r requestjson.Request) plugin.Question {
 
 func headers(key string) map[string]string { return map[string]string{"X-Api-Key": key} }
 
+func TestExplainShowsScopeAndKeyVisibility(t *testing.T) {
+	const sample = "../config/samples/global.yaml"
+	question := ask("plans", requestjson.Request{Path: "/", Headers: map[string]string{"X-Customer": "acme"}})
+	shows(t, plugin.Options{}, plugin.Explain{Question: question, Files: sample}, `
+shop/plans/per-month applies
+  key            request.headers['x-customer']  "acme"
+  cost           1
+  rate           1000000 per Month
+  scope          Global
+  keyVisibility  Plain
+
+shop/plans/per-second applies
+  key   request.headers['x-customer']  "acme"
+  cost  1
+  rate  100 per 1s
+
+2 of 2 limits of domain plans apply.
+`)
+}
+
 func TestExplainByFiles(t *testing.T) {
 	path := files(t, storefront)
 	for name, c := range map[string]struct {

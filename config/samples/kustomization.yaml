@@ -8,6 +8,7 @@ resources:
 - exact.yaml
 - fair-share.yaml
 - first-burst.yaml
+- global.yaml
 - in-flight.yaml
 - local.yaml
 - overrides.yaml

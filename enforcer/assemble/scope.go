@@ -9,16 +9,8 @@ import (
 
 // apart returns the Outcome.Apart of a policy in force.
 func (in *Input) apart(p *policy.Policy) string {
-	if in.Database {
-		return ""
-	}
-	var global []string
-	for i := range p.Limits {
-		if l := &p.Limits[i]; l.Scope == policy.ScopeGlobal {
-			global = append(global, l.Name)
-		}
-	}
-	if len(global) == 0 {
+	global := p.GlobalLimits()
+	if in.Database || len(global) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("EnforcerPool %s has no database, so limits with scope Global count only the requests of this pool (%s): "+

@@ -27,6 +27,15 @@ func TestDecideDoesNotAllocate(t *testing.T) {
 	}
 }
 
+func TestAKnownNameDoesNotAllocate(t *testing.T) {
+	e := newNamingEngine(t, plainKey("short", "1s"), plainKey("long", "1h"))
+	req := client("a")
+	var ans request.Answer
+	if n := testing.AllocsPerRun(1000, func() { e.Decide(start, req, &ans) }); n != 0 {
+		t.Errorf("%v allocations, want none", n)
+	}
+}
+
 // One client is admitted, one unserved, and one denied by its own bucket.
 func TestFairShareDoesNotAllocate(t *testing.T) {
 	for _, charge := range []string{"", policy.Always} {

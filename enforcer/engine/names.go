@@ -21,8 +21,14 @@ func (e *Engine) AppendNames(out []Name, all bool) []Name {
 	return e.names.TakeAll(out)
 }
 
-// Names returns the table behind AppendNames, through which guests pass names to their host.
-func (e *Engine) Names() *names.Table { return e.names }
+// Names returns the table behind AppendNames, through which guests pass names to their host. It returns nil
+// without Options.KeepNames.
+func (e *Engine) Names() *names.Table {
+	if e.noteName == nil {
+		return nil
+	}
+	return e.names
+}
 
 // setNamedLimitsLocked tells the table of names which limits have keyVisibility: Plain.
 func (e *Engine) setNamedLimitsLocked(now limit.Instant, rules *ruleset) {

@@ -7,8 +7,11 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // plainKey returns a limit for each x-api-key, with keyVisibility: Plain.
@@ -58,5 +61,82 @@ func TestEachClientIsNamedOnce(t *testing.T) {
 		if c, _, _ := e.Look(start, policy.Name{Namespace: "shop", Policy: "web", Limit: "month"}, n.Parts); c.Key != n.Key || c.Limit != n.Limit {
 			t.Errorf("%+v is not the name of the counter %v", n, c.Key)
 		}
+	}
+}
+
+func TestChecksAndReservationsNameClientsButQuestionsDoNot(t *testing.T) {
+	for _, sharing := range []string{"", "Exact"} {
+		l := plainKey("month", "1h")
+		l.Sharing = sharing
+		e := newNamingEngine(t, l)
+		var ans request.Answer
+		ask(e, start, client("check"))
+		if _, err := e.Reserve(start, client("hold"), &ans, &engine.Reservation{Hold: hold.ID{Lo: 1}, Timeout: limit.Minute}, nil); err != nil {
+			t.Fatal(err)
+		}
+		e.Try(start, client("try"), &ans)
+		e.Accounts(client("balance"))
+		wantNames(t, e, false, "check", "hold")
+	}
+}
+
+func TestNoNamesWithoutKeepNames(t *testing.T) {
+	e := newEngine(t, compile(t, plainKey("month", "1h")))
+	ask(e, start, client("a"))
+	wantNames(t, e, true)
+}
+
+func TestNamesFollowThePolicy(t *testing.T) {
+	e := newNamingEngine(t, plainKey("l", "1s"))
+	ask(e, start, client("a"))
+	wantNames(t, e, false)
+	e.SetPolicy(start, compile(t, plainKey("l", "1h")))
+	wantNames(t, e, false, "a")
+
+	ask(e, start, client("b"))
+	e.SetPolicy(start, compile(t, perClient("l", 100, "1h", 0)))
+	wantNames(t, e, true)
+	e.SetPolicy(start, compile(t, plainKey("l", "1h")))
+	ask(e, start, client("b"))
+	wantNames(t, e, true, "b")
+}
+
+func TestANameIsNewAgainAfterAnHour(t *testing.T) {
+	p := newPool(t, 1, 1, lan, compile(t, plainKey("month", "1h")))
+	e := p.nodes[0]
+	ask(e, p.Now(), client("a"))
+	ask(e, p.Now(), client("idle"))
+	wantNames(t, e, false, "a", "idle")
+	later := p.Now().Add(limit.Hour)
+	e.Tick(later, p.Outbox(p.addrs[0]))
+	ask(e, later, client("a"))
+	wantNames(t, e, false, "a")
+}
+
+func TestANewSeedClearsTheNames(t *testing.T) {
+	p := newPool(t, 1, 2, lan, compile(t, plainKey("month", "1h")))
+	p.revision = gossip.Revision
+	p.boot(1) // with a seed of its own, until it hears of the pool's
+	e := p.nodes[1]
+	ask(e, p.Now(), client("a"))
+	wantNames(t, e, true, "a")
+	p.join()
+	wantNames(t, e, true)
+	ask(e, p.Now(), client("a"))
+	wantNames(t, e, false, "a")
+}
+
+func TestScopeAndKeyVisibilityKeepTheCounts(t *testing.T) {
+	plain := perClient("month", 100, "1h", 0)
+	changed := plainKey("month", "1h")
+	changed.Scope = policy.ScopeGlobal
+	e := newNamingEngine(t, plain)
+	got := admitted(e, start, client("a"), 40)
+	for _, l := range []policy.Limit{changed, plain} {
+		e.SetPolicy(start, compile(t, l))
+		got += admitted(e, start, client("a"), 40)
+	}
+	if got != 100 {
+		t.Errorf("%d requests were admitted, want 100", got)
 	}
 }

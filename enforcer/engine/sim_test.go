@@ -78,7 +78,7 @@ func (p *pool) boot(i int) {
 	e, err := engine.New(engine.Options{
 		Wake:  func() { tickAfter(0) },
 		Hurry: func() { p.At(p.Now(), func() { e.Flush(p.Now(), out) }) },
-		Node:  nameOf(i), MaxKeys: p.maxKeys,
+		Node:  nameOf(i), MaxKeys: p.maxKeys, KeepNames: true,
 		Seed: match.Seed{0: byte(i), 15: p.boots}, Born: p.Now(),
 	})
 	if err != nil {

@@ -63,6 +63,11 @@ type Finding struct {
 	// otherwise "".
 	FirstBurst string `json:"firstBurst,omitempty"`
 
+	// Scope is "Global" if pools with the same database count together. KeyVisibility is "Plain" if they store the
+	// key as text. Otherwise each is "".
+	Scope         string `json:"scope,omitempty"`
+	KeyVisibility string `json:"keyVisibility,omitempty"`
+
 	// Slot identifies the request among those in flight. It is nil for other limits.
 	Slot *Part `json:"slot,omitempty"`
 
@@ -127,22 +132,7 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 	}
 	if c := f.Charge; c != nil {
 		out.Applies, out.Rate, out.Cost = true, RateOf(c.Quota), int64(c.Cost)
-		meter := &s.Meters[f.Limit.Meter]
-		if meter.Sharing != policy.Gossip {
-			out.Sharing = meter.Sharing.String()
-		}
-		if meter.Sharing == policy.Exact || meter.InFlight {
-			out.OnUnreachable = meter.OnUnreachable.String()
-		}
-		if meter.Cautious {
-			out.FirstBurst = policy.Share
-		}
-		if meter.Params.ChargesAlways() {
-			out.Charge = policy.Always
-		}
-		if meter.RefusesRefunds {
-			out.Refunds = policy.RefundsDeny
-		}
+		out.setOptions(&s.Meters[f.Limit.Meter])
 		if f.Slot != nil {
 			out.Slot = &Part{f.Slot.Source, f.Slot.Value, text(f.Slot.Err)}
 		}
@@ -157,6 +147,31 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 		}
 	}
 	return out
+}
+
+// setOptions fills in the options of a limit that differ from their defaults.
+func (f *Finding) setOptions(meter *policy.Meter) {
+	if meter.Sharing != policy.Gossip {
+		f.Sharing = meter.Sharing.String()
+	}
+	if meter.Sharing == policy.Exact || meter.InFlight {
+		f.OnUnreachable = meter.OnUnreachable.String()
+	}
+	if meter.Global {
+		f.Scope = policy.ScopeGlobal
+	}
+	if meter.PlainKey {
+		f.KeyVisibility = policy.KeyPlain
+	}
+	if meter.Cautious {
+		f.FirstBurst = policy.Share
+	}
+	if meter.Params.ChargesAlways() {
+		f.Charge = policy.Always
+	}
+	if meter.RefusesRefunds {
+		f.Refunds = policy.RefundsDeny
+	}
 }
 
 func text(err error) string {

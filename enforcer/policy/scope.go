@@ -14,6 +14,16 @@ const (
 	KeyPlain = "Plain"
 )
 
+// GlobalLimits returns the names of the policy's limits with scope Global.
+func (p *Policy) GlobalLimits() (names []string) {
+	for i := range p.Limits {
+		if l := &p.Limits[i]; l.Scope == ScopeGlobal {
+			names = append(names, l.Name)
+		}
+	}
+	return names
+}
+
 // checkScope reports errors in the scope of a limit, apart from those in its rates.
 func checkScope(f *faults, field string, l *Limit) {
 	switch field += ".scope"; {

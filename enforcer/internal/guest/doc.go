@@ -10,5 +10,8 @@
 // it never counts twice, and a host that crashes loses it along with its own figures. On the host's
 // request, the Question also has a sample of the guest's busiest clients.
 //
+// A host with a database also asks for the names of the guest's clients, see package names. They go in batches. A guest
+// repeats a batch until a host confirms it, and sends all its names again to a new host.
+//
 // The messages use the port for gossip. So they are encrypted with the pool's keys.
 package guest

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/names"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -19,7 +20,8 @@ const (
 	// messages.
 	askEvery = time.Second
 
-	// retryEvery is the time between two questions while a guest has no host. Larger: it starts later.
+	// retryEvery is the time between two questions while a guest has no host, or many names to send. Larger: it
+	// starts later.
 	retryEvery = 50 * time.Millisecond
 
 	// answerTimeout is how long a guest waits for its host, before it asks another one. Larger: a guest
@@ -31,7 +33,7 @@ const (
 	flushTimeout = 300 * time.Millisecond
 )
 
-// Options configure a Guest. All fields are required.
+// Options configure a Guest. All fields but Names are required.
 type Options struct {
 	// State describes this enforcer.
 	State func() report.Guest
@@ -41,6 +43,9 @@ type Options struct {
 
 	// Clients returns the sampled clients of capacities, busiest first. The first call starts the sample.
 	Clients func() []inspect.Share
+
+	// Names has the names of this enforcer's clients. The Guest takes them.
+	Names *names.Table
 
 	// Enforcers returns the names of the other enforcers that answer.
 	Enforcers func() []string
@@ -62,13 +67,14 @@ type Guest struct {
 	referred map[string]bool
 
 	backlog   backlog
+	names     nameSender
 	confirmed atomic.Value // string: the enforcer that last answered as a host; only it gets usage
 	sampling  bool         // that host has asked for clients
 }
 
 // NewGuest returns a Guest that has received the policies with a digest before, or "".
 func NewGuest(o Options, received string) *Guest {
-	return &Guest{opts: o, answers: make(chan *answer, 1), received: received, referred: map[string]bool{}}
+	return &Guest{opts: o, answers: make(chan *answer, 1), received: received, referred: map[string]bool{}, names: nameSender{table: o.Names}}
 }
 
 // Receive handles a message of another enforcer. It returns false if the message is no answer to a
@@ -108,8 +114,8 @@ func (g *Guest) Run(ctx context.Context, update func(*policy.Document, error)) {
 	}
 }
 
-// ask sends one question, and waits for its answer. It returns false if the host has no policies for
-// this guest, or does not answer.
+// ask sends one question, and waits for its answer. It returns false if the next one should follow soon:
+// the host has no policies for this guest, or does not answer, or more names wait.
 func (g *Guest) ask(ctx context.Context, update func(*policy.Document, error)) bool {
 	if !g.chooseHost() {
 		return false
@@ -117,7 +123,7 @@ func (g *Guest) ask(ctx context.Context, update func(*policy.Document, error)) b
 	asked := g.host
 	q := question{Guest: g.opts.State(), Received: g.received}
 	if g.confirmed.Load() == asked {
-		q.Usage = g.backlog.take(g.opts.Usage)
+		q.Usage, q.Names = g.backlog.take(g.opts.Usage), g.names.next(false)
 		if g.sampling {
 			q.Clients = busiest(g.opts.Clients())
 		}
@@ -148,7 +154,7 @@ func (g *Guest) ask(ctx context.Context, update func(*policy.Document, error)) b
 				return false
 			}
 			g.confirm(a)
-			return true
+			return !g.names.confirm(a)
 		}
 	}
 }
@@ -162,14 +168,14 @@ func (g *Guest) confirm(a *answer) {
 	g.sampling = a.Sample
 }
 
-// Flush sends the usage that is not reported yet. Call it after the last decision. It may run at the
+// Flush sends the usage and the names that the host lacks. Call it after the last decision. It may run at the
 // same time as Run.
 func (g *Guest) Flush() {
 	host, _ := g.confirmed.Load().(string)
 	if host == "" {
 		return
 	}
-	q := question{Guest: g.opts.State(), Usage: g.backlog.take(g.opts.Usage)}
+	q := question{Guest: g.opts.State(), Usage: g.backlog.take(g.opts.Usage), Names: g.names.next(true)}
 	q.Received = q.Document
 	sent := make(chan error, 1)
 	go guard.Func(func() { sent <- g.opts.Send(host, q.encode()) })()

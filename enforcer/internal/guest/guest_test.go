@@ -168,6 +168,7 @@ func TestAGuestTakesALateAnswer(t *testing.T) {
 // An enforcer must ignore what it cannot read: a later release may send it.
 func FuzzDecode(f *testing.F) {
 	q := question{Guest: report.Guest{Node: "envoy", GossipKeys: []string{"a"}}, Received: "digest"}
+	q.Names = &nameBatch{Number: 1, Names: []clientName{{Key: [2]uint64{1, 2}, Limit: plainLimit, Parts: [][]byte{{0xff}}}}}
 	a := answer{Host: "a", Digest: "digest", policies: []byte("policies\n")}
 	for _, seed := range [][]byte{nil, q.encode(), a.encode(), []byte("A{}"), []byte("Q"), []byte(`Q{"lastHeard": "0000-01-01T00:00:00+23:59"}`), {0x1f, 0x8b}} {
 		f.Add(seed)
@@ -180,6 +181,9 @@ func FuzzDecode(f *testing.F) {
 				t.Fatal("a message and an error")
 			}
 		case q != nil:
+			if q.Names != nil {
+				q.Names.noteIn(newNames())
+			}
 			again, _, err := decode(q.encode())
 			if err != nil || !cmp.Equal(q, again, cmpopts.EquateEmpty()) {
 				t.Fatalf("%+v, and encoded again %+v, %v", q, again, err)

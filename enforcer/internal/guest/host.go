@@ -1,6 +1,8 @@
 package guest
 
 import (
+	"crypto/rand"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -8,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/names"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -20,7 +23,7 @@ const (
 	sampleTime = 30 * time.Second
 )
 
-// HostOptions configure a Host. All fields are required.
+// HostOptions configure a Host. All fields but Names are required.
 type HostOptions struct {
 	Node string // name of this enforcer
 
@@ -31,6 +34,9 @@ type HostOptions struct {
 	// Unavailable counts calls whose limits a guest could not check.
 	Unavailable func(calls int64)
 
+	// Names gets the names of the guests' clients. With nil, guests send none.
+	Names *names.Table
+
 	// Send sends a message to a guest.
 	Send func(node string, message []byte) error
 
@@ -40,6 +46,7 @@ type HostOptions struct {
 // Host answers the guests of a pool. Make one with NewHost.
 type Host struct {
 	opts HostOptions
+	id   string // differs after a restart
 
 	mu          sync.Mutex
 	guests      map[string]hosted // by name
@@ -55,7 +62,9 @@ type hosted struct {
 }
 
 // NewHost returns a Host.
-func NewHost(o HostOptions) *Host { return &Host{opts: o, guests: map[string]hosted{}} }
+func NewHost(o HostOptions) *Host {
+	return &Host{opts: o, id: rand.Text(), guests: map[string]hosted{}}
+}
 
 // Receive handles a message of another enforcer. It returns false if the message is no question of a
 // guest.
@@ -65,6 +74,13 @@ func (h *Host) Receive(message []byte) bool {
 		return false
 	}
 	reply := h.answer(q)
+	if table := h.opts.Names; table != nil && !reply.Refers {
+		if q.Names != nil {
+			q.Names.noteIn(table)
+			reply.NameBatch = q.Names.Number
+		}
+		reply.NameTable = fmt.Sprint(h.id, "-", table.Generation())
+	}
 	if err := h.opts.Send(q.Node, reply.encode()); err != nil { // the guest asks again
 		h.opts.Log.Debug("a guest could not be reached", "guest", q.Node, "error", err)
 	}

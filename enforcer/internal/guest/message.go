@@ -31,6 +31,7 @@ type question struct {
 
 	Usage   Usage           `json:"usage,omitzero"`    // since the last question
 	Clients []inspect.Share `json:"clients,omitempty"` // if the last answer had Sample
+	Names   *nameBatch      `json:"names,omitempty"`   // if the last answer had NameTable
 }
 
 // answer is what a host returns: a line of JSON, and then the encoded policies if there are any.
@@ -42,6 +43,11 @@ type answer struct {
 
 	// Sample asks the guest to sample its clients.
 	Sample bool `json:"sample,omitempty"`
+
+	// NameTable asks for the names of clients. It changes when the host may lack names that it has confirmed. NameBatch
+	// confirms the names of the question.
+	NameTable string `json:"nameTable,omitempty"`
+	NameBatch uint64 `json:"nameBatch,omitempty"`
 
 	Digest   string `json:"digest,omitempty"` // of the policies in force
 	policies []byte // nil: the guest has received them

@@ -32,6 +32,9 @@ type Loader struct {
 	// Protection sets the default of refunds for policies in files. Other documents have it filled in.
 	Protection v1alpha1.Protection
 
+	// Database says whether the enforcer stores its counts in PostgreSQL. Otherwise Global limits in files get a warning.
+	Database bool
+
 	source   Source
 	compiler policy.Compiler
 	path     string // the files of standalone mode; "" otherwise
@@ -86,6 +89,20 @@ func (l *Loader) announce(d *policy.Document) {
 		return
 	}
 	l.Log.Info("policies are in force", "digest", d.Digest(), "policies", len(d.Policies))
+	if l.path != "" && !l.Database {
+		l.warnOfGlobalLimits(d)
+	}
+}
+
+// warnOfGlobalLimits logs the limits that other pools cannot share. In a cluster, the status of a policy says that.
+func (l *Loader) warnOfGlobalLimits(d *policy.Document) {
+	for i := range d.Policies {
+		p := &d.Policies[i]
+		if global := p.GlobalLimits(); len(global) > 0 {
+			l.Log.Warn("without a database, limits with scope Global count only the requests of this pool: set --postgres-url, or remove scope",
+				"policy", p.String(), "limits", global)
+		}
+	}
 }
 
 // loadCache loads the document of the last run, if there is one. If the cache is

@@ -14,6 +14,23 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
+func TestGlobalLimitsWithoutADatabaseGetAWarning(t *testing.T) {
+	for _, database := range []bool{false, true} {
+		var log bytes.Buffer
+		e, err := engine.New(engine.Options{Node: "a", MaxKeys: 1000})
+		if err != nil {
+			t.Fatal(err)
+		}
+		p := &Loader{Engine: e, Now: clock.New().Now, Database: database, Log: slog.New(slog.NewTextHandler(&log, nil))}
+		if err := p.FromFiles(t.Context(), "../../../config/samples/global.yaml", "default"); err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(log.String(), `or remove scope" policy=shop/plans limits=[per-month]`) == database {
+			t.Errorf("database %v: the log says:\n%s", database, log.String())
+		}
+	}
+}
+
 // Without a policy in its files, an enforcer is ready and admits everything. So the log
 // warns.
 func TestTheLogHasTheNumberOfPolicies(t *testing.T) {

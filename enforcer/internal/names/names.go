@@ -117,7 +117,7 @@ func (t *Table) Note(id uint64, key limit.Key, parts []string) {
 }
 
 // Take appends new names to out, until their sizes add up to maxBytes. These names are then no longer new. The size of
-// a name is NameBytes and the length of its parts.
+// a name is its memory.
 func (t *Table) Take(out []Name, maxBytes int) []Name {
 	first := t.turn.Add(1)
 	for i := 0; i < len(t.shards) && maxBytes > 0; i++ {

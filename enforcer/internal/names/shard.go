@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// NameBytes is the memory of a name in a full table, without its text.
-	NameBytes = 64
+	// nameBytes is the memory of a name in a full table, without its text.
+	nameBytes = 64
 
 	// maxQueue bounds the list of a shard's new names. With more, the reader searches the shard for them.
 	maxQueue = 256
@@ -40,7 +40,7 @@ type entry struct {
 	limit *room.Limit
 }
 
-func (e *entry) size() int { return NameBytes + len(e.text) }
+func (e *entry) size() int { return nameBytes + len(e.text) }
 
 // slots is a hash table with linear probing, and at least one free slot. Nil is an empty one. Only knows may be called
 // without the lock of the shard.

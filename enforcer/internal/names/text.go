@@ -9,6 +9,9 @@ import (
 // MaxPart is the greatest length of a part of a name, in bytes. The length fits into one byte.
 const MaxPart = 255
 
+// MaxSize is the greatest size of a name, see Table.Take.
+const MaxSize = nameBytes + policy.MaxKey*(1+MaxPart)
+
 // cutMark ends a part that was longer.
 const cutMark = "…"
 
