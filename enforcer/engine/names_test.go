@@ -114,8 +114,7 @@ func TestANameIsNewAgainAfterAnHour(t *testing.T) {
 }
 
 func TestANewSeedClearsTheNames(t *testing.T) {
-	p := newPool(t, 1, 2, lan, compile(t, plainKey("month", "1h")))
-	p.revision = gossip.Revision
+	p := newCurrentPool(t, 2, plainKey("month", "1h"))
 	p.boot(1) // with a seed of its own, until it hears of the pool's
 	e := p.nodes[1]
 	ask(e, p.Now(), client("a"))

@@ -43,6 +43,10 @@ var recipes = map[string][]step{
 		{exchange: exchange{claims: "sub=alice jti=2", address: "192.0.2.2"}, admitted: 4990, limit: "per-user"},
 		{exchange: exchange{claims: "sub=bob"}, admitted: 1},
 	},
+	"billed-calls": {
+		{exchange: exchange{claims: "account=a"}, admitted: 10_000, limit: "monthly"},
+		{exchange: exchange{claims: "account=b"}, admitted: 1},
+	},
 	"concurrent": {
 		{exchange: exchange{claims: "sub=alice"}, admitted: 101},
 		{exchange: exchange{claims: "sub=alice", unanswered: true}, admitted: 100, limit: "concurrent"},
