@@ -61,6 +61,7 @@ func (s *session) compare(ctx context.Context) error {
 	if err := s.writeRows(ctx, &s.tender, missing); err != nil {
 		return err
 	}
+	s.noteAdvance()
 	if c.after = last; last == lastKey {
 		s.comparison = nil
 		s.comparing.Store(false)

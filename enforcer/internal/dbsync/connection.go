@@ -22,25 +22,24 @@ const commonSettings = "SET plan_cache_mode = force_custom_plan; SET jit = off;"
 
 // do calls f with a timeout. The end of ctx does not interrupt f, because that would close the connection.
 func (c *connection) do(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
-	ctx = context.WithoutCancel(ctx)
 	if c.conn == nil {
 		if err := c.connect(ctx); err != nil {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	return f(ctx, c.conn)
 }
 
 func (c *connection) connect(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	if c.conn, err = c.source.Connect(ctx); err != nil {
 		return err
 	}
-	_, err = c.conn.Exec(ctx, commonSettings+c.settings)
-	return err
+	return c.do(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, commonSettings+c.settings)
+		return err
+	})
 }
 
 // send runs a batch as one transaction, in one round trip.

@@ -83,6 +83,8 @@ func (r *roster) latestOf(pool string) space {
 
 // findSeed chooses the seed for a start: that of the pool's counts, or else the shared one.
 func (s *Syncer) findSeed(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
 	var proposal [16]byte
 	_, _ = rand.Read(proposal[:]) // never fails
 	b, r := &pgx.Batch{}, &roster{}

@@ -94,7 +94,7 @@ func repeat(ctx context.Context, step func(context.Context) (more bool, err erro
 	defer ticker.Stop()
 	for ctx.Err() == nil {
 		more, err := step(ctx)
-		if err != nil {
+		if err != nil && !errors.Is(err, context.Canceled) {
 			return err
 		}
 		if !more {
@@ -111,8 +111,11 @@ func repeat(ctx context.Context, step func(context.Context) (more bool, err erro
 func (s *session) finish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	if _, err := s.write(ctx); err != nil {
-		return err
+	for more := true; more; {
+		var err error
+		if more, err = s.write(ctx); err != nil {
+			return err
+		}
 	}
 	if _, err := s.writeNames(ctx); err != nil {
 		return err
@@ -123,6 +126,9 @@ func (s *session) finish(ctx context.Context) error {
 // write writes the changes of all parts. It stops early when ctx ends, and leaves the rest listed.
 func (s *session) write(ctx context.Context) (more bool, _ error) {
 	began := s.Now()
+	if s.writer.conn == nil { // before it takes any changes, because ctx interrupts this
+		return true, s.writer.connect(ctx)
+	}
 	var rows []record.Row
 	for part := range record.Parts {
 		if rows = s.engine.Records().TakeChanges(rows, part); len(rows) < batchRows && part < record.Parts-1 {

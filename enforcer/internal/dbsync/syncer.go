@@ -30,7 +30,10 @@ const (
 	// retryDelay is the time between two sessions.
 	retryDelay = 500 * time.Millisecond
 
-	// readyTimeout is how long a starting enforcer waits for its first comparison.
+	// loadTimeout bounds Load, during which the enforcer answers no liveness probe. The first comparison reads the rest.
+	loadTimeout = 15 * limit.Second
+
+	// readyTimeout is how long a starting enforcer waits for each step of its first comparison.
 	readyTimeout = 5 * limit.Second
 
 	// lossTime is how long a reset of the counts is reported. It is long enough for an alert.
@@ -64,13 +67,13 @@ type Syncer struct {
 	found                  space // what Open has found for the pool
 	startedWithout         bool  // Open did not reach the database
 
-	mu        sync.Mutex
-	stored    record.Stored
-	runsSince limit.Instant
-	syncedAt  limit.Instant
-	status    report.Database // without SyncAge and Unwritten
-	conflict  string          // another pool has the same name
-	loss      loss
+	mu         sync.Mutex
+	stored     record.Stored
+	advancedAt limit.Instant // when the first comparison last advanced
+	syncedAt   limit.Instant
+	status     report.Database // without SyncAge and Unwritten
+	conflict   string          // another pool has the same name
+	loss       loss
 }
 
 // loss describes counts that no longer apply, because the pool has left their hash seed.
@@ -112,7 +115,7 @@ func (s *Syncer) Load(ctx context.Context, e *engine.Engine) {
 func (s *Syncer) load(ctx context.Context) error {
 	records, began := s.engine.Records(), s.Now()
 	f := newFilter(s.Pool, s.found.seed.Value, s.found.globals)
-	for after, loggedAt := (limit.Key{}), began; after != lastKey && records.Len() < s.MaxRecords; {
+	for after := (limit.Key{}); after != lastKey && records.Len() < s.MaxRecords && s.Now().Sub(began) < loadTimeout && ctx.Err() == nil; {
 		p, err := s.readPage(ctx, f, after, nil)
 		if err != nil {
 			return err
@@ -120,10 +123,7 @@ func (s *Syncer) load(ctx context.Context) error {
 		if err := records.Load(s.Now(), p.data); err != nil {
 			return err
 		}
-		if after = p.last; s.Now().Sub(loggedAt) > 5*limit.Second {
-			loggedAt = s.Now()
-			s.Log.Info("reading the usage records from the database", "records", records.Len())
-		}
+		after = p.last
 	}
 	s.Log.Info("read the usage records from the database", "records", records.Len(), "took", time.Duration(s.Now().Sub(began)).Round(time.Millisecond))
 	return nil
@@ -140,7 +140,7 @@ func (s *Syncer) Run(ctx context.Context) {
 		if recording, _ := s.engine.Recording(); !recording || s.engine.Snapshot() == nil || !s.engine.Joined() {
 			delay = syncInterval / 10
 			s.waitForPool(recording)
-		} else if err := newSession(s).run(ctx); err != nil && !errors.Is(err, errChanged) {
+		} else if err := newSession(s).run(ctx); err != nil && !errors.Is(err, errChanged) && !errors.Is(err, context.Canceled) {
 			delay = retryDelay
 			s.fail(err)
 		}
@@ -197,15 +197,21 @@ func (s *Syncer) noteSync(at limit.Instant) {
 	s.syncedAt, s.status.Problem = at, ""
 }
 
+func (s *Syncer) noteAdvance() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.advancedAt = s.Now()
+}
+
 // Ready reports whether a starting enforcer has its records, or has waited long enough for them.
 func (s *Syncer) Ready() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := s.Now()
-	if s.runsSince == 0 {
-		s.runsSince = now
+	if s.advancedAt == 0 {
+		s.advancedAt = now
 	}
-	return s.syncedAt != s.started || s.status.Problem != "" || now.Sub(s.runsSince) > readyTimeout
+	return s.syncedAt != s.started || s.status.Problem != "" || now.Sub(s.advancedAt) > readyTimeout
 }
 
 // Describe adds the state of the database to a report.

@@ -1,0 +1,214 @@
+package record
+
+import (
+	"bytes"
+	"maps"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// table merges rows as a database does.
+type table map[RowID]Row
+
+func (db table) put(rs ...Row) {
+	for _, r := range rs {
+		if old, ok := db[r.RowID]; !ok || bytes.Compare(r.Rank, old.Rank) > 0 {
+			db[r.RowID] = r
+		}
+	}
+}
+
+func (db table) data() (b []byte) {
+	for _, r := range db {
+		b = AppendData(b, r.Key, r.Data)
+	}
+	return b
+}
+
+func (db table) billed() (tokens limit.Amount) {
+	for _, r := range db {
+		if r.PeriodEnd != 0 {
+			tokens += r.Tokens
+		}
+	}
+	return tokens
+}
+
+func (n *Node) changes() (all []Row) {
+	for part := range Parts {
+		all = n.TakeChanges(all, part)
+	}
+	return all
+}
+
+// sweepAt lets a lone node look at all its records.
+func (n *Node) sweepAt(now limit.Instant) {
+	for range 2 { // the first round ends the activities
+		now = now.Add(sweepTime)
+		n.Tick(now, &recorder{})
+	}
+}
+
+func storedUntil(pool, global limit.Instant) *Stored {
+	return &Stored{Lists: true, Pool: pool, Global: global, GlobalLimits: map[uint64]bool{1: true}}
+}
+
+func TestADatabaseMergesRowsLikeANode(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		h, db := drawHistory(t, allActions...), table{}
+		for _, r := range rapid.Permutation(h.versions).Draw(t, "order") {
+			db.put(r.export(key))
+		}
+		n := lone(9)
+		if err := n.MergeStored(h.now, db.data()); err != nil {
+			t.Fatal(err)
+		}
+		expectSameLevel(t, h.now, h.rule, n.rowsOf(key), merged(h.versions))
+	})
+}
+
+func TestAnExpiredRowCountsNothing(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		h := drawHistory(t, allActions...)
+		for _, r := range h.versions {
+			if used := (rows{r}).used(r.expires(), h.rule); used != 0 {
+				t.Fatalf("%d tokens of a row of kind %d count when it expires", used, r.kind)
+			}
+		}
+	})
+}
+
+func TestBillingPeriods(t *testing.T) {
+	at := start.Add(40*day + 90*minute)
+	for name, c := range map[string]struct {
+		rule       *Rule
+		start, end limit.Span // after 1 January; 0, 0 for none
+	}{
+		"month":        {monthly(9), 31 * day, 59 * day},
+		"hour":         {fixed(9, hour), 40*day + hour, 40*day + 2*hour},
+		"ten minutes":  {fixed(9, 10*minute), 40 * day, 41 * day},
+		"bucket":       {bucket(9, hour), 40 * day, 41 * day},
+		"short budget": {budget(fixed(9, minute)), 0, 0},
+	} {
+		n := lone(0)
+		n.Add(at, key, c.rule, 1)
+		got := n.rowsOf(key)[0].export(key)
+		if c.end == 0 && got.PeriodEnd != 0 || c.end != 0 && (got.PeriodStart != start.Add(c.start) || got.PeriodEnd != start.Add(c.end)) {
+			t.Errorf("%s: billed from %v to %v", name, got.PeriodStart.Time(), got.PeriodEnd.Time())
+		}
+	}
+}
+
+func TestTheWriterAndTheOwnerListARow(t *testing.T) {
+	c, rule := newCluster(t, 1, 3, goodLink), monthly(100)
+	roles := c.roles(key)
+	for _, m := range roles {
+		m.SetStored(&Stored{Lists: true})
+	}
+	owner, backup, writer := roles[0], roles[1], roles[2]
+	writer.take(c.Now(), rule, 7)
+	c.Run(sec)
+	if o, b, w := len(owner.changes()), len(backup.changes()), len(writer.changes()); o != 1 || b != 0 || w != 1 {
+		t.Errorf("the owner lists %d rows, the backup %d and the writer %d, want 1, 0 and 1", o, b, w)
+	}
+
+	other, db := lone(9), table{}
+	other.SetStored(&Stored{Lists: true})
+	other.take(c.Now(), rule, 60)
+	db.put(other.changes()...)
+	if err := owner.MergeStored(c.Now(), db.data()); err != nil {
+		t.Fatal(err)
+	}
+	c.Run(sec)
+	for _, m := range roles {
+		if used, listed := m.used(key, rule), len(m.changes()); used != 67 || listed != 0 {
+			t.Errorf("after a row of another pool, %s counts %d tokens and lists %d rows, want 67 and none", m.name, used, listed)
+		}
+	}
+}
+
+func TestNothingIsListedDuringAnOutage(t *testing.T) {
+	n := lone(0)
+	n.SetStored(&Stored{Behind: true})
+	n.take(start, monthly(100), 7)
+	if listed := len(n.shardOf(key).unexported); listed != 0 {
+		t.Errorf("%d records are listed", listed)
+	}
+}
+
+func TestACheckpointWaitsForOtherPools(t *testing.T) {
+	rule, here, there := monthly(100), lone(0), lone(1)
+	here.take(start.Add(hour), rule, 30)
+	there.take(start.Add(minute), rule, 20)
+	later := start.Add(2*day + 5*hour) // without a database, the cell would be gone for four hours
+	here.SetStored(storedUntil(later, start))
+	here.sweepAt(later)
+	here.learn(later, there.rowsOf(key))
+	expectUsed(t, here, later, rule, 50)
+
+	here.SetStored(storedUntil(later, later))
+	here.sweepAt(later.Add(2 * hour))
+	if rs := here.rowsOf(key); len(rs) != 1 || rs[0].kind != checkpoint {
+		t.Errorf("after the outage the record has %d rows, want one checkpoint", len(rs))
+	}
+	expectUsed(t, here, later.Add(3*hour), rule, 50)
+}
+
+func TestAnEndedRecordWaitsForTheDatabase(t *testing.T) {
+	for name, c := range map[string]struct {
+		written, now limit.Span
+		stays        bool
+		unwritten    uint64
+	}{
+		"in an outage":              {sec, 5 * hour, true, 0},
+		"to repair a restore":       {hour + 5*minute, hour + 5*minute, true, 0},
+		"not after it is written":   {2 * hour, 2 * hour, false, 0},
+		"not after a day of outage": {sec, 27 * hour, false, 1},
+	} {
+		n, stored := lone(0), storedUntil(start.Add(c.written), limit.Never)
+		stored.Behind = c.written < c.now
+		n.SetStored(stored)
+		n.take(start.Add(minute), fixed(9, hour), 1)
+		if n.sweepAt(start.Add(c.now)); (n.Len() == 1) != c.stays || n.Unwritten() != c.unwritten {
+			t.Errorf("%s: %d records stay, and %d are unwritten", name, n.Len(), n.Unwritten())
+		}
+	}
+}
+
+func TestAnOutageLeavesARecordBounded(t *testing.T) {
+	n, rule, most := lone(0), bucket(1000, 2*minute), 0
+	n.SetStored(&Stored{Behind: true, Pool: start})
+	for now := start; now < start.Add(2*hour); now = now.Add(4 * sec) {
+		n.take(now, rule, 40)
+		n.Tick(now, &recorder{})
+		most = max(most, len(n.shardOf(key).records[key].rows))
+	}
+	if most < maxUnstoredRows || most > 2*maxUnstoredRows || n.Unwritten() == 0 {
+		t.Errorf("the record had up to %d rows, and was unwritten %d times", most, n.Unwritten())
+	}
+}
+
+func TestAResetErasesNothingFromTheBill(t *testing.T) {
+	n, late, rule := lone(0), lone(1), monthly(100)
+	n.SetStored(storedUntil(start, start))
+	n.take(start, rule, 30)
+	late.take(start, rule, 5)
+	n.Reset(start.Add(sec), key, rule)
+	n.learn(start.Add(2*sec), late.rowsOf(key))
+	n.take(start.Add(3*sec), rule, 1)
+	expectUsed(t, n, start.Add(3*sec), rule, 1)
+
+	listed, compared := table{}, table{}
+	listed.put(n.changes()...)
+	compared.put(n.Export(nil, PartOf(key), func(limit.Key) bool { return true })...)
+	if listed.billed() != 36 || !maps.EqualFunc(listed, compared, func(a, b Row) bool { return a.Tokens == b.Tokens }) {
+		t.Errorf("the changes bill %d tokens, and a comparison %d, want 36", listed.billed(), compared.billed())
+	}
+	n.SetStored(storedUntil(start.Add(2*day), start))
+	if n.sweepAt(start.Add(2 * day)); len(n.shardOf(key).voided) != 0 {
+		t.Error("the void rows stay for ever")
+	}
+}
