@@ -117,7 +117,7 @@ func New(ctx context.Context, o Options) (*Enforcer, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	e := &Enforcer{opts: o, storage: openStorage(&o), notice: func() <-chan time.Time { return time.After(lifecycle.NoticeTime) }}
+	e := &Enforcer{opts: o, storage: openStorage(ctx, &o), notice: func() <-chan time.Time { return time.After(lifecycle.NoticeTime) }}
 	e.mode = policyMode{e}
 	if o.Ratelimit.on() {
 		e.mode = &dropInMode{Enforcer: e}
@@ -133,7 +133,8 @@ func New(ctx context.Context, o Options) (*Enforcer, error) {
 // prepare creates the parts of an enforcer, and opens its ports.
 func (e *Enforcer) prepare(ctx context.Context) (err error) {
 	o := &e.opts
-	if err = e.newEngine(); err != nil {
+	e.storage.openDatabase(ctx, o, e.clock)
+	if err = e.newEngine(ctx); err != nil {
 		return err
 	}
 	if e.keys, err = e.mode.openKeys(); err != nil {
@@ -158,7 +159,7 @@ func (e *Enforcer) prepare(ctx context.Context) (err error) {
 	return e.newServers()
 }
 
-func (e *Enforcer) newEngine() (err error) {
+func (e *Enforcer) newEngine(ctx context.Context) (err error) {
 	var seed match.Seed
 	if _, err := rand.Read(seed[:]); err != nil {
 		return fmt.Errorf("no randomness for the hash seed: %w", err)
@@ -173,7 +174,7 @@ func (e *Enforcer) newEngine() (err error) {
 	if e.engine, err = engine.New(o); err != nil {
 		return err
 	}
-	e.storage.load(e.clock.Now(), e.engine)
+	e.storage.load(ctx, e.clock.Now(), e.engine)
 	return nil
 }
 

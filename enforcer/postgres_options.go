@@ -77,3 +77,7 @@ func (o *Options) validatePostgres(wrong func(format string, args ...any)) {
 		}
 	}
 }
+
+func (o *PostgresOptions) source() postgres.Source {
+	return postgres.Source{URL: o.URL, URLFile: o.URLFile}
+}

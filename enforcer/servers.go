@@ -59,7 +59,7 @@ func (e *Enforcer) newReporter() *state.Reporter {
 		r.Protection = string(p)
 	}
 	if e.storage != nil {
-		r.Store = e.storage.store
+		r.Store = e.storage
 	}
 	return r
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"iter"
+	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
@@ -14,20 +15,42 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/dbsync"
+	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 )
 
-// storage keeps what clients use at this enforcer, and charges it again after a restart of the pool. A nil
-// storage does nothing.
+// storage keeps what clients have used in a folder, a database or both, and brings it back after a restart of the
+// pool. A nil storage does nothing.
 type storage struct {
 	store    *counts.Store
 	recovery *counts.Recovery // set by attach
+	syncer   *dbsync.Syncer   // nil without a database
 }
 
-func openStorage(o *Options) *storage {
-	if o.Storage == "" {
-		return nil
+func openStorage(ctx context.Context, o *Options) *storage {
+	switch {
+	case o.Storage != "":
+		return &storage{store: counts.Open(o.Storage, o.MaxKeys, o.Log)}
+	case o.Postgres.on():
+		return &storage{store: counts.OpenDatabase(ctx, o.Postgres.source(), o.Postgres.Pool, o.MaxKeys, o.Log)}
 	}
-	return &storage{store: counts.Open(o.Storage, o.MaxKeys, o.Log)}
+	return nil
+}
+
+// openDatabase prepares the sync of the records, and looks up the hash seed of the pool.
+func (s *storage) openDatabase(ctx context.Context, o *Options, c *clock.Clock) {
+	if !o.Postgres.on() {
+		return
+	}
+	s.syncer = dbsync.Open(ctx, dbsync.Options{
+		Source: o.Postgres.source(), Pool: o.Postgres.Pool, Node: o.Node, Retention: o.Postgres.Retention, ResetToJoin: o.Postgres.ResetToJoin,
+		MaxRecords: o.MaxKeys, Now: c.Now, Log: o.Log, Counters: func() int { return s.store.Report().Counters },
+	})
+	if seed := s.syncer.Seed(); seed != (gossip.Seed{}) {
+		s.store.ProposeSeed(seed)
+	}
 }
 
 // newClock returns a clock that does not start before the last stored change.
@@ -48,9 +71,12 @@ func (s *storage) configure(o *engine.Options) {
 }
 
 // load gives the stored records to a new engine.
-func (s *storage) load(now limit.Instant, e *engine.Engine) {
-	if s != nil {
-		s.store.Attach(now, e)
+func (s *storage) load(ctx context.Context, now limit.Instant, e *engine.Engine) {
+	if s == nil {
+		return
+	}
+	if s.store.Attach(now, e); s.syncer != nil {
+		s.syncer.Load(ctx, e)
 	}
 }
 
@@ -62,13 +88,21 @@ func (s *storage) attach(e *engine.Engine, hasPeers bool) {
 }
 
 // restore reports whether the engine has the stored counts. Call it until it does.
-func (s *storage) restore(now limit.Instant) bool { return s == nil || s.recovery.Start(now) }
+func (s *storage) restore(now limit.Instant) bool {
+	return s == nil || (s.syncer == nil || s.syncer.Ready()) && s.recovery.Start(now)
+}
 
 // run stores new counts until ctx ends.
 func (s *storage) run(ctx context.Context, c *clock.Clock) {
-	if s != nil {
-		s.recovery.Run(ctx, lifecycle.PollInterval, c.Now)
+	if s == nil {
+		return
 	}
+	var syncing sync.WaitGroup
+	defer syncing.Wait()
+	if s.syncer != nil {
+		syncing.Go(guard.Func(func() { s.syncer.Run(ctx) }))
+	}
+	s.recovery.Run(ctx, lifecycle.PollInterval, c.Now)
 }
 
 // stop writes the last counts, and closes the file.
@@ -84,7 +118,19 @@ func (s *storage) close() error {
 	if s == nil {
 		return nil
 	}
+	if s.syncer != nil {
+		s.syncer.Close()
+	}
 	return s.store.Close()
+}
+
+// Report describes the storage to operators.
+func (s *storage) Report() *report.Storage {
+	r := s.store.Report()
+	if s.syncer != nil {
+		s.syncer.Describe(r)
+	}
+	return r
 }
 
 // list returns the stored counts for operators.

@@ -12,7 +12,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/apiserver"
 	"github.com/sluice-dev/sluice/enforcer/internal/certificate"
-	"github.com/sluice-dev/sluice/enforcer/internal/counts"
 	"github.com/sluice-dev/sluice/enforcer/internal/guest"
 	"github.com/sluice-dev/sluice/enforcer/internal/journal"
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
@@ -45,7 +44,7 @@ type Reporter struct {
 
 	Membership *membership.Membership
 	Host       *guest.Host
-	Store      *counts.Store
+	Store      interface{ Report() *report.Storage }
 	Keys       *seal.File
 	TLS        *certificate.Files
 	APIServer  *apiserver.Connection
