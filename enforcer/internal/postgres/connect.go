@@ -49,7 +49,7 @@ func (s Source) Connect(ctx context.Context) (*pgx.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
+	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, timeoutOfEachHost(ctx, config))
 	config.DialFunc = (&net.Dialer{KeepAliveConfig: keepAlive}).DialContext
 	config.RuntimeParams["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "sluice")
 	config.ValidateConnect = prepare // after an error, pgx tries the next host
@@ -64,6 +64,19 @@ func (s Source) Connect(ctx context.Context) (*pgx.Conn, error) {
 		return nil, err
 	}
 	return conn, nil
+}
+
+// timeoutOfEachHost divides the caller's time among the hosts, so that a silent one leaves time for the next.
+func timeoutOfEachHost(ctx context.Context, config *pgx.ConnConfig) time.Duration {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return connectTimeout
+	}
+	hosts := map[pgconn.FallbackConfig]bool{{Host: config.Host, Port: config.Port}: true}
+	for _, f := range config.Fallbacks {
+		hosts[pgconn.FallbackConfig{Host: f.Host, Port: f.Port}] = true
+	}
+	return min(connectTimeout, time.Until(deadline)/time.Duration(len(hosts)))
 }
 
 // prepare sets up the session and checks the server, in one round trip.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -156,6 +157,22 @@ func TestUnsuitableServers(t *testing.T) {
 	both := urlOf(t, pgtest.Database(t))
 	both.Host, both.Path = urlOf(t, replica.URL()).Host+","+both.Host, "/postgres"
 	wantProblem(t, tryConnect(t, Source{URL: both.String()}), "")
+}
+
+func TestEachHostGetsItsTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second)
+		defer cancel()
+		for text, want := range map[string]time.Duration{"postgres://a/d": 6 * time.Second, "postgres://a,b,b:6432/d": 2 * time.Second} {
+			config, err := parse(text, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := timeoutOfEachHost(ctx, config); got != want {
+				t.Errorf("each host of %s has %v, want %v", text, got, want)
+			}
+		}
+	})
 }
 
 func TestOutagesHaveStableDescriptions(t *testing.T) {
