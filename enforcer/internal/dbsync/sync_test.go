@@ -73,15 +73,15 @@ func TestABanOfAGlobalLimitAppliesInAllPools(t *testing.T) {
 	t.Parallel()
 	url, banning := pgtest.Database(t), global
 	banning.Ban = "1h"
-	eu, us := start(t, url, "eu"), start(t, url, "us")
+	eu := start(t, url, "eu")
 	eu.setLimits(banning)
-	us.setLimits(banning)
 	eu.spend(banning, "alice", quota)
-	eu.spend(banning, "alice", 1)
-	eu.spend(banning, "alice", -quota)
-	eventually(t, func() string {
-		return unless(us.engine.Records().Len() == 2, "us has %d records, want the counter and its ban", us.engine.Records().Len())
-	})
+	eu.spend(banning, "alice", -quota) // so only the ban can deny
+	eu.awaitSync()
+	us := prepare(t, url, "us")
+	us.setLimits(banning)
+	us.run().awaitUsed(banning, "alice", quota)
+	awaitBill(t, url, "")
 }
 
 func TestKeysAreNeverSQL(t *testing.T) {
