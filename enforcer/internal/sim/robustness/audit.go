@@ -21,11 +21,12 @@ const (
 	auditDenials = 60
 )
 
-// crowdMember is a client with one admitted call.
+// crowdMember is a client with one call, which was admitted or got no answer.
 type crowdMember struct {
 	limit         int
 	name          string
 	used, counted int // by its call, and by the pool at the end
+	call          *Call
 }
 
 // sendCrowd lets each client of the crowd use every quota once, or keep one slot.
@@ -45,8 +46,8 @@ func (r *runner) sendCrowd() {
 			}
 			call.Client, call.Node = fmt.Sprint("crowd-", n), pick(r.rand, ready...)
 			r.send(&call, func() {
-				if call.Outcome == Admitted {
-					r.crowd = append(r.crowd, crowdMember{limit: i, name: call.Client, used: call.Cost})
+				if call.Outcome == Admitted || call.Outcome == NoAnswer {
+					r.crowd = append(r.crowd, crowdMember{limit: i, name: call.Client, used: call.Cost, call: &call})
 				}
 			})
 		}
@@ -69,7 +70,7 @@ func (r *runner) audit() {
 	var drains []*drain
 	for _, c := range r.clients {
 		for _, i := range c.limits {
-			if l := r.Script.Limits[i]; l.isLong() || l.Kind == Slots {
+			if l := r.Script.Limits[i]; l.isLong() && c.adjusts == pays || l.Kind == Slots {
 				drains = append(drains, &drain{client: c, limit: i})
 			}
 		}

@@ -55,7 +55,8 @@ func (a *account) checkBan() string {
 func (a *account) mayLackBan(since time.Duration, c *Call) bool {
 	return slices.ContainsFunc(a.Stalls, func(s Interval) bool { return s.widen(0, unsent).contains(since) }) ||
 		slices.ContainsFunc(a.Events, func(e Event) bool {
-			lost := e.stopsAll() && a.losesRecords(&e) && e.To > since && e.From < c.To
+			unstored := e.missesDatabase() && e.unstored().widen(0, unsent).contains(since)
+			lost := e.stopsAll() && (a.losesRecords(&e) && e.To > since || unstored) && e.From < c.To
 			return lost || e.losesBoth() && e.Kind != Split && e.effect().overlaps(c.Interval)
 		})
 }

@@ -22,7 +22,7 @@ const (
 	// unsent is the same for a long Gossip limit.
 	unsent = 500 * time.Millisecond
 
-	// stored is how long a decision may be missing on the volume.
+	// stored is how long a decision may be missing on the volume, or in a database that is reachable.
 	stored = time.Second
 
 	// prediction is how long Gossip predicts the usage of a node that it does not hear.
@@ -41,6 +41,19 @@ func (e *Event) stopsAll() bool { return e.Fewest == 0 }
 // losesBoth reports whether a counter may lose its owner and its backup at once.
 func (e *Event) losesBoth() bool {
 	return e.stopsAll() || (e.Kind == Kill || e.Kind == Split) && len(e.Nodes) > 1
+}
+
+// missesDatabase reports whether the pool may lack counts that it cannot read from the database during the event.
+func (e *Event) missesDatabase() bool { return e.Outage != "" && e.losesBoth() && e.Kind != Split }
+
+// unstored returns the time of the decisions that are lost if the event misses the database: those that it did not
+// get, and those that the pool made without its counts. Enforcers that all start without it have another hash
+// seed, and drop their counts when they take the stored one.
+func (e *Event) unstored() Interval {
+	if e.Outage == RestoreDatabase {
+		return Interval{0, e.To + unreplicated}
+	}
+	return Interval{e.outage.From, e.To}.widen(stored, unreplicated)
 }
 
 // effect returns the time in which the event may affect decisions.

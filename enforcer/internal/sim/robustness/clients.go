@@ -38,6 +38,7 @@ type behaviour struct {
 	keeps    time.Duration // time from a reservation to its settlement
 	timeout  time.Duration // of its reservations; 0: holdTimeout
 	quits    quitting
+	adjusts  adjusting
 }
 
 const (
@@ -128,6 +129,9 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 		byName := behaviours(l)
 		if s.Previous { // that release drops such a settlement
 			delete(byName, late)
+		}
+		if s.Database && l.Kind == Quota {
+			maps.Copy(byName, adjusters())
 		}
 		for _, name := range slices.Sorted(maps.Keys(byName)) {
 			all = append(all, &client{name: name, limits: []int{i}, behaviour: byName[name]})

@@ -88,6 +88,7 @@ const (
 	Check Op = iota
 	Reserve
 	Settle
+	Reset // of the client, by an operator; only in scripts with a database
 )
 
 // Outcome is the answer to a Call.

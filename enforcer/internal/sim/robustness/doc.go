@@ -7,7 +7,8 @@
 //  4. Shrink removes the parts of a failing script that the failure does not need.
 //
 // There are two clusters. Package simulated runs engines and membership in virtual time, and package
-// processes runs real enforcers in network namespaces. CONTRIBUTING.md has the commands.
+// processes runs real enforcers in network namespaces. Only that one can have a Database.
+// CONTRIBUTING.md has the commands.
 //
 // # Laws
 //
@@ -16,6 +17,7 @@
 //	doubled    no usage is counted twice, and no returned slot stays in use
 //	denied     no client within its limit is denied
 //	quiet      an idle pool sends only its heartbeats
+//	billed     the usage view of the database shows the admitted costs
 //
 // To add a kind of limit, give it a Kind, clients in clients.go, and bounds in bounds.go.
 package robustness

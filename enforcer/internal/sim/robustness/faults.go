@@ -13,26 +13,41 @@ func (r *runner) inject(f Fault) {
 		return
 	}
 	e := Event{Fault: f, Before: size, Fewest: size}
+	switch {
+	case f.Kind.hitsDatabase():
+		r.injectOutage(f)
+		return
+	case f.Outage != "":
+		r.playInOutage(&e)
+	default:
+		r.play(&e)
+	}
+	r.Events = append(r.Events, e)
+}
+
+// play plays the fault of an event, and notes what has happened.
+func (r *runner) play(e *Event) {
+	f, size := e.Fault, e.Before
 	e.From = r.cluster.Now()
 	lasts := time.Duration(f.Millis) * time.Millisecond
 	switch f.Kind {
 	case Rollout:
-		r.rollout(&e)
+		r.rollout(e)
 	case Scale:
-		r.scale(&e)
+		r.scale(e)
 	case Policy:
 		r.factor = 2
 		r.cluster.SetPolicy(policyOf(&r.Script, r.factor))
 		r.wait(2 * time.Second) // enforcers read their files once a second
 	case Kill:
 		e.Nodes = r.selected(f.Node, f.Count)
-		r.crash(&e, e.Nodes, nil)
+		r.crash(e, e.Nodes, nil)
 	case Restart:
 		e.Nodes = slices.Concat(r.selected(f.Node, size), r.guests)
-		r.crash(&e, e.Nodes[:size], r.guests)
+		r.crash(e, e.Nodes[:size], r.guests)
 	case KillGuests:
 		e.Nodes = slices.Clone(r.guests[min(1, len(r.guests)-1):])
-		r.crash(&e, nil, e.Nodes)
+		r.crash(e, nil, e.Nodes)
 	case Pause:
 		e.Nodes = r.selected(f.Node, 1)
 		r.cluster.Pause(e.Nodes[0], lasts)
@@ -45,7 +60,6 @@ func (r *runner) inject(f Fault) {
 		r.cut(lasts, func(a, b int) bool { return slices.Contains(e.Nodes, a) && slices.Contains(e.Nodes, b) })
 	}
 	e.To = r.cluster.Now()
-	r.Events = append(r.Events, e)
 }
 
 // selected returns some enforcers, beginning with the one at a position.

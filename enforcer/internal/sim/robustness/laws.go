@@ -20,6 +20,7 @@ const (
 	Doubled   Law = "doubled"
 	Denial    Law = "denied"
 	Quiet     Law = "quiet"
+	Billed    Law = "billed"
 	Completes Law = "completes" // nodes start and stop, and calls end
 )
 
@@ -59,7 +60,7 @@ func (h *History) Violations() (all []Violation) {
 			}
 		}
 	}
-	return slices.Concat(all, h.checkHonestClients(), h.checkCrowd())
+	return slices.Concat(all, h.checkHonestClients(), h.checkCrowd(), h.checkBills())
 }
 
 // accounts yields an account for each client of each limit, and one for each capacity.
@@ -106,6 +107,7 @@ func (a *account) laws(yield func(Law, func() string) bool) {
 		_ = yield(Bound, a.checkSlotsInUse) && yield(Lost, a.checkSettlements) && yield(Doubled, a.checkFreeSlots)
 	case a.Kind == Banning:
 		yield(Lost, a.checkBan)
+	case a.clients[0].adjusts != pays: // see checkBills
 	case a.isLong():
 		_ = yield(Bound, a.checkQuota) && yield(Lost, a.checkLost) && yield(Doubled, a.checkDoubled)
 	default:
@@ -214,7 +216,9 @@ func (a *account) checkDoubled() string {
 // limit is unavailable, while an event hides the owner.
 func (h *History) checkHonestClients() (all []Violation) {
 	for _, c := range h.clients {
-		refused := slices.DeleteFunc(slices.Clone(c.calls), func(call *Call) bool { return call.Op == Settle || call.audit || !h.isFalseDenial(call) })
+		refused := slices.DeleteFunc(slices.Clone(c.calls), func(call *Call) bool {
+			return call.Op == Settle || call.Op == Reset || call.audit || !h.isFalseDenial(call)
+		})
 		if c.deadline > 0 && len(refused) == 1 && refused[0].Outcome == Unavailable {
 			continue // two lost frames in a row take longer than its deadline
 		}
@@ -255,7 +259,7 @@ func (h *History) checkCrowd() (all []Violation) {
 		}
 		for _, m := range h.crowd {
 			switch {
-			case m.limit != i:
+			case m.limit != i || m.call.Outcome == NoAnswer:
 			case m.counted < m.used-forgotten:
 				wrong[Lost]++
 			case m.counted > m.used:
@@ -273,7 +277,7 @@ func (h *History) checkCrowd() (all []Violation) {
 func (h *History) FalseDenials() (refused, calls int) {
 	for _, c := range h.clients {
 		for _, call := range c.calls {
-			if c.honest && !call.audit && call.Op != Settle {
+			if c.honest && !call.audit && call.Op != Settle && call.Op != Reset {
 				calls++
 				if call.Outcome != Admitted {
 					refused++

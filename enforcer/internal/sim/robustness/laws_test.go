@@ -62,7 +62,7 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 		return Event{Fault: Fault{Kind: kind}, Interval: Interval{0, 2 * time.Second}, Nodes: []int{1}, Before: 3, Fewest: 2}
 	}
 	crowd := func(counted int) *History {
-		return with(historyOf(long, auditChecks(quota)), func(h *History) { h.crowd = []crowdMember{{used: 50, counted: counted}} })
+		return with(historyOf(long, auditChecks(quota)), func(h *History) { h.crowd = []crowdMember{{used: 50, counted: counted, call: checks(1)[0]}} })
 	}
 	idle := func(frames float64) *History {
 		return with(historyOf(rate), func(h *History) { h.IdleFrames = frames })

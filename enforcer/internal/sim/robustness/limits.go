@@ -19,6 +19,8 @@ type Limit struct {
 	Strict bool `json:"strict,omitempty"` // of a SlidingWindow
 	Zoned  bool `json:"zoned,omitempty"`  // a long FixedWindow is a month with a time zone and a start day
 	Huge   bool `json:"huge,omitempty"`   // a long FixedWindow counts hugeUnit for each token
+
+	Global bool `json:"global,omitempty"` // a long limit has scope Global
 }
 
 // Kind is a kind of limit, together with the way in which clients use it.

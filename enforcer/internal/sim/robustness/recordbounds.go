@@ -12,6 +12,9 @@ func (a *account) hasRecords() bool { return a.isLong() && !a.Script.Previous }
 
 // losesRecords reports whether the event may destroy all copies of a record.
 func (h *History) losesRecords(e *Event) bool {
+	if h.Script.Database {
+		return e.missesDatabase() && e.Outage == RestoreDatabase
+	}
 	if h.Script.Storage {
 		return e.Before == 1 && e.Volume != ""
 	}
@@ -27,18 +30,28 @@ func (h *History) mayMissNodes() bool {
 
 // unrecorded returns the tokens that an event removes from the records for good.
 func (a *account) unrecorded(e *Event) float64 {
+	if lost, loses := a.unrecordedTime(e); loses {
+		return a.sum(lost, nil)
+	}
+	return 0
+}
+
+// unrecordedTime returns when the calls with these tokens ended.
+func (a *account) unrecordedTime(e *Event) (lost Interval, loses bool) {
 	last := unsent
 	switch {
 	case a.losesRecords(e):
-		return a.sum(Interval{0, e.effect().To}, nil)
+		return Interval{0, e.effect().To}, true
+	case e.missesDatabase():
+		return e.unstored(), true
 	case !e.crashes():
-		return 0
+		return Interval{}, false
 	case e.losesBoth():
 		last = stored
 	case a.isExact():
 		last = unreplicated
 	}
-	return a.sum(Interval{e.From, e.From}.widen(last, unreplicated), nil)
+	return Interval{e.From, e.From}.widen(last, unreplicated), true
 }
 
 // unseen returns how many tokens the pool may admit above a limit because nodes lack rows during an event. These
@@ -83,8 +96,12 @@ func (a *account) auditExcess() float64 {
 
 // unsettled returns the estimates that count until their holds expire, because an event has lost their receipts.
 func (a *account) unsettled(e *Event) (tokens float64) {
+	lost := Interval{e.From, e.From}.widen(stored, unreplicated)
+	if e.missesDatabase() {
+		lost = e.unstored()
+	}
 	for _, c := range a.calls {
-		if a.settlesCosts() && c.Op == Settle && a.hasRecords() && e.losesBoth() && (Interval{e.From, e.From}).widen(stored, unreplicated).contains(c.To) {
+		if a.settlesCosts() && c.Op == Settle && a.hasRecords() && e.losesBoth() && lost.contains(c.To) {
 			tokens += estimated
 		}
 	}

@@ -15,8 +15,14 @@ func (h *History) Describe(violations []Violation) string {
 	for _, v := range violations[:min(len(violations), maxShown)] {
 		lines = append(lines, "  "+v.String())
 	}
+	describe := func(in Interval, kind FaultKind, nodes []int) {
+		lines = append(lines, fmt.Sprintf("from %v to %v: %s %v", in.From.Round(time.Millisecond), in.To.Round(time.Millisecond), kind, nodes))
+	}
 	for _, e := range h.Events {
-		lines = append(lines, fmt.Sprintf("from %v to %v: %s %v", e.From.Round(time.Millisecond), e.To.Round(time.Millisecond), e.Kind, e.Nodes))
+		describe(e.Interval, e.Kind, e.Nodes)
+	}
+	for _, o := range h.Outages {
+		describe(o.Interval, o.Kind, o.Nodes)
 	}
 	return strings.Join(append(lines, fmt.Sprintf("run it again: -script '%s'", h.Script)), "\n")
 }

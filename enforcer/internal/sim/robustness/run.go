@@ -31,6 +31,10 @@ type History struct {
 	IdleFrames, LastFrames float64
 	Nodes                  int
 
+	// Outages are the faults of the database. Usage is its view after the load.
+	Outages []Outage
+	Usage   map[Payer]int64
+
 	clients  []*client
 	crowd    []crowdMember
 	problems []string // of the run itself, such as a node that does not become ready
@@ -44,13 +48,16 @@ type Event struct {
 
 	// Before is the number of enforcers at its beginning. Fewest is the lowest number that ran during it.
 	Before, Fewest int
+
+	outage Outage // if the fault has one
 }
 
 // runner plays one script.
 type runner struct {
 	*History
-	cluster Cluster
-	rand    *rand.Rand
+	cluster  Cluster
+	database Database // nil unless the script has one
+	rand     *rand.Rand
 
 	enforcers, guests []int // numbers of the nodes that the pool should have
 	numbers           int   // of nodes so far
@@ -71,12 +78,22 @@ type release struct {
 // Run plays a script.
 func Run(s Script, c Cluster) *History {
 	r := &runner{History: &History{Script: s}, cluster: c, rand: rand.New(rand.NewPCG(s.Seed, 1)), factor: 1}
+	if s.Database {
+		r.database, _ = c.(Database)
+	}
+	if r.database == nil && (s.Database || slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind.hitsDatabase() || f.Outage != "" })) {
+		r.problems = []string{`the script needs a database: give it "database":true, and run it with real enforcers`}
+		return r.History
+	}
 	r.clients = clientsOf(&s, r.rand)
 	c.SetPolicy(policyOf(&s, 1))
 	r.startPool()
 	r.sendCrowd()
 	r.Load.From, r.loading = c.Now(), true
-	r.wait(warmUp)
+	if s.Database {
+		r.saveDatabase()
+	}
+	r.wait(r.Load.From + warmUp - c.Now())
 	for _, node := range r.enforcers {
 		c.SaveVolume(node)
 	}
@@ -89,6 +106,10 @@ func Run(s Script, c Cluster) *History {
 		return r.open == 0 && !slices.ContainsFunc(r.releases, func(x release) bool { return x.at < forever })
 	})
 	r.measureIdleTraffic()
+	if s.Database {
+		r.awaitSync()
+		r.Usage = r.database.Usage()
+	}
 	r.audit()
 	r.Stalls = c.Stalls()
 	return r.History
@@ -195,6 +216,7 @@ func (r *runner) request(c *client, node, cost int) {
 			}
 		})
 	case c.parallel == 0:
+		r.adjust(c, call)
 		r.send(call, func() {})
 	default:
 		call.Op, call.Timeout = Reserve, cmp.Or(c.timeout, holdTimeout)

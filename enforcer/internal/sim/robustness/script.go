@@ -13,6 +13,9 @@ type Script struct {
 	Guests    int    `json:"guests,omitempty"`
 	Storage   bool   `json:"storage,omitempty"`
 
+	// Database stores the counts in PostgreSQL, instead of Storage. Enforcers then start again under new names.
+	Database bool `json:"database,omitempty"`
+
 	// Static gives the enforcers a fixed list of peers. Otherwise discovery follows them, as in Kubernetes.
 	Static bool `json:"static,omitempty"`
 
@@ -40,6 +43,9 @@ func (s Script) String() string {
 	return string(text)
 }
 
+// stores reports whether counts outlast all enforcers.
+func (s Script) stores() bool { return s.Storage || s.Database }
+
 // Fault is one event in a script. The pool has recovered before the next one begins.
 type Fault struct {
 	Kind FaultKind `json:"kind"`
@@ -50,12 +56,15 @@ type Fault struct {
 
 	Millis int    `json:"millis,omitempty"` // how long it lasts
 	Volume Volume `json:"volume,omitempty"` // of the first enforcer, when it starts again
+
+	// Outage is a fault of the database that begins before this one, and ends after it.
+	Outage FaultKind `json:"outage,omitempty"`
 }
 
 // FaultKind is what happens in a Fault.
 type FaultKind string
 
-// The kinds of fault.
+// The kinds of fault. database.go has more.
 const (
 	Rollout    FaultKind = "rollout"    // the enforcers are replaced one by one
 	Scale      FaultKind = "scale"      // enforcers stop or start together
@@ -161,6 +170,9 @@ func simplifications(s Script) (all []Script) {
 	}
 	for i := range s.Faults {
 		with(true, func(s *Script) { s.Faults = slices.Delete(slices.Clone(s.Faults), i, i+1) })
+	}
+	for i, f := range s.Faults {
+		with(f.Outage != "", func(s *Script) { s.Faults = slices.Clone(s.Faults); s.Faults[i].Outage = "" })
 	}
 	with(s.Guests > 0, func(s *Script) { s.Guests = 0 })
 	with(s.Storage, func(s *Script) { s.Storage = false })

@@ -36,7 +36,7 @@ func (h *History) mayBeLost(reserve *Call, by time.Duration) bool {
 		switch {
 		case e.effect().From > by || reserve.From > e.effect().To:
 			return false
-		case e.stopsAll() && h.Script.Storage && e.Volume == "":
+		case e.stopsAll() && h.Script.stores() && e.Volume == "" && !e.missesDatabase():
 			return e.widen(stored, aftermath).overlaps(reserve.Interval)
 		}
 		return e.losesBoth() || e.crashes() && e.effect().overlaps(reserve.Interval) && slices.Contains(e.Nodes, reserve.Node)
@@ -109,7 +109,7 @@ func (a *account) leaked() (n float64) {
 		crashed := slices.ContainsFunc(a.Events, func(e Event) bool {
 			return e.crashes() && slices.Contains(e.Nodes, c.Node) && Interval{e.From, e.From}.widen(unreplicated, 0).overlaps(c.Interval)
 		})
-		if c.Op == Reserve && (c.Outcome == NoAnswer || crashed) || c.Op == Settle && a.mayBeLost(c.releases, c.To) && a.Script.Storage {
+		if c.Op == Reserve && (c.Outcome == NoAnswer || crashed) || c.Op == Settle && a.mayBeLost(c.releases, c.To) && a.Script.stores() {
 			n++
 		}
 	}

@@ -31,6 +31,9 @@ type answer struct {
 func (c *Cluster) Send(call *robustness.Call, done func()) {
 	p := c.node(call.Node).process
 	send, timeout := p.sendHTTP, robustness.CallTimeout
+	if call.Op == robustness.Reset {
+		send = p.reset
+	}
 	if call.Deadline > 0 {
 		send = p.sendGRPC
 		// A reservation keeps the long timeout. On a busy machine, answers miss a short deadline, and each
@@ -84,7 +87,7 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 	if call.Op == robustness.Reserve {
 		path, body.Timeout = "/v1/reserve/"+robustness.Domain, call.Timeout.String()
 	}
-	switch code, text, err := p.post(ctx, p.HTTP+path, body); {
+	switch code, text, err := p.send(ctx, http.MethodPost, p.HTTP+path, body); {
 	case err != nil:
 		return answer{outcome: robustness.NoAnswer}, nil
 	case code == http.StatusOK:
@@ -102,13 +105,13 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 	}
 }
 
-// post sends a value as JSON, and returns the status and the body of the answer.
-func (p *process) post(ctx context.Context, target string, value any) (code int, body []byte, err error) {
+// send sends a value as JSON, and returns the status and the body of the answer.
+func (p *process) send(ctx context.Context, method, target string, value any) (code int, body []byte, err error) {
 	text, err := json.Marshal(value)
 	if err != nil {
 		return 0, nil, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+target, bytes.NewReader(text))
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+target, bytes.NewReader(text))
 	if err != nil {
 		return 0, nil, err
 	}
@@ -163,8 +166,7 @@ func (p *process) decide(ctx context.Context, call *robustness.Call) (d *limitsv
 
 // Used implements robustness.Cluster. It is the owner's count, or the highest estimate.
 func (c *Cluster) Used(position int, client string) (used int) {
-	question := inspect.Client{Name: inspect.Name{Namespace: namespace, Policy: robustness.Domain, Limit: robustness.LimitName(position)}, Key: []string{client}}
-	owner := ""
+	question, owner := clientOf(position, client), ""
 	for _, p := range c.ready() {
 		if owner != "" && owner != p.Name {
 			continue
@@ -178,9 +180,27 @@ func (c *Cluster) Used(position int, client string) (used int) {
 	return used
 }
 
+func clientOf(position int, name string) inspect.Client {
+	return inspect.Client{Name: inspect.Name{Namespace: namespace, Policy: robustness.Domain, Limit: robustness.LimitName(position)}, Key: []string{name}}
+}
+
+// reset resets the client of a call at the admin port.
+func (p *process) reset(ctx context.Context, call *robustness.Call) (answer, error) {
+	switch code, text, err := p.send(ctx, http.MethodPut, p.Admin+"/v1/keys", clientOf(call.Limits[0], call.Client)); {
+	case err != nil:
+		return answer{outcome: robustness.NoAnswer}, nil
+	case code == http.StatusOK:
+		return answer{outcome: robustness.Admitted}, nil
+	case code == http.StatusServiceUnavailable:
+		return answer{outcome: robustness.Unavailable}, nil
+	default:
+		return answer{}, fmt.Errorf("a reset gets %d: %s", code, text)
+	}
+}
+
 // look reads the counter of a client at the admin port.
 func (p *process) look(ctx context.Context, client inspect.Client) (counter inspect.Counter, err error) {
-	code, text, err := p.post(ctx, p.Admin+"/v1/keys", client)
+	code, text, err := p.send(ctx, http.MethodPost, p.Admin+"/v1/keys", client)
 	if err != nil {
 		return counter, err
 	}

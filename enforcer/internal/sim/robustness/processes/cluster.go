@@ -1,5 +1,5 @@
 // Package processes is a robustness.Cluster of real enforcers. It runs on Linux, and needs the programs ip
-// and unshare.
+// and unshare, and PostgreSQL.
 //
 // The test moves into a network namespace of its own, where each cluster gets a block of addresses, and each
 // node one of them. So many clusters can run at the same time, and routing rules can drop the packets between
@@ -43,6 +43,7 @@ type Cluster struct {
 	stalls   *stall.Monitor
 	began    time.Time
 	nodes    []*node
+	database database
 
 	tick     *time.Ticker
 	finished chan func() // callbacks of the calls that have ended
@@ -58,16 +59,20 @@ func New(t testing.TB, s robustness.Script, binaries Binaries, stalls *stall.Mon
 	var err error
 	c.stage, err = program.NewStageIn(t.Context(), dir, io.Discard)
 	c.must(err)
+	if s.Database {
+		c.must(c.startDatabase())
+	}
 	return c
 }
 
-// Close kills all nodes.
+// Close kills all nodes, and the database.
 func (c *Cluster) Close() {
 	c.tick.Stop()
 	c.stage.Kill()
 	for _, n := range c.nodes {
 		n.release()
 	}
+	c.closeDatabase()
 }
 
 // must ends the test if the cluster itself has failed.
@@ -102,13 +107,19 @@ func (c *Cluster) policyFile() string { return filepath.Join(c.stage.Dir, "polic
 func (c *Cluster) SetPolicy(limits []policy.Limit) {
 	type object = map[string]any
 	var specs []object
-	for _, l := range limits {
+	for i, l := range limits {
 		var spec object
 		text, err := json.Marshal(l)
 		c.must(err)
 		c.must(json.Unmarshal(text, &spec))
 		if l.InFlight != nil { // the API allows only one of the two
 			delete(spec, "rate")
+		}
+		if c.script.Limits[i].Global {
+			spec["scope"] = "Global"
+		}
+		if c.script.Database && c.script.Limits[i].IsBilled() {
+			spec["keyVisibility"] = "Plain"
 		}
 		specs = append(specs, spec)
 	}
@@ -160,7 +171,7 @@ func (c *Cluster) Cut(between func(a, b int) bool) {
 			}
 		}
 	}
-	c.must(c.subnet.cut(links))
+	c.must(c.subnet.cut(&c.subnet.betweenNodes, links))
 }
 
 // SaveVolume implements robustness.Cluster.

@@ -70,7 +70,9 @@ var subnets atomic.Uint32
 // subnet is the block of addresses of one cluster.
 type subnet struct {
 	prefix string
-	broken [][2]int // links, from one node to another
+
+	// The links that are cut, from one address to another.
+	betweenNodes, toDatabase [][2]int
 }
 
 func newSubnet() *subnet {
@@ -82,17 +84,17 @@ func (s *subnet) host(node int) string { return fmt.Sprint(s.prefix, node+1) }
 
 func (s *subnet) address(node, port int) string { return fmt.Sprintf("%s:%d", s.host(node), port) }
 
-// cut drops the packets on some links, and repairs all others. Enforcers send from their gossip address.
-// Clients are not affected, because a connection to a local address comes from that same address.
-func (s *subnet) cut(links [][2]int) error {
+// cut drops the packets on some links, and repairs the others that were broken. Enforcers send from their gossip
+// address. Clients are not affected, because a connection to a local address comes from that same address.
+func (s *subnet) cut(broken *[][2]int, links [][2]int) error {
 	var commands strings.Builder
 	rules := func(verb string, links [][2]int) {
 		for _, l := range links {
 			fmt.Fprintf(&commands, "rule %s priority 10 from %s to %s lookup 1\n", verb, s.host(l[0]), s.host(l[1]))
 		}
 	}
-	rules("del", s.broken)
+	rules("del", *broken)
 	rules("add", links)
-	s.broken = links
+	*broken = links
 	return ip(commands.String())
 }

@@ -34,6 +34,7 @@ type node struct {
 	volume volume
 	saved  files
 
+	role        robustness.Role
 	state       robustness.State
 	starts      int
 	process     *process      // of the last start; nil after release
@@ -63,7 +64,7 @@ func (n *node) start(role robustness.Role) error {
 		return errors.Join(err, conn.Close())
 	}
 	p := &process{Enforcer: e, grpc: conn, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}}
-	n.process, n.state = p, robustness.Starting
+	n.process, n.role, n.state = p, role, robustness.Starting
 	go p.awaitReady(n.cluster.stage.Context)
 	return nil
 }
@@ -74,9 +75,12 @@ func (n *node) newEnforcer(role robustness.Role) (*program.Enforcer, error) {
 	if role == robustness.PreviousRelease {
 		binary = c.binaries.Previous
 	}
-	if role == robustness.Guest { // each Envoy has a new name
+	switch {
+	case role == robustness.Guest: // each Envoy has a new name
 		name, flags = fmt.Sprintf("guest-%d-%d", n.number, n.starts), []string{"--policies-from-peers"}
-	} else if c.script.Storage {
+	case c.script.Database: // and so has each pod of a Deployment
+		name, flags = fmt.Sprint(name, "-", n.starts), append(flags, "--postgres-url", c.databaseURL(n.number))
+	case c.script.Storage:
 		flags = append(flags, "--storage", string(n.volume))
 	}
 	e, err := c.stage.NewEnforcer(name, binary, flags...)

@@ -30,6 +30,7 @@ var (
 	driver   = robustness.NewDriver(flag.CommandLine, 5)
 	enforcer = flag.String("enforcer", "", "absolute path of the enforcer to check (default: build the working tree)")
 	previous = flag.String("previous", "", "commit of the previous release (default: no mixed pools)")
+	database = flag.Bool("database", false, "give every seed a database, instead of two in five")
 
 	binaries processes.Binaries
 	stalls   *stall.Monitor
@@ -67,15 +68,38 @@ func prepare(ctx context.Context) (err error) {
 func TestSeeds(t *testing.T) { driver.Run(t, generate, play) }
 
 // generate starts every fourth seed with the previous release. If no fault of the seed would start an
-// enforcer of this release, a crash comes first.
+// enforcer of this release, a crash comes first. Of five other seeds, one has only faults of a database, and one
+// has them among its own.
 func generate(seed uint64) robustness.Script {
 	s := robustness.Generate(seed)
-	s.Previous = *previous != "" && seed%4 == 0
+	s.Previous = *previous != "" && seed%4 == 0 && !*database
+	switch {
+	case s.Previous:
+	case seed%5 == 1:
+		return robustness.WithDatabaseFaults(s)
+	case seed%5 == 2 || *database:
+		return robustness.WithMixedFaults(s)
+	}
 	mixes := func(f robustness.Fault) bool { return f.Kind == robustness.Rollout || f.Kind == robustness.Kill }
 	if s.Previous && !slices.ContainsFunc(s.Faults, mixes) {
 		s.Faults = slices.Insert(s.Faults, 0, robustness.Fault{Kind: robustness.Kill, Count: 1, Millis: 100})
 	}
 	return s
+}
+
+// CI runs only the first four seeds for each change.
+func TestTheFirstSeedsHaveTheFaultsOfTheDatabase(t *testing.T) {
+	var faults []robustness.Fault
+	for seed := range uint64(4) {
+		if s := generate(seed + 1); s.Database {
+			faults = append(faults, s.Faults...)
+		}
+	}
+	for _, kind := range []robustness.FaultKind{robustness.KillDatabase, robustness.CutDatabase, robustness.RestoreDatabase, robustness.Restart} {
+		if !slices.ContainsFunc(faults, func(f robustness.Fault) bool { return f.Kind == kind && f.Outage == "" }) {
+			t.Errorf("the faults %v lack %s", faults, kind)
+		}
+	}
 }
 
 // adapt removes from a script what real processes cannot do.
@@ -95,6 +119,9 @@ func adapt(s robustness.Script) robustness.Script {
 func play(t *testing.T, s robustness.Script) robustness.Result {
 	if s = adapt(s); s.Previous && *previous == "" {
 		t.Fatal("the script starts with the previous release: name its commit with -previous")
+	}
+	if s.Database && (s.Previous || s.Storage) {
+		t.Fatal(`a script with "database" can have neither "previous" nor "storage"`)
 	}
 	h, dir := run(t, s, binaries)
 	violations := h.Violations()

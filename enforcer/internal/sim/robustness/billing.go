@@ -1,0 +1,154 @@
+package robustness
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+// This file has the law of the usage view, and the clients that only this law checks. Change it together with
+// docs/guarantees.md.
+
+// adjusting is how a client of a Quota gets tokens back.
+type adjusting uint8
+
+const (
+	pays    adjusting = iota
+	refunds           // every adjustEvery-th call after its burst refunds refundCost
+	resets            // an operator resets it instead of that call
+)
+
+const (
+	adjustEvery = 5
+	refundCost  = 2
+)
+
+// adjusters returns the further clients of a Quota in a script with a database.
+func adjusters() map[string]behaviour {
+	const every = 700 * time.Millisecond
+	return map[string]behaviour{
+		"refunded": {honest: true, burst: 8, cost: 5, every: every, adjusts: refunds},
+		"reset":    {honest: true, burst: 8, cost: 5, every: every, adjusts: resets},
+	}
+}
+
+// adjust turns the client's next call into a refund or a reset, if one is due.
+func (r *runner) adjust(c *client, call *Call) {
+	switch {
+	case c.sent <= c.burst || c.sent%adjustEvery != 0:
+	case c.adjusts == refunds:
+		call.Cost = -refundCost
+	case c.adjusts == resets && slices.Contains(r.enforcers, call.Node):
+		call.Op, call.Cost, call.Deadline = Reset, 0, 0
+	}
+}
+
+// IsBilled reports whether the view has the limit.
+func (l Limit) IsBilled() bool { return l.isLong() }
+
+// span is a range of tokens.
+type span struct{ low, high int }
+
+// checkBills compares the view with what each client was admitted.
+func (h *History) checkBills() (all []Violation) {
+	if !h.Script.Database {
+		return nil
+	}
+	rest := maps.Clone(h.Usage)
+	check := func(position int, client string, want span) (detail string) {
+		payer, unit := Payer{LimitName(position), client}, int64(h.Script.Limits[position].unit())
+		got, low, high := rest[payer], int64(want.low)*unit, int64(want.high)*unit
+		if delete(rest, payer); got < low || got > high {
+			return fmt.Sprintf("client %s has %d tokens in the view, want %d to %d", client, got, low, high)
+		}
+		return ""
+	}
+	for a := range h.accounts {
+		if !a.IsBilled() {
+			continue
+		}
+		if detail := check(a.position, a.clients[0].name, a.bill()); detail != "" {
+			all = append(all, Violation{Billed, a.Limit, detail})
+		}
+	}
+	wrong := map[int][]string{}
+	for _, m := range h.crowd {
+		if a := (&account{History: h, Limit: h.Script.Limits[m.limit], calls: []*Call{m.call}}); a.IsBilled() {
+			if detail := check(m.limit, m.name, a.bill()); detail != "" {
+				wrong[m.limit] = append(wrong[m.limit], detail)
+			}
+		}
+	}
+	for position, details := range wrong {
+		all = append(all, Violation{Billed, h.Script.Limits[position], fmt.Sprintf("%s; %d clients of the crowd are wrong", details[0], len(details))})
+	}
+	if maps.DeleteFunc(rest, func(_ Payer, tokens int64) bool { return tokens == 0 }); len(rest) > 0 {
+		all = append(all, Violation{Law: Billed, Detail: fmt.Sprintf("the view has usage that no call explains: %.300s", fmt.Sprint(rest))})
+	}
+	return all
+}
+
+// bill returns what the view may show for the client. It is one number if all calls had an answer, all costs are
+// known, and no event could lose any. A reset changes nothing: it gives the quota back, but the usage has happened.
+func (a *account) bill() (sum span) {
+	answered := map[*Call]*Call{} // the first settlement of each reservation that got an answer
+	for _, c := range slices.Backward(a.calls) {
+		if c.Op == Settle && (c.Outcome == Admitted || c.Outcome == Unknown) {
+			answered[c.releases] = c
+		}
+	}
+	for _, c := range a.calls {
+		var cost span
+		switch {
+		case c.audit || c.Op == Settle || c.Op == Reset:
+		case c.Op == Reserve:
+			cost = a.billOfHold(c, answered[c])
+		case c.Outcome == NoAnswer || a.tokens(c) != 0 && a.mayBeUnbilled(c):
+			cost = span{min(0, c.Cost), max(0, c.Cost)}
+		default:
+			cost = span{a.tokens(c), a.tokens(c)}
+		}
+		sum = span{sum.low + cost.low, sum.high + cost.high}
+	}
+	sum.low = max(0, sum.low-int(a.total(always, a.uncharged)))
+	return sum
+}
+
+// billOfHold returns the cost of a reservation. Settle is nil if the client has not settled it.
+func (a *account) billOfHold(reserve, settle *Call) span {
+	kept := 0 // the most that stays charged without a settlement
+	if a.Kind == Priced {
+		kept = maxCost
+	}
+	switch {
+	case reserve.Outcome == Denied || reserve.Outcome == Unavailable:
+		return span{}
+	case reserve.Outcome == NoAnswer:
+		return span{0, kept}
+	case settle == nil || settle.Aborted:
+		if a.mayBeUnbilled(reserve) {
+			return span{0, kept}
+		}
+		return span{min(1, kept), kept}
+	case a.mayBeUnbilled(settle) || settle.Outcome == Unknown && a.mayBeLost(reserve, settle.To):
+		return span{0, max(kept, settle.Cost)}
+	}
+	return span{settle.Cost, settle.Cost}
+}
+
+// mayBeUnbilled reports whether an event may have destroyed all copies of what a call has charged.
+func (a *account) mayBeUnbilled(c *Call) bool {
+	return slices.ContainsFunc(a.Events, func(e Event) bool {
+		lost, loses := a.unrecordedTime(&e)
+		return loses && lost.contains(c.To)
+	})
+}
+
+// uncharged returns the tokens that onUnreachable admitted beyond the limit. The owner does not count them.
+func (a *account) uncharged(e *Event) float64 {
+	if !a.isExact() || a.Kind == Always || len(a.clients) == 0 {
+		return 0
+	}
+	return min(a.withoutOwner(e, a.sizeAt(e.To), 0), max(0, a.sum(Interval{0, e.effect().To}, isLoad)-a.sizeAt(e.From)))
+}
