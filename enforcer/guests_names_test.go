@@ -1,0 +1,45 @@
+package enforcer_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/pgtest"
+)
+
+// A guest never reaches the database, so each of its hosts stores the names of its clients.
+func TestTheUsageViewNamesTheClientsOfAGuest(t *testing.T) {
+	url := pgtest.Start(t).URL()
+	db, err := pgx.Connect(t.Context(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close(t.Context())
+	path := filepath.Join(t.TempDir(), "web.yaml")
+	writePolicy(t, path, strings.Replace(perHour(10), "name: per-client,", "name: per-client, keyVisibility: Plain,", 1))
+	host := startPool(t, 1, enforcer.Options{Policies: path, Postgres: enforcer.PostgresOptions{URL: url}})[0]
+	guest := start(t, enforcer.Options{Node: "envoy", PoliciesFromPeers: true, Peers: host.Gossip})
+	named := func() error {
+		var tokens int64
+		err := db.QueryRow(t.Context(), `SELECT coalesce(sum(tokens), 0) FROM sluice.usage WHERE key = '{alice}'`).Scan(&tokens)
+		if err == nil && tokens != 4 {
+			err = fmt.Errorf("alice has used %d tokens, want 4", tokens)
+		}
+		return err
+	}
+	guest.check("web", "alice", 4)
+	guest.eventually("the view has the name", named)
+
+	if err := host.stop(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := db.Exec(t.Context(), "DELETE FROM sluice.clients"); err != nil {
+		t.Fatal(err)
+	}
+	start(t, host.options).eventually("the next host stores the name too", named)
+}
