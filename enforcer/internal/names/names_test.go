@@ -22,6 +22,7 @@ func newTable(maxNames int) *Table {
 	plan.SetLimits(map[uint64]string{shop: "shop", blog: "blog"})
 	t := New(maxNames, plan)
 	t.SetLimits(map[uint64]bool{shop: true, blog: true})
+	t.TakeAll(nil) // searches once after SetLimits; later calls rely on the queues
 	return t
 }
 
