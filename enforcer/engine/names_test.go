@@ -115,7 +115,7 @@ func TestANameIsNewAgainAfterAnHour(t *testing.T) {
 
 func TestANewSeedClearsTheNames(t *testing.T) {
 	p := newCurrentPool(t, 2, plainKey("month", "1h"))
-	p.boot(1) // with a seed of its own, until it hears of the pool's
+	p.boot(1) // with a seed of its own, until it receives the pool's
 	e := p.nodes[1]
 	ask(e, p.Now(), client("a"))
 	wantNames(t, e, true, "a")

@@ -39,7 +39,7 @@ func checkScope(f *faults, field string, l *Limit) {
 	}
 }
 
-// checkGlobalRate reports a rate that is too short for a Global limit. Pools hear of each other's usage after about
+// checkGlobalRate reports a rate that is too short for a Global limit. Pools receive each other's usage after about
 // a second, in which each of them could admit much of such a rate.
 func checkGlobalRate(f *faults, field string, l *Limit, params *decide.Params) {
 	if l.Scope != ScopeGlobal || l.Algorithm == FairShare || *params == (decide.Params{}) || params.Period() > limit.Minute {

@@ -49,7 +49,7 @@ func (b *nameBatch) noteIn(table *names.Table) {
 
 // nameSender passes the names of a guest's clients to its host. It is safe for concurrent use.
 type nameSender struct {
-	table *names.Table // nil: there are none
+	table *names.Table // nil: the guest keeps no names
 
 	mu        sync.Mutex
 	hostTable string    // answer.NameTable of the last answer

@@ -623,7 +623,7 @@ spec:
                         together. The policy needs the same namespace and name in each cluster, and
                         the limit the same name, key and rates. Pools sync about once a second, so
                         sharing Exact is exact only within a pool. A pool without a database counts
-                        its own requests, and the status of the policy says so.
+                        its own requests, and the status of the policy reports that.
 
                         Each rate of a Global limit, also in an override, must take more than a
                         minute to refill. That time is rate.per, or for a token bucket rate.per ×
