@@ -55,7 +55,14 @@ func (a *applier) applyAll(ctx context.Context, pool *v1alpha1.EnforcerPool, app
 	if err != nil {
 		return nil, unchangedKeys(pool), err
 	}
-	in := workload.Input{Pool: pool, Image: a.image, PullPolicy: a.pullPolicy, New: current == nil, Replaced: replaced.asReplaced(pool)}
+	name, err := a.postgresPoolName(ctx, pool)
+	if err != nil {
+		return current.after(appliedVersion{}, "").with(replaced), unchangedKeys(pool), err
+	}
+	in := workload.Input{
+		Pool: pool, Image: a.image, PullPolicy: a.pullPolicy, PostgresPoolName: name,
+		New: current == nil, Replaced: replaced.asReplaced(pool),
+	}
 	wanted, obsolete := workload.Objects(in)
 	var errs []error
 	for _, o := range obsolete {
@@ -77,7 +84,7 @@ func (a *applier) applyAll(ctx context.Context, pool *v1alpha1.EnforcerPool, app
 		}
 	}
 	errs = append(errs, a.scaleReplaced(ctx, pool, current, replaced))
-	if err := errors.Join(errs...); err != nil || replaced == nil || len(wanted) > 0 && !current.complete() {
+	if err := errors.Join(errs...); err != nil || replaced == nil || len(wanted) > 0 && !current.takesOver(pool, users.enforcers) {
 		return state, keys, err
 	}
 	return state, keys, a.prune(ctx, pool, replaced.object)

@@ -30,17 +30,18 @@ func (r *poolReconciler) trustCertificates(ctx context.Context, pool *v1alpha1.E
 	return leaf, err
 }
 
-// poolsWithCertificate returns a function that maps an object to the pools whose spec.tls names
+// poolsThatMount returns a function that maps an object to the pools whose spec.tls or spec.storage names
 // it. Kind is Secret or ConfigMap.
-func poolsWithCertificate(cache client.Reader, kind string) handler.MapFunc {
+func poolsThatMount(cache client.Reader, kind string) handler.MapFunc {
 	return func(ctx context.Context, o client.Object) (all []reconcile.Request) {
 		var pools v1alpha1.EnforcerPoolList
 		if err := cache.List(ctx, &pools, client.InNamespace(o.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
-			logf.FromContext(ctx).Error(err, "Cannot list the pools that use a certificate", "kind", kind, "name", o.GetName())
+			logf.FromContext(ctx).Error(err, "Cannot list the pools that mount an object", "kind", kind, "name", o.GetName())
 		}
 		for i := range pools.Items {
 			tls, ref := pools.Items[i].Spec.TLS, v1alpha1.CACertificateRef{Kind: kind, Name: o.GetName()}
-			if tls != nil && (kind == "Secret" && tls.SecretName == ref.Name || slices.Contains(tls.Authorities(), ref)) {
+			inTLS := tls != nil && (kind == "Secret" && tls.SecretName == ref.Name || slices.Contains(tls.Authorities(), ref))
+			if postgres := pools.Items[i].Postgres(); inTLS || postgres != nil && kind == "Secret" && postgres.SecretRef.Name == ref.Name {
 				all = append(all, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&pools.Items[i])})
 			}
 		}

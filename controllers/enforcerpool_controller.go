@@ -124,7 +124,9 @@ func (r *poolReconciler) reconcileWorkload(ctx context.Context, s *poolScope) er
 	s.facts.podProblems, s.facts.terminating, podsErr = r.podProblems(ctx, s.pool)
 	claims, claimsErr := r.applier.pendingClaims(ctx, s.facts.workload)
 	s.facts.noVolumes = claimsProblem(claims)
-	return errors.Join(applyErr, keysErr, trustErr, autoscalerErr, podsErr, claimsErr)
+	s.facts.postgresPoolName, _ = r.applier.postgresPoolName(ctx, s.pool) // applyErr has the error
+	secretErr := r.applier.checkPostgresSecret(ctx, s.pool)
+	return errors.Join(applyErr, keysErr, trustErr, secretErr, autoscalerErr, podsErr, claimsErr)
 }
 
 // memoryOf returns the memory of a pool, and creates it for a new pool.

@@ -67,12 +67,17 @@ func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []
 	if err != nil {
 		return assemble.Result{}, err
 	}
-	return assemble.Document(assemble.Input{
+	apart := whyApart(s.facts.enforcers) != ""
+	result := assemble.Document(assemble.Input{
 		Pool: s.pool.Name, Policies: policies, Gateways: s.gateways(), Routes: s.routes(),
 		Barred: rejected, Domains: s.pool.Spec.Domains, Namespaces: named,
 		Defaults: s.pool.Spec.Defaults, Protection: s.pool.Spec.Protection, Oldest: oldestOf(s.pool, observed, r.applier.image),
-		Previous: s.memory.document(), Cache: s.memory.compiled,
-	}), nil
+		Previous: s.memory.document(), Cache: s.memory.compiled, Database: s.facts.mayHaveDatabase(s.pool) && !apart,
+	})
+	if apart {
+		pointToThePool(result.Outcomes, s.pool.Name)
+	}
+	return result, nil
 }
 
 // dropUndecided removes the results that the first poll of the enforcers may change, so that their status stays until then.

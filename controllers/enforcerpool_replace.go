@@ -32,7 +32,7 @@ const (
 func (a *applier) workloads(ctx context.Context, pool *v1alpha1.EnforcerPool) (current, replaced *workloadState, err error) {
 	name := client.ObjectKey{Namespace: pool.Namespace, Name: workload.Name(pool)}
 	needed, other := client.Object(&appsv1.Deployment{}), client.Object(&appsv1.StatefulSet{})
-	if pool.Spec.Storage != nil {
+	if pool.HasVolumes() {
 		needed, other = other, needed
 	}
 	if pool.BuiltByOperator() {
@@ -56,6 +56,12 @@ func (w *workloadState) complete() bool {
 	return w != nil && w.object.GetDeletionTimestamp().IsZero() && w.rolledOut() && w.ready >= w.desired
 }
 
+// takesOver reports whether the workload that w replaces may be deleted. With a database, the new enforcers must
+// sync first. Otherwise a wrong password would leave the counts only in memory.
+func (w *workloadState) takesOver(pool *v1alpha1.EnforcerPool, enforcers []enforcer) bool {
+	return w.complete() && syncsAwaited(pool, w, enforcers) == ""
+}
+
 // with adds the pods of the workload that w replaces. They belong to the same pool.
 func (w *workloadState) with(replaced *workloadState) *workloadState {
 	if replaced == nil {
@@ -67,6 +73,7 @@ func (w *workloadState) with(replaced *workloadState) *workloadState {
 	}
 	sum.replicas += replaced.replicas
 	sum.ready += replaced.ready
+	sum.replacing = true
 	return &sum
 }
 

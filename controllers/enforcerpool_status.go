@@ -38,6 +38,8 @@ type poolFacts struct {
 	enforcers     []enforcer
 	guests        []enforcer       // outside the pool's pods
 	gateways      *attach.PoolPlan // nil before the first plan; may be of an older generation
+
+	postgresPoolName string // "" without a database, or if it is unknown
 }
 
 // writeStatus writes the status of a pool if it changed. It returns the time until the next pass,
@@ -84,7 +86,7 @@ func (r *poolReconciler) recordEvent(pool *v1alpha1.EnforcerPool, before []metav
 func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha1.EnforcerPoolStatus {
 	status := *pool.Status.DeepCopy()
 	status.ObservedGeneration = pool.Generation
-	status.GossipKeyRotation = f.rotation
+	status.GossipKeyRotation, status.PostgresPoolName = f.rotation, f.postgresPoolName
 	status.Document = nil
 	if p := f.published; p != nil {
 		status.Document = &v1alpha1.DocumentStatus{Digest: p.digest, Policies: int32(len(p.document.Policies)), Bytes: p.bytes}
@@ -109,7 +111,10 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 	}
 	all = append(append(all, f.readyCondition(all, lagging)), f.optionalConditions(pool)...)
 	all = append(all, f.protectedCondition(pool))
-	for _, kind := range []string{v1alpha1.ConditionProgressing, v1alpha1.ConditionAvailable, v1alpha1.ConditionScaling, v1alpha1.ConditionStalled, v1alpha1.ConditionCountsStored} {
+	for _, kind := range []string{
+		v1alpha1.ConditionProgressing, v1alpha1.ConditionAvailable, v1alpha1.ConditionScaling, v1alpha1.ConditionStalled,
+		v1alpha1.ConditionCountsStored, v1alpha1.ConditionGlobalLimitsShared,
+	} {
 		if !slices.ContainsFunc(all, func(c metav1.Condition) bool { return c.Type == kind }) {
 			meta.RemoveStatusCondition(&status.Conditions, kind)
 		}
@@ -120,12 +125,15 @@ func poolStatus(pool *v1alpha1.EnforcerPool, f poolFacts, now time.Time) v1alpha
 }
 
 // optionalConditions returns the conditions that a pool has only at times: Scaling with an
-// autoscaler, CountsStored with storage, and Stalled during a failed rollout.
+// autoscaler, CountsStored with storage, GlobalLimitsShared with a database, and Stalled during a failed rollout.
 func (f *poolFacts) optionalConditions(pool *v1alpha1.EnforcerPool) (all []metav1.Condition) {
 	if c := scalingCondition(f.autoscaler); c != nil {
 		all = append(all, *c)
 	}
 	if c := f.storedCondition(pool); c != nil {
+		all = append(all, *c)
+	}
+	if c := f.sharedCondition(pool); c != nil {
 		all = append(all, *c)
 	}
 	if c := f.progressingCondition(pool); c.Reason == v1alpha1.ReasonStuck {

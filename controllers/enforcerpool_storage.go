@@ -19,6 +19,8 @@ func notStored(s *report.Storage) string {
 		return "does not store them"
 	case s.Lost:
 		return "may have lost counts: " + shorten(s.Problem, maxRejection)
+	case s.Database != nil && s.Database.Problem != "":
+		return "" // databaseStateOf decides when this is an outage
 	case s.Problem != "":
 		return "cannot store them: " + shorten(s.Problem, maxRejection)
 	}
@@ -37,7 +39,7 @@ func (f *poolFacts) storedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 	c := &metav1.Condition{Type: v1alpha1.ConditionCountsStored, Status: metav1.ConditionFalse}
 	var problems []string
 	for _, e := range f.enforcers {
-		if problem := cmp.Or(e.problem, e.notStored); problem != "" {
+		if problem := cmp.Or(e.problem, e.database.outage, e.notStored); problem != "" {
 			problems = append(problems, e.name+" "+problem)
 		}
 	}
@@ -49,6 +51,9 @@ func (f *poolFacts) storedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 		c.Reason, c.Message = v1alpha1.ReasonNoEnforcers, "the pool has no ready enforcer"
 	case len(problems) > 0:
 		c.Reason = v1alpha1.ReasonNotStored
+		if len(outages(f.enforcers)) > 0 {
+			c.Reason = v1alpha1.ReasonNotSynced
+		}
 		c.Message += "; " + enumerate(problems)
 	default:
 		c.Status, c.Reason = metav1.ConditionTrue, v1alpha1.ReasonStored

@@ -19,6 +19,7 @@ type workloadState struct {
 	pods                              *corev1.PodSpec
 	desired, replicas, ready, updated int32  // numbers of pods
 	observed                          bool   // they are those of the current spec
+	replacing                         bool   // the workload of the other kind still exists
 	image                             string // of the current spec
 	stuck                             string // why a rollout makes no progress, or ""
 	failure                           string // why pods cannot be created, or ""
@@ -101,6 +102,8 @@ func (f *poolFacts) progressingCondition(pool *v1alpha1.EnforcerPool) metav1.Con
 		c.Status, c.Reason, c.Message = metav1.ConditionFalse, v1alpha1.ReasonBuildFailed, f.workloadError.Error()
 		if certificate := (*certificateError)(nil); errors.As(f.workloadError, &certificate) {
 			c.Reason = v1alpha1.ReasonInvalidCertificateRef
+		} else if secret := (*missingSecretError)(nil); errors.As(f.workloadError, &secret) {
+			c.Reason = v1alpha1.ReasonInvalidSecretRef
 		}
 		return c
 	}
@@ -115,6 +118,9 @@ func (f *poolFacts) progressingCondition(pool *v1alpha1.EnforcerPool) metav1.Con
 	c.Message = fmt.Sprintf("%d of %d enforcers match the spec", w.updated, w.desired)
 	if old := w.replicas - w.updated - f.terminating; old > 0 {
 		c.Message += fmt.Sprintf("; %d old ones still run", old)
+	}
+	if awaited := syncsAwaited(pool, w, f.enforcers); w.replacing && awaited != "" {
+		c.Message += "; the StatefulSet stays until " + awaited
 	}
 	if w.failure != "" {
 		c.Message += "; pods cannot be created: " + w.failure

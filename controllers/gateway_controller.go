@@ -92,9 +92,9 @@ func (r *gatewayReconciler) setup(ctx context.Context, mgr ctrl.Manager, o *Opti
 		Complete(r))
 }
 
-// ifCertificate returns the request if a Secret has the certificate of a pool.
+// ifCertificate returns the request if a pool mounts a Secret, which may have its certificate.
 func (r *gatewayReconciler) ifCertificate(ctx context.Context, secret client.Object) []reconcile.Request {
-	if len(poolsWithCertificate(r.client, "Secret")(ctx, secret)) == 0 {
+	if len(poolsThatMount(r.client, "Secret")(ctx, secret)) == 0 {
 		return nil
 	}
 	return []reconcile.Request{{NamespacedName: allGateways}}

@@ -60,6 +60,7 @@ type enforcer struct {
 	keys         string // fingerprints of its gossip keys, first the one that seals
 	members      int    // enforcers that it is connected to, and itself; 0 if it does not report them
 	disconnected string // which part of the pool it is disconnected from; "" for none
+	database     databaseState
 	versions     policyVersions
 }
 
@@ -213,7 +214,7 @@ func (t *tracker) dropDocuments() {
 func (e *enforcer) setState(s *report.State, versions policyVersions) {
 	e.version, e.digest, e.rejected, e.versions = s.Version, digestOf(s), s.Refused, versions
 	e.keys, e.notStored = strings.Join(s.GossipKeys, " "), notStored(s.Storage)
-	e.protection = s.Protection
+	e.protection, e.database = s.Protection, databaseStateOf(s)
 }
 
 // setPeers counts the enforcers that e is connected to. States has the running enforcers of the
@@ -278,7 +279,7 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 	same := func(a, b enforcer) bool {
 		return a.name == b.name && a.problem == b.problem && a.digest == b.digest && a.rejected == b.rejected &&
 			a.keys == b.keys && a.notStored == b.notStored && a.members == b.members && a.disconnected == b.disconnected &&
-			a.protection == b.protection
+			a.protection == b.protection && a.database == b.database
 	}
 	pool = !slices.EqualFunc(o.enforcers, next.enforcers, same) || !slices.EqualFunc(o.guests, next.guests, same) || o.oldest != next.oldest
 	arrived := next.traffic.namespacesBeyond(o.traffic)

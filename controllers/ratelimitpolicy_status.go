@@ -58,6 +58,7 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	if programmed.Status == metav1.ConditionTrue {
 		programmed.Message += f.roomAdvice(policy.Spec.Limits) + f.sharingAdvice(policy.Spec.Limits) + f.chargeAdvice(policy.Spec.Limits)
 	}
+	programmed.Message += f.scopeAdvice()
 	ready := readyCondition(accepted, programmed)
 	// A problem of a target comes first, because it lasts longer than a pending enforcer.
 	if problem := f.setAncestors(&status, accepted, programmed, now); problem != nil && accepted.Status == metav1.ConditionTrue {

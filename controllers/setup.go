@@ -131,39 +131,21 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 	if err != nil {
 		return err
 	}
-	states, policyRequests, poolRequests := newPoolCache(), &requestSource{}, &requestSource{}
+	states := newPoolCache()
 	if o.Metrics != nil {
 		err := errors.Join(o.Metrics.Register(metrics{states}), o.Metrics.Register(conditionMetrics{mgr.GetClient(), o.Namespace, mgr.Elected()}))
 		if err != nil {
 			return err
 		}
 	}
-	clients := newClients(o.HTTP, &stateToken{create: observerTokens(mgr.GetClient(), o.Namespace), now: o.Now})
-	collector := &collector{
-		namespace:      o.Namespace,
-		cache:          states,
-		discover:       o.Discover,
-		fetch:          newVersionProbe(clients, o.Now).fetch,
-		now:            o.Now,
-		policyRequests: policyRequests,
-		poolRequests:   poolRequests,
-		log:            mgr.GetLogger().WithName("collector"),
-		commands:       make(chan command),
-	}
+	return addReconcilers(ctx, mgr, &o, states)
+}
+
+// addReconcilers connects the reconcilers and the collector, and adds them to a manager.
+func addReconcilers(ctx context.Context, mgr ctrl.Manager, o *Options, states *poolCache) error {
 	recorder := &eventWriter{client: mgr.GetClient(), log: mgr.GetLogger().WithName("events")}
-	pool := &poolReconciler{
-		client:         mgr.GetClient(),
-		statuses:       &statusWriter{client: mgr.GetClient()},
-		publisher:      &publisher{client: mgr.GetClient(), live: mgr.GetAPIReader()},
-		applier:        &applier{client: mgr.GetClient(), live: mgr.GetAPIReader(), image: o.Image, pullPolicy: o.PullPolicy, random: rand.Reader},
-		cache:          states,
-		collector:      collector,
-		clients:        clients,
-		policyRequests: policyRequests,
-		events:         recorder,
-		now:            o.Now,
-		memory:         map[string]*poolMemory{},
-	}
+	policyRequests, poolRequests := &requestSource{}, &requestSource{}
+	pool := poolReconcilerFor(mgr, o, states, recorder, policyRequests, poolRequests)
 	policy := &policyReconciler{
 		client:    mgr.GetClient(),
 		statuses:  &statusWriter{client: mgr.GetClient()},
@@ -188,8 +170,37 @@ func Setup(ctx context.Context, mgr ctrl.Manager, o Options) error {
 			return err
 		}
 	}
-	return errors.Join(mgr.Add(collector), pool.setup(mgr, o.Namespace, poolRequests), policy.setup(mgr, policyRequests),
-		gateways.setup(ctx, mgr, &o), misplaced.setup(mgr), access.setup(mgr))
+	return errors.Join(mgr.Add(pool.collector), pool.setup(mgr, o.Namespace, poolRequests), policy.setup(mgr, policyRequests),
+		gateways.setup(ctx, mgr, o), misplaced.setup(mgr), access.setup(mgr))
+}
+
+// poolReconcilerFor returns the reconciler of pools, with its collector.
+func poolReconcilerFor(mgr ctrl.Manager, o *Options, states *poolCache, recorder *eventWriter, policyRequests, poolRequests *requestSource) *poolReconciler {
+	clients := newClients(o.HTTP, &stateToken{create: observerTokens(mgr.GetClient(), o.Namespace), now: o.Now})
+	collector := &collector{
+		namespace:      o.Namespace,
+		cache:          states,
+		discover:       o.Discover,
+		fetch:          newVersionProbe(clients, o.Now).fetch,
+		now:            o.Now,
+		policyRequests: policyRequests,
+		poolRequests:   poolRequests,
+		log:            mgr.GetLogger().WithName("collector"),
+		commands:       make(chan command),
+	}
+	return &poolReconciler{
+		client:         mgr.GetClient(),
+		statuses:       &statusWriter{client: mgr.GetClient()},
+		publisher:      &publisher{client: mgr.GetClient(), live: mgr.GetAPIReader()},
+		applier:        &applier{client: mgr.GetClient(), live: mgr.GetAPIReader(), image: o.Image, pullPolicy: o.PullPolicy, random: rand.Reader},
+		cache:          states,
+		collector:      collector,
+		clients:        clients,
+		policyRequests: policyRequests,
+		events:         recorder,
+		now:            o.Now,
+		memory:         map[string]*poolMemory{},
+	}
 }
 
 // specChanges selects updates with a new generation, or with another object of the same name.
@@ -209,7 +220,7 @@ var notOnlyStatus = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 //
 //   - its spec, or an object that it owns
 //   - one of its policies, also one that moves to another pool
-//   - a certificate that it uses
+//   - a certificate that it uses, or the Secret of its database
 //   - the problem of one of its pods
 //   - the labels of a namespace, if it selects namespaces by labels
 //   - the state of its Gateways, or their routes
@@ -235,8 +246,8 @@ func (r *poolReconciler) setup(mgr ctrl.Manager, namespace string, requests *req
 	}
 	return pool.
 		Watches(&v1alpha1.RateLimitPolicy{}, handler.EnqueueRequestsFromMapFunc(toPool), builder.WithPredicates(specChanges)).
-		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(poolsWithCertificate(r.client, "Secret"))).
-		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(poolsWithCertificate(r.client, "ConfigMap"))).
+		WatchesMetadata(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(poolsThatMount(r.client, "Secret"))).
+		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(poolsThatMount(r.client, "ConfigMap"))).
 		Watches(&corev1.Pod{}, handler.EnqueueRequestsFromMapFunc(poolOfPod), builder.WithPredicates(podProblemChanges)).
 		WatchesMetadata(&corev1.Namespace{}, handler.EnqueueRequestsFromMapFunc(r.poolsWithSelector), builder.WithPredicates(predicate.LabelChangedPredicate{})).
 		WatchesRawSource(requests).

@@ -47,7 +47,7 @@ const (
 	// progress. A pool with spec.serviceName does not have it.
 	//
 	// Reasons for True: RolledOut, RollingOut.
-	// Reasons for False: BuildFailed, InvalidCertificateRef, Stuck.
+	// Reasons for False: BuildFailed, InvalidCertificateRef, InvalidSecretRef, Stuck.
 	ConditionProgressing = "Progressing"
 
 	// ConditionStalled says that a pool needs help, for kstatus. It is True while
@@ -71,8 +71,16 @@ const (
 	// enforcers count without it.
 	//
 	// Reasons for True: Stored.
-	// Reasons for False: NotStored, NoEnforcers, NoVolumes.
+	// Reasons for False: NotStored, NotSynced, NoEnforcers, NoVolumes.
 	ConditionCountsStored = "CountsStored"
+
+	// ConditionGlobalLimitsShared says whether a pool counts its limits with scope
+	// Global together with the other pools of its database. It is absent without a
+	// database. Ready does not depend on it, because enforcers count without it.
+	//
+	// Reasons for True: Shared.
+	// Reasons for False: CountedApart, NotSynced, NoEnforcers.
+	ConditionGlobalLimitsShared = "GlobalLimitsShared"
 
 	// ConditionProtected says whether a pool keeps namespaces from each other's
 	// quotas. The message says what is open, and which setting closes it. Ready
@@ -171,7 +179,7 @@ const (
 
 	// ReasonStuck: the replacement made no progress for ten minutes. The message
 	// quotes the Deployment, and names the pods that are not ready, with the
-	// reason of each. With spec.storage, the reason stays RollingOut.
+	// reason of each. With volumes, the reason stays RollingOut.
 	ReasonStuck = "Stuck"
 
 	// ReasonBuildFailed: the API server rejected an object of the pool. The
@@ -182,6 +190,10 @@ const (
 	// or that has no usable certificate. The message names the field and the
 	// object.
 	ReasonInvalidCertificateRef = "InvalidCertificateRef"
+
+	// ReasonInvalidSecretRef: spec.storage.postgres names a Secret that does not
+	// exist.
+	ReasonInvalidSecretRef = "InvalidSecretRef"
 
 	// ReasonScaling: the autoscaler has a value for each of its metrics.
 	ReasonScaling = "Scaling"
@@ -196,6 +208,18 @@ const (
 	// ReasonNotStored: the newest counts of an enforcer are only in its memory,
 	// or it may have lost counts in the last hour. The message names the enforcer and its problem.
 	ReasonNotStored = "NotStored"
+
+	// ReasonNotSynced: an enforcer has not synced with the database for more than
+	// ten seconds, or not since its start. The message has the cause.
+	ReasonNotSynced = "NotSynced"
+
+	// ReasonShared: every ready enforcer syncs its Global limits. The message names
+	// the pools that share them.
+	ReasonShared = "Shared"
+
+	// ReasonCountedApart: the pool stores its counts in the database, but cannot
+	// share them with the other pools. The message has the cause.
+	ReasonCountedApart = "CountedApart"
 
 	// ReasonNoVolumes: no PersistentVolumeClaim of the pool has a volume, so
 	// spec.storage can still change. The message names the StorageClass.

@@ -254,11 +254,11 @@ type EnforcerPoolSpec struct {
 	// +kubebuilder:validation:Maximum=100000000
 	MaxKeys *int32 `json:"maxKeys,omitempty"`
 
-	// Storage gives each enforcer a volume for its counts. The volume survives the
-	// pod, so the counts survive the loss of all enforcers. Without storage, all
-	// quotas reset after such a loss.
+	// Storage keeps the counts on a volume for each enforcer, or in PostgreSQL. So
+	// they survive the loss of all enforcers. Without storage, all quotas reset
+	// after such a loss.
 	//
-	// The enforcers then run in a StatefulSet NAME-enforcers instead of a
+	// With volumes, the enforcers run in a StatefulSet NAME-enforcers instead of a
 	// Deployment. You can set or remove this field at any time: the enforcers of
 	// both share their counts until the new ones are ready. The condition
 	// CountsStored says whether it works.

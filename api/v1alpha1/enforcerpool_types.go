@@ -10,7 +10,7 @@ import (
 // ConfigMaps named sluice-NAME.
 //
 // The operator runs the enforcers in a Deployment NAME-enforcers or, with
-// spec.storage, in a StatefulSet of the same name. It also manages Services, a
+// volumes, in a StatefulSet of the same name. It also manages Services, a
 // PodDisruptionBudget, a NetworkPolicy, a ServiceAccount with its Role, the
 // Secret of the gossip keys and, with spec.autoscaling, a
 // HorizontalPodAutoscaler. Proxies call the Service sluice-NAME, or sluice for
@@ -32,8 +32,8 @@ import (
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 // +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 48 && !self.metadata.name.contains('.')",message="the name of a pool has at most 48 characters and no '.': it becomes part of other names"
 // +kubebuilder:validation:XValidation:rule="!self.metadata.name.matches('(^|-)enforcers$')",message="the name of a pool is not 'enforcers' and does not end with '-enforcers': Service sluice-x-enforcers would be of this pool and of pool sluice-x; use another word"
-// +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 42 || !has(self.spec) || !has(self.spec.storage)",message="the name of a pool with spec.storage has at most 42 characters, because the names of its pods are longer: remove storage, or create a pool with a shorter name"
-// +kubebuilder:validation:XValidation:rule="!has(self.spec) || !has(self.spec.storage) || !has(oldSelf.spec) || !has(oldSelf.spec.storage) || self.spec.storage == oldSelf.spec.storage || has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'NoVolumes')",fieldPath=".spec.storage",message="the volumes of running enforcers cannot change: remove storage, wait until the pool is Ready, delete the old PersistentVolumeClaims, and set the new storage"
+// +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 42 || !has(self.spec) || !has(self.spec.storage) || has(self.spec.storage.postgres)",message="the name of a pool with spec.storage has at most 42 characters, because the names of its pods are longer: remove storage, set storage.postgres, or create a pool with a shorter name"
+// +kubebuilder:validation:XValidation:rule="!has(self.spec) || !has(self.spec.storage) || !has(oldSelf.spec) || !has(oldSelf.spec.storage) || has(self.spec.storage.postgres) || has(oldSelf.spec.storage.postgres) || self.spec.storage == oldSelf.spec.storage || has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'NoVolumes')",fieldPath=".spec.storage",message="the volumes of running enforcers cannot change: remove storage, wait until the pool is Ready, delete the old PersistentVolumeClaims, and set the new storage"
 type EnforcerPool struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -69,7 +69,8 @@ type EnforcerPoolStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
 	// Conditions are Published, Available, Progressing, Scaling, Stalled,
-	// CountsStored, Protected, RotatingKey, GatewaysProgrammed and Ready.
+	// CountsStored, GlobalLimitsShared, Protected, RotatingKey, GatewaysProgrammed
+	// and Ready.
 	//
 	// +optional
 	// +listType=map
@@ -92,6 +93,13 @@ type EnforcerPoolStatus struct {
 	// +optional
 	Image string `json:"image,omitempty"`
 
+	// PostgresPoolName is the name of the pool in its database:
+	// spec.storage.postgres.poolName, or its default.
+	//
+	// +optional
+	// +kubebuilder:validation:MaxLength=128
+	PostgresPoolName string `json:"postgresPoolName,omitempty"`
+
 	// Document describes the published document.
 	//
 	// +optional
@@ -102,7 +110,7 @@ type EnforcerPoolStatus struct {
 	// +optional
 	Enforcers *EnforcerCount `json:"enforcers,omitempty"`
 
-	// Workload is the state of the Deployment or, with spec.storage, of the
+	// Workload is the state of the Deployment or, with volumes, of the
 	// StatefulSet. It is absent with spec.serviceName.
 	//
 	// +optional

@@ -4,7 +4,7 @@ data:
   resource.customizations.health.sluice.dev_RateLimitPolicy: &health |
     local acting = {
       Invalid = true, DomainConflict = true, PoolNotFound = true, NotAllowedByPool = true,
-      PublishFailed = true, BuildFailed = true, InvalidCertificateRef = true, Stuck = true,
+      PublishFailed = true, BuildFailed = true, InvalidCertificateRef = true, InvalidSecretRef = true, Stuck = true,
       WrongNamespace = true, GatewayNotInPool = true, Unsupported = true, Forbidden = true,
       HookConflict = true, PatchDisabled = true, PatchRejected = true, FilterMissing = true,
     }

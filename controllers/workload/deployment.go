@@ -61,7 +61,7 @@ func (in Input) pod() corev1.PodSpec {
 	return corev1.PodSpec{
 		ServiceAccountName:            Name(in.Pool),
 		EnableServiceLinks:            new(false),
-		TerminationGracePeriodSeconds: new(int64(graceSeconds)),
+		TerminationGracePeriodSeconds: new(in.gracePeriod()),
 		SecurityContext:               in.podSecurityContext(),
 		ImagePullSecrets:              spec.ImagePullSecrets,
 		NodeSelector:                  spec.NodeSelector,
@@ -70,12 +70,12 @@ func (in Input) pod() corev1.PodSpec {
 		PriorityClassName:             spec.PriorityClassName,
 		TopologySpreadConstraints:     in.topologySpread(),
 		Containers:                    []corev1.Container{in.container()},
-		Volumes: append([]corev1.Volume{
+		Volumes: slices.Concat([]corev1.Volume{
 			{Name: "journal", VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}},
 			{Name: "gossip-keys", VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
 				SecretName: KeySecret(in.Pool), DefaultMode: in.secretMode(),
 			}}},
-		}, in.tlsVolumes()...),
+		}, in.tlsVolumes(), in.postgresVolumes()),
 	}
 }
 
@@ -108,7 +108,7 @@ func (in Input) container() corev1.Container {
 		VolumeMounts: slices.Concat([]corev1.VolumeMount{
 			{Name: "journal", MountPath: journalFolder},
 			{Name: "gossip-keys", MountPath: keyFolder, ReadOnly: true},
-		}, in.tlsMounts(), in.storageMounts()),
+		}, in.tlsMounts(), in.storageMounts(), in.postgresMounts()),
 	}
 }
 
@@ -134,7 +134,7 @@ func (in Input) args() []string {
 	if networks := in.Pool.Spec.TrustedProxies; networks != nil {
 		args = append(args, "--trusted-proxies="+join(networks))
 	}
-	return slices.Concat(args, in.protectionArgs(), in.tlsArgs(), in.storageArgs())
+	return slices.Concat(args, in.protectionArgs(), in.tlsArgs(), in.storageArgs(), in.postgresArgs())
 }
 
 func join[T ~string](values []T) string {

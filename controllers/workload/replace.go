@@ -19,7 +19,7 @@ const (
 
 // Kind returns the kind of the workload that a pool needs.
 func Kind(pool *v1alpha1.EnforcerPool) string {
-	if pool.Spec.Storage != nil {
+	if pool.HasVolumes() {
 		return KindStatefulSet
 	}
 	return KindDeployment
@@ -35,7 +35,7 @@ func RunsPods(o client.Object) bool {
 }
 
 func (in Input) workload() client.Object {
-	if in.Pool.Spec.Storage == nil {
+	if !in.Pool.HasVolumes() {
 		return in.deployment()
 	}
 	return in.statefulSet()

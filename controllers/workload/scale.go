@@ -109,7 +109,7 @@ func (in Input) topologySpread() []corev1.TopologySpreadConstraint {
 // possible. It ignores the old pods during a rollout, because they are deleted soon.
 func (in Input) spreadOver(topology string) corev1.TopologySpreadConstraint {
 	revision := appsv1.DefaultDeploymentUniqueLabelKey
-	if in.Pool.Spec.Storage != nil {
+	if in.Pool.HasVolumes() {
 		revision = appsv1.StatefulSetRevisionLabel
 	}
 	return corev1.TopologySpreadConstraint{

@@ -11,7 +11,7 @@ const (
 	countsFolder = "/var/lib/sluice-counts"
 )
 
-// statefulSet returns the workload of a pool with storage. Its selector, claims, serviceName and
+// statefulSet returns the workload of a pool with volumes. Its selector, claims, serviceName and
 // podManagementPolicy must not change in later releases, because those of a StatefulSet cannot.
 func (in Input) statefulSet() *appsv1.StatefulSet {
 	storage := in.Pool.Spec.Storage
@@ -40,14 +40,14 @@ func (in Input) statefulSet() *appsv1.StatefulSet {
 
 // storageArgs returns the flag for the folder that storageMounts mounts.
 func (in Input) storageArgs() []string {
-	if in.Pool.Spec.Storage == nil {
+	if !in.Pool.HasVolumes() {
 		return nil
 	}
 	return []string{"--storage=" + countsFolder}
 }
 
 func (in Input) storageMounts() []corev1.VolumeMount {
-	if in.Pool.Spec.Storage == nil {
+	if !in.Pool.HasVolumes() {
 		return nil
 	}
 	return []corev1.VolumeMount{{Name: countsVolume, MountPath: countsFolder}}

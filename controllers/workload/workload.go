@@ -54,7 +54,10 @@ type Input struct {
 	// PullPolicy is the pull policy of Image if the pool does not name one. It may be empty.
 	PullPolicy corev1.PullPolicy
 
-	// New reports whether the pool has no Deployment yet, or with spec.storage no StatefulSet. A
+	// PostgresPoolName is the name of the pool in its database. A pool with spec.storage.postgres needs it.
+	PostgresPoolName string
+
+	// New reports whether the pool has no Deployment yet, or with volumes no StatefulSet. A
 	// new one needs a number of replicas also if the spec of the pool has none. Later, others may
 	// change that number.
 	New bool

@@ -104,6 +104,12 @@ type Database struct {
 	Unwritten uint64 `json:"unwritten,omitempty"`
 }
 
+// MaxSyncAge is the SyncAge above which conditions, alerts and the plugin report an outage.
+const MaxSyncAge = 10 * time.Second
+
+// Stale reports whether the last sync is older than MaxSyncAge.
+func (d *Database) Stale() bool { return d.SyncAge > MaxSyncAge.Seconds() }
+
 // Known is a parameter of GET /v1/state: the digest of a document that the caller knows. It may
 // be repeated. If that document is in force, the answer omits the policies, which keeps it
 // short. Older enforcers ignore the parameter.

@@ -40,6 +40,7 @@ type fakeEnforcer struct {
 	usage      report.Usage // of every limit
 	traffic    []report.Traffic
 	unsupplied []report.Unsupplied
+	storage    *report.Storage
 	keys       []string // fingerprints of its gossip keys
 	old        bool     // like a release without the field cost
 	maxVersion int      // of the documents that it says it reads; 0 for that of this release
@@ -138,6 +139,13 @@ func (e *fakeEnforcer) receive(traffic []report.Traffic, unsupplied ...report.Un
 	e.traffic, e.unsupplied = traffic, unsupplied
 }
 
+// syncs sets what the enforcer reports about its database, an hour after its start.
+func (e *fakeEnforcer) syncs(d report.Database) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.storage, e.started = &report.Storage{Database: &d}, time.Now().Add(-time.Hour)
+}
+
 // attachments returns the Gateways and the routes in the enforcer's document.
 func (e *fakeEnforcer) attachments() ([]string, []policy.Route) {
 	e.mu.Lock()
@@ -221,7 +229,7 @@ func (e *fakeEnforcer) ServeHTTP(resp http.ResponseWriter, req *http.Request) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	state := report.State{Node: e.name, Version: "v0.9.0", Started: e.started, Now: time.Now(), Ready: e.document != nil, GossipKeys: e.keys}
-	state.Traffic, state.Unsupplied = e.traffic, e.unsupplied
+	state.Traffic, state.Unsupplied, state.Storage = e.traffic, e.unsupplied, e.storage
 	state.MaxVersion = cmp.Or(e.maxVersion, policy.MaxVersion)
 	if e.document != nil {
 		state.Document = &report.Document{Digest: e.digests.Document}

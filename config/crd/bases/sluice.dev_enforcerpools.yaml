@@ -63,7 +63,7 @@ spec:
           ConfigMaps named sluice-NAME.
 
           The operator runs the enforcers in a Deployment NAME-enforcers or, with
-          spec.storage, in a StatefulSet of the same name. It also manages Services, a
+          volumes, in a StatefulSet of the same name. It also manages Services, a
           PodDisruptionBudget, a NetworkPolicy, a ServiceAccount with its Role, the
           Secret of the gossip keys and, with spec.autoscaling, a
           HorizontalPodAutoscaler. Proxies call the Service sluice-NAME, or sluice for
@@ -2491,11 +2491,11 @@ spec:
                   rule: self.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               storage:
                 description: |-
-                  Storage gives each enforcer a volume for its counts. The volume survives the
-                  pod, so the counts survive the loss of all enforcers. Without storage, all
-                  quotas reset after such a loss.
+                  Storage keeps the counts on a volume for each enforcer, or in PostgreSQL. So
+                  they survive the loss of all enforcers. Without storage, all quotas reset
+                  after such a loss.
 
-                  The enforcers then run in a StatefulSet NAME-enforcers instead of a
+                  With volumes, the enforcers run in a StatefulSet NAME-enforcers instead of a
                   Deployment. You can set or remove this field at any time: the enforcers of
                   both share their counts until the new ones are ready. The condition
                   CountsStored says whether it works.
@@ -2503,6 +2503,72 @@ spec:
                   The PersistentVolumeClaims stay when you remove this field, scale down or
                   delete the pool. Delete them yourself.
                 properties:
+                  postgres:
+                    description: |-
+                      Postgres stores the counts in a PostgreSQL database instead of volumes. Size
+                      and storageClassName are then ignored. Pools with the same database share
+                      their limits with scope Global. docs/postgres.md has the details.
+                    properties:
+                      poolName:
+                        description: |-
+                          PoolName is the name of this pool in the database. Each pool needs its own,
+                          also in another cluster. The default is CLUSTER/NAMESPACE/NAME, where CLUSTER
+                          is the beginning of the UID of the namespace kube-system. Set it if a rebuilt
+                          cluster should continue with the counts of this pool.
+                        maxLength: 128
+                        minLength: 1
+                        type: string
+                        x-kubernetes-validations:
+                        - message: the name of a pool in the database is made of letters,
+                            digits, '.', '_', '/' and '-', and begins with a letter
+                            or digit
+                          rule: self.matches('^[A-Za-z0-9][A-Za-z0-9._/-]*$')
+                      resetToJoin:
+                        description: |-
+                          ResetToJoin lets the pool reset all its counts if it cannot share Global
+                          limits otherwise. The condition GlobalLimitsShared then has the reason
+                          CountedApart. Remove the field when that condition is True.
+                        type: boolean
+                      retention:
+                        default: 400d
+                        description: |-
+                          Retention is how long the database keeps the usage of a period after its
+                          end. It is a number of days or hours, such as 90d or 2160h, and at least 3d.
+                        maxLength: 16
+                        type: string
+                        x-kubernetes-validations:
+                        - message: use a number of days from 3d to 9999d, or of hours
+                            from 72h to 99999h
+                          rule: self.matches('^([3-9]|[1-9][0-9]{1,3})d$') || self.matches('^[0-9]{1,5}h$')
+                            && duration(self) >= duration('72h')
+                      secretRef:
+                        description: |-
+                          SecretRef names the connection string, such as
+                          postgresql://USER:PASSWORD@HOST:5432/DATABASE. Enforcers have all keys of the
+                          Secret as files in /etc/sluice/postgres, and use ca.crt, tls.crt and tls.key
+                          for TLS. A change of the Secret needs no restart.
+                        properties:
+                          key:
+                            default: uri
+                            description: Key with the connection string. The default
+                              fits the Secrets of CloudNativePG.
+                            maxLength: 253
+                            type: string
+                            x-kubernetes-validations:
+                            - message: 'write a key of the Secret, such as uri: it
+                                is made of letters, digits, ''.'', ''_'' and ''-'''
+                              rule: self.matches('^[.]?[A-Za-z0-9_-][A-Za-z0-9._-]*$')
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                    required:
+                    - secretRef
+                    type: object
                   size:
                     anyOf:
                     - type: integer
@@ -2866,7 +2932,8 @@ spec:
               conditions:
                 description: |-
                   Conditions are Published, Available, Progressing, Scaling, Stalled,
-                  CountsStored, Protected, RotatingKey, GatewaysProgrammed and Ready.
+                  CountsStored, GlobalLimitsShared, Protected, RotatingKey, GatewaysProgrammed
+                  and Ready.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -3112,13 +3179,19 @@ spec:
                   kstatus considers an object without a status ready.
                 format: int64
                 type: integer
+              postgresPoolName:
+                description: |-
+                  PostgresPoolName is the name of the pool in its database:
+                  spec.storage.postgres.poolName, or its default.
+                maxLength: 128
+                type: string
               service:
                 description: Service is the name of the Service that proxies call.
                 maxLength: 253
                 type: string
               workload:
                 description: |-
-                  Workload is the state of the Deployment or, with spec.storage, of the
+                  Workload is the state of the Deployment or, with volumes, of the
                   StatefulSet. It is absent with spec.serviceName.
                 properties:
                   desired:
@@ -3164,16 +3237,18 @@ spec:
             pool sluice-x; use another word'
           rule: '!self.metadata.name.matches(''(^|-)enforcers$'')'
         - message: 'the name of a pool with spec.storage has at most 42 characters,
-            because the names of its pods are longer: remove storage, or create a
-            pool with a shorter name'
+            because the names of its pods are longer: remove storage, set storage.postgres,
+            or create a pool with a shorter name'
           rule: size(self.metadata.name) <= 42 || !has(self.spec) || !has(self.spec.storage)
+            || has(self.spec.storage.postgres)
         - fieldPath: .spec.storage
           message: 'the volumes of running enforcers cannot change: remove storage,
             wait until the pool is Ready, delete the old PersistentVolumeClaims, and
             set the new storage'
           rule: '!has(self.spec) || !has(self.spec.storage) || !has(oldSelf.spec)
-            || !has(oldSelf.spec.storage) || self.spec.storage == oldSelf.spec.storage
-            || has(oldSelf.status) && has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c,
+            || !has(oldSelf.spec.storage) || has(self.spec.storage.postgres) || has(oldSelf.spec.storage.postgres)
+            || self.spec.storage == oldSelf.spec.storage || has(oldSelf.status) &&
+            has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c,
             c.reason == ''NoVolumes'')'
     served: true
     storage: true

@@ -1,0 +1,148 @@
+package controllers
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+const (
+	// freshSyncAge is the highest age of the last sync while all is well. Enforcers sync at least every second.
+	freshSyncAge = 3 * time.Second
+
+	// startTime is how long after its start an enforcer may have a low sync age although it has never synced.
+	// It is above report.MaxSyncAge.
+	startTime = 15 * time.Second
+
+	// maxApart is the maximum length of the reason why a pool counts apart, in bytes. It includes the remedy.
+	maxApart = 500
+)
+
+// databaseState is what an enforcer reports about PostgreSQL. It does not change with each poll.
+type databaseState struct {
+	used   bool   // the enforcer has a database
+	proven bool   // it has run for startTime, and all its writes succeed
+	outage string // since when and why it does not sync; "" if it does, or has only just failed
+	apart  string // as in report.Database
+	pools  string // that share the Global limits, separated by line breaks
+}
+
+func databaseStateOf(s *report.State) databaseState {
+	if s.Storage == nil || s.Storage.Database == nil {
+		return databaseState{}
+	}
+	d := s.Storage.Database
+	fresh := d.Problem == "" && d.SyncAge <= freshSyncAge.Seconds()
+	starting := s.Now.Sub(s.Started) < startTime
+	state := databaseState{
+		used: true, proven: fresh && !starting && (s.Storage.Problem == "" || s.Storage.Lost),
+		apart: shorten(d.Apart, maxApart), pools: strings.Join(d.Pools, "\n"),
+	}
+	switch {
+	case d.Stale():
+		state.outage = "has not synced with the database for more than " + roundedAge(d.SyncAge)
+	case starting && !fresh:
+		state.outage = "does not sync with the database yet"
+	}
+	if state.outage != "" && d.Problem != "" {
+		state.outage += ": " + shorten(d.Problem, maxRejection)
+	}
+	return state
+}
+
+// roundedAge rounds down the age of a stale sync, in seconds. The steps are wide, because each writes a status.
+func roundedAge(seconds float64) string {
+	switch age := time.Duration(seconds) * time.Second; {
+	case age >= 24*time.Hour:
+		return "a day"
+	case age >= time.Hour:
+		return "an hour"
+	case age >= 10*time.Minute:
+		return "10 minutes"
+	case age >= time.Minute:
+		return "a minute"
+	}
+	return report.MaxSyncAge.String()
+}
+
+// outages describes the enforcers that do not sync with their database.
+func outages(enforcers []enforcer) (all []string) {
+	for _, e := range enforcers {
+		if e.database.outage != "" {
+			all = append(all, e.name+" "+e.database.outage)
+		}
+	}
+	return all
+}
+
+// whyApart returns why a pool counts its Global limits apart although it has a database, or "".
+func whyApart(enforcers []enforcer) (reason string) {
+	for _, e := range enforcers {
+		reason = cmp.Or(reason, e.database.apart)
+	}
+	return reason
+}
+
+func usesDatabase(e enforcer) bool { return e.database.used }
+
+// syncsAwaited returns what is missing until the enforcers of a new workload store their counts in the database.
+// It returns "" if they do, or if the pool has no database.
+func syncsAwaited(pool *v1alpha1.EnforcerPool, w *workloadState, enforcers []enforcer) string {
+	proven := int32(0)
+	for _, e := range enforcers {
+		if e.database.proven {
+			proven++
+		}
+	}
+	if pool.Postgres() == nil || proven >= w.desired {
+		return ""
+	}
+	text := "all new enforcers sync with the database"
+	if problems := outages(enforcers); len(problems) > 0 {
+		text += "; " + enumerate(problems)
+	}
+	return text
+}
+
+// sharedCondition is True if every ready enforcer syncs its Global limits with the other pools. It is nil for a pool
+// without a database. See v1alpha1.ConditionGlobalLimitsShared.
+func (f *poolFacts) sharedCondition(pool *v1alpha1.EnforcerPool) *metav1.Condition {
+	// With spec.serviceName, only the enforcers know of a database.
+	mayHaveOne := !pool.BuiltByOperator() && (f.unobserved || slices.ContainsFunc(f.enforcers, usesDatabase))
+	if pool.Postgres() == nil && !mayHaveOne {
+		return nil
+	}
+	if f.unobserved {
+		return meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionGlobalLimitsShared)
+	}
+	var problems, pools []string
+	for _, e := range f.enforcers {
+		if !e.database.used {
+			problems = append(problems, e.name+" "+cmp.Or(e.problem, "runs without the database"))
+		}
+		pools = slices.AppendSeq(pools, strings.FieldsFuncSeq(e.database.pools, func(r rune) bool { return r == '\n' }))
+	}
+	problems, pools = append(outages(f.enforcers), problems...), slices.Compact(slices.Sorted(slices.Values(pools)))
+
+	c := &metav1.Condition{Type: v1alpha1.ConditionGlobalLimitsShared, Status: metav1.ConditionFalse}
+	switch apart := whyApart(f.enforcers); {
+	case len(f.enforcers) == 0:
+		c.Reason, c.Message = v1alpha1.ReasonNoEnforcers, "the pool has no ready enforcer"
+	case apart != "":
+		c.Reason, c.Message = v1alpha1.ReasonCountedApart, "the pool counts its Global limits apart: "+apart
+	case len(problems) > 0:
+		c.Reason, c.Message = v1alpha1.ReasonNotSynced, "Global limits may miss the usage at other pools: "+enumerate(problems)
+	case len(pools) < 2:
+		c.Status, c.Reason, c.Message = metav1.ConditionTrue, v1alpha1.ReasonShared, "no other pool shares Global limits with this one"
+	default:
+		c.Status, c.Reason, c.Message = metav1.ConditionTrue, v1alpha1.ReasonShared, "these pools share their Global limits: "+strings.Join(pools, ", ")
+	}
+	return c
+}

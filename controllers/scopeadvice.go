@@ -1,0 +1,41 @@
+package controllers
+
+import (
+	"fmt"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/assemble"
+)
+
+// mayHaveDatabase reports whether a pool has a database, or whether that is unknown. With spec.serviceName, only
+// the enforcers know it.
+func (f *poolFacts) mayHaveDatabase(pool *v1alpha1.EnforcerPool) bool {
+	if pool.BuiltByOperator() {
+		return pool.Postgres() != nil
+	}
+	answers := func(e enforcer) bool { return e.problem == "" }
+	return slices.ContainsFunc(f.enforcers, usesDatabase) || !slices.ContainsFunc(f.enforcers, answers)
+}
+
+// pointToThePool replaces the advice for policies with Global limits, in a pool that has a database but counts apart.
+// An outage changes no advice, because that would write the status of many policies.
+func pointToThePool(outcomes map[types.NamespacedName]assemble.Outcome, pool string) {
+	for name, outcome := range outcomes {
+		if outcome.Apart != "" {
+			outcome.Apart = fmt.Sprintf("EnforcerPool %s counts apart from other pools, so limits with scope Global count only its requests: "+
+				"see its condition %s", pool, v1alpha1.ConditionGlobalLimitsShared)
+			outcomes[name] = outcome
+		}
+	}
+}
+
+// scopeAdvice says why Global limits count only within the pool. It returns the continuation of a message, or "".
+func (f *policyFacts) scopeAdvice() string {
+	if f.outcome.Apart == "" {
+		return ""
+	}
+	return "; " + f.outcome.Apart
+}

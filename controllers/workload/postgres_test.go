@@ -1,0 +1,38 @@
+package workload
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+)
+
+func TestPostgresAddsFlagsAndItsSecret(t *testing.T) {
+	spec := v1alpha1.EnforcerPoolSpec{Resources: &corev1.ResourceRequirements{}}
+	want := Input{Pool: pool("default", spec)}.deployment()
+	pod := &want.Spec.Template.Spec
+	pod.TerminationGracePeriodSeconds = new(int64(40))
+	pod.Volumes = append(pod.Volumes, corev1.Volume{Name: "postgres", VolumeSource: corev1.VolumeSource{
+		Secret: &corev1.SecretVolumeSource{SecretName: "db", DefaultMode: new(int32(0o440))},
+	}})
+	c := &pod.Containers[0]
+	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "postgres", MountPath: "/etc/sluice/postgres", ReadOnly: true})
+	c.Args = append(c.Args, "--postgres-url-file=/etc/sluice/postgres/uri", "--postgres-pool=eu", "--postgres-retention=9600h")
+
+	in := Input{Pool: stored(spec), PostgresPoolName: "eu"} // the fields of volumes have no effect
+	postgres := &v1alpha1.PostgresStorage{SecretRef: v1alpha1.PostgresSecretRef{Name: "db", Key: "uri"}, Retention: "400d"}
+	in.Pool.Spec.Storage.Postgres = postgres
+	got, _ := in.workload().(*appsv1.Deployment)
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("Deployment (-want +got):\n%s", diff)
+	}
+
+	postgres.Retention, postgres.ResetToJoin = "100h", true
+	if args := in.args(); !slices.Contains(args, "--postgres-retention=100h") || !slices.Contains(args, "--postgres-reset-to-join") {
+		t.Errorf("%v, want the retention and resetToJoin", args)
+	}
+}

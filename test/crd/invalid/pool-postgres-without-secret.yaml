@@ -1,0 +1,5 @@
+# want: secretRef: Required value
+apiVersion: sluice.dev/v1alpha1
+kind: EnforcerPool
+metadata: {name: invalid}
+spec: {storage: {postgres: {}}}
