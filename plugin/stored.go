@@ -11,12 +11,13 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
-// Stored shows the counts that the enforcers of a pool store on disk. Options.Namespace selects policies.
+// Stored shows the counts that the enforcers of a pool store. Options.Namespace selects policies.
 // Without it, Stored shows all counts of the pool.
 type Stored struct{}
 
@@ -36,7 +37,7 @@ func (s Stored) run(ctx context.Context, o *Options) error {
 	}
 	sums := storedSums{}
 	storing, err := s.read(ctx, o, enforcers, states, sums.add)
-	text := fmt.Sprintf("%s%d of %d enforcers store their counts.\n", sums.table(), storing, len(enforcers))
+	text := fmt.Sprintf("%s%d of %d enforcers store their counts.\n", sums.table(), storing, len(enforcers)) + databaseSummary(states)
 	if problem = errors.Join(problem, err); problem != nil {
 		for line := range strings.SplitSeq(problem.Error(), "\n") {
 			text += printable(line) + "\n"
@@ -77,13 +78,46 @@ func (Stored) read(ctx context.Context, o *Options, enforcers []enforcer, states
 func storageProblem(s *report.State) error {
 	switch {
 	case s.Storage == nil:
-		return fmt.Errorf("enforcer %s does not store its counts: set spec.storage of its EnforcerPool, or start it with --storage FOLDER", s.Node)
+		return fmt.Errorf("enforcer %s does not store its counts: set spec.storage of its EnforcerPool, or start it with --storage FOLDER or --postgres-url URL", s.Node)
+	case s.Storage.Database != nil && (s.Storage.Database.Stale() || s.Storage.Database.Problem != ""):
+		d := s.Storage.Database
+		return fmt.Errorf("enforcer %s has not synced with the database for %v: %s", s.Node, syncAge(d), cmp.Or(d.Problem, "it waits for an answer"))
 	case s.Storage.Lost:
 		return fmt.Errorf("enforcer %s may have lost counts: %s", s.Node, s.Storage.Problem)
 	case s.Storage.Problem != "":
 		return fmt.Errorf("enforcer %s cannot store its newest counts: %s", s.Node, s.Storage.Problem)
 	}
 	return nil
+}
+
+// databaseSummary returns some lines about the database of a pool, or "" without one.
+func databaseSummary(states []*report.State) string {
+	var (
+		ages  []time.Duration
+		pools []string
+		apart string
+	)
+	for _, s := range states {
+		if s != nil && s.Storage != nil && s.Storage.Database != nil {
+			d := s.Storage.Database
+			ages, pools, apart = append(ages, syncAge(d)), append(pools, d.Pools...), cmp.Or(apart, d.Apart)
+		}
+	}
+	if len(ages) == 0 {
+		return ""
+	}
+	text := fmt.Sprintf("The oldest sync with PostgreSQL was %v ago. The view sluice.usage has the usage by period.\n", slices.Max(ages))
+	switch pools = slices.Compact(slices.Sorted(slices.Values(pools))); {
+	case apart != "":
+		text += "The pool counts its Global limits apart: " + printable(apart) + "\n"
+	case len(pools) > 1:
+		text += "Global limits include the tokens of these pools: " + printable(strings.Join(pools, ", ")) + ".\n"
+	}
+	return text
+}
+
+func syncAge(d *report.Database) time.Duration {
+	return time.Duration(d.SyncAge * float64(time.Second)).Round(100 * time.Millisecond)
 }
 
 // storedLimit is how the table names a limit.

@@ -35,7 +35,7 @@ shop/web   monthly                        2          62       2
 
 1 of 4 enforcers store their counts.
 enforcer b cannot store its newest counts: no space\x1b[31m left
-enforcer c does not store its counts: set spec.storage of its EnforcerPool, or start it with --storage FOLDER
+enforcer c does not store its counts: set spec.storage of its EnforcerPool, or start it with --storage FOLDER or --postgres-url URL
 enforcer `+name(broken)+`: the answer is incomplete: unexpected EOF
 `)
 
@@ -65,5 +65,25 @@ POLICY     LIMIT   COUNTERS   TOKENS   ENFORCERS
 shop/web   l       2          7        2
 
 2 of 2 enforcers store their counts.
+`)
+}
+
+func TestStoredDescribesTheDatabase(t *testing.T) {
+	enforcer := func(node, storage string) string {
+		return serve(t, map[string]string{"GET /v1/state": `{"node": "` + node + `", "storage": ` + storage + `}`, "GET /v1/stored": ""}).URL
+	}
+	a := enforcer("a", `{"database": {"syncAge": 0.21, "pools": ["us", "eu"]}}`)
+	b := enforcer("b", `{"problem": "EOF", "database": {"syncAge": 75, "problem": "connection refused", "pools": ["eu"]}}`)
+	shows(t, plugin.Options{Enforcers: []string{a, b}}, plugin.Stored{}, `
+1 of 2 enforcers store their counts.
+The oldest sync with PostgreSQL was 1m15s ago. The view sluice.usage has the usage by period.
+Global limits include the tokens of these pools: eu, us.
+enforcer b has not synced with the database for 1m15s: connection refused
+`)
+	apart := enforcer("c", `{"database": {"syncAge": 0.21, "apart": "it has another hash seed"}}`)
+	shows(t, plugin.Options{Enforcers: []string{apart}}, plugin.Stored{}, `
+1 of 1 enforcers store their counts.
+The oldest sync with PostgreSQL was 200ms ago. The view sluice.usage has the usage by period.
+The pool counts its Global limits apart: it has another hash seed
 `)
 }

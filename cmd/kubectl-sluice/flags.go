@@ -25,7 +25,7 @@ Commands:
   keys       show how much a client has left of a limit, or reset it
   requests   show the latest requests, as the enforcers understood them
   members    show the enforcers of a pool, also those inside Envoy
-  stored     show what the enforcers of a pool store on disk
+  stored     show what the enforcers of a pool have stored
   console    open the page with the figures of a pool
   backup     write the usage of long limits and budgets to a file
   restore    merge such a file into a pool

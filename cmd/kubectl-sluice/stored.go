@@ -8,11 +8,12 @@ import (
 
 var storedCommand = command{
 	name: "stored",
-	usage: `Shows what the enforcers of a pool store on disk: for each limit, the number of counters, the
+	usage: `Shows what the enforcers of a pool have stored: for each limit, the number of counters, the
 tokens that clients have used or reserved, and the number of enforcers that list them. Two
 enforcers store each usage record, but only its owner lists it. Limits that refill in less
 than a minute are not stored, unless they have charge: Always. The command also names the
-enforcers that do not store their counts.
+enforcers that do not store their counts. With PostgreSQL, it shows the age of the last sync,
+and the pools that share Global limits.
 
 With -o json, it prints a line for each counter and enforcer. The sum of the tokens of all
 enforcers is what a client has used or reserved. Refunds can make a line negative: count a

@@ -71,13 +71,37 @@ spec:
         description: If they restart while the API server is down, they have old policies or none.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluicejournalfailed
     - alert: SluiceStorageFailed
-      expr: count by (pool) (sluice_storage_failed == 1)
+      expr: count by (pool) (sluice_storage_failed == 1 unless sluice_database_sync_age_seconds > 10) # see the next alert
       for: 5m
       labels: {severity: warning}
       annotations:
         summary: "{{ $value }} enforcers of pool {{ $labels.pool }} cannot store their counts"
         description: If all enforcers of the pool stop, clients get back what they have used since.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluicestoragefailed
+    - alert: SluiceDatabaseNotSynced
+      expr: max by (pool) (sluice_database_sync_age_seconds) > 10
+      for: 2m
+      labels: {severity: warning}
+      annotations:
+        summary: An enforcer of pool {{ $labels.pool }} has not synced with PostgreSQL for {{ $value | humanizeDuration }}
+        description: Enforcers go on limiting. Their newest counts are only in memory, and Global limits miss the usage at other pools.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluicedatabasenotsynced
+    - alert: SluiceUsageNotWritten
+      expr: sum by (pool) (increase(sluice_database_unwritten_records_total[1h])) > 0
+      for: 1m
+      labels: {severity: warning}
+      annotations:
+        summary: Pool {{ $labels.pool }} has dropped usage that PostgreSQL may lack
+        description: The view sluice.usage may show too little for some clients.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluiceusagenotwritten
+    - alert: SluiceGlobalLimitsApart
+      expr: max by (pool) (sluice_database_counting_apart) == 1
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: Pool {{ $labels.pool }} counts its Global limits apart from the other pools
+        description: Clients can use their Global quotas once in this pool, and once in the others.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/operations.md#sluicegloballimitsapart
 
     # Do proxies and policies fit together?
     - alert: SluiceUnknownDomain

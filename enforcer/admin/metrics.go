@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
 // Usage is how much clients used one limit since the enforcer started.
@@ -71,7 +73,9 @@ type Counts struct {
 	APIServerLost bool // the enforcer cannot watch the API server
 	JournalFailed bool // the enforcer cannot write its journal
 	StorageFailed bool // the enforcer cannot store its counts
-	Stored        int  // counters on disk
+	Stored        int  // counters on disk or in the database
+
+	Database *report.Database // nil without PostgreSQL
 
 	Incomplete bool // the enforcer started without the counts of some peers
 	Minority   bool // it reaches at most half of its pool
@@ -141,8 +145,12 @@ var (
 	holdsLate   = desc("holds_expired_total", "Holds of tokens that were not settled before their timeout. If this grows, callers crash, forget to settle, or need a longer timeout.")
 	holdsFull   = desc("holds_refused_total", "Reservations that were refused because there was no memory for another hold. If this grows, settle earlier or raise --max-keys.")
 	serverLost  = desc("api_server_lost", "1 while the enforcer cannot watch the API server, so that changes of policies and peers wait. The log, /readyz and GET /v1/state have the reason. 0 also without Kubernetes.")
-	storageFail = desc("storage_failed", "1 while the enforcer cannot write to its --storage, and for an hour after it has set stored counts aside. 0 also without --storage.")
-	stored      = desc("stored_counters", "Counters that the enforcer has stored. 0 without --storage.")
+	storageFail = desc("storage_failed", "1 while the enforcer cannot write to its --storage or its database, and for an hour after it has set stored counts aside. 0 also without both.")
+	stored      = desc("stored_counters", "Counters that the enforcer has stored. 0 without --storage and without a database.")
+	syncAge     = desc("database_sync_age_seconds", "Time since the enforcer last synced with PostgreSQL, or since its start if it never has. It is usually below 2. Absent without a database.")
+	rows        = desc("database_rows_total", "Rows of usage records that the enforcer has written to PostgreSQL or read from it, by direction. Absent without a database.", "direction")
+	unwritten   = desc("database_unwritten_records_total", "Usage records that have lost rows which PostgreSQL may lack, because memory was full or an outage too long. The view sluice.usage misses such rows. Absent without a database.")
+	apart       = desc("database_counting_apart", "1 while the pool syncs with PostgreSQL, but counts its Global limits apart from the other pools. Absent without a database.")
 	journalFail = desc("journal_failed", "1 while the enforcer cannot write its --journal. If it restarts while the API server is down, it has old policies or none. 0 also without --journal.")
 	incomplete  = desc("started_without_counts", "1 if the enforcer answered its first calls without the counts of some peers, because they had not arrived after 3 s. Clients may then have exceeded their limits for a moment. 0 otherwise.")
 	minority    = desc("minority", "1 while the enforcer reaches at most half of its pool. It then owns no counters, and onUnreachable decides for Exact and inFlight limits.")
@@ -158,84 +166,10 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 		limitTokens, policyCalls, overTokens, uncounted, refunds, estimates, limitFull, noRoom, activeKeys, banned, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
 		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
+		syncAge, rows, unwritten, apart,
 	} {
 		ch <- d
 	}
-}
-
-// Collect implements prometheus.Collector.
-func (c *Collector) Collect(ch chan<- prometheus.Metric) {
-	n := c.read()
-	counter := func(d *prometheus.Desc, v float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, labels...)
-	}
-	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
-	}
-	for _, u := range n.Limits {
-		counter(limitTokens, float64(u.Admitted), u.Namespace, u.Policy, u.Limit, "admitted")
-		counter(limitTokens, float64(u.Limited), u.Namespace, u.Policy, u.Limit, "limited")
-		counter(policyCalls, float64(u.AdmittedCalls), u.Namespace, u.Policy, u.Limit, u.Mode, "admitted")
-		counter(policyCalls, float64(u.LimitedCalls), u.Namespace, u.Policy, u.Limit, u.Mode, "limited")
-		counter(overTokens, u.OverAdmitted, u.Namespace, u.Policy, u.Limit)
-		counter(uncounted, float64(u.Uncounted), u.Namespace, u.Policy, u.Limit)
-		gauge(activeKeys, float64(u.ActiveKeys), u.Namespace, u.Policy, u.Limit)
-		if u.Bans {
-			gauge(banned, float64(u.Banned), u.Namespace, u.Policy, u.Limit)
-		}
-		if u.Lost+u.Refused > 0 {
-			gauge(limitFull, map[bool]float64{true: 1}[u.Full], u.Namespace, u.Policy, u.Limit)
-			counter(noRoom, float64(u.Lost), u.Namespace, u.Policy, u.Limit, "lost")
-			counter(noRoom, float64(u.Refused), u.Namespace, u.Policy, u.Limit, "refused")
-		}
-	}
-	for _, r := range n.Refunds {
-		counter(refunds, float64(r.Granted), r.Namespace, r.Policy, r.Limit, "granted")
-		counter(refunds, float64(r.Refused), r.Namespace, r.Policy, r.Limit, "refused")
-	}
-	for _, e := range n.Estimates {
-		counter(estimates, float64(e.Requests), e.Namespace, e.Policy, e.Limit, e.Reason)
-	}
-	gauge(keys, float64(n.Keys))
-	gauge(maxKeys, float64(n.MaxKeys))
-	counter(evicted, float64(n.Evicted))
-	counter(expired, float64(n.Expired))
-	gauge(storeBytes, float64(n.StoreBytes))
-	for _, t := range n.Frames {
-		counter(frames, float64(t.Frames), t.Direction, t.Protocol)
-		counter(frameBytes, float64(t.Bytes), t.Direction, t.Protocol)
-	}
-	counter(packets, float64(n.PacketsSent), "sent")
-	counter(packets, float64(n.PacketsReceived), "received")
-	gauge(gossipKeys, float64(n.GossipKeys))
-	for reason, v := range n.FramesDropped {
-		counter(dropped, float64(v), reason)
-	}
-	counter(passedOn, float64(n.FramesPassedOn))
-	if n.TLS != nil {
-		gauge(tlsExpires, float64(n.TLS.Expires.Unix()))
-		gauge(tlsReload, map[bool]float64{false: 1, true: 0}[n.TLS.Stale])
-	}
-	gauge(exactKeys, float64(n.Exact.Counters))
-	gauge(exactLeases, float64(n.Exact.Leases))
-	gauge(exactSilent, float64(n.Exact.Silent))
-	for by, v := range n.Exact.Decided {
-		counter(exactTaken, float64(v), by)
-	}
-	counter(exactWaits, float64(n.Exact.Waits))
-	gauge(openHolds, float64(n.OpenHolds))
-	counter(holdsLate, float64(n.ExpiredHolds))
-	counter(holdsFull, float64(n.RefusedHolds))
-	gauge(serverLost, map[bool]float64{true: 1}[n.APIServerLost])
-	gauge(storageFail, map[bool]float64{true: 1}[n.StorageFailed])
-	gauge(stored, float64(n.Stored))
-	gauge(journalFail, map[bool]float64{true: 1}[n.JournalFailed])
-	gauge(incomplete, map[bool]float64{true: 1}[n.Incomplete])
-	gauge(minority, map[bool]float64{true: 1}[n.Minority])
-	counter(failures, float64(n.ExpressionErrors))
-	gauge(peers, float64(n.Peers))
-	gauge(document, 1, n.Digest)
-	gauge(build, 1, n.Version, n.Revision)
 }
 
 // Latency measures how long the front ends take to answer.

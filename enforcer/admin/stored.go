@@ -12,7 +12,7 @@ import (
 func showStored(ready func() error, stored iter.Seq[*inspect.Stored]) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		if stored == nil {
-			jsonhttp.Problem(w, http.StatusNotFound, "this enforcer does not store its counts: set spec.storage of its EnforcerPool, or start it with --storage FOLDER")
+			jsonhttp.Problem(w, http.StatusNotFound, "this enforcer does not store its counts: set spec.storage of its EnforcerPool, or start it with --storage FOLDER or --postgres-url URL")
 			return
 		}
 		if err := ready(); err != nil { // without policies, the limits have no names

@@ -31,7 +31,9 @@ import (
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
 const metricsIntro = "<!-- Made by `make docs` from the metrics of a running enforcer and of a manager. Change the texts there. -->" + `
@@ -52,10 +54,11 @@ type metric struct {
 func metricsPage(ctx context.Context) (string, error) {
 	ofEnforcer, err := enforcerMetrics(ctx, "config/samples/per-client.yaml")
 	ofLogins, loginsErr := enforcerMetrics(ctx, "config/cookbook/failed-logins.yaml") // has a ban, and a cost from the response
-	if err := errors.Join(err, loginsErr); err != nil {
+	ofDatabase, databaseErr := databaseMetrics()
+	if err := errors.Join(err, loginsErr, databaseErr); err != nil {
 		return "", fmt.Errorf("enforcer: %w", err)
 	}
-	for _, m := range ofLogins {
+	for _, m := range slices.Concat(ofLogins, ofDatabase) {
 		if !slices.ContainsFunc(ofEnforcer, func(known metric) bool { return known.name == m.name }) {
 			ofEnforcer = append(ofEnforcer, m)
 		}
@@ -105,6 +108,22 @@ func enforcerMetrics(ctx context.Context, policyFile string) ([]metric, error) {
 	all, err := scrape(ctx, client, "https://"+e.Addresses().Admin, func() error { return provoke(ctx, client, "https://"+e.Addresses().HTTP) })
 	stop()
 	return all, errors.Join(err, <-done)
+}
+
+// databaseMetrics returns the metrics of the collector of an enforcer with a database. It needs no PostgreSQL.
+func databaseMetrics() ([]metric, error) {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(admin.NewCollector(func() admin.Counts { return admin.Counts{Database: &report.Database{}} }))
+	families, err := registry.Gather()
+	var all []metric
+	for _, family := range families {
+		all = append(all, metricOf(family))
+	}
+	return all, err
+}
+
+func metricOf(family *dto.MetricFamily) metric {
+	return metric{family.GetName(), strings.ToLower(family.GetType().String()), family.GetHelp(), labelsOf(family)}
 }
 
 // certificateIn writes a certificate and its key to dir, and returns a client that trusts it.
@@ -168,7 +187,7 @@ func scrape(ctx context.Context, client *http.Client, url string, prepare func()
 	var all []metric
 	for name, family := range families {
 		if strings.HasPrefix(name, "sluice_") {
-			all = append(all, metric{name, strings.ToLower(family.GetType().String()), family.GetHelp(), labelsOf(family)})
+			all = append(all, metricOf(family))
 		}
 	}
 	return all, err

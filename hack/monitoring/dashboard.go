@@ -83,7 +83,19 @@ func newDashboard() *dashboard.DashboardBuilder {
 			query(`sum by (pool) (rate(sluice_gossip_bytes_total{pool=~"$pool", direction="sent"}[$__rate_interval]))`, "{{pool}}"))).
 		WithPanel(graph("Dropped messages", "A few are normal when enforcers start or stop.", units.OpsPerSecond,
 			query(`sum by (reason) (rate(sluice_gossip_frames_dropped_total{pool=~"$pool"}[$__rate_interval])) > 0`, "{{reason}}")))
-	return d
+	return withDatabase(d)
+}
+
+// withDatabase adds the row for pools with PostgreSQL.
+//
+//nolint:staticcheck // as for newDashboard
+func withDatabase(d *dashboard.DashboardBuilder) *dashboard.DashboardBuilder {
+	return d.WithRow(dashboard.NewRowBuilder("Do the enforcers sync with PostgreSQL?")).
+		WithPanel(graph("Age of the last sync", "The oldest of each pool. It is usually below 2 s. Empty without a database.", units.Seconds,
+			query(`max by (pool) (sluice_database_sync_age_seconds{pool=~"$pool"})`, "{{pool}}"))).
+		WithPanel(graph("Rows of usage records", "unwritten: records that have lost rows which the database may lack.", units.RowsPerSecond,
+			query(`sum by (direction) (rate(sluice_database_rows_total{pool=~"$pool"}[$__rate_interval]))`, "{{direction}}"),
+			query(`sum(rate(sluice_database_unwritten_records_total{pool=~"$pool"}[$__rate_interval]))`, "unwritten")))
 }
 
 // tokensPerSecond is a unit that Grafana does not have.

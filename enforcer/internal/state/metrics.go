@@ -58,9 +58,8 @@ func (e *Reporter) counts() admin.Counts {
 		Incomplete:       e.Incomplete(),
 		ExpressionErrors: r.Failed, Version: e.Version, Revision: e.Revision,
 	}
-	if e.Store != nil {
-		s := e.Store.Report()
-		c.Stored, c.StorageFailed = s.Counters, s.Problem != ""
+	if s := e.storage(); s != nil {
+		c.Stored, c.StorageFailed, c.Database = s.Counters, s.Problem != "", s.Database
 	}
 	if e.TLS != nil {
 		c.TLS = &admin.TLS{Expires: e.TLS.Expires(), Stale: e.TLS.Stale()}

@@ -79,9 +79,7 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 		s.Guests = withVersions(e.Host.Guests(), &r)
 	}
 	e.addObserved(&s)
-	if e.Store != nil {
-		s.Storage = e.Store.Report()
-	}
+	s.Storage = e.storage()
 	if r.Snapshot != nil {
 		s.Document = &report.Document{Digest: r.Snapshot.Digest, Since: r.Since.Time()}
 	}
@@ -94,6 +92,14 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 		s.Peers = append(s.Peers, peer)
 	}
 	return s
+}
+
+// storage describes the stored counts, for the state and the metrics. It returns nil if the enforcer stores none.
+func (e *Reporter) storage() *report.Storage {
+	if e.Store == nil {
+		return nil
+	}
+	return e.Store.Report()
 }
 
 // Guest describes the enforcer to its host.

@@ -100,8 +100,33 @@ tests:
   input_series:
   - {series: 'sluice_storage_failed{pool="bad", pod="a"}', values: 1x20}
   - {series: 'sluice_storage_failed{pool="good", pod="b"}', values: 0x20}
+  - {series: 'sluice_database_sync_age_seconds{pool="bad", pod="a"}', values: 0.5x20}
+  - {series: 'sluice_storage_failed{pool="outage", pod="c"}', values: 1x20}
+  - {series: 'sluice_database_sync_age_seconds{pool="outage", pod="c"}', values: 0+60x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceStorageFailed"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceStorageFailed", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
+- name: SluiceDatabaseNotSynced
+  interval: 1m
+  input_series:
+  - {series: 'sluice_database_sync_age_seconds{pool="bad", pod="a"}', values: 0+60x20}
+  - {series: 'sluice_database_sync_age_seconds{pool="bad", pod="b"}', values: 0.5x20}
+  - {series: 'sluice_database_sync_age_seconds{pool="failover", pod="c"}', values: 0.5x18 20 80}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceDatabaseNotSynced", alertstate="firing"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceDatabaseNotSynced", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
+- name: SluiceUsageNotWritten
+  interval: 1m
+  input_series:
+  - {series: 'sluice_database_unwritten_records_total{pool="bad", pod="a"}', values: 0x5 3x15}
+  - {series: 'sluice_database_unwritten_records_total{pool="good", pod="b"}', values: 7x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceUsageNotWritten"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceUsageNotWritten", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
+- name: SluiceGlobalLimitsApart
+  interval: 1m
+  input_series:
+  - {series: 'sluice_database_counting_apart{pool="bad", pod="a"}', values: 1x20}
+  - {series: 'sluice_database_counting_apart{pool="good", pod="b"}', values: 0x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceGlobalLimitsApart"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceGlobalLimitsApart", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
 - name: SluiceUnknownDomain
   interval: 1m
   input_series:
