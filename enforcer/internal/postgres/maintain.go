@@ -30,7 +30,7 @@ type step struct {
 }
 
 // Maintain takes one step of the cleanup, unless another enforcer has just done so. It sums up old records, and deletes
-// what is obsolete, see migrations/1.sql. Call it every MaintainInterval, outside of a transaction.
+// obsolete rows, see migrations/1.sql. Call it every MaintainInterval, outside of a transaction.
 //
 // A step is one statement, so a slow or lost connection holds no locks. If now is ahead of the database's clock, that
 // clock applies.

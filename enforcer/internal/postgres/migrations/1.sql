@@ -161,6 +161,8 @@ CREATE TABLE sluice.cleanup (
 
 INSERT INTO sluice.cleanup DEFAULT VALUES;
 
+CREATE INDEX ON sluice.records (counter) WHERE covers_from = 0; -- the resets, so that covering need not read all checkpoints
+
 -- The resets and checkpoints that replace a row in all its spaces. A reset has covers_from 0. It voids each checkpoint
 -- that contains earlier rows, so such a checkpoint replaces nothing.
 CREATE FUNCTION sluice.covering(counter uuid, since bigint, spaces bigint[]) RETURNS SETOF sluice.records
@@ -169,7 +171,7 @@ LANGUAGE sql STABLE AS $$
     WHERE c.counter = $1 AND c.slice_end = 0 AND c.covers_from <= $2 AND $2 < c.since AND c.spaces @> $3
       AND (c.covers_from = 0 OR NOT EXISTS (
           SELECT FROM sluice.records z
-          WHERE z.counter = $1 AND z.slice_end = 0 AND z.covers_from = 0 AND z.since > c.covers_from AND z.spaces && c.spaces))
+          WHERE z.counter = $1 AND z.covers_from = 0 AND z.since > c.covers_from AND z.spaces && c.spaces))
 $$;
 
 -- Replaces the rows of a counter, period and day by totals, if neither the rows nor any level can change.
