@@ -8,17 +8,17 @@ import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/clock"
 	"github.com/sluice-dev/sluice/enforcer/internal/counts"
+	"github.com/sluice-dev/sluice/enforcer/internal/dbsync"
+	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspector"
 	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/dbsync"
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 )
 
 // storage keeps what clients have used in a folder, a database or both, and brings it back after a restart of the

@@ -62,7 +62,7 @@ type Options struct {
 	// NoRecordFile means that only a database stores the records. KeepRecords then lists no changes for a file.
 	NoRecordFile bool
 
-	// KeepNames keeps the names of clients, see Engine.AppendNames.
+	// KeepNames keeps the names of clients, see Engine.Names.
 	KeepNames bool
 
 	// Guest makes this node use the counters of the pool without owning any, see gossip.Options.

@@ -9,20 +9,8 @@ import (
 // any bytes. If it had more than 255, it is cut and ends in "…".
 type Name = names.Name
 
-// AppendNames appends the names that are new since the last call, or with all every name that the node still has. It
-// returns only names of limits with keyVisibility: Plain that have records, and none without Options.KeepNames.
-//
-// A name can come more than once. It is new again at the client's next request if the node has dropped it for lack of
-// room, or if it was last new an hour ago.
-func (e *Engine) AppendNames(out []Name, all bool) []Name {
-	if all {
-		e.names.Repeat()
-	}
-	return e.names.TakeAll(out)
-}
-
-// Names returns the table behind AppendNames, through which guests pass names to their host. It returns nil
-// without Options.KeepNames.
+// Names returns the names of the clients of limits with keyVisibility: Plain. A database and the host of a guest take
+// them from there. It returns nil without Options.KeepNames.
 func (e *Engine) Names() *names.Table {
 	if e.noteName == nil {
 		return nil

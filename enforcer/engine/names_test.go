@@ -33,15 +33,26 @@ func newNamingEngine(t testing.TB, limits ...policy.Limit) *engine.Engine {
 	return e
 }
 
-// wantNames checks the result of AppendNames. Want is sorted.
+// takeNames returns the new names, or all of them.
+func takeNames(e *engine.Engine, all bool) []engine.Name {
+	if e.Names() == nil {
+		return nil
+	}
+	if all {
+		e.Names().Repeat()
+	}
+	return e.Names().TakeAll(nil)
+}
+
+// wantNames checks the result of takeNames. Want is sorted.
 func wantNames(t *testing.T, e *engine.Engine, all bool, want ...string) {
 	t.Helper()
 	var got []string
-	for _, n := range e.AppendNames(nil, all) {
+	for _, n := range takeNames(e, all) {
 		got = append(got, strings.Join(n.Parts, "|"))
 	}
 	if slices.Sort(got); !slices.Equal(got, want) {
-		t.Errorf("AppendNames(all=%v) = %q, want %q", all, got, want)
+		t.Errorf("takeNames(all=%v) = %q, want %q", all, got, want)
 	}
 }
 
@@ -57,7 +68,7 @@ func TestEachClientIsNamedOnce(t *testing.T) {
 	ask(e, start, client("c"))
 	wantNames(t, e, false, "c")
 	wantNames(t, e, true, "a", "b", "c")
-	for _, n := range e.AppendNames(nil, true) {
+	for _, n := range takeNames(e, true) {
 		if c, _, _ := e.Look(start, policy.Name{Namespace: "shop", Policy: "web", Limit: "month"}, n.Parts); c.Key != n.Key || c.Limit != n.Limit {
 			t.Errorf("%+v is not the name of the counter %v", n, c.Key)
 		}

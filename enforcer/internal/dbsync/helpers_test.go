@@ -54,7 +54,8 @@ func prepare(t *testing.T, url, pool string, change ...func(*Options)) *node {
 	n := &node{t: t}
 	o := Options{
 		Source: postgres.Source{URL: url}, Pool: pool, Node: fmt.Sprint("node-", starts.Add(1)), Retention: 400 * 24 * time.Hour, MaxRecords: 1 << 20,
-		Now: n.now, Log: slog.New(slog.NewTextHandler(t.Output(), nil)).With("pool", pool), Counters: func() int { return n.engine.Records().Len() },
+		Now: func() limit.Instant { return limit.InstantOf(time.Now()).Add(limit.Span(n.ahead.Load())) },
+		Log: slog.New(slog.NewTextHandler(t.Output(), nil)).With("pool", pool), Counters: func() int { return n.engine.Records().Len() },
 	}
 	for _, f := range change {
 		f(&o)
@@ -97,9 +98,7 @@ func start(t *testing.T, url, pool string, change ...func(*Options)) *node {
 	return n
 }
 
-func (n *node) now() limit.Instant {
-	return limit.InstantOf(time.Now()).Add(limit.Span(n.ahead.Load()))
-}
+func (n *node) now() limit.Instant { return n.Now() }
 
 func (n *node) setLimits(limits ...policy.Limit) {
 	d := &policy.Document{Version: policy.MaxVersion, Pool: "default"}
