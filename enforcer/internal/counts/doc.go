@@ -1,5 +1,5 @@
-// Package counts stores on disk what an enforcer has counted. So the counts survive the loss of every enforcer.
-// A Store has two files, and a Recovery moves data between them and the engine.
+// Package counts stores what an enforcer has counted, in a folder or in PostgreSQL. So the counts survive the loss of
+// every enforcer. In a folder, a Store has two files, and a Recovery moves data between them and the engine.
 //
 // # Records
 //
@@ -37,4 +37,30 @@
 // NAME.seed-HASH, and it is used again if that seed returns. A damaged file is renamed to NAME.damaged. No file
 // with counts is ever deleted or replaced. The name of a file contains the version of its format, so a release
 // leaves the files of later ones alone.
+//
+// # Volumes in PostgreSQL
+//
+// With a database, package dbsync stores the records, and a volume takes the place of counts-1.db. It is a row of
+// sluice.volumes, with the buckets in sluice.volume_values. Each token is in one volume, and never moves to another.
+//
+// The pods of a Deployment have no stable names. So an enforcer claims a free volume of its pool by an advisory lock, which
+// ends with its connection. It does so only while it has no counts: at its start, and when the pool gets another seed.
+// Otherwise it begins a new volume. A volume with another seed is set aside by leaving it free.
+//
+// A write is one transaction. It has an effect only if the volume still has the claim and the last write. After an error,
+// the enforcer connects again, locks its volume, and writes everything. That also repairs a restore of the database. If another
+// enforcer has claimed the volume in the meantime, the first one drops its counts and begins a new volume.
+//
+// # Spare volumes
+//
+// A rollout or a scale-down leaves more volumes than enforcers. Each enforcer visits the volumes of its pool, and makes
+// those spare that stay free, see spares.go:
+//
+//	the volume has                     the enforcer
+//	only counts that have ended        deletes it
+//	the pool's seed                    deletes its holds, because the pool has them
+//	that seed from before a restart    gives it the pool's seed, and then charges its holds and shared counts
+//	other keys                         keeps it, in case the pool returns to them
+//
+// That is what an enforcer would do that claims the volume and stops again. So a later claim charges only the Local counts.
 package counts

@@ -94,8 +94,8 @@ func TestAnEstablishedPoolTakesTheSeedOfABackup(t *testing.T) {
 
 // Only one enforcer gets the operator's call. Another one is down meanwhile.
 func TestTheSeedOfABackupIsNoLoss(t *testing.T) {
-	eachKind(t, func(t *testing.T, p *testPool) {
-		disks := []*MemoryDisk{{}, {}, {}}
+	eachKindAndDisk(t, func(t *testing.T, p *testPool) {
+		disks := []disk{p.newDisk(), p.newDisk(), p.newDisk()}
 		for i, d := range disks {
 			p.boot(fmt.Sprint(i), d)
 		}
@@ -116,7 +116,7 @@ func TestTheSeedOfABackupIsNoLoss(t *testing.T) {
 			if r := n.Store.Report(); r.Lost || r.Problem != "" {
 				t.Errorf("%s reports %+v", n.name, r)
 			}
-			if !disks[i].exists(countsFile+seedSuffix(old)) && !disks[i].exists(recordsFile+seedSuffix(old)) {
+			if !p.hasSetAside(disks[i], old) {
 				t.Errorf("%s has not kept its old counts", n.name)
 			}
 		}

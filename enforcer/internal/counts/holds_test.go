@@ -39,8 +39,8 @@ func (n *testNode) settle(cost limit.Amount) {
 
 // poolWithOldVolume returns the volumes of a stopped pool, whose clients have used 600 tokens. The enforcer of the
 // first volume was down when their holds were settled.
-func poolWithOldVolume(t *testing.T, timeout limit.Span) (*testPool, []disk) {
-	p, disks := newPool(t, minutely), []disk{&MemoryDisk{}, &MemoryDisk{}, &MemoryDisk{}}
+func poolWithOldVolume(p *testPool, timeout limit.Span) []disk {
+	disks := []disk{p.newDisk(), p.newDisk(), p.newDisk()}
 	p.limit.Sharing = "Exact"
 	down, _, n := p.launch("0", disks[0], 0), p.launch("1", disks[1], 0), p.boot("2", disks[2])
 	n.reserve(timeout)
@@ -49,46 +49,52 @@ func poolWithOldVolume(t *testing.T, timeout limit.Span) (*testPool, []disk) {
 	n.settle(60)
 	n.wantUsed("before the restart", 600)
 	p.crash(p.nodes[0], p.nodes[1])
-	return p, disks
+	return disks
 }
 
 func TestAnOldVolumeRefundsNoSettledHold(t *testing.T) {
-	p, disks := poolWithOldVolume(t, 8*limit.Second)
-	for i, d := range disks {
-		p.launch(fmt.Sprint(i), d, 0)
-	}
-	p.run(10 * limit.Second)
-	p.nodes[2].wantUsed("after the timeout of the holds", 600)
+	eachDisk(t, minutely, func(t *testing.T, p *testPool) {
+		disks := poolWithOldVolume(p, 8*limit.Second)
+		for i, d := range disks {
+			p.launch(fmt.Sprint(i), d, 0)
+		}
+		p.run(10 * limit.Second)
+		p.nodes[2].wantUsed("after the timeout of the holds", 600)
+	})
 }
 
 func TestAnOldVolumeReopensNoSettledHold(t *testing.T) {
 	for name, order := range map[string][]int{"it starts first": {0, 1, 2}, "it starts last": {2, 1, 0}} {
 		t.Run(name, func(t *testing.T) {
-			p, disks := poolWithOldVolume(t, limit.Hour)
-			for _, i := range order {
-				p.boot(fmt.Sprint(i), disks[i])
-			}
-			for _, n := range p.nodes {
-				if open := n.Engine.Report().Holds.Open; open > 0 {
-					t.Errorf("%s has %d open holds", n.name, open)
+			eachDisk(t, minutely, func(t *testing.T, p *testPool) {
+				disks := poolWithOldVolume(p, limit.Hour)
+				for _, i := range order {
+					p.boot(fmt.Sprint(i), disks[i])
 				}
-			}
-			p.nodes[0].settle(60)
-			p.nodes[0].wantUsed("after a repeated settlement", 600)
+				for _, n := range p.nodes {
+					if open := n.Engine.Report().Holds.Open; open > 0 {
+						t.Errorf("%s has %d open holds", n.name, open)
+					}
+				}
+				p.nodes[0].settle(60)
+				p.nodes[0].wantUsed("after a repeated settlement", 600)
+			})
 		})
 	}
 }
 
 func TestAStoredHoldIsSettledAndLeavesTheFile(t *testing.T) {
-	p, disk := newPool(t, minutely), &MemoryDisk{}
-	p.boot("a", disk).reserve(20 * limit.Second)
-	p.crash(p.nodes[0])
-	n := p.boot("a", disk)
-	n.settle(20)
-	n.wantUsed("after the settlement", 200)
-	if p.run(2 * limit.Minute); len(disk.files[countsFile].buckets[holdsBucket]) != 0 {
-		t.Error("holds are still stored")
-	}
+	eachDisk(t, minutely, func(t *testing.T, p *testPool) {
+		disk := p.newDisk()
+		p.boot("a", disk).reserve(20 * limit.Second)
+		p.crash(p.nodes[0])
+		n := p.boot("a", disk)
+		n.settle(20)
+		n.wantUsed("after the settlement", 200)
+		if p.run(2 * limit.Minute); p.storedHolds(disk) != 0 {
+			t.Error("holds are still stored")
+		}
+	})
 }
 
 // An enforcer owns holds as soon as it has joined, and charges its stored counts only when the pool is stable.

@@ -66,12 +66,13 @@ func TestARestartAfterACheckpointKeepsRefunds(t *testing.T) {
 }
 
 func TestALimitThatGetsRecordsIsImported(t *testing.T) {
-	p := newPool(t, local)
-	a, b := p.launch("a", &MemoryDisk{}, 0), p.boot("b", &MemoryDisk{})
-	a.spend(100)
-	b.spend(200)
-	a.setLimit(yearly)
-	b.setLimit(yearly)
-	p.run(limit.Second)
-	a.wantUsed("with records", 300)
+	eachDisk(t, local, func(t *testing.T, p *testPool) {
+		a, b := p.launch("a", p.newDisk(), 0), p.boot("b", p.newDisk())
+		a.spend(100)
+		b.spend(200)
+		a.setLimit(yearly)
+		b.setLimit(yearly)
+		p.run(limit.Second)
+		a.wantUsed("with records", 300)
+	})
 }

@@ -1,7 +1,6 @@
 package counts
 
 import (
-	"log/slog"
 	"slices"
 	"testing"
 
@@ -31,6 +30,7 @@ type testPool struct {
 	nodes  []*testNode
 	starts uint64
 	frames []func()
+	db     *testDatabase // nil: its disks are not in PostgreSQL
 }
 
 type testNode struct {
@@ -57,7 +57,7 @@ func (n *testNode) Send(to string, frame []byte) {
 func (p *testPool) launch(name string, d disk, side int) *testNode {
 	p.starts++
 	p.now = p.now.Add(limit.Millisecond)
-	store := newStore(d, 100, slog.New(slog.DiscardHandler))
+	store := openDisk(d, 100)
 	e := attach(store, engine.Options{Node: limit.NodeID(name), MaxKeys: 1000, Seed: match.Seed{byte(p.starts)}, Born: p.now}, p.starts*0x9e3779b97f4a7c15)
 	n := &testNode{Recovery: NewRecovery(RecoveryOptions{Store: store, Engine: e, Feed: usage.NewFeed(e, store), HasPeers: true}), pool: p, name: name, side: side}
 	p.t.Cleanup(func() { _ = store.Close() })

@@ -13,17 +13,17 @@ import (
 )
 
 func TestARestartHasWhatWasWritten(t *testing.T) {
-	eachKind(t, func(t *testing.T, p *testPool) {
-		disk := &MemoryDisk{}
-		n := p.boot("a", disk)
+	eachKindAndDisk(t, func(t *testing.T, p *testPool) {
+		d := p.newDisk()
+		n := p.boot("a", d)
 		n.spend(10)
-		old := disk.Clone()
+		old := p.clone(d)
 		n.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 20, HTTP: &request.HTTP{}}, &request.Answer{})
 		p.run(500 * limit.Millisecond)
 		for name, tc := range map[string]struct {
-			disk *MemoryDisk
+			disk disk
 			want limit.Amount
-		}{"the same volume": {disk, 30}, "an old volume": {old, 10}, "an empty volume": {&MemoryDisk{}, 0}} {
+		}{"the same volume": {d, 30}, "an old volume": {old, 10}, "an empty volume": {p.newDisk(), 0}} {
 			for range 2 {
 				p.crash(n)
 				n = p.boot("a", tc.disk)
@@ -34,13 +34,13 @@ func TestARestartHasWhatWasWritten(t *testing.T) {
 }
 
 func TestTheClockStartsAfterTheLastWrite(t *testing.T) {
-	eachKind(t, func(t *testing.T, p *testPool) {
-		dir := t.TempDir()
-		n := p.boot("a", folder(dir))
+	eachKindAndDisk(t, func(t *testing.T, p *testPool) {
+		d := p.newRealDisk()
+		n := p.boot("a", d)
 		used := p.now
 		n.spend(10)
 		p.crash(n)
-		if got := open(t, dir).Latest(); got < used {
+		if got := openOn(t, d).Latest(); got < used {
 			t.Errorf("the last change is of %v, want at least %v", got.Time(), used.Time())
 		}
 	})
@@ -81,10 +81,10 @@ func TestAVolumeWithoutUsageTakesTheSeedOfThePool(t *testing.T) {
 }
 
 func TestCountsReturnWithTheirSeed(t *testing.T) {
-	eachKind(t, func(t *testing.T, p *testPool) {
+	eachKindAndDisk(t, func(t *testing.T, p *testPool) {
 		older := p.launch("older", &MemoryDisk{}, 1)
-		dir := t.TempDir()
-		a, witness := p.boot("a", folder(dir)), &MemoryDisk{}
+		d := p.newRealDisk()
+		a, witness := p.boot("a", d), &MemoryDisk{}
 		a.spend(70)
 		p.crash(p.boot("witness", witness)) // it has the seed, and no counts
 		witness.files[recordsFile] = nil
@@ -96,10 +96,10 @@ func TestCountsReturnWithTheirSeed(t *testing.T) {
 		p.crash(a, older)
 
 		p.boot("witness", witness)
-		a = p.boot("a", folder(dir))
+		a = p.boot("a", d)
 		a.wantUsed("with its first seed", 70)
 		p.crash(p.nodes...)
-		p.boot("a", folder(dir)).wantUsed("after another restart", 70)
+		p.boot("a", d).wantUsed("after another restart", 70)
 	})
 }
 
@@ -283,15 +283,17 @@ func TestAReadOnlyVolumeIsChargedOnce(t *testing.T) {
 
 // The pool ends such a hold without telling this enforcer, which would revive it after the next restart.
 func TestHoldsThatThePoolHasKeptLeaveTheFile(t *testing.T) {
-	p, disk := newPool(t, minutely), &MemoryDisk{}
-	a, _ := p.launch("a", disk, 0), p.boot("b", &MemoryDisk{})
-	a.Store.AddHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(hold.ID{Hi: 1}, []byte("hold")) })
-	p.run(limit.Second)
-	p.crash(a)
-	if len(disk.files[countsFile].buckets[holdsBucket]) != 1 {
-		t.Fatal("the hold is not stored")
-	}
-	if p.boot("a", disk); len(disk.files[countsFile].buckets[holdsBucket]) != 0 {
-		t.Error("the hold is still stored")
-	}
+	eachDisk(t, minutely, func(t *testing.T, p *testPool) {
+		disk := p.newDisk()
+		a, _ := p.launch("a", disk, 0), p.boot("b", &MemoryDisk{})
+		a.Store.AddHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(hold.ID{Hi: 1}, []byte("hold")) })
+		p.run(limit.Second)
+		p.crash(a)
+		if p.storedHolds(disk) != 1 {
+			t.Fatal("the hold is not stored")
+		}
+		if p.boot("a", disk); p.storedHolds(disk) != 0 {
+			t.Error("the hold is still stored")
+		}
+	})
 }

@@ -17,21 +17,13 @@ import (
 type timeouts struct {
 	start     time.Duration // for the first connection
 	reconnect time.Duration // for a later one; the attempt goes on in the background
-	dial      time.Duration // for such an attempt
 	answer    time.Duration // for an answer, or for its next row
 }
 
-var defaultTimeouts = timeouts{start: 4 * time.Second, reconnect: time.Second, dial: 10 * time.Second, answer: 3 * time.Second}
+var defaultTimeouts = timeouts{start: 4 * time.Second, reconnect: time.Second, answer: 3 * time.Second}
 
 // timePerByte is added to the timeout of a write, so that a link with 1 MB/s is enough.
 const timePerByte = time.Microsecond
-
-// sessionSettings make the server end the session of a lost node within 20 s, which frees its volume. A Store calls
-// more often than that, see visitInterval. PostgreSQL 13 lacks the first setting.
-const sessionSettings = `SELECT set_config(name, value, false) FROM pg_settings JOIN (VALUES
-	('idle_session_timeout', '20s'), ('tcp_user_timeout', '20s'),
-	('tcp_keepalives_idle', '10'), ('tcp_keepalives_interval', '2'), ('tcp_keepalives_count', '5'),
-	('default_transaction_isolation', 'read committed')) AS wanted (name, value) USING (name)`
 
 var errNoAnswer = errors.New("the database does not answer")
 
@@ -78,20 +70,14 @@ func (s *session) connect(ctx context.Context, patience time.Duration) error {
 }
 
 func (s *session) startDial(ctx context.Context, patience time.Duration) *dial {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.timeouts.dial)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // Connect has timeouts
 	d := &dial{waitUntil: time.Now().Add(patience), cancel: cancel, done: make(chan struct{})}
 	go guard.Func(func() {
 		defer close(d.done)
 		defer cancel()
-		conn, err := s.source.Connect(ctx)
-		if err == nil {
-			if _, err = conn.Exec(ctx, sessionSettings); err == nil {
-				d.conn = conn
-				return
-			}
-			_ = conn.Close(ctx)
+		if d.conn, d.err = s.source.Connect(ctx); d.err != nil {
+			d.err = describe(ctx, d.err)
 		}
-		d.err = describe(ctx, err)
 	})()
 	return d
 }

@@ -15,12 +15,15 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/pgtest"
 )
 
 var seed = gossip.Seed{Value: [16]byte{1}, Born: start}
 
-func open(t testing.TB, dir string) *Store {
-	s := Open(dir, 1_000_000, slog.New(slog.DiscardHandler))
+func open(t testing.TB, dir string) *Store { return openOn(t, folder(dir)) }
+
+func openOn(t testing.TB, d disk) *Store {
+	s := openDisk(d, 1_000_000)
 	t.Cleanup(func() { _ = s.Close() })
 	attach(s, engine.Options{Node: "a", MaxKeys: 100, Seed: seed.Value, Born: seed.Born}, 1)
 	return s
@@ -58,64 +61,84 @@ func all(s *Store) map[limit.Key]Count {
 	return got
 }
 
+// crashStep is one write, which a crash may follow.
+type crashStep struct {
+	keys  []int
+	crash bool
+}
+
+var crashSteps = rapid.SliceOfN(rapid.Custom(func(rt *rapid.T) crashStep {
+	return crashStep{rapid.SliceOfN(rapid.IntRange(0, 500), 0, 200).Draw(rt, "keys"), rapid.IntRange(0, 4).Draw(rt, "crash") == 0}
+}), 1, 30)
+
 // A crash does not close the file. All written counts are in it nevertheless.
 func TestCountsSurviveACrash(t *testing.T) {
-	p := must(decide.CalendarWindow(1000, decide.Year))
-	rapid.Check(t, func(rt *rapid.T) {
-		dir := t.TempDir()
-		s := open(t, dir)
-		s.setSeed(seed, 0)
-		now := start
-		for range rapid.IntRange(1, 30).Draw(rt, "steps") {
-			use(s, now, p, rapid.SliceOfN(rapid.IntRange(0, 500), 0, 200).Draw(rt, "keys")...)
-			s.Write(now)
-			now = now.Add(limit.Second)
-			if rapid.IntRange(0, 4).Draw(rt, "crash") > 0 {
-				continue
-			}
-			want := all(s)
-			if err := s.Close(); err != nil { // releases the lock, and writes nothing
-				rt.Fatal(err)
-			}
-			s = open(t, dir)
-			if got := all(s); !maps.Equal(got, want) {
-				rt.Fatalf("%d counters after a crash, want %d", len(got), len(want))
-			}
-			if s.Seed() != seed {
-				rt.Fatalf("the seed is %v", s.Seed())
-			}
-		}
-		_ = s.Close()
+	t.Run("folder", func(t *testing.T) {
+		rapid.Check(t, func(rt *rapid.T) { survive(t, rt.Fatalf, folder(t.TempDir()), crashSteps.Draw(rt, "steps")) })
 	})
+	t.Run("postgres", func(t *testing.T) {
+		db := newTestDatabase(t, pgtest.Database(t))
+		for i := range 8 { // connections take too long for more
+			survive(t, t.Fatalf, db.newDisk(), append(crashSteps.Example(i), crashStep{crash: true}))
+		}
+	})
+}
+
+func survive(t *testing.T, fatalf func(string, ...any), d disk, steps []crashStep) {
+	p, s := must(decide.CalendarWindow(1000, decide.Year)), openOn(t, d)
+	s.setSeed(seed, 0)
+	for i, step := range steps {
+		now := start.Add(limit.Span(i) * limit.Second)
+		use(s, now, p, step.keys...)
+		if s.Write(now); !step.crash {
+			continue
+		}
+		want := all(s)
+		if err := s.Close(); err != nil { // releases the lock, and writes nothing
+			fatalf("%v", err)
+		}
+		s = openOn(t, d)
+		if got := all(s); !maps.Equal(got, want) {
+			fatalf("%d counters after a crash, want %d", len(got), len(want))
+		}
+		if s.Seed() != seed {
+			fatalf("the seed is %v", s.Seed())
+		}
+	}
+	_ = s.Close()
 }
 
 // The log does not grow for ever.
 func TestTheFileStaysSmall(t *testing.T) {
-	p, s := must(decide.CalendarWindow(1000, decide.Year)), open(t, t.TempDir())
-	keys := make([]int, 1000)
-	for i := range keys {
-		keys[i] = i
-	}
-	for i := range 300 {
-		now := start.Add(limit.Span(i) * limit.Second)
-		use(s, now, p, keys...)
-		s.Write(now)
-	}
-	if size := s.Report().Bytes; size > 80*int64(len(keys)*countSize) {
-		t.Errorf("%d counters take %d bytes", len(keys), size)
-	}
+	eachStore(t, func(t *testing.T, newDisk func() disk) {
+		p, s := must(decide.CalendarWindow(1000, decide.Year)), openOn(t, newDisk())
+		keys := make([]int, 1000)
+		for i := range keys {
+			keys[i] = i
+		}
+		for i := range 300 {
+			now := start.Add(limit.Span(i) * limit.Second)
+			use(s, now, p, keys...)
+			s.Write(now)
+		}
+		if size := s.Report().Bytes; size == 0 || size > 80*int64(len(keys)*countSize) {
+			t.Errorf("%d counters take %d bytes", len(keys), size)
+		}
+	})
 }
 
 func TestEndedCountsAreRemoved(t *testing.T) {
-	p, s := must(decide.FixedWindow(10, limit.Minute)), open(t, t.TempDir())
-	for i := range 300 {
-		now := start.Add(limit.Span(i) * limit.Minute)
-		use(s, now, p, i)
-		s.Write(now)
-	}
-	if got := s.Report().Counters; got > 150 {
-		t.Errorf("%d counters, of which one is in use", got)
-	}
+	eachStore(t, func(t *testing.T, newDisk func() disk) {
+		p, s := must(decide.FixedWindow(10, limit.Minute)), openOn(t, newDisk())
+		for i := range 300 {
+			now := start.Add(limit.Span(i) * limit.Minute)
+			use(s, now, p, i)
+			s.Write(now)
+		}
+		if got := s.Report().Counters; got > 150 {
+			t.Errorf("%d counters, of which one is in use", got)
+		}
+	})
 }
 
 // A store keeps what is readable of a damaged file, and works with a new one.
@@ -205,17 +228,19 @@ func TestADiskThatCannotBeWritten(t *testing.T) {
 
 // A handler lists the counts, and may write them to a slow client.
 func TestTheStoreIsUsableWhileItsCountsAreListed(t *testing.T) {
-	p, s := must(decide.CalendarWindow(1000, decide.Year)), open(t, t.TempDir())
-	use(s, start, p, 1, 2, 3)
-	listed := 0
-	for range s.All() {
-		listed++
-		use(s, start, p, 1, 2, 3) // waits for ever if the list holds the lock
-		s.Write(start)
-	}
-	if listed != 3 {
-		t.Errorf("%d counters are listed, want 3", listed)
-	}
+	eachStore(t, func(t *testing.T, newDisk func() disk) {
+		p, s := must(decide.CalendarWindow(1000, decide.Year)), openOn(t, newDisk())
+		use(s, start, p, 1, 2, 3)
+		listed := 0
+		for range s.All() {
+			listed++
+			use(s, start, p, 1, 2, 3) // waits for ever if the list holds the lock
+			s.Write(start)
+		}
+		if listed != 3 {
+			t.Errorf("%d counters are listed, want 3", listed)
+		}
+	})
 }
 
 // readOnlyDisk stands for a disk that cannot be written, because a test as root can write anywhere.
