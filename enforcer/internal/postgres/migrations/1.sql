@@ -96,11 +96,17 @@ CREATE INDEX ON sluice.totals (space);
 
 -- For the filters of sluice.usage.
 CREATE INDEX ON sluice.records ((encode(uuid_send(counter), 'hex') COLLATE "C")) WHERE period_start IS NOT NULL;
-CREATE STATISTICS sluice.records_client ON (encode(uuid_send(counter), 'hex') COLLATE "C") FROM sluice.records; -- a partial index has none
 CREATE INDEX ON sluice.totals ((encode(uuid_send(counter), 'hex') COLLATE "C"));
 CREATE INDEX ON sluice.records (period_start, limit_id) WHERE period_start IS NOT NULL;
 CREATE INDEX ON sluice.totals (period_start, limit_id);
 CREATE INDEX ON sluice.clients USING hash (key); -- a B-tree would reject long keys
+
+-- A partial index gives the planner no statistics. PostgreSQL 13 has none for expressions.
+DO $$ BEGIN
+    IF current_setting('server_version_num')::integer >= 140000 THEN
+        EXECUTE 'CREATE STATISTICS sluice.records_client ON (encode(uuid_send(counter), ''hex'') COLLATE "C") FROM sluice.records';
+    END IF;
+END $$;
 
 -- What each cell and receipt adds to the usage, unless it has a total. Compare rows.weigh of package record.
 CREATE VIEW sluice.unsummed AS
