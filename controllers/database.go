@@ -17,8 +17,8 @@ const (
 	// freshSyncAge is the highest age of the last sync while all is well. Enforcers sync at least every second.
 	freshSyncAge = 3 * time.Second
 
-	// startTime is how long after its start an enforcer may have a low sync age although it has never synced.
-	// It is above report.MaxSyncAge.
+	// startTime is how long after its start any failure of an enforcer counts as an outage, because it may never have
+	// synced. It is above report.MaxSyncAge.
 	startTime = 15 * time.Second
 
 	// maxApart is the maximum length of the reason why a pool counts apart, in bytes. It includes the remedy.
@@ -28,7 +28,7 @@ const (
 // databaseState is what an enforcer reports about PostgreSQL. It does not change with each poll.
 type databaseState struct {
 	used   bool   // the enforcer has a database
-	proven bool   // it has run for startTime, and all its writes succeed
+	proven bool   // it has synced just now, and all its writes succeed
 	outage string // since when and why it does not sync; "" if it does, or has only just failed
 	apart  string // as in report.Database
 	pools  string // that share the Global limits, separated by line breaks
@@ -42,7 +42,7 @@ func databaseStateOf(s *report.State) databaseState {
 	fresh := d.Problem == "" && d.SyncAge <= freshSyncAge.Seconds()
 	starting := s.Now.Sub(s.Started) < startTime
 	state := databaseState{
-		used: true, proven: fresh && !starting && (s.Storage.Problem == "" || s.Storage.Lost),
+		used: true, proven: fresh && (s.Storage.Problem == "" || s.Storage.Lost),
 		apart: shorten(d.Apart, maxApart), pools: strings.Join(d.Pools, "\n"),
 	}
 	switch {

@@ -73,7 +73,7 @@ func TestTheConditionsOfADatabase(t *testing.T) {
 			notSynced + never + ": wrong password", misses + never + ": wrong password", false,
 		},
 		"no answer since the start": {6 * time.Second, report.Storage{Database: &report.Database{SyncAge: 6}}, notSynced + never, misses + never, false},
-		"it may not have tried yet": {time.Second, report.Storage{Database: &report.Database{SyncAge: 1}}, stored, alone, false},
+		"just after the first sync": {time.Second, report.Storage{Database: &report.Database{SyncAge: .1}}, stored, alone, true},
 		"an old enforcer":           {time.Hour, report.Storage{}, stored, misses + "a runs without the database", false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -79,7 +79,7 @@ func storageProblem(s *report.State) error {
 	switch {
 	case s.Storage == nil:
 		return fmt.Errorf("enforcer %s does not store its counts: set spec.storage of its EnforcerPool, or start it with --storage FOLDER or --postgres-url URL", s.Node)
-	case s.Storage.Database != nil && (s.Storage.Database.Stale() || s.Storage.Database.Problem != ""):
+	case s.Storage.Database != nil && !syncs(s.Storage.Database):
 		d := s.Storage.Database
 		return fmt.Errorf("enforcer %s has not synced with the database for %v: %s", s.Node, syncAge(d), cmp.Or(d.Problem, "it waits for an answer"))
 	case s.Storage.Lost:
@@ -90,7 +90,8 @@ func storageProblem(s *report.State) error {
 	return nil
 }
 
-// databaseSummary returns some lines about the database of a pool, or "" without one.
+// databaseSummary returns some lines about the database of a pool, from the enforcers that sync with it. It returns ""
+// without any.
 func databaseSummary(states []*report.State) string {
 	var (
 		ages  []time.Duration
@@ -98,7 +99,7 @@ func databaseSummary(states []*report.State) string {
 		apart string
 	)
 	for _, s := range states {
-		if s != nil && s.Storage != nil && s.Storage.Database != nil {
+		if s != nil && s.Storage != nil && s.Storage.Database != nil && syncs(s.Storage.Database) {
 			d := s.Storage.Database
 			ages, pools, apart = append(ages, syncAge(d)), append(pools, d.Pools...), cmp.Or(apart, d.Apart)
 		}
@@ -106,7 +107,7 @@ func databaseSummary(states []*report.State) string {
 	if len(ages) == 0 {
 		return ""
 	}
-	text := fmt.Sprintf("The oldest sync with PostgreSQL was %v ago. The view sluice.usage has the usage by period.\n", slices.Max(ages))
+	text := fmt.Sprintf("They synced with PostgreSQL at most %v ago. The view sluice.usage has the usage by period.\n", slices.Max(ages))
 	switch pools = slices.Compact(slices.Sorted(slices.Values(pools))); {
 	case apart != "":
 		text += "The pool counts its Global limits apart: " + printable(apart) + "\n"
@@ -115,6 +116,8 @@ func databaseSummary(states []*report.State) string {
 	}
 	return text
 }
+
+func syncs(d *report.Database) bool { return d.Problem == "" && !d.Stale() }
 
 func syncAge(d *report.Database) time.Duration {
 	return time.Duration(d.SyncAge * float64(time.Second)).Round(100 * time.Millisecond)

@@ -76,14 +76,14 @@ func TestStoredDescribesTheDatabase(t *testing.T) {
 	b := enforcer("b", `{"problem": "EOF", "database": {"syncAge": 75, "problem": "connection refused", "pools": ["eu"]}}`)
 	shows(t, plugin.Options{Enforcers: []string{a, b}}, plugin.Stored{}, `
 1 of 2 enforcers store their counts.
-The oldest sync with PostgreSQL was 1m15s ago. The view sluice.usage has the usage by period.
+They synced with PostgreSQL at most 200ms ago. The view sluice.usage has the usage by period.
 Global limits include the tokens of these pools: eu, us.
 enforcer b has not synced with the database for 1m15s: connection refused
 `)
 	apart := enforcer("c", `{"database": {"syncAge": 0.21, "apart": "it has another hash seed"}}`)
 	shows(t, plugin.Options{Enforcers: []string{apart}}, plugin.Stored{}, `
 1 of 1 enforcers store their counts.
-The oldest sync with PostgreSQL was 200ms ago. The view sluice.usage has the usage by period.
+They synced with PostgreSQL at most 200ms ago. The view sluice.usage has the usage by period.
 The pool counts its Global limits apart: it has another hash seed
 `)
 }
