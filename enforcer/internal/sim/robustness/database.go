@@ -27,6 +27,10 @@ const (
 	// outageMargin is by how much the Outage of a fault begins earlier and ends later. It is longer than stored.
 	outageMargin = 1500 * time.Millisecond
 
+	// seedReturn is how long enforcers that have all started without the database may sync under their own hash seed.
+	// They first write what they have counted.
+	seedReturn = 5 * time.Second
+
 	// syncPoll is the time between two questions whether the enforcers have synced.
 	syncPoll = 200 * time.Millisecond
 )
@@ -139,7 +143,9 @@ func (r *runner) playInOutage(e *Event) {
 		r.wait(outageMargin)
 	})
 	if e.missesDatabase() {
-		r.awaitSync()
+		if r.awaitSync(); e.stopsAll() {
+			r.wait(seedReturn)
+		}
 		e.To = r.cluster.Now()
 	}
 }
