@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// This file has the law of the usage view, and the clients that only this law checks. Change it together with
+// This file has the law of the usage view, and the clients that it needs. Change it together with
 // docs/guarantees.md.
 
 // adjusting is how a client of a Quota gets tokens back.
@@ -24,13 +24,18 @@ const (
 	refundCost  = 2
 )
 
-// adjusters returns the further clients of a Quota in a script with a database.
-func adjusters() map[string]behaviour {
+// payers returns the further clients of a limit in the view. The backup lacks the brief one, and no later call makes
+// an enforcer write its rows again.
+func payers(l Limit) map[string]behaviour {
 	const every = 700 * time.Millisecond
-	return map[string]behaviour{
-		"refunded": {honest: true, burst: 8, cost: 5, every: every, adjusts: refunds},
-		"reset":    {honest: true, burst: 8, cost: 5, every: every, adjusts: resets},
+	brief := behaviours(l)["small"]
+	brief.begins = warmUp - 1500*time.Millisecond
+	all := map[string]behaviour{"brief": brief}
+	if l.Kind == Quota {
+		all["refunded"] = behaviour{honest: true, burst: 8, cost: 5, every: every, adjusts: refunds}
+		all["reset"] = behaviour{honest: true, burst: 8, cost: 5, every: every, adjusts: resets}
 	}
+	return all
 }
 
 // adjust turns the client's next call into a refund or a reset, if one is due.

@@ -130,8 +130,8 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 		if s.Previous { // that release drops such a settlement
 			delete(byName, late)
 		}
-		if s.Database && l.Kind == Quota {
-			maps.Copy(byName, adjusters())
+		if s.Database && l.IsBilled() {
+			maps.Copy(byName, payers(l))
 		}
 		for _, name := range slices.Sorted(maps.Keys(byName)) {
 			all = append(all, &client{name: name, limits: []int{i}, behaviour: byName[name]})
