@@ -69,7 +69,7 @@ UPDATE sluice.volumes SET claimed_at = greatest(clock_timestamp(), claimed_at + 
 WHERE id = (SELECT id FROM free)
 RETURNING id, claimed_at, writes, seed, born, origin`
 
-// claim takes a free volume of the pool, see claimVolume. It returns nil if there is none.
+// claim takes a free volume of the pool, see claimVolume. It returns nil without one.
 func (d *database) claim(keys []byte) (claimed *volume, err error) {
 	v, seed := &volume{database: d, lockedOn: d.conn, hasValues: true}, []byte(nil)
 	targets := []any{&v.id, &v.claimedAt, &v.writes, &seed, &v.seed.Born, &v.origin}

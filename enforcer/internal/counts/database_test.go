@@ -205,6 +205,8 @@ func TestADatabaseThatRefusesWritesCatchesUp(t *testing.T) {
 		t.Errorf("the report is %+v", r)
 	}
 	p.db.number("ALTER TABLE sluice.volumes DROP CONSTRAINT refusal")
+	for p.db.number("SELECT count(*) FROM "+volumeLocks+" AS locks") > 0 { // the session of the last try needs a moment to end
+	}
 	p.run(1300 * limit.Millisecond)
 	n.wantNoProblem()
 	p.crash(n)

@@ -38,7 +38,7 @@ type Store struct {
 	holds         holds
 	seed          gossip.Seed // with which the counts are charged; zero before the first time
 	proposal      gossip.Seed // see ProposeSeed
-	spare         *Store      // what readSpare has got, until the Recovery takes it
+	spare         *Store      // the content of a spare volume, until the Recovery takes it
 	clears        uint64      // of the engine's records, when the files last followed its seed
 	origin        origin
 	originChanged bool

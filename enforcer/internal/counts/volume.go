@@ -102,7 +102,7 @@ func (v *volume) lock() error {
 	case err != nil:
 		return err
 	case taken:
-		d.disconnect() // it may have got the lock
+		_, _ = d.exec("SELECT pg_advisory_unlock_all()") // an error also ends the lock, if it has got that
 		return v.giveUp(errors.New("another enforcer has taken the old one"))
 	case writes == 0:
 		_, _ = d.exec(endOldSession, v.id, v.claimedAt) // otherwise it times out
