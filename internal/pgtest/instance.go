@@ -205,7 +205,7 @@ func (s *Instance) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer log.Close()
+	defer func() { _ = log.Close() }()
 
 	args := slices.Concat(s.options.Prefix, s.programs.asOwner, []string{s.programs.path("postgres"), "-D", s.data(), "-h", s.host, "-p", s.port, "-k", s.dir})
 	// Without fsync, commits still survive SIGKILL. With mmap, SIGKILL leaves nothing in /dev/shm.

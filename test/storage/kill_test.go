@@ -1,5 +1,5 @@
-// Package storage stops, kills and upgrades real enforcers with volumes, and checks that clients do not get back
-// their used tokens.
+// Package storage stops, kills and upgrades real enforcers with volumes or a database, and checks that clients do not
+// get back their used tokens.
 package storage
 
 import (
@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/pgtest"
 )
 
 const (
@@ -59,6 +61,12 @@ func (p *pool) useUp(client string, admitted *atomic.Int64) {
 }
 
 func TestQuotasSurviveKills(t *testing.T) {
+	t.Run("volumes", func(t *testing.T) { surviveKills(t, store{volumes: true}) })
+	t.Run("database", func(t *testing.T) { surviveKills(t, store{url: pgtest.Database(t), name: "eu"}) })
+}
+
+func surviveKills(t *testing.T, s store) {
+	t.Parallel() // it mostly waits
 	kills := defaultKills
 	if text := os.Getenv("SLUICE_KILLS"); text != "" {
 		var err error
@@ -67,7 +75,8 @@ func TestQuotasSurviveKills(t *testing.T) {
 		}
 	}
 	quota := 1000 + kills*3*rate // a kill and the load before it take up to three seconds
-	p := start(t, fmt.Sprintf(killLimits, quota), "")
+	p := launch(t, fmt.Sprintf(killLimits, quota), "", s)
+	p.must(p.enforcers.AwaitConnected())
 	clients := []string{"month", "day", "bucket"}
 	admitted := make([]atomic.Int64, len(clients))
 	ctx, stop := context.WithCancel(t.Context())

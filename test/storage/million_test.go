@@ -3,7 +3,6 @@ package storage
 import (
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -93,11 +92,8 @@ func (p *pool) useOnce(clients int) {
 }
 
 // peakMemory returns the largest resident size of an enforcer since its start, in bytes.
-func (p *pool) peakMemory(e *program.Enforcer) (bytes float64) {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", e.PID()))
+func (p *pool) peakMemory(e *program.Enforcer) float64 {
+	bytes, err := e.PeakMemory()
 	p.must(err)
-	_, line, _ := strings.Cut(string(status), "VmHWM:")
-	_, err = fmt.Sscan(line, &bytes)
-	p.must(err)
-	return bytes * 1024
+	return bytes
 }

@@ -1,17 +1,21 @@
 package storage
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/internal/loopback"
 	"github.com/sluice-dev/sluice/internal/program"
 )
 
@@ -27,37 +31,79 @@ spec:
 
 var httpClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
 
-// pool is a pool of enforcers in their own processes, each with a volume.
+// ports are shared by all pools, because a test may have several.
+var ports = loopback.OfProcess()
+
+// build returns the path of this commit's enforcer.
+var build func() (string, error)
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "storage")
+	if err != nil {
+		log.Fatal(err)
+	}
+	build = sync.OnceValues(func() (string, error) { return program.BuildEnforcer(context.Background(), "../..", dir) })
+	m.Run()
+	_ = os.RemoveAll(dir)
+}
+
+// pool is a pool of enforcers in their own processes.
 type pool struct {
 	t         *testing.T
 	stage     *program.Stage
 	current   string // path of this commit's enforcer
 	enforcers program.Pool
+	store     store
+	renames   int
 }
 
-// start starts a pool with some limits. Its enforcers are of an earlier commit, unless that is "".
+// store says where a pool keeps its counts.
+type store struct {
+	volumes   bool
+	url, name string // of the database, and of the pool in it
+}
+
+// start starts a pool with some limits and with volumes. Its enforcers are of an earlier commit, unless that is "".
 func start(t *testing.T, limits, commit string) *pool {
 	t.Helper()
-	p := &pool{t: t}
+	p := launch(t, limits, commit, store{volumes: true})
+	p.must(p.enforcers.AwaitConnected())
+	return p
+}
+
+// launch is start with any store. It does not wait for the enforcers.
+func launch(t *testing.T, limits, commit string, s store) *pool {
+	t.Helper()
+	p := &pool{t: t, store: s}
 	var err error
 	p.stage, err = program.NewStage(t.Context(), t.TempDir(), "storage", io.Discard)
 	p.must(err)
+	p.stage.Ports = ports
 	t.Cleanup(p.close)
-	p.current, err = program.BuildEnforcer(t.Context(), "../..", p.stage.Dir)
+	p.current, err = build()
 	p.must(err)
 	binary := p.current
 	if commit != "" {
 		binary, err = program.BuildEnforcerAt(t.Context(), "../..", commit, "../../bin/releases")
 		p.must(err)
 	}
-	policyFile := filepath.Join(p.stage.Dir, "web.yaml")
-	p.must(os.WriteFile(policyFile, []byte(policyHeader+limits), 0o600))
-	p.enforcers, err = p.stage.StartPool(program.PoolOptions{
-		Size: poolSize, Binary: binary, Flags: []string{"--policies", policyFile},
-		Configure: func(e *program.Enforcer) { e.Flags = append(e.Flags, "--storage", filepath.Join(p.stage.Dir, e.Name)) },
-	})
+	p.must(os.WriteFile(p.policyFile(), []byte(policyHeader+limits), 0o600))
+	p.enforcers, err = p.stage.LaunchPool(program.PoolOptions{Name: s.name, Size: poolSize, Binary: binary, Configure: p.setFlags})
 	p.must(err)
 	return p
+}
+
+func (p *pool) policyFile() string { return filepath.Join(p.stage.Dir, "web.yaml") }
+
+// setFlags gives an enforcer the pool's store at its next start.
+func (p *pool) setFlags(e *program.Enforcer) {
+	e.Flags = []string{"--policies", p.policyFile()}
+	if p.store.volumes {
+		e.Flags = append(e.Flags, "--storage", filepath.Join(p.stage.Dir, e.Name))
+	}
+	if p.store.url != "" {
+		e.Flags = append(e.Flags, "--postgres-url", p.store.url, "--postgres-pool", p.store.name)
+	}
 }
 
 func (p *pool) must(err error) {
@@ -84,7 +130,8 @@ func (p *pool) stop() {
 	program.Stop(all...)
 }
 
-// restart kills all enforcers that are running at once, and starts them again.
+// restart kills all enforcers that are running at once, and starts them again. Without volumes they get new
+// names, like the pods of a Deployment.
 func (p *pool) restart() {
 	p.t.Helper()
 	for _, one := range p.enforcers {
@@ -92,6 +139,11 @@ func (p *pool) restart() {
 	}
 	for _, one := range p.enforcers {
 		one.Kill()
+		if !p.store.volumes {
+			p.renames++
+			one.Name = fmt.Sprint("new-", p.renames)
+		}
+		p.setFlags(one)
 		p.must(one.Restart())
 	}
 	p.must(p.enforcers.AwaitConnected())
@@ -103,6 +155,8 @@ type answer struct {
 	Hold      string
 }
 
+var errDenied = errors.New("denied")
+
 // post calls the HTTP API of an enforcer. Any status but 200 is an error.
 func post(e *program.Enforcer, path, body string) (a answer, err error) {
 	resp, err := httpClient.Post("http://"+e.HTTP+path, "application/json", strings.NewReader(body))
@@ -111,6 +165,9 @@ func post(e *program.Enforcer, path, body string) (a answer, err error) {
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
+	if resp.StatusCode == http.StatusTooManyRequests {
+		err = errors.Join(err, errDenied)
+	}
 	if err != nil || resp.StatusCode != http.StatusOK {
 		return a, errors.Join(err, fmt.Errorf("%s of %s answers %s: %s", path, e.Name, resp.Status, text))
 	}

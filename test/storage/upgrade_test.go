@@ -42,12 +42,17 @@ func startOld(t *testing.T) *upgrade {
 	if testing.Short() {
 		t.Skip("builds an earlier release")
 	}
+	return startUpgrade(t, beforeRecords)
+}
+
+// startUpgrade starts a pool with the limits of the clients.
+func startUpgrade(t *testing.T, commit string) *upgrade {
 	limits, all := "", maps.Clone(clients)
 	all[marker] = clients["window"]
 	for name, rest := range all {
 		limits += fmt.Sprintf("  - {name: %s, when: [\"request.headers['x-api-key'] == '%[1]s'\"], rate: {requests: %d, %s}\n", name, quota, rest)
 	}
-	return &upgrade{start(t, limits, beforeRecords), map[string]int64{}}
+	return &upgrade{start(t, limits, commit), map[string]int64{}}
 }
 
 // use charges each client at each enforcer.

@@ -27,7 +27,7 @@ const (
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
 
 // startSession makes the server end the statements, transactions and locks of a lost client after about 30 s.
-// Connection poolers reject these settings as startup parameters. Those that the URL has are kept.
+// Connection poolers reject these settings as startup parameters. Settings in the URL have priority.
 // Upserts of the same row would fail under a stricter isolation, which may be the default of the database.
 const startSession = `
 SELECT current_setting('server_version_num'), current_setting('transaction_read_only'), count(set_config(name, value, false))
