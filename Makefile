@@ -200,6 +200,11 @@ cost: build ## Measure the CPU, traffic and latency of real enforcers (8 minutes
 	go build -o bin/local/bench ./hack/bench
 	@exec bin/local/bench cost --check $(BENCH)
 
+.PHONY: bench-database
+bench-database: build ## Measure real enforcers with PostgreSQL: latency when it is frozen, rows and sizes (10 minutes); BENCH=--help lists the flags
+	go build -o bin/local/bench ./hack/bench
+	@exec bin/local/bench database --check $(BENCH)
+
 .PHONY: envoy
 envoy: build module ## Check the module in a real Envoy: counts, failures, load (2 minutes); ENVOY=--help lists the flags
 	go build -o bin/local/envoy ./hack/envoy

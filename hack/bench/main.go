@@ -24,6 +24,8 @@ Usage:
   bench accuracy  compare the calls that 3 and 10 enforcers admit with the limit
   bench cost      measure the CPU of a decision and of an idle pool, the traffic between
                   enforcers, the cost of sharing: Exact, and an overloaded enforcer
+  bench database  measure the latency with a frozen PostgreSQL, and the rows, sizes and
+                  time to start with many clients
 
 Examples:
   make build && go run ./hack/bench accuracy --sizes 3 --only '10x'
@@ -38,7 +40,7 @@ explains how each figure is measured.
 Flags:
 `
 
-// options are the flags of both commands.
+// options are the flags of all commands.
 type options struct {
 	bin      string
 	basePort int
@@ -57,6 +59,9 @@ type options struct {
 	release        string
 	gubernator     []string
 	gubernatorPIDs []int
+
+	frozen  bool
+	clients []int
 }
 
 // parts are the parts of the command cost.
@@ -123,11 +128,13 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	set.DurationVar(&opts.warmUp, "warm-up", 3*time.Second, "accuracy: time under load before the measurement")
 	set.DurationVar(&opts.measure, "measure", 15*time.Second, "accuracy: length of the measurement; at least 10s")
 	set.IntVar(&opts.tries, "tries", 2, "accuracy: highest number of runs of a scenario whose load the machine fails to offer")
-	set.IntVar(&opts.rounds, "rounds", 4, "cost: number of rounds, each with a run of every server")
+	set.IntVar(&opts.rounds, "rounds", 4, "cost, database: number of rounds, each with a run of every server")
 	set.StringSliceVar(&opts.parts, "parts", parts, "cost: `parts` to measure")
 	set.StringVar(&opts.release, "release", "2d85226", "cost, part release: `commit` to compare with")
 	set.StringSliceVar(&opts.gubernator, "gubernator", nil, "cost, part exact: gRPC `addresses` of a running gubernator cluster to compare with")
 	set.IntSliceVar(&opts.gubernatorPIDs, "gubernator-pids", nil, "cost, part exact: process `IDs` of gubernator, to measure its CPU")
+	set.BoolVar(&opts.frozen, "frozen", true, "database: compare the latency with a frozen, a healthy and no database")
+	set.IntSliceVar(&opts.clients, "clients", []int{100_000, 1_000_000}, "database: `numbers` of clients for the rows, sizes and time to start; 0 for none")
 	if err := set.Parse(args); err != nil {
 		return nil, opts, err
 	}
@@ -137,9 +144,9 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	if err := opts.validate(); err != nil {
 		return nil, opts, err
 	}
-	commands := map[string]func(*stage) (bool, error){"accuracy": accuracy, "cost": cost}
+	commands := map[string]func(*stage) (bool, error){"accuracy": accuracy, "cost": cost, "database": database}
 	if command = commands[set.Arg(0)]; command == nil || set.NArg() != 1 {
-		return nil, opts, fmt.Errorf("%q is no command: use accuracy or cost", set.Args())
+		return nil, opts, fmt.Errorf("%q is no command: use accuracy, cost or database", set.Args())
 	}
 	return command, opts, nil
 }
@@ -160,6 +167,8 @@ func (o *options) validate() error {
 		return fmt.Errorf("--sharing %s: use Gossip or Exact", o.sharing)
 	case o.measure < window:
 		return fmt.Errorf("--measure %v: use at least %v, the length of the worst window", o.measure, window)
+	case slices.ContainsFunc(o.clients, func(n int) bool { return n < 0 }):
+		return fmt.Errorf("--clients %v: use 0 or more", o.clients)
 	case o.warmUp < 0:
 		return fmt.Errorf("--warm-up %v: use 0s or more", o.warmUp)
 	case o.rate < 50:

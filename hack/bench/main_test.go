@@ -16,8 +16,8 @@ func TestCommandLine(t *testing.T) {
 		out, error string
 	}{
 		{"--help", 0, "bench cost", ""},
-		{"", 2, "", "is no command: use accuracy or cost"},
-		{"speed", 2, "", "is no command: use accuracy or cost"},
+		{"", 2, "", "is no command: use accuracy, cost or database"},
+		{"speed", 2, "", "is no command: use accuracy, cost or database"},
 		{"accuracy --sizes 0", 2, "", "--sizes 0: use 1 to 50 enforcers"},
 		{"accuracy --only (", 2, "", `--only "(" is no regular expression`},
 		{"accuracy --sizes 10 --only killed", 2, "", `--only "killed" matches no scenario for --sizes [10]`},

@@ -26,6 +26,7 @@ type quota struct {
 	when     string // a condition; "" for none
 	route    string // the name of an HTTPRoute to attach to; "" for none
 	sharing  string // as in a policy; "" for the default of the pool
+	scope    string // as in a policy; "" for the default
 
 	// over is the quota of clients named over-*; nil if it is the same.
 	over *quota
@@ -67,6 +68,9 @@ spec:
 	}
 	if q.sharing != "" {
 		text += "    sharing: " + q.sharing + "\n"
+	}
+	if q.scope != "" {
+		text += "    scope: " + q.scope + "\n"
 	}
 	if o := q.over; o != nil {
 		text += fmt.Sprintf("    overrides:\n    - {key: [%q], rate: {requests: %d, per: %s}, burst: %d}\n", overPrefix+"*", o.requests, o.per, o.burst)
