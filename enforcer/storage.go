@@ -46,7 +46,7 @@ func (s *storage) openDatabase(ctx context.Context, o *Options, c *clock.Clock) 
 	}
 	s.syncer = dbsync.Open(ctx, dbsync.Options{
 		Source: o.Postgres.source(), Pool: o.Postgres.Pool, Node: o.Node, Retention: o.Postgres.Retention, ResetToJoin: o.Postgres.ResetToJoin,
-		MaxRecords: o.MaxKeys, Now: c.Now, Log: o.Log, Counters: func() int { return s.store.Report().Counters },
+		MaxRecords: o.MaxKeys, Now: c.Now, Log: o.Log, Counters: s.store.LongCounts,
 	})
 	if seed := s.syncer.Seed(); seed != (gossip.Seed{}) {
 		s.store.ProposeSeed(seed)

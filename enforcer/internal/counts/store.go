@@ -320,6 +320,21 @@ func (s *Store) Report() *report.Storage {
 	return &r
 }
 
+// LongCounts returns the number of counts without records whose limits take more than a minute to refill.
+func (s *Store) LongCounts() (n int) {
+	meters := s.engine.Snapshot().Meters
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	counted := map[uint64]bool{} // a limit has a meter for each override
+	for i := range meters {
+		if m := &meters[i]; m.Params.Period() > limit.Minute && !counted[m.Limit] && s.engine.RecordRule(m.Limit, 0) == nil {
+			counted[m.Limit] = true
+			n += s.table.perLimit[m.Limit]
+		}
+	}
+	return n
+}
+
 // Close closes the files. Write the last changes first.
 func (s *Store) Close() error {
 	s.diskMu.Lock()

@@ -79,7 +79,9 @@ func (s *session) missingRows(c *comparison, p *page) (missing []record.Row, las
 		return c.partitions.Has(k) && record.CompareKeys(k, c.after) > 0 && record.CompareKeys(k, p.last) <= 0
 	}
 	for part := record.PartOf(c.after); ; part++ {
-		rows := slices.DeleteFunc(s.engine.Records().Export(nil, part, wanted), func(r record.Row) bool {
+		rows := s.engine.Records().Export(nil, part, wanted)
+		s.noteExpiry(rows) // an earlier session may have written them, but no heartbeat
+		rows = slices.DeleteFunc(rows, func(r record.Row) bool {
 			stored, ok := p.versions[r.RowID]
 			return ok && bytes.Compare(stored.rank, r.Rank) >= 0 && slices.Contains(stored.spaces, s.spaceOf(r.Limit))
 		})
@@ -133,6 +135,7 @@ func (s *Syncer) readPage(ctx context.Context, f filter, after limit.Key, partit
 		var data []byte
 		rows, _ := conn.Query(ctx, pageSQL, uuidOf(after), pageRows, s.Now().Time(), f.own, f.shared, f.globalIDs, bits) // rows has the error
 		_, err := pgx.ForEachRow(rows, []any{&last, &counter, &end, &since, &writer, &hold, &v.rank, &v.spaces, &data}, func() error {
+			s.tender.extend()
 			if p.last = keyOf(last); counter == nil {
 				return nil
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/internal/postgres"
 )
 
@@ -14,6 +15,7 @@ type connection struct {
 	source   postgres.Source
 	settings string // more SQL for a new connection
 	conn     *pgx.Conn
+	timer    *time.Timer // of the running call
 }
 
 // commonSettings plan each statement anew. Tables grow from nothing to millions of rows within minutes, and a
@@ -27,10 +29,19 @@ func (c *connection) do(ctx context.Context, f func(context.Context, *pgx.Conn) 
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	return f(ctx, c.conn)
+	c.timer = time.AfterFunc(timeout, guard.Func(cancel))
+	defer c.timer.Stop()
+	err := f(ctx, c.conn)
+	if err != nil && ctx.Err() != nil {
+		return context.DeadlineExceeded
+	}
+	return err
 }
+
+// extend begins the timeout of do again, because a long result is still arriving.
+func (c *connection) extend() { c.timer.Reset(timeout) }
 
 func (c *connection) connect(ctx context.Context) (err error) {
 	if c.conn, err = c.source.Connect(ctx); err != nil {

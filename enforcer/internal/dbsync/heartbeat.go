@@ -138,10 +138,11 @@ func (s *session) advance(r *roster, m *engine.Members) {
 		}
 		s.poolWrittenUntil = max(s.poolWrittenUntil, until)
 	}
-	pools, global := r.sharing(s.seed), limit.Instant(s.polledAt.Load())
+	pools, written := r.sharing(s.seed), s.Now()
 	for _, until := range pools {
-		global = min(global, until)
+		written = min(written, until)
 	}
+	global := s.others.advance(s.Now(), limit.Instant(s.polledAt.Load()), written)
 	s.setStored(func(st *record.Stored) {
 		if s.status.Pools = nil; len(s.globals) > 0 {
 			s.status.Pools = slices.Sorted(maps.Keys(pools))
@@ -150,6 +151,22 @@ func (s *session) advance(r *roster, m *engine.Members) {
 			st.Pool, st.Global = s.poolWrittenUntil, global
 		}
 	})
+}
+
+// progress is the time before which the pool has all rows of the other pools.
+type progress struct {
+	until        limit.Instant
+	next, nextAt limit.Instant // what their heartbeats said, and when
+}
+
+// advance takes the time until which the other pools have written their rows. It applies only after a later poll,
+// and after the owners have passed the rows on: a pool that was cut off writes hours of them at once.
+func (p *progress) advance(now, polledAt, written limit.Instant) limit.Instant {
+	if polledAt.Sub(p.nextAt) > limit.Span(freshTime) {
+		p.until, p.next, p.nextAt = p.next, written, now
+	}
+	p.until, p.next = min(p.until, written), min(p.next, written)
+	return p.until
 }
 
 // sharing returns the pools with Global limits under a seed, and until when each has written its rows. It omits

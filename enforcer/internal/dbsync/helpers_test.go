@@ -55,7 +55,7 @@ func prepare(t *testing.T, url, pool string, change ...func(*Options)) *node {
 	o := Options{
 		Source: postgres.Source{URL: url}, Pool: pool, Node: fmt.Sprint("node-", starts.Add(1)), Retention: 400 * 24 * time.Hour, MaxRecords: 1 << 20,
 		Now: func() limit.Instant { return limit.InstantOf(time.Now()).Add(limit.Span(n.ahead.Load())) },
-		Log: slog.New(slog.NewTextHandler(t.Output(), nil)).With("pool", pool), Counters: func() int { return n.engine.Records().Len() },
+		Log: slog.New(slog.NewTextHandler(t.Output(), nil)).With("pool", pool), Counters: func() int { return 0 },
 	}
 	for _, f := range change {
 		f(&o)

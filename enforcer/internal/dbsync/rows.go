@@ -103,6 +103,7 @@ func (s *session) writeRows(ctx context.Context, c *connection, rows []record.Ro
 	if s.engine.Seed().Value != s.seed { // the rows may have the new keys
 		return errChanged
 	}
+	s.noteExpiry(rows)
 	slices.SortFunc(rows, func(a, b record.Row) int {
 		if order := a.Compare(&b.RowID); order != 0 {
 			return order
@@ -111,10 +112,7 @@ func (s *session) writeRows(ctx context.Context, c *connection, rows []record.Ro
 	})
 	rows = slices.CompactFunc(rows, func(a, b record.Row) bool { return a.RowID == b.RowID })
 	for batch := range slices.Chunk(rows, batchRows) {
-		arguments, expires := s.columnsOf(batch)
-		for old := s.expiresAt.Load(); int64(expires) > old && !s.expiresAt.CompareAndSwap(old, int64(expires)); {
-			old = s.expiresAt.Load()
-		}
+		arguments := s.columnsOf(batch)
 		err := c.do(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 			_, err := conn.Exec(ctx, upsertSQL, arguments...)
 			return err
@@ -127,6 +125,19 @@ func (s *session) writeRows(ctx context.Context, c *connection, rows []record.Ro
 	return nil
 }
 
+// noteExpiry notes until when the pool has counts of long limits.
+func (s *session) noteExpiry(rows []record.Row) {
+	var expires int64
+	for i := range rows {
+		if rows[i].Long {
+			expires = max(expires, int64(rows[i].Expires))
+		}
+	}
+	for old := s.expiresAt.Load(); expires > old && !s.expiresAt.CompareAndSwap(old, expires); {
+		old = s.expiresAt.Load()
+	}
+}
+
 func column[T any](rows []record.Row, value func(*record.Row) T) []T {
 	values := make([]T, len(rows))
 	for i := range rows {
@@ -135,11 +146,8 @@ func column[T any](rows []record.Row, value func(*record.Row) T) []T {
 	return values
 }
 
-// columnsOf returns the arguments of upsertSQL, and when the last of the rows expires.
-func (f *filter) columnsOf(rows []record.Row) (arguments []any, expires limit.Instant) {
-	for i := range rows {
-		expires = max(expires, rows[i].Expires)
-	}
+// columnsOf returns the arguments of upsertSQL.
+func (f *filter) columnsOf(rows []record.Row) []any {
 	return []any{
 		f.shared,
 		column(rows, func(r *record.Row) [16]byte { return uuidOf(r.Key) }),
@@ -158,7 +166,7 @@ func (f *filter) columnsOf(rows []record.Row) (arguments []any, expires limit.In
 		column(rows, func(r *record.Row) []byte { return r.Rank }),
 		column(rows, func(r *record.Row) []byte { return r.Data }),
 		column(rows, func(r *record.Row) int64 { return f.spaceOf(r.Limit) }),
-	}, expires
+	}
 }
 
 func timeOrNull(at limit.Instant) *time.Time {
@@ -187,14 +195,14 @@ func (s *Syncer) countRows(written, read int) {
 	s.status.RowsRead += uint64(read)
 }
 
-// pollSQL returns its snapshot, and the rows that an earlier snapshot did not see. The concatenation decompresses
-// the partitions once, and not for each row.
+// pollSQL returns its snapshot, and the rows that an earlier snapshot did not see. Rows of a dump may have
+// transaction IDs from the future. The concatenation decompresses the partitions once, and not for each row.
 const pollSQL = `
 SELECT pg_current_snapshot()::text, NULL::uuid, NULL::bytea
 UNION ALL
 SELECT NULL, counter, data FROM sluice.records
 WHERE (tx >= pg_snapshot_xmax($1::text::pg_snapshot) OR tx = ANY (ARRAY(SELECT pg_snapshot_xip($1::text::pg_snapshot))))
-    AND $2 = ANY (spaces) AND limit_id = ANY ($3)
+    AND tx < pg_snapshot_xmax(pg_current_snapshot()) AND $2 = ANY (spaces) AND limit_id = ANY ($3)
     AND get_bit((SELECT owned || '' FROM sluice.enforcers WHERE pool = $4 AND node = $5), ` + partitionSQL + `) = 1`
 
 // poll merges the changes of Global limits.
@@ -216,7 +224,7 @@ func (s *session) readChanges(ctx context.Context, conn *pgx.Conn) error {
 	var data, pending []byte
 	rows, _ := conn.Query(ctx, pollSQL, s.cursor, s.shared, s.globalIDs, s.Pool, s.Node) // rows has the error
 	tag, err := pgx.ForEachRow(rows, []any{&snapshot, &counter, &data}, func() error {
-		if snapshot != nil {
+		if s.poller.extend(); snapshot != nil {
 			s.cursor = *snapshot // an error ends the session, so no row is skipped
 		} else if pending = record.AppendData(pending, keyOf(*counter), data); len(pending) >= mergeBytes {
 			defer func() { pending = pending[:0] }()

@@ -16,18 +16,13 @@ import (
 
 // A new hash seed resets all counts of a pool. So a running pool takes one only in these cases:
 //
-//   - It has no stored counts, or Options.ResetToJoin. It takes the shared seed.
+//   - It has no counts of long limits, or Options.ResetToJoin. It takes the shared seed.
 //   - All its enforcers have started while the database was down, so it has made up a seed. It returns to the stored one.
 //
 // The shared seed is that of the first pool. Another pool replaces it if only that pool has counts.
 
-const (
-	// togetherTime is how much older than an enforcer a seed may be to count as made up in the same start.
-	togetherTime = limit.Minute
-
-	// returnTimeout is how long the return to the stored seed waits for all enforcers to write what they have counted.
-	returnTimeout = 5 * limit.Second
-)
+// returnTimeout is how long the return to the stored seed waits for all enforcers to write what they have counted.
+const returnTimeout = 5 * limit.Second
 
 // space is a row of sluice.spaces.
 type space struct {
@@ -36,18 +31,19 @@ type space struct {
 	seed    gossip.Seed
 	globals []uint64
 	age     time.Duration // since the last write
+	existed time.Duration // since the first write
 	expires time.Time
 }
 
 func (sp *space) hasCounts(now limit.Instant) bool { return sp.expires.After(now.Time()) }
 
-const spacesSQL = "SELECT id, pool, seed, born, global_limits, now() - written_at, expires_at FROM sluice.spaces ORDER BY written_at DESC"
+const spacesSQL = "SELECT id, pool, seed, born, global_limits, now() - written_at, now() - created_at, expires_at FROM sluice.spaces ORDER BY written_at DESC"
 
 func (r *roster) readSpaces(rows pgx.Rows) (err error) {
 	r.spaces, err = pgx.CollectRows(rows, func(row pgx.CollectableRow) (sp space, _ error) {
 		var seed []byte
 		var globals []int64
-		err := row.Scan(&sp.id, &sp.pool, &seed, &sp.seed.Born, &globals, &sp.age, &sp.expires)
+		err := row.Scan(&sp.id, &sp.pool, &seed, &sp.seed.Born, &globals, &sp.age, &sp.existed, &sp.expires)
 		copy(sp.seed.Value[:], seed)
 		for _, id := range globals {
 			sp.globals = append(sp.globals, uint64(id))
@@ -79,6 +75,15 @@ func (r *roster) find(wanted func(space) bool) space {
 
 func (r *roster) latestOf(pool string) space {
 	return r.find(func(sp space) bool { return sp.pool == pool })
+}
+
+// hasCounts reports whether a space has records of long limits, or its running enforcers other counts of such limits.
+func (r *roster) hasCounts(now limit.Instant, sp *space) bool {
+	return sp.hasCounts(now) || slices.ContainsFunc(r.enforcers, func(e enforcer) bool { return e.space == sp.id && e.age < freshTime && e.counters > 0 })
+}
+
+func (r *roster) seedInUse(now limit.Instant, seed [16]byte) bool {
+	return slices.ContainsFunc(r.spaces, func(sp space) bool { return sp.seed.Value == seed && r.hasCounts(now, &sp) })
 }
 
 // findSeed chooses the seed for a start: that of the pool's counts, or else the shared one.
@@ -123,18 +128,18 @@ func (s *Syncer) noteLoss(seed [16]byte, text string) {
 // chooseSeed changes the seed of the pool or the shared one, if the rules above allow it.
 func (s *session) chooseSeed(ctx context.Context, r *roster, m *engine.Members) error {
 	now, apart := s.Now(), ""
-	others, complete := s.heartbeatsOf(r, m)
+	_, complete := s.heartbeatsOf(r, m)
 	own := r.find(func(sp space) bool { return sp.id == s.own })
-	hasCounts := s.Counters() > 0 || slices.ContainsFunc(others, func(e enforcer) bool { return e.counters > 0 }) || own.hasCounts(now)
+	hasCounts := r.hasCounts(now, &own)
 	written := s.poolWrittenUntil > s.began
-	switch stored := s.seedBeforeOutage(r); {
+	switch stored := s.seedBeforeOutage(r, &own); {
 	case stored.pool != "" && (written || now.Sub(s.began) > returnTimeout):
 		return s.adopt(stored.seed.Value, hasCounts, "all enforcers started while the database was down; the pool returns to its stored counts, "+
 			"and what clients have used in the meantime no longer counts")
 	case stored.pool != "" || r.sharedSeed == s.seed:
 	case !hasCounts && complete && written:
 		return s.adopt(r.sharedSeed, false, "")
-	case hasCounts && r.find(func(sp space) bool { return sp.seed.Value == r.sharedSeed && sp.hasCounts(now) }).pool == "":
+	case hasCounts && !r.seedInUse(now, r.sharedSeed):
 		return s.shareSeed(ctx, r.sharedSeed)
 	case s.ResetToJoin && complete && written:
 		return s.adopt(r.sharedSeed, true, "the pool has reset its counts to join the other pools, as resetToJoin allows")
@@ -152,9 +157,10 @@ func (s *session) chooseSeed(ctx context.Context, r *roster, m *engine.Members) 
 }
 
 // seedBeforeOutage returns the space with the counts of a pool that has started without its database, or the zero one.
-func (s *session) seedBeforeOutage(r *roster) space {
+// A seed that the database had before this enforcer started is not made up.
+func (s *session) seedBeforeOutage(r *roster, own *space) space {
 	seed := s.engine.Seed()
-	if !s.startedWithout || s.started.Sub(seed.Born) > togetherTime {
+	if !s.startedWithout || own.existed > s.Now().Sub(s.started).Duration() {
 		return space{}
 	}
 	return r.find(func(sp space) bool {
@@ -173,7 +179,7 @@ func (s *session) adopt(seed [16]byte, losesCounts bool, why string) error {
 	if s.startedWithout = false; losesCounts {
 		s.noteLoss(s.seed, why)
 	} else {
-		s.Log.Warn("the pool has no stored counts, and takes the hash seed in the database; its short limits reset once")
+		s.Log.Warn("the pool has no counts of long limits, and takes the hash seed in the database; its short limits reset once")
 	}
 	return errChanged
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/pgtest"
 )
 
@@ -79,7 +80,11 @@ func TestAPoolThatStartsInAnOutageReturnsToItsCounts(t *testing.T) {
 	n.spend(perPool, "alice", 30)
 	n.stop()
 	server.Kill()
-	n = prepare(t, server.URL(), "eu").run()
+	n = prepare(t, server.URL(), "eu")
+	n.ahead.Add(int64(limit.Minute * 2)) // a rollout during the outage replaces the enforcer that has made up the seed
+	n.started = n.now()
+	n.syncedAt = n.started
+	n.run()
 	if !n.Ready() {
 		t.Error("the enforcer waits for a database that is down")
 	}
@@ -105,4 +110,12 @@ func TestARunningPoolKeepsItsCountsBesideOlderOnes(t *testing.T) {
 	}
 	n.stop()
 	prepare(t, url, "eu").expectUsed(perPool, "alice", 2)
+}
+
+func TestTheSharedSeedStaysWithAPoolWithoutRecords(t *testing.T) {
+	t.Parallel()
+	url, hasCounts := pgtest.Database(t), func(o *Options) { o.Counters = func() int { return 1 } }
+	start(t, url, "eu", hasCounts)
+	us := running(t, url, "us", hasCounts).run()
+	eventually(t, func() string { return unless(us.report().Database.Apart != "", "us has replaced the seed of eu") })
 }

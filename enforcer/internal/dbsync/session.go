@@ -27,7 +27,7 @@ type session struct {
 	seed  [16]byte
 	began limit.Instant
 
-	// The times before which the loops have written and read all changes, and the latest Expires of a written row.
+	// The times before which the loops have written and read all changes, and when the written rows of long limits expire.
 	wroteAt, polledAt, expiresAt atomic.Int64
 
 	// compared means that the first comparison has ended, and comparing that any is running.
@@ -43,6 +43,7 @@ type session struct {
 	heartbeat        int64 // in the database; 0 before the first one
 
 	writtenUntil, poolWrittenUntil limit.Instant
+	others                         progress
 	strangersSince                 limit.Instant
 	heartbeatAt                    limit.Instant // when the next one is due
 }
@@ -53,16 +54,18 @@ func newSession(s *Syncer) *session {
 	return &session{Syncer: s, filter: newFilter(s.Pool, seed, globals), seed: seed, began: s.Now(), owned: new(record.Partitions)}
 }
 
-// run syncs until an error, or until ctx ends.
-func (s *session) run(ctx context.Context) error {
-	s.comparing.Store(true)
+// begin sends the first heartbeat. That sets the cursor, so polls have all that the comparison misses.
+func (s *session) begin(ctx context.Context) error {
 	s.setStored(func(st *record.Stored) { st.Lists, st.GlobalLimits = true, s.globals })
-	defer s.setStored(func(st *record.Stored) { st.Lists, st.Behind = false, true })
-
-	// The first heartbeat sets the cursor, so polls have all that the comparison misses.
 	s.followOwners()
 	s.engine.Names().Repeat()
-	if err := s.sendHeartbeat(ctx, false); err != nil {
+	return s.sendHeartbeat(ctx, false)
+}
+
+// run syncs until an error, or until ctx ends. It returns nil if it has written the last changes.
+func (s *session) run(ctx context.Context) error {
+	defer s.setStored(func(st *record.Stored) { st.Lists, st.Behind = false, true })
+	if err := s.begin(ctx); err != nil {
 		return err
 	}
 	var loops errgroup.Group
@@ -117,8 +120,22 @@ func (s *session) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	if _, err := s.writeNames(ctx); err != nil {
-		return err
+	if s.comparison != nil { // in a pool that stops as a whole, the keys have no owner
+		s.comparison = &comparison{}
+		for i := range s.comparison.partitions {
+			s.comparison.partitions[i] = 0xff
+		}
+	}
+	for more := true; more && ctx.Err() == nil; {
+		var err error
+		if more = s.comparison != nil; more {
+			err = s.compare(ctx)
+		} else {
+			more, err = s.writeNames(ctx)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return s.sendHeartbeat(ctx, ctx.Err() == nil)
 }

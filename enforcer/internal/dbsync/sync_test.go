@@ -108,7 +108,7 @@ func TestAPollReadsALateCommit(t *testing.T) {
 	for part := range record.Parts {
 		rows = slow.engine.Records().Export(rows, part, func(limit.Key) bool { return true })
 	}
-	arguments, _ := newSession(slow.Syncer).columnsOf(rows)
+	arguments := newSession(slow.Syncer).columnsOf(rows)
 	err := pgx.BeginFunc(t.Context(), connect(t, url), func(tx pgx.Tx) error {
 		_, err := tx.Exec(t.Context(), upsertSQL, arguments...)
 		start(t, url, "asia").spend(global, "bob", 1) // begins later, and commits first
@@ -208,7 +208,10 @@ func TestOtherPoolsHoldUpCheckpoints(t *testing.T) {
 	us.awaitSync()
 	us.stop()
 	stoppedAt := eu.now()
-	eventually(t, func() string { return unless(stored().Global > stoppedAt, "eu waits for a pool that has stopped") })
+	eventually(t, func() string {
+		eu.ahead.Add(int64(limit.Second))
+		return unless(stored().Global > stoppedAt, "eu waits for a pool that has stopped")
+	})
 }
 
 func TestTwoPoolsWithOneNameAreReported(t *testing.T) {
@@ -221,4 +224,46 @@ func TestTwoPoolsWithOneNameAreReported(t *testing.T) {
 	})
 	other.stop()
 	eventually(t, func() string { return one.report().Problem })
+}
+
+func TestAStopBetweenTwoSessionsWritesTheRecords(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	n := prepare(t, url, "eu")
+	n.spend(perPool, "alice", 5)
+	n.tryOnceMore(t.Context())
+	awaitBill(t, url, "eu pool alice 5")
+}
+
+func TestAPollSkipsTheRowsOfADump(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	n := start(t, url, "eu")
+	n.spend(global, "alice", 1)
+	n.awaitSync()
+	if _, err := connect(t, url).Exec(t.Context(), "UPDATE sluice.records SET tx = '1000000000'"); err != nil {
+		t.Fatal(err)
+	}
+	n.awaitSync()
+	before := n.report().Database.RowsRead
+	if n.awaitSync(); n.report().Database.RowsRead != before {
+		t.Error("each poll reads the rows again")
+	}
+}
+
+func TestTheRowsOfAReturningPoolComeBeforeItsProgress(t *testing.T) {
+	const s = limit.Instant(limit.Second)
+	var p progress
+	for i, step := range []struct{ now, polledAt, written, want limit.Instant }{
+		{100 * s, 100 * s, 50 * s, 0},
+		{111 * s, 111 * s, 50 * s, 50 * s},
+		{122 * s, 122 * s, 121 * s, 50 * s}, // the pool is back
+		{140 * s, 122 * s, 139 * s, 50 * s}, // the poll of its rows takes long
+		{141 * s, 141 * s, 140 * s, 121 * s},
+		{142 * s, 142 * s, 60 * s, 60 * s}, // a restore
+	} {
+		if got := p.advance(step.now, step.polledAt, step.written); got != step.want {
+			t.Errorf("step %d: the rows are complete until %d s, want %d s", i, got/s, step.want/s)
+		}
+	}
 }

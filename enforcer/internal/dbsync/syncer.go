@@ -30,8 +30,9 @@ const (
 	// retryDelay is the time between two sessions.
 	retryDelay = 500 * time.Millisecond
 
-	// loadTimeout bounds Load, during which the enforcer answers no liveness probe. The first comparison reads the rest.
-	loadTimeout = 15 * limit.Second
+	// loadTimeout bounds Open and Load, during which the enforcer answers no liveness probe. The first comparison
+	// reads the rest.
+	loadTimeout = 12 * limit.Second
 
 	// readyTimeout is how long a starting enforcer waits for each step of its first comparison.
 	readyTimeout = 5 * limit.Second
@@ -51,7 +52,7 @@ type Options struct {
 	Now func() limit.Instant
 	Log *slog.Logger
 
-	// Counters returns how many stored counts a new hash seed would reset at this enforcer.
+	// Counters returns how many counts of long limits the enforcer has beside its records.
 	Counters func() int
 }
 
@@ -115,7 +116,7 @@ func (s *Syncer) Load(ctx context.Context, e *engine.Engine) {
 func (s *Syncer) load(ctx context.Context) error {
 	records, began := s.engine.Records(), s.Now()
 	f := newFilter(s.Pool, s.found.seed.Value, s.found.globals)
-	for after := (limit.Key{}); after != lastKey && records.Len() < s.MaxRecords && s.Now().Sub(began) < loadTimeout && ctx.Err() == nil; {
+	for after := (limit.Key{}); after != lastKey && records.Len() < s.MaxRecords && s.Now().Sub(s.started) < loadTimeout && ctx.Err() == nil; {
 		p, err := s.readPage(ctx, f, after, nil)
 		if err != nil {
 			return err
@@ -135,27 +136,51 @@ func (s *Syncer) Run(ctx context.Context) {
 	var cleaner sync.WaitGroup
 	defer cleaner.Wait()
 	cleaner.Go(guard.Func(func() { s.cleanUp(ctx) }))
+	tried := false
 	for ctx.Err() == nil {
-		delay := time.Duration(0)
-		if recording, _ := s.engine.Recording(); !recording || s.engine.Snapshot() == nil || !s.engine.Joined() {
-			delay = syncInterval / 10
-			s.waitForPool(recording)
-		} else if err := newSession(s).run(ctx); err != nil && !errors.Is(err, errChanged) && !errors.Is(err, context.Canceled) {
-			delay = retryDelay
-			s.fail(err)
+		delay := syncInterval / 10
+		if s.canSync() {
+			tried = true
+			switch err := newSession(s).run(ctx); {
+			case err == nil:
+				return
+			case !errors.Is(err, errChanged) && !errors.Is(err, context.Canceled):
+				delay = retryDelay
+				s.fail(err)
+			}
 		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(delay):
 		}
 	}
+	if tried {
+		s.tryOnceMore(ctx)
+	}
 }
 
-func (s *Syncer) waitForPool(recording bool) {
+// canSync reports whether the enforcer has the policies and the seed of its pool, and the pool has records.
+func (s *Syncer) canSync() bool {
+	recording, _ := s.engine.Recording()
 	if !recording {
 		s.mu.Lock()
-		defer s.mu.Unlock()
 		s.status.Problem = engine.ErrMixedPool.Error()
+		s.mu.Unlock()
+	}
+	return recording && s.engine.Snapshot() != nil && s.engine.Joined()
+}
+
+// tryOnceMore writes the records of an enforcer that stops between two sessions.
+func (s *Syncer) tryOnceMore(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	last := newSession(s)
+	err := last.begin(ctx)
+	if err == nil {
+		err = last.finish(ctx)
+	}
+	if err != nil {
+		s.Log.Warn("the enforcer stops before the database has its newest counts", "error", postgres.Describe(err))
 	}
 }
 

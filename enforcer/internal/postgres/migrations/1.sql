@@ -8,6 +8,7 @@ CREATE TABLE sluice.spaces (
     seed       bytea NOT NULL,
     born       bigint NOT NULL,      -- decides between two seeds
     global_limits bigint[] NOT NULL DEFAULT '{}', -- whose rows the pool takes from the space of the Global limits
+    created_at timestamptz NOT NULL DEFAULT now(),
     written_at timestamptz NOT NULL,
     expires_at timestamptz NOT NULL  -- no record of the pool counts after this time
 );

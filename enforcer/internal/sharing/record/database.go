@@ -120,36 +120,38 @@ func (n *Node) MergeStored(now limit.Instant, b []byte) error {
 	})
 }
 
-// keepVoided saves the rows that merging a row is going to void, which may be that row itself.
-func (n *Node) keepVoided(now limit.Instant, sh *shard, r *record, in *row) {
+// keepVoided saves the rows that merging a row is going to void, which may be that row itself. Listed says whether
+// the database may lack them.
+func (n *Node) keepVoided(sh *shard, r *record, in *row, listed bool) {
 	if n.stored.Load() == nil {
 		return
 	}
-	if in.since < r.rows.resetAt() && in.from != database {
-		sh.addVoided(now, r.key, in)
+	if at := r.rows.resetAt(); in.since < at {
+		sh.addVoided(voided{r.key, *in, at, listed})
 	}
 	for i := 0; in.kind == reset && i < len(r.rows); i++ {
-		if r.rows[i].since < in.since {
-			sh.addVoided(now, r.key, &r.rows[i])
+		if c := &r.rows[i]; c.since < in.since {
+			sh.addVoided(voided{r.key, *c, in.since, listed || c.stamp > sh.exported})
 		}
 	}
 }
 
-func (sh *shard) addVoided(now limit.Instant, key limit.Key, c *row) {
-	if c.kind < cell || !c.rule.IsLong() {
+func (sh *shard) addVoided(in voided) {
+	if in.row.kind < cell || !in.row.rule.IsLong() {
 		return
 	}
-	i := slices.IndexFunc(sh.voided, func(v voided) bool { return v.key == key && v.row.compare(c) == 0 })
-	switch {
-	case i < 0 && len(sh.voided) == maxVoided:
+	switch i := slices.IndexFunc(sh.voided, func(v voided) bool { return v.key == in.key && v.row.compare(&in.row) == 0 }); {
+	case i >= 0:
+		if in.row.replaces(&sh.voided[i].row) {
+			sh.voided[i] = in
+		}
+	case len(sh.voided) < maxVoided:
+		sh.voided = append(sh.voided, in)
+	case in.listed:
 		if sh.voided[0].listed {
 			sh.unwritten++
 		}
-		sh.voided = append(slices.Delete(sh.voided, 0, 1), voided{key, *c, now, true})
-	case i < 0:
-		sh.voided = append(sh.voided, voided{key, *c, now, true})
-	case c.replaces(&sh.voided[i].row):
-		sh.voided[i] = voided{key, *c, now, true}
+		sh.voided = append(slices.Delete(sh.voided, 0, 1), in)
 	}
 }
 

@@ -212,3 +212,21 @@ func TestAResetErasesNothingFromTheBill(t *testing.T) {
 		t.Error("the void rows stay for ever")
 	}
 }
+
+func TestANewNodeCanRepairTheUsageBeforeAReset(t *testing.T) {
+	old, rule, db := lone(0), monthly(100), table{}
+	old.SetStored(storedUntil(start, start))
+	old.take(start, rule, 30)
+	old.Reset(start.Add(sec), key, rule)
+	db.put(old.changes()...)
+	for _, read := range []func(*Node, limit.Instant, []byte) error{(*Node).Load, (*Node).MergeStored} {
+		n, restored := lone(1), table{}
+		n.SetStored(storedUntil(start, start))
+		if err := read(n, start.Add(2*sec), db.data()); err != nil {
+			t.Fatal(err)
+		}
+		if restored.put(n.Export(nil, PartOf(key), func(limit.Key) bool { return true })...); restored.billed() != 30 {
+			t.Errorf("a comparison bills %d tokens, want 30", restored.billed())
+		}
+	}
+}

@@ -42,6 +42,7 @@ func LastKeyOf(part int) limit.Key {
 type Row struct {
 	RowID
 	Limit uint64
+	Long  bool // see Rule.IsLong
 
 	// Of two versions of a row, the one with the higher Rank wins, as bytes.Compare orders them.
 	Rank []byte
@@ -82,7 +83,7 @@ func (r *row) export(key limit.Key) Row {
 	data := appendRow(append(make([]byte, 0, 64), 1), r, nil)
 	out := Row{
 		RowID: RowID{Key: key, End: r.end, Since: r.since, Writer: r.writer, Hold: r.number},
-		Limit: r.rule.Limit, Rank: r.rank(), Data: data, Expires: r.expires(), Tokens: r.net(), Version: r.version,
+		Limit: r.rule.Limit, Long: r.rule.IsLong(), Rank: r.rank(), Data: data, Expires: r.expires(), Tokens: r.net(), Version: r.version,
 	}
 	if r.kind < cell {
 		h := fnv.New64a()

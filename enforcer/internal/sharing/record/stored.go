@@ -44,6 +44,7 @@ func (n *Node) Load(now limit.Instant, b []byte) error { return n.LoadParts(now,
 func (n *Node) LoadParts(now limit.Instant, b []byte, wanted func(part int) bool) error {
 	return n.eachGroup(now, b, wanted, func(sh *shard, r *record, in rows) {
 		for i := range in {
+			n.keepVoided(sh, r, &in[i], false)
 			if _, changed := r.rows.merge(&in[i]); changed {
 				sh.trackHolds(r, &in[i])
 			}

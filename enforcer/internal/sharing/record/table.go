@@ -270,7 +270,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 	for i := range in {
 		row := &in[i]
 		row.stamp, row.from = sh.stamp+1, from
-		n.keepVoided(now, sh, r, row)
+		n.keepVoided(sh, r, row, from != database)
 		tokens, isNew := r.rows.merge(row)
 		if from != self && row.kind == cell && row.end > now && (isNew && row.since < r.rows.coveredUntil() || row.since < r.rows.resetAt()) {
 			n.correctWriter(sh, r, row, from)
