@@ -61,7 +61,7 @@ func (r *sizeRun) print(what, format string, args ...any) {
 }
 
 // callAll sends one call of each client as fast as it can, and waits until the database has that many tokens of each.
-// A client always calls the same enforcer. So its first call inserts a row, and the second one updates it.
+// A client always calls the same enforcer. So its first call inserts a row, and the second one mostly updates it.
 func (r *sizeRun) callAll(what string, tokens int) error {
 	before, err := r.rowsWritten()
 	if err != nil {
