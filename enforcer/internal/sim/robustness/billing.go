@@ -61,11 +61,14 @@ func (h *History) checkBills() (all []Violation) {
 		return nil
 	}
 	rest := maps.Clone(h.Usage)
-	check := func(position int, client string, want span) (detail string) {
-		payer, unit := Payer{LimitName(position), client}, int64(h.Script.Limits[position].unit())
+	check := func(a *account, client string) (detail string) {
+		payer, want, unit := Payer{LimitName(a.position), client}, a.bill(), int64(a.unit())
 		got, low, high := rest[payer], int64(want.low)*unit, int64(want.high)*unit
 		if delete(rest, payer); got < low || got > high {
 			return fmt.Sprintf("client %s has %d tokens in the view, want %d to %d", client, got, low, high)
+		}
+		if slices.Contains(h.Keyless, payer) && !a.mayLackKey() {
+			return fmt.Sprintf("client %s has no key in the view", client)
 		}
 		return ""
 	}
@@ -73,14 +76,14 @@ func (h *History) checkBills() (all []Violation) {
 		if !a.IsBilled() {
 			continue
 		}
-		if detail := check(a.position, a.clients[0].name, a.bill()); detail != "" {
+		if detail := check(a, a.clients[0].name); detail != "" {
 			all = append(all, Violation{Billed, a.Limit, detail})
 		}
 	}
 	wrong := map[int][]string{}
 	for _, m := range h.crowd {
-		if a := (&account{History: h, Limit: h.Script.Limits[m.limit], calls: []*Call{m.call}}); a.IsBilled() {
-			if detail := check(m.limit, m.name, a.bill()); detail != "" {
+		if a := (&account{History: h, Limit: h.Script.Limits[m.limit], position: m.limit, calls: []*Call{m.call}}); a.IsBilled() {
+			if detail := check(a, m.name); detail != "" {
 				wrong[m.limit] = append(wrong[m.limit], detail)
 			}
 		}
@@ -146,7 +149,26 @@ func (a *account) billOfHold(reserve, settle *Call) span {
 func (a *account) mayBeUnbilled(c *Call) bool {
 	return slices.ContainsFunc(a.Events, func(e Event) bool {
 		lost, loses := a.unrecordedTime(&e)
-		return loses && lost.contains(c.To)
+		return loses && lost.contains(c.To) || a.mayBeVoided(&e, c)
+	})
+}
+
+// mayBeVoided reports whether a reset followed a call that the database lacked, and enforcers ended in that outage.
+// They do not hand such usage over.
+func (a *account) mayBeVoided(e *Event, c *Call) bool {
+	return e.Outage != "" && e.endsNodes() && e.unstored().contains(c.To) &&
+		slices.ContainsFunc(a.calls, func(reset *Call) bool { return reset.Op == Reset && reset.To > c.From && reset.From < e.To })
+}
+
+// mayLackKey reports whether the view may show only the client's hash. Only the nodes that have decided its calls know
+// its key. They may end before the database has it, or before a restore. The next call repairs that, unless it
+// counts under another hash seed.
+func (a *account) mayLackKey() bool {
+	return slices.ContainsFunc(a.Events, func(e Event) bool {
+		restored := slices.ContainsFunc(a.Outages, func(o Outage) bool { return o.Kind == RestoreDatabase && o.From > e.From })
+		unwritten := e.Outage != "" || e.crashes() && len(a.calls) > 0 && a.calls[0].To > e.From-stored
+		repaired := slices.ContainsFunc(a.calls, func(c *Call) bool { return !c.audit && c.From > e.To && a.tokens(c) > 0 })
+		return e.endsNodes() && (restored || unwritten) && (!repaired || e.missesDatabase() && e.stopsAll())
 	})
 }
 

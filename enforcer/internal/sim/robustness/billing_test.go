@@ -30,6 +30,13 @@ func restart(outage FaultKind) Event {
 	}
 }
 
+// rollout returns a rollout with the times of restart.
+func rollout(outage FaultKind) Event {
+	e := restart(outage)
+	e.Kind, e.Nodes, e.Fewest = Rollout, nil, 2
+	return e
+}
+
 // aroundRestart has calls whose costs are different powers of two, so each sum shows which of them count.
 func aroundRestart() []*Call {
 	return []*Call{call(5.9, Check, 1, Admitted), call(8.9, Check, 2, Admitted), call(9.1, Check, 4, Admitted), call(11.9, Check, 8, Admitted), call(12.2, Check, 16, Admitted)}
@@ -71,10 +78,12 @@ func TestTheViewShowsTheAdmittedCosts(t *testing.T) {
 		{"an unknown hold", budget, hold(1, 3, Unknown), nil, 3, 3},
 		{"an open hold", budget, hold(1, 3), nil, 0, 0},
 		{"an estimate that stays", priced, hold(1, 3), nil, 1, maxCost},
-		{"a rollout", long, aroundRestart(), []Event{{Fault: Fault{Kind: Rollout}, Interval: always, Before: 3, Fewest: 2}}, 31, 31},
+		{"a rollout in an outage", long, aroundRestart(), []Event{rollout(CutDatabase)}, 31, 31},
 		{"a crash", long, aroundRestart(), []Event{crash}, 31 - 2 - 4, 31},
 		{"a restart", long, aroundRestart(), []Event{restart("")}, 31 - 4, 31},
 		{"a restart in an outage", long, aroundRestart(), []Event{restart(CutDatabase)}, 1 + 16, 31},
+		{"a reset in an outage", long, append(aroundRestart(), call(9.5, Reset, 0, Admitted)), []Event{rollout(CutDatabase)}, 31 - 2 - 4, 31},
+		{"a reset before a rollout", long, append(aroundRestart(), call(9.5, Reset, 0, Admitted)), []Event{rollout("")}, 31, 31},
 		{"a settlement before a restart", budget, slices.Concat(hold(8, 3, Admitted), hold(9.5, 2, Admitted)), []Event{restart("")}, 3, 5},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -101,6 +110,28 @@ func TestTheViewHasEachClientAndNoOther(t *testing.T) {
 	} {
 		h := withView(Limit{Kind: Quota}, checks(1), 1)
 		if h.crowd, h.Usage[c.payer] = c.crowd, 1; breaks(h, Billed) != c.broken {
+			t.Errorf("%s: the law is broken: %t, want %t", c.name, !c.broken, c.broken)
+		}
+	}
+}
+
+func TestTheViewLacksAKeyOnlyIfItsNodesHaveEnded(t *testing.T) {
+	for _, c := range []struct {
+		name          string
+		call, restore float64 // seconds
+		events        []Event
+		broken        bool
+	}{
+		{"a restore alone", 8, 20, nil, true},
+		{"a restore before a restart", 8, 2, []Event{restart("")}, true},
+		{"a restore after a restart", 8, 20, []Event{restart("")}, false},
+		{"a later call", 13, 20, []Event{restart("")}, true},
+		{"a call just before a restart", 9.5, 2, []Event{restart("")}, false},
+		{"a rollout in an outage", 8, 2, []Event{rollout(KillDatabase)}, false},
+	} {
+		h := withView(Limit{Kind: Quota}, []*Call{call(c.call, Check, 1, Admitted)}, 1, c.events...)
+		h.Keyless, h.Outages[0].From = []Payer{{"l0", "client"}}, time.Duration(c.restore)*time.Second
+		if breaks(h, Billed) != c.broken {
 			t.Errorf("%s: the law is broken: %t, want %t", c.name, !c.broken, c.broken)
 		}
 	}

@@ -35,6 +35,9 @@ func (e *Event) planned() bool { return e.Kind == Rollout || e.Kind == Scale || 
 // crashes reports whether the nodes of the event lose their memory.
 func (e *Event) crashes() bool { return e.Kind == Kill || e.Kind == KillGuests || e.Kind == Restart }
 
+// endsNodes reports whether any process ends in the event.
+func (e *Event) endsNodes() bool { return e.crashes() || e.Kind == Rollout || e.Fewest < e.Before }
+
 // stopsAll reports whether no enforcer ran at some time.
 func (e *Event) stopsAll() bool { return e.Fewest == 0 }
 

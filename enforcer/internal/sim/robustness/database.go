@@ -48,8 +48,9 @@ type Database interface {
 	// Synced reports whether all enforcers that are Ready have synced a moment ago, and report no problem.
 	Synced() bool
 
-	// Usage returns the tokens in the view sluice.usage, added up over all periods.
-	Usage() map[Payer]int64
+	// Usage returns the tokens in the view sluice.usage, added up over all periods. The view may have only the hash
+	// of a client. If that is one of the clients, Usage returns its name, and lists it as keyless.
+	Usage(clients []string) (tokens map[Payer]int64, keyless []Payer)
 }
 
 // Payer is a client of a limit, as the view names it.
@@ -162,6 +163,19 @@ func (r *runner) finish(what string, action func(done func())) {
 	finished := false
 	action(func() { finished = true })
 	r.await(what, func() bool { return finished })
+}
+
+// readUsage reads the view when the enforcers have synced.
+func (r *runner) readUsage() {
+	var names []string
+	for _, c := range r.clients {
+		names = append(names, c.name)
+	}
+	for _, m := range r.crowd {
+		names = append(names, m.name)
+	}
+	r.awaitSync()
+	r.Usage, r.Keyless = r.database.Usage(names)
 }
 
 func (r *runner) awaitSync() {

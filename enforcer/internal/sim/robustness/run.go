@@ -31,9 +31,10 @@ type History struct {
 	IdleFrames, LastFrames float64
 	Nodes                  int
 
-	// Outages are the faults of the database. Usage is its view after the load.
+	// Outages are the faults of the database. Usage is its view after the load, which has only the hashes of the Keyless.
 	Outages []Outage
 	Usage   map[Payer]int64
+	Keyless []Payer
 
 	clients  []*client
 	crowd    []crowdMember
@@ -107,8 +108,7 @@ func Run(s Script, c Cluster) *History {
 	})
 	r.measureIdleTraffic()
 	if s.Database {
-		r.awaitSync()
-		r.Usage = r.database.Usage()
+		r.readUsage()
 	}
 	r.audit()
 	r.Stalls = c.Stalls()

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/internal/pgtest"
 )
@@ -144,29 +142,4 @@ func (c *Cluster) Synced() bool {
 		}
 	}
 	return true
-}
-
-// Usage implements robustness.Database. A client without a name has its hash. The rows behind the view stay in a
-// file beside the logs.
-func (c *Cluster) Usage() map[robustness.Payer]int64 {
-	ctx := c.stage.Context
-	conn, err := pgx.Connect(ctx, c.database.server.SocketURL())
-	c.must(err)
-	defer func() { c.must(conn.Close(ctx)) }()
-
-	var records strings.Builder
-	_, err = conn.PgConn().CopyTo(ctx, &records, `COPY (SELECT c.key, r.* FROM sluice.records r LEFT JOIN sluice.clients c USING (counter)
-		ORDER BY counter, since) TO STDOUT (FORMAT csv, HEADER)`)
-	c.must(err)
-	c.leave("records.csv", records.String())
-
-	rows, err := conn.Query(ctx, `SELECT limit_name, coalesce(key[1], client::text), sum(tokens)::bigint FROM sluice.usage GROUP BY 1, 2`)
-	c.must(err)
-	usage, payer, tokens := map[robustness.Payer]int64{}, robustness.Payer{}, int64(0)
-	_, err = pgx.ForEachRow(rows, []any{&payer.Limit, &payer.Client, &tokens}, func() error {
-		usage[payer] = tokens
-		return nil
-	})
-	c.must(err)
-	return usage
 }
