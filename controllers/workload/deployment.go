@@ -100,6 +100,7 @@ func (in Input) container() corev1.Container {
 		// Liveness does not depend on the first document: a restart does not help against a slow
 		// API server. It does help against an enforcer that hangs.
 		LivenessProbe:  &corev1.Probe{ProbeHandler: in.get("/healthz"), PeriodSeconds: 10, FailureThreshold: 3},
+		StartupProbe:   in.postgresStartupProbe(),
 		ReadinessProbe: &corev1.Probe{ProbeHandler: in.get("/readyz"), PeriodSeconds: 1, FailureThreshold: 1},
 		Lifecycle:      &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: drainSeconds}}},
 		// The status of the pool quotes the last lines if the enforcer does not start.

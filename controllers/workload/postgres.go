@@ -17,6 +17,15 @@ const (
 	lastWriteSeconds = 10
 )
 
+// postgresStartupProbe holds the liveness probe back, because an enforcer opens its ports only when it has read its
+// records. It does that for at most two minutes. The result is nil without a database.
+func (in Input) postgresStartupProbe() *corev1.Probe {
+	if in.Pool.Postgres() == nil {
+		return nil
+	}
+	return &corev1.Probe{ProbeHandler: in.get("/healthz"), PeriodSeconds: 1, FailureThreshold: 180}
+}
+
 // postgresArgs returns the flags for the database. They name the file that postgresVolumes mounts, and never
 // contain the connection string.
 func (in Input) postgresArgs() []string {

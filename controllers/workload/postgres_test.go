@@ -21,6 +21,7 @@ func TestPostgresAddsFlagsAndItsSecret(t *testing.T) {
 	}})
 	c := &pod.Containers[0]
 	c.VolumeMounts = append(c.VolumeMounts, corev1.VolumeMount{Name: "postgres", MountPath: "/etc/sluice/postgres", ReadOnly: true})
+	c.StartupProbe = &corev1.Probe{ProbeHandler: c.LivenessProbe.ProbeHandler, PeriodSeconds: 1, FailureThreshold: 180}
 	c.Args = append(c.Args, "--postgres-url-file=/etc/sluice/postgres/uri", "--postgres-pool=eu", "--postgres-retention=9600h")
 
 	in := Input{Pool: stored(spec), PostgresPoolName: "eu"} // the fields of volumes have no effect

@@ -30,9 +30,9 @@ const (
 	// retryDelay is the time between two sessions.
 	retryDelay = 500 * time.Millisecond
 
-	// loadTimeout bounds Open and Load, during which the enforcer answers no liveness probe. The first comparison
-	// reads the rest.
-	loadTimeout = 12 * limit.Second
+	// loadTimeout bounds Open and Load, during which the enforcer answers no probe. It must be below the
+	// startup probe of package workload. The first comparison reads the rest.
+	loadTimeout = 2 * limit.Minute
 
 	// readyTimeout is how long a starting enforcer waits for each step of its first comparison.
 	readyTimeout = 5 * limit.Second
@@ -116,6 +116,7 @@ func (s *Syncer) Load(ctx context.Context, e *engine.Engine) {
 func (s *Syncer) load(ctx context.Context) error {
 	records, began := s.engine.Records(), s.Now()
 	f := newFilter(s.Pool, s.found.seed.Value, s.found.globals)
+	loggedAt := began
 	for after := (limit.Key{}); after != lastKey && records.Len() < s.MaxRecords && s.Now().Sub(s.started) < loadTimeout && ctx.Err() == nil; {
 		p, err := s.readPage(ctx, f, after, nil)
 		if err != nil {
@@ -124,7 +125,10 @@ func (s *Syncer) load(ctx context.Context) error {
 		if err := records.Load(s.Now(), p.data); err != nil {
 			return err
 		}
-		after = p.last
+		if after = p.last; s.Now().Sub(loggedAt) > 5*limit.Second {
+			loggedAt = s.Now()
+			s.Log.Info("reading the usage records from the database", "records", records.Len())
+		}
 	}
 	s.Log.Info("read the usage records from the database", "records", records.Len(), "took", time.Duration(s.Now().Sub(began)).Round(time.Millisecond))
 	return nil
