@@ -59,6 +59,7 @@ func (s *session) begin(ctx context.Context) error {
 	s.setStored(func(st *record.Stored) { st.Lists, st.GlobalLimits = true, s.globals })
 	s.followOwners()
 	s.engine.Names().Repeat()
+	s.engine.Records().RepeatVoided()
 	return s.sendHeartbeat(ctx, false)
 }
 

@@ -40,6 +40,19 @@ type voided struct {
 	listed   bool // for TakeChanges
 }
 
+// RepeatVoided lists the rows again that resets have removed. Call it with each new connection: nodes do not pass such
+// rows on, and Export omits them.
+func (n *Node) RepeatVoided() {
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		for j := range sh.voided {
+			sh.voided[j].listed = true
+		}
+		sh.mu.Unlock()
+	}
+}
+
 // listChange lists a record for TakeChanges.
 func (n *Node) listChange(sh *shard, r *record) {
 	if s := n.stored.Load(); s != nil && s.Lists && !r.unexported {
@@ -82,11 +95,6 @@ func (n *Node) Export(out []Row, part int, wanted func(limit.Key) bool) []Row {
 		}
 		for i := range r.rows {
 			out = append(out, r.rows[i].export(r.key))
-		}
-	}
-	for i := range sh.voided {
-		if c := &sh.voided[i]; wanted(c.key) {
-			out = append(out, c.row.export(c.key))
 		}
 	}
 	return out

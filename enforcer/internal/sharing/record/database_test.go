@@ -44,6 +44,12 @@ func (n *Node) changes() (all []Row) {
 	return all
 }
 
+// everything returns what a node offers a database that has lost the counter key.
+func (n *Node) everything() []Row {
+	n.RepeatVoided()
+	return n.Export(n.changes(), PartOf(key), func(limit.Key) bool { return true })
+}
+
 // sweepAt lets a lone node look at all its records.
 func (n *Node) sweepAt(now limit.Instant) {
 	for range 2 { // the first round ends the activities
@@ -203,7 +209,7 @@ func TestAResetErasesNothingFromTheBill(t *testing.T) {
 
 	listed, compared := table{}, table{}
 	listed.put(n.changes()...)
-	compared.put(n.Export(nil, PartOf(key), func(limit.Key) bool { return true })...)
+	compared.put(n.everything()...)
 	if listed.billed() != 36 || !maps.EqualFunc(listed, compared, func(a, b Row) bool { return a.Tokens == b.Tokens }) {
 		t.Errorf("the changes bill %d tokens, and a comparison %d, want 36", listed.billed(), compared.billed())
 	}
@@ -225,7 +231,7 @@ func TestANewNodeCanRepairTheUsageBeforeAReset(t *testing.T) {
 		if err := read(n, start.Add(2*sec), db.data()); err != nil {
 			t.Fatal(err)
 		}
-		if restored.put(n.Export(nil, PartOf(key), func(limit.Key) bool { return true })...); restored.billed() != 30 {
+		if restored.put(n.everything()...); restored.billed() != 30 {
 			t.Errorf("a comparison bills %d tokens, want 30", restored.billed())
 		}
 	}

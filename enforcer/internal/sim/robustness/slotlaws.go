@@ -103,13 +103,14 @@ func (a *account) checkFreeSlots() string {
 }
 
 // leaked returns how many slots may be in use without a client that knows them: the answer was lost, or the
-// node that should return the slot of a refused request has crashed.
+// node that should return the slot of a refused request has crashed, or the storage has missed its return.
 func (a *account) leaked() (n float64) {
 	for _, c := range a.calls {
 		crashed := slices.ContainsFunc(a.Events, func(e Event) bool {
 			return e.crashes() && slices.Contains(e.Nodes, c.Node) && Interval{e.From, e.From}.widen(unreplicated, 0).overlaps(c.Interval)
 		})
-		if c.Op == Reserve && (c.Outcome == NoAnswer || crashed) || c.Op == Settle && a.mayBeLost(c.releases, c.To) && a.Script.stores() {
+		unstored := slices.ContainsFunc(a.Events, func(e Event) bool { return e.crashes() && e.missesDatabase() && e.unstored().overlaps(c.Interval) })
+		if c.Op == Reserve && (c.Outcome == NoAnswer || crashed) || c.Op == Settle && (unstored || a.mayBeLost(c.releases, c.To) && a.Script.stores()) {
 			n++
 		}
 	}
