@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
-	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // inBothForms returns a condition, and one with the same value that needs the interpreter.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // settings are the query parameters of a call, which the configuration of the proxy sets:

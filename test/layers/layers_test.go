@@ -53,7 +53,7 @@ var rows = []row{
 	{[]string{"enforcer/engine"}, "one node, without I/O"},
 	{[]string{"enforcer/internal/guard"}, "all code that starts goroutines uses it"},
 	{[]string{"enforcer/internal/call", "enforcer/internal/usage"}, "one way into the engine for calls, and one way out for usage"},
-	{[]string{"enforcer/internal/canonical"}, "limits read one description of a request, whichever front end received it"},
+	{[]string{"internal/canonical"}, "limits read one description of a request, whichever front end received it"},
 	{[]string{"enforcer/internal/claims", "enforcer/internal/modelusage"}, "all front ends read verified tokens and the usage of models alike"},
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
 	{[]string{"enforcer/internal/follow"}, "watches files for changes"},
@@ -108,7 +108,7 @@ var only = []struct {
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},
 	{"enforcer/rls", []string{"enforcer/limit", "enforcer/request", "enforcer/quotafields"}, "a front end uses a Decider, not the engine"},
-	{"enforcer/httpcheck", []string{"internal/headers", "enforcer/internal/canonical", "enforcer/limit", "enforcer/request", "enforcer/requestjson", "enforcer/jsonhttp", "enforcer/quotafields"}, "a front end uses a Decider, not the engine"},
+	{"enforcer/httpcheck", []string{"internal/headers", "internal/canonical", "enforcer/limit", "enforcer/request", "enforcer/requestjson", "enforcer/jsonhttp", "enforcer/quotafields"}, "a front end uses a Decider, not the engine"},
 }
 
 // pure packages are functions of their arguments. So a simulation can run a thousand nodes in
@@ -116,7 +116,7 @@ var only = []struct {
 var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide",
 	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/internal/sharing/pool", "enforcer/internal/sharing/record", "enforcer/ring",
-	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/tally", "enforcer/engine", "enforcer/internal/canonical",
+	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/tally", "enforcer/engine", "internal/canonical",
 	"enforcer/internal/usage", "enforcer/internal/names", "enforcer/internal/room", "internal/hook",
 }
 

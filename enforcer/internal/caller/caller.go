@@ -15,10 +15,10 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
-	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
 	"github.com/sluice-dev/sluice/enforcer/internal/gate"
 	"github.com/sluice-dev/sluice/enforcer/internal/token"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // Header has the token of a caller. It is not Authorization, because forward auth passes that on from

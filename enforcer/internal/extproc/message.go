@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
 	"github.com/sluice-dev/sluice/enforcer/internal/claims"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // kind is the part of a request or response that a message has. Its value is the number of that field in

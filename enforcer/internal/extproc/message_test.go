@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
 	"github.com/sluice-dev/sluice/enforcer/internal/claims"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 func encode(t testing.TB, m proto.Message) []byte {

@@ -7,7 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // TestNginxServesTheSamePath has what nginx 1.22.1 reports as $uri.
