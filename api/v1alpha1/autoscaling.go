@@ -33,7 +33,7 @@ type Autoscaling struct {
 	// TargetCallsPerSecond is the average number of calls per second that each
 	// enforcer should answer. The CPU target still applies: the pool gets the
 	// higher of the two numbers of enforcers. The section Sizing of
-	// docs/operations.md says how many calls a second one core answers.
+	// docs/runbook.md says how many calls a second one core answers.
 	//
 	// The autoscaler reads the metric sluice_calls_per_second of the pods from
 	// the API custom.metrics.k8s.io. An adapter must serve it: config/autoscaling

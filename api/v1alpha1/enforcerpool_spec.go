@@ -151,7 +151,7 @@ type EnforcerPoolSpec struct {
 	// all of these defaults.
 	//
 	// An enforcer uses as many cores as it requests, rounded up. The section
-	// Sizing of docs/operations.md says how many calls a second one core answers.
+	// Sizing of docs/runbook.md says how many calls a second one core answers.
 	//
 	// +optional
 	Resources *corev1.ResourceRequirements `json:"resources,omitempty"`

@@ -71,7 +71,7 @@ enforcer:
     pullPolicy: ""
 
 # Alerts, a PodMonitor and a Grafana dashboard, as in config/monitoring. The cluster needs the
-# Prometheus operator. docs/operations.md explains each alert.
+# Prometheus operator. docs/runbook.md explains each alert.
 monitoring:
   enabled: false
   # Labels of the alerts and the PodMonitor, by which your Prometheus selects them, such as

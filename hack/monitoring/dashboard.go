@@ -11,7 +11,7 @@ import (
 )
 
 // runbookPage has a section for each alert.
-const runbookPage = "https://github.com/sluice-dev/sluice/blob/main/docs/operations.md"
+const runbookPage = "https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md"
 
 // newDashboard returns the dashboard. Each row answers the question in its title.
 //

@@ -134,7 +134,7 @@ func reference(t *testing.T) map[string]map[string][]string {
 }
 
 func TestEveryAlertHasARunbookSectionAndATest(t *testing.T) {
-	runbook, tests := read(t, root+"docs/operations.md"), read(t, "testdata/alerts.yaml")
+	runbook, tests := read(t, root+"docs/runbook.md"), read(t, "testdata/alerts.yaml")
 	var sections []string
 	for _, heading := range regexp.MustCompile(`(?m)^#+ (Sluice[A-Z]\w+)$`).FindAllStringSubmatch(runbook, -1) {
 		sections = append(sections, heading[1])
@@ -152,7 +152,7 @@ func TestEveryAlertHasARunbookSectionAndATest(t *testing.T) {
 		}
 	}
 	if !slices.Equal(alerts, sections) {
-		t.Errorf("docs/operations.md has sections for\n%v, but the alerts are\n%v", sections, alerts)
+		t.Errorf("docs/runbook.md has sections for\n%v, but the alerts are\n%v", sections, alerts)
 	}
 }
 

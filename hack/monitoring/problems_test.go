@@ -65,7 +65,7 @@ var problems = map[string]problem{
 // TestAnOperatorFindsTheCause reads the metrics of enforcers with a problem. An alert fires, and the
 // section of the runbook that it links to names the cause.
 func TestAnOperatorFindsTheCause(t *testing.T) {
-	program, runbook := buildEnforcer(t), read(t, root+"docs/operations.md")
+	program, runbook := buildEnforcer(t), read(t, root+"docs/runbook.md")
 	for name, p := range problems {
 		t.Run(name, func(t *testing.T) {
 			alerts := p.observe(t, program).firing(t)

@@ -1402,7 +1402,7 @@ spec:
                       TargetCallsPerSecond is the average number of calls per second that each
                       enforcer should answer. The CPU target still applies: the pool gets the
                       higher of the two numbers of enforcers. The section Sizing of
-                      docs/operations.md says how many calls a second one core answers.
+                      docs/runbook.md says how many calls a second one core answers.
 
                       The autoscaler reads the metric sluice_calls_per_second of the pods from
                       the API custom.metrics.k8s.io. An adapter must serve it: config/autoscaling
@@ -2221,7 +2221,7 @@ spec:
                   all of these defaults.
 
                   An enforcer uses as many cores as it requests, rounded up. The section
-                  Sizing of docs/operations.md says how many calls a second one core answers.
+                  Sizing of docs/runbook.md says how many calls a second one core answers.
                 properties:
                   claims:
                     description: |-
