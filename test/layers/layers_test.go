@@ -74,6 +74,7 @@ var rows = []row{
 	{[]string{"enforcer/module"}, "a program: an enforcer inside Envoy"},
 	{[]string{"internal/nginxconf"}, "the syntax of nginx does not depend on limits"},
 	{[]string{"internal/importer"}, "translates the limits of other products into policies"},
+	{[]string{"internal/replay"}, "runs an access log through one engine"},
 	{[]string{"plugin"}, "a client of enforcers"},
 	{[]string{"internal/load", "internal/program", "internal/envoytest"}, "load generator, process starter and configuration of Envoy for programs and tests"},
 	{[]string{"test/frontends"}, "one table of behaviour, for a test and for the check with a real Envoy"},
