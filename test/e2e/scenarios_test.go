@@ -59,7 +59,7 @@ type scenario struct {
 }
 
 // goal has the bounds of the figures with the same names, as parts of 1. failed, above and
-// quota are upper bounds, and least is a lower bound. They follow the goals in docs/sharing.md,
+// quota are upper bounds, and least is a lower bound. They follow the goals of make sim,
 // where those apply to this load.
 type goal struct {
 	failed          float64
