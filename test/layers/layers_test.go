@@ -54,6 +54,7 @@ var rows = []row{
 	{[]string{"enforcer/internal/guard"}, "all code that starts goroutines uses it"},
 	{[]string{"enforcer/internal/call", "enforcer/internal/usage"}, "one way into the engine for calls, and one way out for usage"},
 	{[]string{"internal/canonical"}, "limits read one description of a request, whichever front end received it"},
+	{[]string{"internal/accesslog"}, "a logged request has the description that a front end would give it"},
 	{[]string{"enforcer/internal/claims", "enforcer/internal/modelusage"}, "all front ends read verified tokens and the usage of models alike"},
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
 	{[]string{"enforcer/internal/follow"}, "watches files for changes"},

@@ -1,0 +1,111 @@
+package accesslog
+
+import (
+	"strings"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+const (
+	// minUnix and maxUnix are the seconds of 1990 and 2200. A time outside of them is a mistake.
+	minUnix, maxUnix = 631152000, 7258118400
+
+	// maxDuration is longer than any request.
+	maxDuration = 366 * limit.Day
+
+	localLayout = "02/Jan/2006:15:04:05 -0700"
+)
+
+// number parses up to 18 digits.
+func number(text string) (n int64, ok bool) {
+	if text == "" || len(text) > 18 {
+		return 0, false
+	}
+	for i := range len(text) {
+		if !isDigit(text[i]) {
+			return 0, false
+		}
+		n = 10*n + int64(text[i]-'0')
+	}
+	return n, true
+}
+
+// fraction parses the digits after a decimal point, and returns billionths.
+func fraction(text string) (billionths int64, rest string) {
+	i := 0
+	for scale := int64(1e8); i < len(text) && isDigit(text[i]); i, scale = i+1, scale/10 {
+		billionths += scale * int64(text[i]-'0')
+	}
+	return billionths, text[i:]
+}
+
+// seconds parses a number of seconds such as 0.012 without rounding.
+func seconds(text string) (limit.Span, bool) {
+	whole, digits, _ := strings.Cut(text, ".")
+	n, ok := number(whole)
+	nanos, rest := fraction(digits)
+	return limit.Span(n)*limit.Second + limit.Span(nanos), ok && rest == "" && n <= maxUnix
+}
+
+// clock parses times. It keeps the last minute, because most lines have the same one.
+type clock struct {
+	minute, zone []byte
+	unix         int64
+}
+
+// setTime reads a time as in the common format or RFC 3339, with or without a fraction, or seconds since 1970.
+func (f *fields) setTime(text string) error {
+	layout, cut := localLayout, len("02/Jan/2006:15:04:")
+	if len(text) > 4 && text[4] == '-' {
+		layout, cut = time.RFC3339, len("2006-01-02T15:04:")
+	} else if len(text) < 3 || text[2] != '/' {
+		return f.setUnixTime(text)
+	}
+	if len(text) < cut+3 {
+		return errTime
+	}
+	second, ok := number(text[cut : cut+2])
+	nanos, zone := int64(0), text[cut+2:]
+	if f.whole = zone[0] != '.'; !f.whole {
+		nanos, zone = fraction(zone[1:])
+	}
+	if !ok || second > 60 || !f.clock.set(layout, text[:cut], zone) {
+		return errTime
+	}
+	f.time = limit.Instant((f.clock.unix+second)*int64(limit.Second) + nanos)
+	return nil
+}
+
+func (f *fields) setUnixTime(text string) error {
+	since, ok := seconds(text)
+	if !ok || since < minUnix*limit.Second {
+		return errTime
+	}
+	f.time, f.whole = limit.Instant(since), !strings.Contains(text, ".")
+	return nil
+}
+
+// set moves the clock to a minute, and reports whether that is valid.
+func (c *clock) set(layout, minute, zone string) bool {
+	if string(c.minute) == minute && string(c.zone) == zone {
+		return true
+	}
+	if layout == time.RFC3339 && len(zone) == len("+0100") {
+		layout = "2006-01-02T15:04:05-0700"
+	}
+	var room [64]byte
+	t, err := time.ParseInLocation(layout, view(append(append(append(room[:0], minute...), "00"...), zone...)), time.UTC)
+	if err != nil || t.Unix() < minUnix || t.Unix() > maxUnix {
+		return false
+	}
+	c.minute, c.zone, c.unix = append(c.minute[:0], minute...), append(c.zone[:0], zone...), t.Unix()
+	return true
+}
+
+// setDuration notes that the time of the line is the end of a request that took d.
+func (f *fields) setDuration(d limit.Span, ok bool) {
+	if ok && 0 <= d && d <= maxDuration {
+		f.duration = d
+	}
+}
