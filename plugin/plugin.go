@@ -43,12 +43,17 @@ type Options struct {
 	Out      io.Writer
 	Terminal bool
 
-	// Err receives progress and notes. It may be nil.
-	Err io.Writer
+	// Err receives progress and notes. It may be nil. ErrTerminal reports whether it is a terminal.
+	Err         io.Writer
+	ErrTerminal bool
+
+	// In is the standard input, for logs. It may be nil. InTerminal reports whether it is a terminal.
+	In         io.Reader
+	InTerminal bool
 }
 
 // Command is a command of the plugin: Explain, Try, Top, Shares, Keys, Requests, Members,
-// Stored, Console, Backup, Restore, Import or Compare.
+// Stored, Console, Backup, Restore, Replay, Suggest, Import or Compare.
 type Command interface {
 	run(ctx context.Context, o *Options) error
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -29,6 +30,7 @@ Commands:
   console    open the page with the figures of a pool
   backup     write the usage of long limits and budgets to a file
   restore    merge such a file into a pool
+  replay     show what policies would deny of the requests in an access log
   import     translate the limits of other products into policies
   compare    count different answers of envoyproxy/ratelimit and an enforcer
   version    print the version
@@ -43,8 +45,10 @@ Run kubectl sluice COMMAND --help for more.
 // command is one command of the plugin. Usage is the text of its --help, above the flags. Read
 // declares its flags, and returns a function that creates the plugin.Command from the remaining
 // arguments. Namespace is the help of --namespace, if it differs from that of other commands.
+// An offline command needs no cluster, and has --namespace only with such a help.
 type command struct {
 	name, usage, namespace string
+	offline                bool
 	read                   func(set *pflag.FlagSet) func(args []string) (plugin.Command, error)
 }
 
@@ -52,7 +56,7 @@ type command struct {
 func commands() []command {
 	return []command{
 		explainCommand, tryCommand, topCommand, sharesCommand, keysCommand, requestsCommand, membersCommand, storedCommand,
-		consoleCommand, backupCommand, restoreCommand, importCommand, compareCommand,
+		consoleCommand, backupCommand, restoreCommand, replayCommand, importCommand, compareCommand,
 	}
 }
 
@@ -75,10 +79,7 @@ func parse(args []string, o *plugin.Options) (plugin.Command, error) {
 	set.SortFlags = false
 	set.Usage = func() { fmt.Fprint(o.Out, c.usage+"\nFlags:\n"+set.FlagUsagesWrapped(110)) }
 	command := c.read(set)
-	common(set, o)
-	if c.namespace != "" {
-		set.Lookup("namespace").Usage = c.namespace
-	}
+	c.common(set, o)
 	err := set.Parse(args[1:])
 	if errors.Is(err, pflag.ErrHelp) {
 		return nil, err
@@ -97,10 +98,15 @@ func parse(args []string, o *plugin.Options) (plugin.Command, error) {
 	return made, nil
 }
 
-// common declares the flags that all commands have.
-func common(set *pflag.FlagSet, o *plugin.Options) {
-	set.StringVarP(&o.Namespace, "namespace", "n", "", "`namespace` of the policies (default: that of the kubeconfig's context)")
+// common declares the flags that commands share.
+func (c *command) common(set *pflag.FlagSet, o *plugin.Options) {
+	if !c.offline || c.namespace != "" {
+		set.StringVarP(&o.Namespace, "namespace", "n", "", cmp.Or(c.namespace, "`namespace` of the policies (default: that of the kubeconfig's context)"))
+	}
 	set.StringVarP(&o.Output, "output", "o", "", "output `format`: json, for programs (default: text)")
+	if c.offline {
+		return
+	}
 	set.StringVar(&o.Pool, "pool", "default", "`name` of the EnforcerPool, if no policy selects it")
 	set.StringVar(&o.PoolNamespace, "pool-namespace", plugin.DefaultPoolNamespace, "`namespace` of the operator and its EnforcerPools")
 	set.StringSliceVar(&o.Enforcers, "enforcer", nil, "`URL` of an enforcer's admin port, such as http://127.0.0.1:9090, to call instead of the enforcers of a cluster; repeat it for several enforcers")

@@ -150,7 +150,7 @@ func TestEveryCommandHasHelpWithAnExample(t *testing.T) {
 		if got := run(context.Background(), []string{c.name, "--help"}, plugin.Options{Out: &out}, io.Discard); got != 0 {
 			t.Errorf("%s --help: exit code %d", c.name, got)
 		}
-		if text := out.String(); !strings.Contains(text, "Example") || !strings.Contains(text, "\n  kubectl sluice "+c.name) || !strings.Contains(text, "--enforcer") {
+		if text := out.String(); !strings.Contains(text, "Example") || !strings.Contains(text, "\n  kubectl sluice "+c.name) || strings.Contains(text, "--enforcer") == c.offline {
 			t.Errorf("%s --help has no example, or not all flags:\n%s", c.name, text)
 		}
 		if !strings.Contains(usage, "\n  "+c.name) {

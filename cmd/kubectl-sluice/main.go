@@ -19,12 +19,17 @@ import (
 )
 
 func main() {
-	o := plugin.Options{Out: os.Stdout, Err: os.Stderr, Terminal: term.IsTerminal(int(os.Stdout.Fd()))}
+	isTerminal := func(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
+	o := plugin.Options{
+		In: os.Stdin, InTerminal: isTerminal(os.Stdin),
+		Out: os.Stdout, Terminal: isTerminal(os.Stdout),
+		Err: os.Stderr, ErrTerminal: isTerminal(os.Stderr),
+	}
 	os.Exit(run(context.Background(), os.Args[1:], o, os.Stderr))
 }
 
-// run runs one command and returns the exit code: 2 for an invalid command line, 1 for any other
-// error.
+// run runs one command and returns the exit code: 2 for an invalid command line, and otherwise that of
+// exitCode.
 func run(ctx context.Context, args []string, o plugin.Options, stderr io.Writer) int {
 	c, err := parse(args, &o)
 	switch {
@@ -37,14 +42,34 @@ func run(ctx context.Context, args []string, o plugin.Options, stderr io.Writer)
 		fmt.Fprintln(o.Out, version.Line("kubectl-sluice"))
 		return 0
 	}
-	if _, isImport := c.(plugin.Import); !isImport { // an import has nothing to clean up, so a signal ends it at once
+	if !endsAtOnce(c) {
 		var stop context.CancelFunc
 		ctx, stop = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer stop()
 	}
 	if err := plugin.Run(ctx, o, c); err != nil && (ctx.Err() == nil || mustFinish(c)) {
 		fmt.Fprintf(stderr, "kubectl sluice: %v\n", err)
-		return 1
+		return exitCode(err)
 	}
 	return 0
+}
+
+// endsAtOnce reports whether a command has nothing to clean up. A signal then ends it even while it waits for input.
+func endsAtOnce(c plugin.Command) bool {
+	switch c.(type) {
+	case plugin.Import, plugin.Replay:
+		return true
+	}
+	return false
+}
+
+// exitCode lets a script tell the verdicts of --max-denied from other errors.
+func exitCode(err error) int {
+	switch {
+	case errors.Is(err, plugin.ErrTooManyDenied):
+		return 3
+	case errors.Is(err, plugin.ErrInconclusive):
+		return 4
+	}
+	return 1
 }

@@ -63,3 +63,12 @@ func lookupsOf(tree *ast.AST) Lookups {
 	}
 	return NewLookups(all)
 }
+
+// Variable returns the value as an expression names it, such as request.headers['x-api-key']. For a computed name, it
+// returns only the map.
+func (l Lookup) Variable() string {
+	if l.Name == "" {
+		return variableNames[l.From]
+	}
+	return variableNames[l.From] + "['" + l.Name + "']"
+}

@@ -1,0 +1,134 @@
+package replay
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dchest/siphash"
+
+	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/accesslog"
+)
+
+// maxKeyText is the number of bytes that a result keeps of each value of a key.
+const maxKeyText = 128
+
+// clients counts the requests of each client of one limit. It keeps the text of a key only for a denied client.
+type clients struct {
+	key    []*expression.String
+	room   *clientRoom
+	byHash map[uint64]client
+	denied []*deniedClient
+	capped bool
+
+	keyless int64 // requests whose key has only empty values
+
+	parts []string // of the last request
+	text  []byte
+}
+
+type client struct {
+	requests int64
+	denials  *deniedClient // nil until the first denial
+}
+
+type deniedClient struct {
+	key         []string
+	hash        uint64
+	count       int64
+	first, last limit.Instant
+}
+
+// clientRoom is the number of further clients that all limits together may keep. Denied clients have their own room, so a
+// flood of new keys does not hide a later offender.
+type clientRoom struct{ admitted, denied int }
+
+// add counts a request.
+func (c *clients) add(in *expression.Input, now limit.Instant, denied bool) {
+	hash := c.evaluate(in)
+	one, known := c.byHash[hash]
+	switch {
+	case denied && one.denials == nil && c.room.denied > 0:
+		c.room.denied--
+		one.denials = &deniedClient{key: keep(c.parts), hash: hash, first: now}
+		c.denied = append(c.denied, one.denials)
+	case known:
+		c.capped = c.capped || denied && one.denials == nil
+	case !denied && c.room.admitted > 0:
+		c.room.admitted--
+	default:
+		c.capped = true
+		return
+	}
+	if one.requests++; denied && one.denials != nil {
+		one.denials.count++
+		one.denials.last = now
+	}
+	c.byHash[hash] = one
+}
+
+// evaluate sets parts to the key of a request, and returns its hash.
+func (c *clients) evaluate(in *expression.Input) uint64 {
+	in.Reuse()
+	c.parts, c.text = c.parts[:0], c.text[:0]
+	for _, e := range c.key {
+		part, _ := e.Eval(in) // after an error, the value is "", as in the engine
+		c.parts = append(c.parts, part)
+		c.text = append(binary.AppendUvarint(c.text, uint64(len(part))), part...)
+	}
+	if len(c.parts) > 0 && len(c.text) == len(c.parts) {
+		c.keyless++
+	}
+	return siphash.Hash(0, 0, c.text)
+}
+
+// keep returns a copy of a key, with long values cut.
+func keep(parts []string) []string {
+	kept := make([]string, len(parts))
+	for i, part := range parts {
+		if kept[i] = strings.Clone(part[:min(len(part), maxKeyText)]); len(part) > maxKeyText {
+			kept[i] += "…"
+		}
+	}
+	return kept
+}
+
+// mostDenied returns at most n clients. Of two with as many denials, the one that was denied earlier comes first.
+func (c *clients) mostDenied(n int) []Client {
+	slices.SortStableFunc(c.denied, func(a, b *deniedClient) int { return cmp.Compare(b.count, a.count) })
+	most := []Client{}
+	for _, d := range c.denied[:min(n, len(c.denied))] {
+		key := make([]string, len(d.key))
+		for i, part := range d.key {
+			key[i] = accesslog.Printable(part)
+		}
+		most = append(most, Client{
+			Key: key, Requests: c.byHash[d.hash].requests, Denied: d.count, FirstDenied: d.first.Time(), LastDenied: d.last.Time(),
+		})
+	}
+	return most
+}
+
+// hideKeys removes the text of the log from a result. Equal values get the same number in all limits. A hash would not
+// hide an address, because there are few enough to try them all.
+func (r *Result) hideKeys() {
+	r.KeysHidden = true
+	numbers := map[string]int{}
+	for i := range r.Limits {
+		for _, c := range r.Limits[i].MostDenied {
+			for j, part := range c.Key {
+				if part != "" {
+					numbers[part] = cmp.Or(numbers[part], len(numbers)+1)
+					c.Key[j] = fmt.Sprint("hidden-", numbers[part])
+				}
+			}
+		}
+	}
+	for i := range r.Log.Samples {
+		r.Log.Samples[i].Text = ""
+	}
+}

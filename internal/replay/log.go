@@ -1,0 +1,97 @@
+package replay
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/internal/accesslog"
+)
+
+// Describe returns what a result says about its input.
+func Describe(s accesslog.Summary) Log {
+	log := Log{First: s.First.Time(), Last: s.Last.Time(), Lines: s.Lines, Unreadable: s.Unreadable}
+	for _, format := range slices.Sorted(maps.Keys(s.Formats)) {
+		log.Formats = append(log.Formats, string(format))
+	}
+	for _, one := range s.Samples {
+		log.Samples = append(log.Samples, Sample{File: accesslog.Printable(one.File), Line: one.Line, Reason: one.Reason, Text: one.Text})
+	}
+	return log
+}
+
+// String returns FILE:LINE, the reason and the text.
+func (s Sample) String() string {
+	return strings.TrimSuffix(fmt.Sprintf("%s:%d: %s: %s", s.File, s.Line, s.Reason, s.Text), ": ")
+}
+
+// ErrNoRequest returns the error for a log without requests.
+func ErrNoRequest(s accesslog.Summary) error {
+	lines := []string{"the log has no request: it is empty"}
+	if s.Lines > 0 {
+		lines[0] = fmt.Sprintf("the log has no request (unreadable lines: %d, other messages: %d): --help lists the formats", s.Unreadable, s.Messages)
+	}
+	for _, sample := range Describe(s).Samples {
+		lines = append(lines, "  "+sample.String())
+	}
+	return errors.New(strings.Join(append(lines, s.Warnings...), "\n"))
+}
+
+// LogWarnings returns the warnings about a log, whatever the policies are.
+func LogWarnings(s accesslog.Summary) (all []Warning) {
+	if s.Unreadable > 0 {
+		all = append(all, Warning{
+			Kind: Unreadable, Message: fmt.Sprintf("%d of %d lines could not be read.", s.Unreadable, s.Lines), Inconclusive: s.Unreadable > s.Requests,
+		})
+	}
+	for _, message := range s.Warnings {
+		all = append(all, Warning{Kind: Input, Message: message})
+	}
+	if s.WholeSeconds {
+		all = append(all, Warning{
+			Kind: WholeSeconds, Message: "The log has only whole seconds. Requests are spread evenly over their second, so shorter bursts do not show.",
+		})
+	}
+	return all
+}
+
+// Missing returns the values that a log lacks, as expressions name them.
+func Missing(s accesslog.Summary, lookups expression.Lookups) (names []string) {
+	for _, l := range lookups {
+		impliedByCookie := l.From == expression.Header && l.Name == "cookie" && lookups.Uses(expression.Cookie)
+		if !has(&s.Has, l) && !impliedByCookie {
+			names = append(names, l.Variable())
+		}
+	}
+	return names
+}
+
+func has(v *accesslog.Values, l expression.Lookup) bool {
+	switch l.From {
+	case expression.Method:
+		return v.Method
+	case expression.Path, expression.RawPath:
+		return v.Path
+	case expression.Query:
+		return v.Query
+	case expression.Host:
+		return v.Host
+	case expression.SourceAddress:
+		return v.Source
+	case expression.Header:
+		return v.Header(l.Name)
+	case expression.Cookie:
+		return v.Header("cookie")
+	case expression.RouteName, expression.RouteNamespace:
+		return v.Route
+	case expression.ResponseStatus:
+		return v.Status
+	}
+	return false
+}
+
+// hasDurations is false until package accesslog reads durations.
+const hasDurations = false

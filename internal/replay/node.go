@@ -1,0 +1,164 @@
+package replay
+
+import (
+	"container/heap"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+const (
+	// warmUp is how long the node runs before the first request. By then it has joined its pool and owns all counters.
+	warmUp = 10 * limit.Second
+
+	// requestsPerTick is the least number of requests between two calls of Tick, which costs as much as dozens of
+	// decisions. Without FairShare, Tick only frees memory, so its time changes no decision.
+	requestsPerTick = 256
+
+	// maxIdle is how long a node with FairShare goes on ticking after a request. By then, no client is active any more.
+	maxIdle = 10 * limit.Second
+
+	// holdMargin is how long a hold outlasts its request. A front end would renew it instead.
+	holdMargin = limit.Minute
+)
+
+// node drives one engine in virtual time, as the only enforcer of its pool.
+type node struct {
+	engine *engine.Engine
+	now    limit.Instant
+
+	tickAt    limit.Instant
+	sinceTick int  // requests
+	fairShare bool // Tick computes the shares, so it must be on time
+
+	reserves bool // a limit has slots, or a cost from the response
+	serial   uint64
+	open     openRequests
+	response request.Response
+}
+
+// newNode returns a node that is ready at start. Its hash seed is constant, so equal input gives equal results.
+func newNode(snapshot *policy.Snapshot, start limit.Instant, maxKeys int) (*node, error) {
+	born := start.Add(-warmUp)
+	e, err := engine.New(engine.Options{Node: "replay", MaxKeys: maxKeys, Seed: match.Seed{1}, Born: born})
+	if err != nil {
+		return nil, err
+	}
+	e.SetView(born, gossip.View{})
+	e.SetPolicy(born, snapshot)
+	n := &node{engine: e, now: start, tickAt: born, reserves: e.HasSlots() || e.HasResponseCosts()}
+	for i := range snapshot.Meters {
+		n.fairShare = n.fairShare || snapshot.Meters[i].Fair != nil
+	}
+	for n.tickAt <= start {
+		n.tick(n.tickAt)
+	}
+	return n, nil
+}
+
+// noPeers is the network of a node without peers.
+type noPeers struct{}
+
+func (noPeers) Send(string, []byte) {}
+
+func (n *node) tick(now limit.Instant) {
+	n.tickAt, n.sinceTick = now.Add(max(limit.Millisecond, n.engine.Tick(now, noPeers{}))), 0
+}
+
+// advance ends the requests that are over at a time, and moves the clock there. The clock never goes back.
+func (n *node) advance(to limit.Instant) {
+	for len(n.open) > 0 && n.open[0].end <= to {
+		r := heap.Pop(&n.open).(*openRequest)
+		n.setClock(r.end)
+		n.settle(r)
+	}
+	n.setClock(to)
+}
+
+func (n *node) setClock(to limit.Instant) {
+	for until := min(to, n.now.Add(maxIdle)); n.fairShare && n.tickAt <= until; {
+		n.tick(n.tickAt)
+	}
+	n.now = max(n.now, to)
+	if n.now >= n.tickAt && (n.fairShare || n.sinceTick >= requestsPerTick) {
+		n.tick(n.now)
+	}
+}
+
+// decide decides a request that starts now, and gets a response with a status after a duration. It reports whether the
+// engine had room for the holds of the request.
+func (n *node) decide(req *request.Request, ans *request.Answer, status int, duration limit.Span) (hadRoom bool) {
+	n.sinceTick++
+	if !n.reserves {
+		n.engine.Decide(n.now, req, ans)
+		return true
+	}
+	n.serial++
+	id, timeout := n.serial*0x9e3779b97f4a7c15, duration+holdMargin // the IDs of holds must look random
+	r := &openRequest{end: n.now.Add(duration), Reservation: engine.Reservation{
+		Hold: hold.ID{Hi: id, Lo: id}, Timeout: timeout, SlotTimeout: timeout, SlotsOnly: true, AwaitsResponse: true, WantsTickets: true,
+	}}
+	if _, err := n.engine.Reserve(n.now, req, ans, &r.Reservation, nil); err != nil {
+		return false
+	}
+	holds := r.ResponseHolds()
+	if ans.Outcome == request.Denied || len(holds)+len(r.Handle().Slots) == 0 {
+		return true
+	}
+	n.response.Status = status
+	for i := range holds { // now, because the next line of the log overwrites the request
+		r.costs = append(r.costs, n.engine.ResponseCost(&holds[i], req, &n.response))
+	}
+	heap.Push(&n.open, r)
+	return true
+}
+
+// settle returns the slots of a request, and replaces its estimates by the costs from its response.
+func (n *node) settle(r *openRequest) {
+	for _, slot := range r.Handle().IDs()[1:] {
+		n.settleHold(slot, 0)
+	}
+	tickets := r.Tickets()
+	for i, h := range r.ResponseHolds() {
+		if !h.IsTicket {
+			n.settleHold(h.ID, r.costs[i])
+		}
+		for j := range tickets {
+			if h.IsTicket && hold.ID(tickets[j].ID()) == h.ID {
+				n.engine.SettleTicket(n.now, &tickets[j], r.costs[i], nil)
+			}
+		}
+	}
+}
+
+func (n *node) settleHold(id hold.ID, cost limit.Amount) {
+	n.serial++
+	n.engine.AskHold(n.now, hold.Ask{Op: hold.Settle, Hold: id, Cost: cost, Number: n.serial<<2 | 2}, nil) // 0 and 1 are reserved
+}
+
+// openRequest is an admitted request with slots or reserved tokens.
+type openRequest struct {
+	engine.Reservation
+	end   limit.Instant
+	costs []limit.Amount // by position in ResponseHolds
+}
+
+// openRequests is a heap with the earliest end first. The engine's room for holds bounds its length.
+type openRequests []*openRequest
+
+func (h openRequests) Len() int           { return len(h) }
+func (h openRequests) Less(i, j int) bool { return h[i].end < h[j].end }
+func (h openRequests) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *openRequests) Push(r any)        { *h = append(*h, r.(*openRequest)) }
+
+func (h *openRequests) Pop() any {
+	last := len(*h) - 1
+	r := (*h)[last]
+	(*h)[last], *h = nil, (*h)[:last]
+	return r
+}

@@ -1,0 +1,218 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/accesslog"
+)
+
+const (
+	// DefaultMaxClients is the default of Options.MaxClients. It is also the default spec.maxKeys of a pool.
+	DefaultMaxClients = 1_000_000
+
+	// deniedPart is the ratio of Options.MaxClients to the number of denied clients whose keys are kept.
+	deniedPart = 4
+
+	// maxRoutes bounds the cache of routes.
+	maxRoutes = 10_000
+
+	// requestsPerCheck is how often Run checks its context.
+	requestsPerCheck = 1024
+)
+
+// Options configure a replay. The zero value is valid if all policies apply to the same requests.
+type Options struct {
+	// Domain applies the policies of one domain to all requests. Gateway, as NAMESPACE/NAME, applies the policies with
+	// targets as that Gateway would. Set at most one of them.
+	Domain, Gateway string
+
+	// Skip names limits to leave out, as LIMIT, POLICY/LIMIT or NAMESPACE/POLICY/LIMIT.
+	Skip []string
+
+	// Top is the highest length of Limit.MostDenied. The default is DefaultTop.
+	Top int
+
+	// MaxClients bounds the counters of the engine, and the clients that all limits together list. The default is
+	// DefaultMaxClients.
+	MaxClients int
+
+	// HideKeys keeps the text of the log out of the result, see Result.KeysHidden.
+	HideKeys bool
+
+	// Decided is called for each request, with whether any limit would deny it. It may be nil.
+	Decided func(e *accesslog.Entry, denied bool)
+}
+
+// Run decides all requests of a log by the policies of a snapshot. The same input gives the same result. It returns an
+// error if the log has no request, or if no limit can be replayed.
+func Run(ctx context.Context, snapshot *policy.Snapshot, log *accesslog.Reader, o Options) (*Result, error) {
+	o.Top, o.MaxClients = cmp.Or(o.Top, DefaultTop), cmp.Or(o.MaxClients, DefaultMaxClients)
+	p, err := newPlan(snapshot, &o)
+	if err != nil {
+		return nil, err
+	}
+	if err := log.Load(); err != nil {
+		return nil, err
+	}
+	summary := log.Summary()
+	if summary.Requests == 0 {
+		return nil, ErrNoRequest(summary)
+	}
+	running, err := p.compile(&summary.Has)
+	if err != nil {
+		return nil, err
+	}
+	n, err := newNode(running, summary.First, o.MaxClients)
+	if err != nil {
+		return nil, err
+	}
+	r := newRun(p, n, &o)
+	for i := 0; i%requestsPerCheck != 0 || ctx.Err() == nil; i++ {
+		entry, err := log.Next()
+		if errors.Is(err, io.EOF) {
+			return r.result(summary), nil
+		} else if err != nil {
+			return nil, err
+		}
+		r.decide(entry)
+	}
+	return nil, ctx.Err()
+}
+
+// run is the state of one replay.
+type run struct {
+	*plan
+	options *Options
+	node    *node
+
+	timeline timeline
+	total    *counts
+	byName   map[policy.Name]*limitCounts
+	byQuota  map[*request.Quota]*limitCounts // each override has its own Quota
+
+	enforced  int64 // see Result.Enforced
+	logged429 int64
+	noRoom    int64 // requests that the engine could not check
+
+	routes  map[request.Route]*request.Route
+	http    request.HTTP
+	request request.Request
+	answer  request.Answer
+	input   expression.Input
+}
+
+// limitCounts is what a replay counts for one limit.
+type limitCounts struct {
+	series  *counts
+	clients clients
+}
+
+func newRun(p *plan, n *node, o *Options) *run {
+	r := &run{
+		plan: p, node: n, options: o, byName: map[policy.Name]*limitCounts{}, byQuota: map[*request.Quota]*limitCounts{},
+		routes: map[request.Route]*request.Route{},
+	}
+	r.total, r.input.HTTP = r.timeline.newSeries(), &r.http
+	r.request = request.Request{Domain: p.domain, HTTP: &r.http, Cost: 1}
+	room := &clientRoom{admitted: o.MaxClients, denied: o.MaxClients / deniedPart}
+	for _, l := range p.limits {
+		r.byName[l.id] = &limitCounts{r.timeline.newSeries(), clients{key: l.compiled.Key, room: room, byHash: map[uint64]client{}}}
+	}
+	return r
+}
+
+// decide replays one request, and counts the verdicts.
+func (r *run) decide(e *accesslog.Entry) {
+	r.node.advance(e.Time)
+	if r.http = e.HTTP; r.domain == "" {
+		r.http.Route = r.route(e.HTTP.Route)
+		r.request.Domain = r.http.Route.Domain()
+	}
+	if hadRoom := r.node.decide(&r.request, &r.answer, e.Status, 0); !hadRoom || r.answer.Unavailable() {
+		r.noRoom++
+	}
+	now, denied := r.node.now, r.answer.Outcome == request.Denied
+	if denied {
+		r.enforced++
+	}
+	point := r.timeline.point(int64(now) / int64(limit.Second))
+	for i := range r.answer.Applied {
+		v := &r.answer.Applied[i]
+		l := r.countsOf(v.Quota)
+		l.series.add(point, v.Denied)
+		l.clients.add(&r.input, now, v.Denied)
+		denied = denied || v.Denied
+	}
+	r.total.add(point, denied)
+	if e.Status == http.StatusTooManyRequests {
+		r.logged429++
+	}
+	if r.options.Decided != nil {
+		r.options.Decided(e, denied)
+	}
+}
+
+func (r *run) countsOf(q *request.Quota) *limitCounts {
+	l := r.byQuota[q]
+	if l == nil {
+		l = r.byName[policy.Name{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit}]
+		r.byQuota[q] = l
+	}
+	return l
+}
+
+// route returns the route of a line at the Gateway of the plan. Logged may be nil.
+func (r *run) route(logged *request.Route) *request.Route {
+	key := request.Route{Gateway: r.gateway}
+	if logged != nil {
+		key.Kind, key.Namespace, key.Name = logged.Kind, logged.Namespace, logged.Name
+	}
+	if known := r.routes[key]; known != nil {
+		return known
+	}
+	if len(r.routes) == maxRoutes {
+		clear(r.routes)
+	}
+	key.Kind, key.Namespace, key.Name = strings.Clone(key.Kind), strings.Clone(key.Namespace), strings.Clone(key.Name)
+	r.routes[key] = request.NewRoute(key)
+	return r.routes[key]
+}
+
+// result returns the figures and the warnings, at the end of the log.
+func (r *run) result(s accesslog.Summary) *Result {
+	out := &Result{Log: Describe(s), Enforced: r.enforced, Start: r.timeline.start(), StepSeconds: r.timeline.step}
+	out.Series, out.Requests, out.Denied = r.timeline.export(r.total)
+	for _, p := range r.policies {
+		out.Policies = append(out.Policies, p.String())
+	}
+	for _, l := range r.limits {
+		out.Limits = append(out.Limits, r.limitResult(l))
+	}
+	out.Warnings = r.warnings(s, out)
+	if r.options.HideKeys {
+		out.hideKeys()
+	}
+	return out
+}
+
+func (r *run) limitResult(l *plannedLimit) Limit {
+	out := Limit{
+		Name: l.name, Rate: l.rate(), Key: append([]string{}, l.spec.Key...), Shadow: l.compiled.Shadow(), Skipped: l.skipped,
+		MostDenied: []Client{}, Series: Series{Requests: []int64{}, Denied: []int64{}},
+	}
+	if c := r.byName[l.id]; l.skipped == "" {
+		out.Series, out.Requests, out.Denied = r.timeline.export(c.series)
+		out.Clients, out.DeniedClients, out.ClientsCapped = int64(len(c.clients.byHash)), int64(len(c.clients.denied)), c.clients.capped
+		out.MostDenied = c.clients.mostDenied(r.options.Top)
+	}
+	return out
+}

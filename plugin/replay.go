@@ -1,0 +1,142 @@
+package plugin
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/files"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/replay"
+)
+
+// The errors of a Replay with MaxDenied. The result has been written when they are returned.
+var (
+	// ErrTooManyDenied means that the limits would deny more than Replay.MaxDenied.
+	ErrTooManyDenied = errors.New("too many denials")
+
+	// ErrInconclusive means that the log lacks what a limit needs, so the number of denials says nothing.
+	ErrInconclusive = errors.New("--max-denied cannot be checked")
+)
+
+// The defaults of a Replay.
+const (
+	DefaultReplayTop     = replay.DefaultTop
+	DefaultReplayClients = replay.DefaultMaxClients
+)
+
+// Replay prints what policies would deny of the requests in access logs. It needs no cluster.
+type Replay struct {
+	Files []string // or folders, with the policies
+	Logs  Logs
+
+	// Domain applies the policies of one domain to all requests. Gateway, as NAMESPACE/NAME, applies those with targets.
+	// One of them is needed if the policies apply to different requests.
+	Domain, Gateway string
+
+	Skip       []string // names of limits to leave out
+	Top        int      // number of clients to list for each limit
+	MaxClients int      // number of clients to keep in memory
+	HideKeys   bool     // replace the keys of clients by numbers
+
+	HTML string // path of a page to write
+
+	// MaxDenied is the highest percentage of all requests that limits may deny, also in mode Shadow. Nil allows any.
+	MaxDenied *float64
+}
+
+func (c Replay) run(ctx context.Context, o *Options) error {
+	snapshot, err := loadPolicies(ctx, c.Files)
+	if err != nil {
+		return err
+	}
+	if err := c.checkPage(); err != nil {
+		return err
+	}
+	log, done, err := c.Logs.open(ctx, o)
+	if err != nil {
+		return err
+	}
+	result, err := replay.Run(ctx, snapshot, log, replay.Options{
+		Domain: c.Domain, Gateway: c.Gateway, Skip: c.Skip, Top: c.Top, MaxClients: c.MaxClients, HideKeys: c.HideKeys,
+	})
+	if done(); err != nil {
+		return err
+	}
+	if o.Output == outputJSON {
+		err = o.writeJSON(result)
+	} else {
+		_, err = fmt.Fprint(o.Out, replayText(result))
+	}
+	if err == nil && c.HTML != "" {
+		err = c.writePage(o, result)
+	}
+	if err != nil || c.MaxDenied == nil {
+		return err
+	}
+	return checkDenied(o, result, *c.MaxDenied)
+}
+
+// loadPolicies compiles the policies of some files and folders together.
+func loadPolicies(ctx context.Context, paths []string) (*policy.Snapshot, error) {
+	var all []policy.Policy
+	for _, path := range paths {
+		snapshot, err := files.Load(ctx, path)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, snapshot.Document.Policies...)
+	}
+	return policy.Compile(policy.New("", all))
+}
+
+// checkPage keeps the page from overwriting other files, as after --html *.log.
+func (c Replay) checkPage() error {
+	if name := strings.ToLower(c.HTML); name == "" || strings.HasSuffix(name, ".html") || strings.HasSuffix(name, ".htm") {
+		return nil
+	}
+	if old, err := os.Stat(c.HTML); err == nil && old.Mode().IsRegular() && old.Size() > 0 {
+		return fmt.Errorf("--html %s would overwrite that file: write a name such as replay.html", c.HTML)
+	}
+	return nil
+}
+
+func (c Replay) writePage(o *Options, r *replay.Result) error {
+	var text bytes.Buffer
+	if err := errors.ErrUnsupported; err != nil {
+		return err
+	}
+	if err := os.WriteFile(c.HTML, text.Bytes(), 0o644); err != nil {
+		return fmt.Errorf("--html: %w", err)
+	}
+	note := "Wrote " + c.HTML + "."
+	hasKeys := slices.ContainsFunc(r.Limits, func(l replay.Limit) bool { return len(l.Key) > 0 && len(l.MostDenied) > 0 })
+	if !r.KeysHidden && (hasKeys || len(r.Log.Samples) > 0) {
+		note += " It has text from the log, which may include addresses and API keys. To share it, add --hide-keys."
+	}
+	o.note(note)
+	return nil
+}
+
+// checkDenied returns an error unless the result shows that limits deny at most a percentage of all requests.
+func checkDenied(o *Options, r *replay.Result, maxPercent float64) error {
+	if i := slices.IndexFunc(r.Warnings, func(w replay.Warning) bool { return w.Inconclusive }); i >= 0 {
+		w := &r.Warnings[i]
+		if w.Limit == "" {
+			return fmt.Errorf("%w: %s", ErrInconclusive, w.Message)
+		}
+		return fmt.Errorf("%w: %s\nUse a log that has what the limit needs, or add --skip %s", ErrInconclusive, w.Message, w.Limit)
+	}
+	figures := fmt.Sprintf("%d of %d requests (%s) would be denied, and --max-denied allows %s%%",
+		r.Denied, r.Requests, percentOf(r.Denied, r.Requests), strconv.FormatFloat(maxPercent, 'f', -1, 64))
+	if 100*float64(r.Denied)/float64(r.Requests) > maxPercent {
+		return fmt.Errorf("%w: %s", ErrTooManyDenied, figures)
+	}
+	o.note("Passed: " + figures + ".")
+	return nil
+}
