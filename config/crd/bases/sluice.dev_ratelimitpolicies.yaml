@@ -643,10 +643,11 @@ spec:
                         Gossip: each enforcer decides at once, by the counts that the others
                         reported. No request waits. In steady state the total is within a percent
                         of the limit. While the load changes, it can be higher for a moment, and
-                        the excess is denied afterwards. Small limits are less precise: a limit of
-                        3 on three enforcers can admit 4 or 5.
+                        the excess is denied afterwards. A limit of only a few requests can be
+                        exceeded by requests that arrive within milliseconds.
 
-                        Exact: never admits a request above the limit. One enforcer, the owner,
+                        Exact: a healthy pool never admits a request above the limit. For an
+                        outage, see onUnreachable. One enforcer, the owner,
                         keeps the count of each client, and lends tokens to the others in batches.
                         A client's first request at another enforcer waits for one call to the
                         owner; a busy client rarely waits. If the owner crashes, a backup takes
@@ -663,7 +664,8 @@ spec:
                         pool has storage.
 
                         If you change a limit between Gossip and Local, each enforcer keeps its
-                        counts. If you change it to or from Exact, all counts start anew.
+                        counts. If you change it to or from Exact, its counts reset. But quotas
+                        and budgets keep their usage records between Gossip and Exact.
                       enum:
                       - Gossip
                       - Exact

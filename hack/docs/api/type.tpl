@@ -40,7 +40,9 @@ Used in {{ range $i, $t := .SortedReferences }}{{ if $i }}, {{ end }}{{ markdown
 {{- range .field.Validation }}
 {{- $limit := splitList ": " . }}
 {{- if and (eq (first $limit) "Enum") $.field.Type.IsBasic }}, {{ last $limit | trimAll "[]" | replace " " " or " }}{{ end }}
-{{- with get $words (first $limit) }}, {{ printf . (last $limit | float64 | int64) | replace "at least 1 characters" "not empty" | replace "at least 1 entries" "not empty" | replace "at least 1 fields" "not empty" }}{{ end }}
+{{- /* In an array, a length belongs to each entry. */}}
+{{- $each := and (hasSuffix "Length" (first $limit)) (hasSuffix " array" (markdownRenderType $.field.Type)) }}
+{{- with get $words (first $limit) }}, {{ if $each }}each {{ end }}{{ printf . (last $limit | float64 | int64) | replace "at least 1 characters" "not empty" | replace "at least 1 entries" "at least 1 entry" | replace "at least 1 fields" "not empty" | replace "not empty" (ternary "at least 1 character" "not empty" $each) }}{{ end }}
 {{- end }}
 {{- end -}}
 
