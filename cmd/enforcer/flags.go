@@ -79,7 +79,7 @@ func parse(args []string, env func(string) (string, bool), out io.Writer) (*flag
 	set.StringVar(&o.Journal, "journal", "", "`folder` for the last policies and peers, so that the enforcer can start while the API server is down; needs --pool-namespace or --policies-from-peers")
 	set.StringVar(&o.Storage, "storage", "", "`folder` for the counts, so that they survive a restart of all enforcers; each enforcer needs its own (default: counts are only in memory)")
 	postgresFlags(set, &o.Postgres)
-	set.IntVar(&o.MaxKeys, "max-keys", account.DefaultMaxKeys, "highest number of clients to count at the same time, about 80 bytes each, and as many usage records of long limits and budgets, at least 260 bytes each; above it, the enforcer drops the clients that used the least; with sharing Exact at most 250000, or a quarter of this if that is more, about 400 bytes each")
+	set.IntVar(&o.MaxKeys, "max-keys", account.DefaultMaxKeys, "highest number of clients to count at the same time, and of usage records to keep; above it, the enforcer drops the clients that used the least; with sharing Exact at most 250000, or a quarter of this if that is more; docs/runbook.md says how much memory they need")
 	ratelimitFlags(set, &o.Ratelimit)
 	f.log.AddFlags(set)
 	set.BoolVar(&f.version, "version", false, "print the version and exit")

@@ -25,7 +25,7 @@ const retryInterval = 10 * time.Second
 // Journal is a folder with one file for each record. You may use it concurrently. Make one with
 // Open.
 //
-// An enforcer also works without a journal, so errors of writing are no errors for the caller.
+// An enforcer also works without a journal, so write errors are not returned to the caller.
 // The log has one warning, and one line when the journal is complete again.
 type Journal struct {
 	dir    string
