@@ -39,11 +39,12 @@ type Options struct {
 
 // Entry is one request.
 type Entry struct {
-	Time   limit.Instant // the start of the request, if the format tells it, and otherwise its end
-	HTTP   request.HTTP  // canonical, as an enforcer would see it
-	Status int           // 0 if unknown
-	File   string
-	Line   int // from 1
+	Time     limit.Instant // the start of the request, if the format tells it, and otherwise its end
+	Duration limit.Span    // 0 if unknown
+	HTTP     request.HTTP  // canonical, as an enforcer would see it
+	Status   int           // 0 if unknown
+	File     string
+	Line     int // from 1
 }
 
 // Reader returns the requests of logs. It is not safe for concurrent use.
@@ -108,7 +109,7 @@ func (r *Reader) load() error {
 		return err
 	}
 	r.summary.First, r.summary.Last = r.sorter.span()
-	r.summary.finish()
+	p.finish()
 	r.Rewind()
 	return nil
 }

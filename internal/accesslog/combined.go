@@ -1,8 +1,11 @@
 package accesslog
 
 import (
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // parseCombined reads the common format, and the fields that may follow it:
@@ -15,7 +18,7 @@ func (f *fields) parseCombined(line string) error {
 		return errUnknown
 	}
 	f.format = Combined
-	f.client, _, _ = strings.Cut(line, " ")
+	f.setClient(line[:start])
 	if err := f.setTime(line[start+1 : end]); err != nil {
 		return err
 	}
@@ -31,25 +34,87 @@ func (f *fields) parseCombined(line string) error {
 		f.addHeader("referer", f.unescape(w.next()))
 		f.addHeader("user-agent", f.unescape(w.next()))
 	}
-	if w.quoted() {
-		f.addHeader(forwardedFor, w.next())
+	if err := f.parseExtras(&w); err != nil {
+		return err
+	}
+	return f.setRequest(f.unescape(request))
+}
+
+// setClient reads the text before the time. Apache's vhost_combined has HOST:PORT before the address, syslog has
+// other words there, and Traefik writes all of X-Forwarded-For if it trusts its peer.
+func (f *fields) setClient(head string) {
+	before, _, ok := strings.Cut(head, " - ")
+	if !ok {
+		before, _, _ = strings.Cut(head, " ")
+	}
+	i := strings.LastIndexAny(before, " ,")
+	f.client = present(before[i+1:])
+	switch {
+	case i <= 0:
+	case strings.IndexByte(before, ',') >= 0:
+		f.addHeader(forwardedFor, before)
+		f.appended = true
+	case strings.IndexByte(before, ' ') == i && isDigit(before[i-1]) && strings.Contains(before[:i], ":"):
+		f.host = before[:i]
+	}
+}
+
+// parseExtras reads the fields after the combined format. It ignores those that it does not know.
+func (f *fields) parseExtras(w *words) error {
+	for position := 0; w.rest != ""; position++ {
+		quoted := w.quoted()
+		name, value := w.nextNamed()
+		switch {
+		case name == "" && position == 0 && quoted && (value == "-" || endsWithAddress(value)):
+			f.addHeader(forwardedFor, f.unescape(value))
+		case name == "msec", name == "" && len(value) == 14 && hasShape(value, "0000000000.000"):
+			if err := f.setUnixTime(value); err != nil {
+				return err
+			}
+		case name == "request_time", name == "rt", name == "" && !f.timed && len(value) > 4 && hasShape(value[len(value)-5:], "0.000"):
+			f.setDuration(seconds(value))
+			f.ended = true
+		case name == "" && position == 3 && strings.HasSuffix(value, "ms"): // Traefik
+			f.setDuration(milliseconds(strings.TrimSuffix(value, "ms")))
+			f.headers = slices.DeleteFunc(f.headers, func(h canonical.Header) bool { return h.Value == "" }) // it drops them by default
+		case name == "" && position == 2 && f.timed && strings.HasPrefix(value, "["):
+			f.format = IngressNginx
+		case name == "host":
+			f.host = present(f.unescape(value))
+		case strings.HasPrefix(name, "http_"):
+			f.setVariable(f.headerName(name[len("http_"):], true), f.unescape(value))
+		}
 	}
 	if w.cut {
 		return errCut
 	}
-	for w.rest != "" {
-		switch name, value, _ := strings.Cut(w.next(), "="); name {
-		case "msec":
-			if err := f.setUnixTime(value); err != nil {
-				return err
-			}
-		case "request_time":
-			f.setDuration(seconds(value))
-		case "host":
-			f.host = present(value)
+	return nil
+}
+
+// setVariable adds the header of an nginx variable, unless the line has it already.
+func (f *fields) setVariable(name, value string) {
+	if name == "host" {
+		f.host = present(value)
+	} else if f.headers.Get(name) == "" {
+		f.addHeader(name, value)
+	}
+}
+
+// endsWithAddress reports whether the last entry of a list looks like an IP address.
+func endsWithAddress(list string) bool {
+	last := list[strings.LastIndexByte(list, ',')+1:]
+	dots, colons := 0, 0
+	for i := range len(last) {
+		switch c := last[i]; {
+		case c == '.':
+			dots++
+		case c == ':':
+			colons++
+		case !isDigit(c) && (c|0x20 < 'a' || c|0x20 > 'f') && c != ' ' && c != '[' && c != ']':
+			return false
 		}
 	}
-	return f.setRequest(f.unescape(request))
+	return dots == 3 || colons >= 2
 }
 
 // words splits a line at its spaces, except for those in quotes.
@@ -74,6 +139,19 @@ func (w *words) next() (word string) {
 	}
 	word, w.rest = w.rest[1:1+end], strings.TrimPrefix(w.rest[2+end:], " ")
 	return word
+}
+
+// nextNamed returns the parts of NAME=VALUE or NAME="VALUE". Any other word is a value without a name.
+func (w *words) nextNamed() (name, value string) {
+	if !w.quoted() {
+		word, _, _ := strings.Cut(w.rest, " ")
+		if i := strings.IndexByte(word, '='); i > 0 {
+			if name, w.rest = word[:i], w.rest[i+1:]; w.rest == "" {
+				return name, ""
+			}
+		}
+	}
+	return name, w.next()
 }
 
 // closingQuote returns the position of the first quote that no backslash escapes, or -1.

@@ -14,6 +14,8 @@ var (
 	errUnknown = errors.New("the line has no known format")
 	errTime    = errors.New("the time is missing or invalid")
 	errStatus  = errors.New("the status is missing or invalid")
+	errJSON    = errors.New("the line is not one complete JSON object")
+	errFields  = errors.New("the JSON lacks the fields of Envoy Gateway, Istio, Traefik or Caddy")
 	errCut     = errors.New("the line ends too early")
 )
 
@@ -31,8 +33,10 @@ type fields struct {
 type values struct {
 	format   Format
 	time     limit.Instant
-	whole    bool       // time has only whole seconds
-	duration limit.Span // from the start of the request to time
+	whole    bool // time has only whole seconds
+	ended    bool // time is the end of the request, not its start
+	duration limit.Span
+	timed    bool // the line has a duration
 	status   int
 
 	method, host, target, client string
@@ -40,6 +44,8 @@ type values struct {
 
 	// appended means that X-Forwarded-For was logged after the proxy had added its peer, as in Envoy.
 	appended bool
+
+	allHeaders bool // the format has every header of the request
 }
 
 func (f *fields) reset() {
@@ -92,32 +98,60 @@ func (f *fields) setStatus(text string) error {
 	return nil
 }
 
-// trust takes the client's address from X-Forwarded-For, as Envoy does with xff_num_trusted_hops. It counts from the
-// right, because a client can write anything on the left. If the list is too short, the logged address stays.
-// It reports whether it has found an address.
-func (f *fields) trust(hops int) bool {
-	if hops == 0 && (f.client != "" || !f.appended) {
-		return false
+// setRoute reads the name that Envoy Gateway gives a route, such as httproute/shop/cart/rule/0/match/0/example_com.
+func (f *fields) setRoute(name string) {
+	if !strings.HasPrefix(name, "httproute/") && !strings.HasPrefix(name, "grpcroute/") {
+		return
 	}
-	if f.appended {
+	_, rest, _ := strings.Cut(name, "/")
+	_, rest, _ = strings.Cut(rest, "/")
+	if _, rest, _ = strings.Cut(rest, "/"); strings.HasPrefix(rest, "rule/") {
+		f.route = name[:len(name)-len(rest)-1]
+	}
+}
+
+// trust takes the client's address from X-Forwarded-For, as an enforcer does with --trusted-hops. It counts from the
+// right, because a client can write anything on the left. It stops early at the end of the valid addresses.
+func (f *fields) trust(hops int) {
+	if f.appended && (hops > 0 || f.client == "") {
 		hops++
 	}
-	for i := len(f.headers) - 1; i >= 0; i-- {
+	for i := len(f.headers) - 1; i >= 0 && hops > 0; i-- {
 		if f.headers[i].Name != forwardedFor {
 			continue
 		}
-		for list := f.headers[i].Value; list != ""; {
+		for list := f.headers[i].Value; list != "" && hops > 0; hops-- {
 			comma := strings.LastIndexByte(list, ',')
-			if hops--; hops == 0 {
-				address := strings.TrimSpace(list[comma+1:])
-				_, ok := canonical.Address(address)
-				if ok {
-					f.client = address
-				}
-				return ok
+			if _, ok := canonical.Address(list[comma+1:]); !ok {
+				return
 			}
-			list = list[:max(comma, 0)]
+			f.client, list = list[comma+1:], list[:max(comma, 0)]
 		}
 	}
-	return false
+}
+
+// behindProxy reports whether the client has a private address, and has named another one in X-Forwarded-For.
+func (f *fields) behindProxy() bool {
+	client, ok := canonical.Address(f.client)
+	first, _, _ := strings.Cut(f.headers.Get(forwardedFor), ",")
+	if !ok || first == "" || !client.IsPrivate() && !client.IsLoopback() {
+		return false
+	}
+	named, ok := canonical.Address(first)
+	return ok && named != client
+}
+
+// headerName returns a name in lower case. With variable, it is part of an nginx variable, where _ stands for -.
+func (f *fields) headerName(name string, variable bool) string {
+	start := len(f.scratch)
+	f.scratch = append(f.scratch, name...)
+	lower := f.scratch[start:]
+	for i, c := range lower {
+		if 'A' <= c && c <= 'Z' {
+			lower[i] |= 0x20
+		} else if c == '_' && variable {
+			lower[i] = '-'
+		}
+	}
+	return view(lower)
 }

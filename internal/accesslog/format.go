@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,12 +12,18 @@ type Format string
 
 // The formats.
 const (
-	Combined Format = "combined" // also the common format, and both with more fields at the end
+	Combined     Format = "combined" // also the common format, and both with more fields at the end
+	IngressNginx Format = "ingress-nginx"
+	Envoy        Format = "envoy"         // the default text
+	Istio        Format = "istio"         // text or JSON
+	EnvoyGateway Format = "envoy-gateway" // JSON
+	Traefik      Format = "traefik"       // JSON; its default text is Combined
+	Caddy        Format = "caddy"         // JSON
 )
 
 // Formats returns the names of all formats.
 func Formats() []string {
-	return []string{string(Combined)}
+	return []string{string(Combined), string(IngressNginx), string(Envoy), string(Istio), string(EnvoyGateway), string(Traefik), string(Caddy)}
 }
 
 func (f Format) check() error {
@@ -24,4 +31,62 @@ func (f Format) check() error {
 		return fmt.Errorf("unknown log format %q: write one of %s", f, strings.Join(Formats(), ", "))
 	}
 	return nil
+}
+
+// parse reads a line without its prefixes. The first bytes tell the formats apart.
+func (f *fields) parse(line string) (err error) {
+	f.reset()
+	switch {
+	case line[0] == '{':
+		return f.parseJSON(line)
+	case strings.HasPrefix(line, "[") && hasShape(line[1:], "0000-00-00T"):
+		err = f.parseEnvoy(line)
+	case isMessage(line): // a message can quote a request
+		return errMessage
+	default:
+		err = f.parseCombined(line)
+	}
+	if errors.Is(err, errUnknown) && isBanner(cutTimestamp(line)) {
+		return errMessage
+	}
+	return err
+}
+
+// hasShape reports whether text begins like shape, in which 0 stands for any digit.
+func hasShape(text, shape string) bool {
+	if len(text) < len(shape) {
+		return false
+	}
+	for i := range len(shape) {
+		if text[i] != shape[i] && (shape[i] != '0' || !isDigit(text[i])) {
+			return false
+		}
+	}
+	return true
+}
+
+// isMessage reports whether a line begins like those of a proxy's error log.
+func isMessage(line string) bool {
+	switch line[0] {
+	case '[': // Envoy, Apache
+		return hasShape(line, "[0000-00-00 00:00:00.000][") || len(line) > 9 && hasShape(line[8:], " 00 00:00:00")
+	case 'I', 'W', 'E', 'F': // klog, in ingress-nginx
+		return hasShape(line[1:], "0000 00:00:00.")
+	case '\x1b': // Traefik's colors
+		return hasShape(line, "\x1b[00m0000-00-00T") || line == "\x1b[0m"
+	}
+	return hasShape(line, "0000/00/00 00:00:00 [") // nginx
+}
+
+// banners begin other lines that proxies and their images print. A time may come first.
+var banners = []string{
+	"debug\t", "info\t", "warn\t", "warning\t", "error\t", "critical\t", // Istio
+	"DBG ", "INF ", "WRN ", "ERR ", `time="`, "Version check is ", "You will not be notified ", "Stats collection is ", "Help us improve ", "More details", // Traefik
+	"nginx: ", "/docker-entrypoint.sh: ", "10-listen-on-ipv6-by-default.sh: ", "20-envsubst-on-templates.sh: ", "AH00",
+	"-----", "NGINX Ingress controller", "Release: ", "Build: ", "Repository: ", "nginx version: ",
+	"Defaulted container ", "==> ", // kubectl, tail
+}
+
+func isBanner(line string) bool {
+	return slices.ContainsFunc(banners, func(b string) bool { return strings.HasPrefix(line, b) })
 }

@@ -11,7 +11,7 @@ func TestLines(t *testing.T) {
 	for _, c := range []struct{ name, line, want string }{
 		{"common", common, "10:00:05 192.0.2.7 GET /a 200 ?b=c"},
 		{"combined", common + ` "-" "a \x22b\x22"`, `10:00:05 192.0.2.7 GET /a 200 ?b=c user-agent=a "b"`},
-		{"milliseconds", common + ` "-" "-" msec=1772445605.250 request_time=0.300 host=Shop.example`, "10:00:04.95 192.0.2.7 GET shop.example/a 200 ?b=c"},
+		{"milliseconds", common + ` "-" "-" msec=1772445605.250 request_time=0.300 host=Shop.example`, "10:00:04.95 192.0.2.7 GET shop.example/a 200 took 300ms ?b=c"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := open(t, c.line, Options{bufferSize: 1})

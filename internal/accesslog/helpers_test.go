@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/internal/canonical"
 )
@@ -14,6 +15,9 @@ import (
 func describe(e *Entry) string {
 	h := &e.HTTP
 	text := fmt.Sprintf("%s %s %s %s%s %d", e.Time.Time().Format("15:04:05.999"), h.Source, h.Method, h.Host, h.Path, e.Status)
+	if e.Duration != 0 {
+		text += " took " + time.Duration(e.Duration).String()
+	}
 	if query := *h.Query.(*canonical.Query); query != "" {
 		text += " ?" + string(query)
 	}

@@ -6,58 +6,128 @@ import (
 	"strings"
 )
 
-// parser counts the lines of inputs, and gives their requests to a sorter.
+const (
+	// maxStreams is the highest number of files and pods that are told apart. Further pods count as their file.
+	maxStreams = 10_000
+
+	// kubectlTail is the number of lines that kubectl logs prints of each pod if it has a selector.
+	kubectlTail = 10
+)
+
+// stream is the lines of one pod in one input, or those without a pod.
+type stream struct {
+	number int32
+	lines  int
+}
+
+// parser removes the prefixes of lines, counts the lines, and gives their requests to a sorter.
 type parser struct {
-	options *Options
-	summary *Summary
-	sorter  *sorter
-	fields  fields
+	options  *Options
+	recorder recorder
+	sorter   *sorter
+	fields   fields
+	streams  int32 // so far
 
-	file   int
-	name   string
-	number int // of the line
-
-	names map[string]bool // of headers in the summary
+	// The other fields are about the current input.
+	file    int
+	name    string
+	number  int // of the line
+	plain   *stream
+	pods    map[string]*stream
+	partial [2][]byte // the beginning of a line that the container runtime has split, for stdout and stderr
 }
 
 func newParser(o *Options, summary *Summary, s *sorter) *parser {
 	summary.Formats = map[Format]int64{}
-	return &parser{options: o, summary: summary, sorter: s, names: map[string]bool{}}
+	return &parser{options: o, recorder: recorder{Summary: summary, headers: map[string]string{}}, sorter: s}
 }
 
-func (p *parser) begin(file int, name string) { p.file, p.name, p.number = file, name, 0 }
-func (p *parser) end()                        {}
+func (p *parser) begin(file int, name string) {
+	p.file, p.name, p.number, p.plain, p.pods = file, name, 0, nil, map[string]*stream{}
+}
+
+func (p *parser) end() {
+	for i, text := range p.partial {
+		if len(text) > 0 {
+			p.recorder.addUnreadable(p.name, p.number, errCut.Error(), view(text))
+		}
+		p.partial[i] = text[:0]
+	}
+	longest := 0
+	for _, s := range p.pods {
+		longest = max(longest, s.lines)
+	}
+	if longest == kubectlTail {
+		p.warn("has only %d lines of each pod: add --tail=-1 to kubectl logs", kubectlTail)
+	}
+}
+
+func (p *parser) finish() { p.recorder.finish() }
 
 func (p *parser) warn(format string, args ...any) {
-	p.summary.Warnings = append(p.summary.Warnings, Printable(p.name+" "+fmt.Sprintf(format, args...)))
+	p.recorder.Warnings = append(p.recorder.Warnings, Printable(p.name+" "+fmt.Sprintf(format, args...)))
 }
 
+// parse reads the next line of the input.
 func (p *parser) parse(line string) error {
 	p.number++
-	if line = strings.TrimSpace(strings.TrimPrefix(line, "\ufeff")); line == "" {
+	line = strings.TrimSuffix(strings.TrimPrefix(line, "\ufeff"), "\r") // concatenated files have several marks
+	pod, line := cutPod(line)
+	s := p.streamOf(pod)
+	s.lines++
+	part, wrapped := p.fields.unwrap(line)
+	if line = part.text; wrapped {
+		joined := &p.partial[part.output]
+		if *joined = append(*joined, part.text...); len(*joined) > maxLine {
+			p.number-- // as if the line had not arrived
+			return errLongLine
+		}
+		if !part.last {
+			return nil
+		}
+		line, *joined = view(*joined), (*joined)[:0]
+	}
+	if line = strings.TrimSpace(line); line == "" {
 		return nil
 	}
+	return p.add(line, s)
+}
+
+func (p *parser) add(line string, s *stream) error {
 	f := &p.fields
-	f.reset()
-	if err := f.parseCombined(line); errors.Is(err, errMessage) {
-		p.summary.Messages++
-		return nil
-	} else if err != nil {
-		p.summary.addUnreadable(p.name, p.number, err.Error(), line)
-		return nil
+	switch err := f.parse(line); {
+	case err == nil && p.options.Format != "" && f.format != p.options.Format:
+		p.recorder.addUnreadable(p.name, p.number, "the line has the format "+string(f.format)+", not "+string(p.options.Format), line)
+	case err == nil:
+		f.trust(p.options.TrustedHops)
+		p.recorder.addRequest(f)
+		return p.sorter.add(f, s.number, p.file, p.number)
+	case errors.Is(err, errMessage):
+		p.recorder.Messages++
+	default:
+		p.recorder.addUnreadable(p.name, p.number, err.Error(), line)
 	}
-	f.trust(p.options.TrustedHops)
-	s := p.summary
-	s.Requests++
-	s.Formats[f.format]++
-	s.WholeSeconds = s.WholeSeconds || f.whole
-	s.Has.Method, s.Has.Path, s.Has.Query, s.Has.Source, s.Has.Status = true, true, true, true, true
-	s.Has.Host = s.Has.Host || f.host != ""
-	for _, h := range f.headers {
-		if !p.names[h.Name] && len(p.names) < maxHeaderNames {
-			name := strings.Clone(h.Name)
-			p.names[name], s.Has.Headers = true, append(s.Has.Headers, name)
+	return nil
+}
+
+func (p *parser) streamOf(pod string) *stream {
+	if pod != "" {
+		if s := p.pods[pod]; s != nil {
+			return s
+		}
+		if p.streams < maxStreams {
+			s := p.newStream()
+			p.pods[strings.Clone(pod)] = s
+			return s
 		}
 	}
-	return p.sorter.add(f, int32(p.file), p.file, p.number)
+	if p.plain == nil {
+		p.plain = p.newStream()
+	}
+	return p.plain
+}
+
+func (p *parser) newStream() *stream {
+	p.streams++
+	return &stream{number: p.streams}
 }

@@ -16,7 +16,7 @@ func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 // appendRecord appends the compact form in which a request is sorted: its numbers, its texts with their lengths, and
 // its headers up to the end.
 func appendRecord(b []byte, f *fields, file, line int) []byte {
-	for _, n := range [...]int{file, line, f.status} {
+	for _, n := range [...]int64{int64(f.duration), int64(file), int64(line), int64(f.status)} {
 		b = binary.AppendUvarint(b, uint64(n))
 	}
 	for _, text := range [...]string{f.method, f.host, f.target, f.client, f.route} {
@@ -49,7 +49,8 @@ type decoder struct {
 func (d *decoder) decode(at limit.Instant, record []byte, inputs []input) *Entry {
 	d.rest = record
 	e := &d.entry
-	e.Time, e.File, e.Line, e.Status = at, inputs[d.number()].name, d.number(), d.number()
+	e.Time, e.Duration = at, limit.Span(d.number())
+	e.File, e.Line, e.Status = inputs[d.number()].name, int(d.number()), int(d.number())
 	received := canonical.Received{Method: d.text(), Host: d.text(), Target: d.text(), Client: d.text()}
 	e.HTTP = request.HTTP{Route: d.route(d.text()), Headers: &d.headers, Query: &d.query}
 	d.query, _ = received.Describe(&e.HTTP) // a malformed escape stays in the path as text
@@ -63,10 +64,10 @@ func (d *decoder) decode(at limit.Instant, record []byte, inputs []input) *Entry
 	return e
 }
 
-func (d *decoder) number() int {
+func (d *decoder) number() uint64 {
 	n, size := binary.Uvarint(d.rest)
 	d.rest = d.rest[size:]
-	return int(n)
+	return n
 }
 
 func (d *decoder) text() string {

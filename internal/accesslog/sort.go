@@ -55,7 +55,11 @@ func newSorter(size int) sorter { return sorter{size: cmp.Or(size, bufferSize)} 
 func (s *sorter) add(f *fields, stream int32, file, line int) error {
 	start := len(s.records)
 	s.records = appendRecord(s.records, f, file, line)
-	s.items = append(s.items, item{f.time, f.duration, int32(start), int32(len(s.records)), stream, f.whole})
+	it := item{time: f.time, start: int32(start), end: int32(len(s.records)), stream: stream, whole: f.whole}
+	if f.ended {
+		it.duration = f.duration
+	}
+	s.items = append(s.items, it)
 	if len(s.records) < s.size {
 		return nil
 	}
@@ -68,8 +72,7 @@ func (s *sorter) spill(n int) (err error) {
 		if s.file, err = createTemp(); err != nil {
 			return tempError(err)
 		}
-		s.writer = bufio.NewWriterSize(nil, blockSize)
-		s.writer.Reset(s.file)
+		s.writer = bufio.NewWriterSize(s.file, blockSize)
 	}
 	from := s.items[n-1].end
 	r := s.write(s.writer, s.items[:n])

@@ -11,6 +11,9 @@ const (
 	maxSamples     = 5
 	maxSampleText  = 200  // bytes
 	maxHeaderNames = 1000 // clients can invent any number of names
+
+	// checkedRequests is the number of requests that show whether a load balancer hides the clients.
+	checkedRequests = 1000
 )
 
 // Summary describes what a Reader has read. No line is dropped or moved for being out of order.
@@ -51,13 +54,14 @@ type Sample struct {
 
 // Values says which values at least one line has a field for.
 type Values struct {
-	Method bool `json:"method"`
-	Path   bool `json:"path"`
-	Query  bool `json:"query"`
-	Host   bool `json:"host"`
-	Source bool `json:"source"`
-	Status bool `json:"status"`
-	Route  bool `json:"route"` // its kind, namespace and name, but neither its Gateway nor its rule
+	Method   bool `json:"method"`
+	Path     bool `json:"path"`
+	Query    bool `json:"query"`
+	Host     bool `json:"host"`
+	Source   bool `json:"source"`
+	Status   bool `json:"status"`
+	Duration bool `json:"duration"`
+	Route    bool `json:"route"` // its kind, namespace and name, but neither its Gateway nor its rule
 
 	// Headers has the names of the logged headers, in lower case and sorted.
 	Headers []string `json:"headers,omitempty"`
@@ -87,8 +91,70 @@ func (s *Summary) addUnreadable(file string, number int, reason, text string) {
 	s.Samples = append(s.Samples, Sample{file, number, reason, Printable(strings.Clone(text))})
 }
 
-func (s *Summary) finish() {
-	s.Lines = s.Requests + s.Messages + s.Unreadable
-	slices.Sort(s.Has.Headers)
-	slices.Sort(s.Has.Redacted)
+// recorder adds requests to a Summary.
+type recorder struct {
+	*Summary
+	headers map[string]string // the names in Has.Headers
+
+	// recent has the names of the last headers by position. Most lines have the same ones, which spares the map.
+	recent [32]string
+
+	format   Format
+	pending  int64 // requests in that format that Formats lacks
+	forwards int64 // requests among the first ones that came through another proxy
+}
+
+func (r *recorder) addRequest(f *fields) {
+	r.Requests++
+	if f.format != r.format {
+		r.flush()
+		r.format = f.format
+	}
+	r.pending++
+	if r.Requests <= checkedRequests && f.behindProxy() {
+		r.forwards++
+	}
+	r.WholeSeconds = r.WholeSeconds || f.whole
+	has := &r.Has
+	has.Method, has.Path, has.Host = has.Method || f.method != "", has.Path || f.target != "", has.Host || f.host != ""
+	has.Source, has.Status, has.Route = has.Source || f.client != "", has.Status || f.status != 0, has.Route || f.route != ""
+	has.Query, has.Duration, has.AllHeaders = has.Path, has.Duration || f.timed, has.AllHeaders || f.allHeaders
+	for i, h := range f.headers {
+		if recent := &r.recent[i%len(r.recent)]; *recent != h.Name {
+			*recent = r.addHeader(h.Name)
+		}
+	}
+	for _, name := range f.redacted {
+		if !slices.Contains(has.Redacted, name) && len(has.Redacted) < maxHeaderNames {
+			has.Redacted = append(has.Redacted, strings.Clone(name))
+		}
+	}
+}
+
+// addHeader returns a copy of name that stays valid, or "" if there are too many names.
+func (r *recorder) addHeader(name string) string {
+	kept, ok := r.headers[name]
+	if !ok && len(r.headers) < maxHeaderNames {
+		kept = strings.Clone(name)
+		r.headers[kept], r.Has.Headers = kept, append(r.Has.Headers, kept)
+	}
+	return kept
+}
+
+func (r *recorder) flush() {
+	if r.pending > 0 {
+		r.Formats[r.format] += r.pending
+	}
+	r.pending = 0
+}
+
+func (r *recorder) finish() {
+	r.flush()
+	r.Lines = r.Requests + r.Messages + r.Unreadable
+	slices.Sort(r.Has.Headers)
+	slices.Sort(r.Has.Redacted)
+	if 2*r.forwards > min(r.Requests, checkedRequests) {
+		r.Warnings = append(r.Warnings, "most clients have a private address, and X-Forwarded-For names another one: "+
+			"if they are your load balancers, set --trusted-hops to the number of proxies in front of the one that wrote the log")
+	}
 }

@@ -33,9 +33,15 @@ func number(text string) (n int64, ok bool) {
 
 // fraction parses the digits after a decimal point, and returns billionths.
 func fraction(text string) (billionths int64, rest string) {
+	const digits = 9
 	i := 0
-	for scale := int64(1e8); i < len(text) && isDigit(text[i]); i, scale = i+1, scale/10 {
-		billionths += scale * int64(text[i]-'0')
+	for ; i < len(text) && isDigit(text[i]); i++ {
+		if i < digits {
+			billionths = 10*billionths + int64(text[i]-'0')
+		}
+	}
+	for range digits - i {
+		billionths *= 10
 	}
 	return billionths, text[i:]
 }
@@ -77,12 +83,19 @@ func (f *fields) setTime(text string) error {
 	return nil
 }
 
+// setUnixTime reads seconds since 1970. Caddy can also write milliseconds or nanoseconds.
 func (f *fields) setUnixTime(text string) error {
 	since, ok := seconds(text)
+	whole, _, dot := strings.Cut(text, ".")
+	if len(whole) == 13 || len(whole) == 19 {
+		nanos, rest := fraction(whole[10:])
+		since, ok = seconds(whole[:10])
+		since, ok, dot = since+limit.Span(nanos), ok && rest == "", true
+	}
 	if !ok || since < minUnix*limit.Second {
 		return errTime
 	}
-	f.time, f.whole = limit.Instant(since), !strings.Contains(text, ".")
+	f.time, f.whole = limit.Instant(since), !dot
 	return nil
 }
 
@@ -103,9 +116,15 @@ func (c *clock) set(layout, minute, zone string) bool {
 	return true
 }
 
-// setDuration notes that the time of the line is the end of a request that took d.
+// milliseconds parses a whole number of them.
+func milliseconds(text string) (limit.Span, bool) {
+	n, ok := number(text)
+	return limit.Span(n) * limit.Millisecond, ok && n <= int64(maxDuration/limit.Millisecond)
+}
+
+// setDuration takes the results of a function that parses a duration.
 func (f *fields) setDuration(d limit.Span, ok bool) {
 	if ok && 0 <= d && d <= maxDuration {
-		f.duration = d
+		f.duration, f.timed = d, true
 	}
 }

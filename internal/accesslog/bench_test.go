@@ -1,0 +1,80 @@
+package accesslog
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// traffic is a log that repeats a line of testdata with new times, 1,000 lines a second.
+type traffic struct {
+	line       string
+	left       int // lines
+	second     time.Time
+	text, rest []byte // of the second
+}
+
+func newTraffic(t testing.TB, name string, lines int) io.Reader {
+	for line := range strings.Lines(read(t, name)) {
+		if strings.Contains(line, "/orders") {
+			return &traffic{line: strings.ReplaceAll(line, "Shop.", "shop."), left: lines, second: time.Date(2026, 12, 27, 0, 0, 0, 0, time.UTC)}
+		}
+	}
+	t.Fatalf("%s has no order", name)
+	return nil
+}
+
+func (g *traffic) Read(p []byte) (int, error) {
+	if len(g.rest) == 0 {
+		if g.left == 0 {
+			return 0, io.EOF
+		}
+		line := strings.ReplaceAll(g.line, "2026-12-26T20:53:20", g.second.Format("2006-01-02T15:04:05"))
+		line = strings.ReplaceAll(line, "26/Dec/2026:20:53:20", g.second.Format("02/Jan/2006:15:04:05"))
+		line = strings.ReplaceAll(line, "1798318400", fmt.Sprint(g.second.Unix()))
+		n := min(g.left, 1000)
+		g.text = g.text[:0]
+		for range n {
+			g.text = append(g.text, line...)
+		}
+		g.rest = g.text
+		g.left, g.second = g.left-n, g.second.Add(time.Second)
+	}
+	n := copy(p, g.rest)
+	g.rest = g.rest[n:]
+	return n, nil
+}
+
+// drain reads a log, and calls f at its middle.
+func drain(t testing.TB, log io.Reader, o Options, lines int, f func()) {
+	o.Stdin = log
+	r, err := Open([]string{"-"}, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = r.Close() }()
+	n := 0
+	for _, err = r.Next(); err == nil; _, err = r.Next() {
+		if n++; n == lines/2 {
+			f()
+		}
+	}
+	if !errors.Is(err, io.EOF) || n != lines {
+		t.Fatalf("%d of %d requests: %v", n, lines, err)
+	}
+}
+
+// BenchmarkReader measures a line from the input to Next, with the temporary file.
+func BenchmarkReader(b *testing.B) {
+	for _, name := range realLogs(b) {
+		b.Run(strings.TrimSuffix(filepath.Base(name), ".log"), func(b *testing.B) {
+			b.ReportAllocs()
+			drain(b, newTraffic(b, name, b.N), Options{}, b.N, func() {})
+			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "lines/s")
+		})
+	}
+}
