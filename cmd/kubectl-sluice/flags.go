@@ -30,6 +30,7 @@ Commands:
   console    open the page with the figures of a pool
   backup     write the usage of long limits and budgets to a file
   restore    merge such a file into a pool
+  suggest    print a policy whose limits fit the clients in an access log
   replay     show what policies would deny of the requests in an access log
   import     translate the limits of other products into policies
   compare    count different answers of envoyproxy/ratelimit and an enforcer
@@ -56,7 +57,7 @@ type command struct {
 func commands() []command {
 	return []command{
 		explainCommand, tryCommand, topCommand, sharesCommand, keysCommand, requestsCommand, membersCommand, storedCommand,
-		consoleCommand, backupCommand, restoreCommand, replayCommand, importCommand, compareCommand,
+		consoleCommand, backupCommand, restoreCommand, suggestCommand, replayCommand, importCommand, compareCommand,
 	}
 }
 

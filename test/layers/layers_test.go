@@ -77,6 +77,7 @@ var rows = []row{
 	{[]string{"internal/nginxconf"}, "the syntax of nginx does not depend on limits"},
 	{[]string{"internal/importer"}, "translates the limits of other products into policies"},
 	{[]string{"internal/replay"}, "runs an access log through one engine"},
+	{[]string{"internal/suggest"}, "describes a log as a replay does"},
 	{[]string{"internal/replay/page"}, "shows the result of a replay in a browser"},
 	{[]string{"plugin"}, "a client of enforcers"},
 	{[]string{"internal/load", "internal/program", "internal/envoytest"}, "load generator, process starter and configuration of Envoy for programs and tests"},
@@ -107,7 +108,7 @@ var only = []struct {
 	{"cmd/kubectl-sluice", []string{"enforcer/requestjson", "internal/version", "plugin"}, "main only: flags, Options, Run"},
 	{
 		"plugin",
-		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "internal/accesslog", "internal/importer", "internal/ratelimit", "internal/replay", "internal/replay/page", "internal/textfile"},
+		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "internal/accesslog", "internal/importer", "internal/ratelimit", "internal/replay", "internal/replay/page", "internal/suggest", "internal/textfile"},
 		"the plugin uses the answers of enforcers, not their implementation",
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},

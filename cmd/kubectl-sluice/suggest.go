@@ -1,0 +1,55 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"github.com/sluice-dev/sluice/plugin"
+)
+
+var suggestCommand = command{
+	name: "suggest", offline: true, namespace: "`namespace` of the policy (default: none, so kubectl apply chooses it)",
+	usage: `Prints a RateLimitPolicy with limits per second, minute and hour. Together they deny no request of
+99% of the clients in some access logs. It needs no cluster. A LOG may be compressed with gzip;
+- is standard input.
+
+The policy goes to standard output, and is in mode Shadow. The clients' peaks, and the clients
+that it would deny, go to standard error.
+
+Usage:
+  kubectl sluice suggest --key EXPRESSION LOG... [flags]
+
+Examples:
+  kubectl sluice suggest --key 'source.address.network(64)' access.log >policy.yaml
+  kubectl sluice suggest --key "request.headers['x-api-key']" --when "request.path.startsWith('/api/')" \
+    --untouched 99.9% -n shop --target httproute/storefront access.log.*.gz
+`,
+	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
+		var c plugin.Suggest
+		set.StringArrayVar(&c.Key, "key", nil, "`expression` that identifies a client, as in the key of a limit; repeat it for several parts")
+		set.StringArrayVar(&c.When, "when", nil, "`condition` that selects the requests to limit; repeat it for several, which must all hold")
+		untouched := set.String("untouched", "99%", "`percentage` of the clients that must have no denied request")
+		logFlags(set, &c.Logs)
+		set.IntVar(&c.Top, "top", 5, "`number` of the busiest and of the denied clients to list")
+		set.StringVar(&c.Name, "name", "per-client", "`name` of the policy")
+		set.StringVar(&c.Domain, "domain", "", "`domain` of the policy (default: NAMESPACE.NAME)")
+		set.StringVar(&c.Target, "target", "", "`target` of the policy: httproute/NAME, httproute/NAME/RULE, grpcroute/NAME or gateway/NAME")
+		return func(args []string) (_ plugin.Command, err error) {
+			c.Logs.Paths = args
+			switch {
+			case len(c.Key) == 0:
+				return nil, errors.New("say what identifies a client: add a --key, such as --key 'source.address.network(64)'")
+			case c.Domain != "" && c.Target != "":
+				return nil, errors.New("a policy has a --domain or a --target: remove one")
+			case c.Top < 1:
+				return nil, fmt.Errorf("--top %d: write at least 1", c.Top)
+			}
+			if c.Untouched, err = parsePercent("--untouched", *untouched); err != nil || c.Untouched == 0 {
+				return nil, fmt.Errorf("--untouched %q: write a percentage above 0%% and up to 100%%, such as 99.9%%", *untouched)
+			}
+			return c, nil
+		}
+	},
+}

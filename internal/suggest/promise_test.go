@@ -1,0 +1,113 @@
+package suggest_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/files"
+	"github.com/sluice-dev/sluice/internal/accesslog"
+	"github.com/sluice-dev/sluice/internal/replay"
+)
+
+// shapes return the times of one client's requests, in a log of some length.
+var shapes = []struct {
+	name  string
+	times func(r *rand.Rand, length time.Duration) []time.Duration
+}{
+	{"steady", func(r *rand.Rand, length time.Duration) (all []time.Duration) {
+		step := length / time.Duration(1+r.IntN(60))
+		for at := within(r, step); at < length; at += step {
+			all = append(all, at)
+		}
+		return all
+	}},
+	{"bursts", func(r *rand.Rand, length time.Duration) (all []time.Duration) {
+		for range 1 + r.IntN(3) {
+			start, width := within(r, length), []time.Duration{time.Millisecond, time.Second, time.Minute, time.Hour}[r.IntN(4)]
+			for range 1 + int(8*r.ExpFloat64()) {
+				all = append(all, start+within(r, min(width, length)))
+			}
+		}
+		return all
+	}},
+	{"edges", func(r *rand.Rand, length time.Duration) (all []time.Duration) {
+		edge := within(r, length).Round([]time.Duration{time.Second, time.Minute, time.Hour}[r.IntN(3)])
+		for range 1 + r.IntN(40) {
+			all = append(all, edge+time.Duration(r.IntN(3)-1)*time.Millisecond)
+		}
+		return all
+	}},
+	{"ties", func(r *rand.Rand, length time.Duration) (all []time.Duration) {
+		for i := range 9 + r.IntN(2) {
+			all = append(all, length/2+time.Duration(i/3)*length/8)
+		}
+		return all
+	}},
+}
+
+func within(r *rand.Rand, d time.Duration) time.Duration { return time.Duration(r.Int64N(int64(d))) }
+
+// deniedByReplay returns the addresses of which the engine denies a request with a policy.
+func deniedByReplay(t *testing.T, policy string, log *accesslog.Reader) map[string]bool {
+	t.Helper()
+	snapshot, err := files.Parse(t.Context(), "policy", []byte(policy))
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := map[string]bool{}
+	_, err = replay.Run(t.Context(), snapshot, log, replay.Options{MaxClients: 10_000, Decided: func(e *accesslog.Entry, denied bool) {
+		if denied {
+			all[strings.Clone(e.HTTP.Source)] = true
+		}
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return all
+}
+
+func TestAReplayDeniesExactlyTheClientsThatWereNamed(t *testing.T) {
+	for seed := range 40 {
+		r := rand.New(rand.NewPCG(uint64(seed), 0))
+		length := []time.Duration{5 * time.Second, 3 * time.Minute, 150 * time.Minute, 26 * time.Hour}[r.IntN(4)]
+		clients, o := []int{1, 7, 100, 250}[seed%4], byAddress()
+		o.Untouched, o.Top = []float64{100, 99, 99, 95, 50}[r.IntN(5)], clients
+		name, mix := "mixed", shapes
+		if i := seed % 5; i < len(shapes) {
+			name, mix = shapes[i].name, shapes[i:i+1]
+		}
+		t.Run(fmt.Sprintf("%d %s, %d clients, %v, %v", seed, name, clients, length, o.Untouched), func(t *testing.T) {
+			var log strings.Builder
+			log.WriteString(line(0, 0) + line(0, length))
+			for client := range clients {
+				for _, at := range mix[r.IntN(len(mix))].times(r, length) {
+					text := line(client, at)
+					if seed%3 == 2 { // whole seconds
+						text = text[:strings.Index(text, " msec=")] + "\n"
+					}
+					log.WriteString(text)
+				}
+			}
+			got := run(t, log.String(), o)
+			policy := got.YAML
+			if seed%7 < 3 {
+				policy = strings.ReplaceAll(policy, "mode: Shadow", "mode: Enforce")
+			}
+			denied := deniedByReplay(t, policy, open(t, log.String()))
+			if got.Clients != clients || float64(clients-len(denied))*100 < o.Untouched*float64(clients) {
+				t.Errorf("the replay denies %d of %d clients with\n%s", len(denied), got.Clients, policy)
+			}
+			if got.DeniedClients != len(denied) || len(got.Denied) != len(denied) {
+				t.Errorf("%d clients counted and %d named, but the replay denies %d", got.DeniedClients, len(got.Denied), len(denied))
+			}
+			for _, c := range got.Denied {
+				if !denied[c.Key[0]] {
+					t.Errorf("the replay does not deny %+v", c)
+				}
+			}
+		})
+	}
+}

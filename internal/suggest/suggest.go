@@ -1,0 +1,196 @@
+// Package suggest chooses rate limits from an access log. Together, the limits deny no request of a chosen part of the
+// clients.
+//
+// The limits are fixed windows of a second, a minute and an hour. Such a window counts the requests in one period of
+// the clock, and so does a client's peak. If no peak is above its limit, no window is ever exceeded, so the client is
+// never denied. If one is, the policy cannot admit all requests of that window. So three numbers for each client say
+// exactly whom any such policy denies.
+package suggest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/accesslog"
+	"github.com/sluice-dev/sluice/internal/replay"
+)
+
+// requestsPerCheck is the number of requests between two looks at the context.
+const requestsPerCheck = 4096
+
+// Options describe the policy to suggest. Errors call them by the flags of kubectl sluice suggest.
+type Options struct {
+	// Key and When are the expressions of each limit.
+	Key, When []string
+
+	// Untouched is the percentage of the clients that must have no denied request. It is above 0, and at most 100.
+	Untouched float64
+
+	// Name and Namespace are those of the policy. It may have a Domain or a Target. Only Name is required.
+	Name, Namespace, Domain string
+	Target                  *policy.Target
+
+	// Top is the highest length of Result.Busiest and Result.Denied.
+	Top int
+}
+
+// Run reads a log once, and returns the policy. It checks the options before it reads.
+func Run(ctx context.Context, log *accesslog.Reader, o Options) (*Result, error) {
+	if !(o.Untouched > 0 && o.Untouched <= 100) {
+		return nil, fmt.Errorf("--untouched %v%%: write a percentage above 0%%, such as 99%%", o.Untouched)
+	}
+	snapshot, err := o.compile(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := log.Load(); err != nil {
+		return nil, err
+	}
+	m := newMeasurement(&o, snapshot, log.Summary())
+	if err := m.checkLog(); err != nil {
+		return nil, err
+	}
+	if err := m.read(ctx, log); err != nil {
+		return nil, err
+	}
+	if err := m.checkClients(); err != nil {
+		return nil, err
+	}
+	return m.result()
+}
+
+// measurement has the peaks of all clients of a log.
+type measurement struct {
+	options *Options
+	policy  *policy.Policy
+	domain  *policy.Domain // has one limit
+	log     accesslog.Summary
+
+	clients []*client // in the order of their first requests
+	byKey   map[limit.Key]*client
+	keyless *client // all parts of its key are empty; may be nil
+
+	// Numbers of requests.
+	onTarget  int64 // of the policy's route, or all
+	logged429 int64
+	failed    int64 // with an expression that failed
+}
+
+func newMeasurement(o *Options, snapshot *policy.Snapshot, log accesslog.Summary) *measurement {
+	p := &snapshot.Document.Policies[0]
+	return &measurement{options: o, policy: p, domain: snapshot.Domain(p.Domain), log: log, byKey: map[limit.Key]*client{}}
+}
+
+// read counts the requests of a log. The matcher of an enforcer decides which count, and for which client.
+func (m *measurement) read(ctx context.Context, log *accesslog.Reader) error {
+	var (
+		entry   *accesslog.Entry
+		charges []match.Charge
+	)
+	req := request.Request{Domain: m.policy.Domain, Cost: 1}
+	matcher := match.Matcher{NoteName: func(_ uint64, key limit.Key, parts []string) { m.clientOf(key, parts).add(entry.Time) }}
+	for n := 0; n%requestsPerCheck != 0 || ctx.Err() == nil; n++ {
+		var err error
+		if entry, err = log.Next(); errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if !m.isOnTarget(entry.HTTP.Route) {
+			continue
+		}
+		m.onTarget++
+		req.HTTP = &entry.HTTP
+		var failed int
+		if charges, failed = matcher.Match(m.domain, match.Seed{}, &req, charges[:0]); failed > 0 {
+			m.failed++
+		}
+		if len(charges) > 0 && entry.Status == http.StatusTooManyRequests {
+			m.logged429++
+		}
+	}
+	return ctx.Err()
+}
+
+// targetsRoute reports whether the policy applies only to a route, or to a rule of one.
+func (m *measurement) targetsRoute() bool {
+	return m.options.Target != nil && m.options.Target.Kind != request.Gateway
+}
+
+// isOnTarget reports whether the policy applies to the route of a request. In a log without routes, all requests count.
+func (m *measurement) isOnTarget(r *request.Route) bool {
+	if !m.targetsRoute() || !m.log.Has.Route {
+		return true
+	}
+	return r != nil && r.Kind == m.options.Target.Kind && r.Namespace == m.policy.Namespace && r.Name == m.options.Target.Name
+}
+
+// clientOf returns the client with a key, and adds it if it is new.
+func (m *measurement) clientOf(key limit.Key, parts []string) *client {
+	c := m.byKey[key]
+	if c == nil {
+		c = &client{key: shownKey(parts)}
+		m.byKey[key], m.clients = c, append(m.clients, c)
+		if slices.Max(parts) == "" {
+			m.keyless = c
+		}
+	}
+	return c
+}
+
+// coveredPeriods returns for how many periods, from the shortest, the log has a whole window. In a part of a window,
+// the peaks would be too low. The log may lack a hundredth at each end, as one that is rotated every hour does.
+func (m *measurement) coveredPeriods() (n int) {
+	first, last := limit.Span(m.log.First), limit.Span(m.log.Last)
+	if m.log.WholeSeconds {
+		first, last = first-first%limit.Second, last-last%limit.Second+limit.Second
+	}
+	for _, p := range periods {
+		slack := p.length / 100
+		if start := (first - slack + p.length - 1) / p.length * p.length; start+p.length-slack > last {
+			break
+		}
+		n++
+	}
+	return n
+}
+
+// result chooses the limits.
+func (m *measurement) result() (*Result, error) {
+	sorted, covered := sortedPeaks(m.clients), m.coveredPeriods()
+	limits := choose(m.clients, sorted, covered, mayDeny(len(m.clients), m.options.Untouched))
+	r := &Result{Log: replay.Describe(m.log), Clients: len(m.clients)}
+	for _, c := range m.clients {
+		if r.Requests += c.requests; c.exceeds(limits) {
+			r.DeniedClients++
+			r.RequestsOfDenied += c.requests
+		}
+	}
+	for i, p := range periods {
+		d := describe(p, sorted[i])
+		if i >= covered {
+			d.Omitted = "the log is too short"
+		} else if other := impliedBy(limits, i); other >= 0 {
+			d.Omitted, limits[i] = "the limit per "+periods[other].name+" is enough", 0
+		}
+		d.Limit = limits[i]
+		r.Periods = append(r.Periods, d)
+	}
+	r.Busiest = busiest(m.clients, m.options.Top, limits, func(*client) bool { return true })
+	r.Denied = busiest(m.clients, m.options.Top, limits, func(c *client) bool { return c.exceeds(limits) })
+	r.Warnings = m.warnings(r)
+	r.YAML = r.heading() + m.options.manifest(limits)
+	var err error
+	r.Policy, err = yaml.YAMLToJSON([]byte(r.YAML))
+	return r, err
+}

@@ -1,0 +1,51 @@
+package plugin
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/suggest"
+)
+
+// Suggest prints a policy whose limits leave most clients of some access logs untouched. It needs no cluster. The policy
+// goes to Options.Out, and the figures behind it to Options.Err.
+type Suggest struct {
+	Logs Logs
+
+	// Key and When are the expressions of each limit.
+	Key, When []string
+
+	// Untouched is the percentage of the clients that must have no denied request.
+	Untouched float64
+
+	// Name is that of the policy. It may have a Domain, or a Target as in Question.Target.
+	Name, Domain, Target string
+
+	Top int // number of clients in each list
+}
+
+func (c Suggest) run(ctx context.Context, o *Options) error {
+	options := suggest.Options{Key: c.Key, When: c.When, Untouched: c.Untouched, Name: c.Name, Namespace: o.Namespace, Domain: c.Domain, Top: c.Top}
+	if c.Target != "" {
+		a, err := parseTarget(c.Target, o.Namespace, "")
+		if err != nil {
+			return fmt.Errorf("--target %w", err)
+		}
+		options.Target = &policy.Target{Kind: a.kind, Name: a.name, Rule: a.rule}
+	}
+	log, done, err := c.Logs.open(ctx, o)
+	if err != nil {
+		return err
+	}
+	result, err := suggest.Run(ctx, log, options)
+	if done(); err != nil {
+		return err
+	}
+	if o.Output == outputJSON {
+		return o.writeJSON(result)
+	}
+	o.note(logText(&result.Log, log.Summary().Requests, result.Warnings) + suggestionText(result))
+	_, err = fmt.Fprint(o.Out, result.YAML)
+	return err
+}
