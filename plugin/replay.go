@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/replay"
+	"github.com/sluice-dev/sluice/internal/replay/page"
 )
 
 // The errors of a Replay with MaxDenied. The result has been written when they are returned.
@@ -108,7 +109,7 @@ func (c Replay) checkPage() error {
 
 func (c Replay) writePage(o *Options, r *replay.Result) error {
 	var text bytes.Buffer
-	if err := errors.ErrUnsupported; err != nil {
+	if err := page.Write(&text, r); err != nil {
 		return err
 	}
 	if err := os.WriteFile(c.HTML, text.Bytes(), 0o644); err != nil {

@@ -11,11 +11,23 @@ import (
 	"time"
 )
 
-// The test binary runs itself as the plugin, which reads a pipe that never ends.
-func TestASignalEndsAnImport(t *testing.T) {
-	const variable = "SLUICE_TEST_IMPORT"
+func TestASignalEndsAnImport(t *testing.T) { checkSignal(t, "import", "-f") }
+
+func TestASignalEndsAReplay(t *testing.T) {
+	policy := filepath.Join(t.TempDir(), "policy.yaml")
+	if err := os.WriteFile(policy, []byte(replayPolicy), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	checkSignal(t, "replay", "-f", policy)
+}
+
+// checkSignal sends a signal while a command waits for the file after its arguments. The test binary runs itself as
+// the plugin, and the file is a pipe that never ends.
+func checkSignal(t *testing.T, args ...string) {
+	t.Helper()
+	const variable = "SLUICE_TEST_PIPE"
 	if pipe := os.Getenv(variable); pipe != "" {
-		os.Args = []string{"kubectl-sluice", "import", "-f", pipe}
+		os.Args = append(append([]string{"kubectl-sluice"}, args...), pipe)
 		main()
 	}
 	pipe := filepath.Join(t.TempDir(), "pipe")
@@ -27,7 +39,7 @@ func TestASignalEndsAnImport(t *testing.T) {
 	if err := plugin.Start(); err != nil {
 		t.Fatal(err)
 	}
-	writer, err := os.OpenFile(pipe, os.O_WRONLY, 0) // returns when the import has opened it
+	writer, err := os.OpenFile(pipe, os.O_WRONLY, 0) // returns when the command has opened it
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,6 +50,6 @@ func TestASignalEndsAnImport(t *testing.T) {
 	}
 	err = plugin.Wait()
 	if status, _ := plugin.ProcessState.Sys().(syscall.WaitStatus); status.Signal() != syscall.SIGTERM {
-		t.Errorf("the import ended with %v, want SIGTERM", err)
+		t.Errorf("the command ended with %v, want SIGTERM", err)
 	}
 }

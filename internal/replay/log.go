@@ -92,6 +92,3 @@ func has(v *accesslog.Values, l expression.Lookup) bool {
 	}
 	return false
 }
-
-// hasDurations is false until package accesslog reads durations.
-const hasDurations = false

@@ -58,7 +58,7 @@ func (p *plan) compile(has *accesslog.Values) (*policy.Snapshot, error) {
 	for _, l := range p.limits {
 		switch {
 		case l.skipped != "":
-		case l.spec.InFlight != nil && !hasDurations:
+		case l.spec.InFlight != nil && !has.Duration:
 			l.skipped = "it limits requests in flight, and the log does not say how long they took"
 		case p.needsRoutes(l.policy) && !has.Route:
 			l.skipped = "its policy has routes as targets, and the log names no route; " + allRequestsHint(l.policy)
@@ -86,6 +86,9 @@ func (p *plan) choose(all []policy.Policy) error {
 	flags := "--domain " + strings.Join(domains, ", --domain ")
 	for _, g := range gateways {
 		flags += ", --gateway " + g
+	}
+	if len(gateways) == 0 && plain < len(all) {
+		flags += ", --gateway NAMESPACE/NAME"
 	}
 	switch {
 	case p.domain != "" || p.gateway != "":

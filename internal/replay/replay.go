@@ -137,7 +137,7 @@ func (r *run) decide(e *accesslog.Entry) {
 		r.http.Route = r.route(e.HTTP.Route)
 		r.request.Domain = r.http.Route.Domain()
 	}
-	if hadRoom := r.node.decide(&r.request, &r.answer, e.Status, 0); !hadRoom || r.answer.Unavailable() {
+	if hadRoom := r.node.decide(&r.request, &r.answer, e.Status, e.Duration); !hadRoom || r.answer.Unavailable() {
 		r.noRoom++
 	}
 	now, denied := r.node.now, r.answer.Outcome == request.Denied

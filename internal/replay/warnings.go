@@ -42,7 +42,7 @@ func (r *run) warnings(s accesslog.Summary, out *Result) []Warning {
 				"%s was applied to all requests, not only to those of %s.", p, strings.Join(p.TargetNames(), ", "))})
 		}
 	}
-	all = slices.Concat(all, LogWarnings(s), Warn429(r.logged429), r.engineWarnings(out))
+	all = append(all, slices.Concat(LogWarnings(s), Warn429(r.logged429), r.engineWarnings(out))...)
 	conclusive := slices.DeleteFunc(slices.Clone(all), func(w Warning) bool { return w.Inconclusive })
 	return append(slices.DeleteFunc(all, func(w Warning) bool { return !w.Inconclusive }), conclusive...)
 }
@@ -75,7 +75,7 @@ func (r *run) limitWarnings(l *plannedLimit, result *Limit, s accesslog.Summary)
 	if l.spec.Sharing == policy.Local.String() {
 		add(LocalSharing, "has sharing: Local. The replay has one enforcer; a pool of N enforcers admits up to N times as much.")
 	}
-	if l.compiled.ResponseCost != nil && !hasDurations {
+	if l.compiled.ResponseCost != nil && !s.Has.Duration {
 		add(NoDurations, "has a cost from the response, and the log has no durations. Each cost counts at once, so parallel requests may be denied differently.")
 	}
 	return all

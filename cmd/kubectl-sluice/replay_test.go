@@ -1,0 +1,81 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/plugin"
+)
+
+const replayPolicy = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: web, namespace: shop}
+spec:
+  limits:
+  - {name: per-address, key: ["source.address"], rate: {requests: 3, per: 1s}}
+`
+
+const replayOutput = `Read 4 requests (combined) from 2026-03-14 10:00:00 to 2026-03-14 10:00:00 UTC.
+
+Warning: 1 of 5 lines could not be read.
+  access.log:5: the line has no known format: nonsense
+
+LIMIT             RATE       REQUESTS   DENIED      CLIENTS   DENIED CLIENTS
+web/per-address   3 per 1s   4          1 (25.0%)   1         1 (100%)
+
+Most denied by web/per-address:
+  REQUESTS   DENIED      FIRST DENIED          LAST DENIED           CLIENT
+  4          1 (25.0%)   2026-03-14 10:00:00   2026-03-14 10:00:00   192.0.2.1
+
+1 of 4 requests (25.0%) would be denied.
+`
+
+func TestReplay(t *testing.T) {
+	log := strings.Repeat(`192.0.2.1 - - [14/Mar/2026:10:00:00 +0000] "GET / HTTP/1.1" 200 5 "-" "curl" "203.0.113.9" msec=1773482400.250`+"\n", 4) + "nonsense\n"
+	t.Chdir(t.TempDir())
+	t.Setenv("KUBECONFIG", "missing")
+	for name, text := range map[string]string{
+		"access.log": log, "empty.log": "", "web.yaml": replayPolicy,
+		"keys.yaml": strings.NewReplacer("name: web,", "name: keys,", "spec:", "spec:\n  domain: shop.web", "source.address", "request.headers['x-api-key']").Replace(replayPolicy),
+	} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, c := range []struct {
+		args        string
+		code        int
+		out, stderr string
+	}{
+		{"-f web.yaml access.log", 0, replayOutput, ""},
+		{"-f web.yaml -", 0, "1 of 4 requests", ""},
+		{"-f web.yaml", 0, "1 of 4 requests", ""},
+		{"-f web.yaml access.log --trusted-hops 1", 0, "   203.0.113.9\n", ""},
+		{"-f web.yaml access.log -o json --max-denied 25%", 0, `"denied": 1,`, "Passed: 1 of 4 requests (25.0%) would be denied, and --max-denied allows 25%."},
+		{"-f web.yaml access.log --max-denied 24.9% --html open.html", 3, replayOutput, "add --hide-keys.\nkubectl sluice: too many denials: 1 of 4"},
+		{"-f web.yaml access.log --hide-keys --html hidden.html", 0, "   hidden-1\n", "Wrote hidden.html.\n"},
+		{"-f web.yaml -f keys.yaml access.log", 0, "all requests share one key", ""},
+		{"-f web.yaml -f keys.yaml access.log --max-denied 100%", 4, "(empty)", "--max-denied cannot be checked: keys/per-address reads request.headers['x-api-key']"},
+		{"-f web.yaml -f keys.yaml access.log --max-denied 100% --skip keys/per-address", 0, "not replayed", "Passed"},
+		{"-f web.yaml empty.log --max-denied 1%", 1, "", "the log has no request"},
+		{"-f web.yaml missing.log", 1, "", "missing.log"},
+		{"-f web.yaml --html access.log empty.log", 1, "", "would overwrite"},
+		{"access.log", 2, "", "add -f FILE"},
+		{"-f web.yaml access.log --max-denied 0.01", 2, "", "write a percentage"},
+		{"-f web.yaml access.log --max-denied NaN%", 2, "", "write a percentage"},
+		{"-f web.yaml access.log --domain a --gateway b/c", 2, "", "remove one"},
+	} {
+		var out, stderr strings.Builder
+		code := run(t.Context(), strings.Fields("replay "+c.args), plugin.Options{In: strings.NewReader(log), Out: &out, Err: &stderr}, &stderr)
+		if code != c.code || !strings.Contains(out.String(), c.out) || !strings.Contains(stderr.String(), c.stderr) || c.stderr == "" && stderr.Len() > 0 {
+			t.Errorf("replay %s: exit code %d, want %d with %q and %q:\n%s%s", c.args, code, c.code, c.out, c.stderr, &out, &stderr)
+		}
+	}
+	for name, want := range map[string]bool{"open.html": true, "hidden.html": false} {
+		page, err := os.ReadFile(name)
+		if text := string(page); err != nil || strings.Contains(text, "192.0.2.1") != want || strings.Contains(text, "nonsense") != want {
+			t.Errorf("%s should have text of the log: %v; error: %v", name, want, err)
+		}
+	}
+}
