@@ -37,7 +37,7 @@ type options struct {
 func main() {
 	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
 	var opts options
-	known := append(names(proxies), hookName)
+	known := append(names(proxies), hookName, replayName)
 	flags.StringVar(&opts.bin, "bin", "bin", "folder of the enforcer binary (make build)")
 	flags.StringVar(&opts.programs, "programs", "bin/proxies/programs", "file with a line \"NAME PATH\" for each proxy (hack/proxies/install.sh prints it)")
 	flags.StringVar(&opts.config, "config", "config/proxies", "folder of the proxies' configurations")
@@ -77,7 +77,10 @@ func run(ctx context.Context, opts options) error {
 	if err := s.checkHook(); err != nil {
 		return err
 	}
-	if slices.Equal(opts.only, []string{hookName}) {
+	if err := s.checkReplay(); err != nil {
+		return err
+	}
+	if len(opts.only) > 0 && !slices.ContainsFunc(names(proxies), func(name string) bool { return slices.Contains(opts.only, name) }) {
 		return os.RemoveAll(s.Dir)
 	}
 	pool, err := s.startPool("enforcer", poolSize)
