@@ -109,7 +109,7 @@ func (r *Reader) load() error {
 		return err
 	}
 	r.summary.First, r.summary.Last = r.sorter.span()
-	p.finish()
+	p.recorder.finish()
 	r.Rewind()
 	return nil
 }

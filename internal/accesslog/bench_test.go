@@ -49,8 +49,8 @@ func (g *traffic) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// drain reads a log, and calls f at its middle.
-func drain(t testing.TB, log io.Reader, o Options, lines int, f func()) {
+// drain reads a log that has this number of requests.
+func drain(t testing.TB, log io.Reader, o Options, lines int) {
 	o.Stdin = log
 	r, err := Open([]string{"-"}, o)
 	if err != nil {
@@ -59,9 +59,7 @@ func drain(t testing.TB, log io.Reader, o Options, lines int, f func()) {
 	defer func() { _ = r.Close() }()
 	n := 0
 	for _, err = r.Next(); err == nil; _, err = r.Next() {
-		if n++; n == lines/2 {
-			f()
-		}
+		n++
 	}
 	if !errors.Is(err, io.EOF) || n != lines {
 		t.Fatalf("%d of %d requests: %v", n, lines, err)
@@ -73,7 +71,7 @@ func BenchmarkReader(b *testing.B) {
 	for _, name := range realLogs(b) {
 		b.Run(strings.TrimSuffix(filepath.Base(name), ".log"), func(b *testing.B) {
 			b.ReportAllocs()
-			drain(b, newTraffic(b, name, b.N), Options{}, b.N, func() {})
+			drain(b, newTraffic(b, name, b.N), Options{}, b.N)
 			b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "lines/s")
 		})
 	}

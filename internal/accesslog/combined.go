@@ -53,7 +53,6 @@ func (f *fields) setClient(head string) {
 	case i <= 0:
 	case strings.IndexByte(before, ',') >= 0:
 		f.addHeader(forwardedFor, before)
-		f.appended = true
 	case strings.IndexByte(before, ' ') == i && isDigit(before[i-1]) && strings.Contains(before[:i], ":"):
 		f.host = before[:i]
 	}

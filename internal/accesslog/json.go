@@ -56,7 +56,7 @@ func (f *fields) finishJSON(o *object) error {
 		f.setDuration(limit.Span(nanos), ok)
 		// ClientHost is X-Forwarded-For if Traefik trusts its peer, and otherwise the peer's address.
 		if f.client == "" {
-			f.client, f.appended = strings.TrimSpace(o.clientHost[strings.LastIndexByte(o.clientHost, ',')+1:]), true
+			f.client = strings.TrimSpace(o.clientHost[strings.LastIndexByte(o.clientHost, ',')+1:])
 		}
 		if o.clientHost != "" && !isHostOf(o.clientHost, f.client) && f.headers.Get(forwardedFor) == "" {
 			f.addHeader(forwardedFor, o.clientHost)

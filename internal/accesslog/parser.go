@@ -62,8 +62,6 @@ func (p *parser) end() {
 	}
 }
 
-func (p *parser) finish() { p.recorder.finish() }
-
 func (p *parser) warn(format string, args ...any) {
 	p.recorder.Warnings = append(p.recorder.Warnings, Printable(p.name+" "+fmt.Sprintf(format, args...)))
 }
@@ -79,7 +77,7 @@ func (p *parser) parse(line string) error {
 	if line = part.text; wrapped {
 		joined := &p.partial[part.output]
 		if *joined = append(*joined, part.text...); len(*joined) > maxLine {
-			p.number-- // as if the line had not arrived
+			p.number-- // the error is about the line after number
 			return errLongLine
 		}
 		if !part.last {

@@ -63,7 +63,7 @@ func (s *sorter) add(f *fields, stream int32, file, line int) error {
 	if len(s.records) < s.size {
 		return nil
 	}
-	return s.spill(len(s.items) - unfinished(s.items))
+	return s.spill(ready(s.items))
 }
 
 // spill writes the first n items as a run to the file, and keeps the others.
@@ -75,7 +75,7 @@ func (s *sorter) spill(n int) (err error) {
 		s.writer = bufio.NewWriterSize(s.file, blockSize)
 	}
 	from := s.items[n-1].end
-	r := s.write(s.writer, s.items[:n])
+	r := s.write(s.writer, n)
 	if err := s.writer.Flush(); err != nil {
 		return tempError(err)
 	}
@@ -94,9 +94,10 @@ func tempError(err error) error {
 	return fmt.Errorf("cannot sort the log in a temporary file: %w: set TMPDIR to a folder with room for the unpacked log", err)
 }
 
-// write sorts items, and writes their records. The Flush of w reports an error.
-func (s *sorter) write(w *bufio.Writer, items []item) run {
-	s.spreader.spread(items)
+// write sorts the first n items, and writes their records. The Flush of w reports an error.
+func (s *sorter) write(w *bufio.Writer, n int) run {
+	s.spreader.spread(s.items, n)
+	items := s.items[:n]
 	for i := range items {
 		items[i].time -= limit.Instant(items[i].duration)
 	}
@@ -125,7 +126,7 @@ func (s *sorter) finish() error {
 	}
 	data := bytes.NewBuffer(make([]byte, 0, len(s.records)+frameSize*len(s.items)))
 	w := bufio.NewWriter(data)
-	r := s.write(w, s.items)
+	r := s.write(w, len(s.items))
 	err := w.Flush()
 	r.data = bytes.NewReader(data.Bytes())
 	s.runs, s.records, s.items, s.writer = append(s.runs, r), nil, nil, nil

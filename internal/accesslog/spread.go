@@ -39,8 +39,8 @@ type group struct {
 	size, done int32
 }
 
-// spread changes the times of items, which are in the order of their lines.
-func (s *spreader) spread(items []item) {
+// spread changes the times of the first n items. The items are in the order of their lines.
+func (s *spreader) spread(items []item, n int) {
 	if s.streams == nil {
 		s.streams, s.seconds = map[int32]*part{}, map[second]int32{}
 	}
@@ -48,7 +48,7 @@ func (s *spreader) spread(items []item) {
 	s.groups, s.groupOf = s.groups[:0], s.groupOf[:0]
 	var previous *item
 	var g int32
-	for i := range items {
+	for i := range n {
 		if it := &items[i]; it.whole {
 			if previous == nil || it.stream != previous.stream || it.time != previous.time {
 				g = s.group(second{s.partOf(items[i:]), it.time})
@@ -58,7 +58,7 @@ func (s *spreader) spread(items []item) {
 		}
 		s.groupOf = append(s.groupOf, g)
 	}
-	for i := range items {
+	for i := range n {
 		if items[i].whole {
 			g := &s.groups[s.groupOf[i]]
 			items[i].time += limit.Instant((float64(g.done) + g.phase) / float64(g.size) * float64(limit.Second))
@@ -100,14 +100,14 @@ func staysBefore(items []item, t limit.Instant) bool {
 	return len(items) >= stepsBack
 }
 
-// unfinished returns the number of last items whose second may get more requests, so that they wait for the next run.
-// If they are more than half of all items, it returns 0: the second is then spread in several portions.
-func unfinished(items []item) int {
-	last := items[len(items)-1]
-	for n := range len(items) / 2 {
-		if it := items[len(items)-1-n]; !it.whole || it.time != last.time {
+// ready returns the number of items that can be spread before more arrive. The others show where a part begins, or are
+// of a second that may get more requests. A second with half of all items is spread in several portions.
+func ready(items []item) int {
+	most := len(items) - min(stepsBack, len(items)/2)
+	for n := most; n > len(items)/2 && n < len(items); n-- {
+		if last := items[n-1]; !last.whole || last.time != items[n].time {
 			return n
 		}
 	}
-	return 0
+	return most
 }

@@ -1,0 +1,88 @@
+package accesslog
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"pgregory.net/rapid"
+)
+
+// compareJSON checks that a scanner and encoding/json accept the same objects, and find the same values.
+func compareJSON(t interface{ Fatalf(string, ...any) }, text string) {
+	got := map[string]string{}
+	s := scanner{text: text, scratch: new([]byte)}
+	for key, ok := s.first(); ok; key, ok = s.next() {
+		got[key] = s.scalar()
+	}
+	valid := json.Valid([]byte(text)) && strings.HasPrefix(strings.TrimSpace(text), "{")
+	if s.complete() != valid && strings.Count(text, "[")+strings.Count(text, "{") <= maxDepth {
+		t.Fatalf("%q: the scanner says valid is %v", text, s.complete())
+	}
+	if !s.complete() || !utf8.ValidString(text) {
+		return
+	}
+	var members map[string]any
+	d := json.NewDecoder(strings.NewReader(text))
+	d.UseNumber()
+	err := d.Decode(&members)
+	want := map[string]string{}
+	for key, value := range members {
+		if want[key], _ = value.(string); want[key] == "" {
+			n, _ := value.(json.Number)
+			want[key] = string(n)
+		}
+	}
+	if err != nil || !maps.Equal(got, want) {
+		t.Fatalf("%q: got %q, want %q, %v", text, got, want, err)
+	}
+}
+
+func TestScannerAgreesWithEncodingJSON(t *testing.T) {
+	pieces := rapid.SliceOfN(rapid.SampledFrom([]string{
+		`"`, `\"`, `\\`, `\`, `\/`, `\n`, `\x`, `\u0026`, `\ud83d`, `\udc4b`, `\u12`, "é", "abcdefg", "\x1f", "\x00", " ", "\t",
+		"0", "12", "-", ".", "e", "+", "null", "true", "false", "[", "]", "{", "}", ",", ":", `"k":`,
+	}), 0, 5)
+	rapid.Check(t, func(t *rapid.T) {
+		for range 30 {
+			text := strings.Join(pieces.Draw(t, "pieces"), "")
+			for _, form := range []string{`{"a":_}`, `{"a":"_"}`, `{"_":1,"b":[_]}`, `{"a":1_}`, `{_}`, `{}_`} {
+				compareJSON(t, strings.ReplaceAll(form, "_", text))
+			}
+		}
+	})
+}
+
+func FuzzReader(f *testing.F) {
+	for _, name := range realLogs(f) {
+		for line := range strings.Lines(read(f, name)) {
+			f.Add(line)
+		}
+	}
+	for _, c := range lines {
+		f.Add(c.line[:min(len(c.line), 500)])
+	}
+	for _, change := range variants {
+		text := change(strings.Repeat(common+"\n", 2))
+		f.Add(text[max(len(text)-1000, 0):])
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		compareJSON(t, text)
+		r := open(t, text, Options{TrustedHops: len(text) % 3})
+		if r.Load() != nil {
+			return
+		}
+		times, s := collect(t, r, timeOf), r.Summary()
+		if !slices.IsSorted(times) || int64(len(times)) != s.Requests || len(times) > 0 && times[0] <= 0 {
+			t.Errorf("got the times %d for %+v", times, s)
+		}
+		for _, sample := range s.Samples {
+			if strings.ContainsFunc(sample.Text, func(r rune) bool { return r < ' ' }) || !utf8.ValidString(sample.Text) {
+				t.Errorf("%q is not printable", sample.Text)
+			}
+		}
+	})
+}

@@ -1,0 +1,200 @@
+package accesslog
+
+import (
+	"bytes"
+	"compress/gzip"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"golang.org/x/text/encoding/unicode"
+)
+
+const stamp = "2026-03-02T10:00:05.123456789Z "
+
+func gzipped(text string) string {
+	var b bytes.Buffer
+	w := gzip.NewWriter(&b)
+	_, _ = io.WriteString(w, text)
+	_ = w.Close()
+	return b.String()
+}
+
+func utf16Of(order unicode.Endianness, mark unicode.BOMPolicy) func(string) string {
+	return func(text string) string {
+		text, _ = unicode.UTF16(order, mark).NewEncoder().String(text)
+		return text
+	}
+}
+
+func eachOf(change func(line string) string) func(string) string {
+	return func(text string) string {
+		var out strings.Builder
+		for line := range strings.Lines(text) {
+			out.WriteString(change(line))
+		}
+		return out.String()
+	}
+}
+
+func docker(text string) string {
+	quoted, _ := json.Marshal(text)
+	return `{"log":` + string(quoted) + `,"stream":"stdout","time":"2026-03-02T10:00:05Z"}` + "\n"
+}
+
+func write(t *testing.T, text string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "access.log")
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
+var variants = map[string]func(string) string{
+	"gzip":                gzipped,
+	"concatenated gzip":   func(s string) string { return gzipped(s[:100]) + gzipped(s[100:]) },
+	"byte-order marks":    eachOf(func(l string) string { return "\ufeff" + l }),
+	"UTF-16":              utf16Of(unicode.LittleEndian, unicode.UseBOM),
+	"big-endian UTF-16":   utf16Of(unicode.BigEndian, unicode.UseBOM),
+	"UTF-16 without mark": utf16Of(unicode.LittleEndian, unicode.IgnoreBOM),
+	"CRLF, empty lines":   func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n \r\n\n") },
+	"no last newline":     strings.TrimSpace,
+	"copytruncate":        func(s string) string { return strings.Repeat("\x00", maxLine+7) + s },
+	"prefix":              eachOf(func(l string) string { return "[pod/web-1/proxy] " + l }),
+	"timestamps":          eachOf(func(l string) string { return stamp + l }),
+	"prefix, timestamps":  eachOf(func(l string) string { return "[pod/web-1/proxy] " + stamp + l }),
+	"CRI":                 eachOf(func(l string) string { return stamp + "stdout F " + l }),
+	"CRI in parts": eachOf(func(l string) string {
+		return stamp + "stdout P " + l[:len(l)/2] + "\n" + stamp + "stderr F \n" + stamp + "stdout F " + l[len(l)/2:]
+	}),
+	"Docker":          eachOf(docker),
+	"Docker in parts": eachOf(func(l string) string { return docker(l[:3]) + docker(l[3:]) }),
+}
+
+func TestVariants(t *testing.T) {
+	for _, name := range realLogs(t) {
+		text := read(t, name)
+		plain := open(t, text, Options{})
+		want := collect(t, plain, describe)
+		for variant, change := range variants {
+			r := open(t, change(text), Options{})
+			got := collect(t, r, describe)
+			if s := r.Summary(); !slices.Equal(got, want) || s.Messages != plain.Summary().Messages || s.Unreadable > 0 {
+				t.Errorf("%s, %s: got %q\n%+v", name, variant, got, s)
+			}
+		}
+	}
+}
+
+func TestShortReadsAndLongLine(t *testing.T) {
+	agent := strings.Repeat("a", 2*blockSize)
+	text := "\x00\x00" + common + "\n" + common + ` "-" "` + agent + "\"\n" + common
+	r, err := Open([]string{"-"}, Options{Stdin: iotest.OneByteReader(strings.NewReader(text))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := collect(t, r, func(e *Entry) int { return len(e.HTTP.Headers.Get("user-agent")) })
+	if !slices.Equal(got, []int{0, len(agent), 0}) {
+		t.Errorf("got user agents of %d bytes", got)
+	}
+}
+
+func TestDamagedGzip(t *testing.T) {
+	text, _ := io.ReadAll(newTraffic(t, "testdata/nginx-main.log", 3000))
+	whole := gzipped(string(text))
+	for want, text := range map[string]string{"is truncated": whole[:len(whole)/2], "has other data": whole + common} {
+		r := open(t, text, Options{})
+		got := collect(t, r, describe)
+		if s := r.Summary(); len(got) < 1000 || s.Unreadable > 0 || len(s.Warnings) != 1 || !strings.Contains(s.Warnings[0], want) {
+			t.Errorf("got %+v, want a warning %q", s, want)
+		}
+	}
+}
+
+func TestWarnsOfDefaultTail(t *testing.T) {
+	r := open(t, strings.Repeat("[pod/a/c] "+common+"\n[pod/b/c] "+common+"\n", kubectlTail), Options{})
+	if err := r.Load(); err != nil || !strings.Contains(strings.Join(r.Summary().Warnings, ""), "--tail=-1") {
+		t.Errorf("got %+v, %v", r.Summary(), err)
+	}
+}
+
+func TestRefusesContent(t *testing.T) {
+	part := stamp + "stdout P " + strings.Repeat("a", maxLine/2+1) + "\n"
+	for _, c := range []struct{ text, want string }{
+		{"\x28\xb5\x2f\xfd\x00", "zstd -dc"},
+		{"BZh91AY&SY", "bzip2 -dc"},
+		{"\xfd7zXZ\x00\x00", "xz -dc"},
+		{"PK\x03\x04", "unzip -p"},
+		{gzipped(strings.Repeat("a", 257) + "ustar\x00"), "tar -xOf"},
+		{"\x7fELF\x02\x01\x01\x00\x00\x00\x00", "is binary"},
+		{common + "\n" + strings.Repeat("a", maxLine+1), "line 2 has more than 2 MiB"},
+		{part + part, "line 2 has more than 2 MiB"},
+	} {
+		if _, err := open(t, c.text, Options{}).Next(); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("got %v, want %s", err, c.want)
+		}
+	}
+}
+
+func TestRefusesArguments(t *testing.T) {
+	name := write(t, common)
+	for _, c := range []struct {
+		paths []string
+		o     Options
+		want  string
+	}{
+		{nil, Options{}, "no log"},
+		{[]string{name + "x"}, Options{}, "access.logx"},
+		{[]string{filepath.Dir(name)}, Options{}, "is a folder"},
+		{[]string{name, name}, Options{}, "the same log"},
+		{[]string{"-", "-"}, Options{Stdin: strings.NewReader("")}, "the same log"},
+		{[]string{name}, Options{Format: "iis"}, "write one of combined,"},
+		{[]string{name}, Options{TrustedHops: -1}, "write 0 or more"},
+	} {
+		if _, err := Open(c.paths, c.o); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("got %v, want %s", err, c.want)
+		}
+	}
+}
+
+func TestCancelWhilePipeIsSilent(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	stdin, w := io.Pipe()
+	defer func() { _ = w.Close() }()
+	go func() {
+		_, _ = io.WriteString(w, common+"\n")
+		cancel()
+	}()
+	r, err := Open([]string{"-"}, Options{Stdin: stdin, Context: ctx})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := r.Next(); !errors.Is(err, context.Canceled) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestProgress(t *testing.T) {
+	text := strings.Repeat(common+"\n", 3*progressEvery)
+	var done []int64
+	r, err := Open([]string{write(t, text)}, Options{Progress: func(read, total int64) {
+		if done = append(done, read); total != int64(len(text)) {
+			t.Errorf("the total is %d, want %d", total, len(text))
+		}
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	collect(t, r, describe)
+	if len(done) < 6 || !slices.IsSorted(done) || done[len(done)-1] != int64(len(text)) {
+		t.Errorf("got %d of %d", done, len(text))
+	}
+}
