@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -175,5 +176,18 @@ func TestPrintable(t *testing.T) {
 		if got := Printable(text); got != want || Printable(got) != got {
 			t.Errorf("Printable(%q) = %q, want %q", text, got, want)
 		}
+	}
+}
+
+func TestMixedFormats(t *testing.T) {
+	var text string
+	for _, name := range []string{"caddy", "envoy", "nginx-msec", "caddy"} {
+		text += read(t, "testdata/"+name+".log")
+	}
+	r := open(t, text, Options{})
+	collect(t, r, describe)
+	s := r.Summary()
+	if want := (map[Format]int64{Caddy: 6, Envoy: 3, Combined: 3}); !maps.Equal(s.Formats, want) || !strings.Contains(strings.Join(s.Warnings, ""), "several formats") {
+		t.Errorf("got %+v", s)
 	}
 }

@@ -189,9 +189,6 @@ func eachLine(ctx context.Context, r io.Reader, f func(line string) error) error
 		searched := len(buffer)
 		n, readErr := r.Read(buffer[searched:cap(buffer)])
 		rest := buffer[:searched+n]
-		for len(rest) > 0 && rest[0] == 0 {
-			rest = rest[1:]
-		}
 		for {
 			i := bytes.IndexByte(rest[searched:], '\n')
 			if i < 0 {
@@ -210,7 +207,7 @@ func eachLine(ctx context.Context, r io.Reader, f func(line string) error) error
 		case readErr != nil:
 			return readErr
 		}
-		buffer = append(buffer[:0], bytes.TrimLeft(rest, "\x00")...)
+		buffer = append(buffer[:0], bytes.TrimLeft(rest, "\x00")...) // zeros before a line don't count as its length
 	}
 }
 

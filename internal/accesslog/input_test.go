@@ -68,6 +68,7 @@ var variants = map[string]func(string) string{
 	"CRLF, empty lines":   func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n \r\n\n") },
 	"no last newline":     strings.TrimSpace,
 	"copytruncate":        func(s string) string { return strings.Repeat("\x00", maxLine+7) + s },
+	"zeros after a crash": func(s string) string { return strings.Replace(s, "\n", "\n\x00\x00", 1) },
 	"prefix":              eachOf(func(l string) string { return "[pod/web-1/proxy] " + l }),
 	"timestamps":          eachOf(func(l string) string { return stamp + l }),
 	"prefix, timestamps":  eachOf(func(l string) string { return "[pod/web-1/proxy] " + stamp + l }),

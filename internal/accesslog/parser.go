@@ -69,6 +69,7 @@ func (p *parser) warn(format string, args ...any) {
 // parse reads the next line of the input.
 func (p *parser) parse(line string) error {
 	p.number++
+	line = strings.TrimLeft(line, "\x00")                               // left by a crash, or by logrotate's copytruncate
 	line = strings.TrimSuffix(strings.TrimPrefix(line, "\ufeff"), "\r") // concatenated files have several marks
 	pod, line := cutPod(line)
 	s := p.streamOf(pod)

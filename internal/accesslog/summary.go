@@ -153,6 +153,9 @@ func (r *recorder) finish() {
 	r.Lines = r.Requests + r.Messages + r.Unreadable
 	slices.Sort(r.Has.Headers)
 	slices.Sort(r.Has.Redacted)
+	if len(r.Formats) > 1 {
+		r.Warnings = append(r.Warnings, "the lines have several formats: a value that only one of them has is missing from the other requests")
+	}
 	if 2*r.forwards > min(r.Requests, checkedRequests) {
 		r.Warnings = append(r.Warnings, "most clients have a private address, and X-Forwarded-For names another one: "+
 			"if they are your load balancers, set --trusted-hops to the number of proxies in front of the one that wrote the log")
