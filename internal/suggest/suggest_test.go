@@ -177,6 +177,25 @@ func TestTextStaysText(t *testing.T) {
 	}
 }
 
+func TestOnlyTheRequestsOfTheTargetCount(t *testing.T) {
+	var log strings.Builder
+	for i, route := range []string{"shop/cart", "shop/cart", "shop/search", "bank/cart", "shop/cart"} {
+		fmt.Fprintf(&log, `{"start_time":"2026-03-02T12:00:0%d.000Z","method":"GET","x-envoy-origin-path":"/","response_code":200,`+
+			`"downstream_remote_address":"10.0.0.1:4000","route_name":"httproute/%s/rule/0/match/0/*"}`+"\n", i, route)
+	}
+	o := byAddress()
+	o.Namespace, o.Target = "shop", &policy.Target{Kind: "HTTPRoute", Name: "cart", Rule: "checkout"}
+	got := run(t, log.String(), o)
+	if want := `"targetRefs":[{"group":"gateway.networking.k8s.io","kind":"HTTPRoute","name":"cart","sectionName":"checkout"}]`; got.Requests != 3 ||
+		!strings.Contains(string(got.Policy), want) || !strings.Contains(fmt.Sprint(got.Warnings), "The log names no rules") {
+		t.Errorf("%d requests, want 3; %v; %s", got.Requests, got.Warnings, got.Policy)
+	}
+	o.Namespace = ""
+	if _, err := suggest.Run(t.Context(), open(t, log.String()), o); err == nil || !strings.Contains(err.Error(), "in the namespace default") {
+		t.Errorf("error %v, want one with the namespace", err)
+	}
+}
+
 // BenchmarkSuggest reads logs of 10,000 clients, from the text to the policy.
 func BenchmarkSuggest(b *testing.B) {
 	for _, lines := range []int{200_000, 2_000_000} {
