@@ -110,12 +110,12 @@ func TestASuggestionAsJSON(t *testing.T) {
 
 func TestMistakesInTheFlagsOfSuggest(t *testing.T) {
 	for args, want := range map[string]string{
-		"a.log":                                      "add a --key",
-		"--key k --untouched 0.99":                   `--untouched "0.99": write a percentage`,
-		"--key k --untouched 0%":                     `--untouched "0%": write a percentage above 0%`,
-		"--key k --top 0":                            "--top 0: write at least 1",
-		"--key k --target cart":                      "--target cart: write gateway/NAME",
-		"--key k --domain d --target httproute/cart": "remove one",
+		"a.log":                         "add a --key",
+		"--key k --untouched 0.99":      `--untouched "0.99": write a percentage`,
+		"--key k --untouched 0%":        `--untouched "0%": write a percentage above 0%`,
+		"--key k --top 0":               "--top 0: write at least 1",
+		"--key k --target cart":         "--target cart: write gateway/NAME",
+		"--key k --domain d --target t": "remove one",
 	} {
 		var out, stderr strings.Builder
 		code := run(t.Context(), strings.Fields("suggest "+args), plugin.Options{Out: &out}, &stderr)

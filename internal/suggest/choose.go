@@ -76,14 +76,14 @@ func choose(clients []*client, sorted [len(periods)][]int64, n, allowed int) cou
 	return limits
 }
 
-// impliedBy returns the period of another limit that denies all that the limit of period i denies, or -1. For example,
+// isImplied reports whether another limit already denies all that the limit of period i denies. For example,
 // 2 per second imply 120 per minute, and 5 per hour imply 5 per minute.
-func impliedBy(limits counts, i int) int {
+func isImplied(limits counts, i int) bool {
 	for j, other := range limits {
 		windows := max(1, int64(periods[i].length/periods[j].length))
 		if j != i && other > 0 && other*windows <= limits[i] {
-			return j
+			return true
 		}
 	}
-	return -1
+	return false
 }

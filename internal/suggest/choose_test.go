@@ -79,14 +79,19 @@ func TestNoLimitCanBeLowered(t *testing.T) {
 
 func TestImpliedLimits(t *testing.T) {
 	for _, c := range []struct {
-		limits       counts
-		period, want int
+		limits counts
+		period int
+		want   bool
 	}{
-		{counts{2, 120, 0}, 1, 0}, {counts{2, 100, 0}, 1, -1}, {counts{5, 5, 6}, 0, 1}, {counts{5, 6, 6}, 0, -1},
-		{counts{1, 0, 4000}, 2, 0}, {counts{0, 0, 5}, 2, -1},
+		{counts{2, 120, 0}, 1, true},
+		{counts{2, 100, 0}, 1, false},
+		{counts{5, 5, 6}, 0, true},
+		{counts{5, 6, 6}, 0, false},
+		{counts{1, 0, 4000}, 2, true},
+		{counts{0, 0, 5}, 2, false},
 	} {
-		if got := impliedBy(c.limits, c.period); got != c.want {
-			t.Errorf("limit %d of %v is implied by %d, want %d", c.period, c.limits, got, c.want)
+		if got := isImplied(c.limits, c.period); got != c.want {
+			t.Errorf("limit %d of %v is implied: %v, want %v", c.period, c.limits, got, c.want)
 		}
 	}
 }

@@ -17,8 +17,6 @@ type period struct {
 }
 
 // periods are ordered by length, and each divides the next. So a window lies within one window of each longer period.
-//
-//nolint:gochecknoglobals // a constant table
 var periods = [...]period{{"second", "1s", limit.Second}, {"minute", "1m", limit.Minute}, {"hour", "1h", limit.Hour}}
 
 // counts has a number of requests for each period.

@@ -180,8 +180,8 @@ func (m *measurement) result() (*Result, error) {
 		d := describe(p, sorted[i])
 		if i >= covered {
 			d.Omitted = "the log is too short"
-		} else if other := impliedBy(limits, i); other >= 0 {
-			d.Omitted, limits[i] = "the limit per "+periods[other].name+" is enough", 0
+		} else if isImplied(limits, i) {
+			d.Omitted, limits[i] = "it would deny nothing more", 0
 		}
 		d.Limit = limits[i]
 		r.Periods = append(r.Periods, d)
