@@ -1,6 +1,7 @@
 package enforcer_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -42,4 +43,35 @@ func TestTheUsageViewNamesTheClientsOfAGuest(t *testing.T) {
 		t.Fatal(err)
 	}
 	start(t, host.options).eventually("the next host stores the name too", named)
+}
+
+// Without a database, operators see the name of a guest's client, but only while the limit allows it.
+func TestNamesEndWithAChangeToHash(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "web.yaml")
+	writePolicy(t, path, strings.Replace(perHour(10), "name: per-client,", "name: per-client, keyVisibility: Plain,", 1))
+	host := startPool(t, 1, enforcer.Options{Policies: path})[0]
+	guest := start(t, enforcer.Options{Node: "envoy", PoliciesFromPeers: true, Peers: host.Gossip})
+	routes := []string{"/v1/figures", "/v1/shares"}
+	names := func(route string) bool {
+		var answer json.RawMessage
+		if err := host.get(route, &answer); err != nil {
+			t.Fatal(err)
+		}
+		return strings.Contains(string(answer), "alice")
+	}
+	host.eventually("the client has a name", func() error {
+		guest.check("web", "alice", 1)
+		if figures, shares := names(routes[0]), names(routes[1]); !figures || !shares {
+			return fmt.Errorf("in the figures: %v, in the shares: %v", figures, shares)
+		}
+		return nil
+	})
+
+	writePolicy(t, path, perHour(50))
+	host.sees("web", "bob", 50)
+	for _, route := range routes {
+		if names(route) {
+			t.Errorf("%s still has the name", route)
+		}
+	}
 }

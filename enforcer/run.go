@@ -47,6 +47,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	start(func() error { e.storage.run(background, e.clock); return nil })
 	start(func() error { e.tls.Run(background); return nil })
 	start(func() error { e.verifyTokens(background); return nil })
+	start(func() error { e.console.Run(background); return nil })
 	start(func() error { e.announce(background); return nil })
 	start(func() error { return served("admin", serve(e.admin, e.listeners.admin)) })
 	start(func() error { return served("http", serve(e.http, e.listeners.http)) })

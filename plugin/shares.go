@@ -85,18 +85,29 @@ func capacitiesOf(t *target, states []*report.State, samples []*inspect.Shares) 
 	return all
 }
 
-// clientsOf adds up the samples of all enforcers. Clients with the most denials come first.
-func clientsOf(name inspect.Name, samples []*inspect.Shares) []inspect.Share {
-	all, at := []inspect.Share{}, map[string]int{}
+// sumClients adds up the samples of all enforcers, for each limit. A sample may be nil.
+func sumClients(samples []*inspect.Shares) map[inspect.Name][]inspect.Share {
+	all, at := map[inspect.Name][]inspect.Share{}, map[string]int{}
 	for _, sample := range samples {
 		for _, c := range cmp.Or(sample, &inspect.Shares{}).Clients {
-			if i, known := at[c.ID()]; known {
-				all[i].Asked, all[i].Denied = all[i].Asked+c.Asked, all[i].Denied+c.Denied
-			} else if c.Name == name {
-				at[c.ID()], all = len(all), append(all, c)
+			i, known := at[c.ID()]
+			if !known {
+				at[c.ID()], all[c.Name] = len(all[c.Name]), append(all[c.Name], c)
+				continue
+			}
+			sum := &all[c.Name][i]
+			sum.Asked, sum.Denied = sum.Asked+c.Asked, sum.Denied+c.Denied
+			if sum.PlainKey == nil { // enforcers of older releases send none
+				sum.PlainKey = c.PlainKey
 			}
 		}
 	}
+	return all
+}
+
+// clientsOf returns the clients of a capacity. Those with the most denials come first.
+func clientsOf(name inspect.Name, samples []*inspect.Shares) []inspect.Share {
+	all := append([]inspect.Share{}, sumClients(samples)[name]...)
 	slices.SortStableFunc(all, func(a, b inspect.Share) int {
 		return cmp.Or(cmp.Compare(b.Denied, a.Denied), cmp.Compare(b.Asked, a.Asked))
 	})
@@ -113,8 +124,12 @@ func (c *capacity) table() string {
 		if client.Override != nil {
 			override = fmt.Sprint(*client.Override)
 		}
+		key := client.Key
+		if client.PlainKey != nil {
+			key = client.PlainKey
+		}
 		share := func(level float64) string { return figure(min(c.Capacity, max(client.Minimum, client.Weight*level))) }
-		fmt.Fprintf(table, "%s\t%s\t%.0f\t%s\t%s\t%s\t%s\n", printable(cmp.Or(strings.Join(client.Key, " "), `""`)), override, client.Weight,
+		fmt.Fprintf(table, "%s\t%s\t%.0f\t%s\t%s\t%s\t%s\n", keyText(key), override, client.Weight,
 			share(c.Guaranteed), share(c.Share), figure(client.Asked), figure(client.Denied))
 	}
 	_ = table.Flush() // to a strings.Builder

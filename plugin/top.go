@@ -1,15 +1,19 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/inspect"
 )
 
-// Top shows how much limits admit and deny, and updates the figures until it is stopped.
+// Top shows how much limits admit and deny, and names the busiest clients of limits with
+// keyVisibility: Plain. It updates the figures until it is stopped.
 type Top struct {
 	Policy   string // "" for all policies in the namespace
 	All      bool   // show all namespaces
@@ -51,8 +55,9 @@ func (t Top) run(ctx context.Context, o *Options) error {
 		if len(m.last) == 0 && problem != nil {
 			return problem
 		}
+		clients, err := namedClients(ctx, scopes, usage)
 		if round > 0 { // a rate needs two measurements
-			if err := t.write(o, usage, problem); err != nil || t.Once {
+			if err := t.write(o, usage, clients, cmp.Or(problem, err)); err != nil || t.Once {
 				return err
 			}
 		}
@@ -65,11 +70,19 @@ func (t Top) run(ctx context.Context, o *Options) error {
 }
 
 // write writes the figures. On a terminal, they replace the previous ones.
-func (t Top) write(o *Options, usage []Usage, problem error) error {
+func (t Top) write(o *Options, usage []Usage, clients map[inspect.Name][]namedClient, problem error) error {
 	if o.Output == outputJSON {
-		return o.writeJSON(usage)
+		type withClients struct {
+			Usage
+			Clients []namedClient `json:"clients,omitempty"`
+		}
+		var all []withClients
+		for i := range usage {
+			all = append(all, withClients{usage[i], clients[usage[i].Name]})
+		}
+		return o.writeJSON(all)
 	}
-	text := usageTable(usage, o.Terminal)
+	text := usageTable(usage, o.Terminal) + clientTable(usage, clients)
 	if problem != nil {
 		text += fmt.Sprintf("\nNo answer: %v\n", problem)
 	}

@@ -140,3 +140,36 @@ func TestTopThroughTheAPIServer(t *testing.T) {
 	fails(t, o, plugin.Top{Interval: time.Second, All: true, Policy: "web"}, "-A selects the policies of all namespaces: remove it, or the policy's name")
 	fails(t, o, plugin.Top{Interval: time.Millisecond}, fmt.Sprintf("--interval 1ms: write %v or more", plugin.MinInterval))
 }
+
+func TestTopNamesTheBusiestClients(t *testing.T) {
+	state := func(plain bool) string {
+		return fmt.Sprintf(`{"policies": [{"namespace": "shop", "name": "web", "limits": [{"name": "named", "plainKeys": %v}, {"name": "secret"}]}]}`, plain)
+	}
+	client := func(limit, hash, rest string) string {
+		return fmt.Sprintf(`{"namespace": "shop", "policy": "web", "limit": %q, "key": [%q], "askedPerSecond": 20%s}`, limit, hash, rest)
+	}
+	options := func(plain bool) plugin.Options {
+		older := serve(t, map[string]string{"GET /v1/state": state(false), "GET /v1/shares": `{"clients": [` + client("named", "#a", "") + `]}`})
+		newer := serve(t, map[string]string{"GET /v1/state": state(plain), "GET /v1/shares": `{"clients": [` + strings.Join([]string{
+			client("named", "#b", `, "plainKey": ["\u001b[2J\t\u202e", ""]`), client("named", "#a", `, "plainKey": ["acme"], "deniedPerSecond": 5`),
+			client("named", "#c", ""), client("secret", "#d", `, "plainKey": ["key"]`),
+		}, ",") + `]}`})
+		return plugin.Options{Enforcers: []string{older.URL, newer.URL}, Namespace: "shop"}
+	}
+	const limits = `
+NAMESPACE   POLICY   LIMIT    ADMITTED/S   LIMITED/S   KEYS   OVER   LOAD
+shop        web      named    0            0           0      0.0%   [----------] idle
+shop        web      secret   0            0           0      0.0%   [----------] idle
+`
+	o, once := options(true), plugin.Top{Interval: plugin.MinInterval, Once: true}
+	shows(t, options(false), once, limits)
+	shows(t, o, once, limits+`
+NAMESPACE   POLICY   LIMIT   REQUESTS/S   LIMITED/S   BUSIEST CLIENTS
+shop        web      named   40.0         5.00        acme
+shop        web      named   20.0         0           \x1b[2J\t\u202e ""
+`)
+	o.Output = "json"
+	if out, err := run(t, o, once); err != nil || strings.Count(out, `"clients"`) != 1 || !strings.Contains(out, `"acme"`) {
+		t.Errorf("JSON: %v\n%s", err, out)
+	}
+}

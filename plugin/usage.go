@@ -29,7 +29,8 @@ type Usage struct {
 	// Shares describes a limit with algorithm FairShare.
 	Shares *report.Shares `json:"shares,omitempty"`
 
-	over float64 // tokens per second admitted above the limit
+	over      float64 // tokens per second admitted above the limit
+	plainKeys bool    // the limit has keyVisibility: Plain
 }
 
 // meter keeps the last state of every enforcer, by URL. Differences between states give rates.
@@ -102,6 +103,7 @@ func (s *sums) add(scope *scope, before, after *report.State) {
 			name := inspect.Name{Namespace: p.Namespace, Policy: p.Name, Limit: l.Name}
 			u, went := s.of(name), l.Since(counted[name])
 			u.Capacity = float64(l.Capacity) / 1000
+			u.plainKeys = u.plainKeys || l.PlainKeys
 			u.Shares = cmp.Or(l.Shares, u.Shares)
 			u.ActiveKeys = l.AddKeys(u.ActiveKeys)
 			u.Admitted += perSecond(went.Admitted, elapsed)

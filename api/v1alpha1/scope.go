@@ -11,7 +11,7 @@ const (
 	ScopeGlobal Scope = "Global"
 )
 
-// KeyVisibility says whether the keys of a limit's clients may be stored as text.
+// KeyVisibility says whether the keys of a limit's clients may be shown and stored as text.
 //
 // +kubebuilder:validation:Enum=Hash;Plain
 type KeyVisibility string

@@ -12,7 +12,8 @@ import (
 var sharesCommand = command{
 	name: "shares",
 	usage: `Shows how clients share the capacity of a limit with algorithm FairShare. Clients that are
-held back come first. They appear as hashes, and their calls come from a sample.
+held back come first. They appear as hashes, unless the limit has keyVisibility: Plain. Their
+calls come from a sample.
 
 GUARANTEED is what a client gets if all active clients ask for their shares. SHARE is what
 it may use now. Both are tokens per second, or requests in flight.

@@ -17,6 +17,9 @@ many clients it counts, and the percentage of admitted tokens above the limit.
 The bar shows how much of the capacity is used, if all clients share it. For
 other limits it shows the percentage of denied requests.
 
+A second table names the busiest clients of limits with keyVisibility: Plain. Their rates come
+from a sample of up to 20 seconds. The keys of other limits are never shown.
+
 A terminal shows new figures until you press Ctrl-C. Elsewhere, as in a script, they are
 printed once; --once=false prints them again and again.
 

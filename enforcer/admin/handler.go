@@ -38,7 +38,7 @@ type Options struct {
 	// Stored lists the stored counts. It is nil if the enforcer does not store them.
 	Stored iter.Seq[*inspect.Stored]
 
-	// Shares returns the clients of limits with algorithm FairShare. Optional.
+	// Shares returns the clients of limits with algorithm FairShare or keyVisibility: Plain. Optional.
 	Shares func() *inspect.Shares
 
 	// Inspect answers questions about policies and counters.

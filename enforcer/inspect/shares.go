@@ -1,15 +1,18 @@
 package inspect
 
-// Shares is the answer to GET /v1/shares: the busiest clients of limits with algorithm FairShare, by a
-// sample of one enforcer's requests and those of its guests. A client may appear several times: add up its
-// rates. The first question starts the sample, so its answer is empty.
+// Shares is the answer to GET /v1/shares: the busiest clients of limits with algorithm FairShare or with
+// keyVisibility: Plain, by a sample of one enforcer's requests and those of its guests. A client may appear
+// several times: add up its rates. The first question starts the sample, so its answer is empty.
 type Shares struct {
 	Clients []Share `json:"clients"`
 }
 
-// Share describes a client of a capacity. Its key is hashed.
+// Share describes a client of a limit. Its Key is hashed.
 type Share struct {
 	Client
+	PlainKey []string `json:"plainKey,omitempty"` // the key as text, with keyVisibility: Plain; long parts are cut
+
+	// Only clients of capacities have these.
 	Override *int    `json:"override,omitempty"` // index of the one that applies
 	Weight   float64 `json:"weight"`
 	Minimum  float64 `json:"minimum,omitempty"` // tokens per second, or requests in flight

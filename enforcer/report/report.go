@@ -184,6 +184,9 @@ type Usage struct {
 	// Full means that the limit has lacked room on this enforcer in the last ten minutes.
 	Full bool `json:"full,omitempty"`
 
+	// PlainKeys means that the limit has keyVisibility: Plain, so GET /v1/shares names its busiest clients.
+	PlainKeys bool `json:"plainKeys,omitempty"`
+
 	// Capacity is the rate of a limit whose clients share one counter, in thousandths of a token
 	// per second. It is 0 if each client has its own counter.
 	Capacity int64 `json:"capacity,omitempty"`

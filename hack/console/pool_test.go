@@ -40,7 +40,7 @@ func load(t *testing.T, pool program.Pool) {
 	done.Go(func() {
 		every := time.NewTicker(time.Second / 70)
 		defer every.Stop()
-		clients := []string{"alice", "bob", "alice", "carol", "alice", "dave", "alice", "erin", "bob", "frank"}
+		clients := []string{"acme", "globex", "acme", "initech", "acme", "umbrella", "acme", "hooli", "globex", "stark-labs"}
 		for i := 0; ; i++ {
 			select {
 			case <-ctx.Done():
@@ -66,7 +66,7 @@ func ask(ctx context.Context, e *program.Enforcer, domain, path, client string) 
 		return
 	}
 	for name, value := range map[string]string{
-		"X-Api-Key": client, "X-Forwarded-For": fmt.Sprintf("203.0.113.%d", len(client)), "X-Forwarded-Uri": path,
+		"X-Customer": client, "X-Api-Key": "secret-of-" + client, "X-Forwarded-For": fmt.Sprintf("203.0.113.%d", len(client)), "X-Forwarded-Uri": path,
 	} {
 		req.Header.Set(name, value)
 	}

@@ -3,6 +3,9 @@
 // Each enforcer knows only its own requests. So the one that serves the page asks the others for
 // their Shares, and adds them up. The questions use the port for gossip. Enforcers always reach
 // each other there, and messages are encrypted, while their admin ports may be closed.
+//
+// For the plots, each enforcer records its own last 15 minutes all the time. The one that serves the
+// page collects them once in each step of a plot.
 package console
 
 import (
@@ -19,6 +22,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/plot"
 )
 
 const (
@@ -41,6 +45,9 @@ type Options struct {
 	// Document returns the policies in force. It is nil before the first ones.
 	Document func() *policy.Document
 
+	// Read returns the counts of this enforcer, for its history.
+	Read func() Reading
+
 	// Peers lists the other enforcers of the pool.
 	Peers func() []Peer
 
@@ -58,7 +65,8 @@ type Options struct {
 // and "/v1/figures". Safe for concurrent use.
 type Console struct {
 	http.Handler
-	opts Options
+	opts     Options
+	recorder *recorder
 
 	mu      sync.Mutex
 	own     Share // this enforcer's last Share
@@ -66,6 +74,8 @@ type Console struct {
 	meter   meter
 	answers map[string]answer // the last Shares of the others, by their names
 	arrived chan struct{}     // closed and replaced after each answer
+	round   *round            // nil while no page is open
+	roundAt time.Time         // when it began
 }
 
 type answer struct {
@@ -76,14 +86,17 @@ type answer struct {
 //go:embed page
 var files embed.FS
 
-// New returns a Console.
+// New returns a Console. Its plots need Run.
 func New(o Options) *Console {
-	c := &Console{opts: o, answers: map[string]answer{}, arrived: make(chan struct{})}
+	c := &Console{opts: o, recorder: newRecorder(time.Now()), answers: map[string]answer{}, arrived: make(chan struct{})}
 	mux := http.NewServeMux()
 	for path, file := range map[string]string{
 		"/{$}": "console.html", "/console/console.css": "console.css", "/console/console.js": "console.js", "/console/icon.svg": "icon.svg",
 	} {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "page/"+file) })
+	}
+	for _, file := range []string{"base.css", "plot.css", "plot.js"} {
+		mux.HandleFunc("GET /console/"+file, func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, plot.Files, file) })
 	}
 	mux.HandleFunc("GET /v1/figures", func(w http.ResponseWriter, r *http.Request) {
 		jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, c.Figures(r.Context()))
@@ -107,6 +120,14 @@ func protect(next http.Handler) http.Handler {
 
 // Figures asks the other enforcers, and returns the figures of the pool.
 func (c *Console) Figures(ctx context.Context) *Figures {
+	shares := c.shares(ctx)
+	f := merge(c.opts.Document(), shares, shares[0].Peers)
+	c.addPlots(ctx, f, shares)
+	return f
+}
+
+// shares returns this enforcer's Share, and then those of the others that answer.
+func (c *Console) shares(ctx context.Context) []Share {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
 	own, began := c.share(), time.Now()
@@ -124,7 +145,7 @@ func (c *Console) Figures(ctx context.Context) *Figures {
 	for {
 		shares, arrived := c.answersSince(began, waiting)
 		if len(waiting) == 0 || ctx.Err() != nil {
-			return merge(c.opts.Document(), append([]Share{own}, shares...), own.Peers)
+			return append([]Share{own}, shares...)
 		}
 		select {
 		case <-arrived:
@@ -158,6 +179,11 @@ func (c *Console) Receive(text []byte) {
 	m, err := decode(text)
 	switch {
 	case err != nil:
+	case m.AskPast != nil:
+		answer := c.recorder.past(m.AskPast, c.opts.Read)
+		_ = c.opts.Send(m.From, encode(&message{From: c.share().Node, Past: answer})) // the page asks again
+	case m.Past != nil:
+		c.keepPast(m.From, m.Past)
 	case m.Share == nil:
 		own := c.share()
 		_ = c.opts.Send(m.From, encode(&message{From: own.Node, Share: &own})) // the page asks again
@@ -175,6 +201,11 @@ func (c *Console) keep(node string, s *Share) {
 		return
 	}
 	c.answers[node] = answer{*s, time.Now()}
+	c.announceLocked()
+}
+
+// announceLocked wakes the calls that wait for answers.
+func (c *Console) announceLocked() {
 	close(c.arrived)
 	c.arrived = make(chan struct{})
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -42,6 +43,7 @@ func newPool(names ...string) *pool {
 	for _, name := range names {
 		p.consoles[name] = console.New(console.Options{
 			State:    func() report.State { return p.state(name) },
+			Read:     func() console.Reading { return console.Reading{} },
 			Document: func() *policy.Document { return document },
 			Peers: func() (peers []console.Peer) {
 				for _, other := range names {
@@ -139,6 +141,31 @@ func TestEachEnforcerHasTheFiguresOfThePool(t *testing.T) {
 	})
 }
 
+// Other enforcers may still send names after a change to Hash, and their answers count for a while.
+func TestOnlyLimitsWithPlainKeysHaveNames(t *testing.T) {
+	named := func(limit string) console.Client {
+		c := client(limit, "#a", 1, 1)
+		c.PlainKey = []string{"alice"}
+		return c
+	}
+	shares := []console.Share{
+		{Clients: []console.Client{named("trial"), named("per-client")}},
+		{Clients: []console.Client{client("trial", "#a", 5, 1)}}, // of an older release
+	}
+	for visibility, want := range map[string]string{policy.KeyPlain: "trial [alice] 6, per-client [] 1, ", "": "per-client [] 1, "} {
+		p := document.Policies[0]
+		p.Limits = slices.Clone(p.Limits)
+		p.Limits[3].KeyVisibility = visibility
+		got := ""
+		for _, c := range console.Merge(policy.New("default", []policy.Policy{p}), shares, nil).Clients {
+			got += fmt.Sprintf("%s %v %v, ", c.Limit, c.PlainKey, c.PerSecond)
+		}
+		if got != want {
+			t.Errorf("with keyVisibility %q: %s, want %s", visibility, got, want)
+		}
+	}
+}
+
 func TestEnforcersSeeEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPool("a", "b", "c", "d")
@@ -183,7 +210,10 @@ func TestThePageLoadsOnlyItsOwnFiles(t *testing.T) {
 	if page.Code != http.StatusOK || !slices.Contains(policies, "default-src 'none'") || strings.Contains(strings.Join(policies, ""), "unsafe") {
 		t.Errorf("GET /: %d, with the policy %q", page.Code, policies)
 	}
-	for path, kind := range map[string]string{"console/console.css": "text/css", "console/console.js": "text/javascript", "console/icon.svg": "image/svg+xml"} {
+	for path, kind := range map[string]string{
+		"console/console.css": "text/css", "console/console.js": "text/javascript", "console/icon.svg": "image/svg+xml",
+		"console/base.css": "text/css", "console/plot.css": "text/css", "console/plot.js": "text/javascript",
+	} {
 		if !strings.Contains(page.Body.String(), `"`+path+`"`) {
 			t.Errorf("the page does not use %s by a relative path, which the proxy of the API server needs", path)
 		}
@@ -200,5 +230,6 @@ func TestThePageLoadsOnlyItsOwnFiles(t *testing.T) {
 func FuzzReceive(f *testing.F) {
 	f.Add([]byte("x"))
 	f.Add(console.Question("b"))
+	f.Add(console.QuestionForPast("b", math.MinInt64))
 	f.Fuzz(func(_ *testing.T, text []byte) { newPool("a", "b").consoles["a"].Receive(text) })
 }

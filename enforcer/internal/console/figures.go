@@ -31,6 +31,7 @@ type Figures struct {
 	MoreLimits int        `json:"moreLimits,omitempty"`
 	Clients    []Client   `json:"clients"` // busiest first
 	Warnings   []string   `json:"warnings"`
+	History    History    `json:"history"`
 }
 
 // Enforcer is one enforcer of the pool.
@@ -66,6 +67,11 @@ type Limit struct {
 	// Capacity is the rate of a token bucket whose clients share one counter, in tokens per
 	// second, and 0 for other limits.
 	Capacity float64 `json:"capacityPerSecond,omitempty"`
+
+	// Plot is nil for a limit that has been in the figures for less than a step.
+	Plot *Plot `json:"plot,omitempty"`
+
+	id uint64 // see policy.LimitID
 }
 
 // merge adds up the Shares. The first one is that of the answering enforcer, and peers are the
@@ -90,13 +96,13 @@ func merge(d *policy.Document, shares []Share, peers []Peer) *Figures {
 			}
 		}
 	}
-	shadow := map[inspect.Name]bool{}
-	eachLimit(d, func(name inspect.Name, p *policy.Policy, l *policy.Limit) {
+	shadow, plain := map[inspect.Name]bool{}, map[inspect.Name]bool{}
+	EachLimit(d, func(name inspect.Name, p *policy.Policy, l *policy.Limit) {
 		f.Limits = append(f.Limits, limitOf(name, p, l, usage[name]))
-		shadow[name] = l.Mode == policy.Shadow
+		shadow[name], plain[name] = l.Mode == policy.Shadow, l.KeyVisibility == policy.KeyPlain
 	})
 	f.Limits, f.MoreLimits = busiest(f.Limits)
-	f.Clients = mergeClients(shares, shadow)
+	f.Clients = mergeClients(shares, shadow, plain)
 	f.Enforcers = enforcers(shares, peers)
 	return f
 }
@@ -114,7 +120,7 @@ func (u *Usage) add(o *Usage) {
 func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, usage *Usage) Limit {
 	out := Limit{
 		Usage: Usage{Name: name}, Domain: p.Domain, Shadow: l.Mode == policy.Shadow, PerClient: len(l.Key) > 0 && l.Algorithm != policy.FairShare,
-		Rate: fmt.Sprintf("%d per %s", l.Rate.Requests, strings.ToLower(l.Rate.Per)), Targets: p.TargetNames(),
+		Rate: fmt.Sprintf("%d per %s", l.Rate.Requests, strings.ToLower(l.Rate.Per)), Targets: p.TargetNames(), id: policy.LimitID(p, l),
 	}
 	if l.Ban != "" {
 		out.Rate += ", then a ban of " + l.Ban
@@ -156,18 +162,25 @@ func busiest(all []Limit) (kept []Limit, more int) {
 
 // mergeClients returns the busiest clients. It adds up the requests at several enforcers. If several
 // limits have a client with the same key, it appears once, with the limit that gets most of its
-// requests. A trial counts only if no other limit has the client.
-func mergeClients(shares []Share, shadow map[inspect.Name]bool) []Client {
+// requests. A trial counts only if no other limit has the client. A client with a name never stands
+// for one of a limit without names.
+func mergeClients(shares []Share, shadow, plain map[inspect.Name]bool) []Client {
 	byLimit := map[string]*Client{}
 	for i := range shares {
 		for _, c := range shares[i].Clients {
 			if len(c.Key) == 0 {
 				continue // all clients share this counter
 			}
+			if !plain[c.Name] {
+				c.PlainKey = nil // the other enforcer has other policies, or its answer is older than these
+			}
 			id := c.ID()
 			if known := byLimit[id]; known != nil {
 				c.PerSecond += known.PerSecond
 				c.Use = c.Use.fuller(known.Use)
+				if c.PlainKey == nil {
+					c.PlainKey = known.PlainKey
+				}
 			}
 			byLimit[id] = &c
 		}
@@ -175,7 +188,7 @@ func mergeClients(shares []Share, shadow map[inspect.Name]bool) []Client {
 	byKey := map[string]*Client{}
 	for _, id := range slices.Sorted(maps.Keys(byLimit)) {
 		c := byLimit[id]
-		key := strings.Join(c.Key, "\x00")
+		key := fmt.Sprint(c.PlainKey != nil, strings.Join(c.Key, "\x00"))
 		if known := byKey[key]; known == nil || matters(c, known, shadow) {
 			byKey[key] = c
 		}

@@ -11,11 +11,14 @@ import (
 // maxMessage is the highest size of a message that decode accepts, in bytes of JSON.
 const maxMessage = 8 << 20
 
-// message is what two enforcers send each other: the question for a Share, or the answer. Readers
-// ignore unknown fields, so a later release can add some.
+// message is what two enforcers send each other. With only From, it is the question for a Share.
+// Readers ignore unknown fields, so a later release can add some.
 type message struct {
 	From  string `json:"from"`
-	Share *Share `json:"share,omitempty"` // nil: a question
+	Share *Share `json:"share,omitempty"`
+
+	AskPast *pastQuestion `json:"askPast,omitempty"` // only to enforcers whose Share has HasPast
+	Past    *past         `json:"past,omitempty"`
 }
 
 // encode returns a message as compressed JSON.

@@ -31,6 +31,9 @@ type Share struct {
 	Warnings []string `json:"warnings,omitempty"` // problems of proxies, and with the API server
 	Peers    []Peer   `json:"peers"`              // the other enforcers, as this one sees them
 
+	// HasPast reports whether the enforcer keeps a history. Those of older releases do not.
+	HasPast bool `json:"hasPast,omitempty"`
+
 	// Measured reports whether the rates are known. It takes two questions.
 	Measured bool     `json:"measured"`
 	Limits   []Usage  `json:"limits"`
@@ -78,6 +81,9 @@ type Client struct {
 	inspect.Client         // the key is hashed or shortened
 	PerSecond      float64 `json:"requestsPerSecond"` // admitted or not, from a sample
 	Use            Use     `json:"use"`
+
+	// PlainKey is the key as text, if the limit has keyVisibility: Plain.
+	PlainKey []string `json:"plainKey,omitempty"`
 }
 
 // share returns this enforcer's Share.
@@ -90,7 +96,7 @@ func (c *Console) share() Share {
 	state, clients := c.opts.State(), c.opts.Clients()
 	s := Share{
 		Node: state.Node, Version: state.Version, Ready: state.Ready, Refused: state.Refused, Warnings: state.Warnings,
-		Peers: c.opts.Peers(), Clients: clients,
+		Peers: c.opts.Peers(), Clients: clients, HasPast: true,
 	}
 	if state.APIServer != "" {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%s cannot watch the API server, so changes of policies and peers wait: %s", s.Node, state.APIServer))
@@ -119,7 +125,7 @@ func (c *Console) share() Share {
 // more than a rate: a quota for a day may be used up in an hour.
 func sharedWindows(d *policy.Document) map[inspect.Name]bool {
 	out := map[inspect.Name]bool{}
-	eachLimit(d, func(name inspect.Name, _ *policy.Policy, l *policy.Limit) {
+	EachLimit(d, func(name inspect.Name, _ *policy.Policy, l *policy.Limit) {
 		if len(l.Key) == 0 && l.Algorithm != policy.TokenBucket {
 			out[name] = true
 		}
@@ -169,8 +175,8 @@ func each(s *report.State, f func(inspect.Name, report.Usage)) {
 	}
 }
 
-// eachLimit calls f for every limit of a document, which may be nil.
-func eachLimit(d *policy.Document, f func(inspect.Name, *policy.Policy, *policy.Limit)) {
+// EachLimit calls f for every limit of a document, which may be nil.
+func EachLimit(d *policy.Document, f func(inspect.Name, *policy.Policy, *policy.Limit)) {
 	if d == nil {
 		return
 	}

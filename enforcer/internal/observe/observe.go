@@ -173,6 +173,6 @@ func (o *Observer) Requests(domain string, n int) []inspect.Seen {
 	return o.requests.List(domain, n)
 }
 
-// Busiest returns at most n of the clients with the maxListed requests. It also starts sampling them, so the
+// Busiest returns at most n of the clients with the most requests. It also starts sampling them, so the
 // first answer is empty.
 func (o *Observer) Busiest(n int) []recent.Busy { return o.clients.Busiest(o.now(), n) }

@@ -31,6 +31,9 @@ const (
 
 	// maxVisits is the number of visits in memory. A request has one for each limit.
 	maxVisits = 4096
+
+	// maxKeyPart is the number of bytes that operators see of each part of a key that is no secret.
+	maxKeyPart = 100
 )
 
 // Clients finds the busiest clients of the limits, by a sample of the latest requests. The zero
@@ -54,6 +57,7 @@ type visit struct {
 	client inspect.Client
 	weight int64
 	denied bool
+	plain  bool // the limit had keyVisibility: Plain
 }
 
 // Busy is a client and its requests per second to one limit, admitted or not.
@@ -61,6 +65,8 @@ type Busy struct {
 	inspect.Client
 	PerSecond float64
 	Denied    float64 // denied requests per second
+
+	plain bool // as in visit, for any of the requests
 }
 
 // Add counts a request if the sample runs. It calls now and snapshot only then.
@@ -83,7 +89,7 @@ func (c *Clients) Add(req *request.Request, ans *request.Answer, now func() limi
 	for _, f := range match.Applied(domain, req) {
 		q := f.Limit.Quota
 		denied := slices.ContainsFunc(ans.Applied, func(v request.Verdict) bool { return v.Denied && v.Quota == f.Charge.Quota })
-		v := visit{at, inspect.Client{Name: inspect.Name{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit}}, weight, denied}
+		v := visit{at, inspect.Client{Name: inspect.Name{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit}}, weight, denied, f.Limit.PlainKey}
 		for _, part := range f.Key {
 			v.client.Key = append(v.client.Key, strings.Clone(part.Value)) // a request may reuse its memory
 		}
@@ -149,6 +155,7 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 			sums[id] = &Busy{Client: v.client}
 		}
 		sums[id].PerSecond += float64(v.weight)
+		sums[id].plain = sums[id].plain || v.plain
 		if v.denied {
 			sums[id].Denied += float64(v.weight)
 		}
@@ -158,9 +165,21 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 	})
 	out := make([]Busy, 0, min(most, len(ids)))
 	for _, id := range ids[:cap(out)] {
-		out = append(out, Busy{sums[id].Client, sums[id].PerSecond / seconds, sums[id].Denied / seconds})
+		out = append(out, Busy{sums[id].Client, sums[id].PerSecond / seconds, sums[id].Denied / seconds, sums[id].plain})
 	}
 	return out
+}
+
+// PlainKey returns the key as text, or nil if it may be a secret. The limit must have keyVisibility:
+// Plain now, and must have had it at a request of the client: an earlier version of the limit may
+// have had a secret as its key. Long parts are cut.
+func (b *Busy) PlainKey(plainNow bool) (parts []string) {
+	if b.plain && plainNow {
+		for _, part := range b.Key {
+			parts = append(parts, clip(part, maxKeyPart))
+		}
+	}
+	return parts
 }
 
 // Shown returns what operators see of the key of a client: networks of addresses, and hashes.

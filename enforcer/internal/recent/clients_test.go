@@ -3,6 +3,7 @@ package recent_test
 import (
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -42,6 +43,22 @@ func (c *clock) busiest(most int) map[string]float64 {
 		out[b.Key[0]] = b.PerSecond
 	}
 	return out
+}
+
+// The key of a limit may change together with its keyVisibility.
+func TestOnlyKeysOfRequestsToAPlainLimitAreText(t *testing.T) {
+	c := newClock(t)
+	c.busiest(5)
+	c.ask("secret")
+	c.snapshot.Limit(policy.Name{Namespace: "shop", Policy: "web", Limit: "l"}).PlainKey = true
+	c.ask("\xff" + strings.Repeat("n", 200))
+	var got []string
+	for _, b := range c.clients.Busiest(c.now, 5) {
+		got = append(append(got, b.PlainKey(true)...), b.PlainKey(false)...)
+	}
+	if diff := cmp.Diff([]string{"\uFFFD" + strings.Repeat("n", 99) + "…"}, got); diff != "" {
+		t.Errorf("names (-want +got):\n%s", diff)
+	}
 }
 
 func TestFewRequestsAreAllCounted(t *testing.T) {

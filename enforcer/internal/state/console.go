@@ -1,6 +1,7 @@
 package state
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/console"
 	"github.com/sluice-dev/sluice/enforcer/internal/recent"
@@ -17,12 +18,14 @@ func (e *Reporter) NewConsole() *console.Console {
 	return console.New(console.Options{
 		State:    func() report.State { return e.stateOf(e.report(), nil) },
 		Document: e.document,
-		Peers:    e.consolePeers,
+		Read:     e.reading,
+		Peers:    func() []console.Peer { return e.consolePeers(e.Engine.Report().Peers) },
 		Clients: func() []console.Client {
 			var out []console.Client
+			plain := plainLimits(e.document())
 			for _, b := range e.Observer.Busiest(sharedClients) {
 				c := console.Client{Client: b.Client, PerSecond: b.PerSecond, Use: e.used(b.Client)}
-				c.Key = recent.Shown(b.Key)
+				c.Key, c.PlainKey = recent.Shown(b.Key), b.PlainKey(plain[b.Name])
 				out = append(out, c)
 			}
 			return out
@@ -40,10 +43,40 @@ func (e *Reporter) document() *policy.Document {
 	return nil
 }
 
-// consolePeers lists the other enforcers.
-func (e *Reporter) consolePeers() []console.Peer {
+// plainLimits returns the limits with keyVisibility: Plain. The document may be nil.
+func plainLimits(d *policy.Document) map[inspect.Name]bool {
+	out := map[inspect.Name]bool{}
+	console.EachLimit(d, func(name inspect.Name, _ *policy.Policy, l *policy.Limit) {
+		if l.KeyVisibility == policy.KeyPlain {
+			out[name] = true
+		}
+	})
+	return out
+}
+
+// reading returns the counts of this enforcer, without those of its guests.
+func (e *Reporter) reading() console.Reading {
+	r := e.report()
+	totals := make(map[uint64]console.Totals, len(r.Usage))
+	for id, u := range r.Usage {
+		totals[id] = console.Totals{Admitted: u.Admitted, Limited: u.Limited}
+	}
+	console.EachLimit(e.document(), func(_ inspect.Name, p *policy.Policy, l *policy.Limit) {
+		if l.Mode == policy.Shadow {
+			id := policy.LimitID(p, l)
+			if t, used := totals[id]; used {
+				t.Shadow = true
+				totals[id] = t
+			}
+		}
+	})
+	return console.Reading{Totals: totals, Peers: e.consolePeers(r.Peers)}
+}
+
+// consolePeers describes the other enforcers.
+func (e *Reporter) consolePeers(peers []gossip.Peer) []console.Peer {
 	now, out := e.Now(), []console.Peer{}
-	for _, p := range e.Engine.Report().Peers {
+	for _, p := range peers {
 		out = append(out, console.Peer{Node: string(p.Name), Zone: p.Zone, Connected: p.Heard && now.Sub(p.LastHeard) <= recentPeer})
 	}
 	return out

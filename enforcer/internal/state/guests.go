@@ -36,11 +36,19 @@ func withVersions(guests []report.Guest, r *engine.Report) []report.Guest {
 	return guests
 }
 
-// Shares returns the sampled clients of all capacities, at this enforcer and at its guests.
+// Shares returns the sampled clients of capacities and of limits with keyVisibility: Plain, at this
+// enforcer and at its guests.
 func (e *Reporter) Shares() *inspect.Shares {
 	shares := e.Observer.Shares()
-	if e.Host != nil {
-		shares.Clients = append(shares.Clients, e.Host.Clients()...)
+	if e.Host == nil {
+		return shares
+	}
+	plain := plainLimits(e.document())
+	for _, c := range e.Host.Clients() {
+		if !plain[c.Name] {
+			c.PlainKey = nil // the guest had older policies
+		}
+		shares.Clients = append(shares.Clients, c)
 	}
 	return shares
 }

@@ -181,6 +181,7 @@ func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
 				Calls:        &report.Calls{Admitted: u.AdmittedCalls, Limited: u.LimitedCalls},
 				OverAdmitted: thousandths(r.Gossip.Over[id]), Uncounted: int64(r.Uncounted[id]), Capacity: capacityOf(&p.Limits[j]),
 				Shares: sharesOf(r, id, &p.Limits[j]), Full: now.Sub(r.Shortages[id].Last) < fullTime,
+				PlainKeys: p.Limits[j].KeyVisibility == policy.KeyPlain,
 			})
 		}
 		all = append(all, entry)

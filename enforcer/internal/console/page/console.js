@@ -10,6 +10,7 @@ let paused = false;
 let latest = null; // the last figures
 let latestAt = null;
 let timer = 0;
+let plotsEnd = { server: "", local: 0 }; // the end of the plots by both clocks, which may differ
 
 // number formats a rate. Whole numbers are padded, so that the decimal points are aligned.
 function number(value) {
@@ -18,9 +19,12 @@ function number(value) {
   return small ? text : text + "\u2008\u2007";
 }
 
-const plain = (value) => value.toLocaleString("en", { maximumFractionDigits: value < 10 ? 1 : 0 });
+const plain = Plot.number;
 const count = (n, one) => `${n.toLocaleString("en")} ${one}${n === 1 ? "" : "s"}`;
 const limitName = (l) => `${l.namespace}/${l.policy}`;
+
+// printable escapes characters that are invisible, or that change the order of a text.
+const printable = (name) => name.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, (c) => `\\u{${c.codePointAt(0).toString(16)}}`);
 
 // element returns an element with a class and a text.
 function element(tag, className, text) {
@@ -30,9 +34,15 @@ function element(tag, className, text) {
   return e;
 }
 
-// A cell is a list of parts: {text, kind} or {part, full} for a bar.
+// A cell is a list of parts: {text, kind} or {part, full} for a bar. Or it has a plot.
 function fillCell(td, cell) {
   td.className = cell.kind || "";
+  if (cell.plot) {
+    td.plot ??= new Plot();
+    if (!td.contains(td.plot.element)) td.replaceChildren(td.plot.element);
+    td.plot.draw({ ...cell.plot, when: timeOfStep });
+    return;
+  }
   td.replaceChildren(...cell.parts.map((p) => {
     if (p.part === undefined) return element("span", p.kind, p.text);
     const bar = element("span", p.full ? "bar full" : "bar");
@@ -84,6 +94,28 @@ const nameCell = (l) => ({ parts: [
   { text: `${limitName(l)} · ${l.rate}${l.perClient ? " for each client" : ""}${l.targets ? ` · ${l.targets.join(", ")}` : ""}`, kind: "sub" },
 ] });
 
+// timeOfStep returns the time of a step of the plots, by the clock of the browser.
+function timeOfStep(i) {
+  const { stepSeconds, coverage } = latest.history;
+  const time = (n) => new Date(plotsEnd.local - 1000 * stepSeconds * (coverage.length - n)).toLocaleTimeString("en-GB");
+  return `${time(i)} to ${time(i + 1)}`;
+}
+
+function plotCell(l) {
+  if (!l.plot) return { kind: "wide", parts: [{ text: "…", kind: "quiet" }] };
+  const { stepSeconds, coverage } = latest.history;
+  const minutes = stepSeconds * coverage.length / 60;
+  const series = [
+    { kind: "admitted", label: l.shadow && !l.plot.denied ? "Would admit" : "Admitted", always: true },
+    { kind: "wouldDeny", label: "Would deny", always: l.shadow },
+    { kind: "denied", label: "Denied", always: !l.shadow },
+  ].filter((s) => s.always || l.plot[s.kind]).map((s) => ({ ...s, values: l.plot[s.kind] ?? [] }));
+  return { kind: "wide", plot: {
+    title: `${l.limit} in the last ${minutes} minutes`, length: coverage.length, series, coverage, unit: "/s", lines: 1,
+    ticks: [0, 1, 2, 3].map((i) => ({ at: i / 3, label: i === 3 ? "now" : `−${minutes * (3 - i) / 3} min` })),
+  } };
+}
+
 // use returns a cell with a bar of the used part.
 function use(used, allowed, unit, prefix) {
   if (!allowed) return { kind: "wide", parts: [{ text: "no requests lately", kind: "quiet" }] };
@@ -105,7 +137,7 @@ function showLimits(f) {
   const shown = all.filter((l) => `${limitName(l)}/${l.limit} ${l.domain} ${l.targets ?? ""}`.toLowerCase().includes(wanted));
   $("filter").hidden = all.length <= 10 && !wanted;
   $("limits-none").textContent = wanted ? "No limit has this name." : f.policies ? "All limits are trials." : "No policy is in force, so all requests are admitted.";
-  fill("limits", shown.map((l) => [nameCell(l), rate(l.admittedPerSecond), rate(l.limitedPerSecond, true), usedOfLimit(l)]));
+  fill("limits", shown.map((l) => [nameCell(l), plotCell(l), rate(l.admittedPerSecond), rate(l.limitedPerSecond, true), usedOfLimit(l)]));
   $("limits-more").hidden = !f.moreLimits;
   $("limits-more").textContent = `${count(f.moreLimits || 0, "limit")} with less traffic not shown. kubectl sluice top shows all.`;
 }
@@ -114,7 +146,7 @@ function showTrials(f) {
   fill("trials", f.limits.filter((l) => l.shadow).map((l) => {
     const total = l.admitted + l.limited;
     const share = total ? (100 * l.limited / total).toLocaleString("en", { maximumFractionDigits: 1 }) : 0;
-    return [nameCell(l), rate(l.admittedPerSecond), rate(l.limitedPerSecond, true), { kind: "wide", parts: total
+    return [nameCell(l), plotCell(l), rate(l.admittedPerSecond), rate(l.limitedPerSecond, true), { kind: "wide", parts: total
       ? [{ part: l.limited / total, full: true }, { text: `${plain(l.limited)} of ${plain(total)} (${share} %)`, kind: "sub" }]
       : [{ text: "no requests yet", kind: "quiet" }] }];
   }));
@@ -122,7 +154,7 @@ function showTrials(f) {
 
 function showClients(f) {
   fill("clients", f.clients.map((c) => [
-    text(c.key.map((part) => part || "(empty)").join(", "), "key"),
+    text((c.plainKey ?? c.key).map((part) => printable(part) || "(empty)").join(", "), c.plainKey ? "key name" : "key"),
     { parts: [{ text: c.limit }, { text: limitName(c), kind: "sub" }] },
     { kind: "number", parts: [{ text: number(c.requestsPerSecond) }] },
     use(c.use.used, c.use.allowed, ""),
@@ -174,6 +206,10 @@ function show(f) {
     f.policies === 0 ? "no policy" : f.policies === 1 ? "1 policy" : `${f.policies.toLocaleString("en")} policies`,
     f.policies && f.measured ? (denying ? `${count(denying, "limit")} ${denying === 1 ? "denies" : "deny"} requests now` : "no limit denies requests now") : "",
   ].filter(Boolean).join(" · ");
+  if (plotsEnd.server !== f.history.end) {
+    plotsEnd = { server: f.history.end, local: 1000 * Math.round(Date.now() / 1000 - f.history.ageSeconds) };
+  }
+  $("lacking").hidden = f.history.coverage.every((c) => c === "all");
   showProblems(f);
   showLimits(f);
   showTrials(f);
@@ -200,6 +236,7 @@ async function update() {
     }
     if (!response.ok) throw new Error(`status ${response.status}`);
     latest = await response.json();
+    latest.history ??= { coverage: [] }; // kubectl sluice console may have moved to an enforcer of an older release
     latestAt = new Date();
     setStatus("");
     show(latest);

@@ -4,7 +4,7 @@ metadata: {name: storefront, namespace: shop}
 spec:
   domain: storefront
   limits:
-  - {name: per-client, key: ["request.headers['x-api-key']"], rate: {requests: 10, per: 1s}}
+  - {name: per-customer, key: ["request.headers['x-customer']"], keyVisibility: Plain, rate: {requests: 10, per: 1s}}
   - {name: search, when: ["request.path == '/search'"], key: ["request.headers['x-api-key']"], rate: {requests: 1000, per: 1h}}
 ---
 apiVersion: sluice.dev/v1alpha1
@@ -29,4 +29,4 @@ metadata: {name: checkout-trial, namespace: shop}
 spec:
   domain: storefront
   limits:
-  - {name: per-session, key: ["request.headers['x-api-key']"], mode: Shadow, rate: {requests: 5, per: 1s}}
+  - {name: stricter, key: ["request.headers['x-customer']"], keyVisibility: Plain, mode: Shadow, rate: {requests: 5, per: 1s}}
