@@ -86,7 +86,7 @@ class Plot {
       e.append(Plot.#span("", label));
       return e;
     };
-    const marks = data.ticks.map((t) => mark(t.at > 0.95 ? "x last" : "x", "left", t.at, t.label));
+    const marks = data.ticks.map((t) => mark(t.at > 0.95 ? "x last" : t.at < 0.02 ? "x first" : "x", "left", t.at, t.label));
     for (let i = 0; i <= data.lines; i++) {
       const label = (top * i / data.lines).toLocaleString("en", { notation: "compact", maximumSignificantDigits: 3 });
       marks.push(mark("y", "top", 1 - i / data.lines, i ? label + data.unit : label));
