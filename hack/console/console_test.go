@@ -38,7 +38,7 @@ func TestThePageShowsTheWholePool(t *testing.T) {
 
 	// The first step of the plots ends within 20 seconds after the start of the pool.
 	eventually(t, "the plot has a value", func() error {
-		if tip := p.point("#limits .area", 0.999); !strings.Contains(tip, "Admitted: ") || strings.Contains(tip, "Admitted: 0/s") {
+		if tip := p.point(perCustomer, 0.999); !strings.Contains(tip, "Admitted: ") || strings.Contains(tip, "Admitted: 0/s") {
 			return fmt.Errorf("it says %q", tip)
 		}
 		return nil

@@ -19,6 +19,9 @@ import (
 	"github.com/sluice-dev/sluice/internal/program"
 )
 
+// perCustomer selects the plot of a limit that always admits and denies requests.
+const perCustomer = "#limits tr:nth-child(3) .area"
+
 // checkPlots checks the plots of a console with a history of 15 minutes.
 func checkPlots(t *testing.T, e *program.Enforcer) {
 	t.Helper()
@@ -29,8 +32,8 @@ func checkPlots(t *testing.T, e *program.Enforcer) {
 	p := open(t, server.URL+"/")
 	defer p.close()
 	p.sees("#figures", "−15 min", "now", "data missing", "acme")
-	p.points("#limits .area", 0.001, "No data")
-	p.points("#limits .area", 0.04, "Denied: unknown\nAdmitted: at least ")
+	p.points(perCustomer, 0.001, "No data")
+	p.points(perCustomer, 0.04, "Denied: unknown\nAdmitted: at least ")
 	p.points("#trials .area", 0.5, "Would deny: ")
 	value[bool](p, "document.querySelector('#trials .area').focus(), true")
 	p.do(chromedp.KeyEvent(kb.Home))

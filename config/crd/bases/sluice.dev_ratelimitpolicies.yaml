@@ -319,12 +319,13 @@ spec:
                         KeyVisibility is Hash or Plain. The default is Hash. If you change it, the
                         limit keeps its counts.
 
-                        Hash: only a hash of each client's key is stored. Use it for secrets, such
-                        as API keys.
+                        Hash: only a hash of each client's key is stored or shown. Use it for
+                        secrets, such as API keys.
 
-                        Plain: the key is no secret, such as the name of a customer. A pool with
-                        spec.storage.postgres stores it as text, and the view sluice.usage shows it.
-                        Values above 255 bytes are cut.
+                        Plain: the key is no secret, such as the name of a customer. The console,
+                        kubectl sluice top and kubectl sluice shares name the busiest clients. A pool
+                        with spec.storage.postgres also stores the key as text, and the view
+                        sluice.usage shows it. Stored values above 255 bytes are cut.
                       enum:
                       - Hash
                       - Plain
