@@ -34,9 +34,9 @@ const (
 	minShare     = 0.1 // of both admitted and denied requests
 )
 
-// replayLogFormat is the combined format with milliseconds.
+// replayLogFormat is that of docs/replay.md.
 const replayLogFormat = `log_format timed '$remote_addr - $remote_user [$time_local] "$request" $status $body_bytes_sent ` +
-	`"$http_referer" "$http_user_agent" msec=$msec request_time=$request_time';`
+	`"$http_referer" "$http_user_agent" "$http_x_forwarded_for" msec=$msec request_time=$request_time host=$host http_x_tenant="$http_x_tenant"';`
 
 // checkReplay sends requests through nginx to one enforcer, and compares each status in the log with the decision of a
 // replay. It does nothing without nginx, or if --only leaves it out.

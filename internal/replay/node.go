@@ -16,9 +16,10 @@ const (
 	// warmUp is how long the node runs before the first request. By then it has joined its pool and owns all counters.
 	warmUp = 10 * limit.Second
 
-	// requestsPerTick is the least number of requests between two calls of Tick, which costs as much as dozens of
-	// decisions. Without FairShare, Tick only frees memory, so its time changes no decision.
-	requestsPerTick = 256
+	// Without FairShare, Tick only frees memory, and costs as much as hundreds of decisions. So it waits for
+	// minRequestsPerTick requests. If they leave no holds behind, it waits until they may have filled 1/ticksPerTable of the
+	// engine's table.
+	minRequestsPerTick, ticksPerTable = 256, 256
 
 	// maxIdle is how long a node with FairShare goes on ticking after a request. By then, no client is active any more.
 	maxIdle = 10 * limit.Second
@@ -34,6 +35,7 @@ type node struct {
 
 	tickAt    limit.Instant
 	sinceTick int  // requests
+	perTick   int  // the least number of requests between two calls of Tick
 	fairShare bool // Tick computes the shares, so it must be on time
 
 	reserves bool // a limit has slots, or a cost from the response
@@ -52,6 +54,9 @@ func newNode(snapshot *policy.Snapshot, start limit.Instant, maxKeys int) (*node
 	e.SetView(born, gossip.View{})
 	e.SetPolicy(born, snapshot)
 	n := &node{engine: e, now: start, tickAt: born, reserves: e.HasSlots() || e.HasResponseCosts()}
+	if n.perTick = minRequestsPerTick; !n.reserves {
+		n.perTick = max(minRequestsPerTick, maxKeys/ticksPerTable)
+	}
 	for i := range snapshot.Meters {
 		n.fairShare = n.fairShare || snapshot.Meters[i].Fair != nil
 	}
@@ -85,7 +90,7 @@ func (n *node) setClock(to limit.Instant) {
 		n.tick(n.tickAt)
 	}
 	n.now = max(n.now, to)
-	if n.now >= n.tickAt && (n.fairShare || n.sinceTick >= requestsPerTick) {
+	if n.now >= n.tickAt && (n.fairShare || n.sinceTick >= n.perTick) {
 		n.tick(n.now)
 	}
 }

@@ -93,6 +93,17 @@ func TestFairShareDeniesTheGreedyClient(t *testing.T) {
 	}
 }
 
+func TestFairShareOfSlots(t *testing.T) {
+	var log strings.Builder
+	for i := range 1000 {
+		log.WriteString(line(time.Duration(i)*2*ms, fmt.Sprint("10.0.", i/256, ".", i%256), "/", 200, 120*ms))
+	}
+	r := run(t, web(perAddress(0, "", inFlight(20), func(l *policy.Limit) { l.Algorithm = policy.FairShare })), log.String(), replay.Options{})
+	if admitted := r.Requests - r.Denied; admitted < 300 || admitted > 340 || len(r.Warnings) > 0 { // 20 slots turn over 17 times
+		t.Errorf("%d requests are admitted; warnings: %v", admitted, r.Warnings)
+	}
+}
+
 func TestResult(t *testing.T) {
 	shadow := perAddress(1, "1s", named("trial"), keyed(), func(l *policy.Limit) { l.Mode = policy.Shadow })
 	log := every(ms, 3, bob, 0) + every(ms, 4, alice, 2*second) + every(0, 1, "192.0.2.3", 2500*ms)

@@ -122,7 +122,7 @@ func (r *run) engineWarnings(out *Result) (all []Warning) {
 		add(TooManyClients, "The engine had no room for all clients, and evicted %d counters. So it may have denied too little. Raise --max-clients, and spec.maxKeys of the pool.", report.Store.Evicted)
 	}
 	if r.noRoom > 0 {
-		add(TooManyClients, "The engine had no room to check %d requests. Raise --max-clients, and spec.maxKeys of the pool.", r.noRoom)
+		add(TooManyClients, "The engine had no room to check %d of the requests. Raise --max-clients, and spec.maxKeys of the pool.", r.noRoom)
 	}
 	if slices.ContainsFunc(out.Limits, func(l Limit) bool { return l.ClientsCapped }) {
 		add(TooManyClients, "The log has too many clients to list, so the figures of clients are lower bounds. Raise --max-clients above %d.", r.options.MaxClients)
