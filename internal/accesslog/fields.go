@@ -15,6 +15,7 @@ var (
 	errTime    = errors.New("the time is missing or invalid")
 	errStatus  = errors.New("the status is missing or invalid")
 	errJSON    = errors.New("the line is not one complete JSON object")
+	errReturn  = errors.New("the line has a carriage return inside: save the log with LF or CRLF")
 	errFields  = errors.New("the JSON lacks the fields of Envoy Gateway, Istio, Traefik or Caddy")
 	errCut     = errors.New("the line ends too early")
 )

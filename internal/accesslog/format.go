@@ -37,6 +37,8 @@ func (f Format) check() error {
 func (f *fields) parse(line string) (err error) {
 	f.reset()
 	switch {
+	case strings.IndexByte(line, '\r') >= 0: // no proxy writes one, so these are several lines
+		return errReturn
 	case line[0] == '{':
 		return f.parseJSON(line)
 	case strings.HasPrefix(line, "[") && hasShape(line[1:], "0000-00-00T"):

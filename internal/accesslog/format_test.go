@@ -62,6 +62,7 @@ var lines = []struct{ name, line, want string }{
 	{"TCP", `[2026-03-02T10:00:05.250Z] "- - -" 0 - 0 0 0 - "-" "-" "-" "-" "-"`, "message"},
 	{"no request", strings.Replace(common, "GET /a HTTP/1.1", "-", 1), "message"},
 
+	{"CR as the end of lines", combined + "\r" + combined, errReturn.Error()},
 	{"prose", "hello", errUnknown.Error()},
 	{"no such day", strings.Replace(common, "02/Mar", "30/Feb", 1), errTime.Error()},
 	{"year 9999", strings.Replace(common, "2026", "9999", 1), errTime.Error()},

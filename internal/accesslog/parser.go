@@ -63,7 +63,7 @@ func (p *parser) end() {
 }
 
 func (p *parser) warn(format string, args ...any) {
-	p.recorder.Warnings = append(p.recorder.Warnings, Printable(p.name+" "+fmt.Sprintf(format, args...)))
+	p.recorder.Warnings = append(p.recorder.Warnings, Printable(p.name+" "+fmt.Sprintf(format, args...)+"."))
 }
 
 // parse reads the next line of the input.

@@ -154,10 +154,10 @@ func (r *recorder) finish() {
 	slices.Sort(r.Has.Headers)
 	slices.Sort(r.Has.Redacted)
 	if len(r.Formats) > 1 {
-		r.Warnings = append(r.Warnings, "the lines have several formats: a value that only one of them has is missing from the other requests")
+		r.Warnings = append(r.Warnings, "The lines have several formats. A value that only one of them has is missing from the other requests.")
 	}
 	if 2*r.forwards > min(r.Requests, checkedRequests) {
-		r.Warnings = append(r.Warnings, "most clients have a private address, and X-Forwarded-For names another one: "+
-			"if they are your load balancers, set --trusted-hops to the number of proxies in front of the one that wrote the log")
+		r.Warnings = append(r.Warnings, "Most clients have a private address, and X-Forwarded-For names another one. "+
+			"If they are your load balancers, set --trusted-hops to the number of proxies in front of the one that wrote the log.")
 	}
 }
