@@ -1,14 +1,11 @@
 package plugin
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -56,8 +53,8 @@ func (c Replay) run(ctx context.Context, o *Options) error {
 	if err != nil {
 		return err
 	}
-	if err := c.checkPage(); err != nil {
-		return err
+	if err := page.CheckPath(c.HTML); err != nil {
+		return fmt.Errorf("--html: %w", err)
 	}
 	log, done, err := c.Logs.open(ctx, o)
 	if err != nil {
@@ -96,23 +93,8 @@ func loadPolicies(ctx context.Context, paths []string) (*policy.Snapshot, error)
 	return policy.Compile(policy.New("", all))
 }
 
-// checkPage keeps the page from overwriting other files, as after --html *.log.
-func (c Replay) checkPage() error {
-	if name := strings.ToLower(c.HTML); name == "" || strings.HasSuffix(name, ".html") || strings.HasSuffix(name, ".htm") {
-		return nil
-	}
-	if old, err := os.Stat(c.HTML); err == nil && old.Mode().IsRegular() && old.Size() > 0 {
-		return fmt.Errorf("--html %s would overwrite that file: write a name such as replay.html", c.HTML)
-	}
-	return nil
-}
-
 func (c Replay) writePage(o *Options, r *replay.Result) error {
-	var text bytes.Buffer
-	if err := page.Write(&text, r); err != nil {
-		return err
-	}
-	if err := os.WriteFile(c.HTML, text.Bytes(), 0o644); err != nil {
+	if err := page.WriteFile(c.HTML, r); err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}
 	note := "Wrote " + c.HTML + "."

@@ -26,12 +26,7 @@ type Logs struct {
 }
 
 // LogFormats returns the values of Logs.Format.
-func LogFormats() (names []string) {
-	for _, f := range accesslog.Formats() {
-		names = append(names, string(f))
-	}
-	return names
-}
+func LogFormats() []string { return accesslog.Formats() }
 
 // open returns a reader of the logs, which shows its progress on a terminal. Call done before any other output.
 func (l Logs) open(ctx context.Context, o *Options) (log *accesslog.Reader, done func(), err error) {

@@ -81,7 +81,7 @@ func (r *run) limitWarnings(l *plannedLimit, result *Limit, s accesslog.Summary)
 	return all
 }
 
-// missingValues says which values the limit reads in vain, and with which effect. It returns "" if the log has them all.
+// missingValues says which of the limit's values the log lacks, and what follows. It returns "" if the log has them all.
 func (l *plannedLimit) missingValues(s accesslog.Summary, allKeysEmpty bool) string {
 	c := l.compiled
 	var when, cost expression.Lookups
