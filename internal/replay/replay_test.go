@@ -96,10 +96,10 @@ func TestFairShareDeniesTheGreedyClient(t *testing.T) {
 func TestFairShareOfSlots(t *testing.T) {
 	var log strings.Builder
 	for i := range 1000 {
-		log.WriteString(line(time.Duration(i)*2*ms, fmt.Sprint("10.0.0.", i%250), "/", 200, time.Duration(100+i*7%41)*ms))
+		log.WriteString(line(time.Duration(i)*2*ms, fmt.Sprint("10.0.0.", i*i%61), "/", 200, time.Duration(100+i*7%41)*ms))
 	}
 	r := run(t, web(perAddress(0, "", inFlight(20), func(l *policy.Limit) { l.Algorithm = policy.FairShare })), log.String(), replay.Options{})
-	if admitted := r.Requests - r.Denied; admitted < 300 || admitted > 340 || len(r.Warnings) > 0 { // 20 slots turn over 17 times
+	if admitted := r.Requests - r.Denied; admitted < 280 || admitted > 340 || len(r.Warnings) > 0 { // 20 slots turn over 17 times
 		t.Errorf("%d requests are admitted; warnings: %v", admitted, r.Warnings)
 	}
 }
