@@ -132,8 +132,13 @@ alerts: ## Check the alerts with promtool, and run their tests
 	promtool=$$(hack/monitoring/promtool.sh) && cd hack/monitoring && PROMTOOL=$$promtool go test -count 1 -run Promtool -v ./...
 
 .PHONY: console
-console: build ## Test the console in headless Chromium (20 seconds); SCREENSHOTS=FOLDER keeps pictures of it
+console: build ## Test the console and the page of a replay in headless Chromium (35 seconds); SCREENSHOTS=FOLDER keeps pictures of them
 	chromium=$$(hack/console/chromium.sh) && cd hack/console && CHROMIUM=$$chromium SCREENSHOTS='$(abspath $(SCREENSHOTS))' go test -count 1 -v ./...
+
+.PHONY: pictures
+pictures: SCREENSHOTS = bin
+pictures: console ## Write docs/images from the pages that make console tests; the console's history is invented
+	cp bin/console.png bin/replay.png docs/images/
 
 .PHONY: http-examples
 http-examples: ## Type-check, lint and run the Python and TypeScript of docs/http.md; needs pip and npm

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -20,9 +21,9 @@ func TestThePageShowsTheWholePool(t *testing.T) {
 	p.sees("#summary", "Figures of all 3 enforcers · 4 policies", "deny requests now")
 	p.sees("#limits", "per-customer", "shop/storefront · 10 per 1s for each client", "fullest client: 10 of 10", "of 80/s")
 	p.sees("#trials", "stricter", "shop/checkout-trial", "%)")
-	p.sees("#clients", "acme", fmt.Sprintf("#%.4x", sha256.Sum256([]byte("secret-of-globex"))))
+	p.sees("#clients", "acme", fmt.Sprintf("#%.4x", sha256.Sum256([]byte("secret-0"))))
 	p.sees("#enforcers", "enforcer-1\nserves this page", "enforcer-3", "all 2 others")
-	if text := value[string](p, "document.body.innerText"); strings.Contains(text, "secret-of") {
+	if text := value[string](p, "document.body.innerText"); strings.Contains(text, "secret-") {
 		t.Error("the page shows a key of a limit with keyVisibility: Hash")
 	}
 	checkPlots(t, pool[0])
@@ -38,7 +39,7 @@ func TestThePageShowsTheWholePool(t *testing.T) {
 
 	// The first step of the plots ends within 20 seconds after the start of the pool.
 	eventually(t, "the plot has a value", func() error {
-		if tip := p.point(perCustomer, 0.999); !strings.Contains(tip, "Admitted: ") || strings.Contains(tip, "Admitted: 0/s") {
+		if tip := p.point(perCustomer, 0.999); !regexp.MustCompile(`Admitted: [1-9]`).MatchString(tip) {
 			return fmt.Errorf("it says %q", tip)
 		}
 		return nil

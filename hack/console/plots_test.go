@@ -46,7 +46,7 @@ func checkPlots(t *testing.T, e *program.Enforcer) {
 }
 
 // inventHistory replaces the history in an enforcer's figures, because a test cannot wait 15 minutes. The plots
-// begin with a gap, and end at the real rates.
+// begin with a gap, and end near the real rates.
 func inventHistory(resp *http.Response) error {
 	if resp.Request.URL.Path != "/v1/figures" {
 		return nil
@@ -64,7 +64,7 @@ func inventHistory(resp *http.Response) error {
 		admitted, limited := make([]float64, steps), make([]float64, steps)
 		for i := range steps {
 			surge := 1 / (1 + math.Exp(float64(58-i)/1.5)) // a client begins to send too much
-			admitted[i] = l["admittedPerSecond"].(float64) * (0.62 + 0.3*surge + 0.05*math.Sin(float64(i+9*n)/6) + 0.1*noise.Float64())
+			admitted[i] = max(1, l["admittedPerSecond"].(float64)) * (0.62 + 0.3*surge + 0.05*math.Sin(float64(i+9*n)/6) + 0.1*noise.Float64())
 			limited[i] = l["limitedPerSecond"].(float64) * max(0, surge*(0.9+0.3*noise.Float64())-0.05)
 		}
 		kind := "denied"

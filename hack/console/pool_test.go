@@ -66,7 +66,8 @@ func ask(ctx context.Context, e *program.Enforcer, domain, path, client string) 
 		return
 	}
 	for name, value := range map[string]string{
-		"X-Customer": client, "X-Api-Key": "secret-of-" + client, "X-Forwarded-For": fmt.Sprintf("203.0.113.%d", len(client)), "X-Forwarded-Uri": path,
+		"X-Customer": client, "X-Api-Key": fmt.Sprint("secret-", len(client)%2),
+		"X-Forwarded-For": "203.0.113.7", "X-Forwarded-Uri": path,
 	} {
 		req.Header.Set(name, value)
 	}

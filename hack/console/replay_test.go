@@ -14,8 +14,8 @@ import (
 )
 
 // dayOfAShop returns an access log in the combined format. Most requests come by day. A crawler comes at night, and
-// somebody guesses passwords in the afternoon. The extra lines are at its end.
-func dayOfAShop(extra ...string) *bytes.Buffer {
+// somebody guesses passwords in the afternoon.
+func dayOfAShop() *bytes.Buffer {
 	var log bytes.Buffer
 	random, midnight := rand.New(rand.NewPCG(1, 2)), time.Date(2026, 3, 9, 0, 0, 0, 0, time.UTC)
 	var now time.Time
@@ -41,9 +41,6 @@ func dayOfAShop(extra ...string) *bytes.Buffer {
 			request(0.2, "203.0.113.77", "POST /login")
 		}
 	}
-	for _, line := range extra {
-		request(30, "192.0.2.1", line)
-	}
 	return &log
 }
 
@@ -68,15 +65,15 @@ func TestThePageOfAReplay(t *testing.T) {
 	p.points("#limit-1 .area", 0.999, "Mar 9, 23:")
 	p.point("h1", 0)
 	p.looksEverywhere("replay")
-	p.picture("replay", 900)
+	p.picture("replay", 935)
 	p.isClean()
 }
 
 func TestTextFromALogStaysText(t *testing.T) {
 	chromium(t)
 	const tag = `</script><svg/onload=document.title='ran'><img/src=x>`
-	log := dayOfAShop("GET /" + tag + strings.Repeat("W", 200))
-	log.WriteString(markup + "\n")
+	line := `192.0.2.1 - - [09/Mar/2026:08:00:00 +0000] "GET /` + tag + strings.Repeat("W", 200) + ` HTTP/1.1" 200 512 "-" "curl/8"` + "\n"
+	log := bytes.NewBufferString(strings.Repeat(line, 200) + markup + "\n")
 	p := openReplay(t, log, "paths.yaml")
 	p.sees("#limit-0", "document.title='ran'")
 	p.sees("#log", "unreadable: 1", "onerror=")

@@ -2,9 +2,6 @@
 
 // Plot draws stacked amounts over time. The pointer and the arrow keys show the values of one step.
 class Plot {
-  // minHeight is the height of the smallest value above zero, in percent. So a rare denial stays visible.
-  static minHeight = 2;
-
   #data = null;
   #at = -1; // the step whose values are shown
 
@@ -61,14 +58,19 @@ class Plot {
     const svg = document.createElementNS("http://www.w3.org/2000/svg", "svg");
     svg.setAttribute("viewBox", `0 0 ${data.length} 100`);
     svg.setAttribute("preserveAspectRatio", "none");
-    svg.style.overflow = "visible";
+    const addPath = (className, d) => {
+      const path = svg.appendChild(document.createElementNS(svg.namespaceURI, "path"));
+      path.setAttribute("class", className);
+      path.setAttribute("d", d);
+    };
     for (const s of data.series) {
-      const below = base.map((y, i) => `V${(100 - y).toFixed(1)}H${i}`).reverse().join("");
-      base.forEach((_, i) => { base[i] += value(s, i) > 0 ? Math.max(Plot.minHeight, 100 * value(s, i) / top) : 0; });
-      const path = document.createElementNS(svg.namespaceURI, "path");
-      path.setAttribute("class", s.kind);
-      path.setAttribute("d", `M0 100${base.map((y, i) => `V${(100 - y).toFixed(1)}H${i + 1}`).join("")}${below}Z`);
-      svg.append(path);
+      const y = (i) => (100 - 100 * base[i] / top).toFixed(1);
+      const below = base.map((_, i) => `V${y(i)}H${i}`).reverse().join("");
+      base.forEach((_, i) => { base[i] += value(s, i); });
+      addPath(s.kind, `M0 100${base.map((_, i) => `V${y(i)}H${i + 1}`).join("")}${below}Z`);
+      // The edge keeps a value visible that may be lower or narrower than a pixel, such as a rare denial.
+      const faint = (i) => value(s, i) > 0 && (value(s, i) < top / 25 || !value(s, i - 1) && !value(s, i + 1));
+      addPath(`${s.kind} edge`, base.map((_, i) => faint(i) ? `M${i} ${y(i)}h1` : "").join(""));
     }
     this.drawing.replaceChildren(...Plot.#axes(data, top), svg, ...Plot.#hatches(data.length, coverage));
     this.area.setAttribute("aria-label", `${data.title}. The highest value is ${Plot.number(highest)}${data.unit}. The arrow keys read each value.`);
