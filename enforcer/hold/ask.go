@@ -157,7 +157,7 @@ func (n *Node) InUse(a Ask) limit.Amount {
 	if pending := n.asks.byNumber[a.Number]; pending != nil && pending.result != Waiting {
 		return limit.Amount(pending.inUse)
 	}
-	return limit.Amount(n.unavailable(a.Hold, a.Parts))
+	return limit.Amount(n.unavailableTo(&a))
 }
 
 // forgetAsks removes the Asks that were answered some time ago.
@@ -193,7 +193,7 @@ func (n *Node) sendAsks(now limit.Instant) {
 			n.finish(now, a, NoAnswer, 0)
 		case n.owns(a.Hold):
 			if result := n.apply(now, &a.Ask, self); result != Waiting {
-				n.finish(now, a, result, n.unavailable(a.Hold, a.Parts))
+				n.finish(now, a, result, n.unavailableTo(&a.Ask))
 			}
 		case p != nil && !n.minority && a.sentTo == nil && p.asks < askWindow:
 			a.sentTo, a.sentAt, a.sends = p, now, a.sends+1

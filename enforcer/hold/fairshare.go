@@ -33,9 +33,23 @@ func (n *Node) sharesOf(limitID uint64) *fair.Slots {
 // admits reports whether a slot is free for an Ask.
 func (n *Node) admits(a Ask) bool {
 	if c, ok := clientOf(a.Hold, a.Parts); ok && n.capacities[c.Limit] != nil {
-		return n.sharesOf(c.Limit).Admits(n.capacities[c.Limit], c.Key, c.Variant)
+		admits := n.sharesOf(c.Limit).Admits(n.capacities[c.Limit], c.Key, c.Variant)
+		if n.denied = 0; !admits {
+			n.denied = a.Number
+		}
+		return admits
 	}
 	return limit.Amount(n.slots[a.Hold.Hi].inUse) < a.Most
+}
+
+// unavailableTo is unavailable for the answer to an Ask. A denial may set a slot aside for the client's next request.
+// The answer must not show that slot as free, or the denial would look like a full table.
+func (n *Node) unavailableTo(a *Ask) int {
+	if n.denied != 0 && n.denied == a.Number {
+		n.denied = 0
+		return int(a.Most)
+	}
+	return n.unavailable(a.Hold, a.Parts)
 }
 
 // unavailable returns the slots of a counter that a client cannot take: those in use, and those that

@@ -114,6 +114,7 @@ type Node struct {
 
 	capacities map[uint64]*fair.Rule  // by limit
 	shares     map[uint64]*fair.Slots // the same
+	denied     uint64                 // number of the Ask that shares have just denied, see unavailableTo
 
 	keepsChanges bool
 	changes      map[ID]struct{} // since the last TakeChanges

@@ -111,7 +111,7 @@ func (n *Node) receiveAsk(now limit.Instant, p *peer, a *Ask) {
 	}
 	n.lastAsk = now
 	if result := n.apply(now, a, p.Number); result != Waiting {
-		n.send(p, appendAnswer(n.message[:0], a.Number, result, n.unavailable(a.Hold, a.Parts)))
+		n.send(p, appendAnswer(n.message[:0], a.Number, result, n.unavailableTo(a)))
 	}
 }
 

@@ -137,7 +137,7 @@ func (r *run) decide(e *accesslog.Entry) {
 		r.http.Route = r.route(e.HTTP.Route)
 		r.request.Domain = r.http.Route.Domain()
 	}
-	if hadRoom := r.node.decide(&r.request, &r.answer, e.Status, e.Duration); !hadRoom || r.lackedRoom() {
+	if hadRoom := r.node.decide(&r.request, &r.answer, e.Status, e.Duration); !hadRoom || r.answer.Unavailable() {
 		r.noRoom++
 	}
 	now, denied := r.node.now, r.answer.Outcome == request.Denied
@@ -159,13 +159,6 @@ func (r *run) decide(e *accesslog.Entry) {
 	if r.options.Decided != nil {
 		r.options.Decided(e, denied)
 	}
-}
-
-// lackedRoom reports whether a full table has denied the last request. The engine also calls some ordinary denials of shared
-// slots unavailable.
-func (r *run) lackedRoom() bool {
-	q := r.answer.Verdict.Quota
-	return r.answer.Unavailable() && (q == nil || !q.FairShare)
 }
 
 func (r *run) countsOf(q *request.Quota) *limitCounts {
