@@ -33,7 +33,8 @@ func result(text string) *replay.Result {
 				Name: text, Rate: text, Key: []string{text}, Requests: 12345, Denied: 100, Clients: 40, DeniedClients: 3, Series: series,
 				MostDenied: []replay.Client{{Key: []string{text, ""}, Requests: 100, Denied: 100, FirstDenied: at, LastDenied: at.Add(24 * time.Hour)}},
 			},
-			{Name: text, Skipped: text}, {Name: text},
+			{Name: text, Skipped: text},
+			{Name: text},
 		},
 	}
 }
