@@ -156,7 +156,7 @@ func (s *session) advance(r *roster, m *engine.Members) {
 // progress is the time before which the pool has all rows of the other pools.
 type progress struct {
 	until        limit.Instant
-	next, nextAt limit.Instant // what their heartbeats said, and when
+	next, nextAt limit.Instant // the value in their heartbeats, and when it was read
 }
 
 // advance takes the time until which the other pools have written their rows. It applies only after a later poll,

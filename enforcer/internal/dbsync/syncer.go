@@ -65,7 +65,7 @@ type Syncer struct {
 
 	// The rest belongs to Run, and to the loops of its session.
 	writer, poller, tender connection
-	found                  space // what Open has found for the pool
+	found                  space // the space of the pool, as Open has found it
 	startedWithout         bool  // Open did not reach the database
 
 	mu         sync.Mutex

@@ -15,7 +15,7 @@ const database = -2
 
 // Stored says which rows a database has. It is immutable.
 type Stored struct {
-	// Lists makes the node list its changes for TakeChanges. Turn it off while nobody takes them, and compare
+	// Lists makes the node list its changes for TakeChanges. Turn it off while the database is down, and compare
 	// all records afterwards.
 	Lists bool
 
