@@ -140,3 +140,20 @@ func TestASeedDeterminesItsScript(t *testing.T) {
 		t.Errorf("%d seeds give only %d scripts", seeds, len(distinct))
 	}
 }
+
+func TestOnlyOneSlotIsExcusedByLostFrames(t *testing.T) {
+	for _, c := range []struct {
+		onUnreachable string
+		late          int
+		lawful        bool
+	}{{"Admit", 1, true}, {"Admit", 2, false}, {"Deny", 1, false}} {
+		late := reserves(c.late)
+		for _, call := range late {
+			call.Deadline, call.To = envoyDeadline, call.From+envoyDeadline*3/4
+		}
+		h := historyOf(Limit{Kind: Slots, OnUnreachable: c.onUnreachable}, reserves(slots), late)
+		if got := h.Violations(); slices.ContainsFunc(got, func(v Violation) bool { return v.Law == Bound }) == c.lawful {
+			t.Errorf("%d slots too many with %s: the violations are %v", c.late, c.onUnreachable, got)
+		}
+	}
+}

@@ -46,14 +46,18 @@ func (h *History) mayBeLost(reserve *Call, by time.Duration) bool {
 // checkSlotsInUse counts the slots in use whenever another one was granted.
 func (a *account) checkSlotsInUse() string {
 	var open []slotUse
+	var unanswered *Call // two lost frames in a row take longer than a deadline, but that is too rare to happen twice
 	for _, u := range a.slotUses() {
+		if c := u.reserve; unanswered == nil && c.Deadline > 0 && c.To-c.From >= c.Deadline*3/4 && !a.mayLackOwner(c) {
+			unanswered = c
+		}
 		open = append(slices.DeleteFunc(open, func(o slotUse) bool { return o.To <= u.From }), u)
 		size := a.sizeAt(u.From)
 		counted, withoutOwner := 0.0, 0.0
 		for _, o := range open {
 			switch {
 			case a.mayBeLost(o.reserve, u.From):
-			case a.onUnreachable() != "Deny" && a.mayLackOwner(o.reserve):
+			case a.onUnreachable() != "Deny" && (o.reserve == unanswered || a.mayLackOwner(o.reserve)):
 				withoutOwner++
 			default:
 				counted++
