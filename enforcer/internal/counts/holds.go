@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -80,7 +81,7 @@ func (s *Store) dropHolds() {
 func (s *Store) EachHold(f func(at limit.Instant, value []byte)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, k := range slices.SortedFunc(maps.Keys(s.holds.values), compareKeys) {
+	for _, k := range slices.SortedFunc(maps.Keys(s.holds.values), record.CompareKeys) {
 		if at, value, err := unseal(s.holds.values[k]); err == nil {
 			f(limit.Instant(at), value)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -243,7 +244,7 @@ func (s *Store) All() iter.Seq2[limit.Key, Count] {
 	return func(yield func(limit.Key, Count) bool) {
 		for part := range partCount {
 			counts := s.copyPart(part)
-			for _, k := range slices.SortedFunc(maps.Keys(counts), compareKeys) {
+			for _, k := range slices.SortedFunc(maps.Keys(counts), record.CompareKeys) {
 				if !yield(k, counts[k]) {
 					return
 				}
@@ -251,8 +252,6 @@ func (s *Store) All() iter.Seq2[limit.Key, Count] {
 		}
 	}
 }
-
-func compareKeys(a, b limit.Key) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
 
 func (s *Store) copyPart(part int) map[limit.Key]Count {
 	s.mu.Lock()

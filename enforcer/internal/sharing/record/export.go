@@ -30,9 +30,6 @@ func (a *RowID) Compare(b *RowID) int {
 // CompareKeys orders keys like their binary form.
 func CompareKeys(a, b limit.Key) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cmp.Compare(a.Lo, b.Lo)) }
 
-// PartOf returns the one of the Parts that has a key. Parts are in the order of their keys.
-func PartOf(k limit.Key) int { return partOf(k) }
-
 // LastKeyOf returns the highest key of one of the Parts.
 func LastKeyOf(part int) limit.Key {
 	return limit.Key{Hi: uint64(part+1)<<(64-partBits) - 1, Lo: math.MaxUint64}

@@ -68,7 +68,7 @@ func (n *Node) Restore(now limit.Instant, b []byte) (changed int, err error) {
 
 func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool, f func(*shard, *record, rows)) error {
 	return decodeGroups(b, func(key limit.Key, in rows, _ []byte) {
-		if len(in) == 0 || wanted != nil && !wanted(partOf(key)) {
+		if len(in) == 0 || wanted != nil && !wanted(PartOf(key)) {
 			return
 		}
 		sh := n.shardOf(key)

@@ -87,9 +87,10 @@ type shard struct {
 	evicted uint64
 }
 
-func partOf(k limit.Key) int { return int(k.Hi >> (64 - partBits)) }
+// PartOf returns the number of the part that has a key. The Parts are in the order of their keys.
+func PartOf(k limit.Key) int { return int(k.Hi >> (64 - partBits)) }
 
-func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[partOf(k)] }
+func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[PartOf(k)] }
 
 // open returns the record of a key, and creates it if necessary. A full table evicts another one.
 func (n *Node) open(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *record {
