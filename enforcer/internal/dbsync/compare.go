@@ -36,7 +36,6 @@ func (s *session) followOwners() bool {
 	}
 	if gained := *owned != *old && next.partitions != (record.Partitions{}); gained || s.table == nil {
 		s.comparison = next
-		s.comparing.Store(true)
 	}
 	s.table, s.owned = table, owned
 	return *owned != *old
@@ -64,7 +63,6 @@ func (s *session) compare(ctx context.Context) error {
 	s.noteAdvance()
 	if c.after = last; last == lastKey {
 		s.comparison = nil
-		s.comparing.Store(false)
 		s.compared.Store(true)
 		s.setStored(func(st *record.Stored) { st.Behind = false })
 		s.noteProgress()

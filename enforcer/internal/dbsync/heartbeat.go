@@ -70,7 +70,7 @@ func (s *session) sendHeartbeat(ctx context.Context, stopped bool) error {
 	if seed.Value != s.seed {
 		return errChanged
 	}
-	if s.heartbeatAt = s.Now().Add(heartbeatInterval); !s.comparing.Load() {
+	if s.heartbeatAt = s.Now().Add(heartbeatInterval); s.comparison == nil {
 		s.writtenUntil = limit.Instant(s.wroteAt.Load())
 	}
 	if s.heartbeat == 0 {

@@ -30,8 +30,7 @@ type session struct {
 	// The times before which the loops have written and read all changes, and when the written rows of long limits expire.
 	wroteAt, polledAt, expiresAt atomic.Int64
 
-	// compared means that the first comparison has ended, and comparing that any is running.
-	compared, comparing atomic.Bool
+	compared atomic.Bool // the first comparison has ended
 
 	cursor string // of poll: the snapshot of the last one
 
