@@ -109,12 +109,11 @@ func (h *handler) client(r *http.Request, hops int) string {
 	client := r.RemoteAddr
 	list := strings.Join(r.Header["X-Forwarded-For"], ",")
 	for entries := 1; list != ""; entries++ {
-		i := strings.LastIndexByte(list, ',')
-		addr, ok := canonical.Address(list[i+1:])
+		rest, entry, addr, ok := canonical.CutForwarded(list)
 		if !ok {
 			break
 		}
-		client, list = list[i+1:], list[:max(i, 0)]
+		client, list = entry, rest
 		if entries == hops || hops == 0 && !h.trusted(addr) {
 			break
 		}

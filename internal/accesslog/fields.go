@@ -122,11 +122,11 @@ func (f *fields) trust(hops int) {
 			continue
 		}
 		for list := f.headers[i].Value; list != "" && hops > 0; hops-- {
-			comma := strings.LastIndexByte(list, ',')
-			if _, ok := canonical.Address(list[comma+1:]); !ok {
+			rest, entry, _, ok := canonical.CutForwarded(list)
+			if !ok {
 				return
 			}
-			f.client, list = list[comma+1:], list[:max(comma, 0)]
+			f.client, list = entry, rest
 		}
 	}
 }
