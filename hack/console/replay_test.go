@@ -14,7 +14,7 @@ import (
 )
 
 // dayOfAShop returns an access log in the combined format. Most requests come by day. A crawler comes at night, and
-// somebody guesses passwords in the afternoon.
+// an attacker guesses passwords in the afternoon.
 func dayOfAShop() *bytes.Buffer {
 	var log bytes.Buffer
 	random, midnight := rand.New(rand.NewPCG(1, 2)), time.Date(2026, 3, 9, 0, 0, 0, 0, time.UTC)

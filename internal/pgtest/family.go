@@ -10,7 +10,7 @@ import (
 
 // Each process of PostgreSQL has its own process group, so signals go to the postmaster and to each of its children.
 
-// freezeFamily stops the postmaster first, so that it starts no more children. It returns the children.
+// freezeFamily stops the postmaster first, so that it cannot start another child. It returns the children.
 func freezeFamily(postmaster int) ([]int, error) {
 	if err := signal(syscall.SIGSTOP, postmaster); err != nil {
 		return nil, err

@@ -12,14 +12,14 @@ import (
 	"sync"
 )
 
-// nobody is the user and group of a server that root starts. PostgreSQL refuses to run as root.
+// PostgreSQL refuses to run as root, so root starts it with this user ID and group ID.
 const nobody = 65534
 
 // programs is an installation of PostgreSQL.
 type programs struct {
 	dir     string
 	asOwner []string // runs a command as the owner of the server's files
-	chown   bool     // that owner is nobody
+	chown   bool     // the files need another owner than this process
 }
 
 var findPrograms = sync.OnceValues(func() (programs, error) {

@@ -31,7 +31,7 @@ type Share struct {
 	Warnings []string `json:"warnings,omitempty"` // problems of proxies, and with the API server
 	Peers    []Peer   `json:"peers"`              // the other enforcers, as this one sees them
 
-	// HasPast reports whether the enforcer keeps a history. Those of older releases do not.
+	// HasPast reports whether the enforcer keeps a history. Older releases keep none.
 	HasPast bool `json:"hasPast,omitempty"`
 
 	// Measured reports whether the rates are known. It takes two questions.

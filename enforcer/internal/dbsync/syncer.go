@@ -70,7 +70,7 @@ type Syncer struct {
 
 	mu         sync.Mutex
 	stored     record.Stored
-	advancedAt limit.Instant // when the first comparison last advanced
+	advancedAt limit.Instant // when a comparison last advanced
 	syncedAt   limit.Instant
 	status     report.Database // without SyncAge and Unwritten
 	conflict   string          // another pool has the same name

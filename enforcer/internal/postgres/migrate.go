@@ -14,7 +14,7 @@ import (
 // The file migrations/N.sql changes the schema from version N-1 to N. A released file never changes.
 //
 // Enforcers of earlier releases go on using the new schema, in a rollout and after a rollback. A migration that
-// breaks them must say so: UPDATE sluice.schema_version SET oldest = N.
+// breaks them must lock them out with UPDATE sluice.schema_version SET oldest = N.
 //
 //go:embed migrations/*.sql
 var migrationFiles embed.FS

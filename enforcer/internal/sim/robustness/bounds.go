@@ -49,9 +49,9 @@ func (e *Event) losesBoth() bool {
 // missesDatabase reports whether the pool may lack counts that it cannot read from the database during the event.
 func (e *Event) missesDatabase() bool { return e.Outage != "" && e.losesBoth() && e.Kind != Split }
 
-// unstored returns the time of the decisions that are lost if the event misses the database: those that it did not
-// get, and those that the pool made without its counts. Enforcers that all start without it have another hash
-// seed, and drop their counts when they take the stored one.
+// unstored returns the interval whose decisions are lost if the event happens during an outage of the database. It
+// includes the time in which the pool runs without its stored counts: enforcers that all start during an outage
+// have another hash seed, and drop their counts when they take the stored one.
 func (e *Event) unstored() Interval {
 	if e.Outage == RestoreDatabase {
 		return Interval{0, e.To + unreplicated}

@@ -11,7 +11,7 @@ import (
 // The faults of the database.
 const (
 	KillDatabase    FaultKind = "killDatabase"    // it crashes, and starts again
-	CutDatabase     FaultKind = "cutDatabase"     // its packets are dropped: those of Count enforcers, or else of all
+	CutDatabase     FaultKind = "cutDatabase"     // Count enforcers cannot reach it; 0 means all
 	FreezeDatabase  FaultKind = "freezeDatabase"  // it gets no CPU time
 	RestoreDatabase FaultKind = "restoreDatabase" // it crashes, and starts from a backup that is older than the first fault
 )
@@ -41,7 +41,7 @@ type Database interface {
 	// SaveDatabase makes the backup that RestoreDatabase restores.
 	SaveDatabase(done func())
 
-	// BreakDatabase begins a fault, and RepairDatabase ends it. CutDatabase affects the nodes, or all if there are none.
+	// BreakDatabase begins a fault, and RepairDatabase ends it. CutDatabase affects the listed nodes. An empty list means all.
 	BreakDatabase(kind FaultKind, nodes []int, done func())
 	RepairDatabase(kind FaultKind, done func())
 
