@@ -192,6 +192,7 @@ func (n *Node) round(now limit.Instant, v *view, out Outbox) (next limit.Span) {
 	}
 	n.rescanLedgers()
 	n.sendAsks(now, v, out)
+	v.forgetUnneededAsks(now)
 	n.sendLedgers(now, v, out)
 	n.finishHandovers(now, v)
 	n.sendClaims(now, v, out)

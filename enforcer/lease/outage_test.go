@@ -1,6 +1,7 @@
 package lease_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -123,5 +124,34 @@ func TestTheWindowBoundsFramesToASilentOwner(t *testing.T) {
 	}
 	if got := sentWithin(sec); got > window {
 		t.Errorf("%d frames in the second after that, want at most %d", got, window)
+	}
+}
+
+// A node with an outdated view asks a node that no longer owns the key, and gets no answer. That node still owns other keys.
+func TestAFormerOwnerDoesNotCountAsUnreachable(t *testing.T) {
+	p := newPool(t, 1, 3, bucket(100, month, 100))
+	p.policy = lease.Admit
+	asker, former := p.nodes[0], p.nodes[1]
+	var keys []uint64
+	for key := uint64(0); len(keys) < 50; key++ {
+		key = p.keyOwnedBy(former, key)
+		keys = append(keys, key)
+	}
+	newcomer := p.join()
+	for _, m := range p.nodes[1:] {
+		m.updateView()
+	}
+	p.world.Run(2 * sec)
+	moved := keys[slices.IndexFunc(keys, func(k uint64) bool { return p.owner(k) == newcomer })]
+	kept := keys[slices.IndexFunc(keys, func(k uint64) bool { return p.owner(k) == former })]
+	former.request(kept, 100)
+	p.world.Run(sec)
+
+	asker.request(moved, 1)
+	p.world.Run(10 * ms)
+	asker.updateView()
+	p.world.Run(2 * sec)
+	if got := asker.admittedOf(kept, 10); got > 0 {
+		t.Errorf("%d requests of a client without tokens were admitted, although its owner can be reached", got)
 	}
 }

@@ -97,8 +97,12 @@ func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) (hadRo
 		return true
 	}
 	h.registerWith(now, owner, &n.generations)
+	due := h.shouldAsk(now, v.poolSize)
+	if due || h.attempts > 0 {
+		p.neededAt = now
+	}
 	switch {
-	case !h.shouldAsk(now, v.poolSize), h.attempts > 0 && p.asks.isQueued(h.askedAt):
+	case !due, h.attempts > 0 && p.asks.isQueued(h.askedAt):
 		return true
 	case p.asks.inFlight >= askWindow, p.silent.Load() && now < p.nextProbe:
 		return false
@@ -127,6 +131,17 @@ func (n *Node) findSilentOwners(now limit.Instant, v *view) {
 		}
 		if p.silent.Load() {
 			n.stats.Silent++
+		}
+	}
+}
+
+// forgetUnneededAsks stops waiting for peers whose answer no holder needs any more. A former owner never answers an
+// Ask for a key that has moved, and would count as silent for the keys that it still owns.
+func (v *view) forgetUnneededAsks(now limit.Instant) {
+	for _, p := range v.sorted {
+		if p.waitingSince != 0 && now.Sub(p.neededAt) > unneededAfter {
+			p.waitingSince = 0
+			p.silent.Store(false)
 		}
 	}
 }

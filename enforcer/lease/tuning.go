@@ -115,6 +115,11 @@ const (
 	// exceed the limit.
 	silentAfter = 500 * limit.Millisecond
 
+	// unneededAfter is how long a node waits for a peer after the last holder has stopped asking it. Larger than
+	// silentAfter: a former owner counts as unreachable. Smaller: a round with very many Asks may not get to those
+	// for a crashed owner in this time, so requests wait for that owner again.
+	unneededAfter = 2 * maxAskInterval
+
 	// promptTime is how long after an Ask the driver reads each frame at once (see
 	// Node.Prompt). Later, frames that arrive within 1 ms are read together. Larger: an idle
 	// node wakes up more often. Smaller: requests that come less often than this may wait 1 ms

@@ -136,6 +136,7 @@ type peer struct {
 
 	silent       atomic.Bool   // it does not answer Asks
 	waitingSince limit.Instant // time of the oldest unanswered Ask, or 0
+	neededAt     limit.Instant // when a holder last waited for its answer, or wanted to ask it
 	nextProbe    limit.Instant // when to ask a silent peer again
 }
 
