@@ -147,7 +147,7 @@ func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64)
 	}
 	settle := Ask{Op: Settle, Hold: take.Hold, Number: number}
 	if result == Full && (asked == nil || asked.sends <= 1) {
-		settle = settle.WithoutMemory() // no Take is on its way, so the owner need not remember this
+		settle = settle.WithoutMemory() // only the network can repeat the Take, so the owner needs no record
 	}
 	n.Do(now, settle, nil)
 }

@@ -2,8 +2,13 @@ package hold
 
 import "testing"
 
-// The owner answers the first of two Takes with Full. The second one arrives after the Settle, when a slot is free.
+// The owner answers a Take with Full. Another copy of the Take arrives after the Settle, when a slot is free.
 func TestALateTakeAfterFullLeaksNoSlot(t *testing.T) {
+	t.Run("the asker has sent it twice", func(t *testing.T) { testLateTake(t, false) })
+	t.Run("the network has repeated it", func(t *testing.T) { testLateTake(t, true) })
+}
+
+func testLateTake(t *testing.T, repeated bool) {
 	now := began
 	asker, owner := New(Options{Life: 1, MaxHolds: 10}), New(Options{Life: 1, MaxHolds: 10})
 	first, take := takeOfClient(0), takeOfClient(0)
@@ -17,15 +22,17 @@ func TestALateTakeAfterFullLeaksNoSlot(t *testing.T) {
 	}
 	asker.Do(now, take, nil)
 	var late recorder
-	for ; late.count(t, kindAsk) == 0; now = now.Add(interval) {
-		asker.Tick(now, &late)
+	for asker.Tick(now, &late); late.count(t, kindAsk) == 0; asker.Tick(now, &late) {
+		now = now.Add(interval)
 	}
-	for range 20 {
+	if repeated {
+		late.deliver(t, now, "a", owner)
+		tickAndDeliver(t, now, owner, "b", asker)
+	}
+	for i := 0; i < 20 && asker.Do(now, take, nil) != Full; i++ {
 		now = now.Add(interval)
 		tickAndDeliver(t, now, asker, "a", owner)
-		if tickAndDeliver(t, now, owner, "b", asker); asker.Do(now, take, nil) == Full {
-			break
-		}
+		tickAndDeliver(t, now, owner, "b", asker)
 	}
 	if got := asker.Do(now, take, nil); got != Full {
 		t.Fatalf("the Take gets %v, want Full", got)
@@ -33,12 +40,12 @@ func TestALateTakeAfterFullLeaksNoSlot(t *testing.T) {
 	asker.Cancel(now, take, Full, 74)
 	tickAndDeliver(t, now, asker, "a", owner)
 	owner.Do(now, Ask{Op: Settle, Hold: first.Hold, Number: 78}, nil)
-	for _, frame := range late.frames {
-		if err := owner.Receive(now, "a", frame, nil); err != nil {
-			t.Fatal(err)
-		}
-	}
+	late.deliver(t, now, "a", owner)
 	if inUse := owner.InUse(take); inUse != 0 {
 		t.Errorf("%d slots are in use, want none", inUse)
+	}
+	late.deliver(t, now.Add(lateTime), "a", owner)
+	if inUse := owner.InUse(take); inUse != 1 {
+		t.Errorf("%d slots are in use after a caller has repeated its request, want 1", inUse)
 	}
 }

@@ -105,6 +105,7 @@ type Node struct {
 	watchdog pool.Watchdog
 
 	table
+	canceled  canceled
 	asks      asks
 	idle      bool          // the last Tick returned idle
 	lastAsk   limit.Instant // when an Ask began here, or arrived

@@ -1,6 +1,7 @@
 package hold
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -26,7 +27,7 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 	case r == nil && !n.decides(now, a.Hold):
 		return Waiting // another node may have the hold
 	case r == nil:
-		n.endInAdvance(now, a)
+		n.endInAdvance(now, a, from)
 		return Unknown
 	case !r.open():
 		return r.resultAfterEnd(a)
@@ -56,11 +57,38 @@ func (r *record) resultAfterEnd(a *Ask) Result {
 
 // endInAdvance remembers the return of a slot that the owner does not have. Its Take may be late, or a node
 // that is cut off may have granted it. The slot would then stay in use until its timeout.
-func (n *Node) endInAdvance(now limit.Instant, a *Ask) {
-	if a.Op == Settle && a.Most == 0 { // see WithoutMemory
+func (n *Node) endInAdvance(now limit.Instant, a *Ask, from int32) {
+	switch {
+	case a.Op != Settle:
+	case a.Most == 0: // see WithoutMemory
 		n.store(&record{id: a.Hold, slot: true, revision: 2, endedBy: unknown, endedAt: now, endsAt: now.Add(endedTime)}, self)
 		n.forgetEnded(now)
+	case from != self:
+		n.canceled.add(now, a.Hold)
 	}
+}
+
+// canceled has the slots whose refused Take was canceled within the last lateTime. The network may repeat such a Take.
+// Refusals come in floods, so they get no record, and the backup does not learn of them.
+type canceled struct {
+	at      map[ID]limit.Instant
+	sweptAt limit.Instant
+}
+
+func (c *canceled) add(now limit.Instant, id ID) {
+	if c.at == nil {
+		c.at = map[ID]limit.Instant{}
+	}
+	if now.Sub(c.sweptAt) >= lateTime {
+		maps.DeleteFunc(c.at, func(id ID, _ limit.Instant) bool { return !c.has(now, id) })
+		c.sweptAt = now
+	}
+	c.at[id] = now
+}
+
+func (c *canceled) has(now limit.Instant, id ID) bool {
+	at, ok := c.at[id]
+	return ok && now.Sub(at) < lateTime
 }
 
 // takeSlot counts the slots in use, and takes a free one for Take.
@@ -72,6 +100,8 @@ func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
 		return Full
 	case a.Op == Count:
 		return Done
+	case from != self && n.canceled.has(now, a.Hold):
+		return Waiting // a caller that has repeated its request asks again
 	}
 	return n.grant(now, a, from)
 }

@@ -159,7 +159,12 @@ func tickAndDeliver(t *testing.T, now limit.Instant, from *Node, address string,
 	t.Helper()
 	var out recorder
 	from.Tick(now, &out)
-	for _, frame := range out.frames {
+	out.deliver(t, now, address, to)
+}
+
+func (r *recorder) deliver(t *testing.T, now limit.Instant, address string, to *Node) {
+	t.Helper()
+	for _, frame := range r.frames {
 		if err := to.Receive(now, address, frame, nil); err != nil {
 			t.Fatal(err)
 		}
