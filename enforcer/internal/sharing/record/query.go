@@ -48,8 +48,25 @@ type Query struct {
 
 	number   uint64 // of the latest attempt; 0 before the first one
 	sentAt   limit.Instant
-	answered []int32          // peers
-	parts    map[int32]uint64 // parts of the latest attempt's answers that have arrived, by peer
+	answered []int32                // peers
+	parts    map[int32]*answerParts // of the latest attempt, by peer
+}
+
+// answerParts has the positions that have arrived of an answer in several frames.
+type answerParts struct {
+	positions []uint64 // in ascending order
+	total     int      // 0 until the last position has arrived
+}
+
+// add notes a part, and reports whether the answer is complete.
+func (a *answerParts) add(position uint64, last bool) (complete bool) {
+	if i, found := slices.BinarySearch(a.positions, position); !found {
+		a.positions = slices.Insert(a.positions, i, position)
+	}
+	if last { // the record may have changed since an earlier attempt, whose answer can still arrive
+		a.total = max(a.total, int(position)+1)
+	}
+	return a.total > 0 && len(a.positions) == a.total && a.positions[a.total-1] == uint64(a.total-1)
 }
 
 // Result returns the state of the Query. It is safe for concurrent use.
@@ -248,14 +265,22 @@ func (n *Node) answer(now limit.Instant, p *peer, e *entry, out pool.Outbox) {
 // receiveAnswer notes a part of an answer. If one is missing, the next attempt gets all parts again.
 func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *entry) {
 	q := n.queries.byNumber[e.number]
-	switch {
-	case q == nil || q.key != e.key || e.position != q.parts[p.Number] || slices.Contains(q.answered, p.Number):
-	case e.flag:
+	if q != nil && q.key == e.key && !slices.Contains(q.answered, p.Number) && q.addPart(p, e) {
 		q.answered = append(q.answered, p.Number)
 		n.finishQuery(now, n.view.Load(), q)
-	case q.parts == nil:
-		q.parts = map[int32]uint64{p.Number: 1}
-	default:
-		q.parts[p.Number]++
 	}
+}
+
+// addPart reports whether all parts of a peer's answer have arrived, in any order.
+func (q *Query) addPart(p *peer, e *entry) (complete bool) {
+	if e.position == 0 && e.flag {
+		return true
+	}
+	if q.parts == nil {
+		q.parts = map[int32]*answerParts{}
+	}
+	if q.parts[p.Number] == nil {
+		q.parts[p.Number] = &answerParts{}
+	}
+	return q.parts[p.Number].add(e.position, e.flag)
 }

@@ -153,23 +153,33 @@ func (n *Node) receiveAck(now limit.Instant, p *peer, number uint32) {
 	}
 }
 
-// resendLost queues the deliveries of lost frames again. If the peer is their owner and silent, the backup gets
-// them too.
+// resendLost queues the deliveries of lost frames again. A large record is in several frames in a row, and is
+// queued only once for all of them. Otherwise each retransmission would multiply the frames.
 func (n *Node) resendLost(now limit.Instant, p *peer) {
-	v, silent := n.view.Load(), p.backoff.Silence(now) > silentAfter
+	var previous delivery
 	for timeout := p.backoff.Timeout(now, ackTimeout); len(p.unacked) > 0 && now.Sub(p.unacked[0].sentAt) > timeout; {
 		for _, lost := range p.unacked[0].deliveries {
 			sh := n.shardOf(lost.key)
 			sh.mu.Lock()
-			again := p.enqueue(sh, lost.record, lost.after, lost.asks)
-			again.number = min(again.number, lost.number)
-			if owner, backup := v.table.Owner(lost.key); silent && owner == p.Number && n.peer(backup) != nil {
-				n.peer(backup).enqueue(sh, lost.record, lost.after, true)
+			if lost != previous {
+				n.requeue(now, sh, p, lost)
 			}
+			previous = lost
 			lost.release(false)
 			sh.mu.Unlock()
 		}
 		p.unacked = slices.Delete(p.unacked, 0, 1)
+	}
+}
+
+// requeue queues a lost delivery. If the peer is the owner and silent, the backup gets the delivery too. The lock of
+// the record must be held.
+func (n *Node) requeue(now limit.Instant, sh *shard, p *peer, lost delivery) {
+	again := p.enqueue(sh, lost.record, lost.after, lost.asks)
+	again.number = min(again.number, lost.number)
+	owner, backup := n.view.Load().table.Owner(lost.key)
+	if owner == p.Number && p.backoff.Silence(now) > silentAfter && n.peer(backup) != nil {
+		n.peer(backup).enqueue(sh, lost.record, lost.after, true)
 	}
 }
 
