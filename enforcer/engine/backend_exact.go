@@ -85,7 +85,14 @@ func (x *exactCharge) write(s *scratch) {
 	r.unavailable = x.Unavailable && !r.admits || x.Outcome == lease.Pending // another limit has denied first
 }
 
-func (b exactBackend) undo(now limit.Instant, s *scratch) { b.refund(now, s, false) }
+func (b exactBackend) undo(now limit.Instant, s *scratch) {
+	b.refund(now, s, false)
+	for i := range s.exact {
+		if x := &s.exact[i]; x.Outcome != lease.Denied && x.Cost > 0 && !x.incurred() {
+			b.lease.Forgo(&x.Charge)
+		}
+	}
+}
 
 // refund refunds the admitted charges of the enforced limits, and with shadow also those of the others.
 func (b exactBackend) refund(now limit.Instant, s *scratch, shadow bool) {

@@ -48,10 +48,14 @@ func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a
 // keptTokens returns how many of its last tokens the owner grants only to waiting requests. A quota that hardly refills
 // would otherwise deny its client while another node has them.
 func (l *ledger) keptTokens() limit.Amount {
-	if l.params.Period() > slowPeriod && (l.params.Algorithm() != decide.Bucket || refillRate(l.params) < 1) {
+	if refillsSlowly(l.params) {
 		return lastTokens
 	}
 	return 0
+}
+
+func refillsSlowly(p *decide.Params) bool {
+	return p.Period() > slowPeriod && (p.Algorithm() != decide.Bucket || refillRate(p) < 1)
 }
 
 // prefetch returns how many of the spare tokens a node gets ahead of its requests: the missing

@@ -50,6 +50,7 @@ type holder struct {
 	waiters     []Waiter
 	waitingCost limit.Amount // of all waiters
 	leastCost   limit.Amount // of the cheapest one; it stays when they are woken
+	forgone     limit.Amount // the part of waitingCost whose requests have been denied meanwhile, see Node.Forgo
 
 	demand    demandMeter
 	usedAt    limit.Instant // time of the last request

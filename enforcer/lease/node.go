@@ -59,7 +59,7 @@ type Options struct {
 	Hurry func()
 }
 
-// Node shares counters with the other nodes of a pool. Take, Look, Undo, Refresh, Owner and Leased may
+// Node shares counters with the other nodes of a pool. Take, Look, Undo, Forgo, Refresh, Owner and Leased may
 // be called from any number of goroutines. All other methods belong to the driver, which calls
 // one at a time.
 type Node struct {

@@ -217,6 +217,7 @@ func (n *Node) receiveGrant(now limit.Instant, e *entry) {
 		n.records.Delivered(now, e.id.Key, h.stamp)
 		h.stamp = 0
 	}
+	n.returnForgone(sh, h)
 	if h.long && !wasLong {
 		sh.long = append(sh.long, longLease{e.id.Key, h.returnAt(), h.epoch})
 	}
