@@ -128,6 +128,9 @@ func (m *Membership) targets() (targets, unknown []seed) {
 		}
 	}
 	rand.Shuffle(len(missing), func(i, j int) { missing[i], missing[j] = missing[j], missing[i] })
+	if i := slices.IndexFunc(missing, func(s seed) bool { return s.serving }); i > 0 { // the others may all have stopped
+		missing[0], missing[i] = missing[i], missing[0]
+	}
 	some := min(len(missing), joinsPerRound)
 	for _, s := range missing[some:] {
 		if len(s.addrs) == 0 {

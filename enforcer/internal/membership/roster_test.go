@@ -2,6 +2,7 @@ package membership
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
 	"time"
 
@@ -226,5 +227,19 @@ func TestUpdateZone(t *testing.T) {
 				t.Errorf("zone %q, changed: %v, want %q", v.Self.Zone, changed, tc.want)
 			}
 		})
+	}
+}
+
+// After scaling down, the list may have more pods that have stopped than pods that serve. An enforcer that reached none
+// in its first rounds would become ready without the counts of the pool.
+func TestEachRoundTriesAServingEnforcer(t *testing.T) {
+	m := &Membership{}
+	for n := range byte(10) {
+		m.roster.seeds = append(m.roster.seeds, listing(n == 4, at(2+n)))
+	}
+	for range 100 {
+		if targets, _ := m.targets(); !slices.ContainsFunc(targets, func(s seed) bool { return s.serving }) {
+			t.Fatalf("a round tries %v, and none of them serves", targets)
+		}
 	}
 }
