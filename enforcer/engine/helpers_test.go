@@ -82,7 +82,7 @@ func admitted(e *engine.Engine, now limit.Instant, req *request.Request, n int) 
 }
 
 // skipWithRaceDetector skips a slow test with one goroutine, in which the race detector finds nothing.
-func skipWithRaceDetector(t *testing.T) {
+func skipWithRaceDetector(t testing.TB) {
 	t.Helper()
 	if raceEnabled {
 		t.Skip("make test-all runs it without the race detector")

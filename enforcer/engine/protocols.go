@@ -108,6 +108,7 @@ func (ps *protocols) setView(now limit.Instant, v *pool.View) {
 	if v.Minority != ps.view.Minority || v.Digest() != ps.view.Digest() || v.ReachesMoreThan(ps.view) {
 		ps.changedAt = now
 	}
+	v.Inherit(ps.view)
 	ps.view = v
 	for _, p := range ps.started {
 		p.SetView(now, v)
@@ -204,7 +205,7 @@ func (e *Engine) HandingOver(now limit.Instant) bool {
 // of a full enforcer.
 const busyTime = 30 * limit.Second
 
-// NoteSlowAnswer records that an owner has answered a request slowly, or is likely to.
+// NoteSlowAnswer records that an owner has answered a request slowly.
 func (e *Engine) NoteSlowAnswer(now limit.Instant) { e.busyUntil.Store(int64(now.Add(busyTime))) }
 
 // OwnersAreBusy reports whether NoteSlowAnswer was called recently. A request should then wait longer than lease.Patience.

@@ -20,7 +20,7 @@ import (
 // pool is a pool of engines on a simulated network, in virtual time.
 type pool struct {
 	*sim.World
-	t        *testing.T
+	t        testing.TB
 	snapshot *policy.Snapshot
 	addrs    []string
 	nodes    []*engine.Engine
@@ -32,13 +32,13 @@ type pool struct {
 // lan is the network of a cluster on a bad day.
 var lan = sim.Link{Loss: .02, Repeat: .02, Min: 100_000, Max: 3 * limit.Millisecond}
 
-func newPool(t *testing.T, seed uint64, n int, link sim.Link, snapshot *policy.Snapshot) *pool {
+func newPool(t testing.TB, seed uint64, n int, link sim.Link, snapshot *policy.Snapshot) *pool {
 	t.Helper()
 	return newPoolFor(t, 10_000, seed, n, link, snapshot)
 }
 
 // newPoolFor returns a pool whose nodes have memory for so many counters.
-func newPoolFor(t *testing.T, maxKeys int, seed uint64, n int, link sim.Link, snapshot *policy.Snapshot) *pool {
+func newPoolFor(t testing.TB, maxKeys int, seed uint64, n int, link sim.Link, snapshot *policy.Snapshot) *pool {
 	t.Helper()
 	skipWithRaceDetector(t)
 	p := &pool{World: sim.New(seed, start), t: t, maxKeys: maxKeys, snapshot: snapshot, nodes: make([]*engine.Engine, n)}

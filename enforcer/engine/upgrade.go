@@ -71,9 +71,6 @@ func (e *Engine) updateViewLocked(now limit.Instant) {
 	u, v := &e.upgrade, e.gossip.PoolView()
 	if v != e.protocols.view {
 		u.see(now, v)
-		if guestsIn(v) != guestsIn(e.protocols.view) { // owners may answer late while guests join
-			e.NoteSlowAnswer(now)
-		}
 	}
 	if mixed := u.reachable || u.mixed && now < u.cutOverAt; mixed != u.mixed {
 		e.setMixedLocked(now, mixed)
@@ -89,16 +86,6 @@ func (e *Engine) updateViewLocked(now limit.Instant) {
 	if e.protocols.setView(now, v); e.records.Len() > 0 { // such as imported ones, which no policy needs
 		e.protocols.start(now, record.Version)
 	}
-}
-
-// guestsIn returns the number of reachable guests.
-func guestsIn(v *pool.View) (n int) {
-	for _, p := range v.Peers {
-		if p.Guest && p.Reachable {
-			n++
-		}
-	}
-	return n
 }
 
 // followPeerLocked begins to record because a peer does, unless this node still reaches an earlier release.

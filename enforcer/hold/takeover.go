@@ -11,8 +11,8 @@ import (
 // takeover is the state of a node that has become the owner of partitions. It grants none of their slots
 // until it has all their holds, and no other node acts as their owner.
 type takeover struct {
-	partitions *[ring.Partitions / 64]uint64 // nil: there is no takeover
-	epoch      uint32                        // of the view; a Confirm of an earlier one does not count
+	partitions *pool.Partitions // nil: there is no takeover
+	epoch      uint32           // of the view; a Confirm of an earlier one does not count
 
 	began, changedAt, handedOverAt limit.Instant
 	afterPause                     limit.Instant // see pool.AfterPause; 0: the takeover has another cause
@@ -31,22 +31,22 @@ type claims struct {
 }
 
 func (t *takeover) awaits(id ID) bool {
-	p := id.partition()
-	return t.partitions != nil && t.partitions[p/64]>>(p%64)&1 != 0
+	return t.partitions != nil && t.partitions.Has(id.partition())
 }
 
 // startTakeover notes the partitions that are new to this node. With all, it is not sure of any.
 func (n *Node) startTakeover(now limit.Instant, old *ring.Table, all bool) {
 	t := &n.takeover
-	for i := 0; i < ring.Partitions && len(n.sorted) > 0; i++ {
+	mayGain := len(n.sorted) > 0 && (all || n.owners != old)
+	for i := 0; mayGain && i < ring.Partitions; i++ {
 		before, _ := old.At(uint16(i))
 		if owner, _ := n.owners.At(uint16(i)); owner != self || before == self && !all {
 			continue
 		}
 		if t.partitions == nil {
-			t.partitions, t.began = new([ring.Partitions / 64]uint64), now
+			t.partitions, t.began = new(pool.Partitions), now
 		}
-		t.partitions[i/64] |= 1 << (i % 64)
+		t.partitions.Add(uint16(i))
 	}
 	t.epoch, t.changedAt = t.epoch+1, now
 	for _, p := range n.sorted {

@@ -97,7 +97,7 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	// hand them over, so a ledger that was sent is never charged.
 	v := n.view.Load()
 	p := ring.Partition(c.ID.Key)
-	if v.owned.has(p) && !n.watchdog.Paused(now) && n.knows(now, c.ID.Key, c.Rule) {
+	if v.owned.Has(p) && !n.watchdog.Paused(now) && n.knows(now, c.ID.Key, c.Rule) {
 		n.takeFromLedger(now, sh, c)
 		return
 	}

@@ -6,4 +6,4 @@ import (
 )
 
 // Owns reports whether a node owns a key.
-func (n *Node) Owns(k limit.Key) bool { return n.view.Load().owned.has(ring.Partition(k)) }
+func (n *Node) Owns(k limit.Key) bool { return n.view.Load().owned.Has(ring.Partition(k)) }

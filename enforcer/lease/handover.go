@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -111,7 +112,7 @@ func (n *Node) rescanLedgers() {
 		sh := &n.shards[r.shard]
 		sh.mu.Lock()
 		r.slot = sh.ledgers.each(r.slot, rescanBatch, func(l *ledger) {
-			if n.toRescan.has(ring.Partition(l.id.Key)) {
+			if n.toRescan.Has(ring.Partition(l.id.Key)) {
 				n.resend(sh, l)
 			}
 		})
@@ -122,7 +123,7 @@ func (n *Node) rescanLedgers() {
 		}
 	}
 	if r.done {
-		n.toRescan = partitionSet{}
+		n.toRescan = pool.Partitions{}
 	}
 }
 
@@ -137,7 +138,7 @@ func (n *Node) finishHandovers(now limit.Instant, v *view) {
 		if owner, _ := v.table.At(partition); incomplete[owner] {
 			return false
 		}
-		n.leaving.remove(partition)
+		n.leaving.Remove(partition)
 		return true
 	})
 }
@@ -157,7 +158,7 @@ func (n *Node) incompleteHandovers(v *view) map[int32]bool {
 		sh := &n.shards[i]
 		sh.mu.Lock()
 		for _, k := range sh.copies {
-			if p := ring.Partition(k); n.leaving.has(p) {
+			if p := ring.Partition(k); n.leaving.Has(p) {
 				owner, _ := v.table.At(p)
 				incomplete[owner] = true
 			}
@@ -224,8 +225,8 @@ func latest(a, b summary) summary {
 
 // startHandover changes the state of a partition to leaving.
 func (n *Node) startHandover(partition uint16) {
-	if !n.leaving.has(partition) {
-		n.leaving.add(partition)
+	if !n.leaving.Has(partition) {
+		n.leaving.Add(partition)
 		n.handovers = append(n.handovers, partition)
 	}
 }

@@ -90,10 +90,10 @@ type Node struct {
 	byAddr  map[string]*peer
 	seedTag uint32
 
-	toRescan     partitionSet // their ledgers have a new owner or backup
+	toRescan     pool.Partitions // their ledgers have a new owner or backup
 	rescan       rescan
-	leaving      partitionSet // see ownership
-	handovers    []uint16     // the partitions in leaving
+	leaving      pool.Partitions // see ownership
+	handovers    []uint16        // the partitions in leaving
 	nextHandover limit.Instant
 	takeover     takeover
 
@@ -146,7 +146,7 @@ func New(o Options) (*Node, error) {
 	for i := range n.shards {
 		n.shards[i].ledgers.total, n.shards[i].holders.total = &n.ledgerCount, &n.holderCount
 	}
-	n.view.Store(&view{table: &ring.Table{}, owned: new(partitionSet), poolSize: 1})
+	n.view.Store(&view{table: &ring.Table{}, owned: new(pool.Partitions), poolSize: 1})
 	return n, nil
 }
 

@@ -231,7 +231,7 @@ func (n *Node) Active(f func(limit uint64)) {
 		sh := &n.shards[i]
 		sh.mu.Lock()
 		sh.ledgers.each(0, sh.ledgers.slots, func(l *ledger) {
-			if l.rule == nil && v.owned.has(ring.Partition(l.id.Key)) {
+			if l.rule == nil && v.owned.Has(ring.Partition(l.id.Key)) {
 				f(l.id.Limit)
 			}
 		})

@@ -64,7 +64,7 @@ func (n *Node) readRecord(now limit.Instant, l *ledger) {
 		return
 	}
 	n.forgiveLapsed(now, l)
-	if n.view.Load().owned.has(ring.Partition(l.id.Key)) {
+	if n.view.Load().owned.Has(ring.Partition(l.id.Key)) {
 		l.state, _ = n.records.Add(now, l.id.Key, l.rule, 0)
 	} else {
 		l.state = n.records.Look(now, l.id.Key, l.rule)
@@ -123,7 +123,7 @@ func (n *Node) record(now limit.Instant, c *Charge) {
 	if c.Rule == nil || c.Cost == 0 || c.Outcome != Admitted && (!c.isDone() || c.Unavailable) {
 		return
 	}
-	leased := c.chargedTo != toLedger && c.chargedTo != toStandalone && (c.Cost < 0 || !n.view.Load().owned.has(ring.Partition(c.ID.Key)))
+	leased := c.chargedTo != toLedger && c.chargedTo != toStandalone && (c.Cost < 0 || !n.view.Load().owned.Has(ring.Partition(c.ID.Key)))
 	switch {
 	case !leased && c.Hold != nil:
 		n.records.Reserve(now, c.ID.Key, c.Rule, c.Cost, c.Hold)

@@ -172,7 +172,7 @@ func (n *Node) queueAsk(sh *shard, h *holder) {
 
 // queueCopy makes the next round send a changed ledger to the backup, or to the new owner.
 func (n *Node) queueCopy(sh *shard, l *ledger) {
-	if l.changed && !l.queued && (l.needsBackup() || !n.view.Load().owned.has(ring.Partition(l.id.Key))) {
+	if l.changed && !l.queued && (l.needsBackup() || !n.view.Load().owned.Has(ring.Partition(l.id.Key))) {
 		l.queued = true
 		sh.copies = append(sh.copies, l.id.Key)
 		n.queueWork(sh)

@@ -62,18 +62,11 @@ const (
 	leaving                  // this node hands its ledgers over to another node
 )
 
-// partitionSet is a set of partitions.
-type partitionSet [ring.Partitions / 64]uint64
-
-func (s *partitionSet) has(p uint16) bool { return s[p/64]>>(p%64)&1 != 0 }
-func (s *partitionSet) add(p uint16)      { s[p/64] |= 1 << (p % 64) }
-func (s *partitionSet) remove(p uint16)   { s[p/64] &^= 1 << (p % 64) }
-
 // view is what a decision needs to know about the pool. It is immutable.
 type view struct {
 	epoch uint32 // differs from that of the previous view
 	table *ring.Table
-	owned *partitionSet
+	owned *pool.Partitions
 
 	names    map[int32]limit.NodeID // not in peers, because the driver changes those
 	peers    map[int32]*peer
@@ -85,9 +78,9 @@ type view struct {
 // ownership returns the state of a partition.
 func (n *Node) ownership(v *view, partition uint16) ownership {
 	switch owner, _ := v.table.At(partition); {
-	case v.owned.has(partition):
+	case v.owned.Has(partition):
 		return owned
-	case n.leaving.has(partition):
+	case n.leaving.Has(partition):
 		return leaving
 	case owner == self && !v.minority:
 		return awaited
@@ -148,7 +141,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.watchPauses(now)
 	old := n.view.Load()
 	next := &view{
-		owned: new(partitionSet), names: map[int32]limit.NodeID{self: n.name}, peers: map[int32]*peer{},
+		owned: new(pool.Partitions), names: map[int32]limit.NodeID{self: n.name}, peers: map[int32]*peer{},
 		epoch: old.epoch + 1, table: v.Table(), minority: v.Minority, poolSize: limit.Amount(max(1, v.Expected)),
 	}
 	clear(n.byAddr)
@@ -186,9 +179,13 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 // assignPartitions determines the state of each partition in the next view, and which ledgers
 // to send because their owner or backup has changed. It returns the partitions to take over.
 func (n *Node) assignPartitions(old, next *view, fromZero bool) (toAwait []uint16) {
+	if next.table == old.table && !next.minority && !old.minority && len(n.handovers)+len(n.takeover.partitions) == 0 {
+		next.owned = old.owned
+		return nil
+	}
 	n.handovers = n.handovers[:0]
 	if next.minority {
-		n.leaving = partitionSet{}
+		n.leaving = pool.Partitions{}
 		return nil
 	}
 	for i := range ring.Partitions {
@@ -199,18 +196,18 @@ func (n *Node) assignPartitions(old, next *view, fromZero bool) (toAwait []uint1
 		inherited := oldOwner != self && oldBackup == self && !old.minority && !next.reaches(oldOwner)
 		switch {
 		case owner == self:
-			if fromZero || old.owned.has(p) {
-				next.owned.add(p)
+			if fromZero || old.owned.Has(p) {
+				next.owned.Add(p)
 			} else {
 				toAwait = append(toAwait, p)
 			}
-			n.leaving.remove(p)
+			n.leaving.Remove(p)
 			if oldOwner != self || oldBackup != backup {
-				n.toRescan.add(p)
+				n.toRescan.Add(p)
 			}
 		case inherited || n.ownership(old, p) != foreign:
-			n.leaving.add(p)
-			n.toRescan.add(p)
+			n.leaving.Add(p)
+			n.toRescan.Add(p)
 			n.handovers = append(n.handovers, p)
 		}
 	}

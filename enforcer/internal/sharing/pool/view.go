@@ -47,13 +47,24 @@ type View struct {
 // node keeps its place, and the backups own its keys until it is back. The first call takes milliseconds.
 func (v *View) Table() *ring.Table {
 	if v.table == nil {
-		var members []ring.Member
-		for m := range v.owners {
-			members = append(members, ring.Member{Name: m.Name, Number: m.Number, Zone: m.Zone, Down: !m.Reachable})
-		}
-		v.table = ring.NewTable(members)
+		v.table = ring.NewTable(v.tableMembers())
 	}
 	return v.table
+}
+
+func (v *View) tableMembers() (members []ring.Member) {
+	for m := range v.owners {
+		members = append(members, ring.Member{Name: m.Name, Number: m.Number, Zone: m.Zone, Down: !m.Reachable})
+	}
+	return members
+}
+
+// Inherit makes a new view use the Table and Ring of the previous one, if the owners are the same. So a guest that joins
+// or leaves delays no request, and protocols see by the pointer that no key has moved.
+func (v *View) Inherit(previous *View) {
+	if slices.Equal(v.tableMembers(), previous.tableMembers()) {
+		v.table, v.ring = cmp.Or(v.table, previous.table), cmp.Or(v.ring, previous.ring)
+	}
 }
 
 // Digest identifies the Table. Nodes with the same digest agree on all owners and backups.

@@ -104,7 +104,7 @@ func (n *Node) Fetch(now limit.Instant, key limit.Key, w Waiter) *Query {
 // then lists the key.
 func (n *Node) Known(now limit.Instant, key limit.Key, rule *Rule) bool {
 	v := n.view.Load()
-	if v.complete.has(ring.Partition(key)) {
+	if v.complete.Has(ring.Partition(key)) {
 		return true
 	}
 	sh := n.shardOf(key)
@@ -224,7 +224,7 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 	switch {
 	case all, q.purpose == toKeep && keeper:
 	case q.purpose == toRead && age > silentAfter && (keeper || v.keeps(q.key)):
-	case q.purpose == toGrant && (age > pool.TakeoverTimeout || v.complete.has(ring.Partition(q.key))):
+	case q.purpose == toGrant && (age > pool.TakeoverTimeout || v.complete.Has(ring.Partition(q.key))):
 	case age > maxQueryTime:
 		result = NoAnswer
 	default:

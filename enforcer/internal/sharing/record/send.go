@@ -53,9 +53,9 @@ type sentFrame struct {
 // scan is the progress of a hand-over to one peer. It goes backwards through each shard, so removals move no
 // record out of its way.
 type scan struct {
-	wanted  *partitions // the peer needs all records of these
-	told    bool        // and those that their owner has sent to all nodes
-	fresh   bool        // the peer has just become reachable
+	wanted  *pool.Partitions // the peer needs all records of these
+	told    bool             // and those that their owner has sent to all nodes
+	fresh   bool             // the peer has just become reachable
 	running bool
 
 	shard, left int // left is -1 before the shard's first record
@@ -215,7 +215,7 @@ func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 			s.left = len(sh.list)
 		}
 		for ; s.left > 0 && budget > 0 && len(p.unacked) < scanWindow; s.left, budget = s.left-1, budget-1 {
-			if r := sh.list[s.left-1]; len(r.rows) > 0 && (s.wanted.has(ring.Partition(r.key)) || s.told && v.owns(r.key) && r.concernsAll(now)) {
+			if r := sh.list[s.left-1]; len(r.rows) > 0 && (s.wanted.Has(ring.Partition(r.key)) || s.told && v.owns(r.key) && r.concernsAll(now)) {
 				n.deliver(now, sh, p, delivery{record: r}, out)
 			}
 		}
@@ -224,7 +224,7 @@ func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 			s.shard, s.left = s.shard+1, -1
 		}
 		if s.shard == Parts {
-			*s.wanted, s.told, s.running = partitions{}, false, false
+			*s.wanted, s.told, s.running = pool.Partitions{}, false, false
 		}
 	}
 }

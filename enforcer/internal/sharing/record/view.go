@@ -9,14 +9,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-// partitions is a set of partitions of the keys.
-type partitions [ring.Partitions / 64]uint64
-
-func (s *partitions) has(p uint16) bool { return s[p/64]>>(p%64)&1 != 0 }
-func (s *partitions) add(p uint16)      { s[p/64] |= 1 << (p % 64) }
-
-func allPartitions() *partitions {
-	s := new(partitions)
+func allPartitions() *pool.Partitions {
+	s := new(pool.Partitions)
 	for i := range s {
 		s[i] = ^uint64(0)
 	}
@@ -31,7 +25,7 @@ type view struct {
 	leaving bool   // this node is going to stop, so no change waits
 
 	// complete has the partitions of which this node has all rows, if it is their owner.
-	complete *partitions
+	complete *pool.Partitions
 }
 
 func (v *view) owns(k limit.Key) bool {
@@ -51,7 +45,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if v.SeedTag != n.pool.SeedTag { // frames with the old tag are lost
 		oldPeers = nil
 	}
-	next := &view{table: v.Table(), epoch: old.epoch + 1, complete: new(partitions), leaving: !v.Self.Owns && (n.pool.Self.Owns || old.leaving)}
+	next := &view{table: v.Table(), epoch: old.epoch + 1, complete: new(pool.Partitions), leaving: !v.Self.Owns && (n.pool.Self.Owns || old.leaving)}
 	n.pool, n.peers, n.byAddr = v, nil, map[string]*peer{}
 	n.header, n.digest = newHeader(n.incarnation, v.SeedTag), v.Digest()
 	newcomer := false
@@ -59,7 +53,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		if !m.Reachable {
 			continue
 		}
-		p := &peer{queued: map[*record]int{}, scan: scan{wanted: new(partitions), told: true, fresh: true}}
+		p := &peer{queued: map[*record]int{}, scan: scan{wanted: new(pool.Partitions), told: true, fresh: true}}
 		if i := slices.IndexFunc(oldPeers, func(o *peer) bool { return o.Number == m.Number }); i >= 0 {
 			p = oldPeers[i]
 		}
@@ -68,7 +62,12 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		p.Member, n.byAddr[m.Address], n.peers = m, p, append(n.peers, p)
 	}
 	next.nodes = len(n.peers) + 1
-	n.planHandOvers(old, next, !newcomer && !v.Minority)
+	if stayComplete := !newcomer && !v.Minority; stayComplete && next.table == old.table {
+		next.complete = old.complete
+	} else {
+		n.planHandOvers(old, next, stayComplete)
+	}
+	n.greetFreshPeers()
 	n.view.Store(next)
 	n.abandon(oldPeers)
 	n.resendActive(now, old, next)
@@ -90,16 +89,20 @@ func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
 		to, backup := next.table.At(partition)
 		oldOwner, oldBackup := old.table.At(partition)
 		if to == self {
-			if to = backup; stayComplete && oldOwner == self && old.complete.has(partition) {
-				next.complete.add(partition)
+			if to = backup; stayComplete && oldOwner == self && old.complete.Has(partition) {
+				next.complete.Add(partition)
 			}
 		}
 		// The backup sends its rows to a new owner, so it may have more than that owner. The reverse is not true.
 		if p := n.peer(to); p != nil && (p.scan.fresh || to != oldOwner && (to != oldBackup || oldOwner != self)) {
-			p.scan.wanted.add(partition)
+			p.scan.wanted.Add(partition)
 			p.scan.restart()
 		}
 	}
+}
+
+// greetFreshPeers begins to send each peer that has just become reachable the records that concern all nodes.
+func (n *Node) greetFreshPeers() {
 	for _, p := range n.peers {
 		if p.scan.fresh {
 			p.scan.fresh = false
@@ -132,7 +135,7 @@ func (n *Node) resendActive(now limit.Instant, old, next *view) {
 func (n *Node) watchPauses(now limit.Instant) {
 	if n.watchdog.Paused(now) {
 		next := *n.view.Load()
-		next.epoch, next.complete = next.epoch+1, new(partitions)
+		next.epoch, next.complete = next.epoch+1, new(pool.Partitions)
 		n.view.Store(&next)
 		n.startSync(now)
 	}
