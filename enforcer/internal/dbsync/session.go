@@ -110,10 +110,15 @@ func repeat(ctx context.Context, step func(context.Context) (more bool, err erro
 	return nil
 }
 
-// finish writes the last changes, and tells other pools not to wait for this enforcer.
+// finish calls writeRest with a timeout, although ctx has ended.
 func (s *session) finish(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
+	return s.writeRest(ctx)
+}
+
+// writeRest writes the last changes, and tells other pools not to wait for this enforcer.
+func (s *session) writeRest(ctx context.Context) error {
 	for more := true; more; {
 		var err error
 		if more, err = s.write(ctx); err != nil {
@@ -136,6 +141,9 @@ func (s *session) finish(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+	}
+	if ctx.Err() != nil {
+		s.Log.Warn(incompleteStop, "error", "writing them took more than "+timeout.String())
 	}
 	return s.sendHeartbeat(ctx, ctx.Err() == nil)
 }

@@ -174,6 +174,8 @@ func (s *Syncer) canSync() bool {
 	return recording && s.engine.Snapshot() != nil && s.engine.Joined()
 }
 
+const incompleteStop = "the enforcer stops before the database has its newest counts"
+
 // tryOnceMore writes the records of an enforcer that stops between two sessions.
 func (s *Syncer) tryOnceMore(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
@@ -184,7 +186,7 @@ func (s *Syncer) tryOnceMore(ctx context.Context) {
 		err = last.finish(ctx)
 	}
 	if err != nil {
-		s.Log.Warn("the enforcer stops before the database has its newest counts", "error", postgres.Describe(err))
+		s.Log.Warn(incompleteStop, "error", postgres.Describe(err))
 	}
 }
 
