@@ -30,7 +30,7 @@ var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interv
 // Connection poolers reject these settings as startup parameters. Settings in the URL have priority.
 // Upserts of the same row would fail under a stricter isolation, which may be the default of the database.
 const startSession = `
-SELECT current_setting('server_version_num'), current_setting('transaction_read_only'), count(set_config(name, value, false))
+SELECT current_setting('server_version_num'), current_setting('transaction_read_only'), pg_backend_pid(), count(set_config(name, value, false))
 FROM pg_settings JOIN (VALUES
 	('statement_timeout', '30s'),
 	('idle_in_transaction_session_timeout', '30s'),
@@ -43,7 +43,7 @@ FROM pg_settings JOIN (VALUES
 WHERE source <> 'client'`
 
 // Connect reads the files, connects with a server that accepts writes, and migrates the schema.
-// The server cancels each statement of the connection after 30 s.
+// It refuses a pooler that is not in session mode. The server cancels each statement of the connection after 30 s.
 func (s Source) Connect(ctx context.Context) (*pgx.Conn, error) {
 	config, err := s.config()
 	if err != nil {
@@ -59,7 +59,10 @@ func (s Source) Connect(ctx context.Context) (*pgx.Conn, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, migrateTimeout)
 	defer cancel()
-	if err := migrate(ctx, conn, migrations()); err != nil {
+	if err = checkPooler(ctx, conn.PgConn(), &config.Config); err == nil {
+		err = migrate(ctx, conn, migrations())
+	}
+	if err != nil {
 		_ = conn.Close(ctx)
 		return nil, err
 	}
@@ -85,10 +88,11 @@ func prepare(ctx context.Context, conn *pgconn.PgConn) error {
 	if err != nil {
 		return err
 	}
-	if len(results) != 1 || len(results[0].Rows) != 1 || len(results[0].Rows[0]) != 3 {
+	if len(results) != 1 || len(results[0].Rows) != 1 || len(results[0].Rows[0]) != 4 {
 		return unsuitableError("the server does not answer like PostgreSQL")
 	}
 	row := results[0].Rows[0]
+	conn.CustomData()[pooledKey] = string(row[2]) != fmt.Sprint(conn.PID()) // a pooler makes up the process ID
 	version, _ := strconv.Atoi(string(row[0]))
 	return checkServer(version, string(row[1]) == "on")
 }
