@@ -61,7 +61,10 @@ type Instance struct {
 type Backup struct{ dir string }
 
 // Run starts a server, and waits until it accepts connections. The server runs until Close, or until this process ends.
-func Run(ctx context.Context, o Options) (_ *Instance, err error) {
+func Run(ctx context.Context, o Options) (*Instance, error) { return runFrom(ctx, o, Backup{}) }
+
+// runFrom is Run with the data of a backup, unless that is the zero one.
+func runFrom(ctx context.Context, o Options, b Backup) (_ *Instance, err error) {
 	s := &Instance{options: o}
 	if s.programs, err = findPrograms(); err != nil {
 		return nil, err
@@ -69,14 +72,19 @@ func Run(ctx context.Context, o Options) (_ *Instance, err error) {
 	if s.dir, err = s.programs.tempDir(); err != nil {
 		return nil, err
 	}
-	if err = s.create(ctx); err != nil {
+	if err = s.create(ctx, b); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
-func (s *Instance) create(ctx context.Context) (err error) {
-	if err := s.programs.initialize(ctx, s.data()); err != nil {
+func (s *Instance) create(ctx context.Context, b Backup) (err error) {
+	if b.dir == "" {
+		err = s.programs.initialize(ctx, s.data())
+	} else {
+		err = s.programs.copy(ctx, b.dir, s.data())
+	}
+	if err != nil {
 		return err
 	}
 	for name, content := range s.options.Files {
@@ -184,6 +192,24 @@ func (s *Instance) Restore(ctx context.Context, b Backup) error {
 		return err
 	}
 	return s.start(ctx)
+}
+
+// Standby starts a server at another address that follows s by streaming replication.
+func (s *Instance) Standby(ctx context.Context) (*Instance, error) {
+	b, err := s.Backup(ctx)
+	if err != nil {
+		return nil, err
+	}
+	o := Options{
+		Settings: append(slices.Clone(s.options.Settings), "primary_conninfo="+s.SocketURL()),
+		Files:    map[string][]byte{"standby.signal": nil},
+	}
+	return runFrom(ctx, o, b)
+}
+
+// Promote makes a standby accept writes, and waits until it does.
+func (s *Instance) Promote(ctx context.Context) error {
+	return s.Exec(ctx, "DO $$ BEGIN ASSERT pg_promote(), 'the promotion takes too long'; END $$")
 }
 
 // Close kills the server, and removes its files.

@@ -31,6 +31,10 @@ func StartWith(t testing.TB, o Options) *Server {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return serverOf(t, instance)
+}
+
+func serverOf(t testing.TB, instance *Instance) *Server {
 	t.Cleanup(func() {
 		if err := instance.Close(); err != nil {
 			t.Error(err)
@@ -67,6 +71,17 @@ func (s *Server) Backup() Backup {
 
 // Restore kills the server, and starts it from a backup.
 func (s *Server) Restore(b Backup) { s.t.Helper(); s.check(s.instance.Restore(s.t.Context(), b)) }
+
+// Standby starts a server that follows s by streaming replication, until the end of the test.
+func (s *Server) Standby() *Server {
+	s.t.Helper()
+	instance, err := s.instance.Standby(s.t.Context())
+	s.check(err)
+	return serverOf(s.t, instance)
+}
+
+// Promote makes a standby accept writes.
+func (s *Server) Promote() { s.t.Helper(); s.check(s.instance.Promote(s.t.Context())) }
 
 func (s *Server) check(err error) {
 	s.t.Helper()
