@@ -84,7 +84,7 @@ func (a *applier) applyAll(ctx context.Context, pool *v1alpha1.EnforcerPool, app
 		}
 	}
 	errs = append(errs, a.scaleReplaced(ctx, pool, current, replaced))
-	if err := errors.Join(errs...); err != nil || replaced == nil || len(wanted) > 0 && !current.takesOver(pool, users.enforcers) {
+	if err := errors.Join(errs...); err != nil || replaced == nil || len(wanted) > 0 && !current.takesOver(pool, replaced, users.enforcers) {
 		return state, keys, err
 	}
 	return state, keys, a.prune(ctx, pool, replaced.object)

@@ -23,6 +23,9 @@ const (
 
 	// maxApart is the maximum length of the reason why a pool counts apart, in bytes. It includes the remedy.
 	maxApart = 500
+
+	// withoutDatabase is the problem of an enforcer from before the pool got its database.
+	withoutDatabase = "runs without the database"
 )
 
 // databaseState is what an enforcer reports about PostgreSQL. It does not change with each poll.
@@ -92,25 +95,6 @@ func whyApart(enforcers []enforcer) (reason string) {
 
 func usesDatabase(e enforcer) bool { return e.database.used }
 
-// syncsAwaited returns what is missing until the enforcers of a new workload store their counts in the database.
-// It returns "" if they do, or if the pool has no database.
-func syncsAwaited(pool *v1alpha1.EnforcerPool, w *workloadState, enforcers []enforcer) string {
-	proven := int32(0)
-	for _, e := range enforcers {
-		if e.database.proven {
-			proven++
-		}
-	}
-	if pool.Postgres() == nil || proven >= w.desired {
-		return ""
-	}
-	text := "all new enforcers sync with the database"
-	if problems := outages(enforcers); len(problems) > 0 {
-		text += "; " + enumerate(problems)
-	}
-	return text
-}
-
 // sharedCondition is True if every ready enforcer syncs its Global limits with the other pools. It is nil for a pool
 // without a database. See v1alpha1.ConditionGlobalLimitsShared.
 func (f *poolFacts) sharedCondition(pool *v1alpha1.EnforcerPool) *metav1.Condition {
@@ -125,7 +109,7 @@ func (f *poolFacts) sharedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 	var problems, pools []string
 	for _, e := range f.enforcers {
 		if !e.database.used {
-			problems = append(problems, e.name+" "+cmp.Or(e.problem, "runs without the database"))
+			problems = append(problems, e.name+" "+cmp.Or(e.problem, withoutDatabase))
 		}
 		pools = slices.AppendSeq(pools, strings.FieldsFuncSeq(e.database.pools, func(r rune) bool { return r == '\n' }))
 	}

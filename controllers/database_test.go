@@ -36,6 +36,8 @@ func TestTheConditionsOfADatabase(t *testing.T) {
 		misses    = "False NotSynced: Global limits may miss the usage at other pools: "
 		refused   = "a has not synced with the database for more than a minute: connection refused"
 		frozen    = "a has not synced with the database for more than 10s"
+		notStored = "False NotStored: 0 of 1 enforcers store their counts; "
+		onVolume  = "a runs without the database"
 		never     = "a does not sync with the database yet"
 	)
 	for name, tc := range map[string]struct {
@@ -65,7 +67,7 @@ func TestTheConditionsOfADatabase(t *testing.T) {
 		"only the other counts fail": {
 			time.Hour,
 			report.Storage{Problem: "permission denied", Database: &report.Database{}},
-			"False NotStored: 0 of 1 enforcers store their counts; a cannot store them: permission denied", alone, false,
+			notStored + "a cannot store them: permission denied", alone, false,
 		},
 		"a wrong password": {
 			time.Second,
@@ -74,7 +76,7 @@ func TestTheConditionsOfADatabase(t *testing.T) {
 		},
 		"no answer since the start": {6 * time.Second, report.Storage{Database: &report.Database{SyncAge: 6}}, notSynced + never, misses + never, false},
 		"just after the first sync": {time.Second, report.Storage{Database: &report.Database{SyncAge: .1}}, stored, alone, true},
-		"an old enforcer":           {time.Hour, report.Storage{}, stored, misses + "a runs without the database", false},
+		"an old enforcer":           {time.Hour, report.Storage{}, notStored + onVolume, misses + onVolume, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			pool, enforcers := postgresPool(), storing(tc.uptime, tc.storage)
@@ -87,7 +89,8 @@ func TestTheConditionsOfADatabase(t *testing.T) {
 				}
 			}
 			w := &workloadState{object: &appsv1.Deployment{}, desired: 1, replicas: 1, ready: 1, updated: 1, observed: true}
-			if got := w.takesOver(pool, enforcers); got != tc.takesOver {
+			old := &workloadState{desired: 1, ready: 1}
+			if got := w.takesOver(pool, old, append(enforcers, enforcer{name: "old"})); got != tc.takesOver {
 				t.Errorf("the StatefulSet may be deleted: %v, want %v", got, tc.takesOver)
 			}
 		})

@@ -44,22 +44,19 @@ func (a *applier) workloads(ctx context.Context, pool *v1alpha1.EnforcerPool) (c
 	}
 	// From the cache only: most pools never have the other one.
 	err = a.client.Get(ctx, name, other)
-	if err == nil && metav1.IsControlledBy(other, pool) {
-		replaced = stateOf(other)
+	if err != nil || !metav1.IsControlledBy(other, pool) {
+		return current, nil, client.IgnoreNotFound(err)
 	}
-	return current, replaced, client.IgnoreNotFound(err)
+	replaced = stateOf(other)
+	pending, err := a.pendingClaims(ctx, replaced)
+	replaced.withoutVolumes = len(pending) > 0
+	return current, replaced, err
 }
 
 // complete reports whether all enforcers of a workload match the spec and are ready. They then have
 // the counts of a workload that it replaces.
 func (w *workloadState) complete() bool {
 	return w != nil && w.object.GetDeletionTimestamp().IsZero() && w.rolledOut() && w.ready >= w.desired
-}
-
-// takesOver reports whether the workload that w replaces may be deleted. With a database, the new enforcers must
-// sync first. Otherwise a wrong password would leave the counts only in memory.
-func (w *workloadState) takesOver(pool *v1alpha1.EnforcerPool, enforcers []enforcer) bool {
-	return w.complete() && syncsAwaited(pool, w, enforcers) == ""
 }
 
 // with adds the pods of the workload that w replaces. They belong to the same pool.
@@ -73,7 +70,7 @@ func (w *workloadState) with(replaced *workloadState) *workloadState {
 	}
 	sum.replicas += replaced.replicas
 	sum.ready += replaced.ready
-	sum.replacing = true
+	sum.replaced = replaced
 	return &sum
 }
 

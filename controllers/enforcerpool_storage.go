@@ -33,27 +33,35 @@ func (f *poolFacts) storedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 	if pool.Spec.Storage == nil {
 		return nil
 	}
-	if f.unobserved {
+	move := f.unfinishedMove(pool)
+	if f.unobserved && move == "" {
 		return meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionCountsStored)
 	}
 	c := &metav1.Condition{Type: v1alpha1.ConditionCountsStored, Status: metav1.ConditionFalse}
 	var problems []string
 	for _, e := range f.enforcers {
-		if problem := cmp.Or(e.problem, e.database.outage, e.notStored); problem != "" {
+		problem := cmp.Or(e.problem, e.database.outage, e.notStored)
+		if problem == "" && pool.Postgres() != nil && !e.database.used {
+			problem = withoutDatabase
+		}
+		if problem != "" {
 			problems = append(problems, e.name+" "+problem)
 		}
 	}
 	c.Message = fmt.Sprintf("%d of %d enforcers store their counts", len(f.enforcers)-len(problems), len(f.enforcers))
+	failure := v1alpha1.ReasonNotStored
+	if len(outages(f.enforcers)) > 0 {
+		failure = v1alpha1.ReasonNotSynced
+	}
 	switch {
 	case f.noVolumes != "":
 		c.Reason, c.Message = v1alpha1.ReasonNoVolumes, f.noVolumes
+	case move != "":
+		c.Reason, c.Message = failure, move
 	case len(f.enforcers) == 0:
 		c.Reason, c.Message = v1alpha1.ReasonNoEnforcers, "the pool has no ready enforcer"
 	case len(problems) > 0:
-		c.Reason = v1alpha1.ReasonNotStored
-		if len(outages(f.enforcers)) > 0 {
-			c.Reason = v1alpha1.ReasonNotSynced
-		}
+		c.Reason = failure
 		c.Message += "; " + enumerate(problems)
 	default:
 		c.Status, c.Reason = metav1.ConditionTrue, v1alpha1.ReasonStored

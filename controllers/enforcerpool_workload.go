@@ -19,10 +19,12 @@ type workloadState struct {
 	pods                              *corev1.PodSpec
 	desired, replicas, ready, updated int32  // numbers of pods
 	observed                          bool   // they are those of the current spec
-	replacing                         bool   // the workload of the other kind still exists
 	image                             string // of the current spec
 	stuck                             string // why a rollout makes no progress, or ""
 	failure                           string // why pods cannot be created, or ""
+
+	replaced       *workloadState // the workload of the other kind, while it exists
+	withoutVolumes bool           // a replaced StatefulSet never got a volume, so it has no counts
 }
 
 // stateOf returns the state of a Deployment or a StatefulSet.
@@ -119,8 +121,8 @@ func (f *poolFacts) progressingCondition(pool *v1alpha1.EnforcerPool) metav1.Con
 	if old := w.replicas - w.updated - f.terminating; old > 0 {
 		c.Message += fmt.Sprintf("; %d old ones still run", old)
 	}
-	if awaited := syncsAwaited(pool, w, f.enforcers); w.replacing && awaited != "" {
-		c.Message += "; the StatefulSet stays until " + awaited
+	if awaited := w.moveAwaits(pool, f.enforcers); awaited != "" {
+		c.Message += "; " + awaited
 	}
 	if w.failure != "" {
 		c.Message += "; pods cannot be created: " + w.failure

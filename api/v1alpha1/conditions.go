@@ -68,7 +68,8 @@ const (
 
 	// ConditionCountsStored says whether every ready enforcer stores its counts.
 	// It is absent without spec.storage. Ready does not depend on it, because
-	// enforcers count without it.
+	// enforcers count without it. During a move from volumes to PostgreSQL, it is
+	// False until the old enforcers have handed over their counts.
 	//
 	// Reasons for True: Stored.
 	// Reasons for False: NotStored, NotSynced, NoEnforcers, NoVolumes.

@@ -139,6 +139,13 @@ func (e *fakeEnforcer) receive(traffic []report.Traffic, unsupplied ...report.Un
 	e.traffic, e.unsupplied = traffic, unsupplied
 }
 
+// storesOnAVolume lets the enforcer report storage without a database.
+func (e *fakeEnforcer) storesOnAVolume() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.storage = &report.Storage{}
+}
+
 // syncs sets what the enforcer reports about its database, an hour after its start.
 func (e *fakeEnforcer) syncs(d report.Database) {
 	e.mu.Lock()

@@ -13,6 +13,7 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
@@ -27,9 +28,7 @@ func TestAPoolMovesFromVolumesToPostgres(t *testing.T) {
 	pool := w.buildPool(v1alpha1.EnforcerPoolSpec{Replicas: new(int32(1)), Storage: &v1alpha1.Storage{}})
 	w.statefulSetHas(appsv1.StatefulSetStatus{Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: 1})
 
-	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) {
-		s.Storage.Postgres = &v1alpha1.PostgresStorage{SecretRef: v1alpha1.PostgresSecretRef{Name: "db"}}
-	})
+	w.editPool(pool, usePostgres)
 	w.awaitPool(pool, v1alpha1.ConditionReady, isFalse, "InvalidSecretRef: spec.storage.postgres.secretRef: Secret db does not exist in namespace "+
 		w.operator+": create it with the connection string in key uri, or name another one; new pods wait for it")
 	system := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: "kube-system"}}
@@ -63,6 +62,91 @@ func TestAPoolMovesFromVolumesToPostgres(t *testing.T) {
 	if volumes := w.deployment().Spec.Template.Spec.Volumes; len(volumes) != 2 || pool.Status.PostgresPoolName != "" {
 		t.Errorf("without storage, the pods have %v and the status %q", volumes, pool.Status.PostgresPoolName)
 	}
+}
+
+// movingWorld has a pool of one enforcer with a volume, and the Secret of a database.
+func movingWorld(t *testing.T) (*world, *v1alpha1.EnforcerPool, *podNetwork) {
+	t.Helper()
+	w, network := newEmptyWorld(t), &podNetwork{fakes: map[string]string{}}
+	w.startManagerInCluster(controllers.Options{HTTP: &http.Client{Transport: &http.Transport{DialContext: network.dial}}})
+	w.create(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "db"}})
+	return w, w.buildPool(v1alpha1.EnforcerPoolSpec{Replicas: new(int32(1)), Storage: &v1alpha1.Storage{}}), network
+}
+
+func usePostgres(s *v1alpha1.EnforcerPoolSpec) {
+	s.Storage.Postgres = &v1alpha1.PostgresStorage{SecretRef: v1alpha1.PostgresSecretRef{Name: "db"}}
+}
+
+// Users delete the volumes once CountsStored is True.
+func TestCountsAreNotStoredUntilTheyHaveLeftTheVolumes(t *testing.T) {
+	w, pool, network := movingWorld(t)
+	old, e := startFake(w, "old"), startFake(w, "new")
+	old.storesOnAVolume()
+	e.syncs(report.Database{SyncAge: .2})
+	pod := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default-enforcers-0", Labels: w.statefulSet().Spec.Template.Labels},
+		Spec:       corev1.PodSpec{NodeName: "n1", Containers: []corev1.Container{{Name: "enforcer", Image: "enforcer:test"}}},
+	}
+	pod.Labels[appsv1.StatefulSetPodNameLabel] = pod.Name
+	w.create(pod)
+	slice := endpointSlice(w.operator, pool.Service(), []discoveryv1.Endpoint{network.pod(old, "10.1.0.1")})
+	w.create(slice)
+	w.statefulSetHas(appsv1.StatefulSetStatus{Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: 1})
+	w.awaitPool(pool, v1alpha1.ConditionCountsStored, isTrue, "Stored: 1 of 1 enforcers store their counts")
+
+	w.editPool(pool, usePostgres)
+	w.awaitPool(pool, v1alpha1.ConditionCountsStored, isFalse, moving+"the StatefulSet stays until all new enforcers sync with the database")
+
+	slice.Endpoints = append(slice.Endpoints, network.pod(e, "10.1.0.2"))
+	w.must(w.client.Update(w.Context(), slice))
+	w.deploymentHas(appsv1.DeploymentStatus{Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: 1})
+	w.awaitGone("StatefulSet")
+	w.awaitPool(pool, v1alpha1.ConditionCountsStored, isFalse, "NotStored: 1 of 2 enforcers store their counts; old runs without the database")
+
+	w.delete(pod) // no kubelet confirms it
+	slice.Endpoints = slice.Endpoints[1:]
+	w.must(w.client.Update(w.Context(), slice))
+	w.awaitPool(pool, v1alpha1.ConditionCountsStored, isFalse, moving+"the old enforcers are handing them over; "+
+		"default-enforcers-0: Terminating on node n1 (if that node is down for good, delete the Node so that the pod is replaced)")
+
+	w.must(w.client.Delete(w.Context(), pod, client.GracePeriodSeconds(0)))
+	w.awaitPool(pool, v1alpha1.ConditionCountsStored, isTrue, "Stored: 1 of 1 enforcers store their counts")
+}
+
+const moving = "NotStored: the counts are moving from volumes to the database; "
+
+// New enforcers that find no old ones start without counts, and sync all the same.
+func TestTheStatefulSetStaysWhileItsEnforcersAreDown(t *testing.T) {
+	w, pool, network := movingWorld(t)
+	w.statefulSetHas(appsv1.StatefulSetStatus{Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: 1}) // a lost node is noticed late
+	w.firstStatusAfter(pool, usePostgres)
+	old, e := startFake(w, "old"), startFake(w, "new")
+	e.syncs(report.Database{SyncAge: .2})
+	slice := endpointSlice(w.operator, pool.Service(), []discoveryv1.Endpoint{network.pod(e, "10.1.0.2")})
+	w.create(slice)
+	w.deploymentHas(appsv1.DeploymentStatus{Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: 1})
+	const stays = "the StatefulSet stays until its enforcers can hand over their counts, and only 0 of 1 are in the pool " +
+		"(if the others are down for good, delete the StatefulSet)"
+	w.awaitPool(pool, v1alpha1.ConditionGlobalLimitsShared, isTrue, "Shared: no other pool shares Global limits with this one")
+	w.never("the StatefulSet is deleted", 300*time.Millisecond, func() bool { return !w.exists("StatefulSet") })
+	w.awaitPool(pool, v1alpha1.ConditionReady, isFalse, "RollingOut: 1 of 1 enforcers match the spec; 1 old ones still run; "+stays)
+	w.awaitPool(pool, v1alpha1.ConditionCountsStored, isFalse, moving+stays)
+
+	slice.Endpoints = append(slice.Endpoints, network.pod(old, "10.1.0.1"))
+	w.must(w.client.Update(w.Context(), slice))
+	w.awaitGone("StatefulSet")
+}
+
+func TestAStatefulSetWithoutVolumesDoesNotDelayTheDatabase(t *testing.T) {
+	w, pool, network := movingWorld(t)
+	w.createPendingClaim()
+	w.statefulSetHas(appsv1.StatefulSetStatus{Replicas: 1, UpdatedReplicas: 1})
+	w.firstStatusAfter(pool, usePostgres)
+	e := startFake(w, "new")
+	e.syncs(report.Database{SyncAge: .2})
+	w.create(endpointSlice(w.operator, pool.Service(), []discoveryv1.Endpoint{network.pod(e, "10.1.0.2")}))
+	w.deploymentHas(appsv1.DeploymentStatus{Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: 1})
+	w.awaitGone("StatefulSet")
 }
 
 func TestAPolicySaysThatItsGlobalLimitIsNotShared(t *testing.T) {

@@ -52,15 +52,22 @@ const noDefaultClass = "PersistentVolumeClaim counts-default-enforcers-0 has no 
 func worldWithoutVolumes(t *testing.T) (*world, *v1alpha1.EnforcerPool, *corev1.PersistentVolumeClaim) {
 	t.Helper()
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Storage: &v1alpha1.Storage{}})
+	claim := w.createPendingClaim()
+	w.statefulSetHas(appsv1.StatefulSetStatus{Replicas: 3, UpdatedReplicas: 3})
+	w.awaitPool(pool, v1alpha1.ConditionCountsStored, isFalse, "NoVolumes: "+noDefaultClass)
+	return w, pool, claim
+}
+
+// createPendingClaim creates the claim of the first enforcer, like the controller of the StatefulSet.
+func (w *world) createPendingClaim() *corev1.PersistentVolumeClaim {
+	w.Helper()
 	set := w.statefulSet()
 	claim := &corev1.PersistentVolumeClaim{
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "counts-default-enforcers-0", Labels: set.Spec.Selector.MatchLabels},
 		Spec:       set.Spec.VolumeClaimTemplates[0].Spec,
 	}
 	w.create(claim)
-	w.statefulSetHas(appsv1.StatefulSetStatus{Replicas: 3, UpdatedReplicas: 3})
-	w.awaitPool(pool, v1alpha1.ConditionCountsStored, isFalse, "NoVolumes: "+noDefaultClass)
-	return w, pool, claim
+	return claim
 }
 
 func TestScalingReachesTheOldEnforcersWhileVolumesArePending(t *testing.T) {
