@@ -41,6 +41,7 @@ func (c *cluster) runLongScenarios(t *testing.T, r *results, current release) {
 		t.Run(s.name, func(t *testing.T) { c.run(t, &s, r, nil) })
 	}
 	t.Run("storage", c.storeCounts)
+	t.Run("PostgreSQL", c.storeInPostgres)
 	t.Run("TLS", func(t *testing.T) { c.runWithTLS(t, r) })
 	t.Run("teams", c.shareThePool) // last, because it leaves the pool full
 }
