@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// maxLine is the length of the longest line in bytes. Proxies accept at most 1 MiB of headers by default.
+	// maxLine is the number of bytes from which a line is unreadable. Proxies accept at most 1 MiB of headers by default.
 	maxLine = 2 << 20
 
-	// blockSize is the number of bytes in one read. A block fits into a processor's cache.
+	// blockSize is the number of bytes in one read. A block fits into a processor's cache. Doubling it leads to maxLine.
 	blockSize = 128 << 10
 
 	// sniffSize is the number of bytes from which the type of a file is told.
@@ -100,8 +100,6 @@ func (r *Reader) parseInput(p *parser, index int) error {
 		p.warn("is truncated: only its first %d lines were read", p.number)
 	case errors.Is(err, gzip.ErrHeader) && p.number > 0:
 		p.warn("has other data after its gzip data: only its first %d lines were read", p.number)
-	case errors.Is(err, errLongLine):
-		return fmt.Errorf("%s: line %d %w", in.name, p.number+1, err)
 	case err != nil:
 		return fmt.Errorf("%s: %w", in.name, err)
 	}
@@ -171,24 +169,33 @@ func isBinary(head []byte) bool {
 	return controls*20 > len(head)
 }
 
-var errLongLine = fmt.Errorf("has more than %d MiB: an access log has one request on each line", maxLine>>20)
+var errLongLine = fmt.Errorf("the line has %d MiB or more", maxLine>>20)
 
 // eachLine calls f with each line of r, which is valid only during the call. After an error it drops an incomplete line.
+// Of a long line, f gets only the first maxLine bytes.
 func eachLine(ctx context.Context, r io.Reader, f func(line string) error) error {
 	buffer := make([]byte, 0, blockSize)
+	skipping := false // the rest of a long line
 	for {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if len(buffer) == cap(buffer) {
-			if len(buffer) >= maxLine {
-				return errLongLine
+		if len(buffer) == maxLine {
+			if err := f(view(buffer)); err != nil {
+				return err
 			}
+			buffer, skipping = buffer[:0], true
+		} else if len(buffer) == cap(buffer) {
 			buffer = append(make([]byte, 0, 2*len(buffer)), buffer...)
 		}
 		searched := len(buffer)
 		n, readErr := r.Read(buffer[searched:cap(buffer)])
 		rest := buffer[:searched+n]
+		if skipping {
+			var ended bool
+			_, rest, ended = bytes.Cut(rest, []byte("\n"))
+			skipping = !ended
+		}
 		for {
 			i := bytes.IndexByte(rest[searched:], '\n')
 			if i < 0 {

@@ -108,6 +108,33 @@ func TestShortReadsAndLongLine(t *testing.T) {
 	}
 }
 
+// One request with huge headers, or a damaged part of a file, must not cost the rest of the log.
+func TestALongLineIsUnreadable(t *testing.T) {
+	const good = common + "\n"
+	long := strings.Repeat("a", maxLine)
+	part := stamp + "stdout P " + long[:maxLine/2] + "\n"
+	for name, c := range map[string]struct {
+		text  string
+		lines []int // of the requests
+	}{
+		"in the middle":       {good + long + "\n" + good, []int{1, 3}},
+		"several buffers":     {good + long + long + long + good + good, []int{1, 3}},
+		"at the end":          {good + long + long, []int{1}},
+		"in parts":            {part + part + part + stamp + "stdout F " + good + stamp + "stdout F " + good, []int{5}},
+		"in parts at the end": {good + part + part + part, []int{1}},
+	} {
+		r := open(t, c.text, Options{})
+		if err := r.Load(); err != nil {
+			t.Errorf("%s: %v", name, err)
+			continue
+		}
+		lines, s := collect(t, r, func(e *Entry) int { return e.Line }), r.Summary()
+		if !slices.Equal(lines, c.lines) || s.Unreadable != 1 || !strings.Contains(s.Samples[0].Reason, "2 MiB") || s.Samples[0].Text[:3] != "aaa" {
+			t.Errorf("%s: requests in the lines %v, want %v; %+v", name, lines, c.lines, s)
+		}
+	}
+}
+
 func TestDamagedGzip(t *testing.T) {
 	text, _ := io.ReadAll(newTraffic(t, "testdata/nginx-main.log", 3000))
 	whole := gzipped(string(text))
@@ -128,7 +155,6 @@ func TestWarnsOfDefaultTail(t *testing.T) {
 }
 
 func TestRefusesContent(t *testing.T) {
-	part := stamp + "stdout P " + strings.Repeat("a", maxLine/2+1) + "\n"
 	for _, c := range []struct{ text, want string }{
 		{"\x28\xb5\x2f\xfd\x00", "zstd -dc"},
 		{"BZh91AY&SY", "bzip2 -dc"},
@@ -136,8 +162,6 @@ func TestRefusesContent(t *testing.T) {
 		{"PK\x03\x04", "unzip -p"},
 		{gzipped(strings.Repeat("a", 257) + "ustar\x00"), "tar -xOf"},
 		{"\x7fELF\x02\x01\x01\x00\x00\x00\x00", "is binary"},
-		{common + "\n" + strings.Repeat("a", maxLine+1), "line 2 has more than 2 MiB"},
-		{part + part, "line 2 has more than 2 MiB"},
 	} {
 		if _, err := open(t, c.text, Options{}).Next(); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %s", err, c.want)

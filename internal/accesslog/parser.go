@@ -48,8 +48,10 @@ func (p *parser) begin(file int, name string) {
 
 func (p *parser) end() {
 	for i, text := range p.partial {
-		if len(text) > 0 {
-			p.recorder.addUnreadable(p.name, p.number, errCut.Error(), view(text))
+		if len(text) >= maxLine {
+			p.unreadable(errLongLine.Error(), view(text))
+		} else if len(text) > 0 {
+			p.unreadable(errCut.Error(), view(text))
 		}
 		p.partial[i] = text[:0]
 	}
@@ -62,13 +64,20 @@ func (p *parser) end() {
 	}
 }
 
+func (p *parser) unreadable(reason, line string) {
+	p.recorder.addUnreadable(p.name, p.number, reason, line)
+}
+
 func (p *parser) warn(format string, args ...any) {
 	p.recorder.Warnings = append(p.recorder.Warnings, Printable(p.name+" "+fmt.Sprintf(format, args...)+"."))
 }
 
 // parse reads the next line of the input.
 func (p *parser) parse(line string) error {
-	p.number++
+	if p.number++; len(line) >= maxLine {
+		p.unreadable(errLongLine.Error(), line)
+		return nil
+	}
 	line = strings.TrimLeft(line, "\x00")                               // left by a crash, or by logrotate's copytruncate
 	line = strings.TrimSuffix(strings.TrimPrefix(line, "\ufeff"), "\r") // concatenated files have several marks
 	pod, line := cutPod(line)
@@ -77,14 +86,15 @@ func (p *parser) parse(line string) error {
 	part, wrapped := p.fields.unwrap(line)
 	if line = part.text; wrapped {
 		joined := &p.partial[part.output]
-		if *joined = append(*joined, part.text...); len(*joined) > maxLine {
-			p.number-- // the error is about the line after number
-			return errLongLine
-		}
+		*joined = append(*joined, part.text[:min(len(part.text), maxLine-len(*joined))]...)
 		if !part.last {
 			return nil
 		}
 		line, *joined = view(*joined), (*joined)[:0]
+	}
+	if len(line) >= maxLine {
+		p.unreadable(errLongLine.Error(), line)
+		return nil
 	}
 	if line = strings.TrimSpace(line); line == "" {
 		return nil
@@ -96,7 +106,7 @@ func (p *parser) add(line string, s *stream) error {
 	f := &p.fields
 	switch err := f.parse(line); {
 	case err == nil && p.options.Format != "" && f.format != p.options.Format:
-		p.recorder.addUnreadable(p.name, p.number, "the line has the format "+string(f.format)+", not "+string(p.options.Format), line)
+		p.unreadable("the line has the format "+string(f.format)+", not "+string(p.options.Format), line)
 	case err == nil:
 		f.trust(p.options.TrustedHops)
 		p.recorder.addRequest(f)
@@ -104,7 +114,7 @@ func (p *parser) add(line string, s *stream) error {
 	case errors.Is(err, errMessage):
 		p.recorder.Messages++
 	default:
-		p.recorder.addUnreadable(p.name, p.number, err.Error(), line)
+		p.unreadable(err.Error(), line)
 	}
 	return nil
 }
