@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -151,6 +152,35 @@ func TestWarnsOfDefaultTail(t *testing.T) {
 	r := open(t, strings.Repeat("[pod/a/c] "+common+"\n[pod/b/c] "+common+"\n", kubectlTail), Options{})
 	if err := r.Load(); err != nil || !strings.Contains(strings.Join(r.Summary().Warnings, ""), "--tail=-1") {
 		t.Errorf("got %+v, %v", r.Summary(), err)
+	}
+}
+
+func TestWarnsOfCopies(t *testing.T) {
+	var lines []string
+	for i := range 1000 {
+		lines = append(lines, common+` "-" "agent `+strconv.Itoa(i)+"\"\n")
+	}
+	whole, early, late := strings.Join(lines, ""), strings.Join(lines[:500], ""), strings.Join(lines[500:], "")
+	for name, c := range map[string]struct {
+		first, second string
+		warns         bool
+	}{
+		"gzip":                {whole, gzipped(whole), true},
+		"a short log":         {common, common, true},
+		"an earlier copy":     {whole, early, true},
+		"with a prefix":       {whole, variants["prefix"](whole), true},
+		"rotated":             {early, late, false},
+		"the same first line": {common + "\n" + early, common + "\n" + late, false},
+		"no requests":         {"nginx: ready\n", "nginx: ready\n", false},
+	} {
+		first := write(t, c.first)
+		r, err := Open([]string{first, "-"}, Options{Stdin: strings.NewReader(c.second)})
+		if err != nil || r.Load() != nil {
+			t.Fatal(name, err, r.Load())
+		}
+		if got := strings.Join(r.Summary().Warnings, "\n"); strings.Contains(got, "count twice") != c.warns || c.warns && !strings.Contains(got, Printable(first)) {
+			t.Errorf("%s: warnings %q", name, got)
+		}
 	}
 }
 

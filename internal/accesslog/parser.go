@@ -26,6 +26,7 @@ type parser struct {
 	recorder recorder
 	sorter   *sorter
 	fields   fields
+	copies   copies
 	streams  int32 // so far
 
 	// The other fields are about the current input.
@@ -54,6 +55,9 @@ func (p *parser) end() {
 			p.unreadable(errCut.Error(), view(text))
 		}
 		p.partial[i] = text[:0]
+	}
+	if original := p.copies.end(p.name); original != "" {
+		p.warn("begins with the same requests as %s. If it is a copy, name only one of them, or their requests count twice", original)
 	}
 	longest := 0
 	for _, s := range p.pods {
@@ -110,6 +114,7 @@ func (p *parser) add(line string, s *stream) error {
 	case err == nil:
 		f.trust(p.options.TrustedHops)
 		p.recorder.addRequest(f)
+		p.copies.addRequest(line)
 		return p.sorter.add(f, s.number, p.file, p.number)
 	case errors.Is(err, errMessage):
 		p.recorder.Messages++
