@@ -52,6 +52,7 @@ func TestReplay(t *testing.T) {
 		{"-f web.yaml -", 0, "1 of 4 requests", ""},
 		{"-f web.yaml", 0, "1 of 4 requests", ""},
 		{"-f web.yaml access.log --trusted-hops 1", 0, "   203.0.113.9\n", ""},
+		{"-f keys.yaml access.log --trusted-hops 1", 0, "--trusted-hops has no effect, because no expression reads source.address", ""},
 		{"-f web.yaml access.log -o json --max-denied 25%", 0, `"denied": 1,`, "Passed: 1 of 4 requests (25.0%) would be denied, and --max-denied allows 25%."},
 		{"-f web.yaml access.log --max-denied 24.9% --html open.html", 3, replayOutput, "add --hide-keys.\nkubectl sluice: too many denials: 1 of 4"},
 		{"-f web.yaml access.log --hide-keys --html hidden.html", 0, "   hidden-1\n", "Wrote hidden.html.\n"},

@@ -112,8 +112,10 @@ func (f *fields) setRoute(name string) {
 }
 
 // trust takes the client's address from X-Forwarded-For, as an enforcer does with --trusted-hops. It counts from the
-// right, because a client can write anything on the left. It stops early at the end of the valid addresses.
-func (f *fields) trust(hops int) {
+// right, because a client can write anything on the left. It stops early at the end of the valid addresses, and
+// returns the number of hops that were left then.
+func (f *fields) trust(hops int) (left int) {
+	trusted := hops
 	if f.appended && (hops > 0 || f.client == "") {
 		hops++
 	}
@@ -124,11 +126,12 @@ func (f *fields) trust(hops int) {
 		for list := f.headers[i].Value; list != "" && hops > 0; hops-- {
 			rest, entry, _, ok := canonical.CutForwarded(list)
 			if !ok {
-				return
+				return min(hops, trusted)
 			}
 			f.client, list = entry, rest
 		}
 	}
+	return min(hops, trusted)
 }
 
 // behindProxy reports whether the client has a private address, and has named another one in X-Forwarded-For.

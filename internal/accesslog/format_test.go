@@ -121,6 +121,32 @@ func TestTrustedHopsInTextOfTraefik(t *testing.T) {
 	}
 }
 
+func TestWarnsOfTrustedHopsThatTheLogLacks(t *testing.T) {
+	const direct, forwarded = combined + ` "-"` + "\n", combined + ` "203.0.113.9"` + "\n"
+	envoy := func(list string) string { return envoyHead + `"` + list + `" "-" "-" "h" "-"` }
+	for _, c := range []struct {
+		text string
+		hops int
+		want string
+	}{
+		{combined, 0, ""},
+		{"", 1, ""},
+		{combined, 1, "--trusted-hops has no effect, because the log lacks X-Forwarded-For"},
+		{direct, 1, "--trusted-hops has no effect, because no request"},
+		{envoy("192.0.2.7"), 1, "--trusted-hops has no effect, because no request"}, // Envoy has appended its peer
+		{envoy("203.0.113.9,192.0.2.7"), 1, ""},
+		{forwarded + direct, 1, ""}, // such as a health check
+		{forwarded + direct + direct, 1, "2 of 3 requests came through fewer proxies than --trusted-hops 1"},
+		{forwarded, 2, "1 of 1 requests came through fewer proxies than --trusted-hops 2"},
+	} {
+		r := open(t, c.text, Options{TrustedHops: c.hops})
+		err := r.Load()
+		if got := strings.Join(r.Summary().Warnings, "\n"); err != nil || !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+			t.Errorf("%d hops in %q: warnings %q, want %q; error: %v", c.hops, c.text, got, c.want, err)
+		}
+	}
+}
+
 func TestWarnsOfLoadBalancer(t *testing.T) {
 	for hops, want := range []int{1, 0} {
 		r := open(t, "10.0.0.1"+afterClient+` "-" "-" "203.0.113.9"`, Options{TrustedHops: hops})

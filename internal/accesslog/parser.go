@@ -39,7 +39,7 @@ type parser struct {
 }
 
 func newParser(o *Options, summary *Summary, s *sorter) *parser {
-	summary.Formats = map[Format]int64{}
+	summary.Formats, summary.TrustedHops = map[Format]int64{}, o.TrustedHops
 	return &parser{options: o, recorder: recorder{Summary: summary, headers: map[string]string{}}, sorter: s}
 }
 
@@ -112,7 +112,7 @@ func (p *parser) add(line string, s *stream) error {
 	case err == nil && p.options.Format != "" && f.format != p.options.Format:
 		p.unreadable("the line has the format "+string(f.format)+", not "+string(p.options.Format), line)
 	case err == nil:
-		f.trust(p.options.TrustedHops)
+		p.recorder.addHopsLeft(f.trust(p.options.TrustedHops))
 		p.recorder.addRequest(f)
 		p.copies.addRequest(line)
 		return p.sorter.add(f, s.number, p.file, p.number)

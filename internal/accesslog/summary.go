@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -32,6 +33,9 @@ type Summary struct {
 	// WholeSeconds reports whether some times have only whole seconds. The requests of such a second were spread
 	// evenly over it, for each file and pod.
 	WholeSeconds bool `json:"wholeSeconds"`
+
+	// TrustedHops is Options.TrustedHops.
+	TrustedHops int `json:"-"`
 
 	// Has says which values the logs have.
 	Has Values `json:"has"`
@@ -102,6 +106,19 @@ type recorder struct {
 	format   Format
 	pending  int64 // requests in that format that Formats lacks
 	forwards int64 // requests among the first ones that came through another proxy
+
+	// The numbers of requests that came through fewer proxies than TrustedHops, and through none of them.
+	fewerHops, noHops int64
+}
+
+// addHopsLeft takes the number of trusted hops for which a request has no address.
+func (r *recorder) addHopsLeft(left int) {
+	if left == 0 {
+		return
+	}
+	if r.fewerHops++; left == r.TrustedHops {
+		r.noHops++
+	}
 }
 
 func (r *recorder) addRequest(f *fields) {
@@ -156,8 +173,26 @@ func (r *recorder) finish() {
 	if len(r.Formats) > 1 {
 		r.Warnings = append(r.Warnings, "The lines have several formats. A value that only one of them has is missing from the other requests.")
 	}
+	if warning := r.hopsWarning(); warning != "" {
+		r.Warnings = append(r.Warnings, warning)
+	}
 	if 2*r.forwards > min(r.Requests, checkedRequests) {
 		r.Warnings = append(r.Warnings, "Most clients have a private address, and X-Forwarded-For names another one. "+
 			"If they are your load balancers, set --trusted-hops to the number of proxies in front of the one that wrote the log.")
 	}
+}
+
+// hopsWarning returns a warning if TrustedHops does not fit most requests, and otherwise "". It is normal that some requests,
+// such as health checks, bypass the load balancer.
+func (r *recorder) hopsWarning() string {
+	switch {
+	case 2*r.fewerHops <= r.Requests:
+		return ""
+	case !r.Has.Header(forwardedFor):
+		return "--trusted-hops has no effect, because the log lacks X-Forwarded-For. Add that header to the proxy's log format."
+	case r.noHops == r.Requests:
+		return "--trusted-hops has no effect, because no request has an address in X-Forwarded-For from an earlier proxy."
+	}
+	return fmt.Sprintf("%d of %d requests came through fewer proxies than --trusted-hops %d, according to X-Forwarded-For. "+
+		"If that number is too high, clients can choose their address.", r.fewerHops, r.Requests, r.TrustedHops)
 }

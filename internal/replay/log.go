@@ -58,6 +58,14 @@ func LogWarnings(s accesslog.Summary) (all []Warning) {
 	return all
 }
 
+// WarnUnusedHops returns a warning if the log was read with trusted hops, but the limits do not read the client's address.
+func WarnUnusedHops(s accesslog.Summary, lookups expression.Lookups) []Warning {
+	if s.TrustedHops == 0 || lookups.Uses(expression.SourceAddress) {
+		return nil
+	}
+	return []Warning{{Kind: Input, Message: "--trusted-hops has no effect, because no expression reads source.address."}}
+}
+
 // Missing returns the values that a log lacks, as expressions name them.
 func Missing(s accesslog.Summary, lookups expression.Lookups) (names []string) {
 	for _, l := range lookups {

@@ -33,7 +33,9 @@ const (
 // warnings returns all warnings, the inconclusive ones first.
 func (r *run) warnings(s accesslog.Summary, out *Result) []Warning {
 	all := []Warning{}
+	var lookups expression.Lookups
 	for i, l := range r.limits {
+		lookups = append(lookups, l.compiled.Lookups()...)
 		all = append(all, r.limitWarnings(l, &out.Limits[i], s)...)
 	}
 	for _, p := range r.policies {
@@ -42,7 +44,7 @@ func (r *run) warnings(s accesslog.Summary, out *Result) []Warning {
 				"%s was applied to all requests, not only to those of %s.", p, strings.Join(p.TargetNames(), ", "))})
 		}
 	}
-	all = append(all, slices.Concat(LogWarnings(s), Warn429(r.logged429), r.engineWarnings(out))...)
+	all = append(all, slices.Concat(LogWarnings(s), WarnUnusedHops(s, lookups), Warn429(r.logged429), r.engineWarnings(out))...)
 	conclusive := slices.DeleteFunc(slices.Clone(all), func(w Warning) bool { return w.Inconclusive })
 	return append(slices.DeleteFunc(all, func(w Warning) bool { return !w.Inconclusive }), conclusive...)
 }

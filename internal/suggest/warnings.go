@@ -78,5 +78,7 @@ func (m *measurement) warnings(r *Result) []replay.Warning {
 	} else if m.targetsRoute() && m.options.Target.Rule != "" {
 		add(replay.TargetsIgnored, "The log names no rules, so all requests of the route count as those of %s.", m.policy.TargetNames()[0])
 	}
-	return append(append(all, replay.LogWarnings(m.log)...), replay.Warn429(m.logged429)...)
+	all = append(all, replay.LogWarnings(m.log)...)
+	all = append(all, replay.WarnUnusedHops(m.log, m.domain.Limits[0].Lookups())...)
+	return append(all, replay.Warn429(m.logged429)...)
 }
