@@ -35,7 +35,7 @@ Examples:
 		logFlags(set, &c.Logs)
 		set.StringVar(&c.HTML, "html", "", "`path` of a page to write, with plots over time")
 		maxDenied := set.String("max-denied", "", "fail if more than this `percentage` of all requests would be denied, such as 1%")
-		set.BoolVar(&c.HideKeys, "hide-keys", false, "show numbers in place of the keys of clients, and no lines of the log")
+		set.BoolVar(&c.HideKeys, "hide-keys", false, hideKeysUsage)
 		set.IntVar(&c.Top, "top", plugin.DefaultReplayTop, "`number` of clients to list for each limit")
 		set.StringVar(&c.Domain, "domain", "", "apply the policies of this `domain` to all requests, if the files have several")
 		set.StringVar(&c.Gateway, "gateway", "", "apply the policies with targetRefs, as the Gateway `namespace/name` would")
@@ -54,6 +54,8 @@ Examples:
 		}
 	},
 }
+
+const hideKeysUsage = "show numbers in place of the keys of clients, and no lines of the log"
 
 // The bounds of --max-clients. The engine needs the lower one, and the upper one takes tens of gigabytes.
 const minClients, maxClients = 1000, 100_000_000

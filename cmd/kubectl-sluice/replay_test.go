@@ -80,3 +80,28 @@ func TestReplay(t *testing.T) {
 		}
 	}
 }
+
+// The output of a check goes into the log of a CI job, also if it is an error.
+func TestHideKeysLeavesNoTextOfTheLog(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.WriteFile("web.yaml", []byte(replayPolicy), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	readable := logOfOutliers() + "secret nonsense\n"
+	for _, command := range []string{"replay -f web.yaml --max-denied 0% --html page.html", "suggest --key source.address"} {
+		for _, c := range []struct{ flags, log, want string }{
+			{"", readable, "hidden-1"},
+			{"-o json", readable, "hidden-1"},
+			{"", "secret nonsense\n", "standard input:1: the line has no known format"},
+			{"--format envoy", readable, "standard input:1: the line has the format combined"},
+		} {
+			var out strings.Builder
+			args := command + " --hide-keys " + c.flags
+			run(t.Context(), strings.Fields(args), plugin.Options{In: strings.NewReader(c.log), Out: &out, Err: &out}, &out)
+			page, _ := os.ReadFile("page.html")
+			if all := out.String() + string(page); strings.Contains(all, "secret") || strings.Contains(all, "10.0.") || !strings.Contains(out.String(), c.want) {
+				t.Errorf("%s: want %q, and no text of the log:\n%s", args, c.want, &out)
+			}
+		}
+	}
+}

@@ -32,6 +32,7 @@ Examples:
 		set.StringArrayVar(&c.When, "when", nil, "`condition` that selects the requests to limit; repeat it for several, which must all hold")
 		untouched := set.String("untouched", "99%", "`percentage` of the clients that must have no denied request")
 		logFlags(set, &c.Logs)
+		set.BoolVar(&c.HideKeys, "hide-keys", false, hideKeysUsage)
 		set.IntVar(&c.Top, "top", 5, "`number` of the busiest and of the denied clients to list")
 		set.StringVar(&c.Name, "name", "per-client", "`name` of the policy")
 		set.StringVar(&c.Domain, "domain", "", "`domain` of the policy (default: NAMESPACE.NAME)")

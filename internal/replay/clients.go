@@ -3,7 +3,6 @@ package replay
 import (
 	"cmp"
 	"encoding/binary"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -111,24 +110,4 @@ func (c *clients) mostDenied(n int) []Client {
 		})
 	}
 	return most
-}
-
-// hideKeys removes the text of the log from a result. Equal values get the same number in all limits. A hash would not
-// hide an address, because there are few enough to try them all.
-func (r *Result) hideKeys() {
-	r.KeysHidden = true
-	numbers := map[string]int{}
-	for i := range r.Limits {
-		for _, c := range r.Limits[i].MostDenied {
-			for j, part := range c.Key {
-				if part != "" {
-					numbers[part] = cmp.Or(numbers[part], len(numbers)+1)
-					c.Key[j] = fmt.Sprint("hidden-", numbers[part])
-				}
-			}
-		}
-	}
-	for i := range r.Log.Samples {
-		r.Log.Samples[i].Text = ""
-	}
 }

@@ -11,6 +11,25 @@ import (
 	"github.com/sluice-dev/sluice/internal/accesslog"
 )
 
+// Load parses a log, and returns its summary. A log without requests is an error. With hideText, neither the summary nor
+// the error quotes a line.
+func Load(log *accesslog.Reader, hideText bool) (accesslog.Summary, error) {
+	if err := log.Load(); err != nil {
+		return accesslog.Summary{}, err
+	}
+	s := log.Summary()
+	if hideText {
+		s.Samples = slices.Clone(s.Samples)
+		for i := range s.Samples {
+			s.Samples[i].Text = ""
+		}
+	}
+	if s.Requests == 0 {
+		return s, ErrNoRequest(s)
+	}
+	return s, nil
+}
+
 // Describe returns what a result says about its input.
 func Describe(s accesslog.Summary) Log {
 	log := Log{First: s.First.Time(), Last: s.Last.Time(), Lines: s.Lines, Unreadable: s.Unreadable}

@@ -45,7 +45,7 @@ type Options struct {
 	// DefaultMaxClients.
 	MaxClients int
 
-	// HideKeys keeps the text of the log out of the result, see Result.KeysHidden.
+	// HideKeys keeps the text of the log out of the result and of errors, see Result.KeysHidden.
 	HideKeys bool
 
 	// Decided is called for each request, with whether any limit would deny it. It may be nil.
@@ -60,12 +60,9 @@ func Run(ctx context.Context, snapshot *policy.Snapshot, log *accesslog.Reader, 
 	if err != nil {
 		return nil, err
 	}
-	if err := log.Load(); err != nil {
+	summary, err := Load(log, o.HideKeys)
+	if err != nil {
 		return nil, err
-	}
-	summary := log.Summary()
-	if summary.Requests == 0 {
-		return nil, ErrNoRequest(summary)
 	}
 	running, err := p.compile(&summary.Has)
 	if err != nil {

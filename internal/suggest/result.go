@@ -28,6 +28,9 @@ type Result struct {
 	Busiest []Client `json:"busiest"`
 	Denied  []Client `json:"denied"`
 
+	// KeysHidden means that each Client.Key is a placeholder, and that Log.Samples have no text.
+	KeysHidden bool `json:"keysHidden"`
+
 	// Policy is the RateLimitPolicy. YAML is the same with comments.
 	Policy json.RawMessage `json:"policy"`
 	YAML   string          `json:"-"`
@@ -66,4 +69,14 @@ type Client struct {
 	// Peaks are in the order of Result.Periods. Exceeds names the periods in which the peak is above the limit.
 	Peaks   []int64  `json:"peaks"`
 	Exceeds []string `json:"exceeds"`
+}
+
+func (r *Result) hideKeys() {
+	r.KeysHidden = true
+	hider := replay.Hider{}
+	for _, clients := range [][]Client{r.Busiest, r.Denied} {
+		for i := range clients {
+			clients[i].Key = hider.Hide(clients[i].Key)
+		}
+	}
 }

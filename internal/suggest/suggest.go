@@ -42,6 +42,9 @@ type Options struct {
 
 	// Top is the highest length of Result.Busiest and Result.Denied.
 	Top int
+
+	// HideKeys keeps the text of the log out of the result and of errors, see Result.KeysHidden.
+	HideKeys bool
 }
 
 // Run reads a log once, and returns the policy. It checks the options before it reads.
@@ -53,10 +56,11 @@ func Run(ctx context.Context, log *accesslog.Reader, o Options) (*Result, error)
 	if err != nil {
 		return nil, err
 	}
-	if err := log.Load(); err != nil {
+	summary, err := replay.Load(log, o.HideKeys)
+	if err != nil {
 		return nil, err
 	}
-	m := newMeasurement(&o, snapshot, log.Summary())
+	m := newMeasurement(&o, snapshot, summary)
 	if err := m.checkLog(); err != nil {
 		return nil, err
 	}
@@ -188,6 +192,9 @@ func (m *measurement) result() (*Result, error) {
 	}
 	r.Busiest = busiest(m.clients, m.options.Top, limits, func(*client) bool { return true })
 	r.Denied = busiest(m.clients, m.options.Top, limits, func(c *client) bool { return c.exceeds(limits) })
+	if m.options.HideKeys {
+		r.hideKeys()
+	}
 	r.Warnings = m.warnings(r)
 	r.YAML = r.heading() + m.options.manifest(limits)
 	var err error

@@ -17,9 +17,6 @@ const minClients = 20
 
 // checkLog returns an error if the log cannot answer the question.
 func (m *measurement) checkLog() error {
-	if m.log.Requests == 0 {
-		return replay.ErrNoRequest(m.log)
-	}
 	l := m.domain.Limits[0]
 	if l.Reads.Descriptor {
 		return errors.New("a log has no descriptors: write source.address or request.* in their place")
