@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -42,7 +43,7 @@ type Replay struct {
 	MaxClients int      // number of clients to keep in memory
 	HideKeys   bool     // replace the keys of clients by numbers
 
-	HTML string // path of a page to write
+	HTML string // path of a page to write; "-" is Options.Out, and the text then goes to Options.Err
 
 	// MaxDenied is the highest percentage of all requests that limits may deny, also in mode Shadow. Nil allows any.
 	MaxDenied *float64
@@ -53,7 +54,7 @@ func (c Replay) run(ctx context.Context, o *Options) error {
 	if err != nil {
 		return err
 	}
-	if err := page.CheckPath(c.HTML); err != nil {
+	if err := c.checkHTML(o); err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}
 	log, done, err := c.Logs.open(ctx, o)
@@ -66,9 +67,12 @@ func (c Replay) run(ctx context.Context, o *Options) error {
 	if done(); err != nil {
 		return err
 	}
-	if o.Output == outputJSON {
+	switch {
+	case o.Output == outputJSON:
 		err = o.writeJSON(result)
-	} else {
+	case c.HTML == standardOutput:
+		o.note(strings.TrimSuffix(replayText(result), "\n"))
+	default:
 		_, err = fmt.Fprint(o.Out, replayText(result))
 	}
 	if err == nil && c.HTML != "" {
@@ -93,11 +97,29 @@ func loadPolicies(ctx context.Context, paths []string) (*policy.Snapshot, error)
 	return policy.Compile(policy.New("", all))
 }
 
-func (c Replay) writePage(o *Options, r *replay.Result) error {
-	if err := page.WriteFile(c.HTML, r); err != nil {
+// standardOutput is the path that stands for Options.Out.
+const standardOutput = "-"
+
+func (c Replay) checkHTML(o *Options) error {
+	switch {
+	case c.HTML == standardOutput && o.Output == outputJSON:
+		return errors.New("- and -o json both write to standard output: name a file for the page")
+	case c.HTML == standardOutput || c.HTML == "":
+		return nil
+	}
+	return page.CheckPath(c.HTML)
+}
+
+func (c Replay) writePage(o *Options, r *replay.Result) (err error) {
+	note := "Wrote " + c.HTML + "."
+	if c.HTML == standardOutput {
+		note, err = "Wrote the page to standard output.", page.Write(o.Out, r)
+	} else {
+		err = page.WriteFile(c.HTML, r)
+	}
+	if err != nil {
 		return fmt.Errorf("--html: %w", err)
 	}
-	note := "Wrote " + c.HTML + "."
 	hasKeys := slices.ContainsFunc(r.Limits, func(l replay.Limit) bool { return len(l.Key) > 0 && len(l.MostDenied) > 0 })
 	if !r.KeysHidden && (hasKeys || len(r.Log.Samples) > 0) {
 		note += " It has text from the log, which may include addresses and API keys. To share it, add --hide-keys."

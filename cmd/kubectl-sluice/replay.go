@@ -33,7 +33,7 @@ Examples:
 		var c plugin.Replay
 		set.StringArrayVarP(&c.Files, "filename", "f", nil, "`path` of a file or folder with policies; repeat it for several")
 		logFlags(set, &c.Logs)
-		set.StringVar(&c.HTML, "html", "", "`path` of a page to write, with plots over time")
+		set.StringVar(&c.HTML, "html", "", "`path` of a page to write, with plots over time; - is standard output")
 		maxDenied := set.String("max-denied", "", "fail if more than this `percentage` of all requests would be denied, such as 1%")
 		set.BoolVar(&c.HideKeys, "hide-keys", false, hideKeysUsage)
 		set.IntVar(&c.Top, "top", plugin.DefaultReplayTop, "`number` of clients to list for each limit")
