@@ -52,17 +52,22 @@ func writeMostDenied(out *strings.Builder, l *replay.Limit) {
 	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(table, "  REQUESTS\tDENIED\tFIRST DENIED\tLAST DENIED\tCLIENT")
 	for _, c := range l.MostDenied {
-		var key []string
-		for _, part := range c.Key {
-			key = append(key, cmp.Or(part, "(empty)"))
-		}
 		fmt.Fprintf(table, "  %d\t%d (%s)\t%s\t%s\t%s\n", c.Requests, c.Denied, percentOf(c.Denied, c.Requests),
-			c.FirstDenied.Format(time.DateTime), c.LastDenied.Format(time.DateTime), strings.Join(key, ", "))
+			c.FirstDenied.Format(time.DateTime), c.LastDenied.Format(time.DateTime), loggedKeyText(c.Key))
 	}
 	_ = table.Flush() // to a strings.Builder
 	if more := l.DeniedClients - int64(len(l.MostDenied)); more > 0 {
 		fmt.Fprintf(out, "  and %d more; --top lists them\n", more)
 	}
+}
+
+// loggedKeyText joins the values of a key from a log, which are printable already.
+func loggedKeyText(key []string) string {
+	parts := make([]string, len(key))
+	for i, part := range key {
+		parts[i] = cmp.Or(part, "(empty)")
+	}
+	return strings.Join(parts, ", ")
 }
 
 // percentOf formats a part of a whole. Only 0 gives 0%, and only the whole 100%.

@@ -78,11 +78,7 @@ func powerText(n int64) string {
 func writePeaks(w io.Writer, title string, clients []suggest.Client) {
 	fmt.Fprintf(w, "REQUESTS\tSECOND\tMINUTE\tHOUR\tEXCEEDS\t%s\n", title)
 	for _, c := range clients {
-		key := make([]string, len(c.Key))
-		for i, part := range c.Key {
-			key[i] = cmp.Or(part, "(empty)")
-		}
 		fmt.Fprintf(w, "%d\t%d\t%d\t%d\t%s\t%s\n", c.Requests, c.Peaks[0], c.Peaks[1], c.Peaks[2],
-			cmp.Or(strings.Join(c.Exceeds, ", "), "-"), strings.Join(key, ", "))
+			cmp.Or(strings.Join(c.Exceeds, ", "), "-"), loggedKeyText(c.Key))
 	}
 }

@@ -4,17 +4,12 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
-	"strings"
 
 	"github.com/dchest/siphash"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/internal/accesslog"
 )
-
-// maxKeyText is the number of bytes that a result keeps of each value of a key.
-const maxKeyText = 128
 
 // clients counts the requests of each client of one limit. It keeps the text of a key only for a denied client.
 type clients struct {
@@ -53,7 +48,7 @@ func (c *clients) add(in *expression.Input, now limit.Instant, denied bool) {
 	switch {
 	case denied && one.denials == nil && c.room.denied > 0:
 		c.room.denied--
-		one.denials = &deniedClient{key: keep(c.parts), hash: hash, first: now}
+		one.denials = &deniedClient{key: ShownKey(c.parts), hash: hash, first: now}
 		c.denied = append(c.denied, one.denials)
 	case known:
 		c.capped = c.capped || denied && one.denials == nil
@@ -85,28 +80,13 @@ func (c *clients) evaluate(in *expression.Input) uint64 {
 	return siphash.Hash(0, 0, c.text)
 }
 
-// keep returns a copy of a key, with long values cut.
-func keep(parts []string) []string {
-	kept := make([]string, len(parts))
-	for i, part := range parts {
-		if kept[i] = strings.Clone(part[:min(len(part), maxKeyText)]); len(part) > maxKeyText {
-			kept[i] += "…"
-		}
-	}
-	return kept
-}
-
 // mostDenied returns at most n clients. Of two with as many denials, the one that was denied earlier comes first.
 func (c *clients) mostDenied(n int) []Client {
 	slices.SortStableFunc(c.denied, func(a, b *deniedClient) int { return cmp.Compare(b.count, a.count) })
 	most := []Client{}
 	for _, d := range c.denied[:min(n, len(c.denied))] {
-		key := make([]string, len(d.key))
-		for i, part := range d.key {
-			key[i] = accesslog.Printable(part)
-		}
 		most = append(most, Client{
-			Key: key, Requests: c.byHash[d.hash].requests, Denied: d.count, FirstDenied: d.first.Time(), LastDenied: d.last.Time(),
+			Key: d.key, Requests: c.byHash[d.hash].requests, Denied: d.count, FirstDenied: d.first.Time(), LastDenied: d.last.Time(),
 		})
 	}
 	return most

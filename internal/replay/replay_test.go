@@ -153,13 +153,19 @@ func TestKeysAreTextOrHidden(t *testing.T) {
 		}
 		return all
 	}
-	want := []string{accesslog.Printable("secret\x1b[2J"), long[:128] + "…", long[:128] + "…", ""}
+	want := []string{accesslog.Printable("secret\x1b[2J"), long[:128] + "…#3600fcb7", long[:128] + "…#c1edb777", ""}
 	if got := keys(run(t, policies, log, replay.Options{})); !cmp.Equal(got, want) {
 		t.Errorf("keys %q, want %q", got, want)
 	}
 	hidden := run(t, policies, log, replay.Options{HideKeys: true})
-	if all := fmt.Sprintf("%+v", hidden); strings.Contains(all, "secret") || keys(hidden)[0] != "hidden-1" || !hidden.KeysHidden {
+	if all := fmt.Sprintf("%+v", hidden); strings.Contains(all, "secret") || !cmp.Equal(keys(hidden), []string{"hidden-1", "hidden-2", "hidden-3", ""}) || !hidden.KeysHidden {
 		t.Errorf("with HideKeys: %s", all)
+	}
+}
+
+func TestAKeyIsCutBetweenCharacters(t *testing.T) {
+	if got := replay.ShownKey([]string{"a" + strings.Repeat("é", 100)})[0]; !strings.HasPrefix(got, "a"+strings.Repeat("é", 63)+"…#") {
+		t.Errorf("got %q", got)
 	}
 }
 

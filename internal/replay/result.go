@@ -113,7 +113,7 @@ type Limit struct {
 
 // Client is the result of one key of a limit.
 type Client struct {
-	// Key has one value for each expression of Limit.Key. A value may be empty.
+	// Key has one value for each expression of Limit.Key. A value may be empty. See ShownKey.
 	Key []string `json:"key"`
 
 	Requests int64 `json:"requests"`

@@ -3,10 +3,8 @@ package suggest
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/internal/accesslog"
 )
 
 // period is a length of time for which peaks are measured.
@@ -21,9 +19,6 @@ var periods = [...]period{{"second", "1s", limit.Second}, {"minute", "1m", limit
 
 // counts has a number of requests for each period.
 type counts [len(periods)]int64
-
-// maxKeyPart is how many bytes of each part of a key are kept to show it. Clients choose their keys, which may be long.
-const maxKeyPart = 120
 
 // client is what is known about one key. Its size does not depend on the number of its requests.
 type client struct {
@@ -55,18 +50,6 @@ func (c *client) exceeds(limits counts) bool {
 		}
 	}
 	return false
-}
-
-// shownKey returns a printable copy of the parts of a key.
-func shownKey(parts []string) []string {
-	key := make([]string, len(parts))
-	for i, part := range parts {
-		if len(part) > maxKeyPart {
-			part = strings.ToValidUTF8(part[:maxKeyPart], "") + "…"
-		}
-		key[i] = strings.Clone(accesslog.Printable(part))
-	}
-	return key
 }
 
 // sortedPeaks returns the peaks of all clients in each period, in ascending order.

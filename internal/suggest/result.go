@@ -61,7 +61,7 @@ type Bucket struct {
 
 // Client is one key.
 type Client struct {
-	// Key has a value for each expression. It has passed accesslog.Printable, and a long value is cut.
+	// Key has a value for each expression. See replay.ShownKey.
 	Key []string `json:"key"`
 
 	Requests int64 `json:"requests"`

@@ -143,7 +143,7 @@ func (m *measurement) isOnTarget(r *request.Route) bool {
 func (m *measurement) clientOf(key limit.Key, parts []string) *client {
 	c := m.byKey[key]
 	if c == nil {
-		c = &client{key: shownKey(parts)}
+		c = &client{key: replay.ShownKey(parts)}
 		m.byKey[key], m.clients = c, append(m.clients, c)
 		if slices.Max(parts) == "" {
 			m.keyless = c
