@@ -115,7 +115,7 @@ func (r *Reader) load() error {
 }
 
 // Next returns the next request in order of time, or io.EOF. The Entry and its strings are valid until the next call:
-// clone a string to keep it.
+// clone a string to keep it. Only its route stays valid, and entries with the same route usually share one.
 func (r *Reader) Next() (*Entry, error) {
 	if err := r.Load(); err != nil {
 		return nil, err

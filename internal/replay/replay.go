@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -21,9 +20,6 @@ const (
 
 	// deniedPart is the ratio of Options.MaxClients to the number of denied clients whose keys are kept.
 	deniedPart = 4
-
-	// maxRoutes bounds the cache of routes.
-	maxRoutes = 10_000
 
 	// requestsPerCheck is how often Run checks its context.
 	requestsPerCheck = 1024
@@ -100,11 +96,9 @@ type run struct {
 	logged429 int64
 	noRoom    int64 // requests that the engine could not check
 
-	routes  map[request.Route]*request.Route
-	http    request.HTTP
-	request request.Request
-	answer  request.Answer
-	input   expression.Input
+	router Router
+	answer request.Answer
+	input  expression.Input
 }
 
 // limitCounts is what a replay counts for one limit.
@@ -116,10 +110,9 @@ type limitCounts struct {
 func newRun(p *plan, n *node, o *Options) *run {
 	r := &run{
 		plan: p, node: n, options: o, byName: map[policy.Name]*limitCounts{}, byQuota: map[*request.Quota]*limitCounts{},
-		routes: map[request.Route]*request.Route{},
+		router: Router{Domain: p.domain, Gateway: p.gateway},
 	}
-	r.total, r.input.HTTP = r.timeline.newSeries(), &r.http
-	r.request = request.Request{Domain: p.domain, HTTP: &r.http, Cost: 1}
+	r.total = r.timeline.newSeries()
 	room := &clientRoom{admitted: o.MaxClients, denied: o.MaxClients / deniedPart}
 	for _, l := range p.limits {
 		r.byName[l.id] = &limitCounts{r.timeline.newSeries(), clients{key: l.compiled.Key, room: room, byHash: map[uint64]client{}}}
@@ -130,11 +123,9 @@ func newRun(p *plan, n *node, o *Options) *run {
 // decide replays one request, and counts the verdicts.
 func (r *run) decide(e *accesslog.Entry) {
 	r.node.advance(e.Time)
-	if r.http = e.HTTP; r.domain == "" {
-		r.http.Route = r.route(e.HTTP.Route)
-		r.request.Domain = r.http.Route.Domain()
-	}
-	if hadRoom := r.node.decide(&r.request, &r.answer, e.Status, e.Duration); !hadRoom || r.answer.Unavailable() {
+	req := r.router.Request(e)
+	r.input.HTTP = req.HTTP
+	if hadRoom := r.node.decide(req, &r.answer, e.Status, e.Duration); !hadRoom || r.answer.Unavailable() {
 		r.noRoom++
 	}
 	now, denied := r.node.now, r.answer.Outcome == request.Denied
@@ -165,23 +156,6 @@ func (r *run) countsOf(q *request.Quota) *limitCounts {
 		r.byQuota[q] = l
 	}
 	return l
-}
-
-// route returns the route of a line at the Gateway of the plan. Logged may be nil.
-func (r *run) route(logged *request.Route) *request.Route {
-	key := request.Route{Gateway: r.gateway}
-	if logged != nil {
-		key.Kind, key.Namespace, key.Name = logged.Kind, logged.Namespace, logged.Name
-	}
-	if known := r.routes[key]; known != nil {
-		return known
-	}
-	if len(r.routes) == maxRoutes {
-		clear(r.routes)
-	}
-	key.Kind, key.Namespace, key.Name = strings.Clone(key.Kind), strings.Clone(key.Namespace), strings.Clone(key.Name)
-	r.routes[key] = request.NewRoute(key)
-	return r.routes[key]
 }
 
 // result returns the figures and the warnings, at the end of the log.

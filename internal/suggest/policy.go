@@ -80,6 +80,9 @@ func (o *Options) compile(ctx context.Context) (*policy.Snapshot, error) {
 		return nil, fmt.Errorf("the flags give an invalid policy:\n%w", err)
 	}
 	p := checked.Document.Policies[0]
+	for i := range p.Targets {
+		p.Targets[i].Rule = "" // a log names no rules, so the whole route counts
+	}
 	first := p.Limits[0]
 	first.KeyVisibility = policy.KeyPlain
 	p.Limits = []policy.Limit{first}

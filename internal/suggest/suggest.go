@@ -75,10 +75,11 @@ func Run(ctx context.Context, log *accesslog.Reader, o Options) (*Result, error)
 
 // measurement has the peaks of all clients of a log.
 type measurement struct {
-	options *Options
-	policy  *policy.Policy
-	domain  *policy.Domain // has one limit
-	log     accesslog.Summary
+	options  *Options
+	snapshot *policy.Snapshot
+	policy   *policy.Policy
+	limit    *policy.CompiledLimit // the only one
+	log      accesslog.Summary
 
 	clients []*client // in the order of their first requests
 	byKey   map[limit.Key]*client
@@ -92,7 +93,9 @@ type measurement struct {
 
 func newMeasurement(o *Options, snapshot *policy.Snapshot, log accesslog.Summary) *measurement {
 	p := &snapshot.Document.Policies[0]
-	return &measurement{options: o, policy: p, domain: snapshot.Domain(p.Domain), log: log, byKey: map[limit.Key]*client{}}
+	return &measurement{
+		options: o, snapshot: snapshot, policy: p, limit: snapshot.Domain(p.Domain).Limits[0], log: log, byKey: map[limit.Key]*client{},
+	}
 }
 
 // read counts the requests of a log. The matcher of an enforcer decides which count, and for which client.
@@ -101,7 +104,10 @@ func (m *measurement) read(ctx context.Context, log *accesslog.Reader) error {
 		entry   *accesslog.Entry
 		charges []match.Charge
 	)
-	req := request.Request{Domain: m.policy.Domain, Cost: 1}
+	router := replay.Router{Domain: m.policy.Domain}
+	if m.targetsRoute() && m.log.Has.Route { // in a log without routes, all requests count
+		router.Domain = ""
+	}
 	matcher := match.Matcher{NoteName: func(_ uint64, key limit.Key, parts []string) { m.clientOf(key, parts).add(entry.Time) }}
 	for n := 0; n%requestsPerCheck != 0 || ctx.Err() == nil; n++ {
 		var err error
@@ -110,13 +116,14 @@ func (m *measurement) read(ctx context.Context, log *accesslog.Reader) error {
 		} else if err != nil {
 			return err
 		}
-		if !m.isOnTarget(entry.HTTP.Route) {
+		req := router.Request(entry)
+		domain := m.snapshot.Domain(req.Domain)
+		if domain == nil || len(domain.Limits) == 0 {
 			continue
 		}
 		m.onTarget++
-		req.HTTP = &entry.HTTP
 		var failed int
-		if charges, failed = matcher.Match(m.domain, match.Seed{}, &req, charges[:0]); failed > 0 {
+		if charges, failed = matcher.Match(domain, match.Seed{}, req, charges[:0]); failed > 0 {
 			m.failed++
 		}
 		if len(charges) > 0 && entry.Status == http.StatusTooManyRequests {
@@ -129,14 +136,6 @@ func (m *measurement) read(ctx context.Context, log *accesslog.Reader) error {
 // targetsRoute reports whether the policy applies only to a route, or to a rule of one.
 func (m *measurement) targetsRoute() bool {
 	return m.options.Target != nil && m.options.Target.Kind != request.Gateway
-}
-
-// isOnTarget reports whether the policy applies to the route of a request. In a log without routes, all requests count.
-func (m *measurement) isOnTarget(r *request.Route) bool {
-	if !m.targetsRoute() || !m.log.Has.Route {
-		return true
-	}
-	return r != nil && r.Kind == m.options.Target.Kind && r.Namespace == m.policy.Namespace && r.Name == m.options.Target.Name
 }
 
 // clientOf returns the client with a key, and adds it if it is new.

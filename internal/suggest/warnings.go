@@ -17,7 +17,7 @@ const minClients = 20
 
 // checkLog returns an error if the log cannot answer the question.
 func (m *measurement) checkLog() error {
-	l := m.domain.Limits[0]
+	l := m.limit
 	if l.Reads.Descriptor {
 		return errors.New("a log has no descriptors: write source.address or request.* in their place")
 	}
@@ -39,7 +39,7 @@ func (m *measurement) checkClients() error {
 	switch {
 	case m.onTarget == 0:
 		return fmt.Errorf("the log has no request of %s in the namespace %s: correct --target, or name the route's namespace with -n",
-			m.policy.TargetNames()[0], m.policy.Namespace)
+			m.options.Target, m.policy.Namespace)
 	case len(m.clients) == 0:
 		return fmt.Errorf("none of %d requests meets --when: correct the condition", m.onTarget)
 	case len(m.clients) == 1 && m.keyless != nil:
@@ -59,7 +59,7 @@ func (m *measurement) warnings(r *Result) []replay.Warning {
 	}
 	if o := m.options; r.Clients < minClients || o.Untouched < 100 && mayDeny(r.Clients, o.Untouched) == 0 {
 		hint := ""
-		if m.domain.Limits[0].KeyLookups().Uses(expression.SourceAddress) {
+		if m.limit.KeyLookups().Uses(expression.SourceAddress) {
 			hint = " If their addresses are those of load balancers, add --trusted-hops."
 		}
 		add(FewClients, "The log has few clients (%d), so the busiest ones decide the limits.%s", r.Clients, hint)
@@ -71,11 +71,11 @@ func (m *measurement) warnings(r *Result) []replay.Warning {
 		add(replay.FailedExpressions, "An expression failed for %d requests. As in an enforcer, a condition then counts as true, and a key as empty.", m.failed)
 	}
 	if m.targetsRoute() && !m.log.Has.Route {
-		add(replay.TargetsIgnored, "The log names no routes, so all its requests count as those of %s.", m.policy.TargetNames()[0])
+		add(replay.TargetsIgnored, "The log names no routes, so all its requests count as those of %s.", m.options.Target)
 	} else if m.targetsRoute() && m.options.Target.Rule != "" {
-		add(replay.TargetsIgnored, "The log names no rules, so all requests of the route count as those of %s.", m.policy.TargetNames()[0])
+		add(replay.TargetsIgnored, "The log names no rules, so all requests of the route count as those of %s.", m.options.Target)
 	}
 	all = append(all, replay.LogWarnings(m.log)...)
-	all = append(all, replay.WarnUnusedHops(m.log, m.domain.Limits[0].Lookups())...)
+	all = append(all, replay.WarnUnusedHops(m.log, m.limit.Lookups())...)
 	return append(all, replay.Warn429(m.logged429)...)
 }
