@@ -22,14 +22,15 @@ type Suggest struct {
 	// Name is that of the policy. It may have a Domain, or a Target as in Question.Target.
 	Name, Domain, Target string
 
-	Top      int  // number of clients in each list
-	HideKeys bool // replace the keys of clients by numbers
+	Top        int  // number of clients in each list
+	MaxClients int  // number of clients to keep in memory; a log with more is an error
+	HideKeys   bool // replace the keys of clients by numbers
 }
 
 func (c Suggest) run(ctx context.Context, o *Options) error {
 	options := suggest.Options{
 		Key: c.Key, When: c.When, Untouched: c.Untouched, Name: c.Name, Namespace: o.Namespace, Domain: c.Domain,
-		Top: c.Top, HideKeys: c.HideKeys,
+		Top: c.Top, MaxClients: c.MaxClients, HideKeys: c.HideKeys,
 	}
 	if c.Target != "" {
 		a, err := parseTarget(c.Target, o.Namespace, "")

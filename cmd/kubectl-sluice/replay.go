@@ -72,8 +72,13 @@ func checkReplay(c *plugin.Replay) error {
 		return fmt.Errorf("--gateway %s: write NAMESPACE/NAME", c.Gateway)
 	case c.Top < 1:
 		return fmt.Errorf("--top %d: write at least 1", c.Top)
-	case c.MaxClients < minClients || c.MaxClients > maxClients:
-		return fmt.Errorf("--max-clients %d: write a number from %d to %d", c.MaxClients, minClients, maxClients)
+	}
+	return checkMaxClients(c.MaxClients)
+}
+
+func checkMaxClients(n int) error {
+	if n < minClients || n > maxClients {
+		return fmt.Errorf("--max-clients %d: write a number from %d to %d", n, minClients, maxClients)
 	}
 	return nil
 }

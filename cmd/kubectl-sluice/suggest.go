@@ -37,6 +37,7 @@ Examples:
 		set.StringVar(&c.Name, "name", "per-client", "`name` of the policy")
 		set.StringVar(&c.Domain, "domain", "", "`domain` of the policy (default: NAMESPACE.NAME)")
 		set.StringVar(&c.Target, "target", "", "`target` of the policy: httproute/NAME, httproute/NAME/RULE, grpcroute/NAME or gateway/NAME")
+		set.IntVar(&c.MaxClients, "max-clients", plugin.DefaultReplayClients, "`number` of clients to keep in memory; a log with more is an error")
 		return func(args []string) (_ plugin.Command, err error) {
 			c.Logs.Paths = args
 			switch {
@@ -50,7 +51,7 @@ Examples:
 			if c.Untouched, err = parsePercent("--untouched", *untouched); err != nil || c.Untouched == 0 {
 				return nil, fmt.Errorf("--untouched %q: write a percentage above 0%% and up to 100%%, such as 99.9%%", *untouched)
 			}
-			return c, nil
+			return c, checkMaxClients(c.MaxClients)
 		}
 	},
 }

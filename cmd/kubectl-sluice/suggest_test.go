@@ -114,6 +114,7 @@ func TestMistakesInTheFlagsOfSuggest(t *testing.T) {
 		"--key k --untouched 0.99":      `--untouched "0.99": write a percentage`,
 		"--key k --untouched 0%":        `--untouched "0%": write a percentage above 0%`,
 		"--key k --top 0":               "--top 0: write at least 1",
+		"--key k --max-clients 0":       "--max-clients 0: write a number from 1000",
 		"--key k --target cart":         "--target cart: write gateway/NAME",
 		"--key k --domain d --target t": "remove one",
 	} {

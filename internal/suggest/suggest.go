@@ -8,6 +8,7 @@
 package suggest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,6 +44,10 @@ type Options struct {
 	// Top is the highest length of Result.Busiest and Result.Denied.
 	Top int
 
+	// MaxClients bounds the memory. A log with more clients is an error, because the promise needs the peaks of all.
+	// The default is replay.DefaultMaxClients.
+	MaxClients int
+
 	// HideKeys keeps the text of the log out of the result and of errors, see Result.KeysHidden.
 	HideKeys bool
 }
@@ -52,6 +57,7 @@ func Run(ctx context.Context, log *accesslog.Reader, o Options) (*Result, error)
 	if !(o.Untouched > 0 && o.Untouched <= 100) {
 		return nil, fmt.Errorf("--untouched %v%%: write a percentage above 0%%, such as 99%%", o.Untouched)
 	}
+	o.MaxClients = cmp.Or(o.MaxClients, replay.DefaultMaxClients)
 	snapshot, err := o.compile(ctx)
 	if err != nil {
 		return nil, err
@@ -128,6 +134,10 @@ func (m *measurement) read(ctx context.Context, log *accesslog.Reader) error {
 		}
 		if len(charges) > 0 && entry.Status == http.StatusTooManyRequests {
 			m.logged429++
+		}
+		if len(m.clients) > m.options.MaxClients {
+			return fmt.Errorf("the log has more than %d clients: raise --max-clients, use a shorter log, or choose a --key with fewer values",
+				m.options.MaxClients)
 		}
 	}
 	return ctx.Err()

@@ -91,6 +91,7 @@ func TestWarnings(t *testing.T) {
 		want   string
 	}{
 		{good, nil, ""},
+		{good, func(o *suggest.Options) { o.MaxClients = 100 }, ""},
 		{steady(100, 0, 10*time.Second), nil, "ShortLog ShortLog"},
 		{steady(99, 0, 0) + line(0, time.Hour), nil, "FewClients"},
 		{steady(99, 0, 0) + line(0, time.Hour), func(o *suggest.Options) { o.Untouched = 100 }, ""},
@@ -136,6 +137,7 @@ func TestErrors(t *testing.T) {
 		{good, func(o *suggest.Options) { o.Key[0] = "descriptor['user']" }, "a log has no descriptors"},
 		{good, func(o *suggest.Options) { o.Key[0] = "request.query['user']" }, "--key is empty or fails for every request"},
 		{good, func(o *suggest.Options) { o.When = []string{"request.method == 'PUT'"} }, "none of 14 requests meets --when"},
+		{good, func(o *suggest.Options) { o.MaxClients = 1 }, "the log has more than 1 clients"},
 		{line(0, 0), func(*suggest.Options) {}, "does not cover a whole second"},
 		{"", func(*suggest.Options) {}, "no request"},
 	} {
