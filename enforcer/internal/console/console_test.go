@@ -166,6 +166,19 @@ func TestOnlyLimitsWithPlainKeysHaveNames(t *testing.T) {
 	}
 }
 
+// A private address is shown in full, with or without keyVisibility: Plain.
+func TestANamedAddressAppearsOnce(t *testing.T) {
+	named := client("trial", "10.1.2.3", 1, 1)
+	named.PlainKey = named.Key
+	p := document.Policies[0]
+	p.Limits = slices.Clone(p.Limits)
+	p.Limits[3].KeyVisibility = policy.KeyPlain
+	shares := []console.Share{{Clients: []console.Client{named, client("per-client", "10.1.2.3", 1, 1)}}}
+	if got := console.Merge(policy.New("default", []policy.Policy{p}), shares, nil).Clients; len(got) != 1 {
+		t.Errorf("clients %+v, want one", got)
+	}
+}
+
 func TestEnforcersSeeEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPool("a", "b", "c", "d")

@@ -163,7 +163,7 @@ func busiest(all []Limit) (kept []Limit, more int) {
 // mergeClients returns the busiest clients. It adds up the requests at several enforcers. If several
 // limits have a client with the same key, it appears once, with the limit that gets most of its
 // requests. A trial counts only if no other limit has the client. A client with a name never stands
-// for one of a limit without names.
+// for one of a limit without names, unless both show the same text, as for a private address.
 func mergeClients(shares []Share, shadow, plain map[inspect.Name]bool) []Client {
 	byLimit := map[string]*Client{}
 	for i := range shares {
@@ -188,7 +188,8 @@ func mergeClients(shares []Share, shadow, plain map[inspect.Name]bool) []Client 
 	byKey := map[string]*Client{}
 	for _, id := range slices.Sorted(maps.Keys(byLimit)) {
 		c := byLimit[id]
-		key := fmt.Sprint(c.PlainKey != nil, strings.Join(c.Key, "\x00"))
+		revealed := c.PlainKey != nil && !slices.Equal(c.PlainKey, c.Key)
+		key := fmt.Sprint(revealed, strings.Join(c.Key, "\x00"))
 		if known := byKey[key]; known == nil || matters(c, known, shadow) {
 			byKey[key] = c
 		}
