@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/internal/recent"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -28,7 +27,7 @@ func (o *Observer) Shares() *inspect.Shares {
 			continue
 		}
 		share := inspect.Share{Client: b.Client, PlainKey: b.PlainKey(l.PlainKey), Asked: b.PerSecond, Denied: b.Denied}
-		share.Key = recent.Shown(b.Key)
+		share.Key = b.ShownKey()
 		if !l.Quota.FairShare {
 			if share.PlainKey != nil && listed[b.Name] < namedClients {
 				listed[b.Name]++

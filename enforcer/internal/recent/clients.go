@@ -34,6 +34,10 @@ const (
 
 	// maxKeyPart is the number of bytes that operators see of each part of a key that is no secret.
 	maxKeyPart = 100
+
+	// maxKey is the number of bytes of the longest key that a visit keeps whole. It fits a usual token, and bounds
+	// the keys of all visits to 8 MiB.
+	maxKey = 2 << 10
 )
 
 // Clients finds the busiest clients of the limits, by a sample of the latest requests. The zero
@@ -57,7 +61,8 @@ type visit struct {
 	client inspect.Client
 	weight int64
 	denied bool
-	plain  bool // the limit had keyVisibility: Plain
+	plain  bool     // the limit had keyVisibility: Plain
+	shown  []string // see setKey
 }
 
 // Busy is a client and its requests per second to one limit, admitted or not.
@@ -66,7 +71,8 @@ type Busy struct {
 	PerSecond float64
 	Denied    float64 // denied requests per second
 
-	plain bool // as in visit, for any of the requests
+	plain bool     // as in visit, for any of the requests
+	shown []string // as in visit
 }
 
 // Add counts a request if the sample runs. It calls now and snapshot only then.
@@ -89,12 +95,32 @@ func (c *Clients) Add(req *request.Request, ans *request.Answer, now func() limi
 	for _, f := range match.Applied(domain, req) {
 		q := f.Limit.Quota
 		denied := slices.ContainsFunc(ans.Applied, func(v request.Verdict) bool { return v.Denied && v.Quota == f.Charge.Quota })
-		v := visit{at, inspect.Client{Name: inspect.Name{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit}}, weight, denied, f.Limit.PlainKey}
+		v := visit{at: at, weight: weight, denied: denied, plain: f.Limit.PlainKey}
+		v.client.Name = inspect.Name{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit}
+		var key []string
 		for _, part := range f.Key {
-			v.client.Key = append(v.client.Key, strings.Clone(part.Value)) // a request may reuse its memory
+			key = append(key, part.Value)
 		}
+		v.setKey(key)
 		c.keep(v)
 	}
+}
+
+// setKey takes over a key, and copies its parts, because a request may reuse their memory. Of a key above maxKey, it
+// keeps only the two forms that operators see: the names in client.Key, and the hashes in shown.
+func (v *visit) setKey(key []string) {
+	size := 0
+	for _, part := range key {
+		size += len(part)
+	}
+	keep := strings.Clone
+	if size > maxKey {
+		v.shown, keep = Shown(key), plainPart
+	}
+	for i, part := range key {
+		key[i] = keep(part)
+	}
+	v.client.Key = key
 }
 
 // take returns the number of requests that a sampled request at this time counts for. It returns
@@ -152,7 +178,7 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 		}
 		id := v.client.ID()
 		if sums[id] == nil {
-			sums[id] = &Busy{Client: v.client}
+			sums[id] = &Busy{Client: v.client, shown: v.shown}
 		}
 		sums[id].PerSecond += float64(v.weight)
 		sums[id].plain = sums[id].plain || v.plain
@@ -165,7 +191,9 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 	})
 	out := make([]Busy, 0, min(most, len(ids)))
 	for _, id := range ids[:cap(out)] {
-		out = append(out, Busy{sums[id].Client, sums[id].PerSecond / seconds, sums[id].Denied / seconds, sums[id].plain})
+		b := *sums[id]
+		b.PerSecond, b.Denied = b.PerSecond/seconds, b.Denied/seconds
+		out = append(out, b)
 	}
 	return out
 }
@@ -174,12 +202,36 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 // Plain now, and must have had it at a request of the client: an earlier version of the limit may
 // have had a secret as its key. Long parts are cut.
 func (b *Busy) PlainKey(plainNow bool) (parts []string) {
-	if b.plain && plainNow {
-		for _, part := range b.Key {
-			parts = append(parts, clip(part, maxKeyPart))
-		}
+	switch {
+	case !b.plain || !plainNow:
+		return nil
+	case b.IsCut():
+		return b.Key
+	}
+	for _, part := range b.Key {
+		parts = append(parts, plainPart(part))
 	}
 	return parts
+}
+
+// plainPart returns a part of a key as text. A long one is cut and ends with its hash, so that clients whose keys begin
+// alike do not look the same.
+func plainPart(part string) string {
+	if len(part) <= maxKeyPart {
+		return clip(part, maxKeyPart)
+	}
+	return clip(part, maxKeyPart) + hashed(part)
+}
+
+// IsCut reports whether the key was too long to keep. Key then does not identify the client's counter.
+func (b *Busy) IsCut() bool { return b.shown != nil }
+
+// ShownKey returns Shown of the whole key.
+func (b *Busy) ShownKey() []string {
+	if b.IsCut() {
+		return b.shown
+	}
+	return Shown(b.Key)
 }
 
 // Shown returns what operators see of the key of a client: networks of addresses, and hashes.

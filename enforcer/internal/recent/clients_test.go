@@ -3,6 +3,7 @@ package recent_test
 import (
 	"fmt"
 	"math"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -56,7 +57,7 @@ func TestOnlyKeysOfRequestsToAPlainLimitAreText(t *testing.T) {
 	for _, b := range c.clients.Busiest(c.now, 5) {
 		got = append(append(got, b.PlainKey(true)...), b.PlainKey(false)...)
 	}
-	if diff := cmp.Diff([]string{"\uFFFD" + strings.Repeat("n", 99) + "…"}, got); diff != "" {
+	if diff := cmp.Diff([]string{"\uFFFD" + strings.Repeat("n", 99) + "…#7aa9e6a5"}, got); diff != "" {
 		t.Errorf("names (-want +got):\n%s", diff)
 	}
 }
@@ -96,6 +97,35 @@ func TestASampleOfManyRequestsHasTheirRates(t *testing.T) {
 		if math.Abs(got[key]-want) > want/3 {
 			t.Errorf("%s: %v requests per second, want about %v", key, got[key], want)
 		}
+	}
+}
+
+// Clients choose their keys, and a header may have a megabyte.
+func TestLongKeysTakeLittleMemory(t *testing.T) {
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	const requests, size = 200, 64 << 10
+	c, long := newClock(t), strings.Repeat("k", size)
+	c.snapshot.Limit(policy.Name{Namespace: "shop", Policy: "web", Limit: "l"}).PlainKey = true
+	c.busiest(1)
+	before := heap()
+	for i := range requests {
+		c.now = c.now.Add(10 * limit.Millisecond)
+		c.ask(long + fmt.Sprint(i%4/3))
+	}
+	if grown := heap() - before; grown > requests*size/10 {
+		t.Errorf("the sample takes %d bytes", grown)
+	}
+	got := c.clients.Busiest(c.now, 5)
+	if len(got) != 2 || got[0].PerSecond != 75 || got[0].PlainKey(true)[0] == got[1].PlainKey(true)[0] {
+		t.Fatalf("%d clients, want two with different names", len(got))
+	}
+	if want := recent.Shown([]string{long + "0"}); !cmp.Equal(got[0].ShownKey(), want) || !got[0].IsCut() {
+		t.Errorf("shown key %q, want %q", got[0].ShownKey(), want)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/console"
-	"github.com/sluice-dev/sluice/enforcer/internal/recent"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -24,8 +23,11 @@ func (e *Reporter) NewConsole() *console.Console {
 			var out []console.Client
 			plain := plainLimits(e.document())
 			for _, b := range e.Observer.Busiest(sharedClients) {
-				c := console.Client{Client: b.Client, PerSecond: b.PerSecond, Use: e.used(b.Client)}
-				c.Key, c.PlainKey = recent.Shown(b.Key), b.PlainKey(plain[b.Name])
+				c := console.Client{Client: b.Client, PerSecond: b.PerSecond}
+				if !b.IsCut() {
+					c.Use = e.used(b.Client)
+				}
+				c.Key, c.PlainKey = b.ShownKey(), b.PlainKey(plain[b.Name])
 				out = append(out, c)
 			}
 			return out
