@@ -1,3 +1,5 @@
+//go:build unix
+
 package plugin_test
 
 import (
@@ -8,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -31,25 +35,56 @@ spec:
 // BenchmarkReplay measures the whole command on one core, from the files to the text. B/op is all memory that it allocates,
 // so it bounds the heap.
 func BenchmarkReplay(b *testing.B) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	for _, lines := range []int{500_000, 5_000_000} {
-		b.Run(fmt.Sprint("lines=", lines), func(b *testing.B) {
-			dir := b.TempDir()
-			policy, log := filepath.Join(dir, "policy.yaml"), filepath.Join(dir, "access.log")
-			if err := os.WriteFile(policy, []byte(benchmarkPolicy), 0o600); err != nil {
-				b.Fatal(err)
-			}
-			writeTraffic(b, log, lines)
-			b.ReportAllocs()
-			for b.Loop() {
-				c := plugin.Replay{Files: []string{policy}, Logs: plugin.Logs{Paths: []string{log}}}
-				if err := plugin.Run(b.Context(), plugin.Options{Out: io.Discard}, c); err != nil {
-					b.Fatal(err)
-				}
-			}
-			b.ReportMetric(float64(b.N*lines)/b.Elapsed().Seconds(), "lines/s")
+		b.Run(fmt.Sprint("lines=", lines), func(b *testing.B) { benchmarkReplay(b, benchmarkPolicy, lines) })
+	}
+}
+
+// BenchmarkReplayKinds replaces the first limit, which applies to all requests.
+func BenchmarkReplayKinds(b *testing.B) {
+	const bucket = "rate: {requests: 100, per: 1m}"
+	for _, kind := range []struct{ name, fields string }{
+		{"TokenBucket", bucket},
+		{"Exact", bucket + "\n    sharing: Exact"},
+		{"Day", "rate: {requests: 1000, per: Day}\n    algorithm: FixedWindow"},
+		{"FairShare", "rate: {requests: 90, per: 1s}\n    algorithm: FairShare"},
+		{"inFlight", "inFlight: {requests: 2, timeout: 30s}"},
+		{"ResponseCost", bucket + "\n    cost: 'response.status == 200 ? 1 : 0'"},
+	} {
+		b.Run(kind.name, func(b *testing.B) {
+			benchmarkReplay(b, strings.Replace(benchmarkPolicy, bucket, kind.fields, 1), 500_000)
 		})
 	}
+}
+
+// benchmarkReplay divides by CPU time, so other processes hardly change the result.
+func benchmarkReplay(b *testing.B, policyText string, lines int) {
+	b.Helper()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	dir := b.TempDir()
+	policy, log := filepath.Join(dir, "policy.yaml"), filepath.Join(dir, "access.log")
+	if err := os.WriteFile(policy, []byte(policyText), 0o600); err != nil {
+		b.Fatal(err)
+	}
+	writeTraffic(b, log, lines)
+	b.ReportAllocs()
+	before := cpuTime(b)
+	for b.Loop() {
+		c := plugin.Replay{Files: []string{policy}, Logs: plugin.Logs{Paths: []string{log}}}
+		if err := plugin.Run(b.Context(), plugin.Options{Out: io.Discard}, c); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportMetric(float64(b.N*lines)/(cpuTime(b)-before).Seconds(), "lines/s")
+}
+
+func cpuTime(b *testing.B) time.Duration {
+	b.Helper()
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		b.Fatal(err)
+	}
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
 // writeTraffic writes a log of nginx with 100 requests per second from 10,000 clients. A tenth comes from three of them.
