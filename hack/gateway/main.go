@@ -74,32 +74,17 @@ func send(words []string) (string, error) {
 	}
 	var codes, fields []string
 	for range count {
-		status, header, err := do(req)
+		answer, err := http.DefaultClient.Do(req)
 		if err != nil {
 			return "", err
 		}
-		codes, fields = append(codes, strconv.Itoa(status)), limitFields(header)
+		answer.Body.Close()
+		codes, fields = append(codes, strconv.Itoa(answer.StatusCode)), limitFields(answer.Header)
 		if req.Header.Get("X-Tokens")+req.Header.Get("X-Cost") != "" {
 			time.Sleep(30 * time.Millisecond) // Envoy charges after the response, within its timeout of 20 ms
 		}
 	}
 	return strings.Join(append([]string{strings.Join(codes, " ")}, fields...), " | "), nil
-}
-
-// do sends a request, and repeats it up to three times if it is told to come back in a second. That is the answer of
-// an exact limit while another enforcer holds its last tokens, for a request that a second limit has denied.
-func do(req *http.Request) (status int, header http.Header, err error) {
-	for repeats := 0; ; repeats++ {
-		answer, err := http.DefaultClient.Do(req)
-		if err != nil {
-			return 0, nil, err
-		}
-		answer.Body.Close()
-		if answer.Header.Get("Retry-After") != "1" || repeats == 3 {
-			return answer.StatusCode, answer.Header, nil
-		}
-		time.Sleep(time.Second)
-	}
 }
 
 func limitFields(h http.Header) (all []string) {
