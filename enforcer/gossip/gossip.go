@@ -117,6 +117,7 @@ type Node struct {
 	mixed         bool    // it has nodes of revision 0
 	peers         []*peer // by number - 1; nil after a peer has gone
 	byAddr        map[string]*peer
+	frameNumbers  pool.FrameNumbers
 	ring          ring.Ring
 	poolView      *pool.View // nil: PoolView makes a new one
 	epoch         uint32     // counts the rings

@@ -2,8 +2,10 @@ package gossip_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -28,5 +30,29 @@ func TestQuicklyRestartedNodeGetsUsedUpCounters(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// After a network split, a node may have removed a peer from its view, while the peer has kept that node.
+func TestAPeerThatWasOutOfTheViewAcceptsLaterFrames(t *testing.T) {
+	const owner, sender = 0, 2
+	p := newPool(t, 1, 3)
+	k := p.keyOwnedBy(owner, 1)
+	spend := func(requests int) {
+		for range requests {
+			p.request(sender, k, daily, 1)
+			p.Run(10 * limit.Millisecond)
+		}
+		p.Run(limit.Second)
+	}
+	spend(900)
+	v := p.view(sender)
+	v.Members = slices.DeleteFunc(v.Members, func(m gossip.Member) bool { return m.Name == nameOf(owner) })
+	p.nodes[sender].SetView(p.Now(), v)
+	p.updateViews()
+	p.Run(2 * limit.Second)
+	spend(20)
+	if got, lost := p.level(owner, k, daily), p.nodes[sender].Stats().Lost; got != 80 || lost > 0 {
+		t.Errorf("%d tokens are left at the owner, and %d entries count as lost; want 80 and 0", got, lost)
 	}
 }

@@ -40,3 +40,24 @@ func TestIdleCountersHaveABackupAfterAChangeOfThePool(t *testing.T) {
 		}
 	}
 }
+
+// After a network split, an owner may have removed its backup from its view, while the backup has kept the owner.
+func TestABackupThatWasOutOfTheViewAcceptsLaterCopies(t *testing.T) {
+	p := newPool(t, 1, 3, bucket(1000, month, 1000))
+	owner := p.nodes[0]
+	key := p.keyOwnedBy(owner, 0)
+	owner.admittedOf(key, 900)
+	for _, m := range p.nodes[1:] {
+		m.up = false
+		owner.updateView()
+		m.up = true
+		owner.updateView()
+	}
+	p.world.Run(2 * sec)
+	owner.admittedOf(key, 100)
+	owner.crash()
+	p.world.Run(5 * sec)
+	if got := p.owner(key).admittedOf(key, 100); got > 0 {
+		t.Errorf("the backup admits %d requests of a client that has used its quota, want none", got)
+	}
+}

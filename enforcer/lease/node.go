@@ -87,8 +87,9 @@ type Node struct {
 	watchdog      pool.Watchdog
 
 	// The rest belongs to the driver.
-	byAddr  map[string]*peer
-	seedTag uint32
+	byAddr       map[string]*peer
+	frameNumbers pool.FrameNumbers
+	seedTag      uint32
 
 	toRescan     pool.Partitions // their ledgers have a new owner or backup
 	rescan       rescan

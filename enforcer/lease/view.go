@@ -144,11 +144,16 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		owned: new(pool.Partitions), names: map[int32]limit.NodeID{self: n.name}, peers: map[int32]*peer{},
 		epoch: old.epoch + 1, table: v.Table(), minority: v.Minority, poolSize: limit.Amount(max(1, v.Expected)),
 	}
+	for _, p := range old.sorted {
+		if v.Peer(p.Number) == nil {
+			n.frameNumbers.Keep(p.Address, p.seq)
+		}
+	}
 	clear(n.byAddr)
 	for _, p := range v.Peers {
 		known := old.peers[p.Number]
 		if known == nil {
-			known = &peer{}
+			known = &peer{seq: n.frameNumbers.Resume(p.Address)}
 		}
 		if p.Reachable && !known.Reachable { // it may have missed Asks, but it is back
 			known.waitingSince = 0

@@ -3,6 +3,7 @@ package pool_test
 import (
 	"bytes"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
@@ -146,5 +147,17 @@ func TestDigest(t *testing.T) {
 		if same := v.Digest() == view().Digest(); same != c.same {
 			t.Errorf("%s: the digest is the same: %v, want %v", c.name, same, c.same)
 		}
+	}
+}
+
+func TestFrameNumbersKeepTheLatestPeers(t *testing.T) {
+	const peers = 5000
+	var f pool.FrameNumbers
+	for i := range peers {
+		f.Keep(strconv.Itoa(i), uint32(i+1))
+	}
+	oldest, latest, again := f.Resume("0"), f.Resume(strconv.Itoa(peers-1)), f.Resume(strconv.Itoa(peers-1))
+	if oldest != 0 || latest != peers || again != 0 {
+		t.Errorf("the oldest peer resumes at %d, and the latest at %d and then %d; want 0, %d and 0", oldest, latest, again, peers)
 	}
 }
