@@ -1,5 +1,11 @@
 package lease
 
+import (
+	"math"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
 // Forgo says that another limit has denied the request of a charge. Call it after Undo, or when the outcome is Pending.
 // If the node has leased some of the last tokens of a slow quota for the request, it returns them to the owner at once.
 // The client would otherwise be denied at other nodes, although it has tokens left.
@@ -10,22 +16,29 @@ func (n *Node) Forgo(c *Charge) {
 	sh := n.shardOf(c.ID.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if h := sh.holders.find(c.ID.Key); h != nil {
-		h.forgone = h.forgone.Add(c.Cost)
-		n.returnForgone(sh, h)
+	switch h := sh.holders.find(c.ID.Key); {
+	case h == nil:
+	case c.Outcome != Pending || len(h.waiters) == 0:
+		n.returnLastTokens(sh, h, c.Cost)
+	case h.forgone < math.MaxUint8:
+		h.forgone++
 	}
 }
 
-// returnForgone returns the tokens of denied requests if the owner has only few others. Tokens that are still on their
-// way are returned with their Grant.
+// returnForgone returns the tokens that a Grant has brought for requests that no longer wait.
 func (n *Node) returnForgone(sh *shard, h *holder) {
-	if back := min(h.forgone, h.held()); back > 0 && h.left/lastTokens < back {
-		h.returned += uint64(back)
-		h.forgone, h.mustAsk = h.forgone-back, true
+	if h.forgone > 0 && (h.held() > 0 || h.attempts == 0) {
+		n.returnLastTokens(sh, h, limit.Amount(h.forgone)*h.leastCost)
+		h.forgone = 0
+	}
+}
+
+// returnLastTokens returns tokens that the node holds, if the owner has only few others.
+func (n *Node) returnLastTokens(sh *shard, h *holder, tokens limit.Amount) {
+	if tokens = min(tokens, h.held()); tokens > 0 && h.left/lastTokens < tokens {
+		h.returned += uint64(tokens)
+		h.mustAsk = true
 		n.queueAsk(sh, h)
 		n.queueUrgentAsk(sh, h)
-	}
-	if h.attempts == 0 && len(h.waiters) == 0 {
-		h.forgone = 0
 	}
 }

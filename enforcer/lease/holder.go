@@ -50,7 +50,6 @@ type holder struct {
 	waiters     []Waiter
 	waitingCost limit.Amount // of all waiters
 	leastCost   limit.Amount // of the cheapest one; it stays when they are woken
-	forgone     limit.Amount // the part of waitingCost whose requests have been denied meanwhile, see Node.Forgo
 
 	demand    demandMeter
 	usedAt    limit.Instant // time of the last request
@@ -66,7 +65,8 @@ type holder struct {
 	urgent    bool          // is in queues.urgent
 	active    bool          // is in queues.active
 
-	ownerFull bool // the owner had no space for the counter, so denyUntil is set
+	ownerFull bool  // the owner had no space for the counter, so denyUntil is set
+	forgone   uint8 // waiters that another limit has denied meanwhile, see Node.Forgo
 
 	standalone *standalone // nil while the owner can be reached
 }
