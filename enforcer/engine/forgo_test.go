@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -12,17 +11,13 @@ import (
 )
 
 // A node has leased the last token of a client's quota for a request that a second limit denies. The client then
-// sends a request without that limit to another node.
+// asks another node for a path that the second limit admits.
 func TestADeniedRequestReturnsTheLastTokenOfAnotherLimit(t *testing.T) {
 	quota := window(policy.FixedWindow, "Exact", policy.Rate{Requests: 2, Per: "Month"})
 	paths := quota
 	paths.Name, paths.Key, paths.Rate.Requests = "paths", []string{"request.path"}, 1
 	p := newPool(t, 1, 3, sim.Link{Min: limit.Millisecond / 10, Max: limit.Millisecond}, compile(t, quota, paths))
-	p.revision = gossip.Revision
-	for i, e := range p.nodes {
-		e.SetView(p.Now(), p.view(i))
-	}
-	p.Run(4 * limit.Second)
+	p.useCurrentRevision()
 	admits := func(node int, key, path string) (admitted bool) {
 		req := client(key)
 		req.HTTP.Path = path

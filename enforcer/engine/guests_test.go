@@ -14,11 +14,7 @@ import (
 func withGuests(t testing.TB) (e *engine.Engine, join func(guests int)) {
 	slots := policy.Limit{Name: "slots", InFlight: &policy.InFlight{Requests: 5, Timeout: "1m"}}
 	p := newPool(t, 1, 3, lan, compile(t, yearly("quota", 10, "Exact"), slots))
-	p.revision = gossip.Revision
-	for i, e := range p.nodes {
-		e.SetView(p.Now(), p.view(i))
-	}
-	p.Run(4 * limit.Second)
+	p.useCurrentRevision()
 	return p.nodes[0], func(guests int) {
 		v := p.view(0)
 		for i := range guests {

@@ -19,12 +19,17 @@ import (
 func newCurrentPool(t *testing.T, nodes int, l policy.Limit) *pool {
 	t.Helper()
 	p := newPool(t, 1, nodes, lan, compile(t, l))
+	p.useCurrentRevision()
+	return p
+}
+
+// useCurrentRevision makes all nodes announce this release, and waits until they use its protocols.
+func (p *pool) useCurrentRevision() {
 	p.revision = gossip.Revision
 	for i, e := range p.nodes {
 		e.SetView(p.Now(), p.view(i))
 	}
 	p.Run(4 * limit.Second)
-	return p
 }
 
 func window(algorithm, sharing string, rate policy.Rate) policy.Limit {
