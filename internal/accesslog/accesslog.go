@@ -99,7 +99,7 @@ func (r *Reader) Load() error {
 }
 
 func (r *Reader) load() error {
-	p := newParser(&r.options, &r.summary, &r.sorter)
+	p := newParser(&r.options, len(r.inputs), &r.summary, &r.sorter)
 	for i := range r.inputs {
 		if err := r.parseInput(p, i); err != nil {
 			return err

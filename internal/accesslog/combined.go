@@ -40,22 +40,58 @@ func (f *fields) parseCombined(line string) error {
 	return f.setRequest(f.unescape(request))
 }
 
-// setClient reads the text before the time. Apache's vhost_combined has HOST:PORT before the address, syslog has
-// other words there, and Traefik writes all of X-Forwarded-For if it trusts its peer.
+// setClient reads the text before the time. Its last words are the client, the identity and the user, whose name may have
+// spaces. Apache's vhost_combined has HOST:PORT before them, collectors add other words there, and Traefik writes all of
+// X-Forwarded-For if it trusts its peer.
 func (f *fields) setClient(head string) {
 	before, _, ok := strings.Cut(head, " - ")
 	if !ok {
 		before, _, _ = strings.Cut(head, " ")
 	}
-	i := strings.LastIndexAny(before, " ,")
-	f.client = present(before[i+1:])
-	switch {
-	case i <= 0:
-	case strings.IndexByte(before, ',') >= 0:
-		f.addHeader(forwardedFor, before)
-	case strings.IndexByte(before, ' ') == i && isDigit(before[i-1]) && strings.Contains(before[:i], ":"):
-		f.host = before[:i]
+	third := withoutWord(withoutWord(strings.TrimSuffix(head, " ")))
+	if f.unsure = !ok || !isAddress(lastWord(before)); (f.unsure || len(third) > len(before)) && isAddress(lastWord(third)) {
+		before, f.unsure = third, false
 	}
+	f.client = present(lastWord(before))
+	switch rest := withoutWord(before); {
+	case rest == "":
+	case strings.HasSuffix(rest, ",") || before[len(rest)] == ',':
+		f.addHeader(forwardedFor, addressList(before))
+	case before[len(rest)] == ' ' && isHostAndPort(rest):
+		f.host = rest
+	}
+}
+
+// separators are the characters between the words before the time.
+const separators = " \t,"
+
+func lastWord(text string) string { return text[strings.LastIndexAny(text, separators)+1:] }
+
+// withoutWord removes the last word of a text, and the separator before it.
+func withoutWord(text string) string { return text[:max(0, strings.LastIndexAny(text, separators))] }
+
+// isAddress reports whether a word is an IP address, with or without a port.
+func isAddress(word string) bool {
+	if !endsWithAddress(word) || word[len(word)-1] == ']' { // spares the error of netip; brackets enclose another field
+		return false
+	}
+	_, ok := canonical.Address(word)
+	return ok
+}
+
+// isHostAndPort reports whether a text is one word like shop.example:443, and not a time.
+func isHostAndPort(text string) bool {
+	return !strings.ContainsAny(text, separators) && isDigit(text[len(text)-1]) && strings.Contains(text, ":") && !hasShape(text, "0000-00-00")
+}
+
+// addressList returns the words at the end of a text that commas connect. The first word of a list may be no address.
+func addressList(text string) string {
+	for i := len(text) - 1; i > 0; i-- {
+		if text[i] == '\t' || text[i] == ' ' && text[i-1] != ',' {
+			return text[i+1:]
+		}
+	}
+	return text
 }
 
 // parseExtras reads the fields after the combined format. It ignores those that it does not know.

@@ -2,6 +2,7 @@ package accesslog
 
 import (
 	"errors"
+	"net/netip"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -10,7 +11,10 @@ import (
 
 // The reasons why a line is no request.
 var (
-	errMessage = errors.New("the line is a message") // not unreadable
+	errMessage = errors.New("the line is a message")         // not unreadable
+	errNote    = errors.New("the line is a message in JSON") // the same, but any program may have written it
+	errInside  = errors.New("the JSON has a request in an unknown format")
+	errSeveral = errors.New("the line has several entries: export the log with one entry on each line")
 	errUnknown = errors.New("the line has no known format")
 	errTime    = errors.New("the time is missing or invalid")
 	errStatus  = errors.New("the status is missing or invalid")
@@ -29,6 +33,9 @@ type fields struct {
 	redacted []string          // names of headers
 	scratch  []byte            // for texts with escapes
 	clock    clock
+
+	nested   [maxNesting]wrapper
+	attempts int // to read a part of the current line
 }
 
 type values struct {
@@ -42,6 +49,9 @@ type values struct {
 
 	method, host, target, client string
 	route                        string // KIND/NAMESPACE/NAME
+
+	// unsure means that the line has the combined format, but no address where that format has its client.
+	unsure bool
 
 	// appended means that X-Forwarded-For was logged after the proxy had added its peer, as in Envoy.
 	appended bool
@@ -134,11 +144,10 @@ func (f *fields) trust(hops int) (left int) {
 	return min(hops, trusted)
 }
 
-// behindProxy reports whether the client has a private address, and has named another one in X-Forwarded-For.
-func (f *fields) behindProxy() bool {
-	client, ok := canonical.Address(f.client)
+// namesAnother reports whether X-Forwarded-For begins with another address than that of the client.
+func (f *fields) namesAnother(client netip.Addr) bool {
 	first, _, _ := strings.Cut(f.headers.Get(forwardedFor), ",")
-	if !ok || first == "" || !client.IsPrivate() && !client.IsLoopback() {
+	if first == "" || first == f.client {
 		return false
 	}
 	named, ok := canonical.Address(first)

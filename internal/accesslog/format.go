@@ -33,15 +33,15 @@ func (f Format) check() error {
 	return nil
 }
 
-// parse reads a line without its prefixes. The first bytes tell the formats apart.
-func (f *fields) parse(line string) (err error) {
+// parsePlain reads a line as a proxy has written it. The first bytes tell the formats apart.
+func (f *fields) parsePlain(line string) (err error) {
 	f.reset()
 	switch {
 	case strings.IndexByte(line, '\r') >= 0: // no proxy writes one, so these are several lines
 		return errReturn
-	case line[0] == '{':
+	case isJSON(line):
 		return f.parseJSON(line)
-	case strings.HasPrefix(line, "[") && hasShape(line[1:], "0000-00-00T"):
+	case isEnvoy(line):
 		err = f.parseEnvoy(line)
 	case isMessage(line): // a message can quote a request
 		return errMessage
@@ -53,6 +53,13 @@ func (f *fields) parse(line string) (err error) {
 	}
 	return err
 }
+
+// isJSON reports whether a line begins like an object, unlike the labels {app="web"} that some tools print.
+func isJSON(line string) bool {
+	return line[0] == '{' && (len(line) == 1 || !isLetter(line[1]))
+}
+
+func isEnvoy(line string) bool { return hasShape(line, "[0000-00-00T") }
 
 // hasShape reports whether text begins like shape, in which 0 stands for any digit.
 func hasShape(text, shape string) bool {

@@ -1,8 +1,10 @@
 package accesslog
 
 import (
+	"errors"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -28,6 +30,12 @@ var lines = []struct{ name, line, want string }{
 	{"escapes of Apache", common + ` "-" "a \"b\" \\"`, wantCommon + ` user-agent=a "b" \`},
 	{"vhost_combined", "shop.example:443 " + combined, "10:00:05 192.0.2.7 GET shop.example/a 200"},
 	{"syslog", "Mar  2 10:00:05 web nginx: " + combined, wantCommon},
+	{"syslog with the address of its host", "<14>1 2026-03-02T10:00:05Z 10.0.0.5 - - - - " + common, wantCommon},
+	{"a time and a tab", "2026-03-02 10:00:05.123\t" + common, wantCommon},
+	{"a time that is no host", "2026-03-02T10:00:05+01:00\t \t" + common, wantCommon},
+	{"a host as the identity", strings.Replace(common, "- -", "shop.example -", 1), wantCommon},
+	{"older ingress-nginx", strings.Replace(common, "- -", "- [203.0.113.9] - -", 1), wantCommon},
+	{"a name as the client", "ann.example" + afterClient, "10:00:05 ann.example GET /a 200"},
 	{"URL as target", strings.Replace(common, "/a", "http://Shop.example/a", 1), "10:00:05 192.0.2.7 GET shop.example/a 200"},
 	{"HTTP/0.9", strings.Replace(common, " HTTP/1.1", "", 1), wantCommon},
 	{"ISO time", strings.Replace(common, "02/Mar/2026:11:00:05 +0100", "2026-03-02T11:00:05+01:00", 1), wantCommon},
@@ -63,6 +71,10 @@ var lines = []struct{ name, line, want string }{
 	{"no request", strings.Replace(common, "GET /a HTTP/1.1", "-", 1), "message"},
 
 	{"CR as the end of lines", combined + "\r" + combined, errReturn.Error()},
+	{"two entries in JSON", `{"a":` + strconv.Quote(common) + `,"b":` + strconv.Quote(combined) + `}`, errSeveral.Error()},
+	{"two lines in JSON", `{"a":` + strconv.Quote(common+"\n"+common) + `}`, errSeveral.Error()},
+	{"a list of entries", `[{"line":` + strconv.Quote(common) + `},{"line":` + strconv.Quote(combined) + `}]`, errSeveral.Error()},
+	{"an unknown format in JSON", `{"message":"192.0.2.7 | GET /a | 200"}`, errInside.Error()},
 	{"prose", "hello", errUnknown.Error()},
 	{"no such day", strings.Replace(common, "02/Mar", "30/Feb", 1), errTime.Error()},
 	{"year 9999", strings.Replace(common, "2026", "9999", 1), errTime.Error()},
@@ -148,10 +160,31 @@ func TestWarnsOfTrustedHopsThatTheLogLacks(t *testing.T) {
 }
 
 func TestWarnsOfLoadBalancer(t *testing.T) {
-	for hops, want := range []int{1, 0} {
-		r := open(t, "10.0.0.1"+afterClient+` "-" "-" "203.0.113.9"`, Options{TrustedHops: hops})
-		if err := r.Load(); err != nil || len(r.Summary().Warnings) != want {
-			t.Errorf("%d hops: got %q, %v", hops, r.Summary().Warnings, err)
+	for _, peer := range []string{"10.0.0.1", "198.51.100.1"} {
+		for hops, want := range []int{1, 0} {
+			r := open(t, peer+afterClient+` "-" "-" "203.0.113.9"`, Options{TrustedHops: hops})
+			if err := r.Load(); err != nil || len(r.Summary().Warnings) != want {
+				t.Errorf("%s, %d hops: got %q, %v", peer, hops, r.Summary().Warnings, err)
+			}
+		}
+	}
+}
+
+func TestDoubtsAFileThatItDoesNotUnderstand(t *testing.T) {
+	good := strings.Repeat(common+"\n", 30)
+	for text, want := range map[string]string{
+		`{"level":"info","msg":"done"}`:                             "has no request in a known format",
+		common + "\nhello\nworld":                                   "more unreadable lines (2) than requests (1)",
+		good + strings.Repeat("192.0.2.7 | GET /a | 200\n", 2):      "2 unreadable lines that seem to be requests",
+		good + "hello\nworld\n" + common[:len(common)-10]:           "",
+		"2026/03/02 10:00:05 [error] 7#7: an error log is no doubt": "",
+	} {
+		r, err := Open([]string{write(t, text), write(t, strings.Repeat(combined+"\n", 100))}, Options{})
+		if err == nil {
+			err = errors.Join(r.Load(), r.Close())
+		}
+		if got := strings.Join(r.Summary().Doubts, " "); err != nil || !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%.50q: got %q, %v; want %q", text, got, err, want)
 		}
 	}
 }

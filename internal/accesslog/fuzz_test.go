@@ -69,6 +69,9 @@ func FuzzReader(f *testing.F) {
 		text := change(strings.Repeat(common+"\n", 2))
 		f.Add(text[max(len(text)-1000, 0):])
 	}
+	for _, wrap := range exporters {
+		f.Add(wrap(common))
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		compareJSON(t, text)
 		r := open(t, text, Options{TrustedHops: len(text) % 3})

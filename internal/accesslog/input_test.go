@@ -46,8 +46,7 @@ func eachOf(change func(line string) string) func(string) string {
 }
 
 func docker(text string) string {
-	quoted, _ := json.Marshal(text)
-	return `{"log":` + string(quoted) + `,"stream":"stdout","time":"2026-03-02T10:00:05Z"}` + "\n"
+	return `{"log":` + jsonText(text) + `,"stream":"stdout","time":"2026-03-02T10:00:05Z"}` + "\n"
 }
 
 func write(t *testing.T, text string) string {
@@ -79,6 +78,44 @@ var variants = map[string]func(string) string{
 	}),
 	"Docker":          eachOf(docker),
 	"Docker in parts": eachOf(func(l string) string { return docker(l[:3]) + docker(l[3:]) }),
+}
+
+// exporters wrap a line. They may turn a message into an unreadable line, but lose or change no request.
+var exporters = map[string]func(line string) string{
+	"a word":               func(l string) string { return "ACCESS " + l },
+	"compose":              func(l string) string { return "proxy-1  | " + l },
+	"colored pods":         func(l string) string { return "\x1b[32mweb-0\x1b[0m \x1b[32mproxy\x1b[0m " + l },
+	"an address and a tab": func(l string) string { return "10.0.0.5\t" + l },
+	"a time and a tab":     func(l string) string { return "2026-03-02 10:00:05.123\t" + l },
+	"labels":               func(l string) string { return stamp + `{app="web", pod="web-0"} ` + l },
+	"logfmt":               func(l string) string { return "pod=web-0 log=" + strconv.Quote(l) + " stream=stdout" },
+	"CSV": func(l string) string {
+		return `2026-03-02 10:00:05,"","` + strings.ReplaceAll(l, `"`, `""`) + `",web-0`
+	},
+	"JSON": func(l string) string { return `{"level":"info","message":` + jsonText(l) + `}` },
+	"JSON of a collector": func(l string) string {
+		return `{"log":` + jsonText(l) + `,"stream":"stdout","kubernetes":{"pod":"web-0"}}`
+	},
+	"nested JSON, twice": func(l string) string { return `{"_source":{"a":` + jsonText(l) + `,"b":` + jsonText(l) + `}}` },
+	"JSON behind a word": func(l string) string { return `web.log: {"line":` + jsonText(l) + `}` },
+}
+
+func jsonText(text string) string {
+	quoted, _ := json.Marshal(text)
+	return string(quoted)
+}
+
+func TestReadsTheLineInsideAnExport(t *testing.T) {
+	for _, name := range realLogs(t) {
+		text := read(t, name)
+		want := collect(t, open(t, text, Options{}), describe)
+		for exporter, wrap := range exporters {
+			r := open(t, eachOf(func(l string) string { return wrap(strings.TrimSpace(l)) + "\n" })(text), Options{})
+			if got := collect(t, r, describe); !slices.Equal(got, want) {
+				t.Errorf("%s, %s: got %q, %v", name, exporter, got, r.Summary().Samples)
+			}
+		}
+	}
 }
 
 func TestVariants(t *testing.T) {

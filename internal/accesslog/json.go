@@ -37,7 +37,7 @@ func (f *fields) parseJSON(line string) error {
 	case !s.complete():
 		return errJSON
 	case f.format == "" && o.message:
-		return errMessage
+		return errNote
 	case f.format == "":
 		return errFields
 	case f.format == Caddy && o.logger != "" && !strings.HasPrefix(o.logger, "http.log.access"):

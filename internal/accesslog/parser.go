@@ -20,6 +20,26 @@ type stream struct {
 	lines  int
 }
 
+// lineCounts are the lines of one input, apart from the messages that only a proxy writes.
+type lineCounts struct {
+	requests, notes, unreadable int64
+	missed                      int64 // unreadable lines that seem to be requests
+}
+
+// doubt says why the input may have many more requests than were read, or returns "". One missed line is normal, because a
+// copy of a log can end anywhere.
+func (c lineCounts) doubt() string {
+	switch {
+	case c.requests == 0 && c.notes+c.unreadable > 0:
+		return fmt.Sprintf("has no request in a known format (unreadable lines: %d, other messages in JSON: %d)", c.unreadable, c.notes)
+	case c.unreadable > c.requests:
+		return fmt.Sprintf("has more unreadable lines (%d) than requests (%d)", c.unreadable, c.requests)
+	case c.missed > 1 && many(c.missed, c.missed+c.requests):
+		return fmt.Sprintf("has %d unreadable lines that seem to be requests, beside %d readable ones", c.missed, c.requests)
+	}
+	return ""
+}
+
 // parser removes the prefixes of lines, counts the lines, and gives their requests to a sorter.
 type parser struct {
 	options  *Options
@@ -28,23 +48,25 @@ type parser struct {
 	fields   fields
 	copies   copies
 	streams  int32 // so far
+	files    int   // in all
 
 	// The other fields are about the current input.
 	file    int
 	name    string
 	number  int // of the line
+	counted lineCounts
 	plain   *stream
 	pods    map[string]*stream
 	partial [2][]byte // the beginning of a line that the container runtime has split, for stdout and stderr
 }
 
-func newParser(o *Options, summary *Summary, s *sorter) *parser {
+func newParser(o *Options, files int, summary *Summary, s *sorter) *parser {
 	summary.Formats, summary.TrustedHops = map[Format]int64{}, o.TrustedHops
-	return &parser{options: o, recorder: recorder{Summary: summary, headers: map[string]string{}}, sorter: s}
+	return &parser{options: o, files: files, recorder: recorder{Summary: summary, headers: map[string]string{}}, sorter: s}
 }
 
 func (p *parser) begin(file int, name string) {
-	p.file, p.name, p.number, p.plain, p.pods = file, name, 0, nil, map[string]*stream{}
+	p.file, p.name, p.number, p.counted, p.plain, p.pods = file, name, 0, lineCounts{}, nil, map[string]*stream{}
 }
 
 func (p *parser) end() {
@@ -55,6 +77,11 @@ func (p *parser) end() {
 			p.unreadable(errCut.Error(), view(text))
 		}
 		p.partial[i] = text[:0]
+	}
+	if doubt := p.counted.doubt(); doubt != "" {
+		p.recorder.Doubts = append(p.recorder.Doubts, Printable(p.name+" "+doubt+"."))
+	} else if p.counted.requests == 0 && p.files > 1 {
+		p.warn("has no request")
 	}
 	if original := p.copies.end(p.name); original != "" {
 		p.warn("begins with the same requests as %s. If it is a copy, name only one of them, or their requests count twice", original)
@@ -69,6 +96,9 @@ func (p *parser) end() {
 }
 
 func (p *parser) unreadable(reason, line string) {
+	if p.counted.unreadable++; mentionsRequest(line) {
+		p.counted.missed++
+	}
 	p.recorder.addUnreadable(p.name, p.number, reason, line)
 }
 
@@ -113,9 +143,13 @@ func (p *parser) add(line string, s *stream) error {
 		p.unreadable("the line has the format "+string(f.format)+", not "+string(p.options.Format), line)
 	case err == nil:
 		p.recorder.addHopsLeft(f.trust(p.options.TrustedHops))
+		p.counted.requests++
 		p.recorder.addRequest(f)
 		p.copies.addRequest(line)
 		return p.sorter.add(f, s.number, p.file, p.number)
+	case errors.Is(err, errNote):
+		p.counted.notes++
+		p.recorder.Messages++
 	case errors.Is(err, errMessage):
 		p.recorder.Messages++
 	default:

@@ -45,16 +45,20 @@ func (f *fields) unwrap(line string) (_ piece, wrapped bool) {
 
 func (f *fields) unwrapDocker(line string) (p piece, wrapped bool) {
 	f.reset()
-	s := scanner{text: line, scratch: &f.scratch}
+	s, hasStream := scanner{text: line, scratch: &f.scratch}, false
 	for key, ok := s.first(); ok; key, ok = s.next() {
 		switch value := s.scalar(); {
 		case key == "log":
 			p.text, p.last = strings.CutSuffix(value, "\n")
-		case key == "stream" && value == "stderr":
-			p.output = 1
+		case key == "stream":
+			if hasStream = true; value == "stderr" {
+				p.output = 1
+			}
+		case key != "time" && key != "attrs": // a collector has written the line, and has joined its parts
+			s.fail()
 		}
 	}
-	if !s.complete() {
+	if !s.complete() || !hasStream {
 		return piece{text: line}, false
 	}
 	return p, true

@@ -6,16 +6,17 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 const (
 	maxSamples     = 5
 	maxSampleText  = 200  // bytes
 	maxHeaderNames = 1000 // clients can invent any number of names
-
-	// checkedRequests is the number of requests that show whether a load balancer hides the clients.
-	checkedRequests = 1000
 )
+
+// many reports whether a part of the requests is too large to ignore: more than 5 %.
+func many(part, all int64) bool { return 20*part > all }
 
 // Summary describes what a Reader has read. No line is dropped or moved for being out of order.
 type Summary struct {
@@ -43,10 +44,20 @@ type Summary struct {
 	// Warnings are sentences for the user, such as that a file is truncated. They are printable.
 	Warnings []string `json:"warnings,omitempty"`
 
+	// Doubts are warnings about files that were not understood, so that the result may lack many requests.
+	Doubts []string `json:"doubts,omitempty"`
+
+	// Named is the number of requests whose client is no IP address, and FirstNamed is the first such client.
+	Named      int64  `json:"named,omitempty"`
+	FirstNamed string `json:"-"` // printable, and shortened
+
 	// First and Last are the times of the earliest and the latest request.
 	First limit.Instant `json:"-"`
 	Last  limit.Instant `json:"-"`
 }
+
+// ManyNamed reports whether so many clients are no IP addresses that the lines were probably misread.
+func (s *Summary) ManyNamed() bool { return many(s.Named, s.Requests) }
 
 // Sample is an unreadable line.
 type Sample struct {
@@ -86,13 +97,17 @@ func (v Values) Header(name string) bool {
 
 func (s *Summary) addUnreadable(file string, number int, reason, text string) {
 	s.Unreadable++
-	if len(s.Samples) == maxSamples {
-		return
+	if len(s.Samples) < maxSamples {
+		s.Samples = append(s.Samples, Sample{file, number, reason, sampleOf(text)})
 	}
+}
+
+// sampleOf returns a short, printable copy of a text.
+func sampleOf(text string) string {
 	if len(text) > maxSampleText {
 		text = text[:maxSampleText] + "..."
 	}
-	s.Samples = append(s.Samples, Sample{file, number, reason, Printable(strings.Clone(text))})
+	return Printable(strings.Clone(text))
 }
 
 // recorder adds requests to a Summary.
@@ -105,7 +120,7 @@ type recorder struct {
 
 	format   Format
 	pending  int64 // requests in that format that Formats lacks
-	forwards int64 // requests among the first ones that came through another proxy
+	forwards int64 // requests that came through another proxy
 
 	// The numbers of requests that came through fewer proxies than TrustedHops, and through none of them.
 	fewerHops, noHops int64
@@ -128,8 +143,8 @@ func (r *recorder) addRequest(f *fields) {
 		r.format = f.format
 	}
 	r.pending++
-	if r.Requests <= checkedRequests && f.behindProxy() {
-		r.forwards++
+	if f.client != "" {
+		r.checkClient(f)
 	}
 	r.WholeSeconds = r.WholeSeconds || f.whole
 	has := &r.Has
@@ -145,6 +160,18 @@ func (r *recorder) addRequest(f *fields) {
 		if !slices.Contains(has.Redacted, name) && len(has.Redacted) < maxHeaderNames {
 			has.Redacted = append(has.Redacted, strings.Clone(name))
 		}
+	}
+}
+
+// checkClient counts the requests whose client may be the wrong one.
+func (r *recorder) checkClient(f *fields) {
+	switch client, ok := canonical.Address(f.client); {
+	case !ok:
+		if r.Named++; r.Named == 1 {
+			r.FirstNamed = sampleOf(f.client)
+		}
+	case f.namesAnother(client):
+		r.forwards++
 	}
 }
 
@@ -176,9 +203,9 @@ func (r *recorder) finish() {
 	if warning := r.hopsWarning(); warning != "" {
 		r.Warnings = append(r.Warnings, warning)
 	}
-	if 2*r.forwards > min(r.Requests, checkedRequests) {
-		r.Warnings = append(r.Warnings, "Most clients have a private address, and X-Forwarded-For names another one. "+
-			"If they are your load balancers, set --trusted-hops to the number of proxies in front of the one that wrote the log.")
+	if 2*r.forwards > r.Requests {
+		r.Warnings = append(r.Warnings, "Most requests name another client in X-Forwarded-For. "+
+			"If they came through your load balancer or CDN, set --trusted-hops to the number of proxies in front of the one that wrote the log.")
 	}
 }
 

@@ -19,7 +19,7 @@ func Load(log *accesslog.Reader, hideText bool) (accesslog.Summary, error) {
 	}
 	s := log.Summary()
 	if hideText {
-		s.Samples = slices.Clone(s.Samples)
+		s.Samples, s.FirstNamed = slices.Clone(s.Samples), ""
 		for i := range s.Samples {
 			s.Samples[i].Text = ""
 		}
@@ -66,6 +66,9 @@ func LogWarnings(s accesslog.Summary) (all []Warning) {
 			Kind: Unreadable, Message: fmt.Sprintf("%d of %d lines could not be read.", s.Unreadable, s.Lines), Inconclusive: s.Unreadable > s.Requests,
 		})
 	}
+	for _, message := range s.Doubts {
+		all = append(all, Warning{Kind: Input, Message: message, Inconclusive: true})
+	}
 	for _, message := range s.Warnings {
 		all = append(all, Warning{Kind: Input, Message: message})
 	}
@@ -77,12 +80,20 @@ func LogWarnings(s accesslog.Summary) (all []Warning) {
 	return all
 }
 
-// WarnUnusedHops returns a warning if the log was read with trusted hops, but the limits do not read the client's address.
-func WarnUnusedHops(s accesslog.Summary, lookups expression.Lookups) []Warning {
-	if s.TrustedHops == 0 || lookups.Uses(expression.SourceAddress) {
+// AddressWarnings returns the warnings about the clients' addresses, for limits that read some values.
+func AddressWarnings(s accesslog.Summary, lookups expression.Lookups) []Warning {
+	switch reads := lookups.Uses(expression.SourceAddress); {
+	case !reads && s.TrustedHops > 0:
+		return []Warning{{Kind: Input, Message: "--trusted-hops has no effect, because no expression reads source.address."}}
+	case !reads || s.Named == 0:
 		return nil
 	}
-	return []Warning{{Kind: Input, Message: "--trusted-hops has no effect, because no expression reads source.address."}}
+	sample := ""
+	if s.FirstNamed != "" {
+		sample = `, such as "` + s.FirstNamed + `"`
+	}
+	return []Warning{{Kind: NoAddress, Inconclusive: s.ManyNamed(), Message: fmt.Sprintf("The client of %d of %d requests is no IP address%s, "+
+		"so an enforcer would see another source.address. Begin each line with the client's address, as the combined format does.", s.Named, s.Requests, sample)}}
 }
 
 // Missing returns the values that a log lacks, as expressions name them.

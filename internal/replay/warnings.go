@@ -17,6 +17,7 @@ const (
 	MissingValue      = "MissingValue"      // a limit reads a value that the log lacks
 	Skipped           = "Skipped"           // a limit was not replayed
 	EmptyKey          = "EmptyKey"          // requests without a key share one counter
+	NoAddress         = "NoAddress"         // the clients of some requests are no IP addresses
 	NoMatch           = "NoMatch"           // a limit applied to no request
 	ShortLog          = "ShortLog"          // the log is shorter than the period of a limit
 	LocalSharing      = "LocalSharing"      // a pool would admit more than one enforcer
@@ -44,7 +45,7 @@ func (r *run) warnings(s accesslog.Summary, out *Result) []Warning {
 				"%s was applied to all requests, not only to those of %s.", p, strings.Join(p.TargetNames(), ", "))})
 		}
 	}
-	all = append(all, slices.Concat(LogWarnings(s), WarnUnusedHops(s, lookups), Warn429(r.logged429), r.engineWarnings(out))...)
+	all = append(all, slices.Concat(LogWarnings(s), AddressWarnings(s, lookups), Warn429(r.logged429), r.engineWarnings(out))...)
 	conclusive := slices.DeleteFunc(slices.Clone(all), func(w Warning) bool { return w.Inconclusive })
 	return append(slices.DeleteFunc(all, func(w Warning) bool { return !w.Inconclusive }), conclusive...)
 }

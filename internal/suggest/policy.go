@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -68,6 +69,14 @@ func (r *Result) heading() string {
 # Other days differ, and so may a pool near a limit. So begin in mode Shadow, which denies nothing.
 # Watch WOULD-DENY/S in kubectl get rlp, and then write mode: Enforce.
 `, r.Log.First.Format(layout), r.Log.Last.Format(layout), r.Clients-r.DeniedClients, r.Clients)
+}
+
+// hopsComment returns a further line for the heading if the clients' addresses came from X-Forwarded-For.
+func (m *measurement) hopsComment() string {
+	if m.log.TrustedHops == 0 || !m.limit.Lookups().Uses(expression.SourceAddress) {
+		return ""
+	}
+	return fmt.Sprintf("# The log was read with --trusted-hops %d. Enforcers must see the same addresses: for a Gateway, set gateways[].trustedHops of its pool.\n", m.log.TrustedHops)
 }
 
 // compile checks the policy as the API server and the manager would, and returns it with one limit that names its clients.

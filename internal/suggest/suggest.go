@@ -205,7 +205,7 @@ func (m *measurement) result() (*Result, error) {
 		r.hideKeys()
 	}
 	r.Warnings = m.warnings(r)
-	r.YAML = r.heading() + m.options.manifest(limits)
+	r.YAML = r.heading() + m.hopsComment() + m.options.manifest(limits)
 	var err error
 	r.Policy, err = yaml.YAMLToJSON([]byte(r.YAML))
 	return r, err

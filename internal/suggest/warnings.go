@@ -76,6 +76,6 @@ func (m *measurement) warnings(r *Result) []replay.Warning {
 		add(replay.TargetsIgnored, "The log names no rules, so all requests of the route count as those of %s.", m.options.Target)
 	}
 	all = append(all, replay.LogWarnings(m.log)...)
-	all = append(all, replay.WarnUnusedHops(m.log, m.limit.Lookups())...)
+	all = append(all, replay.AddressWarnings(m.log, m.limit.Lookups())...)
 	return append(all, replay.Warn429(m.logged429)...)
 }
