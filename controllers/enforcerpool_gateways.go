@@ -43,9 +43,16 @@ func (s *poolScope) routes() []policy.Route {
 	return nil
 }
 
-// setGateways sets status.gateways and the condition GatewaysProgrammed. They stay until there is a plan for this
+// setGateways sets status.gateways and the conditions about Gateways. They stay until there is a plan for this
 // generation.
 func (f *poolFacts) setGateways(pool *v1alpha1.EnforcerPool, status *v1alpha1.EnforcerPoolStatus, now time.Time) {
+	switch plan := f.gateways; {
+	case plan == nil:
+	case plan.Leftover.Reason == "":
+		meta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionGatewaysDisconnected)
+	default:
+		setConditions(&status.Conditions, pool.Generation, now, plan.Leftover.Condition(v1alpha1.ConditionGatewaysDisconnected, ""))
+	}
 	if len(pool.Spec.Gateways) == 0 {
 		status.Gateways = nil
 		meta.RemoveStatusCondition(&status.Conditions, v1alpha1.ConditionGatewaysProgrammed)

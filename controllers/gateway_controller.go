@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -29,6 +31,9 @@ const (
 	// planInterval is the shortest time between two plans. Each covers all routes and targets, so a thousand routes
 	// that are applied in a row make some plans, not a thousand.
 	planInterval = 100 * time.Millisecond
+
+	// refusalInterval is the time between two plans while a hook waits for the end of a rollout.
+	refusalInterval = 2 * time.Second
 )
 
 // allGateways is the only request of the gatewayReconciler.
@@ -50,6 +55,7 @@ type gatewayReconciler struct {
 
 	planner   attach.Planner
 	plannedAt time.Time
+	guards    map[types.UID]attach.Guards // that any enforcer of a pool may have
 }
 
 // setup adds the controller of hooks to a manager. It reconciles when the spec of a pool or of a policy with
@@ -129,14 +135,21 @@ func (r *gatewayReconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl
 	for _, pool := range pools {
 		r.poolRequests.enqueue(types.NamespacedName{Namespace: r.namespace, Name: pool})
 	}
-	for _, h := range plan.Obsolete {
-		writer.remove(h)
-	}
 	for kind, k := range r.watches.hooks {
 		k.setNeeded(plan.HookKinds[kind])
 	}
 	r.plannedAt = r.now()
-	return ctrl.Result{RequeueAfter: writer.end()}, nil
+	again := writer.end()
+	if slices.ContainsFunc(cluster.Pools, func(p attach.Pool) bool { return p.Former.Union(p.Guards()) != p.Guards() }) {
+		again = soonest(again, refusalInterval)
+	}
+	return ctrl.Result{RequeueAfter: again}, nil
+}
+
+// isRolledOut reports whether all enforcers of a pool match its spec. With spec.serviceName the manager cannot tell, and assumes so.
+func isRolledOut(pool *v1alpha1.EnforcerPool) bool {
+	c := meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionProgressing)
+	return !pool.BuiltByOperator() || c != nil && c.Reason == v1alpha1.ReasonRolledOut && c.ObservedGeneration == pool.Generation
 }
 
 // poolsAndPolicies returns a cluster with the pools, and the policies that have targets.
@@ -149,7 +162,7 @@ func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Clust
 	if err := r.client.List(ctx, &policies, client.MatchingFields{targetsField: hasTargets}, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list the policies with targets: %w", err)
 	}
-	cluster := &attach.Cluster{Policies: policies.Items}
+	cluster, guards := &attach.Cluster{Policies: policies.Items}, map[types.UID]attach.Guards{}
 	for i := range pools.Items {
 		pool := attach.Pool{EnforcerPool: &pools.Items[i]}
 		if !pool.DeletionTimestamp.IsZero() {
@@ -164,8 +177,12 @@ func (r *gatewayReconciler) poolsAndPolicies(ctx context.Context) (*attach.Clust
 		if pool.Name == v1alpha1.DefaultPool {
 			pool.GRPC, pool.HTTP = r.grpc, r.http
 		}
-		cluster.Pools = append(cluster.Pools, pool)
+		if !isRolledOut(pool.EnforcerPool) {
+			pool.Former = r.guards[pool.UID]
+		}
+		cluster.Pools, guards[pool.UID] = append(cluster.Pools, pool), pool.Former.Union(pool.Guards())
 	}
+	r.guards = guards
 	return cluster, nil
 }
 

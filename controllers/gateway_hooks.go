@@ -18,6 +18,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers/internal/attach"
+	"github.com/sluice-dev/sluice/internal/hook"
 )
 
 const (
@@ -135,7 +136,11 @@ func (p *hookPass) Ensure(wanted *unstructured.Unstructured) (*attach.Hook, atta
 func (p *hookPass) matches(stored *attach.Hook, wanted *unstructured.Unstructured) bool {
 	spec, last := attach.SpecOf(wanted), p.applied[stored.Key]
 	sameSpec := stored.Spec == spec || last.spec == spec && last.result.Spec == stored.Spec
-	return sameSpec && stored.Ours && stored.Labeled && stored.OwnerUID == wanted.GetOwnerReferences()[0].UID
+	var owner types.UID
+	for _, o := range wanted.GetOwnerReferences() {
+		owner = o.UID
+	}
+	return sameSpec && stored.Ours && stored.Labeled && stored.OwnerUID == owner
 }
 
 // foreignError is the error for an object with the name of a hook that the manager did not create.
@@ -159,8 +164,18 @@ func (p *hookPass) apply(ctx context.Context, key attach.Key, wanted *unstructur
 		}
 		wanted.SetUID(stored.UID) // the apply fails if a user has just replaced the object
 		options.Force = true
+		if key.Kind == hook.MiddlewareKind.Kind {
+			if err := replaceSpec(ctx, objects, wanted); err != nil {
+				return nil, err
+			}
+		}
 	}
 	result, err := objects.Apply(ctx, key.Name, wanted, options)
+	if err != nil && strings.Contains(err.Error(), hook.MaxBodyField) {
+		older := wanted.DeepCopy()
+		unstructured.RemoveNestedField(older.Object, "spec", "forwardAuth", hook.MaxBodyField)
+		result, err = objects.Apply(ctx, key.Name, older, options)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -172,8 +187,16 @@ func (p *hookPass) apply(ctx context.Context, key attach.Key, wanted *unstructur
 	return stored, err
 }
 
-// remove deletes a hook. No status describes it any more, so a failure is logged, once.
-func (p *hookPass) remove(h *attach.Hook) {
+// replaceSpec replaces the whole spec of an object with a UID. An apply would keep the fields that others have added. In a
+// Middleware they can hide headers from the enforcers, or make it invalid.
+func replaceSpec(ctx context.Context, objects dynamic.ResourceInterface, wanted *unstructured.Unstructured) error {
+	patch := fmt.Appendf(nil, `[{"op":"test","path":"/metadata/uid","value":%q},{"op":"add","path":"/spec","value":%s}]`, wanted.GetUID(), attach.SpecOf(wanted))
+	_, err := objects.Patch(ctx, wanted.GetName(), types.JSONPatchType, patch, metav1.PatchOptions{FieldManager: attach.Manager, FieldValidation: metav1.FieldValidationIgnore})
+	return err
+}
+
+// Remove implements attach.Writer. The hook's pool may be gone, so a failure is also logged, once.
+func (p *hookPass) Remove(h *attach.Hook) attach.Problem {
 	known := p.attempts[h.Key] != nil || p.attempts[permissionKey(h.Key)] != nil
 	problem := p.try(h.Key, "", func(ctx context.Context) error {
 		options := metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &h.UID}}
@@ -188,6 +211,7 @@ func (p *hookPass) remove(h *attach.Hook) {
 	if problem.Reason != "" && !known {
 		logf.FromContext(p.ctx).Error(nil, "Cannot delete a hook that is no longer needed", "hook", h.String(), "problem", problem.Message)
 	}
+	return problem
 }
 
 // permissionKey returns the key in attempts for the permission to write a hook.

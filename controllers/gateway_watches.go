@@ -8,6 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/utils/ptr"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/sluice-dev/sluice/controllers/internal/attach"
@@ -29,6 +30,7 @@ type gatewayWatches struct {
 	client   dynamic.Interface
 	classes  *optionalKind[attach.Class]
 	gateways *optionalKind[gatewayv1.Gateway]
+	sets     *optionalKind[attach.ListenerSet]
 	routes   map[string]*optionalKind[attach.Route] // by kind
 	hooks    map[string]*optionalKind[attach.Hook]  // by kind
 
@@ -42,6 +44,7 @@ func newGatewayWatches(client dynamic.Interface, log logr.Logger, changed func()
 		client:   client,
 		classes:  newOptionalKind(api.WithResource("gatewayclasses"), attach.ClassOf, log, changed),
 		gateways: newOptionalKind(api.WithResource("gateways"), attach.GatewayOf, log, changed),
+		sets:     newOptionalKind(api.WithResource("listenersets"), attach.ListenerSetOf, log, changed),
 		routes: map[string]*optionalKind[attach.Route]{
 			attach.KindHTTPRoute: newOptionalKind(api.WithResource("httproutes"), attach.RouteOf, log, changed),
 			attach.KindGRPCRoute: newOptionalKind(api.WithResource("grpcroutes"), attach.RouteOf, log, changed),
@@ -52,7 +55,9 @@ func newGatewayWatches(client dynamic.Interface, log logr.Logger, changed func()
 	w.markUsed = sync.OnceFunc(func() { close(w.used) })
 	for kind, resource := range hookResources {
 		w.hooks[kind] = newOptionalKind(resource, attach.HookOf, log, changed)
-		w.hooks[kind].selector = attach.LabelManagedBy + "=" + attach.Manager
+		if kind != hook.MiddlewareKind.Kind { // those of users can contain a hook, or change the request before it
+			w.hooks[kind].selector = attach.LabelManagedBy + "=" + attach.Manager
+		}
 	}
 	return w
 }
@@ -75,6 +80,7 @@ func (w *gatewayWatches) Start(ctx context.Context) error {
 	}
 	running.Go(func() { w.classes.run(ctx, w.client) })
 	running.Go(func() { w.gateways.run(ctx, w.client) })
+	running.Go(func() { w.sets.run(ctx, w.client) })
 	for _, k := range w.routes {
 		running.Go(func() { k.run(ctx, w.client) })
 	}
@@ -95,7 +101,9 @@ func (w *gatewayWatches) fill(c *attach.Cluster) (complete bool) {
 	c.Hooks, c.Routes = map[string]attach.Objects[attach.Hook]{}, map[string]attach.Objects[attach.Route]{}
 	for kind, k := range w.hooks {
 		c.Hooks[kind] = collect(k, &complete)
-		needed = needed || len(c.Hooks[kind].Items) > 0
+		for _, h := range c.Hooks[kind].Items {
+			needed = needed || h.Labeled
+		}
 	}
 	if needed {
 		w.markUsed()
@@ -103,6 +111,12 @@ func (w *gatewayWatches) fill(c *attach.Cluster) (complete bool) {
 	w.classes.setNeeded(needed)
 	w.gateways.setNeeded(needed)
 	c.Classes, c.Gateways = collect(w.classes, &complete), collect(w.gateways, &complete)
+	c.ListenerSets = collect(w.sets, &complete)
+	hasSets := false // most clusters lack their CRD
+	for _, g := range c.Gateways.Items {
+		hasSets = hasSets || ptr.Deref(g.Status.AttachedListenerSets, 0) > 0
+	}
+	w.sets.setNeeded(hasSets)
 	for kind, k := range w.routes {
 		k.setNeeded(needed)
 		c.Routes[kind] = collect(k, &complete)

@@ -105,7 +105,8 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	facts.outcome, facts.omittedRoute, facts.publishError = result.outcome, result.omittedRoute, state.result.publishError
 	facts.usage = state.observation.usage[policy.UID]
 	facts.records, facts.recordsOff = state.result.records[state.result.versions[name]], state.observation.recordsOff
-	facts.traffic, facts.unsupplied = state.observation.traffic, state.observation.unsupplied[name]
+	facts.traffic, facts.unsupplied, facts.mismatched = state.observation.traffic, state.observation.unsupplied[name], state.observation.mismatched[name]
+	facts.ancestors = withOldest(facts.ancestors, state.observation.oldest)
 	for _, e := range state.observation.enforcers {
 		o := policyObservation{name: e.name, version: e.version, problem: e.problem, rejected: e.rejected}
 		if version := e.versions[name]; version.uid == policy.UID {
@@ -130,6 +131,7 @@ func (r *policyReconciler) recordEvents(policy *v1alpha1.RateLimitPolicy, before
 		r.events.Eventf(policy, nil, kind, accepted.Reason, "Check", "%s", shorten(accepted.Message, maxEventNote))
 	}
 	r.recordMove(policy, before)
+	r.recordWarning(policy, before)
 	programmed := meta.FindStatusCondition(policy.Status.Conditions, v1alpha1.ConditionProgrammed)
 	if programmed.Status == metav1.ConditionTrue && r.markAnnounced(policy) && !programmedBefore(policy, before) {
 		r.events.Eventf(policy, nil, corev1.EventTypeNormal, programmed.Reason, "Program", "%s", shorten(programmed.Message, maxEventNote))

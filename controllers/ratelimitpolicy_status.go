@@ -29,6 +29,7 @@ type policyFacts struct {
 	records      []limitRecords          // of the version in force
 	recordsOff   bool                    // an old node keeps the pool from recording
 	unsupplied   []string                // values that its limits read and front ends lack
+	mismatched   []string                // keys that the traffic contradicts
 }
 
 // policyObservation is the state of a policy at one enforcer.
@@ -66,8 +67,12 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	if problem := f.setAncestors(&status, accepted, programmed, now); problem != nil && accepted.Status == metav1.ConditionTrue {
 		ready = readyCondition(*problem)
 	}
+	warning := f.setWarning(&status.Conditions)
+	if len(warning) > 0 && ready.Status == metav1.ConditionTrue {
+		ready.Message += "; see the condition Warning"
+	}
 	all := append(f.setMoved(&status.Conditions, policy.Generation), accepted, programmed, ready)
-	all = append(all, f.setValuesMissing(&status.Conditions)...)
+	all = slices.Concat(all, f.setValuesMissing(&status.Conditions), warning)
 	setConditions(&status.Conditions, policy.Generation, now, all...)
 	f.setUsage(policy, &status)
 	return status

@@ -32,16 +32,20 @@ func (t traffic) namespacesBeyond(earlier traffic) map[string]bool {
 	return namespaces
 }
 
-// unsuppliedOf describes the values that front ends could not supply, for each policy. The texts are sorted and distinct.
-func unsuppliedOf(states map[string]*report.State) map[types.NamespacedName][]string {
-	all := map[types.NamespacedName][]string{}
+// unsuppliedOf describes the values that front ends could not supply, and the keys that the traffic contradicts, for each policy.
+// The texts are sorted and distinct.
+func unsuppliedOf(states map[string]*report.State) (values, keys map[types.NamespacedName][]string) {
+	values, keys = map[types.NamespacedName][]string{}, map[types.NamespacedName][]string{}
 	for _, s := range states {
 		for _, u := range s.Unsupplied {
-			name := types.NamespacedName{Namespace: u.Namespace, Name: u.Policy}
+			name, all := types.NamespacedName{Namespace: u.Namespace, Name: u.Policy}, values
+			if u.IsAboutKey() {
+				all = keys
+			}
 			if i, found := slices.BinarySearch(all[name], u.Message); !found {
 				all[name] = slices.Insert(all[name], i, u.Message)
 			}
 		}
 	}
-	return all
+	return values, keys
 }

@@ -19,5 +19,5 @@ func (p *Inline) Lookups(domain string) expression.Lookups {
 // Route returns the route of the Gateway API for which Envoy Gateway has given Envoy a route with this name. Its Name is
 // empty if the name has another form. Don't change the result.
 func (p *Inline) Route(envoyRouteName string) *request.Route {
-	return p.frontend.Route("", envoyRouteName, "")
+	return p.frontend.Route("", envoyRouteName, "", "")
 }

@@ -2,9 +2,11 @@ package plugin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -19,33 +21,56 @@ type Explain struct {
 	// Files is a file or folder of policies to use without a cluster. With "", a cluster
 	// answers.
 	Files string
+
+	// Strict makes a warning an error. With Files, it checks all policies in them, and needs none to be selected.
+	Strict bool
 }
 
 func (e Explain) run(ctx context.Context, o *Options) error {
-	explanation, err := e.answer(ctx, o)
+	explanation, warnings, err := e.answer(ctx, o)
 	switch {
+	case e.Strict && errors.Is(err, errSeveralDomains):
+		o.note("Checked all policies. To see the limits of one, select it.")
+		err = nil
 	case err != nil:
-		return err
 	case o.Output == outputJSON:
-		return o.writeJSON(explanation)
+		err = o.writeJSON(explanation)
+	default:
+		_, err = fmt.Fprint(o.Out, explanationText(explanation))
 	}
-	_, err = fmt.Fprint(o.Out, explanationText(explanation))
+	if err == nil && e.Strict && len(warnings) > 0 {
+		return fmt.Errorf("--strict found %s:\n%s", counted(len(warnings), "warning"), strings.Join(warnings, "\n"))
+	}
 	return err
 }
 
-func (e Explain) answer(ctx context.Context, o *Options) (*inspect.Explanation, error) {
+// answer returns the explanation, and the warnings for Strict.
+func (e Explain) answer(ctx context.Context, o *Options) (explanation *inspect.Explanation, warnings []string, err error) {
 	if e.Files != "" {
 		request, snapshot, err := e.inFiles(ctx, o, e.Files)
-		if err != nil {
-			return nil, err
+		if snapshot != nil {
+			warnings = snapshot.Warnings()
 		}
-		return inspect.Explain(snapshot, request)
+		if err == nil {
+			explanation, err = inspect.Explain(snapshot, request)
+		}
+		return explanation, warnings, err
 	}
 	request, enforcers, err := e.addressed(ctx, o)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return askOne[inspect.Explanation](ctx, enforcers, http.MethodPost, "/v1/explain", request)
+	if explanation, err = askOne[inspect.Explanation](ctx, enforcers, http.MethodPost, "/v1/explain", request); err != nil {
+		return nil, nil, err
+	}
+	for i := range explanation.Limits {
+		f := &explanation.Limits[i]
+		for _, w := range f.Warnings {
+			warnings = append(warnings, f.Namespace+"/"+f.Policy+": "+w)
+		}
+	}
+	slices.Sort(warnings)
+	return explanation, slices.Compact(warnings), nil
 }
 
 // explanationText returns a paragraph for each limit, and a summary.
@@ -63,6 +88,9 @@ func explanationText(e *inspect.Explanation) string {
 			fmt.Fprintln(table, "  "+strings.Join(row, "\t"))
 		}
 		_ = table.Flush() // to a strings.Builder
+		for _, w := range f.Warnings {
+			fmt.Fprintln(&out, "  Warning:", w)
+		}
 		fmt.Fprintln(&out)
 	}
 	fmt.Fprintf(&out, "%d of %d limits of %s apply.\n", applying, len(e.Limits), domainText(e.Domain))

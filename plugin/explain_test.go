@@ -208,3 +208,25 @@ other/odd/l applies
 		t.Errorf("%s, %v", out, err)
 	}
 }
+
+func TestStrictFailsOnAWarning(t *testing.T) {
+	explain := func(policies string, e plugin.Explain) (string, error) {
+		e.Files = filepath.Join(t.TempDir(), "policies.yaml")
+		if err := os.WriteFile(e.Files, []byte(policies), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		err := plugin.Run(t.Context(), plugin.Options{Out: &out, Err: &out}, e)
+		return out.String(), err
+	}
+	wrong, one := strings.Replace(storefront, "'POST'", "'post'", 1), plugin.Question{Policy: "storefront"}
+	if out, err := explain(wrong, plugin.Explain{Question: one}); err != nil || !strings.Contains(out, "Warning: spec.limits[1].when[0]: 1:16: 'post' never matches") {
+		t.Errorf("without --strict: %v\n%s", err, out)
+	}
+	if _, err := explain(wrong, plugin.Explain{Strict: true}); err == nil || !strings.Contains(err.Error(), "1 warning:\nshop/storefront: spec.limits[1]") {
+		t.Errorf("with --strict, the error is %v", err)
+	}
+	if _, err := explain(storefront, plugin.Explain{Strict: true}); err != nil {
+		t.Errorf("without a warning, the error is %v", err)
+	}
+}

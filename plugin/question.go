@@ -70,6 +70,8 @@ func (q *Question) attachment(o *Options) (*attachment, error) {
 	return parseTarget(q.Target, o.Namespace, q.Gateway)
 }
 
+var errSeveralDomains = errors.New("select one with --domain, or write a policy or a route")
+
 // inFiles returns the question's request with its domain, and the policies in files.
 func (q *Question) inFiles(ctx context.Context, o *Options, path string) (*inspect.Request, *policy.Snapshot, error) {
 	a, err := q.attachment(o)
@@ -99,7 +101,7 @@ func (q *Question) inFiles(ctx context.Context, o *Options, path string) (*inspe
 	case len(all) == 0:
 		return nil, nil, fmt.Errorf("-f %s has no policy %s: correct the name, or add the policy's namespace with -n", path, q.Policy)
 	default:
-		return nil, nil, fmt.Errorf("-f %s has the domains %s: select one with --domain, or write a policy or a route", path, strings.Join(all, ", "))
+		return nil, snapshot, fmt.Errorf("-f %s has the domains %s: %w", path, strings.Join(all, ", "), errSeveralDomains)
 	}
 	return &request, snapshot, err
 }

@@ -2,7 +2,7 @@ package v1alpha1
 
 // Condition types of a RateLimitPolicy and of an EnforcerPool. Each has an
 // observedGeneration. True is the wanted value of all of them, except Moved,
-// Stalled and ValuesMissing.
+// Stalled, ValuesMissing and Warning.
 const (
 	// ConditionAccepted says whether the policy is valid, alone and together with
 	// the other policies. It does not say whether enforcers run it.
@@ -28,6 +28,14 @@ const (
 	//
 	// Reasons for True: PoolChanged.
 	ConditionMoved = "Moved"
+
+	// ConditionWarning says that a policy is in force, but probably does not do
+	// what its author meant. The message names each limit and the remedy. The
+	// condition is absent otherwise. Ready does not depend on it.
+	//
+	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
+	// TooManyAncestors.
+	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
 	//
@@ -110,6 +118,15 @@ const (
 	// namespace. The message has a warning if the policy stays in force although
 	// it is above a budget, or too new for an enforcer.
 	ReasonAccepted = "Accepted"
+
+	// ReasonSuspectLimit: a limit cannot do what it says, for example because no
+	// request can meet its conditions.
+	ReasonSuspectLimit = "SuspectLimit"
+
+	// ReasonTrafficMismatch: the key of a limit does not tell the clients of its
+	// recent requests apart. The warning ends when it does again, or after ten
+	// minutes without requests.
+	ReasonTrafficMismatch = "TrafficMismatch"
 
 	// ReasonInvalid: an expression does not compile, or a value is out of range.
 	// The message names the field and the position in the expression. The last

@@ -13,6 +13,7 @@ import (
 // +kubebuilder:validation:XValidation:rule="!(has(self.replicas) && has(self.autoscaling))",message="replicas and autoscaling exclude each other: remove replicas, and set autoscaling.minReplicas and maxReplicas"
 // +kubebuilder:validation:XValidation:rule="!has(self.autoscaling) || !has(self.resources) || (has(self.resources.requests) && 'cpu' in self.resources.requests) || (has(self.resources.limits) && 'cpu' in self.resources.limits)",message="autoscaling compares the used CPU with the requested CPU: set resources.requests.cpu, such as 500m, or remove resources"
 // +kubebuilder:validation:XValidation:rule="!has(self.callers) || (has(self.tls) && has(self.tls.clientValidation)) || !self.callers.exists(c, has(c.certificateName))",message="certificateName in callers needs tls.clientValidation, which says whose certificates are valid: set it, or use serviceAccount"
+// +kubebuilder:validation:XValidation:rule="!has(self.protection) || self.protection != 'Restricted' || has(oldSelf.protection) && oldSelf.protection == 'Restricted' || !has(self.gateways) || size(self.gateways) == 0 || !has(oldSelf.gateways) || size(oldSelf.gateways) == 0",fieldPath=".protection",message="the hooks of Gateways have no credentials, so Restricted would end their limits: use Baseline with allowedClients, or remove gateways"
 type EnforcerPoolSpec struct {
 	// AllowedNamespaces selects the namespaces whose policies may use the pool.
 	// By default all may. A policy of another namespace is Accepted=False with

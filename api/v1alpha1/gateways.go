@@ -28,7 +28,37 @@ type PoolGateway struct {
 	//
 	// +optional
 	OnFailure OnFailure `json:"onFailure,omitempty"`
+
+	// TrustedHops is the number of proxies in front of the Gateway that append
+	// to X-Forwarded-For, such as 1 for a load balancer. The client's address
+	// is the entry that the first of them has appended. The default is 0: the
+	// address that the Gateway sees. A client that can bypass these proxies can
+	// choose its address.
+	//
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=16
+	TrustedHops int32 `json:"trustedHops,omitempty"`
+
+	// Implementation is EnvoyGateway, Istio or Traefik. By default it follows
+	// from the controllerName of the Gateway's class. Set it if your
+	// installation has another one, as on OpenShift.
+	//
+	// +optional
+	Implementation Implementation `json:"implementation,omitempty"`
 }
+
+// Implementation is a program that runs Gateways.
+//
+// +kubebuilder:validation:Enum=EnvoyGateway;Istio;Traefik
+type Implementation string
+
+// Values of PoolGateway.Implementation.
+const (
+	ImplementationEnvoyGateway Implementation = "EnvoyGateway"
+	ImplementationIstio        Implementation = "Istio"
+	ImplementationTraefik      Implementation = "Traefik"
+)
 
 // OnFailure says what a proxy does with a request if no enforcer answers.
 //
@@ -69,7 +99,8 @@ type GatewayStatus struct {
 //   - Accepted. Reasons for False: TargetNotFound, RouteNotAccepted,
 //     GatewayNotInPool, Unsupported, Forbidden, and those of the policy.
 //   - Programmed. Reasons for False: Reconciling, Forbidden, HookConflict,
-//     PatchDisabled, PatchRejected, FilterMissing, and those of the policy.
+//     PatchDisabled, PatchRejected, FilterMissing, FilterOrder,
+//     EnforcersTooOld, and those of the policy.
 //     Reasons for True: Programmed, AmbiguousRoute.
 const (
 	// ConditionEnforced says whether a request for a policy's targets has arrived
@@ -97,6 +128,13 @@ const (
 	// Reasons for False: that of the first Gateway in status.gateways that is not
 	// accepted or not programmed.
 	ConditionGatewaysProgrammed = "GatewaysProgrammed"
+
+	// ConditionGatewaysDisconnected says that a hook still calls the pool,
+	// although its Gateway is no longer connected. It is absent otherwise. Ready
+	// does not depend on it.
+	//
+	// Reasons for False: Forbidden, PatchRejected, Reconciling.
+	ConditionGatewaysDisconnected = "GatewaysDisconnected"
 )
 
 // Reasons of the conditions for Gateways.
@@ -139,9 +177,18 @@ const (
 	// the enforcers. The message has the lines to add.
 	ReasonFilterMissing = "FilterMissing"
 
-	// ReasonAmbiguousRoute: enforcers cannot tell a rule of the route from a rule
-	// of another route, so the policies of both apply to both.
+	// ReasonFilterOrder: in a rule of a Traefik route, an earlier filter changes a
+	// value that the policy reads, or the rule calls the enforcers twice.
+	ReasonFilterOrder = "FilterOrder"
+
+	// ReasonAmbiguousRoute: enforcers cannot tell some requests of the target from
+	// those of another route or Gateway, or a route's own Middleware may change
+	// what the policy reads. The message says what follows.
 	ReasonAmbiguousRoute = "AmbiguousRoute"
+
+	// ReasonTooManyAncestors: status.ancestors has no room for all Gateways of the
+	// targets. The policy applies at the others too.
+	ReasonTooManyAncestors = "TooManyAncestors"
 
 	// ReasonNotProgrammed: the Gateway does not ask the enforcers about the target.
 	ReasonNotProgrammed = "NotProgrammed"

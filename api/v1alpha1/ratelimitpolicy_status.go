@@ -14,7 +14,7 @@ type RateLimitPolicyStatus struct {
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
-	// Conditions are Accepted, Programmed, Ready, Moved and ValuesMissing.
+	// Conditions are Accepted, Programmed, Ready, Moved, ValuesMissing and Warning.
 	//
 	// +optional
 	// +listType=map

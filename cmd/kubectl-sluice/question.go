@@ -18,7 +18,7 @@ var explainCommand = command{
 	name: "explain",
 	usage: `Shows for every limit of a domain or a route whether it applies to a request, and why: the
 value of each condition, the client's key, the override that matched, the rate and the cost.
-It does not read any counter.
+It warns of limits that cannot do what they say, and does not read any counter.
 
 ` + targetHelp + `
 
@@ -34,14 +34,16 @@ Examples:
   kubectl sluice explain httproute/cart/checkout -n shop --gateway edge/public --cookie session=4f2a
   kubectl sluice explain gateway/public -n edge --source 203.0.113.9
   kubectl sluice explain httproute/cart -f policies/
+  kubectl sluice explain -f policies/ --strict
   kubectl sluice explain --domain envoy --descriptor generic_key=checkout,user=alice
   kubectl sluice explain -f config/samples/overrides.yaml -H 'X-Api-Key: acme'
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		q, files := readQuestion(set), set.StringP("filename", "f", "", "`path` of a YAML file with RateLimitPolicies, or of a folder of such files, to use instead of the policies in force")
+		strict := set.Bool("strict", false, "fail if a limit has a warning; with -f, check all policies in the files")
 		return func(args []string) (plugin.Command, error) {
 			question, err := q(args)
-			return plugin.Explain{Question: question, Files: *files}, err
+			return plugin.Explain{Question: question, Files: *files, Strict: *strict}, err
 		}
 	},
 }

@@ -49,5 +49,7 @@ spec:
   healthCheckExprs:
   - apiVersion: sluice.dev/v1alpha1
     kind: RateLimitPolicy
-    failed: has(status.conditions) && status.conditions.exists(c, c.type == 'Accepted' && c.status == 'False' && c.observedGeneration == metadata.generation)
+    failed: >-
+      has(status.conditions) && status.conditions.exists(c, c.status == 'False' && c.observedGeneration == metadata.generation && (c.type == 'Accepted' ||
+      c.reason in ['GatewayNotInPool', 'Unsupported', 'Forbidden', 'HookConflict', 'PatchDisabled', 'PatchRejected', 'FilterMissing', 'FilterOrder', 'AmbiguousRoute']))
     current: has(status.conditions) && status.conditions.exists(c, c.type == 'Ready' && c.status == 'True' && c.observedGeneration == metadata.generation)

@@ -19,7 +19,7 @@ rules:
   verbs: [get, list, watch]
 # For spec.gateways of pools and spec.targetRefs of policies. All else works without these.
 - apiGroups: [gateway.networking.k8s.io]
-  resources: [gatewayclasses, gateways, httproutes, grpcroutes]
+  resources: [gatewayclasses, gateways, listenersets, httproutes, grpcroutes]
   verbs: [get, list, watch]
 - apiGroups: [gateway.envoyproxy.io]
   resources: [envoypatchpolicies]

@@ -69,7 +69,9 @@ func (v view) sees(s *inspect.Seen) bool {
 		return strings.HasPrefix(s.Domain, v.namespace+".")
 	}
 	if request.IsRouteDomain(s.Domain) { // the namespace of a Gateway sees the requests of all its routes
-		return v.ownsRoute(s.Domain) || strings.HasPrefix(s.Domain, request.RoutePrefix+v.namespace+"/")
+		return v.ownsRoute(s.Domain) || slices.ContainsFunc(slices.Collect(request.RouteGateways(s.Domain)), func(gateway string) bool {
+			return strings.HasPrefix(gateway, v.namespace+"/")
+		})
 	}
 	return v.owns(s.Domain) && !slices.ContainsFunc(s.Limits, func(l inspect.Verdict) bool { return l.Namespace != v.namespace })
 }

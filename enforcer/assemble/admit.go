@@ -11,7 +11,7 @@ import (
 // Reader describes the enforcer or guest of a pool that reads the fewest versions of a document. The zero value reads
 // all versions.
 type Reader struct {
-	// MaxVersion is its policy.MaxVersion.
+	// MaxVersion is its policy.NewestVersion.
 	MaxVersion int
 
 	// Problem says who that is, and Remedy how to change that. Both are for the authors of policies.

@@ -100,6 +100,9 @@ type Outcome struct {
 	// They then count within the pool. It is "" otherwise. Message does not include it.
 	Apart string
 
+	// Mistakes are the warnings about the limits of an accepted policy, see policy.Size.Warnings. Message does not include them.
+	Mistakes string
+
 	// Domain is the domain of the policy's new version.
 	Domain string
 
@@ -138,7 +141,7 @@ func Document(in Input) Result {
 	}
 	if targeted := targetedObjects(result.Document.Policies); len(targeted) > 0 { // otherwise older enforcers would have another digest
 		result.Document.Gateways = slices.Sorted(slices.Values(in.Gateways))
-		result.Document.Routes, result.Omitted = selectRoutes(targeted, in.Routes)
+		result.Document.Routes, result.Omitted = selectRoutes(targeted, in.Oldest.readable(in.Routes))
 	}
 	return result
 }
@@ -167,6 +170,8 @@ func (in *Input) assemble() (_ Result, again bool) {
 			policies = append(policies, *c.version.Policy)
 			if !c.outcome.Accepted() {
 				c.outcome.Message = fmt.Sprintf("%s; generation %d stays in force", c.outcome.Message, c.version.Generation)
+			} else {
+				c.outcome.Mistakes = c.version.size.Warnings
 			}
 		}
 		if c.outcome.Warning != "" && !in.Standalone {

@@ -8,7 +8,8 @@ import (
 )
 
 // selectRoutes returns the routes to which a policy applies, in the order of a document. The policies of a Gateway need all
-// its routes, because they can read route.*.
+// its routes, because they can read route.*. A route with matches shares a name with another one, and would get that one's policies if
+// the document lacked it.
 //
 // If the routes exceed their budget, those with policies of their own come first. Among them, the namespace that uses the
 // most loses its routes first, so no team can displace another.
@@ -21,7 +22,7 @@ func selectRoutes(targeted map[string]bool, routes []policy.Route) (kept, omitte
 	var all []ranked
 	for i := range routes {
 		switch r := &routes[i]; {
-		case targeted[r.Target().Key(r.Namespace)]:
+		case targeted[r.Target().Key(r.Namespace)], r.Matches != nil:
 			all = append(all, ranked{Route: r, size: r.Memory()})
 		case targeted[r.Gateway]:
 			all = append(all, ranked{Route: r, class: 1, size: r.Memory()})
@@ -44,6 +45,18 @@ func selectRoutes(targeted map[string]bool, routes []policy.Route) (kept, omitte
 	}
 	slices.SortFunc(kept, func(a, b policy.Route) int { return a.Compare(&b) })
 	return kept, omitted
+}
+
+// readable returns routes without the fields that the reader lacks, which would give it another digest.
+func (r Reader) readable(routes []policy.Route) []policy.Route {
+	if r.MaxVersion == 0 || r.MaxVersion >= policy.HookVersion {
+		return routes
+	}
+	routes = slices.Clone(routes)
+	for i := range routes {
+		routes[i].Matches, routes[i].Created = nil, 0
+	}
+	return routes
 }
 
 // targetedObjects returns the keys of the Gateways and routes that policies name, as a whole or by a rule.

@@ -19,7 +19,7 @@ import (
 const named = "contains endsWith matches startsWith size " +
 	"charAt indexOf lastIndexOf lowerAscii reverse split substring trim upperAscii " +
 	"bool double int string uint " +
-	networkFunction + " " + valuesFunction + " " + keysFunction + " " + anyCaseFunction
+	networkFunction + " " + inNetworkFunction + " " + valuesFunction + " " + keysFunction + " " + anyCaseFunction
 
 // checkBounded rejects expressions that the interpreter would stop too late.
 func checkBounded(tree *ast.AST) error {
@@ -65,6 +65,8 @@ func checkCall(tree *ast.AST, e ast.Expr) error {
 		return checkPattern(tree, e)
 	case function == networkFunction:
 		return checkNetwork(tree, e)
+	case function == inNetworkFunction:
+		return checkInNetwork(tree, e)
 	case function == keysFunction, function == anyCaseFunction:
 		return checkSearch(tree, e)
 	case isOperator(function):

@@ -1,7 +1,9 @@
 package expression
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -47,10 +49,11 @@ func (c *Compiler) Bool(source string) (*Bool, error) {
 
 // String compiles an expression whose value is a text. The error is an *Error.
 func (c *Compiler) String(source string) (*String, error) {
-	e, _, err := compile(c, source, cel.StringType, nativeString)
+	e, root, err := compile(c, source, cel.StringType, nativeString)
 	if err != nil {
 		return nil, err
 	}
+	e.mistake = cmp.Or(e.mistake, keyMistake(root))
 	return &String{e}, nil
 }
 
@@ -70,7 +73,7 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 	if err != nil {
 		return compiled[T]{}, nil, err
 	}
-	e := compiled[T]{source: source, reads: reads, lookups: lookupsOf(tree.NativeRep()), size: sizeOf(tree)}
+	e := compiled[T]{source: source, reads: reads, lookups: lookupsOf(tree.NativeRep()), size: sizeOf(tree), mistake: mistakeIn(tree.NativeRep())}
 	if c.DryRun {
 		dropPatterns(tree)
 	}
@@ -141,11 +144,21 @@ func (c *Compiler) check(source string, want *cel.Type) (*cel.Ast, Reads, error)
 	return tree, reads, err
 }
 
+// dashedName matches a name that needs brackets, as in request.headers.x-api-key.
+var dashedName = regexp.MustCompile(`\b((?:request|response)\.(?:headers|trailers|query|cookies)|descriptor|jwt)\.(\w+(?:-\w+)+)`)
+
 // firstIssue returns the first error that CEL found in the source.
 func firstIssue(source string, issues *cel.Issues) *Error {
 	all := issues.Errors()
 	if len(all) == 0 {
 		return &Error{Message: issues.String()}
+	}
+	if at := dashedName.FindStringSubmatchIndex(source); at != nil && !strings.Contains(source[:at[0]], "\n") {
+		variable, name := source[at[2]:at[3]], source[at[4]:at[5]]
+		if placeOf(variable).hasHeaders() {
+			name = strings.ToLower(name)
+		}
+		return &Error{Line: 1, Column: utf8.RuneCountInString(source[:at[0]]) + 1, Message: fmt.Sprintf("CEL reads the dash in this name as a minus: write %s['%s']", variable, name)}
 	}
 	first := all[0]
 	message, _, _ := strings.Cut(first.Message, " expecting {") // the rest is a list of all tokens

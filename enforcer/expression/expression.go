@@ -153,6 +153,7 @@ type compiled[T any] struct {
 	reads   Reads
 	lookups Lookups
 	size    Size
+	mistake *Error
 	native  func(*Input) T          // reads the input directly; may be nil
 	cel     func(*Input) (T, error) // CEL interpreter, if native is nil
 }
@@ -175,6 +176,10 @@ func (c *compiled[T]) Eval(in *Input) (value T, err error) {
 
 // Size returns what the expression needs from an enforcer.
 func (c *compiled[T]) Size() Size { return c.size }
+
+// Mistake describes a part of the expression that is valid but cannot do what it says, such as a literal that no request
+// has. It returns nil if it knows none.
+func (c *compiled[T]) Mistake() *Error { return c.mistake }
 
 // Reads returns which parts of an input the expression reads.
 func (c *compiled[T]) Reads() Reads { return c.reads }

@@ -75,7 +75,7 @@ type callCosts struct{ patterns map[ref.Val]*pattern }
 
 // CallCost implements interpreter.ActualCostEstimator. With nil, the cost of CEL applies.
 func (c *callCosts) CallCost(function, _ string, args []ref.Val, _ ref.Val) *uint64 {
-	const bytesPerUnit, longText = 64, 256
+	const bytesPerUnit, longText, unitsPerNetwork = 64, 256, 2
 	bytes := 0
 	for _, arg := range args {
 		text, _ := arg.(types.String)
@@ -86,6 +86,8 @@ func (c *callCosts) CallCost(function, _ string, args []ref.Val, _ ref.Val) *uin
 	case function == overloads.Matches && c.patterns[args[1]] != nil:
 		text, _ := args[0].(types.String)
 		cost = 1 + uint64(c.patterns[args[1]].steps(string(text))/stepsPerUnit)
+	case function == inNetworkFunction: // it parses each network again
+		cost = uint64(bytes/bytesPerUnit + unitsPerNetwork*len(textsOf(args[1])))
 	case bytes <= longText, function == operators.Add, function == operators.In, function == overloads.StartsWith, function == overloads.EndsWith:
 		return nil
 	default:

@@ -130,6 +130,8 @@ func nativeTest(c ast.CallExpr) func(*Input) bool {
 		test = strings.Contains
 	case overloads.Matches:
 		return nativeMatches(c)
+	case inNetworkFunction:
+		return nativeInNetwork(c)
 	default:
 		return nil
 	}

@@ -18,8 +18,9 @@ type Requirement struct {
 }
 
 // Holds reports whether an input meets the requirement.
-func (r *Requirement) Holds(in *Input) bool {
-	text := r.Lookup.Get(in)
+func (r *Requirement) Holds(in *Input) bool { return r.holdsFor(r.Lookup.Get(in)) }
+
+func (r *Requirement) holdsFor(text string) bool {
 	if !r.Prefix {
 		return slices.Contains(r.Values, text)
 	}

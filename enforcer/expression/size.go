@@ -27,6 +27,9 @@ type Size struct {
 	// NewVariables means that the expression reads request.cookies, jwt, route.*, response.* or usage.*, or calls keys()
 	// or anyCase(). They came with version 7 of the policy document.
 	NewVariables bool
+
+	// InNetwork means that the expression calls inNetwork(), which came with version 9.
+	InNetwork bool
 }
 
 // Bytes of compiled expressions. TestMemoryIsNotUnderestimated compares them with the heap.
@@ -84,6 +87,9 @@ func (s *Size) addCall(call ast.CallExpr) {
 		s.Cost.Fixed += textSteps
 	case networkFunction, valuesFunction:
 		s.Extended = true
+		s.Cost.Fixed += textSteps
+	case inNetworkFunction:
+		s.InNetwork = true
 		s.Cost.Fixed += textSteps
 	case keysFunction, anyCaseFunction:
 		s.NewVariables = true

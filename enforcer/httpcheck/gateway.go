@@ -4,26 +4,65 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
+	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // serveRoute answers forward auth for a route of the Gateway API. Path is what follows /v1/route/.
 func (h *handler) serveRoute(w http.ResponseWriter, r *http.Request, began time.Time, path string) {
-	route, err := gatewayRoute(path, canonical.Query(r.URL.RawQuery).Get("gateway"))
+	query := canonical.Query(r.URL.RawQuery)
+	route, err := gatewayRoute(path, query.Get("gateway"))
+	if also := query.Get("also"); also != "" && err == nil {
+		route, err = withGateways(route, also)
+	}
 	if err != nil {
 		jsonhttp.Problem(w, http.StatusBadRequest, err.Error())
 		h.observe("invalid", began)
 		return
 	}
 	h.serve(w, r, began, route.Domain(), "", func(r *http.Request, s *scratch) error {
-		s.route, s.http.Route = route, &s.route
+		s.route, s.http.Route, s.req.Counted = route, &s.route, beyondForwardAuth
 		return h.readAuth(r, s)
-	}, writeAuth)
+	}, writeRoute)
+}
+
+// beyondForwardAuth selects the limits that the status of their policy reports as Unsupported. They must deny nothing.
+func beyondForwardAuth(q *request.Quota) bool { return q.BeyondForwardAuth }
+
+// writeRoute is writeAuth for a route. An admission has the host, because a hook with trusted hops has removed it from the request.
+func writeRoute(w http.ResponseWriter, s *scratch) {
+	switch header := w.Header(); {
+	case s.ans.Outcome != request.Denied:
+		header["X-Forwarded-Host"] = []string{s.headers.host}
+		writeAuth(w, s)
+	case quotafields.IsGRPC(s.headers.Get("content-type")): // the proxy would admit a request with the status 200
+		code := quotafields.GRPCCode(s.status(&s.ans))
+		header.Set("Content-Type", "application/grpc")
+		header.Set("Grpc-Status", strconv.Itoa(int(code)))
+		header.Set("Grpc-Message", url.PathEscape(string(quotafields.AppendProblem(nil, &s.ans, s.denial))))
+		w.WriteHeader(s.denial)
+	default:
+		writeAuth(w, s)
+	}
+}
+
+// withGateways adds further Gateways to a route. The list has NAMESPACE/NAME, with commas between them.
+func withGateways(r request.Route, list string) (request.Route, error) {
+	var others []request.Route
+	for gateway := range strings.SplitSeq(list, ",") {
+		namespace, name, _ := strings.Cut(gateway, "/")
+		if others = append(others, request.Route{Kind: request.Gateway, Namespace: namespace, Name: name}); !isName(namespace) || !isName(name) || len(others) >= request.MaxRoutes {
+			return r, fmt.Errorf("also=%.100s: name up to %d further Gateways as NAMESPACE/NAME, with commas between them", list, request.MaxRoutes-1)
+		}
+	}
+	return *request.NewRoute(r, others...), nil
 }
 
 // gatewayRoute reads KIND/NAMESPACE/NAME, an optional /RULE, and the Gateway's NAMESPACE/NAME.

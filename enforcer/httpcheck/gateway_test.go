@@ -16,6 +16,8 @@ func TestForwardAuthForARoute(t *testing.T) {
 	for target, want := range map[string]string{
 		"httproute/shop/cart?gateway=edge/public&headers=x-forwarded&hops=1": "gateway:edge/public:httproute/shop/cart" + described,
 		"grpcroute/shop/pay.v1/refund?gateway=edge%2Fpublic":                 "gateway:edge/public:grpcroute/shop/pay.v1/refund" + described,
+		"httproute/shop/cart?gateway=edge/public&also=a/b,c/d":               "gateway:edge/public:httproute/shop/cart:gateway/a/b:gateway/c/d" + described,
+		"httproute/shop/cart?gateway=edge/public&also=a/b:c":                 "further Gateways",
 		"httproute/shop/cart":                                         "?gateway=NAMESPACE/NAME",
 		"httproute/shop/cart?gateway=public":                          "?gateway=NAMESPACE/NAME",
 		"httproute/shop/cart?gateway=edge/public:httproute":           "?gateway=NAMESPACE/NAME",

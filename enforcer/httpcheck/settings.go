@@ -43,7 +43,7 @@ func (h *handler) settingsOf(r *http.Request) (settings, error) {
 	if err == nil && set.reading == options {
 		return set, nil
 	}
-	set.doubtful = forwarded(r)
+	set.doubtful = !strings.HasPrefix(r.URL.Path, "/v1/route/") && forwarded(r) // that address always has a query of its own
 	if set.doubtful {
 		err = nil
 	}

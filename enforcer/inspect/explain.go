@@ -22,6 +22,9 @@ type Finding struct {
 	Name
 	Applies bool `json:"applies"`
 
+	// Warnings say why the limit cannot do what it says, or how recent traffic contradicts it. They do not depend on the request.
+	Warnings []string `json:"warnings,omitempty"`
+
 	// Targets are those of the limit's policy, as in report.Policy. For the request of a route, only those that select it.
 	Targets []string `json:"targets,omitempty"`
 
@@ -129,7 +132,7 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 }
 
 func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
-	out := Finding{Name: nameOf(f.Limit.Quota), Missing: f.Missing, Shadow: f.Limit.Shadow()}
+	out := Finding{Name: nameOf(f.Limit.Quota), Missing: f.Missing, Shadow: f.Limit.Shadow(), Warnings: f.Limit.Warnings}
 	if f.Descriptor != match.AllDescriptors {
 		out.Descriptor = &f.Descriptor
 	}

@@ -150,7 +150,7 @@ func Applied(domain *policy.Domain, req *request.Request) (out []Finding) {
 	m.in.HTTP, m.budget, m.spent = req.HTTP, expression.Budget{}, 0
 	for i := range charges[:min(len(charges), maxApplied)] {
 		c := &charges[i]
-		if c.Meter == OwnMeter {
+		if c.Meter == OwnMeter || req.Counted != nil && req.Counted(c.Quota) {
 			continue
 		}
 		if c.Descriptor != AllDescriptors {

@@ -143,7 +143,11 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	}
 	c.overrides(f, field, out, p, l)
 	c.markResponseCost(out)
-	out.Work = out.work()
+	markBeyondForwardAuth(out)
+	out.Work, out.Warnings = out.work(), mistakesIn(field, out, p, l)
+	if len(out.Warnings) > 0 {
+		c.snapshot.warned = append(c.snapshot.warned, out)
+	}
 	return out
 }
 

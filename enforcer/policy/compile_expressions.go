@@ -105,3 +105,14 @@ func (c *compiler) markResponseCost(out *CompiledLimit) {
 		c.snapshot.Meters[i].ResponseCost = out.ResponseCost != nil
 	}
 }
+
+// markBeyondForwardAuth sets Quota.BeyondForwardAuth in all quotas of a limit.
+func markBeyondForwardAuth(out *CompiledLimit) {
+	beyond := out.Reads.JWT || out.Reads.AfterResponse() || out.Quota.InFlight
+	out.Quota.BeyondForwardAuth = beyond
+	for _, o := range out.overrides.all {
+		if q := o.exception.Quota; q != nil { // nil in an invalid override
+			q.BeyondForwardAuth = beyond
+		}
+	}
+}

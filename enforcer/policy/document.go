@@ -18,7 +18,7 @@ import (
 	"slices"
 )
 
-// MaxVersion is the highest version of the wire form. A reader ignores unknown fields, and rejects
+// NewestVersion returns the highest version of the wire form. A reader ignores unknown fields, and rejects
 // documents with a higher version. So a new field needs a new version if a limit would be
 // counted wrongly without it.
 //
@@ -26,7 +26,11 @@ import (
 // and Limit.InFlight. Version 4 added algorithm FairShare. Version 5 added Override.InFlight,
 // and Limit.OnUnreachable for limits with InFlight. Version 6 added Limit.Refunds. Version 7 added
 // targets, costs from the response, bans, and the other features that version.go lists for it.
-// Version 8 added Limit.Scope and Limit.KeyVisibility.
+// Version 8 added Limit.Scope and Limit.KeyVisibility. No document has version 9 yet: an enforcer reports it to
+// say that it knows inNetwork() and what HookVersion lists.
+func NewestVersion() int { return 9 }
+
+// MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
 const MaxVersion = 8
 
 // Version is a version that Decode accepts. It stays at 4 for programs that depend on its value.
@@ -287,8 +291,8 @@ func Decode(encoded []byte) (*Document, error) {
 	if err := json.Unmarshal(text, d); err != nil {
 		return nil, fmt.Errorf("the document is not valid JSON: %w", err)
 	}
-	if d.Version < 1 || d.Version > MaxVersion {
-		return nil, fmt.Errorf("the document has version %d, but this program reads only versions up to %d: upgrade the enforcers before the manager", d.Version, MaxVersion)
+	if d.Version < 1 || d.Version > NewestVersion() {
+		return nil, fmt.Errorf("the document has version %d, but this program reads only versions up to %d: upgrade the enforcers before the manager", d.Version, NewestVersion())
 	}
 	return d, nil
 }

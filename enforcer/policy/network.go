@@ -10,24 +10,15 @@ import (
 // IsNetwork reports whether a pattern of an override is a network in CIDR notation, such as
 // 10.0.0.0/8. Other text with a '/', such as 10.0.0.0/33, matches only itself.
 func IsNetwork(pattern string) bool {
-	_, ok := parseNetwork(pattern)
+	_, ok := expression.ParseNetwork(pattern)
 	return ok
-}
-
-func parseNetwork(text string) (_ netip.Prefix, ok bool) {
-	const mapped = 96 // bits before an IPv4 address that is written as IPv6
-	n, err := netip.ParsePrefix(text)
-	if err == nil && n.Addr().Is4In6() && n.Bits() >= mapped {
-		n = netip.PrefixFrom(n.Addr().Unmap(), n.Bits()-mapped)
-	}
-	return n, err == nil
 }
 
 // networkOf returns the network or the single address in a part of a key. For other text the
 // result is invalid, and in no network.
 func networkOf(part string) netip.Prefix {
 	if strings.IndexByte(part, '/') >= 0 {
-		n, _ := parseNetwork(part)
+		n, _ := expression.ParseNetwork(part)
 		return n
 	}
 	address, _ := expression.Address(part)

@@ -3,6 +3,8 @@ package policy
 import (
 	"net/netip"
 	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/expression"
 )
 
 // overrides finds the first override that matches a client. A map finds overrides without a
@@ -31,7 +33,7 @@ type pattern struct {
 
 // parsePattern returns the pattern in a policy. Networks says whether it may be a network.
 func parsePattern(s string, networks bool) pattern {
-	if network, ok := parseNetwork(s); ok && networks {
+	if network, ok := expression.ParseNetwork(s); ok && networks {
 		return pattern{text: s, network: &network}
 	}
 	text, prefix := strings.CutSuffix(s, "*")

@@ -70,7 +70,7 @@ type attachments struct {
 	none             Domain // of a route without policies, whose requests are normal
 
 	joined   cache[[maxParts]*Domain, *Domain]
-	resolved cache[routeName, *request.Route]
+	resolved cache[routeName, *resolved]
 }
 
 // attach adds the limits of a policy to its targets.
@@ -155,6 +155,12 @@ func (a *attachments) each(domain string, yield func(*Attached) bool) {
 	for n := 0; paths != "" && n < MaxColliding; n++ {
 		var path string
 		path, paths, _ = strings.Cut(paths, ":")
+		if other, ok := request.CutGateway(path); ok {
+			if t := a.gateways[other]; t != nil && !yield(t) {
+				return
+			}
+			continue
+		}
 		if strings.Count(path, "/") == 3 { // it has a rule
 			if t := a.routes[path[:strings.LastIndexByte(path, '/')]]; t != nil && !yield(t) {
 				return

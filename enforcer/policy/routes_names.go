@@ -2,7 +2,6 @@ package policy
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -17,10 +16,6 @@ import (
 //
 // So Istio's names need the routes of the document, and several routes can have the same one.
 
-// MaxColliding is the highest number of routes whose policies apply to one request because Istio gives them the same name.
-// Routes with a more specific hostname come first, then the order of the document counts.
-const MaxColliding = 8
-
 // Route is an HTTPRoute or GRPCRoute of one Gateway whose proxy reports only Envoy's name of a route.
 type Route struct {
 	Gateway   string `json:"gateway"` // namespace/name
@@ -33,6 +28,10 @@ type Route struct {
 
 	// Rules has the name of each rule, or "" for a rule without one.
 	Rules []string `json:"rules,omitempty"`
+
+	// Matches and Created, in Unix seconds, tell the route from others with the same names. Only such a route has them.
+	Matches []Match `json:"matches,omitempty"`
+	Created int64   `json:"created,omitempty"`
 }
 
 // Compare orders routes by Gateway, namespace, name and kind.
@@ -125,58 +124,76 @@ func (n *routeNames) narrowest(gateway, name, host string) routeName {
 	return routeName{gateway, name, ""}
 }
 
-// matching returns the rules with a name whose hostnames include a pattern: one rule for each route, at most MaxColliding.
-func (n *routeNames) matching(key routeName) (found []rule) {
-	for {
-		for _, r := range n.rules[key] {
-			if len(found) == MaxColliding {
-				return found
-			}
-			if !slices.ContainsFunc(found, func(o rule) bool { return o.route == r.route }) {
-				found = append(found, r)
-			}
-		}
-		if key.pattern == "" {
-			return found
-		}
-		key.pattern = wider(key.pattern)
-	}
+// Route is RouteAt for a request whose path is not known.
+func (s *Snapshot) Route(gateway, name, host string) *request.Route {
+	return s.RouteAt(gateway, name, host, "")
 }
 
-// Route returns the route for Envoy's name of it, at a Gateway, for a host in lower case and without a port. For an unknown
-// name, the result has only the Gateway. Route does not keep its arguments, and allocates only for the first such request.
-// The snapshot may be nil.
-func (s *Snapshot) Route(gateway, name, host string) *request.Route {
-	const entryBytes = 320
+// RouteAt returns the route for Envoy's name of it, at a Gateway, for a host in lower case and without a port, and for a raw path.
+// For an unknown name, the result has only the Gateway. RouteAt does not keep its arguments. It allocates only for the first
+// such request, unless the path leaves a doubt. The snapshot may be nil.
+func (s *Snapshot) RouteAt(gateway, name, host, path string) *request.Route {
+	const entryBytes, candidateBytes = 320, 512
 	if s == nil {
-		return new(routeNames).resolve(routeName{strings.Clone(gateway), strings.Clone(name), ""})
+		return new(routeNames).resolve(routeName{strings.Clone(gateway), strings.Clone(name), ""}).route
 	}
 	a := &s.attached
 	key := a.names.narrowest(gateway, name, host)
-	route, ok := a.resolved.get(key)
+	r, ok := a.resolved.get(key)
 	if !ok {
 		kept := routeName{strings.Clone(key.gateway), strings.Clone(key.name), strings.Clone(key.pattern)}
-		route = a.names.resolve(kept)
-		a.resolved.put(kept, route, entryBytes+len(gateway)+len(name)+len(key.pattern)+len(route.Domain()), maxResolvedMemory)
+		r = a.names.resolve(kept)
+		a.resolved.put(kept, r, entryBytes+len(gateway)+len(name)+len(key.pattern)+len(r.route.Domain())+candidateBytes*len(r.candidates), maxResolvedMemory)
 	}
-	return route
+	for i := range r.candidates {
+		switch c := &r.candidates[i]; {
+		case path == "" || !c.accepts(path):
+		case c.Conditional:
+			return routeOf(r.route.Gateway, applying(possible(r.candidates, path)))
+		default:
+			return r.routes[i]
+		}
+	}
+	return r.route
 }
 
-func (n *routeNames) resolve(key routeName) *request.Route {
-	var all []request.Route
-	for _, r := range n.matching(key) {
-		all = append(all, r.describe())
-	}
-	if len(all) > 0 {
-		return request.NewRoute(all[0], all[1:]...)
+// resolved is what Envoy's name of a route stands for.
+type resolved struct {
+	route *request.Route // unless the path decides
+
+	// If several routes with matches have the name: their candidates, and the route of each one alone.
+	candidates []candidate
+	routes     []*request.Route
+}
+
+func (n *routeNames) resolve(key routeName) *resolved {
+	if candidates := n.candidates(key); len(candidates) > 0 {
+		all := possible(candidates, "?") // no path
+		r := &resolved{route: routeOf(key.gateway, applying(all))}
+		for i := 0; len(all) > 1 && all[0].route.Matches != nil && i < len(candidates); i++ {
+			r.candidates, r.routes = candidates, append(r.routes, request.NewRoute(candidates[i].describe()))
+		}
+		return r
 	}
 	if r, ok := n.ofEnvoyGateway(key); ok {
-		return request.NewRoute(r)
+		return &resolved{route: request.NewRoute(r)}
 	}
 	if r := n.byIndex(key); r.route != nil {
-		return request.NewRoute(r.describe())
+		return &resolved{route: request.NewRoute(r.describe())}
 	}
-	return request.NewRoute(request.Route{Gateway: key.gateway})
+	return &resolved{route: routeOf(key.gateway, nil)}
+}
+
+// routeOf returns the route for a request to which the policies of some rules apply.
+func routeOf(gateway string, rules []rule) *request.Route {
+	if len(rules) == 0 {
+		return request.NewRoute(request.Route{Gateway: gateway})
+	}
+	var others []request.Route
+	for _, r := range rules[1:] {
+		others = append(others, r.describe())
+	}
+	return request.NewRoute(rules[0].describe(), others...)
 }
 
 // ofEnvoyGateway reads a name of Envoy Gateway. The rule has a name only if the document has the route.
@@ -204,39 +221,4 @@ func (n *routeNames) byIndex(key routeName) rule {
 	}
 	find := func(kind string) *Route { return n.routes[routeID{key.gateway, kind, namespace, rest[:end]}] }
 	return rule{cmp.Or(find(request.HTTPRoute), find(request.GRPCRoute)), index}
-}
-
-// Collision says that an enforcer cannot tell the requests of a rule from those of another route. Both have the same name in
-// Istio, and a host in common. The policies of both apply to these requests.
-type Collision struct {
-	Route, Other *Route
-	Rule         string // of Route; "" for a rule without a name
-	Name         string // Istio's name for both
-}
-
-// Collisions returns one Collision for each rule that has any, in the order of the routes.
-func Collisions(routes []Route) (all []Collision) {
-	n, others := newRouteNames(routes), map[rule]*Route{}
-	note := func(r rule, other *Route) {
-		if known := others[r]; other != r.route && (known == nil || other.Compare(known) < 0) {
-			others[r] = other
-		}
-	}
-	for key, rules := range n.rules {
-		for _, r := range rules {
-			for _, other := range n.matching(key) {
-				note(r, other.route)
-				note(other, r.route)
-			}
-		}
-	}
-	for i := range routes {
-		r := &routes[i]
-		for j, name := range r.Rules {
-			if other := others[rule{r, j}]; other != nil {
-				all = append(all, Collision{Route: r, Other: other, Rule: name, Name: r.istioName(j)})
-			}
-		}
-	}
-	return all
 }

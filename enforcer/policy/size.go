@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 )
@@ -70,8 +71,11 @@ type Size struct {
 	// one descriptor. SomeCalls is the highest cost of further limits that an index selects together. Both are in steps.
 	EveryCall, SomeCalls int64
 
-	// Extended and NewVariables are true if they are for an expression, see expression.Size.
-	Extended, NewVariables bool
+	// These are true if they are for an expression, see expression.Size.
+	Extended, NewVariables, InNetwork bool
+
+	// Warnings has the first of the limits' Warnings, and counts the others.
+	Warnings string
 }
 
 // Measurer checks and measures policies without spending their memory. The zero value is ready. It is not safe for
@@ -88,7 +92,9 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 	}
 	s := Size{Memory: policyBytes + meterBytes*int64(len(c.snapshot.Meters)) + targetBytes*int64(len(p.Targets))}
 	counted, selected := map[any]bool{}, map[string]int64{}
+	var warnings []string
 	for i, l := range c.snapshot.domains[p.Domain].Limits {
+		warnings = append(warnings, l.Warnings...)
 		cost := s.addLimit(l, i, counted)
 		if len(p.Targets) > 0 {
 			s.Memory += int64(len(p.Targets)) * (memberBytes + l.indexMemory() + lookupBytes*int64(len(l.Lookups())))
@@ -99,6 +105,9 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 			selected[by] += cost
 			s.SomeCalls = max(s.SomeCalls, selected[by])
 		}
+	}
+	if s.Warnings = strings.Join(warnings[:min(len(warnings), maxWarnings)], "; "); len(warnings) > maxWarnings {
+		s.Warnings += fmt.Sprintf("; and %d more", len(warnings)-maxWarnings)
 	}
 	text, _ := json.Marshal(p) // JSON can represent all its types
 	s.Memory = max(s.Memory+int64(len(text)), jsonBytes*int64(len(text)))
@@ -120,6 +129,9 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 			s.Memory += 2 * int64(len(p.text)) // the key in the map, and what the allocator adds to both
 		}
 	}
+	for _, w := range l.Warnings {
+		s.Memory += partBytes + 2*int64(len(w)) // the expression has the text too
+	}
 	s.Memory += l.indexMemory()
 	for field, e := range l.expressions() {
 		size := e.Size()
@@ -131,7 +143,7 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 		if size.Memory > s.Largest {
 			s.Largest, s.LargestField = size.Memory, fmt.Sprintf("spec.limits[%d].%s", index, field)
 		}
-		s.Extended, s.NewVariables = s.Extended || size.Extended, s.NewVariables || size.NewVariables
+		s.Extended, s.NewVariables, s.InNetwork = s.Extended || size.Extended, s.NewVariables || size.NewVariables, s.InNetwork || size.InNetwork
 		cost += size.Typical
 	}
 	return cost + l.Work.Fixed
@@ -153,11 +165,14 @@ func (l *CompiledLimit) indexMemory() int64 {
 func (r *Route) Memory() int64 {
 	text, _ := json.Marshal(r) // JSON can represent all its types
 	names := len(r.Rules) * (nameBytes*max(1, len(r.Hostnames)) + len(r.Namespace) + len(r.Name))
-	return int64(max(routeBytes+2*len(text)+names, jsonBytes*len(text)))
+	return int64(max(routeBytes+2*len(text)+names+valueBytes*len(r.Matches), jsonBytes*len(text)))
 }
 
 // sized is an expression of any type.
-type sized interface{ Size() expression.Size }
+type sized interface {
+	Size() expression.Size
+	Mistake() *expression.Error
+}
 
 // field is the place of an expression in a limit. Index is -1 if the field is not a list.
 type field struct {

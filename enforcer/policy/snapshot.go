@@ -21,6 +21,7 @@ type Snapshot struct {
 
 	domains  map[string]*Domain
 	attached attachments
+	warned   []*CompiledLimit // those with Warnings
 }
 
 // Domain returns the limits of a domain, or nil if no policy has the domain. For the domain of a request.Route, it returns
@@ -201,6 +202,9 @@ type CompiledLimit struct {
 
 	// Work is what it costs to check a request against the limit, apart from what an expression.Budget counts.
 	Work expression.Cost
+
+	// Warnings say why the limit cannot do what it says, and what to write instead. Each begins with its field.
+	Warnings []string
 
 	overrides overrides
 }

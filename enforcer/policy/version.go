@@ -44,6 +44,12 @@ const extendedVersion = 3
 // newVariablesVersion is the same for the expressions of Size.NewVariables.
 const newVariablesVersion = 7
 
+// inNetworkVersion is the same for those of Size.InNetwork.
+const inNetworkVersion = 9
+
+// HookVersion is the lowest version whose readers know Route.Matches, trusted hops of a Gateway, and routes of Traefik with several Gateways.
+const HookVersion = 9
+
 // newestFeature returns the feature of a policy that needs the highest version.
 func (p *Policy) newestFeature() feature {
 	newest := feature{version: 1}
@@ -65,10 +71,13 @@ func (p *Policy) newestFeature() feature {
 	return newest
 }
 
-// Needs returns the MaxVersion that an enforcer must have to load a policy, and the part of the policy that needs it. Size
+// Needs returns the NewestVersion that an enforcer must have to load a policy, and the part of the policy that needs it. Size
 // is that of the policy.
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
+	if size.InNetwork {
+		return inNetworkVersion, "inNetwork()"
+	}
 	if size.NewVariables && f.version < newVariablesVersion {
 		return newVariablesVersion, "request.cookies, jwt, route, response, usage, keys() or anyCase() in an expression"
 	}

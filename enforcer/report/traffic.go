@@ -13,15 +13,25 @@ type Traffic struct {
 }
 
 // Unsupplied says that a limit reads a value that a front end has not supplied in any call of the last ten minutes.
-// A policy has at most one for each value and front end.
+// A policy has at most one for each value and front end. With the values EmptyKey and ProxyAddress, it says that the key of a
+// limit does not tell its clients apart.
 type Unsupplied struct {
 	Namespace string `json:"namespace"`
 	Policy    string `json:"policy"`
 	Limit     string `json:"limit"`
 
-	Value    string `json:"value"`    // jwt, route, route.rule, response or usage
-	Frontend string `json:"frontend"` // as in the label frontend of metrics
+	Value    string `json:"value"`    // jwt, route, route.rule, response or usage; or EmptyKey or ProxyAddress
+	Frontend string `json:"frontend"` // as in the label frontend of metrics; empty for a key
 
 	// Message describes the effect and the remedy to the author of the policy. It names the limit.
 	Message string `json:"message"`
 }
+
+// The values of Unsupplied.Value that are about a key.
+const EmptyKey, ProxyAddress = "key", "source.address"
+
+// IsAboutKey reports whether the traffic contradicts the key of the limit, whichever front end it came through.
+func (u *Unsupplied) IsAboutKey() bool { return u.Value == EmptyKey || u.Value == ProxyAddress }
+
+// String returns the message with the name of its policy.
+func (u *Unsupplied) String() string { return u.Namespace + "/" + u.Policy + ": " + u.Message }

@@ -144,6 +144,9 @@ type Quota struct {
 	// FairShare means that all clients share Requests and Burst.
 	FairShare bool
 
+	// BeyondForwardAuth means that the limit needs verified claims, the response, or the end of the request.
+	BeyondForwardAuth bool
+
 	// Shadow limits count and report their decisions, but never deny.
 	Shadow bool
 }

@@ -52,8 +52,8 @@ type Request struct {
 	// KeepEstimate leaves the tokens of a reservation charged if its hold expires. Otherwise they return.
 	KeepEstimate bool
 
-	// Counted reports whether a limit has already counted this request, before a proxy redirected it. Such limits
-	// don't apply again. It is usually nil.
+	// Counted selects limits that don't apply: they have counted this request before a proxy redirected it, or the front
+	// end does not support them. It is usually nil.
 	Counted func(*Quota) bool
 
 	// Caller reports whether the caller has left, like a context.Context. Nil means that the

@@ -28,8 +28,12 @@ type Route struct {
 	domain string // see NewRoute
 }
 
+// MaxRoutes is the highest number of routes, or of Gateways, whose policies apply to one request.
+const MaxRoutes = 8
+
 // NewRoute returns a copy of r whose method Domain does not allocate, for a front end that keeps routes. Don't change it.
-// Others are further routes that the proxy may have matched instead. Their policies apply too.
+// Others are further routes that the proxy may have matched instead, or further Gateways through which the request may have
+// come, with the Kind Gateway. Their policies apply too.
 func NewRoute(r Route, others ...Route) *Route {
 	r.domain = ""
 	r.domain = r.Domain()
@@ -86,6 +90,23 @@ func SplitRouteDomain(domain string) (gateway, paths string) {
 	return gateway, paths
 }
 
+// CutGateway returns NAMESPACE/NAME if a path of SplitRouteDomain is that of a further Gateway.
+func CutGateway(path string) (gateway string, ok bool) { return strings.CutPrefix(path, "gateway/") }
+
+// RouteGateways yields the Gateways in the domain of a Route.
+func RouteGateways(domain string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		gateway, paths := SplitRouteDomain(domain)
+		for more := yield(gateway); more && paths != ""; {
+			var path string
+			path, paths, _ = strings.Cut(paths, ":")
+			if gateway, ok := CutGateway(path); ok {
+				more = yield(gateway)
+			}
+		}
+	}
+}
+
 // ParseRoute returns the route of a domain. If the domain has several routes, it returns the first one.
 func ParseRoute(domain string) (_ Route, ok bool) {
 	gateway, paths := SplitRouteDomain(domain)
@@ -103,12 +124,12 @@ func (r *Request) Attached() bool {
 	return r.HTTP != nil && r.HTTP.Route != nil && (r.HTTP.Route.Gateway != "" || r.HTTP.Route.Kind != "")
 }
 
-// RouteNamespaces yields the namespaces whose policies the domain of a Route can select. That of the Gateway is the first.
+// RouteNamespaces yields the namespaces of the first Gateway and of the routes in the domain of a Route.
 func RouteNamespaces(domain string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		gateway, paths := SplitRouteDomain(domain)
 		namespace, _, _ := strings.Cut(gateway, "/")
-		for yield(namespace) && paths != "" {
+		for yield(namespace) && paths != "" && !strings.HasPrefix(paths, "gateway/") { // further Gateways come last
 			var path string
 			path, paths, _ = strings.Cut(paths, ":")
 			_, path, _ = strings.Cut(path, "/")

@@ -52,7 +52,7 @@ func hookCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 		return false, err
 	}
 	defer stop(app)
-	hooked := hook.Filter("edge/public", hook.Deny)
+	hooked := hook.Filter("edge/public", hook.Options{OnFailure: hook.Deny})
 	hooked["typed_config"].(object)["message_timeout"] = timeout
 	var sides []*side
 	for _, c := range []struct {
@@ -187,7 +187,7 @@ func headerEntry(header, key string) object {
 // rateLimitFilter returns the filter with one descriptor, which has the API key and more entries. Its retries are those of
 // the hook. Without them, a rollout lets requests pass unchecked.
 func rateLimitFilter(retries bool, more ...object) object {
-	service := hook.Filter("", hook.Deny)["typed_config"].(object)["grpc_service"].(object)
+	service := hook.Filter("", hook.Options{OnFailure: hook.Deny})["typed_config"].(object)["grpc_service"].(object)
 	delete(service, "initial_metadata")
 	if retries {
 		service["retry_policy"].(object)["retry_back_off"].(object)["max_interval"] = timeout // in this filter, it also limits each try

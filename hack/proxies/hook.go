@@ -139,7 +139,7 @@ func (g *gateway) start(envoy, app string) (err error) {
 
 // listener returns a listener with the user's authentication, and then the hook.
 func (g *gateway) listener(address string, onFailure hook.OnFailure, cluster string) object {
-	filter := hook.Filter("edge/public", onFailure)
+	filter := hook.Filter("edge/public", hook.Options{OnFailure: onFailure})
 	find(filter, "typed_config", "grpc_service", "envoy_grpc")["cluster_name"] = cluster
 	if g.opts.hookTimeout > 0 {
 		find(filter, "typed_config")["message_timeout"] = fmt.Sprintf("%gs", g.opts.hookTimeout.Seconds())

@@ -18,16 +18,23 @@ func TestHooksFitTheirTypes(t *testing.T) {
 	}
 	plain := hook.Pool{Service: "sluice.sluice-system.svc"}
 	secure := hook.Pool{Service: plain.Service, Enforcers: "default-enforcers.sluice-system.svc", CA: "PEM"}
+	route := hook.Route{Kind: "HTTPRoute", Namespace: "shop", Name: "cart", Gateways: []string{"edge/public"}}
+	behind := route
+	behind.TrustedHops = 1
+	parts := hook.Middlewares("sluice-cart", behind, plain)
 	for _, c := range []struct {
 		object       *unstructured.Unstructured
 		right, wrong string // a mistake that the check must find
 	}{
-		{hook.EnvoyPatchPolicy(g, hook.ByListener, plain, hook.Admit), "allow_mode_override", "mode_override"},
-		{hook.EnvoyPatchPolicy(g, hook.ByPort, secure, hook.Deny), `"san_type":"DNS"`, `"san_type":0`},
-		{hook.HTTP3PatchPolicy(g, hook.ByListener, hook.Admit), "jsonPath", "jsonpath"},
-		{hook.EnvoyFilter(g, plain, hook.Admit), "subFilter", "filter"},
-		{hook.EnvoyFilter(g, secure, hook.Deny), "max_requests", "max_streams"},
-		{hook.Middleware("HTTPRoute", &metav1.ObjectMeta{Namespace: "shop", Name: "cart"}, "edge/public", plain), "address", "url"},
+		{hook.EnvoyPatchPolicy(g, hook.ByListener, plain, hook.Options{OnFailure: hook.Admit}), "allow_mode_override", "mode_override"},
+		{hook.EnvoyPatchPolicy(g, hook.ByPort, secure, hook.Options{OnFailure: hook.Deny}), `"san_type":"DNS"`, `"san_type":0`},
+		{hook.HTTP3PatchPolicy(g, hook.ByListener, hook.Options{OnFailure: hook.Admit}), "jsonPath", "jsonpath"},
+		{hook.EnvoyFilter(g, plain, hook.Options{OnFailure: hook.Admit}), "subFilter", "filter"},
+		{hook.EnvoyFilter(g, secure, hook.Options{OnFailure: hook.Deny}), "max_requests", "max_streams"},
+		{hook.Middlewares("sluice-cart", route, plain)[0], "address", "url"},
+		{parts[0], "customRequestHeaders", "requestHeaders"},
+		{parts[1], "authResponseHeaders", "responseHeaders"},
+		{parts[2], "middlewares", "links"},
 	} {
 		document, err := c.object.MarshalJSON()
 		if err != nil {

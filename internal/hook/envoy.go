@@ -1,6 +1,9 @@
 package hook
 
-import "math"
+import (
+	"math"
+	"strconv"
+)
 
 const (
 	// EnvoyName is the name of the filter and of the cluster in Envoy, and so part of the names of their statistics.
@@ -24,17 +27,21 @@ const (
 
 // Filter returns the ext_proc filter of a Gateway, which is given as NAMESPACE/NAME. The filter belongs just
 // before the router. It sends the request's headers; an enforcer asks for more if a limit needs it.
-func Filter(gateway string, onFailure OnFailure) map[string]any {
+func Filter(gateway string, o Options) map[string]any {
+	metadata := list{fields{"key": GatewayMetadata, "value": gateway}}
+	if o.TrustedHops > 0 {
+		metadata = append(metadata, fields{"key": "sluice-trusted-hops", "value": strconv.Itoa(o.TrustedHops)})
+	}
 	return fields{
 		"name": EnvoyName,
 		"typed_config": fields{
 			"@type": typePrefix + "envoy.extensions.filters.http.ext_proc.v3.ExternalProcessor",
 			"grpc_service": fields{
 				"envoy_grpc":       fields{"cluster_name": EnvoyName},
-				"initial_metadata": list{fields{"key": GatewayMetadata, "value": gateway}},
+				"initial_metadata": metadata,
 				"retry_policy":     retryPolicy(),
 			},
-			"failure_mode_allow":  onFailure != Deny,
+			"failure_mode_allow":  o.OnFailure != Deny,
 			"message_timeout":     "1s", // for all tries; a request that waits longer is unchecked
 			"allow_mode_override": true,
 			"processing_mode":     fields{"request_header_mode": "SEND", "response_header_mode": "SKIP"},

@@ -36,7 +36,7 @@ func NamingOf(policy *unstructured.Unstructured) Naming {
 
 // EnvoyPatchPolicy returns the hook of a Gateway of Envoy Gateway. It adds the cluster, and inserts the filter
 // before each router of each port with HTTP or HTTPS. The Gateway's status says which listeners are valid.
-func EnvoyPatchPolicy(g *gatewayv1.Gateway, naming Naming, pool Pool, onFailure OnFailure) *unstructured.Unstructured {
+func EnvoyPatchPolicy(g *gatewayv1.Gateway, naming Naming, pool Pool, o Options) *unstructured.Unstructured {
 	patches := list{fields{
 		"type":      typePrefix + "envoy.config.cluster.v3.Cluster",
 		"name":      EnvoyName,
@@ -47,7 +47,7 @@ func EnvoyPatchPolicy(g *gatewayv1.Gateway, naming Naming, pool Pool, onFailure 
 		if naming == ByPort {
 			name = fmt.Sprintf("tcp-%d", l.Port)
 		}
-		patches = append(patches, listenerPatch(g, name, onFailure))
+		patches = append(patches, listenerPatch(g, name, o))
 	}
 	return patchPolicy(g, Name(g.Name), patches)
 }
@@ -58,10 +58,10 @@ func EnvoyPatchPolicy(g *gatewayv1.Gateway, naming Naming, pool Pool, onFailure 
 // A ClientTrafficPolicy can add a listener for HTTP/3 to any HTTPS port, without a change of the Gateway. Clients
 // could avoid all limits there, so the patches are always present. Without HTTP/3 they do nothing, and their
 // policy has the reason ResourceNotFound. That reason would hide any other, so they are not part of the main policy.
-func HTTP3PatchPolicy(g *gatewayv1.Gateway, naming Naming, onFailure OnFailure) *unstructured.Unstructured {
+func HTTP3PatchPolicy(g *gatewayv1.Gateway, naming Naming, o Options) *unstructured.Unstructured {
 	var patches list
 	for _, l := range firstOfEachPort(g) {
-		plainUDP := func(o gatewayv1.Listener) bool { return o.Port == l.Port && o.Protocol == gatewayv1.UDPProtocolType }
+		plainUDP := func(u gatewayv1.Listener) bool { return u.Port == l.Port && u.Protocol == gatewayv1.UDPProtocolType }
 		if l.Protocol != gatewayv1.HTTPSProtocolType || slices.ContainsFunc(g.Spec.Listeners, plainUDP) {
 			continue
 		}
@@ -69,7 +69,7 @@ func HTTP3PatchPolicy(g *gatewayv1.Gateway, naming Naming, onFailure OnFailure) 
 		if naming == ByPort {
 			name = fmt.Sprintf("udp-%d", l.Port)
 		}
-		patches = append(patches, listenerPatch(g, name, onFailure))
+		patches = append(patches, listenerPatch(g, name, o))
 	}
 	if len(patches) == 0 {
 		return nil
@@ -101,20 +101,20 @@ func firstOfEachPort(g *gatewayv1.Gateway) []gatewayv1.Listener {
 }
 
 // listenerPatch inserts the filter into all filter chains of a listener. With HTTPS, each hostname has one.
-func listenerPatch(g *gatewayv1.Gateway, listener string, onFailure OnFailure) fields {
+func listenerPatch(g *gatewayv1.Gateway, listener string, o Options) fields {
 	return fields{
 		"type": typePrefix + "envoy.config.listener.v3.Listener",
 		"name": listener,
 		"operation": fields{
 			"op":       "add",
 			"jsonPath": `$..http_filters[?(@.name=="` + routerFilter + `")]`,
-			"value":    Filter(gatewayID(g), onFailure),
+			"value":    Filter(gatewayID(g), o),
 		},
 	}
 }
 
 func patchPolicy(g *gatewayv1.Gateway, name string, patches list) *unstructured.Unstructured {
-	return object(EnvoyPatchPolicyKind, name, "Gateway", g, fields{
+	return object(EnvoyPatchPolicyKind, name, g, fields{
 		"targetRef":   fields{"group": gatewayv1.GroupName, "kind": "Gateway", "name": g.Name},
 		"type":        "JSONPatch",
 		"priority":    lastPriority,

@@ -65,6 +65,14 @@ const (
 	Deny  OnFailure = "Deny"
 )
 
+// Options are the settings of a Gateway.
+type Options struct {
+	OnFailure OnFailure
+
+	// TrustedHops is the number of proxies in front of the Gateway that append to X-Forwarded-For.
+	TrustedHops int
+}
+
 // Name returns the name of the EnvoyPatchPolicy or EnvoyFilter of a Gateway.
 func Name(gateway string) string { return shortened("sluice-" + gateway) }
 
@@ -84,15 +92,15 @@ func withHash(prefix, identity string) string {
 	return strings.TrimRight(prefix, "-.") + suffix
 }
 
-// object returns an object in the namespace of its owner, a Gateway or a route. The reference does not block
+// object returns an object in the namespace of its Gateway, which owns it. The reference does not block
 // the owner's deletion, which would need the permission to update its finalizers.
-func object(kind schema.GroupVersionKind, name, ownerKind string, owner metav1.Object, spec fields) *unstructured.Unstructured {
+func object(kind schema.GroupVersionKind, name string, owner metav1.Object, spec fields) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{Object: fields{"spec": spec}}
 	u.SetGroupVersionKind(kind)
 	u.SetNamespace(owner.GetNamespace())
 	u.SetName(name)
 	u.SetOwnerReferences([]metav1.OwnerReference{{
-		APIVersion: gatewayv1.GroupVersion.String(), Kind: ownerKind, Name: owner.GetName(), UID: owner.GetUID(),
+		APIVersion: gatewayv1.GroupVersion.String(), Kind: "Gateway", Name: owner.GetName(), UID: owner.GetUID(),
 	}})
 	return u
 }

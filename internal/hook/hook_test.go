@@ -53,24 +53,24 @@ func TestEachHTTPListenerOfEnvoyIsPatchedOnce(t *testing.T) {
 		ByListener: {[]string{"sluice", "edge/public/shop", "edge/public/secure", "edge/public/admin"}, []string{"edge/public/secure-quic"}},
 		ByPort:     {[]string{"sluice", "tcp-80", "tcp-443", "tcp-8443"}, []string{"udp-443"}},
 	} {
-		if got := patched(EnvoyPatchPolicy(g, naming, pool, Admit)); !slices.Equal(got, want.tcp) {
+		if got := patched(EnvoyPatchPolicy(g, naming, pool, Options{})); !slices.Equal(got, want.tcp) {
 			t.Errorf("scheme %d patches %q, want %q", naming, got, want.tcp)
 		}
-		if got := NamingOf(EnvoyPatchPolicy(g, naming, pool, Admit)); got != naming {
+		if got := NamingOf(EnvoyPatchPolicy(g, naming, pool, Options{})); got != naming {
 			t.Errorf("scheme %d is read as %d", naming, got)
 		}
-		if got := patched(HTTP3PatchPolicy(g, naming, Admit)); !slices.Equal(got, want.http3) {
+		if got := patched(HTTP3PatchPolicy(g, naming, Options{})); !slices.Equal(got, want.http3) {
 			t.Errorf("scheme %d patches %q for HTTP/3, want %q", naming, got, want.http3)
 		}
 	}
-	if p := HTTP3PatchPolicy(gateway(g.Spec.Listeners[0]), ByListener, Admit); p != nil {
+	if p := HTTP3PatchPolicy(gateway(g.Spec.Listeners[0]), ByListener, Options{}); p != nil {
 		t.Errorf("a Gateway without HTTPS has patches for HTTP/3: %q", patched(p))
 	}
 }
 
 func TestOnFailure(t *testing.T) {
 	for onFailure, want := range map[OnFailure]bool{"": true, Admit: true, Deny: false} {
-		if got, found, _ := unstructured.NestedBool(Filter("edge/public", onFailure), "typed_config", "failure_mode_allow"); !found || got != want {
+		if got, found, _ := unstructured.NestedBool(Filter("edge/public", Options{OnFailure: onFailure}), "typed_config", "failure_mode_allow"); !found || got != want {
 			t.Errorf("with %q, failure_mode_allow is %v", onFailure, got)
 		}
 	}
@@ -81,10 +81,9 @@ func TestHooksBelongToTheirTargets(t *testing.T) {
 	secure := pool
 	secure.CA = "PEM"
 	for want, u := range map[string]*unstructured.Unstructured{
-		"EnvoyPatchPolicy edge/sluice-public of Gateway public 1":       EnvoyPatchPolicy(g, ByListener, secure, Admit),
-		"EnvoyPatchPolicy edge/sluice.http3-public of Gateway public 1": HTTP3PatchPolicy(g, ByListener, Admit),
-		"EnvoyFilter edge/sluice-public of Gateway public 1":            EnvoyFilter(g, secure, Admit),
-		"Middleware shop/sluice-cart of HTTPRoute cart 2":               Middleware("HTTPRoute", &metav1.ObjectMeta{Namespace: "shop", Name: "cart", UID: "2"}, "edge/public", pool),
+		"EnvoyPatchPolicy edge/sluice-public of Gateway public 1":       EnvoyPatchPolicy(g, ByListener, secure, Options{}),
+		"EnvoyPatchPolicy edge/sluice.http3-public of Gateway public 1": HTTP3PatchPolicy(g, ByListener, Options{}),
+		"EnvoyFilter edge/sluice-public of Gateway public 1":            EnvoyFilter(g, secure, Options{}),
 	} {
 		u = u.DeepCopy() // panics for a value that is no JSON
 		owner := u.GetOwnerReferences()[0]
@@ -95,7 +94,7 @@ func TestHooksBelongToTheirTargets(t *testing.T) {
 }
 
 func TestMiddlewareNamesItsRoute(t *testing.T) {
-	m := Middleware("GRPCRoute", &metav1.ObjectMeta{Namespace: "shop", Name: "cart.v1"}, "edge/public", pool)
+	m := Middlewares("sluice-cart", Route{Kind: "GRPCRoute", Namespace: "shop", Name: "cart.v1", Gateways: []string{"edge/public"}}, pool)[0].DeepCopy()
 	const want = "http://sluice.sluice-system.svc:8080/v1/route/grpcroute/shop/cart.v1?gateway=edge/public&headers=x-forwarded&hops=1"
 	if got, _, _ := unstructured.NestedString(m.Object, "spec", "forwardAuth", "address"); got != want {
 		t.Errorf("the address is %s, want %s", got, want)
@@ -116,6 +115,9 @@ func TestNamesAreValidAndDistinct(t *testing.T) {
 		add(patches, HTTP3Name(target))
 		add(middlewares, MiddlewareName("HTTPRoute", target))
 		add(middlewares, MiddlewareName("GRPCRoute", target))
+		clean, ask := PartNames(MiddlewareName("HTTPRoute", target))
+		add(middlewares, clean)
+		add(middlewares, ask)
 	}
 	for name := range middlewares {
 		if strings.Contains(name, ".") || strings.Contains(name, "--") {

@@ -7,7 +7,7 @@ import (
 
 // EnvoyFilter returns the hook of a Gateway of Istio. It selects the pods by the label that Istio gives to
 // those it deploys: with targetRefs, some releases patch all gateways of the namespace.
-func EnvoyFilter(g *gatewayv1.Gateway, pool Pool, onFailure OnFailure) *unstructured.Unstructured {
+func EnvoyFilter(g *gatewayv1.Gateway, pool Pool, o Options) *unstructured.Unstructured {
 	// In Istio's root namespace, the selector alone would also match Gateways of this name in other namespaces.
 	match := func() fields {
 		return fields{"context": "GATEWAY", "proxy": fields{"metadata": fields{"NAMESPACE": g.Namespace}}}
@@ -17,12 +17,12 @@ func EnvoyFilter(g *gatewayv1.Gateway, pool Pool, onFailure OnFailure) *unstruct
 		"name":      "envoy.filters.network.http_connection_manager",
 		"subFilter": fields{"name": routerFilter},
 	}}}
-	return object(EnvoyFilterKind, Name(g.Name), "Gateway", g, fields{
+	return object(EnvoyFilterKind, Name(g.Name), g, fields{
 		"workloadSelector": fields{"labels": fields{gatewayv1.GatewayNameLabelKey: g.Name}},
 		"priority":         lastPriority,
 		"configPatches": list{
 			fields{"applyTo": "CLUSTER", "match": match(), "patch": fields{"operation": "ADD", "value": Cluster(pool)}},
-			fields{"applyTo": "HTTP_FILTER", "match": router, "patch": fields{"operation": "INSERT_BEFORE", "value": Filter(gatewayID(g), onFailure)}},
+			fields{"applyTo": "HTTP_FILTER", "match": router, "patch": fields{"operation": "INSERT_BEFORE", "value": Filter(gatewayID(g), o)}},
 		},
 	})
 }

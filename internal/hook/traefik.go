@@ -5,21 +5,100 @@ import (
 	"fmt"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// Middleware returns the hook of a route of Traefik. Kind is HTTPRoute or GRPCRoute, and gateway is
-// NAMESPACE/NAME. The route owns the Middleware, because Traefik answers 404 for a route that refers to a missing one.
+// NameAnnotation has the name of a Middleware of this package, which tells it from a user's copy. A Middleware has no owner,
+// because Traefik answers 404 for a route that refers to a missing one, and a route can be renamed and keep its filter.
+const NameAnnotation = "sluice.dev/hook"
+
+// MaxBodyField is the field of forwardAuth that the CRDs of older releases of Traefik lack.
+const MaxBodyField = "maxResponseBodySize"
+
+// maxDenialBytes bounds the body of an enforcer's answer. A denial lists at most a few hundred limits.
+const maxDenialBytes int64 = 1 << 20
+
+// Route is an HTTPRoute or GRPCRoute of Traefik, and how it asks a pool.
+type Route struct {
+	Kind, Namespace, Name string
+
+	// Gateways are its parents, as NAMESPACE/NAME. Traefik does not say through which one a request came.
+	Gateways []string
+
+	// TrustedHops is as in Options.
+	TrustedHops int
+
+	// KeepsForwarded leaves trustForwardHeader unset. Traefik then logs a warning, but passes on the headers for which
+	// IsForwarded is true.
+	KeepsForwarded bool
+}
+
+// IsForwarded reports whether Traefik removes or replaces a header with trustForwardHeader: false. The name is in lower case.
+func IsForwarded(header string) bool {
+	return header == "x-real-ip" || strings.HasPrefix(header, "x-forwarded-") &&
+		strings.Contains(" server port prefix tls-client-cert tls-client-cert-info ", " "+header[len("x-forwarded-"):]+" ")
+}
+
+// Middlewares returns the hook of a route: the Middleware with a name, and before it the parts that it needs.
 //
 // It calls the pool in plain text: Traefik reads a CA only from a Secret beside the Middleware. It has no
 // OnFailure either: if no enforcer answers, clients get 500.
-func Middleware(kind string, route metav1.Object, gateway string, pool Pool) *unstructured.Unstructured {
-	// Traefik replaces a client's X-Forwarded-For with the client's address, so there is one hop.
-	address := fmt.Sprintf("http://%s:%d/v1/route/%s/%s/%s?gateway=%s&headers=x-forwarded&hops=1",
-		pool.Service, cmp.Or(pool.HTTPPort, defaultHTTPPort), strings.ToLower(kind), route.GetNamespace(), route.GetName(), gateway)
-	return object(MiddlewareKind, MiddlewareName(kind, route.GetName()), kind, route, fields{"forwardAuth": fields{"address": address}})
+func Middlewares(name string, r Route, pool Pool) []*unstructured.Unstructured {
+	// Traefik appends the address of its peer to X-Forwarded-For, so there is one more hop.
+	address := fmt.Sprintf("http://%s:%d/v1/route/%s/%s/%s?gateway=%s&headers=x-forwarded&hops=%d",
+		pool.Service, cmp.Or(pool.HTTPPort, defaultHTTPPort), strings.ToLower(r.Kind), r.Namespace, r.Name, r.Gateways[0], r.TrustedHops+1)
+	if len(r.Gateways) > 1 {
+		address += "&also=" + strings.Join(r.Gateways[1:], ",")
+	}
+	auth := fields{"address": address, MaxBodyField: maxDenialBytes}
+	if r.TrustedHops == 0 {
+		if !r.KeepsForwarded {
+			auth["trustForwardHeader"] = false
+		}
+		return []*unstructured.Unstructured{middleware(r.Namespace, name, fields{"forwardAuth": auth})}
+	}
+	// Traefik trusts either all X-Forwarded headers or none, and a load balancer passes on those that a client has forged.
+	// So the first part removes them, and forwardAuth fills them in from the request. The answer restores the backend's host.
+	auth["trustForwardHeader"], auth["authResponseHeaders"] = true, list{"X-Forwarded-Host"}
+	clean, ask := PartNames(name)
+	return []*unstructured.Unstructured{
+		middleware(r.Namespace, clean, withoutHeaders("X-Forwarded-Host", "X-Forwarded-Method", "X-Forwarded-Uri")),
+		middleware(r.Namespace, ask, fields{"forwardAuth": auth}),
+		middleware(r.Namespace, name, fields{"chain": fields{"middlewares": list{fields{"name": clean}, fields{"name": ask}}}}),
+	}
 }
+
+// IdleMiddleware returns a Middleware that asks no pool. It only removes an unused header, because Traefik rejects an empty one.
+func IdleMiddleware(namespace, name string) *unstructured.Unstructured {
+	return middleware(namespace, name, withoutHeaders("Sluice-Unused"))
+}
+
+func withoutHeaders(names ...string) fields {
+	headers := fields{}
+	for _, name := range names {
+		headers[name] = ""
+	}
+	return fields{"headers": fields{"customRequestHeaders": headers}}
+}
+
+func middleware(namespace, name string, spec fields) *unstructured.Unstructured {
+	u := &unstructured.Unstructured{Object: fields{"spec": spec}}
+	u.SetGroupVersionKind(MiddlewareKind)
+	u.SetNamespace(namespace)
+	u.SetName(name)
+	u.SetAnnotations(map[string]string{NameAnnotation: name})
+	return u
+}
+
+const partPrefix = "sluicepart-"
+
+// PartNames returns the names of the parts of a hook with trusted hops. No result of MiddlewareName begins like them.
+func PartNames(middleware string) (clean, ask string) {
+	return shortened(partPrefix + "clean-" + middleware), shortened(partPrefix + "ask-" + middleware)
+}
+
+// IsPart reports whether a name is a result of PartNames.
+func IsPart(name string) bool { return strings.HasPrefix(name, partPrefix) }
 
 // MiddlewareName returns the name by which a route refers to its Middleware: sluice-NAME for an HTTPRoute, and
 // sluicegrpc-NAME for a GRPCRoute.

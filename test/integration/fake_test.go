@@ -237,7 +237,7 @@ func (e *fakeEnforcer) ServeHTTP(resp http.ResponseWriter, req *http.Request) {
 	defer e.mu.Unlock()
 	state := report.State{Node: e.name, Version: "v0.9.0", Started: e.started, Now: time.Now(), Ready: e.document != nil, GossipKeys: e.keys}
 	state.Traffic, state.Unsupplied, state.Storage = e.traffic, e.unsupplied, e.storage
-	state.MaxVersion = cmp.Or(e.maxVersion, policy.MaxVersion)
+	state.MaxVersion = cmp.Or(e.maxVersion, policy.NewestVersion())
 	if e.document != nil {
 		state.Document = &report.Document{Digest: e.digests.Document}
 	}

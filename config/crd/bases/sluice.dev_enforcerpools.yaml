@@ -1767,6 +1767,16 @@ spec:
                   description: PoolGateway is a Gateway of the Gateway API whose proxies
                     ask the pool.
                   properties:
+                    implementation:
+                      description: |-
+                        Implementation is EnvoyGateway, Istio or Traefik. By default it follows
+                        from the controllerName of the Gateway's class. Set it if your
+                        installation has another one, as on OpenShift.
+                      enum:
+                      - EnvoyGateway
+                      - Istio
+                      - Traefik
+                      type: string
                     name:
                       description: Name of the Gateway. It need not exist yet.
                       maxLength: 253
@@ -1792,6 +1802,17 @@ spec:
                       - Admit
                       - Deny
                       type: string
+                    trustedHops:
+                      description: |-
+                        TrustedHops is the number of proxies in front of the Gateway that append
+                        to X-Forwarded-For, such as 1 for a load balancer. The client's address
+                        is the entry that the first of them has appended. The default is 0: the
+                        address that the Gateway sees. A client that can bypass these proxies can
+                        choose its address.
+                      format: int32
+                      maximum: 16
+                      minimum: 0
+                      type: integer
                   required:
                   - name
                   - namespace
@@ -2946,6 +2967,13 @@ spec:
                 says whose certificates are valid: set it, or use serviceAccount'
               rule: '!has(self.callers) || (has(self.tls) && has(self.tls.clientValidation))
                 || !self.callers.exists(c, has(c.certificateName))'
+            - fieldPath: .protection
+              message: 'the hooks of Gateways have no credentials, so Restricted would
+                end their limits: use Baseline with allowedClients, or remove gateways'
+              rule: '!has(self.protection) || self.protection != ''Restricted'' ||
+                has(oldSelf.protection) && oldSelf.protection == ''Restricted'' ||
+                !has(self.gateways) || size(self.gateways) == 0 || !has(oldSelf.gateways)
+                || size(oldSelf.gateways) == 0'
           status:
             default:
               observedGeneration: -1

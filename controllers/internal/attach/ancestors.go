@@ -21,7 +21,8 @@ type Ancestor struct {
 	Accepted, Programmed Problem
 
 	Hook      string           // describes the hook that is in place
-	Ambiguous string           // which routes the enforcers confuse, or ""
+	Ambiguous string           // which requests the enforcers confuse, or ""
+	Needs     string           // what only enforcers of policy.HookVersion can do for the targets, or ""
 	Traffic   []report.Traffic // the entry in the report of an enforcer, after a request for each target
 }
 
@@ -41,7 +42,8 @@ func (p *pass) ancestors(policy *v1alpha1.RateLimitPolicy) []Ancestor {
 			a := byKey[next.Key]
 			byKey[next.Key] = Ancestor{
 				Key: next.Key, Accepted: cmp.Or(a.Accepted, next.Accepted), Programmed: cmp.Or(a.Programmed, next.Programmed),
-				Hook: cmp.Or(a.Hook, next.Hook), Ambiguous: cmp.Or(a.Ambiguous, next.Ambiguous), Traffic: append(a.Traffic, next.Traffic...),
+				Hook: cmp.Or(a.Hook, next.Hook), Ambiguous: cmp.Or(a.Ambiguous, next.Ambiguous), Needs: cmp.Or(a.Needs, next.Needs),
+				Traffic: append(a.Traffic, next.Traffic...),
 			}
 		}
 	}
@@ -58,6 +60,9 @@ func (p *pass) ancestorsOf(t target) (all []Ancestor) {
 		return []Ancestor{p.through(t.name(), t, nil)}
 	}
 	r := p.Routes[t.Kind].Items[t.name()]
+	if r != nil {
+		r = p.withListenerSets(r)
+	}
 	if problem := p.checkRoute(t, r); !problem.none() {
 		return []Ancestor{{Key: t.Key, Accepted: problem}}
 	}
@@ -76,6 +81,8 @@ func (p *pass) checkRoute(t target, r *Route) Problem {
 		return Problem{v1alpha1.ReasonTargetNotFound, fmt.Sprintf("%s has no rule with the name %s: name the rule, or remove sectionName", t.Key, t.rule)}
 	case len(r.Attached) > 0:
 		return Problem{}
+	case len(r.Sets) > 0 && !p.ListenerSets.Problem.none():
+		return p.ListenerSets.Problem
 	case len(r.Parents) == 0 && r.OtherParent != "":
 		return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("the parent of %s is a %s: add a Gateway to its parentRefs", t.Key, r.OtherParent)}
 	case r.Rejection != "":
@@ -93,20 +100,16 @@ func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
 	if a.Accepted, a.Programmed, a.Hook = g.Accepted, g.Programmed, g.Hook; !a.Accepted.none() {
 		return a
 	}
-	switch {
-	case g.implementation == traefik && r == nil:
-		a.Accepted, a.Programmed = p.attachAllToTraefik(g)
-		a.Hook = "all routes refer to their Middlewares"
-	case g.implementation == traefik:
-		g, a.Accepted, a.Programmed = p.attachToTraefik(g, r)
-		a.Hook = "the route refers to " + middlewareKey(r).String()
-	case g.implementation == istio:
-		a.Ambiguous = p.ambiguity(name, t)
+	if g.TrustedHops > 0 {
+		a.Needs = "trustedHops"
 	}
-	if g.implementation == traefik {
-		a.Accepted = cmp.Or(a.Accepted, ruleOfTraefik(t), p.reads.beyondForwardAuth(t.policy))
+	switch g.implementation {
+	case traefik:
+		p.throughTraefik(&a, g, t, r)
+	case istio:
+		p.throughIstio(&a, t)
 	}
-	a.Traffic = []report.Traffic{{Gateway: g.Name.String(), Kind: t.Kind, Namespace: t.Namespace, Name: t.Name, Rule: t.rule}}
+	a.Traffic = []report.Traffic{{Gateway: name.String(), Kind: t.Kind, Namespace: t.Namespace, Name: t.Name, Rule: t.rule}}
 	return a
 }
 
@@ -119,11 +122,4 @@ func notInPool(key Key, g *gateway, pool string) Problem {
 		return Problem{v1alpha1.ReasonGatewayNotInPool, fmt.Sprintf("%s belongs to EnforcerPool %s, not to %s: name that pool in spec.poolRef", key, g.pool.Name, pool)}
 	}
 	return Problem{}
-}
-
-func ruleOfTraefik(t target) Problem {
-	if t.rule == "" {
-		return Problem{}
-	}
-	return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("Traefik does not report which rule of %s has matched: remove sectionName, and select requests with when", t.Key)}
 }

@@ -21,6 +21,8 @@ const (
 	KindGateway   = "Gateway"
 	KindHTTPRoute = "HTTPRoute"
 	KindGRPCRoute = "GRPCRoute"
+
+	kindListenerSet = "ListenerSet"
 )
 
 // Cluster has the objects that a plan depends on. None of them is changed.
@@ -28,10 +30,11 @@ type Cluster struct {
 	Pools    []Pool
 	Policies []v1alpha1.RateLimitPolicy // those with targets
 
-	Classes  Objects[Class]
-	Gateways Objects[gatewayv1.Gateway]
-	Routes   map[string]Objects[Route] // by kind
-	Hooks    map[string]Objects[Hook]  // by kind; those with the manager's label
+	Classes      Objects[Class]
+	Gateways     Objects[gatewayv1.Gateway]
+	ListenerSets Objects[ListenerSet]
+	Routes       map[string]Objects[Route] // by kind
+	Hooks        map[string]Objects[Hook]  // by kind; those with the manager's label, and all Middlewares
 }
 
 // Pool is an EnforcerPool, and what its spec does not say about the way to its enforcers.
@@ -43,6 +46,22 @@ type Pool struct {
 
 	// GRPC and HTTP replace the Services of the pool in hooks, unless they are zero.
 	GRPC, HTTP Address
+
+	// Former has the guards of earlier generations, while enforcers with them may still run.
+	Former Guards
+}
+
+// Guards are what the enforcers of a pool require of their callers.
+type Guards struct{ Token, Certificate, TLS bool }
+
+// Guards returns those of the pool's spec.
+func (p *Pool) Guards() Guards {
+	return Guards{Token: p.Spec.Protection == v1alpha1.ProtectionRestricted, Certificate: p.requiresTLS() && p.Spec.TLS.ClientValidation != nil, TLS: p.requiresTLS()}
+}
+
+// Union returns the guards of g and of o.
+func (g Guards) Union(o Guards) Guards {
+	return Guards{g.Token || o.Token, g.Certificate || o.Certificate, g.TLS || o.TLS}
 }
 
 // Address is a host and a port.

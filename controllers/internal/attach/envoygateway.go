@@ -22,13 +22,13 @@ const (
 // patchEnvoyGateway writes the EnvoyPatchPolicies of a Gateway, and reads what Envoy Gateway says about them.
 func (p *pass) patchEnvoyGateway(g *gateway) {
 	key := g.hookKey(hook.EnvoyPatchPolicyKind.Kind)
-	before, onFailure := p.stored(key), hook.OnFailure(g.onFailure)
+	before := p.stored(key)
 	pool := g.pool.forEnvoy(before)
 	naming, other := namingOf(before)
-	wanted := hook.EnvoyPatchPolicy(g.object, naming, pool, onFailure)
+	wanted := hook.EnvoyPatchPolicy(g.object, naming, pool, g.Options)
 	// An outdated hook can miss its listeners for another reason. The way back to the default is always open.
 	if findsNoListener(before) && before.Spec == SpecOf(wanted) && (other == hook.ByListener || p.writer.MayTryOtherNames(gatewayKey(g.Name))) {
-		naming, wanted = other, hook.EnvoyPatchPolicy(g.object, other, pool, onFailure)
+		naming, wanted = other, hook.EnvoyPatchPolicy(g.object, other, pool, g.Options)
 	}
 	stored, problem := p.ensure(wanted)
 	if !problem.none() {
@@ -39,7 +39,7 @@ func (p *pass) patchEnvoyGateway(g *gateway) {
 	g.Hook = "Envoy Gateway has applied " + key.String()
 	g.Accepted, g.Programmed = verdict(stored)
 	// The status of this one does not count, because it finds no listener while HTTP/3 is off.
-	if http3 := hook.HTTP3PatchPolicy(g.object, naming, onFailure); http3 != nil {
+	if http3 := hook.HTTP3PatchPolicy(g.object, naming, g.Options); http3 != nil {
 		if _, problem := p.ensure(http3); !problem.none() {
 			g.Programmed = problem
 		}

@@ -12,17 +12,11 @@ import (
 	"github.com/sluice-dev/sluice/internal/hook"
 )
 
-// implementation is the name of a program that runs Gateways, or "" if it is unknown.
-type implementation string
-
-const (
-	envoyGateway implementation = "Envoy Gateway"
-	istio        implementation = "Istio"
-	traefik      implementation = "Traefik"
-)
+// The programs that run Gateways. An unknown one is "".
+const envoyGateway, istio, traefik = v1alpha1.ImplementationEnvoyGateway, v1alpha1.ImplementationIstio, v1alpha1.ImplementationTraefik
 
 // implementationOf returns the implementation for the controllerName of a GatewayClass.
-func implementationOf(controller string) implementation {
+func implementationOf(controller string) v1alpha1.Implementation {
 	switch {
 	case strings.HasPrefix(controller, "gateway.envoyproxy.io/"): // each installation in a cluster has its own name
 		return envoyGateway
@@ -37,10 +31,11 @@ func implementationOf(controller string) implementation {
 // gateway is an entry of spec.gateways, in the pool that has the Gateway.
 type gateway struct {
 	GatewayState
+	hook.Options
 	pool           *Pool
-	onFailure      v1alpha1.OnFailure
 	object         *gatewayv1.Gateway // nil if it is not found
-	implementation implementation
+	implementation v1alpha1.Implementation
+	refused        bool     // the enforcers would refuse the calls of its hook, so it has none
 	routes         []*Route // that it has accepted; only for Traefik
 }
 
@@ -49,7 +44,10 @@ func (p *pass) planPool(pool *Pool) {
 	plan := PoolPlan{UID: pool.UID, Generation: pool.Generation}
 	for _, entry := range pool.Spec.Gateways {
 		name := types.NamespacedName{Namespace: entry.Namespace, Name: entry.Name}
-		g := &gateway{GatewayState: GatewayState{Name: name}, pool: pool, onFailure: entry.OnFailure}
+		g := &gateway{
+			GatewayState: GatewayState{Name: name}, pool: pool, implementation: entry.Implementation,
+			Options: hook.Options{OnFailure: hook.OnFailure(entry.OnFailure), TrustedHops: int(entry.TrustedHops)},
+		}
 		if first := p.gateways[name]; first != nil {
 			g.Accepted = Problem{v1alpha1.ReasonGatewayNotInPool, fmt.Sprintf(
 				"%s belongs to the older EnforcerPool %s: remove it from spec.gateways of one of the pools", gatewayKey(name), first.pool.Name)}
@@ -57,19 +55,27 @@ func (p *pass) planPool(pool *Pool) {
 			p.gateways[name] = g
 			p.planGateway(g)
 		}
-		plan.Gateways = append(plan.Gateways, g.GatewayState)
+		state := g.GatewayState
+		if state.Accepted.none() && g.implementation == traefik && g.OnFailure == hook.Admit { // its policies still apply
+			state.Accepted = g.unsupported("has onFailure Admit for it, and Traefik answers 500 if no enforcer answers: remove onFailure")
+		}
+		plan.Gateways = append(plan.Gateways, state)
 		plan.Incomplete = !cmp.Or(p.Gateways.unreadable(), p.Classes.unreadable(), p.unreadableRoutes()).none()
 	}
 	p.plan.Pools[pool.Name] = plan
 }
 
 func (p *pass) planGateway(g *gateway) {
-	if g.Accepted = p.resolve(g); g.Accepted.none() {
-		g.Accepted = g.unsupported()
+	if g.Accepted = p.resolve(g); !g.Accepted.none() {
+		p.keepHooks(g)
+		return
+	}
+	unhooked := p.addListenerSets(g)
+	if g.Accepted = g.refusal(); !g.Accepted.none() {
+		g.refused = true
+		return
 	}
 	switch {
-	case !g.Accepted.none():
-		p.keepHooks(g)
 	case g.implementation == traefik:
 		g.Hook = "each route with a policy gets a Middleware"
 	case g.pool.Spec.TLS != nil && g.pool.CA == "":
@@ -77,9 +83,10 @@ func (p *pass) planGateway(g *gateway) {
 		g.Programmed = Problem{v1alpha1.ReasonReconciling, "the hook waits for a usable certificate in spec.tls of EnforcerPool " + g.pool.Name}
 	case g.implementation == envoyGateway:
 		p.patchEnvoyGateway(g)
+		g.Programmed = cmp.Or(g.Programmed, unhooked) // the other hooks name no listeners
 	default:
 		key := g.hookKey(hook.EnvoyFilterKind.Kind)
-		_, g.Programmed = p.ensure(hook.EnvoyFilter(g.object, g.pool.forEnvoy(p.stored(key)), hook.OnFailure(g.onFailure)))
+		_, g.Programmed = p.ensure(hook.EnvoyFilter(g.object, g.pool.forEnvoy(p.stored(key)), g.Options))
 		g.Hook = key.String() + " is written"
 	}
 }
@@ -90,41 +97,60 @@ func (p *pass) resolve(g *gateway) Problem {
 	if g.object = p.Gateways.Items[g.Name]; g.object == nil {
 		return cmp.Or(p.Gateways.Problem, notFound(key.String()))
 	}
-	name := string(g.object.Spec.GatewayClassName)
-	class := p.Classes.Items[types.NamespacedName{Name: name}]
-	if class == nil {
-		return cmp.Or(p.Classes.Problem, notFound(fmt.Sprintf("GatewayClass %s of %s", name, key)))
-	}
-	if g.implementation = implementationOf(class.Controller); g.implementation == "" {
-		return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("%s has the controller %s, and hooks exist only for Envoy Gateway, "+
-			"Istio and Traefik: use spec.domain, and configure the proxy as in docs/proxies.md", key, class.Controller)}
+	controller := p.controllerOf(g.object)
+	switch g.implementation = cmp.Or(g.implementation, implementationOf(controller)); {
+	case controller == "":
+		if p.stored(g.hookKey(hook.EnvoyFilterKind.Kind)) != nil { // its proxies go on, and the enforcers still need its routes
+			g.implementation = istio
+		}
+		return cmp.Or(p.Classes.Problem, notFound(fmt.Sprintf("GatewayClass %s of %s", g.object.Spec.GatewayClassName, key)))
+	case g.implementation == "":
+		return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("%s has the controller %s: if that is Envoy Gateway, Istio or Traefik, set implementation in "+
+			"spec.gateways of EnforcerPool %s; otherwise use spec.domain, and configure the proxy as in docs/proxies.md", key, controller, g.pool.Name)}
 	}
 	return Problem{}
+}
+
+// controllerOf returns the controllerName of a Gateway's class, or "" if the class is not known.
+func (p *pass) controllerOf(g *gatewayv1.Gateway) string {
+	if class := p.Classes.Items[types.NamespacedName{Name: string(g.Spec.GatewayClassName)}]; class != nil {
+		return class.Controller
+	}
+	return ""
 }
 
 func notFound(what string) Problem {
 	return Problem{v1alpha1.ReasonTargetNotFound, what + " does not exist"}
 }
 
-// unsupported returns why the hook of a Gateway cannot do what its pool asks for.
-func (g *gateway) unsupported() Problem {
-	spec, why := &g.pool.Spec, ""
-	switch {
-	case spec.Protection == v1alpha1.ProtectionRestricted:
-		why = "has protection Restricted, and a hook has no credentials: use Baseline with allowedClients"
-	case g.pool.requiresTLS() && spec.TLS.ClientValidation != nil:
-		why = "has tls.clientValidation, and a hook has no client certificate: remove it, or set tls.mode to Permissive"
-	case g.implementation == traefik && g.pool.requiresTLS():
-		why = "requires TLS, and Traefik's hook uses plain text: set tls.mode to Permissive"
-	case g.implementation == traefik && g.onFailure == v1alpha1.OnFailureAdmit:
-		why = "has onFailure Admit for it, and Traefik answers 500 if no enforcer answers: remove onFailure"
-	default:
-		return Problem{}
+// refusal returns why the enforcers would refuse the calls of a Gateway's hook. Its routes would then fail.
+func (g *gateway) refusal() Problem {
+	if why := g.whyRefused(g.pool.Guards()); why != "" {
+		return g.unsupported(why)
 	}
+	if g.whyRefused(g.pool.Former) != "" {
+		return Problem{v1alpha1.ReasonReconciling, fmt.Sprintf("the old enforcers of EnforcerPool %s would refuse the hook of %s: wait for the end of the rollout", g.pool.Name, gatewayKey(g.Name))}
+	}
+	return Problem{}
+}
+
+func (g *gateway) whyRefused(by Guards) string {
+	switch {
+	case by.Token:
+		return "has protection Restricted, and a hook has no credentials, so no limit applies: use Baseline with allowedClients"
+	case by.Certificate:
+		return "has tls.clientValidation, and a hook has no client certificate, so no limit applies: remove it, or set tls.mode to Permissive"
+	case by.TLS && g.implementation == traefik:
+		return "requires TLS, and Traefik's hook uses plain text, so no limit applies: set tls.mode to Permissive"
+	}
+	return ""
+}
+
+func (g *gateway) unsupported(why string) Problem {
 	return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("%s cannot ask EnforcerPool %s, which %s", gatewayKey(g.Name), g.pool.Name, why)}
 }
 
-// keepHooks leaves the hooks of a Gateway as they are. A missing permission or a wrong setting must not remove limits.
+// keepHooks leaves the hooks of a Gateway as they are. A missing object or permission must not remove limits.
 func (p *pass) keepHooks(g *gateway) {
 	p.kept[g.hookKey(hook.EnvoyFilterKind.Kind)] = true
 	p.kept[g.hookKey(hook.EnvoyPatchPolicyKind.Kind)] = true

@@ -2,19 +2,26 @@ package attach
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/hook"
 )
 
-// Writer puts hooks in place.
+// Writer puts hooks in place, and removes them.
 type Writer interface {
 	// Ensure makes an object exist with this content, and returns it as it is stored.
 	Ensure(wanted *unstructured.Unstructured) (*Hook, Problem)
+
+	// Remove deletes a hook.
+	Remove(h *Hook) Problem
 
 	// MayTryOtherNames reports whether the hook of a Gateway may change to the other names of listeners now. It
 	// limits the writes for a Gateway where both are wrong.
@@ -25,9 +32,6 @@ type Writer interface {
 type Plan struct {
 	Pools    map[string]PoolPlan
 	Policies map[types.NamespacedName]PolicyPlan
-
-	// Obsolete are the hooks to delete.
-	Obsolete []*Hook
 
 	// HookKinds are the kinds of hooks that are needed, whether they could be written or not.
 	HookKinds map[string]bool
@@ -42,6 +46,9 @@ type PoolPlan struct {
 	// Routes are for the pool's document. Incomplete means that some could not be read.
 	Routes     []policy.Route
 	Incomplete bool
+
+	// Leftover says why a hook still calls the pool, although its Gateway is not connected.
+	Leftover Problem
 }
 
 // GatewayState says whether a pool can serve a Gateway, and whether its hook is in place.
@@ -70,9 +77,11 @@ type pass struct {
 	reads  *readsCache
 	plan   *Plan
 
+	byTarget    map[Key][]*v1alpha1.RateLimitPolicy
 	gateways    map[types.NamespacedName]*gateway // of all pools
 	middlewares map[Key]middleware                // by route
 	collisions  map[Key][]policy.Collision        // by route
+	sharesNames map[Key]bool                      // routes, see policy.SharedNames
 	kept        map[Key]bool                      // hooks that are not obsolete
 }
 
@@ -82,7 +91,13 @@ func (pl *Planner) Plan(c *Cluster, w Writer) *Plan {
 		Cluster: c, writer: w, reads: &pl.reads,
 		plan:     &Plan{Pools: map[string]PoolPlan{}, Policies: map[types.NamespacedName]PolicyPlan{}, HookKinds: map[string]bool{}},
 		gateways: map[types.NamespacedName]*gateway{}, middlewares: map[Key]middleware{},
-		collisions: map[Key][]policy.Collision{}, kept: map[Key]bool{},
+		collisions: map[Key][]policy.Collision{}, sharesNames: map[Key]bool{}, kept: map[Key]bool{}, byTarget: map[Key][]*v1alpha1.RateLimitPolicy{},
+	}
+	for i := range c.Policies {
+		for _, t := range c.Policies[i].Spec.TargetRefs {
+			key := Key{string(t.Kind), c.Policies[i].Namespace, string(t.Name)}
+			p.byTarget[key] = append(p.byTarget[key], &c.Policies[i])
+		}
 	}
 	pools := slices.SortedFunc(slices.Values(c.Pools), func(a, b Pool) int {
 		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
@@ -99,14 +114,34 @@ func (pl *Planner) Plan(c *Cluster, w Writer) *Plan {
 		p.plan.Policies[name] = PolicyPlan{policy.UID, policy.Generation, p.ancestors(policy)}
 	}
 	pl.reads.sweep()
-	for _, hooks := range c.Hooks {
-		for _, h := range hooks.Items {
-			if h.Ours && !p.kept[h.Key] {
-				p.plan.Obsolete = append(p.plan.Obsolete, h)
+	p.removeObsolete()
+	return p.plan
+}
+
+// removeObsolete deletes the hooks that the plan does not need. No route refers to such a Middleware, so it calls nothing.
+func (p *pass) removeObsolete() {
+	for _, kind := range slices.Sorted(maps.Keys(p.Hooks)) {
+		items := p.Hooks[kind].Items
+		for _, name := range sortedNames(items) {
+			if h := items[name]; h.Ours && h.Labeled && !p.kept[h.Key] {
+				if problem := p.writer.Remove(h); !problem.none() && kind != hook.MiddlewareKind.Kind {
+					p.noteLeftover(h, problem)
+				}
 			}
 		}
 	}
-	return p.plan
+}
+
+// noteLeftover tells the pool that a hook calls why the hook could not be changed. The hook may be nil.
+func (p *pass) noteLeftover(h *Hook, problem Problem) {
+	for i := 0; h != nil && i < len(p.Pools); i++ {
+		pool := &p.Pools[i]
+		plan := p.plan.Pools[pool.Name]
+		if strings.Contains(h.Spec, "//"+pool.forTraefik().Service+":") || strings.Contains(h.Spec, `"`+pool.forEnvoy(nil).Service+`"`) {
+			plan.Leftover = cmp.Or(plan.Leftover, Problem{problem.Reason, fmt.Sprintf("%s still calls the pool, because %s", h.Key, problem.Message)})
+			p.plan.Pools[pool.Name] = plan
+		}
+	}
 }
 
 // allRoutes returns the routes of both kinds, in a fixed order.
@@ -114,7 +149,7 @@ func (p *pass) allRoutes() (all []*Route) {
 	for _, kind := range []string{KindHTTPRoute, KindGRPCRoute} {
 		items := p.Routes[kind].Items
 		for _, name := range sortedNames(items) {
-			all = append(all, items[name])
+			all = append(all, p.withListenerSets(items[name]))
 		}
 	}
 	return all

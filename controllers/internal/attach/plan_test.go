@@ -84,7 +84,18 @@ func TestAncestors(t *testing.T) {
 			w.pool("default", "traefik", "z")
 			w.route("cart", true, "name: z", "name: traefik")
 			w.policy(cart, "Gateway/z")
-		}, "traefik: fine\nz: not accepted, Unsupported: .*can name only Gateway shop/traefik.*"},
+		}, "traefik: fine\nz: Traefik does not report the Gateway .* through Gateway shop/traefik.*"},
+		"Gateways of Traefik in two pools": {func(w *world) {
+			w.gateway("z", "traefik.io/gateway-controller")
+			w.pool("other", "z")
+			w.route("cart", true, "name: z", "name: traefik")
+			w.policy("Gateway/z").Spec.PoolRef.Name = "other"
+		}, "z: not accepted, Unsupported: .*can ask only one pool.*"},
+		"a named implementation": {func(w *world) {
+			w.gateway("istio", "openshift.io/gateway-controller/v1")
+			w.Pools[0].Spec.Gateways[1].Implementation = v1alpha1.ImplementationIstio
+			w.route("cart", false, "name: istio")
+		}, "istio: fine"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -157,11 +168,13 @@ func TestWhichHooksStay(t *testing.T) {
 		want   []string
 		idle   bool // the referenced Middleware no longer calls the pool
 	}{
-		"unreadable Gateways": {func(w *world) { w.Gateways = Objects[gatewayv1.Gateway]{Problem: forbidden} }, all, false},
-		"unreadable classes":  {func(w *world) { w.Classes = Objects[Class]{Problem: forbidden} }, all, false},
-		"unreadable routes":   {func(w *world) { w.Routes[KindHTTPRoute] = Objects[Route]{Problem: forbidden} }, all, false},
-		"a wrong setting":     {func(w *world) { w.Pools[0].Spec.Protection = v1alpha1.ProtectionRestricted }, all, false},
-		"no policy":           {func(w *world) { w.Policies = nil }, all[:4], false},
+		"unreadable Gateways":    {func(w *world) { w.Gateways = Objects[gatewayv1.Gateway]{Problem: forbidden} }, all, false},
+		"unreadable classes":     {func(w *world) { w.Classes = Objects[Class]{Problem: forbidden} }, all, false},
+		"unreadable routes":      {func(w *world) { w.Routes[KindHTTPRoute] = Objects[Route]{Problem: forbidden} }, all, false},
+		"a wrong setting":        {func(w *world) { w.Pools[0].Spec.Gateways[2].OnFailure = v1alpha1.OnFailureAdmit }, all, false},
+		"calls are refused":      {func(w *world) { w.Pools[0].Spec.Protection = v1alpha1.ProtectionRestricted }, all[3:4], true},
+		"old enforcers need TLS": {func(w *world) { w.Pools[0].Former.TLS = true }, all[:4], true},
+		"no policy":              {func(w *world) { w.Policies = nil }, all[:4], false},
 		"not yet accepted": {func(w *world) {
 			w.rawRoute("cart", "spec: {parentRefs: [{name: traefik}]}")
 			w.policy("HTTPRoute/cart", "HTTPRoute/search")

@@ -3,6 +3,7 @@ package attach
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/types"
 
@@ -10,50 +11,80 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/expression"
 )
 
-// readsCache remembers what Traefik cannot do for each policy, because finding out compiles its expressions.
-type readsCache map[types.UID]*readsEntry
+// readsCache remembers what each policy reads, because finding out compiles its expressions.
+type readsCache map[types.UID]*policyReads
 
-type readsEntry struct {
+type policyReads struct {
 	generation int64
-	problem    Problem
 	used       bool // since the last sweep
+
+	lookups           expression.Lookups // of the limits that forward auth supports
+	beyondForwardAuth Problem            // the first of the other limits
 }
 
-// beyondForwardAuth returns why a limit of a policy does not work with Traefik's forward auth.
-func (c *readsCache) beyondForwardAuth(p *v1alpha1.RateLimitPolicy) Problem {
+// of returns what a policy reads.
+func (c *readsCache) of(p *v1alpha1.RateLimitPolicy) *policyReads {
 	if len(p.Spec.Limits) == 0 { // the manager may load the limits of this generation later
-		return Problem{}
+		return &policyReads{}
 	}
 	if *c == nil {
 		*c = readsCache{}
 	}
 	entry := (*c)[p.UID]
 	if entry == nil || entry.generation != p.Generation {
-		entry = &readsEntry{generation: p.Generation}
+		entry = &policyReads{generation: p.Generation}
 		(*c)[p.UID] = entry
 		for i := range p.Spec.Limits {
-			if why := needsEnvoy(&p.Spec.Limits[i]); why != "" {
-				entry.problem = Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("limit %s %s", p.Spec.Limits[i].Name, why)}
-				break
+			l := &p.Spec.Limits[i]
+			reads, lookups := readsOf(l)
+			if why := needsEnvoy(l, reads); why == "" {
+				entry.lookups = expression.NewLookups(append(entry.lookups, lookups...))
+			} else if entry.beyondForwardAuth.none() {
+				entry.beyondForwardAuth = Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("limit %s %s", l.Name, why)}
 			}
 		}
 	}
 	entry.used = true
-	return entry.problem
+	return entry
+}
+
+// readsHeader reports whether the policy may read a header for which selects is true.
+func (r *policyReads) readsHeader(selects func(name string) bool) bool {
+	names, all := r.lookups.Names(expression.Header)
+	return all || slices.ContainsFunc(names, selects)
+}
+
+// changedBy returns a value that the policy reads and that a filter changes. It prefers one that is no header.
+func (r *policyReads) changedBy(c Changes, trustsHops bool) (expression.Lookup, bool) {
+	changes := func(header string) bool {
+		return slices.Contains(c.Headers, header) || slices.Contains(c.Headers, "") || header == "" && len(c.Headers) > 0
+	}
+	header := expression.Lookup{}
+	for _, l := range r.lookups {
+		switch {
+		case c.Path && (l.From == expression.Path || l.From == expression.RawPath),
+			slices.Contains(c.Headers, "host") && !c.Authenticates && (l.From == expression.Host || l == expression.Lookup{From: expression.Header, Name: "host"}),
+			trustsHops && l.From == expression.SourceAddress && slices.Contains(c.Headers, "x-forwarded-for"):
+			return l, true
+		case l.From == expression.Header && changes(l.Name):
+			header = l
+		}
+	}
+	return header, header.From != 0
 }
 
 // sweep forgets the policies that were not asked about since the last sweep.
 func (c *readsCache) sweep() {
-	maps.DeleteFunc(*c, func(_ types.UID, e *readsEntry) bool { return !e.used })
+	maps.DeleteFunc(*c, func(_ types.UID, e *policyReads) bool { return !e.used })
 	for _, e := range *c {
 		e.used = false
 	}
 }
 
 // needsEnvoy describes what a limit needs and forward auth lacks, or returns "".
-func needsEnvoy(l *v1alpha1.Limit) string {
+func needsEnvoy(l *v1alpha1.Limit, reads expression.Reads) string {
 	const remedy = "remove the limit, or use a Gateway of Envoy Gateway"
-	switch reads := readsOf(l); {
+	switch {
 	case reads.JWT:
 		return "reads jwt, and Traefik sends no verified claims: read a header that your authentication sets"
 	case reads.Response:
@@ -67,22 +98,22 @@ func needsEnvoy(l *v1alpha1.Limit) string {
 }
 
 // readsOf returns what the expressions of a limit read. It skips invalid ones, which the policy's own condition reports.
-func readsOf(l *v1alpha1.Limit) (reads expression.Reads) {
-	var compiler expression.Compiler
+func readsOf(l *v1alpha1.Limit) (reads expression.Reads, lookups expression.Lookups) {
+	compiler := expression.Compiler{DryRun: true}
 	for _, source := range l.When {
 		if e, err := compiler.Bool(string(source)); err == nil {
-			reads = reads.Union(e.Reads())
+			reads, lookups = reads.Union(e.Reads()), append(lookups, e.Lookups()...)
 		}
 	}
 	for _, source := range l.Key {
 		if e, err := compiler.String(string(source)); err == nil {
-			reads = reads.Union(e.Reads())
+			reads, lookups = reads.Union(e.Reads()), append(lookups, e.Lookups()...)
 		}
 	}
 	if l.Cost != nil {
 		if e, err := compiler.Int(string(*l.Cost)); err == nil {
-			reads = reads.Union(e.Reads())
+			reads, lookups = reads.Union(e.Reads()), append(lookups, e.Lookups()...)
 		}
 	}
-	return reads
+	return reads, lookups
 }

@@ -6,76 +6,140 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/hook"
 )
 
+// This file writes the Middlewares of Traefik. traefik_status.go says what they do for a policy.
+
 // middleware is the state of the Middleware of a route.
 type middleware struct {
-	gateway *gateway // that its address names
-	problem Problem  // why it is not in place
+	Key
+	gateways []*gateway // that its address names; all in one pool
+	problem  Problem    // why it is not in place
 }
 
-func middlewareKey(r *Route) Key {
-	return Key{hook.MiddlewareKind.Kind, r.Namespace, hook.MiddlewareName(r.Kind, r.Name)}
+func middlewareKey(namespace, name string) Key { return Key{hook.MiddlewareKind.Kind, namespace, name} }
+
+// ownMiddleware returns the Middleware that is named after a route.
+func ownMiddleware(r *Route) Key {
+	return middlewareKey(r.Namespace, hook.MiddlewareName(r.Kind, r.Name))
 }
 
-// planMiddlewares writes a Middleware for each route of Traefik that a policy targets, and for each one whose
-// Middleware a route refers to. Traefik answers 404 for a route with a missing Middleware.
+// planMiddlewares writes a Middleware for each route of Traefik that a policy targets. It also keeps each one that a route or a
+// chain refers to, because Traefik answers 404 for a route with a missing Middleware.
 func (p *pass) planMiddlewares(routes []*Route) {
+	stored := p.Hooks[hook.MiddlewareKind.Kind].Items
 	if !p.unreadableRoutes().none() {
-		for _, h := range p.Hooks[hook.MiddlewareKind.Kind].Items {
+		for _, h := range stored {
 			p.kept[h.Key] = true
 		}
 	}
-	referenced, targeted := map[Key]bool{}, map[Key]bool{}
+	referenced, taken := p.referencedMiddlewares(routes), map[Key]bool{}
 	for _, r := range routes {
-		for _, rule := range r.Rules {
-			for _, name := range rule.Middlewares {
-				referenced[Key{hook.MiddlewareKind.Kind, r.Namespace, name}] = true
-			}
-		}
-	}
-	for i := range p.Policies {
-		for _, t := range p.Policies[i].Spec.TargetRefs {
-			targeted[Key{string(t.Kind), p.Policies[i].Namespace, string(t.Name)}] = true
-		}
+		taken[ownMiddleware(r)] = true
 	}
 	for _, r := range routes {
-		isTargeted := targeted[r.Key]
+		policies := p.byTarget[r.Key]
 		for _, name := range r.Attached {
 			if g := p.gateways[name]; g != nil && g.implementation == traefik {
-				g.routes = append(g.routes, r)
-				isTargeted = isTargeted || targeted[gatewayKey(name)]
+				g.routes, policies = append(g.routes, r), slices.Concat(policies, p.byTarget[gatewayKey(name)])
 			}
 		}
-		if isReferenced := referenced[middlewareKey(r)]; isReferenced || isTargeted {
-			p.planMiddleware(r, isReferenced)
+		key := p.middlewareOf(r, taken)
+		if taken[key] = true; referenced[key] || len(policies) > 0 {
+			p.planMiddleware(r, key, referenced[key], policies)
+		}
+	}
+	for _, name := range sortedNames(stored) {
+		if h := stored[name]; h.Ours && referenced[h.Key] && !p.kept[h.Key] {
+			p.disconnect(h.Key)
 		}
 	}
 }
 
-func (p *pass) planMiddleware(r *Route, referenced bool) {
-	key, owner := middlewareKey(r), &metav1.ObjectMeta{Namespace: r.Namespace, Name: r.Name, UID: r.UID}
-	switch g, undecided := p.traefikOf(r); {
-	case g != nil:
-		_, problem := p.ensure(hook.Middleware(r.Kind, owner, g.Name.String(), g.pool.forTraefik()))
-		p.middlewares[r.Key] = middleware{g, problem}
+// referencedMiddlewares returns those in the filters of routes, and in the chains of users.
+func (p *pass) referencedMiddlewares(routes []*Route) map[Key]bool {
+	all := map[Key]bool{}
+	for _, r := range routes {
+		for _, rule := range r.Rules {
+			for _, f := range slices.Concat(rule.Filters, rule.BackendFilters) {
+				all[f.Middleware] = true
+			}
+		}
+	}
+	for _, h := range p.Hooks[hook.MiddlewareKind.Kind].Items {
+		for i := 0; !h.Ours && i < len(h.Chain); i++ {
+			all[h.Chain[i]] = true
+		}
+	}
+	return all
+}
+
+// middlewareOf returns the Middleware that asks about a route. That is the route's own, unless the route refers to a hook that
+// no other route has taken: it was renamed, and has kept its filter.
+func (p *pass) middlewareOf(r *Route, taken map[Key]bool) Key {
+	own, adopted := ownMiddleware(r), Key{}
+	for _, rule := range r.Rules {
+		for _, f := range p.expand(rule.Filters) {
+			switch key := f.Middleware; {
+			case key == own:
+				return own
+			case key.Namespace == r.Namespace && p.stored(key) != nil && !taken[key] && !hook.IsPart(key.Name):
+				adopted = cmp.Or(adopted, key)
+			}
+		}
+	}
+	return cmp.Or(adopted, own)
+}
+
+// planMiddleware writes the Middleware of a route, to which some policies apply.
+func (p *pass) planMiddleware(r *Route, key Key, referenced bool, policies []*v1alpha1.RateLimitPolicy) {
+	switch gateways, undecided := p.traefiksOf(r); {
+	case len(gateways) > 0:
+		route := hook.Route{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name, TrustedHops: trustedHopsOf(gateways), KeepsForwarded: p.readsForwarded(key, policies)}
+		for _, g := range gateways {
+			route.Gateways = append(route.Gateways, g.Name.String())
+		}
+		m := middleware{Key: key, gateways: gateways}
+		for _, u := range hook.Middlewares(key.Name, route, gateways[0].pool.forTraefik()) {
+			if _, m.problem = p.ensure(u); !m.problem.none() { // a chain without one of its parts would break the route
+				p.keepMiddleware(key)
+				break
+			}
+		}
+		p.middlewares[r.Key] = m
 	case undecided && p.stored(key) != nil:
-		p.kept[key] = true
+		p.keepMiddleware(key)
 	case referenced:
-		p.ensure(idleMiddleware(r.Kind, owner))
+		p.disconnect(key)
 	}
 }
 
-// traefikOf returns the first Gateway of a route that Traefik runs and that a pool serves, or nil. Undecided means
-// that a pool lists another one, which may be Traefik's and has a problem.
+// keepMiddleware leaves a Middleware and its parts as they are.
+func (p *pass) keepMiddleware(key Key) {
+	clean, ask := hook.PartNames(key.Name)
+	p.kept[key], p.kept[middlewareKey(key.Namespace, clean)], p.kept[middlewareKey(key.Namespace, ask)] = true, true, true
+}
+
+// disconnect makes a Middleware stop calling its pool.
+func (p *pass) disconnect(key Key) {
+	if _, problem := p.ensure(hook.IdleMiddleware(key.Namespace, key.Name)); !problem.none() {
+		p.keepMiddleware(key)
+		_, ask := hook.PartNames(key.Name)
+		p.noteLeftover(cmp.Or(p.stored(middlewareKey(key.Namespace, ask)), p.stored(key)), problem)
+	}
+}
+
+// traefiksOf returns the Gateways that the Middleware of a route names: the first one that Traefik runs and that a pool serves,
+// and the others that can share a Middleware with it. Undecided means that a pool lists a Gateway that it cannot read.
 //
 // Before any Gateway has accepted the route, all its parents count. So the Middleware exists when the first request arrives.
-func (p *pass) traefikOf(r *Route) (_ *gateway, undecided bool) {
+func (p *pass) traefiksOf(r *Route) (all []*gateway, undecided bool) {
 	parents := r.Attached
 	if len(parents) == 0 {
 		parents = r.Parents
@@ -83,75 +147,50 @@ func (p *pass) traefikOf(r *Route) (_ *gateway, undecided bool) {
 	for _, name := range parents {
 		switch g := p.gateways[name]; {
 		case g == nil:
-		case g.implementation == traefik && g.Accepted.none():
-			return g, false
-		case g.implementation == traefik || g.implementation == "":
+		case g.implementation == "":
 			undecided = true
+		case g.implementation != traefik || g.refused:
+		case !g.Accepted.none():
+			undecided = true
+		case len(all) == 0 || g.whyApartFrom(all) == "":
+			all = append(all, g)
 		}
 	}
-	return nil, undecided
+	return all, undecided
 }
 
-// idleMiddleware returns the Middleware of a route that no pool serves. It only removes an unused header,
-// because Traefik rejects an empty one.
-func idleMiddleware(kind string, route metav1.Object) *unstructured.Unstructured {
-	u := hook.Middleware(kind, route, "", hook.Pool{})
-	u.Object["spec"] = map[string]any{"headers": map[string]any{"customRequestHeaders": map[string]any{"Sluice-Unused": ""}}}
-	return u
+// whyApartFrom says why a Gateway cannot share a Middleware with some others, or returns "".
+func (g *gateway) whyApartFrom(others []*gateway) string {
+	switch hops := trustedHopsOf(others); {
+	case g.pool != others[0].pool:
+		return "can ask only one pool"
+	case g.TrustedHops > 0 && hops > 0 && g.TrustedHops != hops:
+		return "has one value of trustedHops"
+	case len(others) == policy.MaxColliding:
+		return fmt.Sprintf("can name only %d of them", policy.MaxColliding)
+	}
+	return ""
 }
 
-// attachToTraefik checks that Traefik asks the pool of a Gateway about a route, and returns the Gateway that it names then.
-func (p *pass) attachToTraefik(g *gateway, r *Route) (via *gateway, accepted, programmed Problem) {
-	m := p.middlewares[r.Key]
-	if m.gateway.pool != g.pool {
-		return g, sharedMiddleware(r, m.gateway), Problem{}
+// trustedHopsOf returns the hops of a Middleware. At a Gateway without any, Traefik drops the client's X-Forwarded-For.
+func trustedHopsOf(gateways []*gateway) (hops int) {
+	for _, g := range gateways {
+		hops = max(hops, g.TrustedHops)
 	}
-	return m.gateway, Problem{}, cmp.Or(m.problem, filterMissing(r, true))
+	return hops
 }
 
-// attachAllToTraefik checks that Traefik asks about all routes of a Gateway, as the Gateway's policies need.
-func (p *pass) attachAllToTraefik(g *gateway) (accepted, programmed Problem) {
-	if unreadable := p.unreadableRoutes(); !unreadable.none() {
-		return unreadable, Problem{}
-	}
-	others := 0
-	for _, r := range g.routes {
-		m := p.middlewares[r.Key]
-		switch problem := cmp.Or(m.problem, filterMissing(r, false)); {
-		case m.gateway != g:
-			return sharedMiddleware(r, m.gateway), Problem{}
-		case problem.none():
-		case programmed.none():
-			programmed = problem
-		default:
-			others++
-		}
-	}
-	if others > 0 {
-		programmed.Message = fmt.Sprintf("%d routes are not limited; first, %s", others+1, programmed.Message)
-	}
-	return Problem{}, programmed
+// readsForwarded reports whether a policy may read a header that trustForwardHeader: false would remove. Until its latest
+// version is accepted, an earlier one may be in force, so the Middleware stays as it is.
+func (p *pass) readsForwarded(key Key, policies []*v1alpha1.RateLimitPolicy) bool {
+	stored := p.stored(key)
+	kept := stored != nil && strings.HasPrefix(stored.Spec, `{"forwardAuth"`) && !strings.Contains(stored.Spec, `"trustForwardHeader":false`)
+	return slices.ContainsFunc(policies, func(policy *v1alpha1.RateLimitPolicy) bool {
+		return p.reads.of(policy).readsHeader(hook.IsForwarded) || kept && !isAccepted(policy)
+	})
 }
 
-func sharedMiddleware(r *Route, named *gateway) Problem {
-	return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("%s has several Gateways of Traefik, and its Middleware can name only %s: use one route for each Gateway",
-		r.Key, gatewayKey(named.Name))}
-}
-
-// filterMissing returns the lines to add if a rule does not refer to the route's Middleware. Rules without
-// backends, such as redirects, count only if a policy names the route itself.
-func filterMissing(r *Route, named bool) Problem {
-	key := middlewareKey(r)
-	var rules []string
-	for i, rule := range r.Rules {
-		if (named || rule.Forwards) && !slices.Contains(rule.Middlewares, key.Name) {
-			rules = append(rules, fmt.Sprintf("spec.rules[%d]", i))
-		}
-	}
-	if len(rules) == 0 {
-		return Problem{}
-	}
-	return Problem{v1alpha1.ReasonFilterMissing, fmt.Sprintf("Traefik does not ask the enforcers about %s: add this to the filters of %s, after any authentication:\n"+
-		"- type: ExtensionRef\n  extensionRef: {group: %s, kind: %s, name: %s}",
-		r.Key, strings.Join(rules, " and "), hook.MiddlewareKind.Group, key.Kind, key.Name)}
+func isAccepted(p *v1alpha1.RateLimitPolicy) bool {
+	c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionAccepted)
+	return c != nil && c.Status == metav1.ConditionTrue && c.ObservedGeneration == p.Generation
 }

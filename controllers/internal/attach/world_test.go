@@ -23,6 +23,7 @@ type world struct {
 	Cluster
 	planner  Planner
 	mayRetry bool
+	readOnly bool // the manager may not write hooks
 }
 
 func newWorld(t *testing.T) *world {
@@ -111,6 +112,9 @@ func (w *world) Ensure(wanted *unstructured.Unstructured) (*Hook, Problem) {
 	if h := w.hook(wanted.GetKind(), wanted.GetName()); h != nil && h.Spec == SpecOf(wanted) {
 		return h, Problem{}
 	}
+	if w.readOnly {
+		return nil, forbidden
+	}
 	text, err := wanted.MarshalJSON()
 	if err != nil {
 		w.Fatal(err)
@@ -126,14 +130,16 @@ func (w *world) hook(kind, name string) *Hook {
 	return w.Hooks[kind].Items[types.NamespacedName{Namespace: "shop", Name: name}]
 }
 
-// plan makes a plan, and deletes the obsolete hooks.
-func (w *world) plan() *Plan {
-	plan := w.planner.Plan(&w.Cluster, w)
-	for _, h := range plan.Obsolete {
-		delete(w.Hooks[h.Kind].Items, h.name())
+// Remove implements Writer.
+func (w *world) Remove(h *Hook) Problem {
+	if w.readOnly {
+		return forbidden
 	}
-	return plan
+	delete(w.Hooks[h.Kind].Items, h.name())
+	return Problem{}
 }
+
+func (w *world) plan() *Plan { return w.planner.Plan(&w.Cluster, w) }
 
 // hookNames makes a plan, and returns the kinds and names of all hooks.
 func (w *world) hookNames() (all []string) {

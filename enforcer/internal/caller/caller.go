@@ -148,8 +148,10 @@ func (c *Caller) Domain(domain string) (namespace string, err error) {
 func (c *Caller) route(domain string) (namespace string, err error) {
 	gateway, _ := request.SplitRouteDomain(domain)
 	namespace, _, _ = strings.Cut(gateway, "/")
-	if !c.uses(namespace) {
-		return "", c.refuse(errRoute, domain)
+	for each := range request.RouteGateways(domain) {
+		if owner, _, _ := strings.Cut(each, "/"); !c.uses(owner) {
+			return "", c.refuse(errRoute, domain)
+		}
 	}
 	if s := c.frontend.guard.Engine.Snapshot(); s != nil && !s.HasGateway(gateway) {
 		for target := range s.Targets(domain) {

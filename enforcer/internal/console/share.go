@@ -28,7 +28,7 @@ type Share struct {
 	Ready    bool     `json:"ready"`
 	Document string   `json:"document"`           // digest of the policies in force; empty: none yet
 	Refused  string   `json:"refused,omitempty"`  // why the newest policies are not in force
-	Warnings []string `json:"warnings,omitempty"` // problems of proxies, and with the API server
+	Warnings []string `json:"warnings,omitempty"` // problems of proxies and limits, and with the API server
 	Peers    []Peer   `json:"peers"`              // the other enforcers, as this one sees them
 
 	// HasPast reports whether the enforcer keeps a history. Older releases keep none.

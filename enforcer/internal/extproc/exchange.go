@@ -170,7 +170,7 @@ func (x *exchange) readHeaders(m *message) *extprocv3.ProcessingResponse {
 		x.usage = modelusage.New(x.needs.Usage, h.Get("content-type"), h.Get("content-encoding"))
 	}
 	r := reply(responseHeaders, &extprocv3.CommonResponse{HeaderMutation: setHeaders(x.w.fields.Borrow(&x.w.ans))})
-	if x.needs.Trailers && !isGRPC(h.Get("content-type")) {
+	if x.needs.Trailers && !quotafields.IsGRPC(h.Get("content-type")) {
 		// This response may have no trailers. Then only its body shows whether it is complete.
 		r.ModeOverride = x.mode(true)
 	}

@@ -2,6 +2,8 @@ package extproc
 
 import (
 	"context"
+	"slices"
+	"strconv"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -9,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // These are the keys of the gRPC metadata that a hook sets in grpc_service.initial_metadata.
@@ -16,6 +19,7 @@ const (
 	gatewayKey      = "sluice-gateway"       // NAMESPACE/NAME
 	domainKey       = "sluice-domain"        // for an Envoy without the Gateway API; it overrides the Gateway
 	quotaHeadersKey = "sluice-quota-headers" // always
+	trustedHopsKey  = "sluice-trusted-hops"  // a number
 )
 
 // hook is the configuration of an ext_proc filter, as far as it reaches the enforcer.
@@ -24,6 +28,9 @@ type hook struct {
 
 	// quotaHeaders asks for the response headers of each limited request, to add the RateLimit headers.
 	quotaHeaders bool
+
+	// trustedHops is the number of proxies in front of Envoy that append to X-Forwarded-For.
+	trustedHops int
 }
 
 // hookOf returns the hook that has opened a stream. Its errors have a gRPC status.
@@ -45,6 +52,12 @@ func hookOf(ctx context.Context) (hook, error) {
 	default:
 		return invalid("%s is %.100q: write always, or remove it", quotaHeadersKey, value)
 	}
+	if value := get(trustedHopsKey); value != "" {
+		var err error
+		if h.trustedHops, err = strconv.Atoi(value); err != nil || h.trustedHops < 0 {
+			return invalid("%s is %.100q: write the number of proxies in front of Envoy, such as 1", trustedHopsKey, value)
+		}
+	}
 	if len(h.domain) > request.MaxDomain {
 		return invalid("%s has %d bytes: use at most %d", domainKey, len(h.domain), request.MaxDomain)
 	} else if h.domain != "" {
@@ -58,4 +71,26 @@ func hookOf(ctx context.Context) (hook, error) {
 		return invalid("%s is %.100q: write NAMESPACE/NAME of the Gateway", gatewayKey, h.gateway)
 	}
 	return h, nil
+}
+
+// clientOf returns the address of the client behind some trusted proxies. An address with the port 0 is not that of a
+// connection: Envoy is set up to read X-Forwarded-For itself, and has found the client.
+func clientOf(m *message, hops int) string {
+	if hops == 0 || strings.HasSuffix(m.source, ":0") {
+		return m.source
+	}
+	client, first := m.source, true
+	peer, _ := canonical.Address(m.source)
+	for _, h := range slices.Backward(m.headers) {
+		for list := h.Value; h.Name == "x-forwarded-for" && list != "" && hops > 0; first = false {
+			rest, entry, address, ok := canonical.CutForwarded(list)
+			if !ok {
+				return client
+			}
+			if client, list = entry, rest; !first || address != peer { // most Envoys append their peer
+				hops--
+			}
+		}
+	}
+	return client
 }

@@ -1,13 +1,9 @@
 package extproc
 
 import (
-	"net/http"
-	"strings"
-
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
-	"google.golang.org/grpc/codes"
 
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
@@ -42,31 +38,12 @@ func denial(ans *request.Answer, status int, fields []quotafields.Field, isGRPC 
 		Details: "sluice_denied",
 	}
 	if isGRPC { // Envoy would also add the status to the answers for other clients
-		r.GrpcStatus = &extprocv3.GrpcStatus{Status: uint32(grpcCode(status))}
+		r.GrpcStatus = &extprocv3.GrpcStatus{Status: quotafields.GRPCCode(status)}
 	} else {
 		fields = append(fields, quotafields.Field{Name: "Content-Type", Value: jsonhttp.ProblemType})
 	}
 	r.Headers = setHeaders(fields)
 	return &extprocv3.ProcessingResponse{Response: &extprocv3.ProcessingResponse_ImmediateResponse{ImmediateResponse: r}}
-}
-
-// grpcCode returns the code of a denial for gRPC clients. Envoy would turn 429 into UNAVAILABLE, which they retry.
-func grpcCode(status int) codes.Code {
-	switch status {
-	case http.StatusServiceUnavailable:
-		return codes.Unavailable
-	case http.StatusBadRequest:
-		return codes.InvalidArgument
-	case http.StatusForbidden:
-		return codes.PermissionDenied
-	}
-	return codes.ResourceExhausted
-}
-
-// isGRPC reports whether a content type is that of gRPC. That of gRPC-Web is not.
-func isGRPC(contentType string) bool {
-	rest, found := strings.CutPrefix(contentType, "application/grpc")
-	return found && (rest == "" || rest[0] == '+' || rest[0] == ';')
 }
 
 // setHeaders returns the change that adds headers, or replaces those with the same names.

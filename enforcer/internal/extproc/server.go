@@ -117,7 +117,7 @@ func (s *Server) process(stream grpc.ServerStream) error {
 	}
 	defer s.scratch.Put(w)
 	if w.ans.Outcome == request.Denied {
-		return stream.SendMsg(denial(&w.ans, s.options.Status(&w.ans), w.fields.Borrow(&w.ans), isGRPC(w.first.headers.Get("content-type"))))
+		return stream.SendMsg(denial(&w.ans, s.options.Status(&w.ans), w.fields.Borrow(&w.ans), quotafields.IsGRPC(w.first.headers.Get("content-type"))))
 	}
 	return stream.SendMsg(admission)
 }
@@ -142,7 +142,7 @@ func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 	if m.kind != requestHeaders || m.observes {
 		return h, s.invalid(ctx, errNoHeaders)
 	}
-	received := m.headers.Received(m.source)
+	received := m.headers.Received(clientOf(m, h.trustedHops))
 	// A malformed escape is an error. The path then has it as plain text, and limits still apply.
 	w.query, _ = received.Describe(&w.http)
 	w.tokens = tokens{encoded: m.tokens}
@@ -150,7 +150,7 @@ func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 	w.req = request.Request{Domain: h.domain, HTTP: &w.http, Cost: 1, Patience: decisionTimeout, Caller: ctx}
 	if h.gateway != "" {
 		name := m.routeName[:min(len(m.routeName), maxRouteName)]
-		w.http.Route = s.rules.of(s.options.Frontend.Route(h.gateway, name, w.http.Host), m.rule)
+		w.http.Route = s.rules.of(s.options.Frontend.Route(h.gateway, name, w.http.Host, w.http.RawPath), m.rule)
 		w.req.Domain = w.http.Route.Domain()
 	}
 	_, err = c.Domain(w.req.Domain)

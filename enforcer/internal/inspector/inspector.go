@@ -4,12 +4,14 @@ package inspector
 import (
 	"errors"
 	"log/slog"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -20,13 +22,22 @@ type Inspector struct {
 	Runner *call.Runner
 	Now    func() limit.Instant
 	Log    *slog.Logger
+
+	// Unsupplied returns the warnings about recent traffic. It may be nil.
+	Unsupplied func() []report.Unsupplied
 }
 
 // Explain implements admin.Inspector.
 func (i *Inspector) Explain(r *inspect.Request) (*inspect.Explanation, error) {
 	e, err := inspect.Explain(i.Engine.Snapshot(), r)
-	if recording, _ := i.Engine.Recording(); err != nil || recording {
-		return e, err
+	if err != nil {
+		return nil, err
+	}
+	if i.Unsupplied != nil {
+		addWarnings(e, i.Unsupplied())
+	}
+	if recording, _ := i.Engine.Recording(); recording {
+		return e, nil
 	}
 	for n := range e.Limits {
 		f := &e.Limits[n]
@@ -34,6 +45,17 @@ func (i *Inspector) Explain(r *inspect.Request) (*inspect.Explanation, error) {
 		f.Records, f.RecordsReason = records.Kept, records.Reason
 	}
 	return e, nil
+}
+
+// addWarnings adds those about recent traffic to the limits of an explanation.
+func addWarnings(e *inspect.Explanation, all []report.Unsupplied) {
+	for _, u := range all {
+		for n := range e.Limits {
+			if f := &e.Limits[n]; f.Name == (inspect.Name{Namespace: u.Namespace, Policy: u.Policy, Limit: u.Limit}) {
+				f.Warnings = append(slices.Clip(f.Warnings), u.Message)
+			}
+		}
+	}
 }
 
 // Try implements admin.Inspector.

@@ -162,6 +162,9 @@ func (l *Loader) apply(d *policy.Document) error {
 		return err
 	}
 	l.Engine.SetPolicy(l.Now(), snapshot)
+	if warnings := snapshot.Warnings(); len(warnings) > 0 && l.path != "" { // in a cluster, the status of a policy has them
+		l.Log.Warn("some limits cannot do what they say", "warnings", len(warnings), "first", strings.Join(warnings[:min(len(warnings), maxWarnings)], "\n"))
+	}
 	return nil
 }
 

@@ -40,6 +40,7 @@ type Observer struct {
 	proxies  recent.Warnings[proxyProblem]
 	traffic  traffic
 	supplies supplies
+	keys     mismatches
 
 	unavailable atomic.Int64
 }
@@ -82,14 +83,30 @@ func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Ans
 		if kept && ans.KnownDomain {
 			o.noteSupplies(frontend, req, ans)
 		}
+		if len(ans.Applied) > 0 && o.requests.Sample(req.Domain) {
+			o.noteKeys(req)
+		}
 	}
 }
 
-// noteSupplies notes the values of a request. The snapshot may lack its domain by now, and has none in drop-in mode.
-func (o *Observer) noteSupplies(frontend string, req *request.Request, ans *request.Answer) {
+// domainOf returns the domain of a decided request, or nil. The snapshot may lack it by now, and has none in drop-in mode.
+func (o *Observer) domainOf(req *request.Request) *policy.Domain {
 	if s := o.engine.Snapshot(); s != nil {
-		if domain := s.Domain(req.Domain); domain != nil {
-			o.supplies.add(o.now(), frontend, domain, req, ans)
+		return s.Domain(req.Domain)
+	}
+	return nil
+}
+
+func (o *Observer) noteSupplies(frontend string, req *request.Request, ans *request.Answer) {
+	if domain := o.domainOf(req); domain != nil {
+		o.supplies.add(o.now(), frontend, domain, req, ans)
+	}
+}
+
+func (o *Observer) noteKeys(req *request.Request) {
+	if domain := o.domainOf(req); domain != nil {
+		for _, u := range o.keys.add(o.now(), domain, req) {
+			o.warn(u.String())
 		}
 	}
 }

@@ -24,7 +24,12 @@ type traffic struct {
 
 // add notes a request with the domain of a route. Only the first one for a target and a Gateway allocates memory.
 func (t *traffic) add(s *policy.Snapshot, domain string) {
-	gateway, _ := request.SplitRouteDomain(domain)
+	for gateway := range request.RouteGateways(domain) {
+		t.addThrough(s, domain, gateway)
+	}
+}
+
+func (t *traffic) addThrough(s *policy.Snapshot, domain, gateway string) {
 	if s == nil || len(gateway) > maxGatewayName || len(s.Document.Gateways) > 0 && !s.HasGateway(gateway) {
 		return
 	}
@@ -32,7 +37,7 @@ func (t *traffic) add(s *policy.Snapshot, domain string) {
 		t.mu.RLock()
 		isNew := t.isNewLocked(target.Key, gateway)
 		t.mu.RUnlock()
-		if isNew {
+		if isNew && (target.Kind != request.Gateway || target.Key == gateway) {
 			t.insert(s, target, gateway)
 		}
 	}

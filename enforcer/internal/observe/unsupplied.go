@@ -60,6 +60,9 @@ func (s *supplies) add(now limit.Instant, frontend string, domain *policy.Domain
 	}
 	hasRoute := req.HTTP != nil && req.HTTP.Route != nil
 	for _, l := range domain.Limits {
+		if req.Counted != nil && req.Counted(l.Quota) {
+			continue
+		}
 		if l.Reads.JWT { // also if the limit did not apply, because its conditions may read the claims
 			note(l, jwtValue, req.HTTP != nil && req.HTTP.JWT != nil)
 		}
@@ -108,9 +111,10 @@ func (s *supplies) pruneLocked(now limit.Instant) {
 }
 
 // Unsupplied returns the values that limits in force read, and that the recent calls of a front end have all lacked. It has
-// one limit of each policy for each value and front end, in any order.
+// one limit of each policy for each value and front end, in any order. It also has the keys that the traffic contradicts.
 func (o *Observer) Unsupplied() (all []report.Unsupplied) {
 	s, lacking := o.engine.Snapshot(), o.supplies.lacking(o.now())
+	all = o.keys.current(o.now(), s)
 	for i := 0; len(lacking) > 0 && i < len(s.Document.Policies); i++ {
 		p := &s.Document.Policies[i]
 		for key, e := range lacking[policy.Name{Namespace: p.Namespace, Policy: p.Name}] {

@@ -38,6 +38,7 @@ const (
 type Requests struct {
 	now     func() limit.Instant
 	shelves [groups * kinds]shelf
+	samples [groups]allowance
 }
 
 // New returns an empty sample. Now is the enforcer's clock.
@@ -45,6 +46,9 @@ func New(now func() limit.Instant) *Requests {
 	r := &Requests{now: now}
 	for i := range r.shelves {
 		r.shelves[i].room.Store(kept)
+	}
+	for i := range r.samples {
+		r.samples[i].room.Store(kept)
 	}
 	return r
 }
@@ -54,6 +58,12 @@ func New(now func() limit.Instant) *Requests {
 func (r *Requests) Add(frontend string, req *request.Request, ans *request.Answer) bool {
 	s := &r.shelves[shelfOf(req.Domain, ans)]
 	return s.room.Load() > 0 && r.keep(s, frontend, req, ans)
+}
+
+// Sample selects a few requests a second in each group of domains. Unlike Add it does not favour rare outcomes.
+func (r *Requests) Sample(domain string) bool {
+	a := &r.samples[hash(domain)%groups]
+	return a.room.Load() > 0 && a.take()
 }
 
 // keep is the part of Add that few calls need.
@@ -102,14 +112,19 @@ func selects(domain string, seen *inspect.Seen) bool {
 
 // shelf has the latest requests of one kind in one group of domains.
 type shelf struct {
-	room     atomic.Int32 // requests that may be kept now; at or below 0: none
+	allowance
 	next     atomic.Uint32
 	requests [kept]atomic.Pointer[inspect.Seen]
 }
 
+// allowance is a token bucket that reads no clock.
+type allowance struct {
+	room atomic.Int32 // requests that may be kept now; at or below 0: none
+}
+
 // take reports whether one more request may be kept. The first one that leaves room to fill
 // starts the refill.
-func (s *shelf) take() bool {
+func (s *allowance) take() bool {
 	left := s.room.Add(-1)
 	if left == kept-1 {
 		time.AfterFunc(refillEvery, guard.Func(s.refill))
@@ -118,7 +133,7 @@ func (s *shelf) take() bool {
 }
 
 // refill makes room for one more request, and runs again until there is room for all.
-func (s *shelf) refill() {
+func (s *allowance) refill() {
 	for {
 		room := s.room.Load()
 		more := max(0, room) + 1

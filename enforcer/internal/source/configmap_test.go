@@ -97,7 +97,7 @@ func TestTheDocumentOfConfigMapsIsFollowed(t *testing.T) {
 	want("the large document again", large, "")
 
 	future := document(1, 1)
-	future.Version = policy.MaxVersion + 1
+	future.Version = policy.NewestVersion() + 1
 	publish(t, client, future)
 	want("a document of a later version", nil, "upgrade the enforcers")
 

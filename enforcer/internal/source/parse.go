@@ -55,7 +55,7 @@ func (p *parser) parse(ctx context.Context, file string, content []byte) ([]loca
 func (p *parser) document(ctx context.Context, at string, text []byte) ([]located, error) {
 	asJSON, err := toJSON(text)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", at, err)
+		return nil, errors.Join(prefix(at, err), prefix(at, correctSyntax(text)))
 	}
 	if string(asJSON) == "null" {
 		return nil, nil
@@ -65,6 +65,9 @@ func (p *parser) document(ctx context.Context, at string, text []byte) ([]locate
 		return nil, fmt.Errorf("%s: this is not a Kubernetes object: %w", at, err)
 	}
 	found, err := p.object(ctx, at, object)
+	if err != nil && strings.Contains(err.Error(), "must be of type") {
+		err = errors.Join(err, prefix(at, correctValues(text)))
+	}
 	if len(found) > 0 || err != nil { // other objects are skipped
 		if wrong := checkNumbers(text); wrong != nil {
 			return nil, errors.Join(err, prefix(at, wrong))
@@ -147,6 +150,9 @@ func (p *parser) policy(ctx context.Context, at string, object map[string]any) (
 
 // prefix adds the position to an error, or to each of several joined errors.
 func prefix(at string, err error) error {
+	if err == nil {
+		return nil
+	}
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		var errs []error
 		for _, e := range joined.Unwrap() {

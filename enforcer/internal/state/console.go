@@ -15,7 +15,7 @@ const sharedClients = 100
 // directly, so each enforcer contributes only its own usage.
 func (e *Reporter) NewConsole() *console.Console {
 	return console.New(console.Options{
-		State:    func() report.State { return e.stateOf(e.report(), nil) },
+		State:    e.consoleState,
 		Document: e.document,
 		Read:     e.reading,
 		Peers:    func() []console.Peer { return e.consolePeers(e.Engine.Report().Peers) },
@@ -93,4 +93,22 @@ func (e *Reporter) used(c inspect.Client) console.Use {
 	}
 	allowed := charge.Quota.Burst
 	return console.Use{Used: float64(max(0, allowed-reading.Remaining)), Allowed: float64(allowed)}
+}
+
+// consoleState returns the state without the guests' usage. Its warnings include the first of those about limits.
+func (e *Reporter) consoleState() report.State {
+	const most = 8
+	r := e.report()
+	s := e.stateOf(r, nil)
+	var all []string
+	if r.Snapshot != nil {
+		all = r.Snapshot.Warnings()
+	}
+	for i := range s.Unsupplied {
+		all = append(all, s.Unsupplied[i].String())
+	}
+	if s.Warnings = append(s.Warnings, all[:min(len(all), most)]...); len(all) > most {
+		s.Warnings = append(s.Warnings, "more limits have a warning: see the status of their policies, or run kubectl sluice explain")
+	}
+	return s
 }

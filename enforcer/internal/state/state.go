@@ -67,7 +67,7 @@ func (e *Reporter) State(known []string) report.State { return e.stateOf(e.repor
 func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 	now := e.Now()
 	s := report.State{
-		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(), MaxVersion: policy.MaxVersion, Protection: e.Protection,
+		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(), MaxVersion: policy.NewestVersion(), Protection: e.Protection,
 		Ready: e.Ready() == nil, Refused: e.Rejected(), APIServer: e.APIServer.Problem(),
 		Minority: r.Minority, Warnings: e.Observer.Warnings(), Peers: []report.Peer{},
 	}
@@ -105,7 +105,7 @@ func (e *Reporter) storage() *report.Storage {
 
 // Guest describes the enforcer to its host.
 func (e *Reporter) Guest() report.Guest {
-	g := report.Guest{Node: e.Node, Version: e.Version, MaxVersion: policy.MaxVersion, Refused: e.Rejected(), GossipKeys: e.keyNames()}
+	g := report.Guest{Node: e.Node, Version: e.Version, MaxVersion: policy.NewestVersion(), Refused: e.Rejected(), GossipKeys: e.keyNames()}
 	if s := e.Engine.Snapshot(); s != nil {
 		g.Document = s.Digest
 	}

@@ -1259,8 +1259,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               conditions:
-                description: Conditions are Accepted, Programmed, Ready, Moved and
-                  ValuesMissing.
+                description: Conditions are Accepted, Programmed, Ready, Moved, ValuesMissing
+                  and Warning.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

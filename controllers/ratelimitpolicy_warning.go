@@ -1,0 +1,46 @@
+package controllers
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+)
+
+// setWarning returns the condition Warning if the policy has any, and otherwise removes it. The first warning gives the reason.
+func (f *policyFacts) setWarning(conditions *[]metav1.Condition) []metav1.Condition {
+	c, messages := metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue}, []string(nil)
+	add := func(reason, message string) {
+		if message != "" && !slices.Contains(messages, message) {
+			c.Reason, messages = cmp.Or(c.Reason, reason), append(messages, message)
+		}
+	}
+	add(v1alpha1.ReasonSuspectLimit, f.outcome.Mistakes)
+	add(v1alpha1.ReasonTrafficMismatch, enumerate(f.mismatched))
+	if len(f.ancestors) > maxAncestors {
+		add(v1alpha1.ReasonTooManyAncestors, fmt.Sprintf("status.ancestors lists only %d of %d entries: split the policy to see all", maxAncestors, len(f.ancestors)))
+	}
+	for _, a := range listedAncestors(f.ancestors) {
+		add(v1alpha1.ReasonAmbiguousRoute, a.Ambiguous)
+	}
+	if len(messages) == 0 {
+		meta.RemoveStatusCondition(conditions, c.Type)
+		return nil
+	}
+	c.Message = strings.Join(messages, "; ")
+	return []metav1.Condition{c}
+}
+
+// recordWarning writes an event when the condition Warning appears or changes.
+func (r *policyReconciler) recordWarning(policy *v1alpha1.RateLimitPolicy, before *v1alpha1.RateLimitPolicyStatus) {
+	now, was := meta.FindStatusCondition(policy.Status.Conditions, v1alpha1.ConditionWarning), meta.FindStatusCondition(before.Conditions, v1alpha1.ConditionWarning)
+	if now != nil && (was == nil || was.Message != now.Message) {
+		r.events.Eventf(policy, nil, corev1.EventTypeWarning, now.Reason, "Check", "%s", shorten(now.Message, maxEventNote))
+	}
+}

@@ -1,0 +1,105 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/expression"
+)
+
+// This file finds valid limits that cannot do what their author meant. Such limits stay in force, with a warning.
+
+// maxWarnings is the number of warnings that a limit keeps.
+const maxWarnings = 3
+
+// Warnings returns those of all limits. Each begins with the name of its policy.
+func (s *Snapshot) Warnings() (all []string) {
+	for _, l := range s.warned {
+		for _, w := range l.Warnings {
+			all = append(all, l.Quota.Namespace+"/"+l.Quota.Policy+": "+w)
+		}
+	}
+	return all
+}
+
+// mistakesIn returns the value of CompiledLimit.Warnings. At is the field of the limit.
+func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []string) {
+	add := func(field, format string, args ...any) {
+		if len(all) < maxWarnings {
+			all = append(all, at+field+": "+fmt.Sprintf(format, args...))
+		}
+	}
+	for field, e := range out.expressions() {
+		if mistake := e.Mistake(); mistake != nil {
+			add("."+field.String(), "%v", mistake)
+		}
+	}
+	checkConditions(out.When, add)
+	if len(out.Key) > 0 && len(out.KeyLookups()) == 0 && out.Key[0].Mistake() == nil {
+		add(".key", "the key is constant, so all clients share one counter: read a value such as source.address, or remove key")
+	}
+	if out.Reads.Descriptor && len(p.Targets) > 0 {
+		add("", "the limit reads descriptor, which no Gateway sends, so it never applies to the targets: read request.* or source.address")
+	}
+	if cost, err := strconv.ParseInt(l.Cost, 10, 64); err == nil && cost > int64(out.Quota.Burst) && l.Charge != Always && len(l.Overrides) == 0 {
+		add(".cost", "a request costs %d tokens, and a client never has more than %d, so all are denied: raise rate.requests or burst", cost, out.Quota.Burst)
+	}
+	out.overrides.checkReach(add)
+	return all
+}
+
+// warner adds a warning about a field of a limit.
+type warner func(field, format string, args ...any)
+
+func checkConditions(when []*expression.Bool, add warner) {
+	for i, e := range when {
+		field := fmt.Sprintf(".when[%d]", i)
+		if len(e.Lookups()) == 0 && strings.TrimSpace(e.Source()) != "true" {
+			add(field, "the condition reads nothing of a request, so it never changes: remove the quotes around its variable, or the condition")
+		}
+		for j := range i {
+			if text := expression.Contradiction(when[j].Requires(), e.Requires()); text != "" {
+				add(field, "the limit never applies, because all entries of when must hold, and %s: join when[%d] and when[%d] with ||", text, j, i)
+				break
+			}
+		}
+	}
+}
+
+// checkReach finds overrides that no client gets.
+func (o *overrides) checkReach(add warner) {
+	for i := range o.all {
+		field := fmt.Sprintf(".overrides[%d]", i)
+		if at := slices.IndexFunc(o.all[i].parts, pattern.isBadNetwork); at >= 0 {
+			add(field, "%q is no network, so it matches only its own text: write an address and its bits, such as 10.0.0.0/8", o.all[i].parts[at].text)
+		}
+		if first := slices.IndexFunc(o.all[:i], func(earlier override) bool { return earlier.covers(&o.all[i]) }); first >= 0 {
+			add(field, "it never applies, because overrides[%d] matches all its clients, and the first match wins: move it before that one", first)
+		}
+	}
+}
+
+func (p pattern) isBadNetwork() bool {
+	const longest = len("ffff:ffff:ffff:ffff:ffff:ffff:255.255.255.255/1280")
+	address, bits, found := strings.Cut(p.text, "/")
+	if !found || p.network != nil || p.prefix || len(p.text) > longest {
+		return false
+	}
+	_, isAddress := expression.Address(address)
+	return isAddress && strings.Trim(bits, "0123456789.") == "" && !IsNetwork(p.text)
+}
+
+// covers reports whether an override matches all clients of another one.
+func (o *override) covers(other *override) bool {
+	return slices.EqualFunc(o.parts, other.parts, func(p, q pattern) bool {
+		switch {
+		case p.network != nil:
+			return !q.prefix && contains(*p.network, networkOf(q.text))
+		case q.network != nil:
+			return p.prefix && p.text == ""
+		}
+		return p.match(q.text) && (p.prefix || !q.prefix)
+	})
+}

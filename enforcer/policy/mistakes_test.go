@@ -1,0 +1,63 @@
+package policy_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+func TestWarnings(t *testing.T) {
+	key := func(parts ...string) func(*policy.Policy) { return func(p *policy.Policy) { p.Limits[0].Key = parts } }
+	when := func(all ...string) func(*policy.Policy) { return func(p *policy.Policy) { p.Limits[0].When = all } }
+	overrides := func(patterns ...string) func(*policy.Policy) {
+		return func(p *policy.Policy) {
+			for _, pattern := range patterns {
+				p.Limits[0].Overrides = append(p.Limits[0].Overrides, policy.Override{Key: []string{pattern}, Deny: true, Networks: policy.IsNetwork(pattern)})
+			}
+		}
+	}
+	for i, c := range []struct {
+		change func(*policy.Policy)
+		want   string
+	}{
+		{when("true", "request.path == '/a'", "request.method == 'GET'"), ""},
+		{when("request.method == 'post'"), ".when[0]: 1:16: 'post' never matches"},
+		{when("request.path == '/a'", "request.path == '/b'"), ".when[1]: the limit never applies"},
+		{when("'request.method' == 'POST'"), ".when[0]: the condition reads nothing"},
+		{key("'v2'", "source.address"), ""},
+		{key("'all'"), ".key: the key is constant"},
+		{key("request.path", "'source.address'"), ".key[1]: 1:1: 'source.address' is a constant text"},
+		{func(p *policy.Policy) { p.Limits[0].Cost = "10" }, ""},
+		{func(p *policy.Policy) { p.Limits[0].Cost = "11" }, ".cost: a request costs 11 tokens"},
+		{func(p *policy.Policy) {
+			p.Limits[0].Key, p.Targets = []string{"descriptor['a']"}, []policy.Target{{Kind: "Gateway", Name: "public"}}
+		}, ": the limit reads descriptor"},
+		{overrides("ab", "ab*", "a*", "10.1.0.0/16", "10.0.0.0/8", "/a/1", "*"), ""},
+		{overrides("a*", "ab"), ".overrides[1]: it never applies, because overrides[0]"},
+		{overrides("10.0.0.0/8", "10.1.2.3"), ".overrides[1]: it never applies"},
+		{overrides("10.0.0.0/33"), `.overrides[0]: "10.0.0.0/33" is no network`},
+	} {
+		p := plain()
+		c.change(&p)
+		s, err := policy.Compile(policy.New("", []policy.Policy{p}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		size, _ := new(policy.Measurer).Measure(&p)
+		switch got := s.Warnings(); {
+		case c.want == "" && len(got) == 0 && size.Warnings == "":
+		case c.want == "" || len(got) != 1 || got[0] != "shop/web: "+size.Warnings || !strings.HasPrefix(size.Warnings, "spec.limits[0]"+c.want):
+			t.Errorf("row %d has the warnings %q and %q, want %q", i, got, size.Warnings, c.want)
+		}
+	}
+}
+
+func TestInNetworkNeedsNewerEnforcers(t *testing.T) {
+	p := plain()
+	p.Limits[0].When = []string{"source.address.inNetwork('10.0.0.0/8')"}
+	size, err := new(policy.Measurer).Measure(&p)
+	if version, part := p.Needs(size); err != nil || version != 9 || part != "inNetwork()" {
+		t.Errorf("the policy needs version %d for %q; %v", version, part, err)
+	}
+}
