@@ -3,7 +3,9 @@
 package gatewayapi
 
 import (
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"regexp"
 	"slices"
@@ -11,9 +13,14 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
@@ -49,6 +56,9 @@ func TestTraefik(t *testing.T) {
 	w.stage.Say("the status names the filter that a route lacks")
 	w.addMissingFilter()
 
+	w.mistakes()
+	w.generatedRoutes()
+
 	w.stage.Say("the route works without its policy, and the hook is unchanged")
 	version := func() string {
 		return w.kubectl("get", "-n", "shop", "middleware.traefik.io/sluice-cart", "-o", "jsonpath={.metadata.uid}/{.metadata.resourceVersion}")
@@ -62,16 +72,60 @@ func TestTraefik(t *testing.T) {
 		t.Errorf("the Middleware was %s, and is %s", before, after)
 	}
 
-	w.stage.Say("the route needs no enforcer after its Gateway has left the pool")
+	w.disconnect()
+}
+
+// disconnect removes the permission too early, while a user's field is in a hook.
+func (w *world) disconnect() {
+	w.stage.Say("the pool reports a failed disconnect, and afterwards the route needs no enforcer")
+	w.kubectl("delete", "-n", "shop", "rolebinding/sluice-hook-writer")
+	w.must(w.stage.Eventually("the end of the permission", func() error {
+		review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
+			User:               "system:serviceaccount:sluice-system:sluice-manager",
+			ResourceAttributes: &authorizationv1.ResourceAttributes{Namespace: "shop", Verb: "patch", Group: "traefik.io", Resource: "middlewares"},
+		}}
+		if err := w.api.Create(w.t.Context(), review); err != nil || review.Status.Allowed {
+			return fmt.Errorf("the manager may still write: %w", err)
+		}
+		return nil
+	}))
+	w.kubectl("patch", "-n", "shop", "middleware.traefik.io/sluice-cart", "--type=merge", "-p", `{"spec": {"forwardAuth": {"authRequestHeaders": ["Accept"]}}}`)
 	w.kubectl("patch", "-n", "sluice-system", "enforcerpool/default", "--type=json", "-p", `[{"op": "remove", "path": "/spec/gateways"}]`)
+	w.kubectl("wait", "-n", "sluice-system", "enforcerpool/default", "--for=condition=GatewaysDisconnected=False", "--timeout=1m")
+	w.kubectl("create", "-n", "shop", "rolebinding", "sluice-hook-writer", "--clusterrole=sluice-hook-writer", "--serviceaccount=sluice-system:sluice-manager")
 	w.must(w.stage.Eventually("a Middleware without forwardAuth", func() error {
-		if address := w.kubectl("get", "-n", "shop", "middleware.traefik.io/sluice-cart", "-o", "jsonpath={.spec.forwardAuth.address}"); address != "" {
+		if address := w.kubectl("get", "-n", "shop", "middleware.traefik.io/sluice-cart", "-o", "jsonpath={.spec.forwardAuth}"); address != "" {
 			return fmt.Errorf("it asks %s", address)
 		}
 		return nil
 	}))
 	w.enforcer.Kill()
 	w.await(200, "/cart", alice)
+}
+
+// mistakes checks the limits that cannot do what they say, and the denial of a gRPC call.
+func (w *world) mistakes() {
+	w.stage.Say("limits with mistakes are reported, and an unsupported one denies nothing")
+	w.apply("mistakes.yaml")
+	w.ready("mistakes", v1alpha1.ReasonUnsupported)
+	w.must(w.stage.Eventually("warnings about a literal and a key", func() error {
+		w.get("/mistakes")
+		w.get("/mistakes")
+		if text := w.policyCondition("mistakes", v1alpha1.ConditionWarning, v1alpha1.ReasonSuspectLimit).Message; !strings.Contains(text, "'POST'") || !strings.Contains(text, "empty key") {
+			return errors.New(text)
+		}
+		return nil
+	}))
+	w.expect([]int{200, 200, 200}, "/mistakes")
+
+	conn, err := grpc.NewClient("passthrough:///"+w.entrances["edge"], grpc.WithTransportCredentials(insecure.NewCredentials()))
+	w.must(err)
+	for range 2 {
+		_, err = grpc_health_v1.NewHealthClient(conn).Check(w.t.Context(), &grpc_health_v1.HealthCheckRequest{})
+	}
+	if w.must(conn.Close()); status.Code(err) != codes.ResourceExhausted {
+		w.t.Errorf("a denied gRPC call has the error %v", err)
+	}
 }
 
 // addMissingFilter does what the status of a policy tells its user to do.
@@ -92,13 +146,19 @@ func (w *world) addMissingFilter() {
 
 // get sends a request to Traefik. The status is 0 if there is no answer.
 func (w *world) get(path string, headers ...string) (int, http.Header) {
-	req, err := http.NewRequestWithContext(w.t.Context(), http.MethodGet, "http://"+w.traefik+path, nil)
+	return w.send(nil, w.entrances["edge"], path, headers...)
+}
+
+// send is get from one address to another.
+func (w *world) send(from net.IP, to, path string, headers ...string) (int, http.Header) {
+	req, err := http.NewRequestWithContext(w.t.Context(), http.MethodGet, "http://"+to+path, nil)
 	w.must(err)
 	for _, h := range headers {
 		name, value, _ := strings.Cut(h, ": ")
 		req.Header.Set(name, value)
 	}
-	resp, err := (&http.Client{Timeout: time.Minute}).Do(req)
+	req.Host = req.Header.Get("Host")
+	resp, err := (&http.Client{Timeout: time.Minute, Transport: transportFrom(from)}).Do(req)
 	if err != nil {
 		return 0, nil
 	}
@@ -132,13 +192,9 @@ func (w *world) await(want int, path string, headers ...string) {
 // condition waits until a policy has one ancestor, the Gateway, and its condition has a reason.
 func (w *world) condition(policy, kind, reason string) (found *metav1.Condition) {
 	w.t.Helper()
-	scheme := runtime.NewScheme()
-	w.must(v1alpha1.AddToScheme(scheme))
-	api, err := client.New(w.cluster.Config, client.Options{Scheme: scheme})
-	w.must(err)
 	w.must(w.stage.Eventually(kind+" with the reason "+reason, func() error {
 		var p v1alpha1.RateLimitPolicy
-		if err := api.Get(w.t.Context(), client.ObjectKey{Namespace: "shop", Name: policy}, &p); err != nil {
+		if err := w.api.Get(w.t.Context(), client.ObjectKey{Namespace: "shop", Name: policy}, &p); err != nil {
 			return err
 		}
 		if a := p.Status.Ancestors; len(a) == 1 && a[0].AncestorRef.Name == "edge" {

@@ -1,10 +1,14 @@
 package gatewayapi
 
 import (
+	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,9 +17,13 @@ import (
 	"time"
 
 	"github.com/go-logr/logr"
+	authorizationv1 "k8s.io/api/authorization/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 	logf "sigs.k8s.io/controller-runtime/pkg/log"
 
+	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/internal/program"
 )
 
@@ -29,8 +37,12 @@ type world struct {
 	cluster  *envtest.Environment
 	enforcer *program.Enforcer
 	admin    string // path of a kubeconfig with all rights
-	traefik  string // its address
+	api      client.Client
 	app      string // URL of the application
+	clients  int    // that have an address
+
+	// By Gateway: the address of its entry point, and the one that clients call.
+	entryPoints, entrances map[string]string
 }
 
 func start(t *testing.T) *world {
@@ -42,25 +54,55 @@ func start(t *testing.T) *world {
 	if err != nil {
 		t.Fatal("this test needs Traefik 3 in PATH; conda-forge has it")
 	}
-	w := &world{t: t}
+	w := &world{t: t, entryPoints: map[string]string{}}
 	w.stage, err = program.NewStageIn(t.Context(), filepath.Join(programs, "local", "traefik"), t.Output())
 	w.must(err)
 	t.Logf("the logs are in %s", w.stage.Dir)
 	app := httptest.NewServer(http.HandlerFunc(application))
 	t.Cleanup(app.Close)
-	w.app, w.traefik = app.URL, w.freeAddress()
+	w.app = app.URL
+	for _, gateway := range append([]string{"edge"}, gateways...) {
+		w.entryPoints[gateway] = w.freeAddress()
+	}
+	w.entrances = maps.Clone(w.entryPoints)
+	w.entrances["balanced"] = w.startBalancer(w.entryPoints["balanced"])
 
 	w.startCluster()
 	t.Cleanup(w.stage.Kill)
 	w.apply("platform.yaml")
+	w.apply("gateways.yaml")
 	w.startTraefik(traefik)
 	w.startSluice(programs)
 	return w
 }
 
-// application answers 200. At /login it is the user's authentication, which knows alice and locks out mallory.
+// balancerAddress is the address from which the load balancer calls Traefik.
+const balancerAddress = "127.0.0.2"
+
+// startBalancer starts a proxy that appends to X-Forwarded-For, and passes on all other headers. It returns its address.
+func (w *world) startBalancer(backend string) string {
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: backend})
+	proxy.Transport = transportFrom(net.ParseIP(balancerAddress))
+	server := httptest.NewServer(proxy)
+	w.t.Cleanup(server.Close)
+	return server.Listener.Addr().String()
+}
+
+func transportFrom(address net.IP) *http.Transport {
+	return &http.Transport{DialContext: (&net.Dialer{LocalAddr: &net.TCPAddr{IP: address}}).DialContext, DisableKeepAlives: true}
+}
+
+// newClient returns a loopback address that no request has had.
+func (w *world) newClient() net.IP {
+	w.clients++
+	return net.IPv4(127, 1, byte(w.clients>>8), byte(w.clients))
+}
+
+// application answers 200, or 400 without a host. At /login it is the user's authentication, which knows alice and locks out mallory.
 func application(w http.ResponseWriter, r *http.Request) {
 	switch user := r.Header.Get("Authorization"); {
+	case r.Header.Get("X-Forwarded-Host") == "":
+		w.WriteHeader(http.StatusBadRequest)
 	case r.URL.Path != "/login" || user == "alice":
 	case user == "mallory":
 		w.WriteHeader(http.StatusForbidden)
@@ -85,6 +127,10 @@ func (w *world) startCluster() {
 	_, err := w.cluster.Start()
 	w.t.Cleanup(func() { _ = w.cluster.Stop() })
 	w.must(err)
+	scheme := runtime.NewScheme()
+	w.must(errors.Join(v1alpha1.AddToScheme(scheme), authorizationv1.AddToScheme(scheme)))
+	w.api, err = client.New(w.cluster.Config, client.Options{Scheme: scheme})
+	w.must(err)
 	w.admin = filepath.Join(w.stage.Dir, "kubeconfig")
 	w.must(os.WriteFile(w.admin, w.cluster.KubeConfig, 0o600))
 	w.kubectl("apply", "--server-side", "--force-conflicts", "-k", root+"/hack/local/manifests")
@@ -99,9 +145,15 @@ func (w *world) module(dir, path string) string {
 func (w *world) startTraefik(path string) {
 	services := filepath.Join(w.stage.Dir, "services.yaml")
 	w.must(os.WriteFile(services, fmt.Appendf(nil, "http: {services: {app: {loadBalancer: {servers: [{url: %q}]}}}}", w.app), 0o600))
-	_, err := w.stage.Start("traefik", []string{"KUBECONFIG=" + w.admin, "KUBERNETES_SERVICE_HOST="}, path,
-		"--entryPoints.web.address="+w.traefik, "--providers.kubernetesGateway", "--providers.kubernetesCRD", "--providers.file.filename="+services,
-		"--global.checkNewVersion=false", "--log.level=INFO", "--log.noColor")
+	flags := []string{
+		"--providers.kubernetesGateway", "--providers.kubernetesCRD", "--providers.file.filename=" + services, "--providers.providersThrottleDuration=200ms",
+		"--providers.kubernetesGateway.throttleDuration=200ms", "--entryPoints.balanced.forwardedHeaders.trustedIPs=" + balancerAddress,
+		"--global.checkNewVersion=false", "--log.level=INFO", "--log.noColor",
+	}
+	for gateway, address := range w.entryPoints {
+		flags = append(flags, "--entryPoints."+gateway+".address="+address)
+	}
+	_, err := w.stage.Start("traefik", []string{"KUBECONFIG=" + w.admin, "KUBERNETES_SERVICE_HOST="}, path, flags...)
 	w.must(err)
 }
 
@@ -140,9 +192,18 @@ func (w *world) apply(name string) {
 	w.t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", name))
 	w.must(err)
-	_, port, _ := net.SplitHostPort(w.traefik)
+	pairs := []string{"$APP", w.app}
+	for gateway, address := range w.entryPoints {
+		_, port, _ := net.SplitHostPort(address)
+		pairs = append(pairs, "$PORT_"+gateway, port)
+	}
+	w.applyText(name, strings.NewReplacer(pairs...).Replace(string(text)))
+}
+
+func (w *world) applyText(name, text string) {
+	w.t.Helper()
 	path := filepath.Join(w.stage.Dir, name)
-	w.must(os.WriteFile(path, []byte(strings.NewReplacer("$PORT", port, "$APP", w.app).Replace(string(text))), 0o600))
+	w.must(os.WriteFile(path, []byte(text), 0o600))
 	w.kubectl("apply", "--server-side", "-f", path)
 }
 
@@ -153,12 +214,12 @@ func (w *world) kubectl(args ...string) string {
 
 func (w *world) run(name string, args ...string) string {
 	w.t.Helper()
-	var errors strings.Builder
+	var stderr strings.Builder
 	command := exec.CommandContext(w.t.Context(), name, args...)
-	command.Stderr = &errors
+	command.Stderr = &stderr
 	out, err := command.Output()
 	if err != nil {
-		w.t.Fatalf("%s: %v\n%s", command, err, &errors)
+		w.t.Fatalf("%s: %v\n%s", command, err, &stderr)
 	}
 	return strings.TrimSpace(string(out))
 }

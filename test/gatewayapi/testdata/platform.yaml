@@ -9,14 +9,18 @@ kind: Gateway
 metadata: {name: edge, namespace: shop}
 spec:
   gatewayClassName: traefik
-  listeners: [{name: web, protocol: HTTP, port: $PORT}]
+  listeners: [{name: web, protocol: HTTP, port: $PORT_edge}]
 ---
 apiVersion: sluice.dev/v1alpha1
 kind: EnforcerPool
 metadata: {name: default, namespace: sluice-system}
 spec:
   serviceName: default-enforcers
-  gateways: [{namespace: shop, name: edge}]
+  gateways:
+  - {namespace: shop, name: edge}
+  - {namespace: shop, name: direct}
+  - {namespace: shop, name: inner}
+  - {namespace: shop, name: balanced, trustedHops: 1}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
