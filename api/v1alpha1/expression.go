@@ -24,6 +24,9 @@ package v1alpha1
 // its address within its network. descriptor['remote_address'].network(64) does
 // the same.
 //
+// source.address.inNetwork('10.0.0.0/8') tests whether an address is in a network,
+// or in one of a list.
+//
 // descriptor['x'] is the first entry named x. descriptor.values('x') lists
 // all of them. descriptor.keys() lists the names of all entries, in order.
 //

@@ -18,6 +18,15 @@ http:
   middlewares:
     sluice:
       forwardAuth: {address: "http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=2"}
+    balanced:  # use it in place of sluice behind one load balancer
+      chain: {middlewares: [unforged, trusting]}
+    unforged:  # a balancer passes these on from the client
+      headers: {customRequestHeaders: {X-Forwarded-Host: "", X-Forwarded-Method: "", X-Forwarded-Uri: ""}}
+    trusting:
+      forwardAuth:
+        address: http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=3
+        trustForwardHeader: true
+        authResponseHeaders: [X-Forwarded-Host]
     open:  # answers 200 if no enforcer does
       errors: {status: ["500-599"], statusRewrites: {"500-599": 200}, service: ping@internal, query: /}
     again:  # asks another enforcer if there is no connection to the first one

@@ -220,11 +220,13 @@ paths:
       description: |
         It works like /v1/auth/{domain}, with the policies that target the Gateway or the route. The manager writes
         this address into the Middleware of a Traefik route. With /RULE after the name, the policies of that rule apply too.
+        Limits that need claims, the response or a slot are left out. A denial of a gRPC call has `grpc-status`.
       parameters:
       - {name: kind, in: path, required: true, description: The kind of the route., schema: {type: string, enum: [httproute, grpcroute]}}
       - {name: namespace, in: path, required: true, description: The namespace of the route., schema: {type: string}, example: shop}
       - {name: name, in: path, required: true, description: The name of the route., schema: {type: string}, example: cart}
       - {name: gateway, in: query, required: true, description: "The Gateway, as NAMESPACE/NAME.", schema: {type: string}, example: edge/public}
+      - {name: also, in: query, description: "Up to 7 further Gateways whose policies apply too, with commas between them.", schema: {type: string}}
       - *deny
       - *family
       - *hops

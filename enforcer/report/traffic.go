@@ -28,7 +28,10 @@ type Unsupplied struct {
 }
 
 // The values of Unsupplied.Value that are about a key.
-const EmptyKey, ProxyAddress = "key", "source.address"
+const (
+	EmptyKey     = "key"
+	ProxyAddress = "source.address"
+)
 
 // IsAboutKey reports whether the traffic contradicts the key of the limit, whichever front end it came through.
 func (u *Unsupplied) IsAboutKey() bool { return u.Value == EmptyKey || u.Value == ProxyAddress }

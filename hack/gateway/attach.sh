@@ -117,6 +117,17 @@ echo "right: both hostnames of HTTPS are limited"
 until_ok 60 ancestors_are "edge: Accepted=True Enforced=True Programmed=True"
 echo "right: status.ancestors says that each policy is enforced at the Gateway"
 
+k apply -f "$here/attach/listenerset.yaml" >/dev/null
+ready
+until_ok 60 hooked "shop/edge/a shop/edge/a-quic shop/edge/http shop/edge/shop/team/web"
+statuses=$(for client in 192.0.2.{7,7,8,7}; do # no application runs between checks, so an admitted request gets 503
+  curl -s -o /dev/null -w '%{http_code} ' -H "$(as "user-$RANDOM" | tr + ' ')" -H "X-Forwarded-For: 10.0.0.$((RANDOM % 256)), $client" 127.0.0.1:8090
+done)
+[[ $statuses == "503 503 503 429 " ]] || fail "the statuses at the port of a ListenerSet are $statuses"
+echo "right: a ListenerSet has the hook, and trustedHops finds the client behind a load balancer"
+k delete -f "$here/attach/listenerset.yaml" >/dev/null
+until_ok 60 hooked "shop/edge/a shop/edge/a-quic shop/edge/http"
+
 before=$(hook_writes && listener_updates) || fail "the API server or Envoy has no metric about the hook"
 for n in $(seq 100); do k -n shop patch rlp account --type=json -p "[{op: replace, path: /spec/limits/0/rate/requests, value: $((2 + n))}]" >/dev/null; done
 ready

@@ -225,6 +225,23 @@ func TestStorageOnlyComesAndGoes(t *testing.T) {
 	}
 }
 
+// Hooks have no credentials, so one edit would end all limits of the Gateways.
+func TestAPoolWithGatewaysCannotBecomeRestricted(t *testing.T) {
+	pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{Gateways: []v1alpha1.PoolGateway{{Namespace: "edge", Name: "public"}}}}
+	pool.Namespace, pool.Name = "default", "connected"
+	if err := server.Create(t.Context(), pool); err != nil {
+		t.Fatal(err)
+	}
+	pool.Spec.Protection = v1alpha1.ProtectionRestricted
+	if err := server.Update(t.Context(), pool.DeepCopy(), client.DryRunAll); err == nil || !strings.Contains(err.Error(), "or remove gateways") {
+		t.Errorf("with the Gateway: %v, want an error that says what to do", err)
+	}
+	pool.Spec.Gateways = nil
+	if err := server.Update(t.Context(), pool, client.DryRunAll); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestEveryRuleHasAFile checks that each CEL rule in the CRDs has a file in invalid that breaks
 // it. Rules about changes have their own tests.
 func TestEveryRuleHasAFile(t *testing.T) {

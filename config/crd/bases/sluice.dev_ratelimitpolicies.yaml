@@ -295,6 +295,9 @@ spec:
                           its address within its network. descriptor['remote_address'].network(64) does
                           the same.
 
+                          source.address.inNetwork('10.0.0.0/8') tests whether an address is in a network,
+                          or in one of a list.
+
                           descriptor['x'] is the first entry named x. descriptor.values('x') lists
                           all of them. descriptor.keys() lists the names of all entries, in order.
 
@@ -708,6 +711,9 @@ spec:
                           address of an IPv4 client. Use it as a key, because an IPv6 client can change
                           its address within its network. descriptor['remote_address'].network(64) does
                           the same.
+
+                          source.address.inNetwork('10.0.0.0/8') tests whether an address is in a network,
+                          or in one of a list.
 
                           descriptor['x'] is the first entry named x. descriptor.values('x') lists
                           all of them. descriptor.keys() lists the names of all entries, in order.

@@ -4,6 +4,7 @@ kind: Gateway
 metadata: {name: edge, namespace: shop}
 spec:
   gatewayClassName: eg
+  allowedListeners: {namespaces: {from: Same}}
   listeners:
   - {name: http, protocol: HTTP, port: 80}
   - {name: blog, protocol: HTTP, port: 80, hostname: blog.example}
@@ -29,4 +30,4 @@ apiVersion: sluice.dev/v1alpha1
 kind: EnforcerPool
 metadata: {name: default, namespace: sluice-system}
 spec:
-  gateways: [{namespace: shop, name: edge}]
+  gateways: [{namespace: shop, name: edge, trustedHops: 1}]

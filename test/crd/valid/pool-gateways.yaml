@@ -5,3 +5,4 @@ spec:
   gateways:
   - {namespace: edge, name: public}
   - {namespace: edge, name: internal.v2, onFailure: Deny}
+  - {namespace: edge, name: balanced, trustedHops: 1, implementation: Istio}
