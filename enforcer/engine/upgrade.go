@@ -223,7 +223,8 @@ func (e *Engine) endRecordingLocked(now limit.Instant, ends func(limit uint64, v
 	// Nodes get a new policy at different times. So none waits for the owner of the record: each continues with its copy.
 	joined, byCopies := e.gossip.Joined(), !exact && !e.upgrade.mixed
 	for s := range e.records.AllOf(now, func(id uint64) bool { return id == 0 || ends(id, 0) }) {
-		if !s.Owned && !byCopies || !joined && !s.Written || !ends(s.Rule.Limit, s.Rule.Variant) {
+		// A backup does too: its owner's copy of the ledger may have arrived before the policy, and so is in the record.
+		if !s.Owned && !byCopies && (!exact || !s.Kept) || !joined && !s.Written || !ends(s.Rule.Limit, s.Rule.Variant) {
 			continue
 		}
 		id, ref, ok := e.successorLocked(now, s.Key, s.Rule)

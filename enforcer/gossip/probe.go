@@ -48,7 +48,11 @@ func (c *Carrier) Send(to string, frame []byte) {
 
 // Heard notes that a frame of another protocol has arrived from an address.
 func (n *Node) Heard(now limit.Instant, from string) {
-	if p := n.byAddr[from]; p != nil {
+	switch p := n.byAddr[from]; {
+	case p == nil:
+	case !p.heard && p.Revision > 0 && p.State != Unreachable:
+		n.await(now.Add(-probeAfter), p) // the other protocols drop its frames until an answer tells its incarnation
+	default:
 		p.probing = probing{heardAt: now}
 	}
 }

@@ -98,7 +98,7 @@ func (past *pastUsage) state(p *decide.Params, used limit.Amount, now limit.Inst
 		age := oldest - limit.Span(i)
 		used -= expiring
 		switch {
-		case age == subWindows && expiring > 0:
+		case age == subWindows && i == 0:
 			// Part of this sub-window had expired. Debit the whole, of which the same part
 			// expires.
 			expiring = limit.Amount(min(math.Ceil(float64(expiring)*float64(length)/float64(past.subWindowLeft)), float64(p.Burst())))

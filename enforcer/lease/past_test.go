@@ -43,3 +43,17 @@ func TestPastUsageExpiresAtTheNewOwner(t *testing.T) {
 		}
 	})
 }
+
+func TestPastUsageArrivesInTheNextSubWindow(t *testing.T) {
+	p, err := decide.SlidingWindow(20, limit.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	boundary := limit.Instant(limit.Day)
+	sent, arrived := boundary.Add(-2*limit.Millisecond), boundary.Add(3*limit.Millisecond)
+	old := p.Debit(decide.State{}, sent.Add(-800*limit.Millisecond), 2)
+	past := pastUsageOf(&p, old, sent)
+	if got := p.Used(past.state(&p, p.Used(old, sent), arrived), arrived); got != 2 {
+		t.Errorf("%d tokens are used at the new owner, want 2", got)
+	}
+}

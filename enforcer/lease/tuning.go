@@ -107,8 +107,9 @@ const (
 
 	// firstRetry is how long a node waits for an answer before it asks again. The time doubles
 	// with each attempt, up to maxAskInterval. Larger: a lost frame delays requests for longer.
-	// Smaller than a round trip: every Ask is sent twice.
-	firstRetry = 8 * limit.Millisecond
+	// Smaller than a round trip: every Ask is sent twice. Above Interval: one lost frame takes
+	// longer than the 20 ms that Envoy waits by default.
+	firstRetry = Interval
 
 	// maxAttempts is where counting attempts ends: the time has reached maxAskInterval by then.
 	maxAttempts = 8

@@ -12,7 +12,10 @@ import (
 //
 // It skips what the records already contain. A second import would count no token twice, but after a checkpoint
 // it would undo later refunds.
-func (s *Store) importCounts(now limit.Instant) {
+//
+// If the pool has the counts, it has moved them to the records itself. Short sliding windows are left out then: a count
+// does not say when its tokens were used, so they would all stay for another period.
+func (s *Store) importCounts(now limit.Instant, poolHasThem bool) {
 	s.mu.Lock()
 	id, before, clears := s.origin.id, maps.Clone(s.origin.imported), s.clears
 	s.mu.Unlock()
@@ -29,7 +32,9 @@ func (s *Store) importCounts(now limit.Instant) {
 			rules[meter] = rule
 		}
 		if rule != nil {
-			c.importTo(s.engine.Records(), now, k, rule, id)
+			if !poolHasThem || !rule.Params.Slides() || rule.Params.Per() > limit.Minute {
+				c.importTo(s.engine.Records(), now, k, rule, id)
+			}
 			after[c.Limit], imported = max(after[c.Limit], c.At), imported+1
 		}
 	}

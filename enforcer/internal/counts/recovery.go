@@ -164,7 +164,7 @@ func (r *Recovery) noteGeneration() bool {
 func (r *Recovery) migrate(now limit.Instant) {
 	if recording, changes := r.Engine.Recording(); recording && changes != r.imports {
 		r.drain(now)
-		r.Store.importCounts(now)
+		r.Store.importCounts(now, r.phase == Steady)
 		r.imports = changes
 	}
 }

@@ -91,13 +91,14 @@ func (v *view) mayComeNear() bool {
 // there. So nodes predict such a client only if it requests too much, or if its bucket has ample room.
 func (v *view) predicts() bool {
 	r, requested := v.rule, &v.requested
-	isSlow := r.rate <= requested.tokensOfRequests(slowLimitRequests)
 	hasRoom := r.refill && !v.near && (!v.soon || r.burst > r.tokens(ampleBurst))
-	if !isSlow || hasRoom || v.now < v.contendedUntil {
+	if !v.isSlow() || hasRoom || v.now < v.contendedUntil {
 		return true
 	}
 	return requested.hasRequests(overloadRequests) && requested.rate(v.now)+v.othersDemand > clearOverload*r.rate
 }
+
+func (v *view) isSlow() bool { return v.rule.rate <= v.requested.tokensOfRequests(slowLimitRequests) }
 
 // activeNodes returns how many nodes use the counter: all nodes, until the owner has answered.
 func (v *view) activeNodes() float64 {

@@ -31,7 +31,14 @@ func (c *Counter) Due(now limit.Instant) bool {
 	if !v.predicts() {
 		return v.isForecastWrong() || v.reported.active() && now.Sub(v.reported.At) >= heartbeat
 	}
-	return v.isForecastWrong() || v.soon && v.isDemandWrong() || v.isHeartbeatDue()
+	return v.isForecastWrong() || v.soon && v.isDemandWrong() || v.isHeartbeatDue() || v.mayHaveDrifted()
+}
+
+// mayHaveDrifted reports whether the node has used so much since its last report that the owner should compare their levels.
+// A forecast follows the level, so a node whose level is too high finds nothing wrong with its forecast. For a
+// fast limit, the error until the next heartbeat is too small to matter.
+func (v *view) mayHaveDrifted() bool {
+	return v.near && v.rule.refill && v.isSlow() && float64(v.used-v.reported.Used) >= max(driftTime*v.rule.rate, v.rule.tokens(driftTokens))
 }
 
 // reportingTime returns how long the node keeps reporting after it used up its allowance.

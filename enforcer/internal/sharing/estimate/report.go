@@ -40,7 +40,7 @@ type Report struct {
 	HandOver bool
 
 	// Window is that of Level if Register is set. Otherwise it has the time of the last token. A first or
-	// repeated report has all tokens that the node has admitted in the window.
+	// repeated report, or one near the limit, has all tokens that the node has admitted in the window.
 	Window Window
 
 	// Copies of Generation, Used and Unreported for users of package share. Enforcers ignore them.
@@ -63,6 +63,9 @@ func (c *Counter) Report(now limit.Instant) Report {
 	}
 	if v.used > v.reported.Used && !v.rule.refill && !v.reported.active() {
 		rep.Window.At = v.admittedAt
+		if v.near && c.Params.Slides() { // it may overtake the repetition of a lost report
+			rep.Window = windowOf(c.Params, v.own, v.admittedAt)
+		}
 	}
 	if (!v.ownerAnswered || v.mustReport) && !v.reported.active() { // the tokens that the owner lacks may be old
 		if own := windowOf(c.Params, v.own, now); own.State != [3]uint64{} {

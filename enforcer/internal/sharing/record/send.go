@@ -54,8 +54,9 @@ type sentFrame struct {
 // record out of its way.
 type scan struct {
 	wanted  *pool.Partitions // the peer needs all records of these
-	told    bool             // and those that their owner has sent to all nodes
+	told    *pool.Partitions // and of these, those that their owner has sent to all nodes
 	fresh   bool             // the peer has just become reachable
+	since   limit.Instant    // when it did
 	running bool
 
 	shard, left int // left is -1 before the shard's first record
@@ -215,7 +216,7 @@ func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 			s.left = len(sh.list)
 		}
 		for ; s.left > 0 && budget > 0 && len(p.unacked) < scanWindow; s.left, budget = s.left-1, budget-1 {
-			if r := sh.list[s.left-1]; len(r.rows) > 0 && (s.wanted.Has(ring.Partition(r.key)) || s.told && v.owns(r.key) && n.concernsAll(now, r)) {
+			if r := sh.list[s.left-1]; len(r.rows) > 0 && (s.wanted.Has(ring.Partition(r.key)) || s.told.Has(ring.Partition(r.key)) && v.owns(r.key) && n.concernsAll(now, r)) {
 				n.deliver(now, sh, p, delivery{record: r}, out)
 			}
 		}
@@ -224,7 +225,7 @@ func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 			s.shard, s.left = s.shard+1, -1
 		}
 		if s.shard == Parts {
-			*s.wanted, s.told, s.running = pool.Partitions{}, false, false
+			*s.wanted, *s.told, s.running = pool.Partitions{}, pool.Partitions{}, false
 		}
 	}
 }

@@ -100,6 +100,7 @@ type Summary struct {
 	Changed limit.Instant // about the time of the last request
 	Rows    int
 	Owned   bool // this node is the owner
+	Kept    bool // it is the owner or the backup
 	Written bool // it has a cell of this process
 }
 
@@ -134,7 +135,7 @@ func (n *Node) summarize(now limit.Instant, sh *shard, wanted func(uint64) bool,
 		}
 		if l := n.read(now, r); l.rule != nil && l.rule.Params.IdleAt(l.state) > now {
 			written := slices.ContainsFunc(r.rows, func(c row) bool { return c.own })
-			out = append(out, Summary{Written: written, Key: r.key, Rule: l.rule, State: l.state, Changed: l.at, Rows: len(r.rows), Owned: v.owns(r.key)})
+			out = append(out, Summary{Written: written, Key: r.key, Rule: l.rule, State: l.state, Changed: l.at, Rows: len(r.rows), Owned: v.owns(r.key), Kept: v.keeps(r.key)})
 		}
 	}
 	return out

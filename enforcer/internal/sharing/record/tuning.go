@@ -139,6 +139,10 @@ const (
 	// then their keepers have written them to disk.
 	stableTime = 10 * limit.Second
 
+	// formingTime is how long the views of enforcers that start together may differ. Larger: a new peer
+	// gets more records twice. Smaller: it may lack a ban.
+	formingTime = 3 * limit.Second
+
 	// sweepTime is the time in which the sweep visits all records.
 	sweepTime = 10 * limit.Second
 

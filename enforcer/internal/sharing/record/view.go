@@ -53,7 +53,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		if !m.Reachable {
 			continue
 		}
-		p := &peer{queued: map[*record]int{}, scan: scan{wanted: new(pool.Partitions), told: true, fresh: true}}
+		p := &peer{queued: map[*record]int{}, scan: scan{wanted: new(pool.Partitions), told: allPartitions(), fresh: true, since: now}}
 		if i := slices.IndexFunc(oldPeers, func(o *peer) bool { return o.Number == m.Number }); i >= 0 {
 			p = oldPeers[i]
 		}
@@ -66,6 +66,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		next.complete = old.complete
 	} else {
 		n.planHandOvers(old, next, stayComplete)
+		n.greetAgain(now, old, next)
 	}
 	n.greetFreshPeers()
 	n.view.Store(next)
@@ -113,6 +114,23 @@ func (n *Node) greetFreshPeers() {
 		if p.scan.fresh {
 			p.scan.fresh = false
 			p.scan.restart()
+		}
+	}
+}
+
+// greetAgain repeats the greeting of new peers for the partitions that this node has gained. While a pool forms, each
+// enforcer may meet a peer in a view in which another one owns a record, so none would send it.
+func (n *Node) greetAgain(now limit.Instant, old, next *view) {
+	for _, p := range n.peers {
+		if p.scan.fresh || now.Sub(p.scan.since) > formingTime {
+			continue
+		}
+		for i := range ring.Partitions {
+			before, _ := old.table.At(uint16(i))
+			if after, _ := next.table.At(uint16(i)); after == self && before != self {
+				p.scan.told.Add(uint16(i))
+				p.scan.restart()
+			}
 		}
 	}
 }

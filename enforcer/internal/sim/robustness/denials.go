@@ -47,14 +47,17 @@ func (h *History) wronglyRefused(c *client) []*Call {
 }
 
 func (h *History) isFalseDenial(c *Call) bool {
-	switch l := h.Script.Limits[c.Limits[0]]; {
+	l := h.Script.Limits[c.Limits[0]]
+	a := &account{History: h, Limit: l, clients: []*client{c.client}, calls: c.client.calls}
+	switch {
 	case c.Outcome != Denied:
 		return c.Outcome == Unavailable && !h.mayLackOwner(c)
-	case l.Algorithm == policy.SlidingWindow && h.replays(l, c):
+	case l.Pace > 0 && c.client.name != "honest" && l.Algorithm == policy.SlidingWindow && h.replays(l, c):
 		return false
 	case c.client.paced && l.Kind == Rate:
-		a := &account{History: h, Limit: l, clients: []*client{c.client}, calls: c.client.calls}
 		return !a.followsBurst(c) && !a.isNearLimit(c)
+	case l.Kind == FairRate:
+		return !a.followsBurst(c)
 	}
 	return true
 }

@@ -39,7 +39,7 @@ func (h *History) mayBeLost(reserve *Call, by time.Duration) bool {
 		case e.stopsAll() && h.Script.stores() && e.Volume == "" && !e.missesDatabase():
 			return e.widen(stored, aftermath).overlaps(reserve.Interval)
 		}
-		return e.losesBoth() && e.Kind != Split || e.crashes() && e.effect().overlaps(reserve.Interval) && slices.Contains(e.Nodes, reserve.Node)
+		return e.losesBoth() || e.crashes() && e.effect().overlaps(reserve.Interval) && slices.Contains(e.Nodes, reserve.Node)
 	})
 }
 
@@ -119,9 +119,12 @@ func (a *account) checkStarvation() string {
 	const maxDenials = 10
 	denials := 0
 	for _, c := range a.calls {
+		disturbs := func(e Event) bool { // the slots of an old volume stay in use until their timeout
+			return !e.planned() && e.effect().overlaps(c.Interval) || e.Volume != "" && e.From < c.To
+		}
 		switch {
 		case c.Client != starving || c.Op != Reserve:
-		case c.Outcome != Denied || slices.ContainsFunc(a.Events, func(e Event) bool { return !e.planned() && e.effect().overlaps(c.Interval) }):
+		case c.Outcome != Denied || slices.ContainsFunc(a.Events, disturbs):
 			denials = 0
 		case denials == maxDenials:
 			return fmt.Sprintf("denied client %s more than %d times in a row, until %v", starving, maxDenials, c.To)
