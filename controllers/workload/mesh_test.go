@@ -20,7 +20,7 @@ func TestGossipBypassesTheServiceMesh(t *testing.T) {
 		before := maps.Clone(c.own)
 		pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceMesh: c.mesh, PodAnnotations: c.own}}
 		if got := (Input{Pool: pool}).podTemplate().Annotations; !maps.Equal(got, c.want) || !maps.Equal(c.own, before) {
-			t.Errorf("%s: annotations %v, want %v; those of the pool are %v", name, got, c.want, c.own)
+			t.Errorf("%s: the pods have the annotations %v, want %v; the pool now has %v", name, got, c.want, c.own)
 		}
 	}
 }

@@ -58,8 +58,9 @@ func (s *standalone) stillCounting(now limit.Instant) limit.Amount {
 	switch p := s.limit; {
 	case p.Algorithm() == decide.Bucket: // the other nodes have used a part of the refill
 		return max(p.Used(s.whole, now), s.params.Burst())
-	case p.Algorithm() == decide.Sliding && p.Per() <= slowPeriod: // the owner would keep them for a whole period
-		return p.Used(s.whole, now.Add(p.Per()-p.Per()/freshPart))
+	case p.Algorithm() == decide.Sliding && p.Per() <= slowPeriod: // the owner puts them into the present sub-window
+		length, left := subWindow(p, now)
+		return p.Used(s.whole, now.Add(left+(subWindows-1)*length))
 	}
 	return s.limit.Used(s.whole, now)
 }

@@ -177,10 +177,6 @@ const (
 // quota again. Smaller ones: more requests are refused while an owner is replaced.
 const maxShareTime, maxSharePart = limit.Minute, 100
 
-// freshPart: of a short sliding window, a node reports the tokens that it has admitted standalone in the last 1/8 of the period.
-// Larger: more of them never count. Smaller: they count so late that a client within its limit is denied.
-const freshPart = 8
-
 // Changes of the owner.
 const (
 	// earlyCopyTTL is how long a node keeps a copy although its view has another backup. Larger:

@@ -235,12 +235,15 @@ func (a *account) withoutOwner(e *Event, size, refill float64) float64 {
 
 // overcharge returns how many tokens Gossip may have predicted because of an event, although no client used them.
 func (a *account) overcharge(e *Event) float64 {
-	if a.isExact() || e.planned() {
+	if a.isExact() || e.planned() && e.Kind != Overrides {
 		return 0
 	}
 	peak := 0.0 // tokens in the busiest second
 	for t := e.From - time.Second; t < e.effect().To; t += time.Second / 2 {
 		peak = max(peak, a.sum(Interval{t, t + time.Second}, nil))
+	}
+	if e.Kind == Overrides { // nodes with the old policy predict the usage of those with records
+		return peak * policyDelay.Seconds()
 	}
 	return peak * prediction.Seconds()
 }
