@@ -55,7 +55,7 @@ func newGatewayWatches(client dynamic.Interface, log logr.Logger, changed func()
 	w.markUsed = sync.OnceFunc(func() { close(w.used) })
 	for kind, resource := range hookResources {
 		w.hooks[kind] = newOptionalKind(resource, attach.HookOf, log, changed)
-		if kind != hook.MiddlewareKind.Kind { // those of users can contain a hook, or change the request before it
+		if kind != hook.MiddlewareKind.Kind { // a user's Middleware can contain a hook, or change the request before it
 			w.hooks[kind].selector = attach.LabelManagedBy + "=" + attach.Manager
 		}
 	}

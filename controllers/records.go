@@ -41,8 +41,8 @@ func (known recordsByVersion) update(published *publication) recordsByVersion {
 	return next
 }
 
-// recordsOff reports whether an old node keeps a pool from recording. Enforcers of release 0.3 do not say so, so it
-// tells the release of each node from the newest version of documents that the node reads.
+// recordsOff reports whether an old node keeps a pool from recording. Enforcers of release 0.3 do not report that, so the
+// newest version of documents that a node reads stands for its release.
 func recordsOff(states map[string]*report.State) bool {
 	const versionOf02 = 5
 	for _, s := range states {

@@ -29,8 +29,8 @@ const (
 	// Reasons for True: PoolChanged.
 	ConditionMoved = "Moved"
 
-	// ConditionWarning says that a policy is in force, but probably does not do
-	// what its author meant. The message names each limit and the remedy. The
+	// ConditionWarning says that a policy is in force, but probably has a
+	// mistake. The message names each limit and the remedy. The
 	// condition is absent otherwise. Ready does not depend on it.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,

@@ -181,9 +181,9 @@ const (
 	// value that the policy reads, or the rule calls the enforcers twice.
 	ReasonFilterOrder = "FilterOrder"
 
-	// ReasonAmbiguousRoute: enforcers cannot tell some requests of the target from
-	// those of another route or Gateway, or a route's own Middleware may change
-	// what the policy reads. The message says what follows.
+	// ReasonAmbiguousRoute: enforcers cannot tell whether some requests belong to
+	// the target, or a route's own Middleware may change a value that the policy
+	// reads. The message has the consequence.
 	ReasonAmbiguousRoute = "AmbiguousRoute"
 
 	// ReasonTooManyAncestors: status.ancestors has no room for all Gateways of the

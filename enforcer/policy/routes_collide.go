@@ -92,7 +92,7 @@ func possible(candidates []candidate, path string) (rules []rule) {
 	return rules
 }
 
-// applying returns those of the possible rules whose policies apply. In doubt between namespaces there are none, because no
+// applying returns the possible rules whose policies apply. It returns none if they are in several namespaces, because no
 // policy may limit another namespace. The documents of release 0.3 have no matches, and keep their meaning.
 func applying(possible []rule) []rule {
 	if slices.ContainsFunc(possible, func(r rule) bool { return r.route.Matches != nil && r.route.Namespace != possible[0].route.Namespace }) {

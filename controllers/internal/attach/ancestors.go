@@ -22,7 +22,7 @@ type Ancestor struct {
 
 	Hook      string           // describes the hook that is in place
 	Ambiguous string           // which requests the enforcers confuse, or ""
-	Needs     string           // what only enforcers of policy.HookVersion can do for the targets, or ""
+	Needs     string           // the feature for which the targets need enforcers of policy.HookVersion, or ""
 	Traffic   []report.Traffic // the entry in the report of an enforcer, after a request for each target
 }
 
