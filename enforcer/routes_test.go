@@ -23,7 +23,9 @@ kind: RateLimitPolicy
 metadata: {name: cart, namespace: shop}
 spec:
   targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: cart}]
-  limits: [{name: per-user, key: ["jwt['sub']"], rate: {requests: 2, per: 24h}, sharing: Local}]
+  limits:
+  - {name: all, rate: {requests: 2, per: 24h}, sharing: Local}
+  - {name: per-user, key: ["jwt['sub']"], rate: {requests: 1, per: 24h}, sharing: Local} # forward auth has no claims
 `
 
 // A guest enforces policies with targets. Its host reports its traffic, also in the short state.
@@ -55,7 +57,7 @@ func TestRoutesFromFilesAtAGuest(t *testing.T) {
 	host.eventually("the host reports the traffic and the missing claims", func() error {
 		var s report.State
 		err := host.get("/v1/state?"+report.Known+"="+full.Document.Digest, &s)
-		if err == nil && (s.Policies != nil || !slices.Equal(s.Traffic, want) || len(s.Unsupplied) != 1 || s.Unsupplied[0].Value != "jwt") {
+		if err == nil && (s.Policies != nil || !slices.Equal(s.Traffic, want) || len(s.Unsupplied) != 1 || s.Unsupplied[0].Limit != "per-user") {
 			err = fmt.Errorf("the state is %+v", s)
 		}
 		return err

@@ -20,6 +20,7 @@ const replayOutput = `Read 4 requests (combined) from 2026-03-14 10:00:00 to 202
 
 Warning: 1 of 5 lines could not be read.
   access.log:5: the line has no known format: nonsense
+Warning: Most requests name another client in X-Forwarded-For. If they came through your load balancer or CDN, set --trusted-hops to the number of proxies in front of the one that wrote the log.
 
 LIMIT             RATE       REQUESTS   DENIED      CLIENTS   DENIED CLIENTS
 web/per-address   3 per 1s   4          1 (25.0%)   1         1 (100%)

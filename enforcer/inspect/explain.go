@@ -132,7 +132,7 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 }
 
 func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
-	out := Finding{Name: nameOf(f.Limit.Quota), Missing: f.Missing, Shadow: f.Limit.Shadow(), Warnings: f.Limit.Warnings}
+	out := Finding{Name: nameOf(f.Limit.Quota), Missing: f.Missing, Shadow: f.Limit.Shadow(), Warnings: f.Limit.Warnings()}
 	if f.Descriptor != match.AllDescriptors {
 		out.Descriptor = &f.Descriptor
 	}

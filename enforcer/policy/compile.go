@@ -144,9 +144,9 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	c.overrides(f, field, out, p, l)
 	c.markResponseCost(out)
 	markBeyondForwardAuth(out)
-	out.Work, out.Warnings = out.work(), mistakesIn(field, out, p, l)
-	if len(out.Warnings) > 0 {
-		c.snapshot.warned = append(c.snapshot.warned, out)
+	out.Work = out.work()
+	if warnings := mistakesIn(field, out, p, l); len(warnings) > 0 {
+		out.warnings, c.snapshot.warned = &warnings, append(c.snapshot.warned, out)
 	}
 	return out
 }

@@ -17,14 +17,22 @@ const maxWarnings = 3
 // Warnings returns those of all limits. Each begins with the name of its policy.
 func (s *Snapshot) Warnings() (all []string) {
 	for _, l := range s.warned {
-		for _, w := range l.Warnings {
+		for _, w := range l.Warnings() {
 			all = append(all, l.Quota.Namespace+"/"+l.Quota.Policy+": "+w)
 		}
 	}
 	return all
 }
 
-// mistakesIn returns the value of CompiledLimit.Warnings. At is the field of the limit.
+// Warnings say why the limit cannot do what it says, and what to write instead. Each begins with its field.
+func (l *CompiledLimit) Warnings() []string {
+	if l.warnings == nil {
+		return nil
+	}
+	return *l.warnings
+}
+
+// mistakesIn returns the warnings of a limit. At is the field of the limit.
 func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []string) {
 	add := func(field, format string, args ...any) {
 		if len(all) < maxWarnings {

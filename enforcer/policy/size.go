@@ -94,7 +94,7 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 	counted, selected := map[any]bool{}, map[string]int64{}
 	var warnings []string
 	for i, l := range c.snapshot.domains[p.Domain].Limits {
-		warnings = append(warnings, l.Warnings...)
+		warnings = append(warnings, l.Warnings()...)
 		cost := s.addLimit(l, i, counted)
 		if len(p.Targets) > 0 {
 			s.Memory += int64(len(p.Targets)) * (memberBytes + l.indexMemory() + lookupBytes*int64(len(l.Lookups())))
@@ -129,7 +129,7 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 			s.Memory += 2 * int64(len(p.text)) // the key in the map, and what the allocator adds to both
 		}
 	}
-	for _, w := range l.Warnings {
+	for _, w := range l.Warnings() {
 		s.Memory += partBytes + 2*int64(len(w)) // the expression has the text too
 	}
 	s.Memory += l.indexMemory()

@@ -203,8 +203,7 @@ type CompiledLimit struct {
 	// Work is what it costs to check a request against the limit, apart from what an expression.Budget counts.
 	Work expression.Cost
 
-	// Warnings say why the limit cannot do what it says, and what to write instead. Each begins with its field.
-	Warnings []string
+	warnings *[]string // usually nil; a slice would add to the memory of every limit
 
 	overrides overrides
 }

@@ -20,7 +20,7 @@ type Unsupplied struct {
 	Policy    string `json:"policy"`
 	Limit     string `json:"limit"`
 
-	Value    string `json:"value"`    // jwt, route, route.rule, response or usage; or EmptyKey or ProxyAddress
+	Value    string `json:"value"`    // jwt, route, route.rule, response, usage, or limit if it is skipped; or EmptyKey or ProxyAddress
 	Frontend string `json:"frontend"` // as in the label frontend of metrics; empty for a key
 
 	// Message describes the effect and the remedy to the author of the policy. It names the limit.

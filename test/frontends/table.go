@@ -56,7 +56,7 @@ var table = []row{
 	}},
 	{"other repeated headers pass", (*trial).repeatsPass, [columns]string{yes, yes, yes, yes, yes, yes, yes}},
 	{"`source.address` is the client behind a trusted proxy, and cannot be forged", (*trial).trustedHops, [columns]string{
-		"Envoy decides: it sends descriptors", "yes, with Envoy's `xff_num_trusted_hops`", "yes, with `hops`", "the caller sends the address", "yes, with Envoy's `xff_num_trusted_hops`",
+		"Envoy decides: it sends descriptors", "yes, with `trustedHops`", "yes, with `hops`", "the caller sends the address", "yes, with Envoy's `xff_num_trusted_hops`",
 		"yes, with `Options.TrustedHops`", "yes, with `Options.TrustedHops`",
 	}},
 	{"a request has a slot until it ends", (*trial).slotUntilEnd, [columns]string{

@@ -23,6 +23,7 @@ const (
 	ruleValue     = "route.rule"
 	responseValue = "response"
 	usageValue    = "usage"
+	skippedValue  = "limit" // the front end lacks a value that the whole limit needs
 )
 
 // supplies notes which values the calls of each front end have had for each policy. It is safe for concurrent use. The zero
@@ -61,6 +62,9 @@ func (s *supplies) add(now limit.Instant, frontend string, domain *policy.Domain
 	hasRoute := req.HTTP != nil && req.HTTP.Route != nil
 	for _, l := range domain.Limits {
 		if req.Counted != nil && req.Counted(l.Quota) {
+			if !readsResponses(frontend) { // otherwise it has counted the request before a redirect
+				note(l, skippedValue, false)
+			}
 			continue
 		}
 		if l.Reads.JWT { // also if the limit did not apply, because its conditions may read the claims
@@ -150,6 +154,8 @@ func stillLacks(l *policy.CompiledLimit, value string, e supply) bool {
 	switch value {
 	case jwtValue:
 		return l.Reads.JWT
+	case skippedValue:
+		return l.Quota.BeyondForwardAuth
 	case routeValue:
 		return l.Reads.Route
 	case ruleValue:
@@ -167,6 +173,9 @@ func unsuppliedText(key supplyKey, e supply) string {
 		"envoy": "calls of the Envoy module", "extproc": "calls of ext_proc",
 	}[key.frontend]
 	switch {
+	case key.value == skippedValue:
+		return fmt.Sprintf("limit %s needs verified claims, the response or the end of the request, so it does not apply to routes that use forward auth: "+
+			"use ext_proc or the Envoy module, or read a header that your authentication sets", e.limit)
 	case key.value == jwtValue && readsResponses(key.frontend):
 		return fmt.Sprintf("limit %s reads jwt, but its %s have had no verified claims, so all clients look alike: let Envoy verify tokens before it asks Sluice", e.limit, calls)
 	case key.value == ruleValue:
