@@ -119,9 +119,13 @@ SIMULATIONS := ./enforcer/gossip ./enforcer/internal/sim ./enforcer/internal/sim
 MEASUREMENTS := ./enforcer/account ./enforcer/engine ./enforcer/lease
 
 .PHONY: test-all
-test-all: test kube ## Also run the long tests, those with a real API server or database, and the race detector; needs a C compiler and PostgreSQL
+test-all: test test-simulations kube ## Also run the long tests, those with a real API server or database, and the race detector; needs a C compiler and PostgreSQL
 	@KUBEBUILDER_ASSETS="$(ASSETS)" CGO_ENABLED=1 $(GOTEST) -race -timeout 20m ./test/integration $(call except,$(SIMULATIONS) $(PROGRAMS) ./test/exports ./test/integration)
-	$(GOTEST) -timeout 20m $(PARALLEL) $(PROGRAMS) $(SIMULATIONS) $(MEASUREMENTS)
+	$(GOTEST) -timeout 20m $(PARALLEL) $(PROGRAMS) $(MEASUREMENTS)
+
+.PHONY: test-simulations
+test-simulations:
+	$(GOTEST) -timeout 30m $(SIMULATIONS)
 
 .PHONY: ci
 ci: ## Run the checks of each change, as .ci/run does; JOB=NAME selects some
