@@ -234,7 +234,15 @@ paths:
       - *forwardedMethod
       - *forwardedHost
       - *forwardedUri
-      responses: *authResponses
+      responses:
+        <<: *authResponses
+        "200":
+          description: The request is admitted, or no limit applies. The body is empty.
+          headers:
+            <<: *quota
+            X-Forwarded-Host:
+              description: The host of the request. A hook with trusted hops copies it to the request for the backend.
+              schema: {type: string}
 
   /json:
     post:
