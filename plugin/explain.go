@@ -94,7 +94,22 @@ func explanationText(e *inspect.Explanation) string {
 		fmt.Fprintln(&out)
 	}
 	fmt.Fprintf(&out, "%d of %d limits of %s apply.\n", applying, len(e.Limits), domainText(e.Domain))
-	return out.String() + hiddenText(e.Hidden) + morePolicies(e)
+	return out.String() + skippedText(e) + hiddenText(e.Hidden) + morePolicies(e)
+}
+
+// skippedText names the limits of a Gateway or route that forward auth cannot enforce. An enforcer does not know which
+// implementation a Gateway has.
+func skippedText(e *inspect.Explanation) string {
+	var names []string
+	for i := range e.Limits {
+		if f := &e.Limits[i]; f.BeyondForwardAuth {
+			names = append(names, f.Name.String())
+		}
+	}
+	if len(names) == 0 || !request.IsRouteDomain(e.Domain) {
+		return ""
+	}
+	return fmt.Sprintf("Traefik reports no claims or responses, so its Gateways skip %s.\n", strings.Join(names, ", "))
 }
 
 // morePolicies says how to see policies that the question has not selected, if there may be any.

@@ -72,10 +72,12 @@ shop/failures/ban applies
   records  yes, because it has a ban
 
 3 of 3 limits of rule login of HTTPRoute shop/cart at Gateway edge/public apply.
+Traefik reports no claims or responses, so its Gateways skip shop/cart/per-user, shop/failures/ban.
 `)
 }
 
 func TestSelectingATargetInFiles(t *testing.T) {
+	const skipped = "Traefik reports no claims or responses, so its Gateways skip shop/cart/per-user.\n"
 	path, twoGateways := files(t, attached), files(t, strings.Replace(attached, "kind: GRPCRoute, name: pay", "kind: Gateway, name: own", 1))
 	for _, c := range []struct {
 		namespace string
@@ -83,8 +85,8 @@ func TestSelectingATargetInFiles(t *testing.T) {
 		files     string
 		want      string // the end of the output, or a part of the error
 	}{
-		{"", about("HTTPRoutes.gateway.networking.k8s.io/cart", ""), path, "at Gateway edge/public apply.\nRules with further policies: login. To see them, ask for httproute/cart/login.\n"},
-		{"", about("grpcroute/pay", "inner"), path, "1 of 1 limits of GRPCRoute shop/pay at Gateway shop/inner apply.\n"},
+		{"", about("HTTPRoutes.gateway.networking.k8s.io/cart", ""), path, "at Gateway edge/public apply.\n" + skipped + "Rules with further policies: login. To see them, ask for httproute/cart/login.\n"},
+		{"", about("grpcroute/pay", "inner"), path, "1 of 1 limits of GRPCRoute shop/pay at Gateway shop/inner apply.\n" + skipped},
 		{"", about("gateway/public", ""), path, "1 of 1 limits of Gateway edge/public apply.\n"},
 		{"bank", about("httproute/cart", ""), path, "1 of 1 limits of HTTPRoute bank/cart at Gateway edge/public apply.\n"},
 		{"", plugin.Question{Policy: "cart"}, path, "To see all policies that apply to a target, ask for httproute/cart.\n"},

@@ -51,6 +51,9 @@ type Finding struct {
 	// AfterResponse means that CostFrom reads the response. Cost is then 0, because it is not known yet.
 	AfterResponse bool `json:"afterResponse,omitempty"`
 
+	// BeyondForwardAuth means that the limit needs verified claims, the response, or the end of the request.
+	BeyondForwardAuth bool `json:"beyondForwardAuth,omitempty"`
+
 	// These are the fields of the limit and its rate with the same names.
 	Ban      string `json:"ban,omitempty"`
 	Strict   bool   `json:"strict,omitempty"`
@@ -144,6 +147,7 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 	}
 	if c := f.Charge; c != nil {
 		out.Applies, out.Rate, out.Cost = true, RateOf(c.Quota), int64(c.Cost)
+		out.BeyondForwardAuth = c.Quota.BeyondForwardAuth
 		out.setOptions(&s.Meters[f.Limit.Meter])
 		if f.Slot != nil {
 			out.Slot = &Part{f.Slot.Source, f.Slot.Value, text(f.Slot.Err)}
