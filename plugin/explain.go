@@ -103,7 +103,7 @@ func skippedText(e *inspect.Explanation) string {
 	var names []string
 	for i := range e.Limits {
 		if f := &e.Limits[i]; f.BeyondForwardAuth {
-			names = append(names, f.Name.String())
+			names = append(names, f.String())
 		}
 	}
 	if len(names) == 0 || !request.IsRouteDomain(e.Domain) {
