@@ -181,19 +181,23 @@ func check(e *program.Enforcer, client string, cost int) (answer, error) {
 // eachStored calls f for the lines of GET /v1/stored of all enforcers.
 func (p *pool) eachStored(f func(*inspect.Stored)) error {
 	for _, e := range p.enforcers {
-		resp, err := httpClient.Get("http://" + e.Admin + "/v1/stored")
-		if err != nil {
-			return err
-		}
-		for lines := json.NewDecoder(resp.Body); err == nil && lines.More(); {
-			var line inspect.Stored
-			if err = lines.Decode(&line); err == nil {
-				f(&line)
-			}
-		}
-		if err = errors.Join(err, resp.Body.Close()); err != nil {
+		if err := eachStoredAt(e, f); err != nil {
 			return fmt.Errorf("/v1/stored of %s: %w", e.Name, err)
 		}
 	}
 	return nil
+}
+
+func eachStoredAt(e *program.Enforcer, f func(*inspect.Stored)) error {
+	resp, err := httpClient.Get("http://" + e.Admin + "/v1/stored")
+	if err != nil {
+		return err
+	}
+	for lines := json.NewDecoder(resp.Body); err == nil && lines.More(); {
+		var line inspect.Stored
+		if err = lines.Decode(&line); err == nil {
+			f(&line)
+		}
+	}
+	return errors.Join(err, resp.Body.Close())
 }

@@ -122,8 +122,12 @@ func (u *upgrade) lastTransaction(e *program.Enforcer) uint64 {
 func (u *upgrade) useUp() {
 	u.t.Helper()
 	for client, used := range u.used {
+		e := u.enforcers[0]
+		if client == "budget" { // its cost does not wait for the owner, and an enforcer that does not keep the record may have an old copy
+			e = u.ownerOf(client)
+		}
 		u.must(u.stage.Eventually("the rest of the quota of "+client, func() error {
-			a, err := check(u.enforcers[0], client, int(quota-used))
+			a, err := check(e, client, int(quota-used))
 			if err == nil && a.Remaining != 0 && strings.Contains(clients[client], "Exact") {
 				u.t.Errorf("%s has %d left after %d and %d tokens", client, a.Remaining, used, quota-used)
 			}
@@ -131,6 +135,25 @@ func (u *upgrade) useUp() {
 		}))
 		u.used[client] = quota
 	}
+}
+
+// ownerOf returns the enforcer that lists the counter of a client.
+func (u *upgrade) ownerOf(client string) (owner *program.Enforcer) {
+	u.t.Helper()
+	u.must(u.stage.Eventually("the owner of "+client, func() error {
+		for _, e := range u.enforcers {
+			err := eachStoredAt(e, func(s *inspect.Stored) {
+				if s.Limit == client {
+					owner = e
+				}
+			})
+			if err != nil || owner != nil {
+				return err
+			}
+		}
+		return errors.New("no enforcer lists the counter")
+	}))
+	return owner
 }
 
 // awaitRecords waits until only its owner lists each counter.
