@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +16,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/load"
 )
+
+var decidedCalls = regexp.MustCompile(`(?m)^sluice_limit_tokens_total\{.*\} [1-9]`)
 
 // An overloaded enforcer counts the calls that it refuses, and still answers its probes.
 // Afterwards it answers all calls again.
@@ -32,6 +35,12 @@ func TestOverload(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	answered := make(chan load.Answered)
 	go func() { answered <- crowd.Ask(ctx) }()
+	e.eventually("a call of the crowd is decided", func() error { // otherwise the probes may end before the load begins
+		if !decidedCalls.MatchString(e.metrics()) {
+			return errNotYet
+		}
+		return nil
+	})
 	for range 10 {
 		for _, probe := range []string{"/readyz", "/healthz"} {
 			resp, err := http.Get("http://" + e.Admin + probe)
