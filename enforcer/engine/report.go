@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/tally"
+	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -51,6 +52,9 @@ type Report struct {
 
 	// Shares describes the capacities that this node owns, by policy.Meter.Limit.
 	Shares map[uint64]fair.Status
+
+	// Queues describes the requests that wait at this node, for each limit with wait, by policy.Meter.Limit.
+	Queues map[uint64]waiting.Stats
 
 	// Failed is the number of errors of expressions during requests. In each case, the limit was
 	// applied.

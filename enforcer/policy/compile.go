@@ -136,6 +136,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	checkScope(f, field, l)
 	checkKeyVisibility(f, field, l)
 	c.compileExpressions(f, field, out, p, l)
+	checkWait(f, field, out, l)
 	l = withImpliedCharge(out, l)
 	out.Meter, out.Quota = c.meter(p, l, 0, limitParams(f, field, l))
 	if l.Algorithm == FairShare {
@@ -173,7 +174,7 @@ func (c *compiler) override(f *faults, field string, out *CompiledLimit, p *Poli
 	e := Exception{Unlimited: o.Unlimited, Deny: o.Deny}
 	switch {
 	case o.hasShare() && (l.Algorithm != FairShare || o.Unlimited || o.Deny):
-		f.add(field, "weight and minimum belong to algorithm FairShare, without unlimited and deny: remove them")
+		f.add(field, "weight, minimum and priority belong to algorithm FairShare, without unlimited and deny: remove them")
 	case o.InFlight != nil && l.Algorithm == FairShare:
 		f.add(field+".inFlight", "a client of algorithm FairShare has no slots of its own: use weight or minimum")
 	case o.InFlight != nil && l.InFlight == nil:
@@ -212,6 +213,7 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 		Sharing: sharing, OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
 		Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
 		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l), Global: l.Scope == ScopeGlobal, PlainKey: l.KeyVisibility == KeyPlain,
+		Wait: waitOf(l),
 	})
 	return len(s.Meters) - 1, q
 }

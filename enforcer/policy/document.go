@@ -26,9 +26,9 @@ import (
 // and Limit.InFlight. Version 4 added algorithm FairShare. Version 5 added Override.InFlight,
 // and Limit.OnUnreachable for limits with InFlight. Version 6 added Limit.Refunds. Version 7 added
 // targets, costs from the response, bans, and the other features that version.go lists for it.
-// Version 8 added Limit.Scope and Limit.KeyVisibility. No document has version 9 yet: an enforcer reports it to
-// say that it knows inNetwork() and what HookVersion lists.
-func NewestVersion() int { return 9 }
+// Version 8 added Limit.Scope and Limit.KeyVisibility. No document has version 9: an enforcer reports it to
+// say that it knows inNetwork() and what HookVersion lists. Version 10 added Limit.Wait and Override.Priority.
+func NewestVersion() int { return 10 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
 const MaxVersion = 8
@@ -91,6 +91,9 @@ type Limit struct {
 
 	// InFlight limits the requests in flight. Then Rate is empty.
 	InFlight *InFlight `json:"inFlight,omitempty"`
+
+	// Wait needs InFlight or algorithm TokenBucket.
+	Wait *Wait `json:"wait,omitempty"`
 
 	// Charge is Always, or empty for WhenAdmitted.
 	Charge string `json:"charge,omitempty"`
@@ -155,6 +158,9 @@ type Override struct {
 	// Weight and Minimum are the share of a client of algorithm FairShare. A Weight of 0 means 1.
 	Weight  int64 `json:"weight,omitempty"`
 	Minimum int64 `json:"minimum,omitempty"`
+
+	// Priority is High, Normal or Low. It needs algorithm FairShare and Limit.Wait. Empty means Normal.
+	Priority string `json:"priority,omitempty"`
 
 	// Networks says that patterns in CIDR notation match every address in the network. Without
 	// it they match only their own text, as before this field. Enforcers that do not know it go

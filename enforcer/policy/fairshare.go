@@ -15,7 +15,7 @@ import (
 const maxWeight = 1_000_000
 
 // hasShare reports whether the override sets the share of its clients.
-func (o *Override) hasShare() bool { return o.Weight != 0 || o.Minimum != 0 }
+func (o *Override) hasShare() bool { return o.Weight != 0 || o.Minimum != 0 || o.Priority != "" }
 
 // divide turns the meter of a limit's total into the meter of its clients. For a rate, it adds the meter of
 // the total bucket.
@@ -39,7 +39,7 @@ func (c *compiler) divide(f *faults, field string, l *Limit, index int) {
 	}
 	m.Fair.Total = float64(total.Requests()) / per
 	for _, o := range l.Overrides {
-		m.Fair.Classes = append(m.Fair.Classes, fair.Class{Weight: float64(max(1, o.Weight)), Minimum: float64(o.Minimum) / per})
+		m.Fair.Classes = append(m.Fair.Classes, fair.Class{Weight: float64(max(1, o.Weight)), Minimum: float64(o.Minimum) / per, Priority: priorities[o.Priority]})
 	}
 	if !m.InFlight {
 		bucket := totalMeter(m, &total)

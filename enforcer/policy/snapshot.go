@@ -4,6 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -100,6 +101,9 @@ type Meter struct {
 	// InFlight means that the limit is for requests in flight: Params has their number as the burst,
 	// and the timeout as the period.
 	InFlight bool
+
+	// Wait says how long and how many requests may wait for a slot or for tokens.
+	Wait waiting.Rule
 
 	// Fair is the capacity of a limit with algorithm FairShare, and otherwise nil. With a rate, Params
 	// then count prices instead of tokens.

@@ -12,6 +12,7 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{10, "wait", func(l *Limit) bool { return l.Wait != nil }},
 		{8, "scope: Global", func(l *Limit) bool { return l.Scope == ScopeGlobal }},
 		{8, "keyVisibility: Plain", func(l *Limit) bool { return l.KeyVisibility == KeyPlain }},
 		{7, "ban", func(l *Limit) bool { return l.Ban != "" }},
@@ -75,7 +76,7 @@ func (p *Policy) newestFeature() feature {
 // is that of the policy.
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
-	if size.InNetwork {
+	if size.InNetwork && f.version < inNetworkVersion {
 		return inNetworkVersion, "inNetwork()"
 	}
 	if size.NewVariables && f.version < newVariablesVersion {

@@ -57,6 +57,9 @@ type Answer struct {
 	// Verdict is that limit's, and nothing is charged.
 	Conflict string
 
+	// Waited is how long the request has waited its turn, see Request.MaxWait.
+	Waited limit.Span
+
 	// Verdict is the verdict of the limit that decided. If limits denied the request, it is the
 	// one with the longest wait. Otherwise it is the one with the smallest fraction of its quota
 	// left. Its Quota is nil if Outcome is NotLimited.
@@ -81,6 +84,7 @@ type Answer struct {
 // Reset prepares a for a request with n descriptors. It keeps the memory of the slices.
 func (a *Answer) Reset(n int) {
 	a.Outcome, a.KnownDomain, a.RefundRefused, a.AwaitsResponse, a.Conflict = NotLimited, false, false, false, ""
+	a.Waited = 0
 	a.Verdict = Verdict{} // a separate statement, because a tuple assignment would copy it once more
 	a.Applied = a.Applied[:0]
 	a.Descriptors = a.Descriptors[:0]

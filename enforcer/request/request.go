@@ -45,6 +45,10 @@ type Request struct {
 	// ask another enforcer, it stops waiting before that time.
 	Patience limit.Span
 
+	// MaxWait is how long the caller has declared that the request may wait its turn at a limit with the field wait. With 0
+	// it does not wait. Patience still bounds the whole call.
+	MaxWait limit.Span
+
 	// MaxDuration is the longest time that the work of a reservation takes, according to its caller.
 	// Its slots return then at the latest, unless they are renewed. 0 means unknown.
 	MaxDuration limit.Span
@@ -61,7 +65,8 @@ type Request struct {
 	Caller Caller
 }
 
-// Caller waits for the answer to a Request.
+// Caller waits for the answer to a Request. If it also has the method Done of a context.Context, a request that waits
+// its turn frees its place as soon as the caller leaves.
 type Caller interface {
 	// Err returns an error if the caller has left.
 	Err() error

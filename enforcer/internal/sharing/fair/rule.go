@@ -11,7 +11,19 @@ import (
 type Class struct {
 	Weight  float64 // at least 1
 	Minimum float64 // in the unit of Rule.Total
+
+	Priority Priority // only for requests that wait
 }
+
+// Priority ranks the clients that wait for a slot.
+type Priority int8
+
+// The priorities.
+const (
+	Low Priority = iota - 1
+	Normal
+	High
+)
 
 // Rule describes a capacity. It is immutable.
 type Rule struct {

@@ -1,0 +1,76 @@
+package policy
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Wait lets requests wait for a slot or for tokens, instead of being denied at once.
+type Wait struct {
+	UpTo     string `json:"upTo"`               // a duration such as 5s
+	Requests int64  `json:"requests,omitempty"` // of all clients together; 0: DefaultWaiting
+}
+
+// Values of Override.Priority.
+const (
+	PriorityHigh   = "High"
+	PriorityNormal = "Normal"
+	PriorityLow    = "Low"
+)
+
+// Bounds of a Wait, as in the CRD.
+const (
+	LongestWait    = limit.Minute
+	DefaultWaiting = 1000
+	MaxWaiting     = 10_000
+)
+
+// priorities has the valid values of Override.Priority.
+var priorities = map[string]fair.Priority{"": fair.Normal, PriorityNormal: fair.Normal, PriorityHigh: fair.High, PriorityLow: fair.Low}
+
+// waitOf returns the queue of a limit. It is zero without a valid one, and for a shadow limit, which never delays a request.
+func waitOf(l *Limit) waiting.Rule {
+	if l.Wait == nil || l.Mode == Shadow {
+		return waiting.Rule{}
+	}
+	upTo, _, _ := ParsePer(l.Wait.UpTo)
+	return waiting.Rule{UpTo: upTo, Requests: int(cmp.Or(l.Wait.Requests, DefaultWaiting))}
+}
+
+// checkWait reports errors in the wait of a limit. Out has its expressions.
+func checkWait(f *faults, field string, out *CompiledLimit, l *Limit) {
+	checkPriorities(f, field, l)
+	if l.Wait == nil {
+		return
+	}
+	upTo, calendar, err := ParsePer(l.Wait.UpTo)
+	switch field += ".wait"; {
+	case err != nil || calendar != 0 || upTo > LongestWait:
+		f.add(field+".upTo", "%q: use a duration from 1ms to 60s, such as 5s", l.Wait.UpTo)
+	case l.Wait.Requests < 0 || l.Wait.Requests > MaxWaiting:
+		f.add(field+".requests", "%d: use 1 to %d", l.Wait.Requests, MaxWaiting)
+	case l.InFlight != nil:
+	case l.Algorithm != TokenBucket:
+		f.add(field, "a request can wait for a slot or for a token bucket, but not for a rate of algorithm %s: use inFlight or TokenBucket, or remove wait", l.Algorithm)
+	case l.Ban != "":
+		f.add(field, "a client that has used up its rate either waits or is banned: remove wait or ban")
+	case l.Charge == Always || out.Reads.AfterResponse():
+		f.add(field, "this limit counts work that is already done, so waiting cannot slow it down: remove wait")
+	}
+}
+
+func checkPriorities(f *faults, field string, l *Limit) {
+	for i, o := range l.Overrides {
+		at := fmt.Sprintf("%s.overrides[%d].priority", field, i)
+		switch _, known := priorities[o.Priority]; {
+		case !known:
+			f.add(at, "%q: use High, Normal or Low", o.Priority)
+		case o.Priority != "" && l.Wait == nil:
+			f.add(at, "a priority orders the requests that wait: add wait to the limit, or remove priority")
+		}
+	}
+}
