@@ -201,6 +201,10 @@ func optionRows(f *inspect.Finding) (all [][]string) {
 	add("startDay", f.StartDay)
 	add("strict", f.Strict)
 	add("ban", f.Ban)
+	if w := f.Wait; w != nil {
+		add("wait", fmt.Sprintf("up to %s, in a queue of at most %d", w.UpTo, w.Requests))
+	}
+	add("priority", f.Priority)
 	add("scope", f.Scope)
 	add("keyVisibility", f.KeyVisibility)
 	add("sharing", f.Sharing)

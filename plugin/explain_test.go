@@ -100,6 +100,41 @@ shop/plans/per-second applies
 `)
 }
 
+func TestExplainShowsWaitAndPriority(t *testing.T) {
+	path := files(t, `
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: search, namespace: shop}
+spec:
+  limits:
+  - name: capacity
+    algorithm: FairShare
+    key: [request.path]
+    inFlight: {requests: 8, timeout: 1m}
+    wait: {upTo: 5s}
+    overrides: [{key: [/reindex], priority: Low}]
+  - {name: trial, mode: Shadow, rate: {requests: 1, per: 1s}, wait: {upTo: 1s}}
+`)
+	shows(t, plugin.Options{}, plugin.Explain{Question: ask("search", requestjson.Request{Path: "/reindex"}), Files: path}, `
+shop/search/capacity applies
+  key            request.path  "/reindex"
+  override       overrides[0]  ["/reindex"]
+  cost           1
+  rate           a share of 8 in flight, for at most 1m
+  wait           up to 5s, in a queue of at most 1000
+  priority       Low
+  onUnreachable  Deny
+  records        no, because it limits requests in flight
+
+shop/search/trial applies, in mode Shadow: it counts, but denies nothing
+  cost     1
+  rate     1 per 1s
+  records  no, because it refills within a minute
+
+2 of 2 limits of domain shop.search apply.
+`)
+}
+
 func TestExplainByFiles(t *testing.T) {
 	path := files(t, storefront)
 	for name, c := range map[string]struct {

@@ -3,7 +3,7 @@ package v1alpha1
 // Override is an exception to a limit: another rate, number of slots or share,
 // no limit, or a ban.
 //
-// +kubebuilder:validation:XValidation:rule="(has(self.rate) || has(self.weight) || has(self.minimum) ? 1 : 0) + (has(self.inFlight) ? 1 : 0) + (has(self.unlimited) && self.unlimited ? 1 : 0) + (has(self.deny) && self.deny ? 1 : 0) == 1",message="an override needs exactly one of rate, inFlight, unlimited: true and deny: true; with algorithm FairShare, weight and minimum replace rate"
+// +kubebuilder:validation:XValidation:rule="(has(self.rate) || has(self.weight) || has(self.minimum) || has(self.priority) ? 1 : 0) + (has(self.inFlight) ? 1 : 0) + (has(self.unlimited) && self.unlimited ? 1 : 0) + (has(self.deny) && self.deny ? 1 : 0) == 1",message="an override needs exactly one of rate, inFlight, unlimited: true and deny: true; with algorithm FairShare, weight, minimum and priority replace rate"
 // +kubebuilder:validation:XValidation:rule="!has(self.burst) || has(self.rate)",message="the burst of an override goes with its rate: add rate, or remove burst"
 type Override struct {
 	// Key selects clients, with one pattern for each key expression of the limit.
@@ -53,6 +53,14 @@ type Override struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1000000000
 	Minimum *int64 `json:"minimum,omitempty"`
+
+	// Priority is High, Normal or Low. The default is Normal. It needs algorithm
+	// FairShare and wait. A free slot goes to a waiting client that is below its
+	// minimum, and otherwise to one with the highest priority. So a Low client
+	// gets its minimum, and beyond that only what the others leave.
+	//
+	// +optional
+	Priority Priority `json:"priority,omitempty"`
 
 	// Unlimited admits all requests of these clients.
 	//

@@ -135,7 +135,7 @@ type PoolReference struct {
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.burst) || self.algorithm in ['TokenBucket', 'FairShare']",message="burst belongs to algorithm TokenBucket: remove it, or use TokenBucket"
 // +kubebuilder:validation:XValidation:rule="has(self.rate) != has(self.inFlight)",message="a limit needs either rate or inFlight: set one of them"
-// +kubebuilder:validation:XValidation:rule="!has(self.inFlight) || self.algorithm in ['TokenBucket', 'FairShare'] && !(has(self.burst) || has(self.cost) || has(self.charge) || has(self.sharing) || has(self.firstBurst)) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate)))",message="inFlight goes with when, key, mode, onUnreachable, algorithm FairShare, and overrides without a rate: remove the other fields"
+// +kubebuilder:validation:XValidation:rule="!has(self.inFlight) || self.algorithm in ['TokenBucket', 'FairShare'] && !(has(self.burst) || has(self.cost) || has(self.charge) || has(self.sharing) || has(self.firstBurst)) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate)))",message="inFlight goes with when, key, mode, wait, onUnreachable, algorithm FairShare, and overrides without a rate: remove the other fields"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.inFlight) && self.algorithm != 'FairShare' || self.overrides.all(o, !has(o.inFlight))",message="inFlight of an override needs a limit with inFlight and without algorithm FairShare: use rate, or with FairShare use weight or minimum"
 // +kubebuilder:validation:XValidation:rule="!has(self.rate) || !(self.rate.per in ['Day', 'Week', 'Month', 'Year']) || self.algorithm == 'FixedWindow'",message="a rate per Day, Week, Month or Year needs algorithm FixedWindow: use it, or a duration such as 24h",fieldPath=".rate.per"
 // +kubebuilder:validation:XValidation:rule="!has(self.firstBurst) || !has(self.sharing) || self.sharing == 'Gossip'",message="firstBurst belongs to sharing Gossip: remove it, or use Gossip"
@@ -156,6 +156,10 @@ type PoolReference struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.sharing) || self.sharing != 'Local'",message="with sharing Local each enforcer counts for itself: use Gossip or Exact, or remove scope",fieldPath=".scope"
 // +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.rate) || self.algorithm == 'FairShare' || self.rate.per in ['Day', 'Week', 'Month', 'Year'] || double(int(duration(self.rate.per))) * double(has(self.burst) ? self.burst : self.rate.requests) > 6e10 * double(self.rate.requests)",message="scope Global needs a rate that takes more than a minute to refill, because pools sync only about once a second: use a longer rate.per or a larger burst, or remove scope",fieldPath=".scope"
 // +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.overrides) || self.overrides.all(o, !has(o.rate) || o.rate.per in ['Day', 'Week', 'Month', 'Year'] || double(int(duration(o.rate.per))) * double(has(o.burst) ? o.burst : o.rate.requests) > 6e10 * double(o.rate.requests))",message="with scope Global the rate of each override must take more than a minute to refill too: use a longer rate.per, a larger burst or unlimited: true, or remove scope",fieldPath=".scope"
+// +kubebuilder:validation:XValidation:rule="!has(self.wait) || has(self.inFlight) || self.algorithm == 'TokenBucket'",message="a request can wait for a slot or for a token bucket, but not for the rate of another algorithm: use inFlight or TokenBucket, or remove wait",fieldPath=".wait"
+// +kubebuilder:validation:XValidation:rule="!has(self.wait) || !has(self.ban)",message="a client that has used up its rate either waits or is banned: remove wait or ban",fieldPath=".wait"
+// +kubebuilder:validation:XValidation:rule="!has(self.wait) || !has(self.charge) || self.charge != 'Always'",message="charge Always counts work that is already done, so waiting cannot slow it down: remove wait or charge",fieldPath=".wait"
+// +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.wait) && self.algorithm == 'FairShare' || self.overrides.all(o, !has(o.priority))",message="a priority orders the clients that wait for a shared slot: give the limit algorithm FairShare, inFlight and wait, or remove priority"
 type Limit struct {
 	// Name of the limit, unique within the policy. Answers, metrics and status
 	// show it. If you rename a limit, its counters start anew.
@@ -238,6 +242,14 @@ type Limit struct {
 	//
 	// +optional
 	InFlight *InFlight `json:"inFlight,omitempty"`
+
+	// Wait lets requests wait for a slot of inFlight, or for the tokens of a
+	// TokenBucket. Without it, they are denied at once. It does not go with ban,
+	// charge Always, or a cost that reads the response. In mode Shadow, no
+	// request waits.
+	//
+	// +optional
+	Wait *Wait `json:"wait,omitempty"`
 
 	// Burst is the size of the token bucket: how many tokens an idle client can
 	// use at once. The default is rate.requests. A request that costs more than

@@ -80,6 +80,9 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 	} else if s := defaults.SharingOf(l); s != v1alpha1.SharingGossip {
 		out.Sharing = string(s)
 	}
+	if w := l.Wait; w != nil {
+		out.Wait = &policy.Wait{UpTo: w.UpTo, Requests: ptr.Deref(w.Requests, 0)}
+	}
 	if out.Algorithm == "" {
 		out.Algorithm = policy.TokenBucket
 	}
@@ -109,7 +112,7 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 }
 
 func overrideOf(o *v1alpha1.Override) policy.Override {
-	out := policy.Override{Key: texts(o.Key), Unlimited: o.Unlimited, Deny: o.Deny}
+	out := policy.Override{Key: texts(o.Key), Unlimited: o.Unlimited, Deny: o.Deny, Priority: string(o.Priority)}
 	out.Networks = slices.ContainsFunc(out.Key, policy.IsNetwork)
 	if o.Rate != nil {
 		rate := rateOf(*o.Rate)

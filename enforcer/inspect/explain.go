@@ -60,6 +60,10 @@ type Finding struct {
 	TimeZone string `json:"timeZone,omitempty"`
 	StartDay int32  `json:"startDay,omitempty"`
 
+	// Wait is the queue of the limit, with its defaults, or nil if no request waits. Priority is that of the client's override.
+	Wait     *policy.Wait `json:"wait,omitempty"`
+	Priority string       `json:"priority,omitempty"`
+
 	// Sharing is how the enforcers count together, or "" for Gossip. OnUnreachable is what an
 	// enforcer does while it cannot reach the owner of the count, with sharing Exact or inFlight.
 	Sharing       string `json:"sharing,omitempty"`

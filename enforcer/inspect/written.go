@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -47,4 +48,11 @@ func (f *Finding) addWritten(l *policy.Limit) {
 		rate = l.Overrides[o.Index].Rate
 	}
 	f.Ban, f.Strict, f.TimeZone, f.StartDay = l.Ban, l.Strict, rate.TimeZone, rate.StartDay
+	if l.Wait == nil || f.Shadow { // a shadow limit never delays a request
+		return
+	}
+	f.Wait = &policy.Wait{UpTo: l.Wait.UpTo, Requests: cmp.Or(l.Wait.Requests, policy.DefaultWaiting)}
+	if o := f.Override; o != nil {
+		f.Priority = l.Overrides[o.Index].Priority
+	}
 }

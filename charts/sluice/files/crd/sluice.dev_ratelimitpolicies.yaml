@@ -440,6 +440,17 @@ spec:
                             maximum: 1000000000
                             minimum: 1
                             type: integer
+                          priority:
+                            description: |-
+                              Priority is High, Normal or Low. The default is Normal. It needs algorithm
+                              FairShare and wait. A free slot goes to a waiting client that is below its
+                              minimum, and otherwise to one with the highest priority. So a Low client
+                              gets its minimum, and beyond that only what the others leave.
+                            enum:
+                            - High
+                            - Normal
+                            - Low
+                            type: string
                           rate:
                             description: |-
                               Rate replaces the limit's rate for these clients. Each client has its own
@@ -524,11 +535,11 @@ spec:
                         x-kubernetes-validations:
                         - message: 'an override needs exactly one of rate, inFlight,
                             unlimited: true and deny: true; with algorithm FairShare,
-                            weight and minimum replace rate'
+                            weight, minimum and priority replace rate'
                           rule: '(has(self.rate) || has(self.weight) || has(self.minimum)
-                            ? 1 : 0) + (has(self.inFlight) ? 1 : 0) + (has(self.unlimited)
-                            && self.unlimited ? 1 : 0) + (has(self.deny) && self.deny
-                            ? 1 : 0) == 1'
+                            || has(self.priority) ? 1 : 0) + (has(self.inFlight) ?
+                            1 : 0) + (has(self.unlimited) && self.unlimited ? 1 :
+                            0) + (has(self.deny) && self.deny ? 1 : 0) == 1'
                         - message: 'the burst of an override goes with its rate: add
                             rate, or remove burst'
                           rule: '!has(self.burst) || has(self.rate)'
@@ -681,6 +692,37 @@ spec:
                         rate.per. In return, a token can stay in use for somewhat longer than
                         rate.per. With several enforcers, the maximum needs sharing Exact.
                       type: boolean
+                    wait:
+                      description: |-
+                        Wait lets requests wait for a slot of inFlight, or for the tokens of a
+                        TokenBucket. Without it, they are denied at once. It does not go with ban,
+                        charge Always, or a cost that reads the response. In mode Shadow, no
+                        request waits.
+                      properties:
+                        requests:
+                          description: |-
+                            Requests is how many requests may wait, of all clients together. The default
+                            is 1000. If the queue is full, the client with the most waiting requests
+                            loses one.
+                          format: int64
+                          maximum: 10000
+                          minimum: 1
+                          type: integer
+                        upTo:
+                          description: |-
+                            UpTo is the longest wait of a request. It is a duration from 1ms to 60s,
+                            such as 5s.
+                          maxLength: 32
+                          type: string
+                          x-kubernetes-validations:
+                          - message: use a duration from 1ms to 60s, such as 5s or
+                              500ms
+                            rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') &&
+                              duration(self) >= duration('1ms') && duration(self)
+                              <= duration('60s')
+                      required:
+                      - upTo
+                      type: object
                     when:
                       description: |-
                         When selects the requests to which the limit applies. It is a list of
@@ -743,8 +785,9 @@ spec:
                       ''FairShare'']'
                   - message: 'a limit needs either rate or inFlight: set one of them'
                     rule: has(self.rate) != has(self.inFlight)
-                  - message: 'inFlight goes with when, key, mode, onUnreachable, algorithm
-                      FairShare, and overrides without a rate: remove the other fields'
+                  - message: 'inFlight goes with when, key, mode, wait, onUnreachable,
+                      algorithm FairShare, and overrides without a rate: remove the
+                      other fields'
                     rule: '!has(self.inFlight) || self.algorithm in [''TokenBucket'',
                       ''FairShare''] && !(has(self.burst) || has(self.cost) || has(self.charge)
                       || has(self.sharing) || has(self.firstBurst)) && (!has(self.overrides)
@@ -841,6 +884,26 @@ spec:
                       ''Week'', ''Month'', ''Year''] || double(int(duration(o.rate.per)))
                       * double(has(o.burst) ? o.burst : o.rate.requests) > 6e10 *
                       double(o.rate.requests))'
+                  - fieldPath: .wait
+                    message: 'a request can wait for a slot or for a token bucket,
+                      but not for the rate of another algorithm: use inFlight or TokenBucket,
+                      or remove wait'
+                    rule: '!has(self.wait) || has(self.inFlight) || self.algorithm
+                      == ''TokenBucket'''
+                  - fieldPath: .wait
+                    message: 'a client that has used up its rate either waits or is
+                      banned: remove wait or ban'
+                    rule: '!has(self.wait) || !has(self.ban)'
+                  - fieldPath: .wait
+                    message: 'charge Always counts work that is already done, so waiting
+                      cannot slow it down: remove wait or charge'
+                    rule: '!has(self.wait) || !has(self.charge) || self.charge !=
+                      ''Always'''
+                  - message: 'a priority orders the clients that wait for a shared
+                      slot: give the limit algorithm FairShare, inFlight and wait,
+                      or remove priority'
+                    rule: '!has(self.overrides) || has(self.wait) && self.algorithm
+                      == ''FairShare'' || self.overrides.all(o, !has(o.priority))'
                 maxItems: 64
                 minItems: 1
                 type: array

@@ -1,0 +1,11 @@
+# want: a priority orders the clients that wait
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: invalid}
+spec:
+  limits:
+  - name: one
+    algorithm: FairShare
+    key: [request.path]
+    inFlight: {requests: 1, timeout: 1m}
+    overrides: [{key: [a], priority: Low}]

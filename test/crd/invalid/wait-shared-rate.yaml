@@ -1,0 +1,11 @@
+# want: a request can wait for a slot or for a token bucket
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: invalid}
+spec:
+  limits:
+  - name: one
+    algorithm: FairShare
+    key: [request.path]
+    rate: {requests: 1, per: 1s}
+    wait: {upTo: 5s}
