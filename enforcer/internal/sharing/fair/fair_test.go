@@ -16,7 +16,7 @@ func TestGuaranteedSharesAddUpToTheCapacity(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r, clients := &Rule{Total: 1000, Classes: []Class{{Weight: 1}}}, []float64{float64(rapid.IntRange(1, 5000).Draw(t, "clients"))}
 		for range rapid.IntRange(0, 5).Draw(t, "overrides") {
-			r.Classes = append(r.Classes, Class{rapid.Float64Range(1, 1e6).Draw(t, "weight"), rapid.Float64Range(0, 200).Draw(t, "minimum")})
+			r.Classes = append(r.Classes, Class{Weight: rapid.Float64Range(1, 1e6).Draw(t, "weight"), Minimum: rapid.Float64Range(0, 200).Draw(t, "minimum")})
 			clients = append(clients, 1)
 		}
 		sum, level := 0.0, r.levelFor(r.Total, clients)

@@ -12,7 +12,7 @@ import (
 //
 // The owner cannot take a lent slot back before its request ends. So it does not lend:
 //   - as many slots as the free clients recently needed together;
-//   - as many as a client with a minimum needed in the last minute or two, up to its minimum;
+//   - the minimum of a client that has asked in the last minute;
 //   - a few for clients that keep being denied, see queue.
 //
 // The clients that are held back divide the rest.
@@ -27,17 +27,19 @@ type Slots struct {
 
 	// peaks are the most slots that free clients needed, in this period and in the previous one.
 	// They include the kept slots.
-	peaks   [2]int
-	period  limit.Instant // when this one began; it lasts slotMemory
-	periods int           // since the start
+	peaks  [2]int
+	period limit.Instant // when this one began; it lasts slotMemory
 }
 
 type slotClient struct {
-	inUse int32
+	inUse   int32
+	minimum int32 // 0 once the client is no longer active
 
-	// peaks are the most slots of its minimum that the client needed, in the current span of
-	// minimumPeriods and in the previous one.
-	peaks [2]int32
+	// These have the periods of Slots.peaks. Others is the most that the client has seen Slots.peaks exceed
+	// its own peak by. It remembers what the other clients need when a burst of this one hides that.
+	peaks, others [2]int32
+
+	quiet uint8 // periods since it last asked or had a slot, up to minimumPeriods
 
 	// starving is the number of periods, including this one, for which the client counts as waiting
 	// for its part. It is 0 after an admitted request.
@@ -49,7 +51,9 @@ type slotClient struct {
 }
 
 // kept returns the slots of the client's minimum that are not in use, and must not be lent.
-func (c *slotClient) kept() int { return int(max(0, max(c.peaks[0], c.peaks[1])-c.inUse)) }
+func (c *slotClient) kept() int { return int(max(0, c.minimum-c.inUse)) }
+
+func (c *slotClient) peak() int32 { return max(c.peaks[0], c.peaks[1]) }
 
 // update changes a client, and all sums with it.
 func (s *Slots) update(key limit.Key, change func(*slotClient)) {
@@ -60,6 +64,7 @@ func (s *Slots) update(key limit.Key, change func(*slotClient)) {
 		s.clients = map[limit.Key]slotClient{}
 	}
 	change(&c)
+	c.peaks[0] = max(c.peaks[0], c.inUse, c.minimum)
 	s.clients[key] = c
 	s.sum(c, 1)
 	s.peaks[0] = max(s.peaks[0], s.inUse-s.heldInUse+s.kept)
@@ -86,10 +91,12 @@ func (s *Slots) Add(key limit.Key, variant uint16, n int) {
 // Admits reports whether a client may take another slot, and remembers its demand.
 func (s *Slots) Admits(r *Rule, key limit.Key, variant uint16) bool {
 	s.setRule(r)
-	minimum := int32(r.class(variant).Minimum)
-	s.update(key, func(c *slotClient) { c.variant, c.asked = variant, true })
+	s.update(key, func(c *slotClient) {
+		c.others[0] = max(c.others[0], int32(s.peak())-c.peak())
+		c.variant, c.asked, c.minimum = variant, true, int32(r.class(variant).Minimum)
+	})
 	if s.Free(r, key, variant) == 0 {
-		s.deny(r, key, minimum)
+		s.deny(r, key)
 		return false
 	}
 	s.update(key, func(c *slotClient) {
@@ -97,28 +104,26 @@ func (s *Slots) Admits(r *Rule, key limit.Key, variant uint16) bool {
 			s.queue.remove(key)
 		}
 		c.starving, c.queued = 0, false
-		c.peaks[0] = min(minimum, max(c.peaks[0], c.inUse+1))
 	})
 	return true
 }
 
 // deny remembers the demand of a denied request.
-func (s *Slots) deny(r *Rule, key limit.Key, minimum int32) {
-	c, peak := s.clients[key], s.peak()
-	part := s.part(r, c.variant)
+func (s *Slots) deny(r *Rule, key limit.Key) {
+	c := s.clients[key]
+	greedy := c.inUse >= max(1, wholeSlots(s.part(r, c.variant))) // in a crowd, a part is less than a slot
 	switch {
 	case c.held:
-	case c.inUse < part: // its slot is lent: keep the next one that returns
-		s.peaks[0] = min(peak+1, int(r.Total)+1)
-	default:
-		s.peaks = [2]int{s.peaks[0] - int(c.inUse), s.peaks[1] - int(c.inUse)}
+	case greedy: // from now on, the peaks count only the others
+		for i, peak := range s.peaks {
+			s.peaks[i] = max(peak-int(c.inUse), min(peak, int(c.others[i])))
+		}
+	default: // its slot is lent: keep the next one that returns
+		s.peaks[0] = min(s.peak()+1, int(r.Total)+1)
 	}
 	s.update(key, func(c *slotClient) {
-		c.peaks[0] = min(minimum, c.inUse+int32(c.kept())+1)
-		if c.inUse >= part {
+		if greedy {
 			c.held, c.denied = true, true
-		}
-		if c.inUse >= max(1, part) {
 			return
 		}
 		if !c.queued && c.starving > 0 && c.starving < starvingPeriods { // also denied in an earlier period
@@ -135,8 +140,8 @@ func (s *Slots) setRule(r *Rule) {
 	}
 	s.rule = r
 	for key, c := range s.clients {
-		if minimum := int32(r.class(c.variant).Minimum); max(c.peaks[0], c.peaks[1]) > minimum {
-			s.update(key, func(c *slotClient) { c.peaks = [2]int32{minimum, 0} })
+		if minimum := int32(r.class(c.variant).Minimum); c.minimum > minimum {
+			s.update(key, func(c *slotClient) { c.minimum = minimum })
 		}
 	}
 }
@@ -150,19 +155,30 @@ func (s *Slots) Free(r *Rule, key limit.Key, variant uint16) int {
 	}
 	idle := int(r.Total) - s.inUse
 	available := max(idle-s.kept+c.kept(), min(idle, c.kept()))
+	if !c.held {
+		allowed = min(allowed, s.burstLimit(r, &c, variant))
+	}
 	head := s.queue.head(r)
 	if i := slices.Index(head, key); i >= 0 { // it leaves the slots of the clients before it
 		allowed, head = max(1, allowed), head[:i]
 	}
 	if len(head) > 0 { // reservations do not keep a client from its part
-		available = max(available-len(head), min(available, int(s.part(r, variant)-c.inUse)))
+		available = max(available-len(head), min(available, int(wholeSlots(s.part(r, variant))-c.inUse)))
 	}
 	return max(0, min(int(allowed-c.inUse), available))
 }
 
-// part returns the whole slots that a client is guaranteed.
-func (s *Slots) part(r *Rule, variant uint16) int32 {
-	return wholeSlots(r.Share(variant, r.levelFor(r.Total, s.active)))
+// burstLimit returns the most slots that a free client may have. The water level does not restrain such a
+// client, so without this limit it could borrow the slots that are kept for the other free clients.
+func (s *Slots) burstLimit(r *Rule, c *slotClient, variant uint16) int32 {
+	own := max(int32(math.Ceil(s.part(r, variant))), c.peak(), c.peaks[1]+slotGrowth)
+	others := min(s.peak(), int(max(c.others[0], c.others[1])))
+	return max(own, int32(int(r.Total)-s.heldInUse-others))
+}
+
+// part returns the slots that a client is guaranteed.
+func (s *Slots) part(r *Rule, variant uint16) float64 {
+	return r.Share(variant, r.levelFor(r.Total, s.active))
 }
 
 // wholeSlots rounds a share down, but not because of a rounding error.
@@ -183,14 +199,14 @@ func (s *Slots) Expire(now limit.Instant) bool {
 	if now.Sub(s.period) < slotMemory {
 		return true
 	}
-	s.period, s.peaks, s.periods = now, [2]int{0, s.peaks[0]}, s.periods+1
+	s.period, s.peaks = now, [2]int{0, s.peaks[0]}
 	for key, c := range s.clients {
 		if c.inUse == 0 && !c.asked && c.kept() == 0 && c.starving <= 1 {
 			s.sum(c, -1)
 			delete(s.clients, key)
 			continue
 		}
-		s.update(key, s.age)
+		s.update(key, (*slotClient).age)
 	}
 	if s.rule != nil {
 		s.queue.expire(s.rule, s.inUse+s.kept < int(s.rule.Total), func(key limit.Key) bool { return !s.clients[key].queued })
@@ -199,13 +215,17 @@ func (s *Slots) Expire(now limit.Instant) bool {
 }
 
 // age moves a client to the next period.
-func (s *Slots) age(c *slotClient) {
+func (c *slotClient) age() {
+	if c.quiet = min(c.quiet+1, minimumPeriods); c.asked || c.inUse > 0 {
+		c.quiet = 0
+	}
+	if c.quiet == minimumPeriods {
+		c.minimum = 0
+	}
 	c.held, c.asked, c.denied = c.denied, false, false
 	c.starving = max(1, c.starving) - 1
 	c.queued = c.queued && c.starving > 0
-	if s.periods%minimumPeriods == 0 {
-		c.peaks = [2]int32{0, c.peaks[0]}
-	}
+	c.peaks, c.others = [2]int32{0, c.peaks[0]}, [2]int32{0, c.others[0]}
 }
 
 // Status describes the capacity.

@@ -163,13 +163,13 @@ func TestTheSlotsOfAMinimumAreNotLent(t *testing.T) {
 					t.Fatalf("%d at a time: a request of round %d is denied", parallel, round)
 				}
 			}
-			if got, want := 12*s.run(4*limit.Second), float64(12-parallel); got < want-.5 {
+			if got, want := 12*s.run(4*limit.Second), 12.-4; got < want-.5 {
 				t.Fatalf("%d at a time: %.1f slots are in use in round %d, want %v", parallel, got, round, want)
 			}
 		}
-		s.run(2*limit.Minute + 3*limit.Second)
+		s.run(limit.Minute + 3*limit.Second)
 		if got := s.run(limit.Second); got < .99 {
-			t.Errorf("%d at a time: the utilization is %.2f two minutes after the last request", parallel, got)
+			t.Errorf("%d at a time: the utilization is %.2f a minute after the last request", parallel, got)
 		}
 	}
 }
@@ -183,5 +183,82 @@ func TestARemovedMinimumKeepsNoSlots(t *testing.T) {
 	s.rule = newSlotSim(t, 1, 4, 0).rule
 	if !s.request(s.newClient(), 0, func() {}) {
 		t.Error("another client is denied")
+	}
+}
+
+// take asks for n slots at once, and returns how many the client gets. It keeps them.
+func (s *slotSim) take(key limit.Key, variant uint16, n int) (got int) {
+	for range n {
+		if s.Admits(s.rule, key, variant) {
+			s.Add(key, variant, 1)
+			got++
+		}
+	}
+	return got
+}
+
+// use is take for requests that end at once.
+func (s *slotSim) use(key limit.Key, variant uint16, n int) int {
+	got := s.take(key, variant, n)
+	s.Add(key, variant, -got)
+	return got
+}
+
+func TestANewcomerDoesNotBorrowTheSlotsOfASteadyClient(t *testing.T) {
+	for rounds := 1; rounds < 30; rounds++ { // so that it arrives at any time of a period
+		s := newSlotSim(t, 1, 20, 0)
+		steady, batch := s.newClient(), s.newClient()
+		for range rounds {
+			s.use(steady, 0, 4)
+			s.run(100 * limit.Millisecond)
+		}
+		if got := s.take(batch, 0, 30); got != 16 {
+			t.Errorf("after %d rounds, the newcomer gets %d slots, want 16", rounds, got)
+		}
+		if got := s.use(steady, 0, 4); got != 4 {
+			t.Errorf("after %d rounds, the steady client gets %d of its 4 slots", rounds, got)
+		}
+		s.run(2 * slotMemory)
+		if got := s.take(batch, 0, 30); got != 4 {
+			t.Errorf("after %d rounds, the newcomer gets %d of the 4 slots of a client that has left", rounds, got)
+		}
+	}
+}
+
+func TestAnActiveClientFindsItsWholeMinimum(t *testing.T) {
+	s := newSlotSim(t, 1, 20, 10)
+	checkout, greedy, borrowed := s.newClient(), s.newClient(), 0
+	for range 20 {
+		s.use(checkout, 1, 1)
+		borrowed += s.take(greedy, 0, 2)
+		s.run(100 * limit.Millisecond)
+	}
+	s.run(55 * limit.Second)
+	borrowed += s.take(greedy, 0, 20)
+	if got := s.take(checkout, 1, 10); got != 10 || borrowed != 10 {
+		t.Errorf("the client with a minimum of 10 gets %d slots, and the greedy one %d", got, borrowed)
+	}
+}
+
+func TestADenialInACrowdReservesNoShare(t *testing.T) {
+	for _, crowd := range []int{2, 25} {
+		s := newSlotSim(t, 1, 20, 0)
+		for range crowd {
+			s.use(s.newClient(), 0, 1)
+		}
+		greedy, other := s.newClient(), s.newClient()
+		borrowed := s.take(greedy, 0, 30)
+		rest := s.take(other, 0, 20-borrowed)
+		for range 4 {
+			if s.take(s.newClient(), 0, 1) > 0 {
+				t.Fatalf("beside %d clients, a slot is left after %d and %d are taken", crowd, borrowed, rest)
+			}
+		}
+		s.Add(greedy, 0, -borrowed)
+		s.Add(other, 0, -rest)
+		// At most the small clients' peak stays idle, and one slot for each denial.
+		if got := s.take(greedy, 0, 30); got < 20-2-4 {
+			t.Errorf("beside %d clients, the greedy one gets %d of 20 idle slots", crowd, got)
+		}
 	}
 }

@@ -84,7 +84,11 @@ const (
 	// Larger: unused slots are lent later. Smaller than Retry-After: a denied client finds no slot again.
 	slotMemory = 1200 * limit.Millisecond
 
-	// minimumPeriods is slotMemory for clients with a minimum, in periods of slotMemory: one minute.
+	// slotGrowth is how many slots a client may take beyond its peak of the previous period, even if they are kept for
+	// others. Larger: it takes the slots of steady clients. Smaller: random peaks of modest clients are denied.
+	slotGrowth = 2
+
+	// minimumPeriods is how long a minimum is kept after its last use, in periods of slotMemory: one minute.
 	// Larger: the slots of a client that has left stay idle for longer. Smaller: rare callers are denied.
 	minimumPeriods = 50
 
