@@ -15,8 +15,8 @@ import (
 	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
-// proxyTimeout is assumed for forward auth, because proxies do not send their timeout. The shortest one in
-// config/proxies is 150 ms. Larger: a proxy may give up first, and admit the request unchecked. Smaller:
+// proxyTimeout is assumed for forward auth, on top of a declared wait, because proxies do not send their timeout. The
+// shortest one in config/proxies is 150 ms. Larger: a proxy may give up first, and admit the request unchecked. Smaller:
 // more requests are denied while the pool hands over counters.
 const proxyTimeout = 100 * limit.Millisecond
 
@@ -25,7 +25,12 @@ const proxyTimeout = 100 * limit.Millisecond
 // path to its path. If the peer is not a trusted proxy, its fields are ignored, and the call
 // itself is the request.
 func (h *handler) readAuth(r *http.Request, s *scratch) error {
-	s.req.Patience = min(cmp.Or(s.req.Patience, proxyTimeout), proxyTimeout)
+	wait, err := declaredWait(r, s.path)
+	if err != nil {
+		return err
+	}
+	s.allowWait(wait)
+	s.req.Patience = min(cmp.Or(s.req.Patience, limit.Forever), proxyTimeout+s.req.MaxWait)
 	peer, _ := canonical.Address(r.RemoteAddr)
 	trusted := h.trusted(peer)
 	if !trusted && reports(r.Header) {

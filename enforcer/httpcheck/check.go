@@ -1,25 +1,47 @@
 package httpcheck
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
+	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
 // maxBody is the maximum size of the JSON body of a check.
 const maxBody = 64 << 10
 
+// fill copies a request and its field wait to the scratch.
+func (s *scratch) fill(c *requestjson.Request, waitField string) error {
+	wait, err := maxwait.Parse("wait", waitField)
+	if err != nil {
+		return err
+	}
+	s.allowWait(wait)
+	return c.Fill(&s.req, &s.http)
+}
+
+// allowWait lets the request wait its turn, but not beyond the caller's deadline.
+func (s *scratch) allowWait(wait time.Duration) {
+	s.req.MaxWait = min(limit.Span(wait), cmp.Or(s.req.Patience, limit.Forever))
+}
+
 // readCheck fills the request in the scratch from the JSON body.
 func readCheck(r *http.Request, s *scratch) error {
-	var c requestjson.Request
+	var c struct {
+		requestjson.Request
+		Wait string `json:"wait,omitempty"` // a duration such as 5s
+	}
 	if err := requestjson.Decode(http.MaxBytesReader(nil, r.Body, maxBody), &c); err != nil {
 		return fmt.Errorf("the body is not a check: %w", err)
 	}
-	return c.Fill(&s.req, &s.http)
+	return s.fill(&c.Request, c.Wait)
 }
 
 // writeCheck writes 200 with the answer, or 429, 403 or 503 with the answer as a problem.

@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
 // Decider decides requests. It must be safe for concurrent use, and must not keep its arguments.
@@ -60,7 +61,7 @@ type Options struct {
 	Report func(p Problem, proxy netip.Addr)
 
 	// Observe is called with the outcome ("admitted", "denied", "not_limited" or "invalid") and
-	// the duration of each call. It may be nil.
+	// the duration of each call, without the time that it has waited its turn. It may be nil.
 	Observe func(outcome string, took time.Duration)
 }
 
@@ -236,15 +237,14 @@ func (h *handler) serve(
 		h.observe("invalid", began)
 		return
 	}
-	h.answer(w, s, write)
-	h.observe(s.ans.Outcome.String(), began)
+	h.answer(w, r, s, write)
+	h.observe(s.ans.Outcome.String(), began.Add(s.ans.Waited.Duration()))
 }
 
 // answer writes the answer to a decided request.
-func (h *handler) answer(w http.ResponseWriter, s *scratch, write func(http.ResponseWriter, *scratch)) {
+func (h *handler) answer(w http.ResponseWriter, r *http.Request, s *scratch, write func(http.ResponseWriter, *scratch)) {
 	if s.ans.Outcome == request.Abandoned {
-		// A caller that closed only its sending side still reads this answer, and must try again.
-		jsonhttp.Problem(w, http.StatusServiceUnavailable, "the caller closed the connection before the decision: keep it open until the answer")
+		writeAbandoned(w, r)
 		return
 	}
 	s.fields = s.fields[:0]
@@ -263,6 +263,17 @@ func (h *handler) answer(w http.ResponseWriter, s *scratch, write func(http.Resp
 		header[s.keys.of(f.Name)] = values[i : i+1 : i+1]
 	}
 	write(w, s)
+}
+
+// writeAbandoned answers a request that was not decided.
+func writeAbandoned(w http.ResponseWriter, r *http.Request) {
+	if r.Context().Err() != nil {
+		// A caller that closed only its sending side still reads this answer, and must try again.
+		jsonhttp.Problem(w, http.StatusServiceUnavailable, "the caller closed the connection before the decision: keep it open until the answer")
+		return
+	}
+	w.Header().Set("Retry-After", "1")
+	jsonhttp.Problem(w, http.StatusServiceUnavailable, maxwait.StoppingMessage)
 }
 
 // reserve decides the request in the scratch, and keeps its charges.

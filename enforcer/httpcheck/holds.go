@@ -69,6 +69,7 @@ func CheckEstimate(req *request.Request) error {
 type holdCall struct {
 	requestjson.Request
 	Timeout string `json:"timeout,omitempty"` // a duration such as 30s
+	Wait    string `json:"wait,omitempty"`    // likewise
 
 	KeepEstimate bool `json:"keepEstimate,omitempty"`
 }
@@ -99,7 +100,7 @@ func readReserve(r *http.Request, s *scratch) error {
 		s.req.MaxDuration = limit.Span(s.timeout)
 	}
 	s.req.UnknownCost, s.req.KeepEstimate = c.Cost == nil, c.KeepEstimate
-	if err := c.Fill(&s.req, &s.http); err != nil {
+	if err := s.fill(&c.Request, c.Wait); err != nil {
 		return err
 	}
 	return CheckEstimate(&s.req)

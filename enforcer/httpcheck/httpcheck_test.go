@@ -31,6 +31,7 @@ type asked struct {
 type decider struct {
 	asked   asked
 	timeout limit.Span
+	maxWait limit.Span
 	answer  request.Answer
 }
 
@@ -42,7 +43,7 @@ func (d *decider) Decide(req *request.Request, ans *request.Answer) {
 		d.asked.APIKey, d.asked.HostHeader = request.Find(h.Headers, "x-api-key"), request.Find(h.Headers, "host")
 		d.asked.Page = request.Find(h.Query, "page")
 	}
-	d.timeout = req.Patience
+	d.timeout, d.maxWait = req.Patience, req.MaxWait
 	*ans = d.answer
 }
 

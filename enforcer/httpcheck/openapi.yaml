@@ -170,6 +170,13 @@ paths:
         in: query
         description: The position of the client in X-Forwarded-For, from the end. With 0, it is the last address that is not a trusted proxy.
         schema: {type: integer, minimum: 0}
+      - &waitParameter
+        name: wait
+        in: query
+        description: |
+          How long the request may wait for the tokens of a limit with wait, such as 5s. The proxy's timeout must be longer.
+          It is ignored unless a header reports the client's path and query, and that query lacks this value.
+        schema: {type: string}
       - &forwardedFor {name: X-Forwarded-For, in: header, description: The addresses of the client and of earlier proxies., schema: {type: string}}
       - &forwardedMethod {name: X-Forwarded-Method, in: header, description: The method of the request., schema: {type: string}}
       - &forwardedHost {name: X-Forwarded-Host, in: header, description: The host of the request., schema: {type: string}}
@@ -230,6 +237,7 @@ paths:
       - *deny
       - *family
       - *hops
+      - *waitParameter
       - *forwardedFor
       - *forwardedMethod
       - *forwardedHost
@@ -344,7 +352,7 @@ components:
     Unavailable:
       description: |
         With the outcome "denied", a limit cannot be checked now, and its policy denies such requests. Without an
-        outcome, this enforcer cannot answer now, for example because it is starting or overloaded.
+        outcome, this enforcer cannot answer now, for example because it is starting, stopping or overloaded.
       headers: {Retry-After: *retryAfter, X-Sluice-Node: *node}
       content: *problem
 
@@ -368,6 +376,11 @@ components:
           format: int64
           default: 1
           description: In tokens. 0 only asks whether a token is left. A negative cost is a refund.
+        wait:
+          type: string
+          description: |
+            How long a check or a reservation may wait its turn at a limit with wait, such as 5s. Your timeout must be longer.
+            Only a reservation waits for a slot. Enforcers of earlier releases reject this field.
     ReserveRequest:
       type: object
       additionalProperties: false

@@ -4,10 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
 // settings are the query parameters of a call, which the configuration of the proxy sets:
@@ -43,7 +46,7 @@ func (h *handler) settingsOf(r *http.Request) (settings, error) {
 	if err == nil && set.reading == options {
 		return set, nil
 	}
-	set.doubtful = !strings.HasPrefix(r.URL.Path, "/v1/route/") && forwarded(r) // that address always has a query of its own
+	set.doubtful = forwarded(r, "deny", "headers", "hops")
 	if set.doubtful {
 		err = nil
 	}
@@ -73,12 +76,31 @@ func (s *settings) parse(query canonical.Query) (err error) {
 	return err
 }
 
-// forwarded reports whether a parameter of the call is also in the reported request.
-func forwarded(r *http.Request) bool {
+// declaredWait returns the parameter wait of a call. Path is the client's, if the proxy has appended it.
+//
+// A client that could set the parameter would outlast the proxy's timeout, and pass unchecked. So it counts only if the
+// proxy reports the client's query, and that query does not have the same value.
+func declaredWait(r *http.Request, path string) (time.Duration, error) {
+	text := canonical.Query(r.URL.RawQuery).Get("wait")
+	if text == "" || path != "" || forwarded(r, "wait") ||
+		!slices.ContainsFunc(targetFields, func(field string) bool { return last(r.Header[field]) != "" }) {
+		return 0, nil
+	}
+	return maxwait.Parse("the parameter wait", text)
+}
+
+// targetFields are the headers in which proxies report the path and the query of a request.
+var targetFields = []string{"X-Forwarded-Uri", "X-Original-Uri", "X-Original-Url"}
+
+// forwarded reports whether one of some parameters of the call is also in the reported request.
+func forwarded(r *http.Request, names ...string) bool {
+	if strings.HasPrefix(r.URL.Path, "/v1/route/") { // that address always has a query of its own
+		return false
+	}
 	call := canonical.Query(r.URL.RawQuery)
-	for _, field := range [...]string{"X-Forwarded-Uri", "X-Original-Uri", "X-Original-Url"} {
+	for _, field := range targetFields {
 		_, query, _ := strings.Cut(last(r.Header[field]), "?")
-		for _, name := range [...]string{"deny", "headers", "hops"} {
+		for _, name := range names {
 			if value := canonical.Query(query).Get(name); value != "" && value == call.Get(name) {
 				return true
 			}

@@ -34,6 +34,7 @@ var rows = []row{
 	{[]string{"internal/textfile"}, "all readers of files accept the same encodings"},
 	{[]string{"internal/plot"}, "the console and the page of a replay draw the same plots"},
 	{[]string{"internal/headers"}, "all front ends and the client have one rule for repeated headers"},
+	{[]string{"internal/maxwait"}, "all front ends and the client have one rule for the time that a caller can wait"},
 	{[]string{"internal/hook"}, "a hook has nothing of a policy, so it needs no type of Sluice"},
 	{[]string{"api/v1alpha1", "api/limits/v1", "config/crd"}, "clients of the API must not need the dependencies of the operator"},
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
@@ -113,7 +114,7 @@ var only = []struct {
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},
 	{"enforcer/rls", []string{"enforcer/limit", "enforcer/request", "enforcer/quotafields"}, "a front end uses a Decider, not the engine"},
-	{"enforcer/httpcheck", []string{"internal/headers", "internal/canonical", "enforcer/limit", "enforcer/request", "enforcer/requestjson", "enforcer/jsonhttp", "enforcer/quotafields"}, "a front end uses a Decider, not the engine"},
+	{"enforcer/httpcheck", []string{"internal/headers", "internal/maxwait", "internal/canonical", "enforcer/limit", "enforcer/request", "enforcer/requestjson", "enforcer/jsonhttp", "enforcer/quotafields"}, "a front end uses a Decider, not the engine"},
 }
 
 // pure packages are functions of their arguments. So a simulation can run a thousand nodes in

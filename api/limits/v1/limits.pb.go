@@ -56,8 +56,16 @@ type Request struct {
 	// Makes Check take slots, and also reserve for the limits whose cost reads the response, see
 	// Decision.response_reads. Without it, Check only asks whether such a limit has a token left.
 	ReportsResponse bool `protobuf:"varint,15,opt,name=reports_response,json=reportsResponse,proto3" json:"reports_response,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// How long the request may wait its turn at a limit with the field wait. The limit's upTo and the
+	// deadline of the call cap it. Without it, and at enforcers of earlier releases, the request does not
+	// wait. Cancel the call to give up its place.
+	//
+	// A stopping enforcer ends the call with UNAVAILABLE, and an ErrorInfo with the reason
+	// ENFORCER_STOPPING. Ask another enforcer then, and do not admit the request. In a call with several
+	// requests, the decision is unavailable instead.
+	Wait          *durationpb.Duration `protobuf:"bytes,16,opt,name=wait,proto3" json:"wait,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Request) Reset() {
@@ -193,6 +201,13 @@ func (x *Request) GetReportsResponse() bool {
 		return x.ReportsResponse
 	}
 	return false
+}
+
+func (x *Request) GetWait() *durationpb.Duration {
+	if x != nil {
+		return x.Wait
+	}
+	return nil
 }
 
 // Descriptor is a list of entries, as in Envoy's rate limit protocol.
@@ -1967,7 +1982,7 @@ var File_limits_v1_limits_proto protoreflect.FileDescriptor
 
 const file_limits_v1_limits_proto_rawDesc = "" +
 	"\n" +
-	"\x16limits/v1/limits.proto\x12\x10sluice.limits.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x8a\x05\n" +
+	"\x16limits/v1/limits.proto\x12\x10sluice.limits.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb9\x05\n" +
 	"\aRequest\x12\x16\n" +
 	"\x06domain\x18\x01 \x01(\tR\x06domain\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x12\n" +
@@ -1985,7 +2000,8 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\x13conflicting_headers\x18\f \x03(\tR\x12conflictingHeaders\x120\n" +
 	"\x11known_description\x18\r \x01(\x06H\x01R\x10knownDescription\x88\x01\x01\x12#\n" +
 	"\romits_headers\x18\x0e \x01(\bR\fomitsHeaders\x12)\n" +
-	"\x10reports_response\x18\x0f \x01(\bR\x0freportsResponse\x1a:\n" +
+	"\x10reports_response\x18\x0f \x01(\bR\x0freportsResponse\x12-\n" +
+	"\x04wait\x18\x10 \x01(\v2\x19.google.protobuf.DurationR\x04wait\x1a:\n" +
 	"\fHeadersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\a\n" +
@@ -2198,60 +2214,61 @@ var file_limits_v1_limits_proto_goTypes = []any{
 var file_limits_v1_limits_proto_depIdxs = []int32{
 	26, // 0: sluice.limits.v1.Request.headers:type_name -> sluice.limits.v1.Request.HeadersEntry
 	1,  // 1: sluice.limits.v1.Request.descriptors:type_name -> sluice.limits.v1.Descriptor
-	2,  // 2: sluice.limits.v1.Descriptor.entries:type_name -> sluice.limits.v1.Entry
-	10, // 3: sluice.limits.v1.Decision.rate:type_name -> sluice.limits.v1.Rate
-	11, // 4: sluice.limits.v1.Decision.http:type_name -> sluice.limits.v1.HTTPAnswer
-	5,  // 5: sluice.limits.v1.Decision.description:type_name -> sluice.limits.v1.Description
-	9,  // 6: sluice.limits.v1.Decision.applied:type_name -> sluice.limits.v1.AppliedLimit
-	4,  // 7: sluice.limits.v1.Decision.response_reads:type_name -> sluice.limits.v1.ResponseReads
-	8,  // 8: sluice.limits.v1.ResponseReads.headers:type_name -> sluice.limits.v1.Names
-	8,  // 9: sluice.limits.v1.ResponseReads.trailers:type_name -> sluice.limits.v1.Names
-	7,  // 10: sluice.limits.v1.Description.reads:type_name -> sluice.limits.v1.Reads
-	7,  // 11: sluice.limits.v1.Description.enforced_reads:type_name -> sluice.limits.v1.Reads
-	6,  // 12: sluice.limits.v1.Description.limits:type_name -> sluice.limits.v1.DescribedLimit
-	10, // 13: sluice.limits.v1.DescribedLimit.rate:type_name -> sluice.limits.v1.Rate
-	7,  // 14: sluice.limits.v1.DescribedLimit.reads:type_name -> sluice.limits.v1.Reads
-	7,  // 15: sluice.limits.v1.DescribedLimit.key:type_name -> sluice.limits.v1.Reads
-	7,  // 16: sluice.limits.v1.DescribedLimit.when:type_name -> sluice.limits.v1.Reads
-	8,  // 17: sluice.limits.v1.Reads.headers:type_name -> sluice.limits.v1.Names
-	8,  // 18: sluice.limits.v1.Reads.query:type_name -> sluice.limits.v1.Names
-	8,  // 19: sluice.limits.v1.Reads.entries:type_name -> sluice.limits.v1.Names
-	10, // 20: sluice.limits.v1.AppliedLimit.rate:type_name -> sluice.limits.v1.Rate
-	31, // 21: sluice.limits.v1.Rate.per:type_name -> google.protobuf.Duration
-	27, // 22: sluice.limits.v1.HTTPAnswer.fields:type_name -> sluice.limits.v1.HTTPAnswer.FieldsEntry
-	0,  // 23: sluice.limits.v1.CheckRequest.requests:type_name -> sluice.limits.v1.Request
-	3,  // 24: sluice.limits.v1.CheckResponse.decisions:type_name -> sluice.limits.v1.Decision
-	0,  // 25: sluice.limits.v1.ReserveRequest.request:type_name -> sluice.limits.v1.Request
-	31, // 26: sluice.limits.v1.ReserveRequest.timeout:type_name -> google.protobuf.Duration
-	3,  // 27: sluice.limits.v1.ReserveResponse.decision:type_name -> sluice.limits.v1.Decision
-	31, // 28: sluice.limits.v1.ReserveResponse.slot_timeout:type_name -> google.protobuf.Duration
-	17, // 29: sluice.limits.v1.SettleRequest.itemized:type_name -> sluice.limits.v1.ItemizedSettlement
-	28, // 30: sluice.limits.v1.ItemizedSettlement.costs:type_name -> sluice.limits.v1.ItemizedSettlement.CostsEntry
-	18, // 31: sluice.limits.v1.ItemizedSettlement.response:type_name -> sluice.limits.v1.Response
-	19, // 32: sluice.limits.v1.ItemizedSettlement.usage:type_name -> sluice.limits.v1.Usage
-	0,  // 33: sluice.limits.v1.ItemizedSettlement.request:type_name -> sluice.limits.v1.Request
-	29, // 34: sluice.limits.v1.Response.headers:type_name -> sluice.limits.v1.Response.HeadersEntry
-	30, // 35: sluice.limits.v1.Response.trailers:type_name -> sluice.limits.v1.Response.TrailersEntry
-	31, // 36: sluice.limits.v1.RenewRequest.timeout:type_name -> google.protobuf.Duration
-	0,  // 37: sluice.limits.v1.BalanceRequest.request:type_name -> sluice.limits.v1.Request
-	25, // 38: sluice.limits.v1.BalanceResponse.balances:type_name -> sluice.limits.v1.Balance
-	10, // 39: sluice.limits.v1.Balance.rate:type_name -> sluice.limits.v1.Rate
-	32, // 40: sluice.limits.v1.Balance.reset_at:type_name -> google.protobuf.Timestamp
-	12, // 41: sluice.limits.v1.Limits.Check:input_type -> sluice.limits.v1.CheckRequest
-	14, // 42: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
-	16, // 43: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
-	21, // 44: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
-	23, // 45: sluice.limits.v1.Balances.Balance:input_type -> sluice.limits.v1.BalanceRequest
-	13, // 46: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
-	15, // 47: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
-	20, // 48: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
-	22, // 49: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
-	24, // 50: sluice.limits.v1.Balances.Balance:output_type -> sluice.limits.v1.BalanceResponse
-	46, // [46:51] is the sub-list for method output_type
-	41, // [41:46] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	31, // 2: sluice.limits.v1.Request.wait:type_name -> google.protobuf.Duration
+	2,  // 3: sluice.limits.v1.Descriptor.entries:type_name -> sluice.limits.v1.Entry
+	10, // 4: sluice.limits.v1.Decision.rate:type_name -> sluice.limits.v1.Rate
+	11, // 5: sluice.limits.v1.Decision.http:type_name -> sluice.limits.v1.HTTPAnswer
+	5,  // 6: sluice.limits.v1.Decision.description:type_name -> sluice.limits.v1.Description
+	9,  // 7: sluice.limits.v1.Decision.applied:type_name -> sluice.limits.v1.AppliedLimit
+	4,  // 8: sluice.limits.v1.Decision.response_reads:type_name -> sluice.limits.v1.ResponseReads
+	8,  // 9: sluice.limits.v1.ResponseReads.headers:type_name -> sluice.limits.v1.Names
+	8,  // 10: sluice.limits.v1.ResponseReads.trailers:type_name -> sluice.limits.v1.Names
+	7,  // 11: sluice.limits.v1.Description.reads:type_name -> sluice.limits.v1.Reads
+	7,  // 12: sluice.limits.v1.Description.enforced_reads:type_name -> sluice.limits.v1.Reads
+	6,  // 13: sluice.limits.v1.Description.limits:type_name -> sluice.limits.v1.DescribedLimit
+	10, // 14: sluice.limits.v1.DescribedLimit.rate:type_name -> sluice.limits.v1.Rate
+	7,  // 15: sluice.limits.v1.DescribedLimit.reads:type_name -> sluice.limits.v1.Reads
+	7,  // 16: sluice.limits.v1.DescribedLimit.key:type_name -> sluice.limits.v1.Reads
+	7,  // 17: sluice.limits.v1.DescribedLimit.when:type_name -> sluice.limits.v1.Reads
+	8,  // 18: sluice.limits.v1.Reads.headers:type_name -> sluice.limits.v1.Names
+	8,  // 19: sluice.limits.v1.Reads.query:type_name -> sluice.limits.v1.Names
+	8,  // 20: sluice.limits.v1.Reads.entries:type_name -> sluice.limits.v1.Names
+	10, // 21: sluice.limits.v1.AppliedLimit.rate:type_name -> sluice.limits.v1.Rate
+	31, // 22: sluice.limits.v1.Rate.per:type_name -> google.protobuf.Duration
+	27, // 23: sluice.limits.v1.HTTPAnswer.fields:type_name -> sluice.limits.v1.HTTPAnswer.FieldsEntry
+	0,  // 24: sluice.limits.v1.CheckRequest.requests:type_name -> sluice.limits.v1.Request
+	3,  // 25: sluice.limits.v1.CheckResponse.decisions:type_name -> sluice.limits.v1.Decision
+	0,  // 26: sluice.limits.v1.ReserveRequest.request:type_name -> sluice.limits.v1.Request
+	31, // 27: sluice.limits.v1.ReserveRequest.timeout:type_name -> google.protobuf.Duration
+	3,  // 28: sluice.limits.v1.ReserveResponse.decision:type_name -> sluice.limits.v1.Decision
+	31, // 29: sluice.limits.v1.ReserveResponse.slot_timeout:type_name -> google.protobuf.Duration
+	17, // 30: sluice.limits.v1.SettleRequest.itemized:type_name -> sluice.limits.v1.ItemizedSettlement
+	28, // 31: sluice.limits.v1.ItemizedSettlement.costs:type_name -> sluice.limits.v1.ItemizedSettlement.CostsEntry
+	18, // 32: sluice.limits.v1.ItemizedSettlement.response:type_name -> sluice.limits.v1.Response
+	19, // 33: sluice.limits.v1.ItemizedSettlement.usage:type_name -> sluice.limits.v1.Usage
+	0,  // 34: sluice.limits.v1.ItemizedSettlement.request:type_name -> sluice.limits.v1.Request
+	29, // 35: sluice.limits.v1.Response.headers:type_name -> sluice.limits.v1.Response.HeadersEntry
+	30, // 36: sluice.limits.v1.Response.trailers:type_name -> sluice.limits.v1.Response.TrailersEntry
+	31, // 37: sluice.limits.v1.RenewRequest.timeout:type_name -> google.protobuf.Duration
+	0,  // 38: sluice.limits.v1.BalanceRequest.request:type_name -> sluice.limits.v1.Request
+	25, // 39: sluice.limits.v1.BalanceResponse.balances:type_name -> sluice.limits.v1.Balance
+	10, // 40: sluice.limits.v1.Balance.rate:type_name -> sluice.limits.v1.Rate
+	32, // 41: sluice.limits.v1.Balance.reset_at:type_name -> google.protobuf.Timestamp
+	12, // 42: sluice.limits.v1.Limits.Check:input_type -> sluice.limits.v1.CheckRequest
+	14, // 43: sluice.limits.v1.Limits.Reserve:input_type -> sluice.limits.v1.ReserveRequest
+	16, // 44: sluice.limits.v1.Limits.Settle:input_type -> sluice.limits.v1.SettleRequest
+	21, // 45: sluice.limits.v1.Limits.Renew:input_type -> sluice.limits.v1.RenewRequest
+	23, // 46: sluice.limits.v1.Balances.Balance:input_type -> sluice.limits.v1.BalanceRequest
+	13, // 47: sluice.limits.v1.Limits.Check:output_type -> sluice.limits.v1.CheckResponse
+	15, // 48: sluice.limits.v1.Limits.Reserve:output_type -> sluice.limits.v1.ReserveResponse
+	20, // 49: sluice.limits.v1.Limits.Settle:output_type -> sluice.limits.v1.SettleResponse
+	22, // 50: sluice.limits.v1.Limits.Renew:output_type -> sluice.limits.v1.RenewResponse
+	24, // 51: sluice.limits.v1.Balances.Balance:output_type -> sluice.limits.v1.BalanceResponse
+	47, // [47:52] is the sub-list for method output_type
+	42, // [42:47] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_limits_v1_limits_proto_init() }

@@ -2,6 +2,7 @@
 package limitsgrpc
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
 	"github.com/sluice-dev/sluice/internal/headers"
+	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
 // maxRequests is the highest number of requests in one call of Check.
@@ -81,6 +83,9 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 		return err
 	}
 	deadline := deadlineOf(ctx, in.GetAnswerWithinUs())
+	if all := in.GetRequests(); len(all) == 1 && all[0].GetWait() != nil {
+		return s.checkAlone(in, stream, deadline, &from)
+	}
 	out, late, waiting := &limitsv1.CheckResponse{}, (chan *limitsv1.Decision)(nil), 0
 	for i, r := range in.GetRequests() {
 		c, pending := s.begin(ctx, deadline, &from, r)
@@ -117,6 +122,30 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 	}
 }
 
+// checkAlone is Check for a single request that may wait its turn. Unlike a batch, such a call can fail as a whole, so
+// that its caller asks another enforcer.
+func (s *Service) checkAlone(in *limitsv1.CheckRequest, stream grpc.ServerStreamingServer[limitsv1.CheckResponse], deadline time.Time, from *caller.Caller) error {
+	c := s.decide(stream.Context(), deadline, from, in.GetRequests()[0])
+	abandoned := c.ans.Outcome == request.Abandoned
+	out := &limitsv1.CheckResponse{Decisions: []*limitsv1.Decision{s.end(c, 0)}, KnowsAnswerWithin: in.GetAnswerWithinUs() > 0}
+	if abandoned {
+		return whyAbandoned(stream.Context())
+	}
+	err := stream.Send(out)
+	if err != nil {
+		s.discard(out.Decisions, nil, 0)
+	}
+	return err
+}
+
+// whyAbandoned returns the error for a call with the outcome request.Abandoned.
+func whyAbandoned(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return status.FromContextError(err).Err()
+	}
+	return maxwait.Stopping()
+}
+
 // deadlineOf returns when a caller needs its answer, or zero if it does not say. Within is in microseconds.
 func deadlineOf(ctx context.Context, within int64) time.Time {
 	deadline, ok := ctx.Deadline()
@@ -148,17 +177,23 @@ func (s *Service) discard(unsent []*limitsv1.Decision, late <-chan *limitsv1.Dec
 // CheckOne decides one request.
 func (s *Service) CheckOne(ctx context.Context, in *limitsv1.Request) *limitsv1.Decision {
 	from := s.callers.GRPC(ctx)
-	c, pending := s.begin(ctx, deadlineOf(ctx, 0), &from, in)
+	return s.end(s.decide(ctx, deadlineOf(ctx, 0), &from, in), 0)
+}
+
+// decide is begin for a caller that may block.
+func (s *Service) decide(ctx context.Context, deadline time.Time, from *caller.Caller, in *limitsv1.Request) *check {
+	c, pending := s.begin(ctx, deadline, from, in)
 	if pending != nil {
 		c.hold = s.frontend.Finish(pending)
 	}
-	return s.end(c, 0)
+	return c
 }
 
 // begin decides a request. If another enforcer owns a count, the request is pending: the
 // caller must finish it before end.
 func (s *Service) begin(ctx context.Context, deadline time.Time, from *caller.Caller, in *limitsv1.Request) (*check, *call.Pending) {
 	c := s.checks.Get().(*check)
+	c.ans.Outcome = request.NotLimited // an invalid request would keep that of an earlier one
 	if c.namespace, c.refused = from.Domain(in.GetDomain()); c.refused != nil {
 		return c, nil
 	}
@@ -193,7 +228,7 @@ func (s *Service) end(c *check, position int) *limitsv1.Decision {
 	if c.lacksHeaders() {
 		return c.withDescription(&limitsv1.Decision{Request: uint32(position), SendAgain: true})
 	}
-	s.observe(c.ans.Outcome.String(), time.Since(c.began))
+	s.observeDecision(c)
 	if c.ans.Conflict != "" {
 		return c.withDescription(&limitsv1.Decision{Request: uint32(position), Error: headers.ConflictMessage(c.ans.Conflict)})
 	}
@@ -208,6 +243,11 @@ func (s *Service) end(c *check, position int) *limitsv1.Decision {
 	return d
 }
 
+// observeDecision records the latency of a decided request. The time that it has waited its turn does not count.
+func (s *Service) observeDecision(c *check) {
+	s.observe(c.ans.Outcome.String(), time.Since(c.began)-c.ans.Waited.Duration())
+}
+
 // read fills the request. The deadline may be zero.
 func (c *check) read(ctx context.Context, deadline time.Time, in *limitsv1.Request) error {
 	c.in, c.began, c.http, c.hold = in, time.Now(), request.HTTP{}, ""
@@ -217,6 +257,13 @@ func (c *check) read(ctx context.Context, deadline time.Time, in *limitsv1.Reque
 	}
 	if !deadline.IsZero() {
 		c.req.Patience = max(1, limit.Span(deadline.Sub(c.began)))
+	}
+	if in.GetWait() != nil {
+		wait := in.GetWait().AsDuration()
+		if wait < 0 {
+			return fmt.Errorf("wait is %v: send how long the request may wait its turn, or leave it out", wait)
+		}
+		c.req.MaxWait = min(limit.Span(min(wait, maxwait.Longest)), cmp.Or(c.req.Patience, limit.Forever))
 	}
 	if n := len(in.GetDomain()); n > request.MaxDomain {
 		return fmt.Errorf("the domain has %d characters: no policy has one of more than %d", n, request.MaxDomain)
@@ -244,6 +291,10 @@ func described(in *limitsv1.Request) *requestjson.Request {
 func (c *check) decision() *limitsv1.Decision {
 	v := &c.ans.Verdict
 	d := c.withDescription(&limitsv1.Decision{Admitted: c.ans.Outcome != request.Denied && c.ans.Outcome != request.Abandoned})
+	if c.ans.Outcome == request.Abandoned {
+		d.Unavailable, d.RetryAfterUs = true, new(time.Second.Microseconds())
+		return d
+	}
 	if c.in.GetWithRate() && c.description != nil {
 		d.Applied = c.applied()
 	}

@@ -49,9 +49,9 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 		s.observe("invalid", time.Since(c.began))
 		return nil, status.Error(codes.ResourceExhausted, err.Error())
 	}
-	s.observe(c.ans.Outcome.String(), time.Since(c.began))
+	s.observeDecision(c)
 	if c.ans.Outcome == request.Abandoned {
-		return nil, status.FromContextError(ctx.Err()).Err()
+		return nil, whyAbandoned(ctx)
 	}
 	if c.ans.RefundRefused {
 		return nil, status.Error(codes.PermissionDenied, quotafields.RefusedRefund(&c.ans))
