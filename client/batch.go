@@ -29,6 +29,8 @@ const (
 	maxBytes  = 4 << 20
 )
 
+var errNoDecision = errors.New("the call has ended without a decision")
+
 func (s size) fitsBatch() bool { return s.values <= maxValues && s.bytes <= maxBytes }
 
 // batcher sends the requests of concurrent calls together.
@@ -255,7 +257,7 @@ func (b *batch) end(err error) error {
 		b.pool.avoid(b.to.member)
 		err = errNoAnswer
 	case errors.Is(err, io.EOF):
-		err = errors.New("the call has ended without a decision")
+		err = errNoDecision
 	}
 	return b.to.failure(err)
 }

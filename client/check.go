@@ -57,7 +57,13 @@ func (c *Client) check(ctx context.Context, q query, n int64) (Decision, *Hold, 
 	if n != 1 { // the default
 		q.Cost = new(n)
 	}
-	answer, err := c.enforcer.Check(ctx, q.Request)
+	limited := ctx
+	if c.options.MaxWait > 0 && n > 0 {
+		var cancel context.CancelFunc
+		limited, cancel = context.WithTimeout(ctx, c.allowWait(q))
+		defer cancel()
+	}
+	answer, err := c.enforcer.Check(limited, q.Request)
 	if err != nil || ctx.Err() != nil {
 		c.discard(answer) // an enforcer in this process may decide just after the timeout
 	}
@@ -120,7 +126,11 @@ func (c *Client) fallBack(q query, cost int64, cause error) Decision {
 		q.known = c.descriptions.get(q.GetDomain())
 	}
 	d, denied := c.denials.find(q.known, q.Request, cost)
-	if !denied {
+	switch {
+	case denied:
+	case q.wasWaiting(cause):
+		d = Deny.decide(q.known, q.Request, cost)
+	default:
 		d = c.options.Fallback.decide(q.known, q.Request, cost)
 	}
 	d.Alone, d.Cause = true, cause

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
 // DefaultTimeout is the default of Options.Timeout. A limit must not slow down the requests that it
@@ -41,6 +42,13 @@ type Options struct {
 	// Timeout is how long an enforcer may take to answer. The default is DefaultTimeout. The client adds time for the
 	// requests that it has waiting, at most one second, so that a burst does not look like an outage.
 	Timeout time.Duration
+
+	// MaxWait is how long a request may wait its turn at a limit with the field wait, on top of Timeout. The limit's upTo
+	// and the deadline of the context cap it. With 0, no request waits. With MaxWait, requests are not batched.
+	//
+	// A request that loses its enforcer while it waits continues at another one. If none answers, it is denied as
+	// Unavailable, whatever Fallback is.
+	MaxWait time.Duration
 
 	// Fallback decides when no enforcer answers in time. The default is Admit.
 	Fallback Fallback
@@ -110,11 +118,14 @@ func (o *Options) validate() error {
 	if o.Fallback == nil {
 		o.Fallback = Admit
 	}
+	o.MaxWait = min(o.MaxWait, maxwait.Longest)
 	switch {
 	case (o.Target == "") == (o.Enforcer == nil):
 		return errors.New("set either Options.Target, the address of the enforcers, or Options.Enforcer")
 	case o.Timeout < 0:
 		return fmt.Errorf("Options.Timeout is %v: set a positive time", o.Timeout)
+	case o.MaxWait < 0:
+		return fmt.Errorf("Options.MaxWait is %v: set how long a request may wait its turn, or 0", o.MaxWait)
 	case o.TrustedHops < 0:
 		return fmt.Errorf("Options.TrustedHops is %d: set the number of proxies in front of this server, or 0", o.TrustedHops)
 	case o.Enforcer != nil && o.TokenFile != "":

@@ -88,7 +88,11 @@ func (c *Client) reserve(ctx context.Context, r *Request, cost int64) (*Hold, De
 	if err := q.validate(ctx); err != nil {
 		return nil, Decision{}, err
 	}
-	limited, cancel := context.WithTimeout(ctx, holdCallTimeout)
+	timeout := holdCallTimeout
+	if c.options.MaxWait > 0 {
+		timeout = c.allowWait(q)
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	in := &limitsv1.ReserveRequest{Request: q.Request, Timeout: durationpb.New(holdTimeout), KeepEstimate: r.KeepEstimate}
 	answer, err := c.enforcer.Reserve(limited, in)

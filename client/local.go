@@ -16,6 +16,9 @@ type local struct {
 
 // Check implements Enforcer.
 func (l local) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Decision, error) {
+	if r.GetWait() != nil { // ctx has the timeout
+		return l.Enforcer.Check(answerBy{ctx, turnEnd(r).Add(l.backlog.timeout + l.backlog.extension())}, r)
+	}
 	work := timePerCheck + sizeOf(r).work()
 	l.backlog.add(work)
 	defer l.backlog.add(-work)

@@ -33,6 +33,8 @@ type fakeEnforcer struct {
 
 	requests, deadlines atomic.Int64
 	settled             chan *limitsv1.SettleRequest
+
+	fakeQueue
 }
 
 func (e *fakeEnforcer) enter(ctx context.Context) error {
@@ -48,7 +50,13 @@ func (e *fakeEnforcer) enter(ctx context.Context) error {
 }
 
 func (e *fakeEnforcer) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingServer[limitsv1.CheckResponse]) error {
+	if len(in.GetRequests()) == 0 {
+		e.probes.Add(1)
+	}
 	if err := e.enter(stream.Context()); err != nil || len(in.GetRequests()) == 0 {
+		return err
+	}
+	if err := e.queue(stream.Context(), in.GetRequests()[0]); err != nil {
 		return err
 	}
 	if _, ok := stream.Context().Deadline(); ok {
@@ -63,8 +71,11 @@ func (e *fakeEnforcer) Check(in *limitsv1.CheckRequest, stream grpc.ServerStream
 	return stream.Send(out)
 }
 
-func (e *fakeEnforcer) Reserve(ctx context.Context, _ *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
+func (e *fakeEnforcer) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
 	if err := e.enter(ctx); err != nil {
+		return nil, err
+	}
+	if err := e.queue(ctx, in.GetRequest()); err != nil {
 		return nil, err
 	}
 	time.Sleep(time.Duration(e.perReserve.Load()))
@@ -141,8 +152,10 @@ func (n *fakeNetwork) dial(ctx context.Context, address string) (net.Conn, error
 }
 
 // client returns a client with the default timeout.
-func (n *fakeNetwork) client() *Client {
-	c, err := newClient(Options{Target: "pool", Log: slog.New(slog.DiscardHandler)}, func(o *Options, b *backlog) (*pool, error) {
+func (n *fakeNetwork) client() *Client { return n.waitingClient(0) }
+
+func (n *fakeNetwork) waitingClient(maxWait time.Duration) *Client {
+	c, err := newClient(Options{Target: "pool", MaxWait: maxWait, Log: slog.New(slog.DiscardHandler)}, func(o *Options, b *backlog) (*pool, error) {
 		options, err := dialOptions(o)
 		p := newPool(b, append(options, grpc.WithContextDialer(n.dial)))
 		p.running.Go(func() { p.discover(n.lookup) })

@@ -3,12 +3,15 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
 // maxAttempts is the number of enforcers that a call tries. An enforcer refuses calls with UNAVAILABLE while it starts,
@@ -30,13 +33,20 @@ type remote struct {
 
 // Reserve implements Enforcer.
 func (r remote) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
-	if deadline, ok := ctx.Deadline(); ok {
-		in.AnswerWithinUs = max(1, time.Until(deadline).Microseconds())
+	deadline, limited := ctx.Deadline()
+	if limited {
+		in.AnswerWithinUs = microsecondsUntil(deadline)
 	}
+	end := turnEnd(in.GetRequest())
 	return unary[*limitsv1.ReserveResponse]{
-		pool: r.pool, work: sizeOf(in.GetRequest()).work(),
+		pool: r.pool, work: sizeOf(in.GetRequest()).work(), waitsUntil: end,
 		send: func(ctx context.Context, m *member) (*limitsv1.ReserveResponse, error) {
-			return m.limits.Reserve(ctx, in)
+			attempt := in
+			if !end.IsZero() { // then ctx has a deadline
+				attempt = proto.CloneOf(in)
+				attempt.Request.Wait, attempt.AnswerWithinUs = remainingWait(end), microsecondsUntil(deadline)
+			}
+			return m.limits.Reserve(ctx, attempt)
 		},
 		late: func(out *limitsv1.ReserveResponse) { r.cancelGrant(in, out) },
 	}.call(ctx)
@@ -78,6 +88,8 @@ type unary[T any] struct {
 	patient bool          // wait until the context ends, rather than fail while the pool is away
 	send    func(context.Context, *member) (T, error)
 	late    func(T) // gets the answers of abandoned attempts; may be nil
+
+	waitsUntil time.Time // the end of the request's wait for its turn; zero if it does not wait
 }
 
 type result[T any] struct {
@@ -89,15 +101,23 @@ func (u unary[T]) call(ctx context.Context) (answer T, err error) {
 	u.pool.backlog.add(timePerCall + u.work)
 	defer u.pool.backlog.add(-timePerCall - u.work)
 	var tried []*member
+	wasWaiting := false
+	defer func() {
+		if err != nil && wasWaiting && !rejected(err) {
+			err = fmt.Errorf("%w: %w", errWasWaiting, err)
+		}
+	}()
 	for {
 		s, err := u.pool.pick(ctx, tried, u.patient)
 		if err != nil {
 			return answer, err
 		}
-		answer, err = u.attempt(ctx, s)
-		tried = append(tried, s.member)
+		var waited bool
+		answer, waited, err = u.attempt(ctx, s)
+		tried, wasWaiting = append(tried, s.member), wasWaiting || waited || err != nil && maxwait.IsStopping(err)
 		timedOut := errors.Is(err, errNoAnswer)
-		if !timedOut && status.Code(err) != codes.Unavailable {
+		removed := waited && status.Code(err) == codes.Canceled && ctx.Err() == nil // a wait can outlast drainTime
+		if !timedOut && !removed && status.Code(err) != codes.Unavailable {
 			return answer, err
 		}
 		away := s.rank == failed || timedOut && !u.pool.anyResponds(s.member)
@@ -107,13 +127,13 @@ func (u unary[T]) call(ctx context.Context) (answer T, err error) {
 	}
 }
 
-// attempt sends the call to one enforcer. An abandoned attempt is not cancelled: only its answer says what it has taken.
-func (u unary[T]) attempt(ctx context.Context, s selection) (answer T, err error) {
-	results, abandoned := make(chan result[T]), make(chan struct{})
-	defer close(abandoned)
+// start sends the call to one enforcer. Call abandon when the result no longer matters. That cancels only a call that
+// may wait its turn. Others continue, because only their answer says what they have taken.
+func (u unary[T]) start(ctx context.Context, s selection) (_ <-chan result[T], abandon func()) {
+	results, abandoned, began := make(chan result[T]), make(chan struct{}), time.Now()
+	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), balanceTimeout+max(0, u.waitsUntil.Sub(began)))
 	s.calls.Add(1)
 	go func() {
-		detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), balanceTimeout)
 		defer cancel()
 		answer, err := u.send(detached, s.member)
 		s.calls.Add(-1)
@@ -125,6 +145,17 @@ func (u unary[T]) attempt(ctx context.Context, s selection) (answer T, err error
 			}
 		}
 	}()
+	return results, func() {
+		if close(abandoned); !u.waitsUntil.IsZero() && detached.Err() == nil {
+			time.AfterFunc(cancelDelay-time.Since(began), cancel)
+		}
+	}
+}
+
+// attempt asks one enforcer. It reports whether the request has waited its turn there.
+func (u unary[T]) attempt(ctx context.Context, s selection) (answer T, waited bool, err error) {
+	results, abandon := u.start(ctx, s)
+	defer abandon()
 	var probe <-chan struct{} // nil until the answer is late
 	if s.rank == silent {
 		probe = u.pool.probe(s.member)
@@ -134,9 +165,13 @@ func (u unary[T]) attempt(ctx context.Context, s selection) (answer T, err error
 		select {
 		case r := <-results:
 			limited.stop()
-			return r.answer, r.err
+			return r.answer, false, r.err
 		case <-probe:
 			limited.stop()
+			if !u.waitsUntil.IsZero() {
+				answer, err = u.awaitTurn(ctx, s.member, results)
+				return answer, true, err
+			}
 			probe = nil
 			continue
 		case <-limited.Done():
@@ -144,12 +179,12 @@ func (u unary[T]) attempt(ctx context.Context, s selection) (answer T, err error
 		}
 		switch {
 		case ctx.Err() != nil:
-			return answer, status.FromContextError(ctx.Err()).Err()
+			return answer, false, status.FromContextError(ctx.Err()).Err()
 		case probe == nil:
 			probe = u.pool.probe(s.member)
 		default:
 			if u.pool.avoid(s.member); !u.patient || u.pool.anyResponds(s.member) {
-				return answer, errNoAnswer
+				return answer, false, errNoAnswer
 			}
 		}
 	}

@@ -22,6 +22,7 @@ import (
 // Handler limits the requests to next by the policies of a domain. A denied request gets status 429
 // with Retry-After, and all answers have the RateLimit headers. A request keeps the slots of limits on requests
 // in flight until next returns. Limits whose cost reads the response get it then, see also ReportUsage. Behind a proxy, set Options.TrustedHops.
+// With Options.MaxWait, a request waits its turn at limits with the field wait.
 //
 // Next does not run for a request that cannot be decided:
 //

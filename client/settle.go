@@ -250,6 +250,7 @@ func (t *settler) attempt(s *settlement) (again bool, err error) {
 // a check. Only a client without any tokens gets no hold: then a check sends the cost, and limits with charge Always count it.
 func (t *settler) reserve(ctx context.Context, s *settlement) (again bool, err error) {
 	r := proto.CloneOf(s.request)
+	r.Wait = nil // the work is done
 	if r.KnownDescription, r.Cost = nil, new(int64); s.cost == Unknown {
 		r.Cost = nil
 	}
