@@ -8,8 +8,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
 // This file translates the blocks that nginx.go has collected.
@@ -112,19 +114,41 @@ func (n *nginx) limits(b *nginxBlock, args string) ([]v1alpha1.Limit, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := bucket(name, nil, int64(rate), "1"+cmp.Or(unit, "s"), burst+1) // the burst of nginx lacks the first request
+	per := "1" + cmp.Or(unit, "s")
+	l := bucket(name, nil, int64(rate), per, burst+1) // the burst of nginx lacks the first request
 	if b.dryRun {
 		l.Mode = v1alpha1.ModeShadow
 	}
 	limits, err := n.withKey(l, n.definitions, "zone "+name, zone.key, b.serverName)
-	if err == nil && delayed {
-		n.note(differs, b.source, "nginx delayed the burst of zone %s, and Sluice admits it at once", name)
+	if err == nil && delayed > 0 {
+		n.note(differs, b.source, "nginx delayed the burst of zone %s, and Sluice admits it at once%s", name, offerWait(burst, delayed, int64(rate), per))
 	}
 	return limits, err
 }
 
-// burstOf reads the arguments of limit_req. Delayed says that nginx delays a part of the burst.
-func burstOf(args string) (burst int64, delayed bool, err error) {
+// offerWait says how a limit can delay requests as nginx does. The policy does not get these fields, because the smaller
+// burst would deny requests until nginx declares the wait.
+func offerWait(burst, delayed, rate int64, per string) string {
+	period, err := time.ParseDuration(per)
+	if err != nil || rate == 0 { // the policy is reported as invalid
+		return ""
+	}
+	needed := (delayed*period.Milliseconds() + rate - 1) / rate
+	ms := min(needed, maxwait.Longest.Milliseconds())
+	wait := fmt.Sprintf("%dms", ms) // neither nginx nor a policy accepts a fraction
+	if ms%1000 == 0 {
+		wait = fmt.Sprintf("%ds", ms/1000)
+	}
+	offer := fmt.Sprintf("; to delay it, add &wait=%[1]s to the address of Sluice, raise its proxy_read_timeout by %[1]s, and then set burst: %[2]d and wait: {upTo: %[1]s}",
+		wait, burst-delayed+1)
+	if needed > maxwait.Longest.Milliseconds() {
+		offer += ", which denies requests that nginx delayed for longer"
+	}
+	return offer
+}
+
+// burstOf reads the arguments of limit_req. Delayed is the part of the burst that nginx delays.
+func burstOf(args string) (burst, delayed int64, err error) {
 	numbers := map[string]uint64{}
 	nodelay := false
 	for arg := range strings.FieldsSeq(args) {
@@ -133,13 +157,16 @@ func burstOf(args string) (burst int64, delayed bool, err error) {
 			nodelay = true
 		case name == "burst" || name == "delay":
 			if numbers[name], err = strconv.ParseUint(value, 10, 31); err != nil {
-				return 0, false, fmt.Errorf("%s: write it like %s=20", arg, name)
+				return 0, 0, fmt.Errorf("%s: write it like %s=20", arg, name)
 			}
 		case name != "zone":
-			return 0, false, fmt.Errorf(`limit_req has no argument %s: correct it, or add the missing ";"`, arg)
+			return 0, 0, fmt.Errorf(`limit_req has no argument %s: correct it, or add the missing ";"`, arg)
 		}
 	}
-	return int64(numbers["burst"]), !nodelay && numbers["burst"] > numbers["delay"], nil
+	if burst = int64(numbers["burst"]); !nodelay {
+		delayed = max(0, burst-int64(numbers["delay"]))
+	}
+	return burst, delayed, nil
 }
 
 // advise says how a block can ask Sluice.
