@@ -1,6 +1,7 @@
 package enforcer
 
 import (
+	"net/http"
 	"sync/atomic"
 	"time"
 
@@ -63,6 +64,9 @@ func (c *InlineCall) Reset() {
 // Decide decides a request. If another enforcer must answer first, Decide returns true. Call it again
 // when w is woken, and when Timeout has dropped to 0. With a nil w, it decides in any case.
 //
+// With Request.MaxWait, the outcome is request.Abandoned if the enforcer stops while the request has to wait its turn.
+// Do not admit it.
+//
 // An error means that the pool has no memory to reserve tokens. Nothing is charged then.
 func (p *Inline) Decide(c *InlineCall, w lease.Waiter) (waits bool, err error) {
 	if p.observe != nil && c.began == 0 {
@@ -78,10 +82,13 @@ func (p *Inline) Decide(c *InlineCall, w lease.Waiter) (waits bool, err error) {
 	return waits, err
 }
 
-// Status returns the HTTP status of a denied request.
+// Status returns the HTTP status of a denied or abandoned request.
 func (c *InlineCall) Status() int {
-	if c.unavailableStatus != 0 {
+	switch {
+	case c.unavailableStatus != 0:
 		return c.unavailableStatus
+	case c.Answer.Outcome == request.Abandoned:
+		return http.StatusServiceUnavailable
 	}
 	return quotafields.Status(&c.Answer)
 }
@@ -100,7 +107,7 @@ func (p *Inline) Cancel(c *InlineCall) {
 
 func (p *Inline) recordLatency(c *InlineCall) {
 	if p.observe != nil {
-		p.observe(c.Answer.Outcome.String(), p.clock.Now().Sub(c.began).Duration())
+		p.observe(c.Answer.Outcome.String(), (p.clock.Now().Sub(c.began) - c.Answer.Waited).Duration())
 	}
 }
 

@@ -40,6 +40,16 @@ type PoolGateway struct {
 	// +kubebuilder:validation:Maximum=16
 	TrustedHops int32 `json:"trustedHops,omitempty"`
 
+	// MaxWait is how long a request may wait its turn at a limit with wait, from
+	// 1ms to 60s. By default no request waits. Traefik waits only for tokens, and
+	// at most 25s. With Envoy, a request to an enforcer that hangs can take four
+	// times this long, until onFailure decides.
+	//
+	// +optional
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(m|s|ms)){1,3}$') && duration(self) >= duration('1ms') && duration(self) <= duration('60s')",message="use a duration from 1ms to 60s, such as 5s or 500ms"
+	MaxWait string `json:"maxWait,omitempty"`
+
 	// Implementation is EnvoyGateway, Istio or Traefik. By default it follows
 	// from the controllerName of the Gateway's class. Set it if your
 	// installation has another one, as on OpenShift.

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
 // call is one request of Envoy. It is reused for other requests, with its memory.
@@ -84,7 +85,7 @@ func (c *call) describe(s *settings, route *routeSettings, client string) {
 	if route != nil && route.Cost != nil {
 		c.cost = route.Cost
 	}
-	c.Request = request.Request{Domain: domain, HTTP: &c.http, Cost: 1}
+	c.Request = request.Request{Domain: domain, HTTP: &c.http, Cost: 1, MaxWait: limit.Span(maxwait.Longest)} // the module has no timeout
 	if c.cost != nil {
 		c.Request.Cost, c.Request.UnknownCost = limit.Amount(max(1, c.cost.Estimate)), c.cost.Estimate == 0
 		c.ReserveFor, c.Request.KeepEstimate = c.cost.timeout, c.cost.KeepEstimate
@@ -110,7 +111,7 @@ func (c *call) decide(p *enforcer.Inline, w lease.Waiter) decision {
 		return waits
 	case err != nil:
 		return failed
-	case c.Answer.Outcome == request.Denied:
+	case c.Answer.Outcome == request.Denied, c.Answer.Outcome == request.Abandoned:
 		return denied
 	}
 	return admitted
@@ -119,6 +120,9 @@ func (c *call) decide(p *enforcer.Inline, w lease.Waiter) decision {
 // answer returns the fields for the client and, for a denial, the body. They are valid until the call
 // is used again.
 func (c *call) answer(d decision) (fields []quotafields.Field, body []byte) {
+	if c.Answer.Outcome == request.Abandoned { // the enforcer has stopped while the request waited its turn
+		return failureFields(), []byte(failureBody)
+	}
 	fields = c.writer.Borrow(&c.Answer)
 	if d != denied {
 		if len(fields) == 0 && c.before != nil {
@@ -130,7 +134,7 @@ func (c *call) answer(d decision) (fields []quotafields.Field, body []byte) {
 	return append(fields, quotafields.Field{Name: "Content-Type", Value: jsonhttp.ProblemType}), c.body
 }
 
-// The answer to a request that cannot be decided, with onFailure: Deny.
+// The answer to a request that cannot be decided, with onFailure: Deny, or that a limit has no room for.
 const failureBody = `{"type":"https://iana.org/assignments/http-problem-types#temporary-reduced-capacity",` +
 	`"title":"Temporary reduced capacity","status":503,"detail":"the rate limit cannot be checked now: retry after 1 second"}` + "\n"
 

@@ -3,6 +3,7 @@ package schemas
 import (
 	"bytes"
 	"testing"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -29,7 +30,7 @@ func TestHooksFitTheirTypes(t *testing.T) {
 		{hook.EnvoyPatchPolicy(g, hook.ByListener, plain, hook.Options{OnFailure: hook.Admit}), "allow_mode_override", "mode_override"},
 		{hook.EnvoyPatchPolicy(g, hook.ByPort, secure, hook.Options{OnFailure: hook.Deny}), `"san_type":"DNS"`, `"san_type":0`},
 		{hook.HTTP3PatchPolicy(g, hook.ByListener, hook.Options{OnFailure: hook.Admit}), "jsonPath", "jsonpath"},
-		{hook.EnvoyFilter(g, plain, hook.Options{OnFailure: hook.Admit}), "subFilter", "filter"},
+		{hook.EnvoyFilter(g, plain, hook.Options{OnFailure: hook.Admit, MaxWait: 1500 * time.Millisecond}), "subFilter", "filter"},
 		{hook.EnvoyFilter(g, secure, hook.Options{OnFailure: hook.Deny}), "max_requests", "max_streams"},
 		{hook.Middlewares("sluice-cart", route, plain)[0], "address", "url"},
 		{parts[0], "customRequestHeaders", "requestHeaders"},

@@ -3,6 +3,7 @@ package hook
 import (
 	"math"
 	"strconv"
+	"time"
 )
 
 const (
@@ -23,6 +24,9 @@ const (
 	// unlimited is the threshold of all circuit breakers. A request holds a stream to an enforcer for as long as
 	// a limit waits for its response. With Envoy's default, 1,024 such requests would let all others pass unchecked.
 	unlimited int64 = math.MaxInt32
+
+	// retries is the number of further enforcers that Envoy asks about one request.
+	retries = 3
 )
 
 // Filter returns the ext_proc filter of a Gateway, which is given as NAMESPACE/NAME. The filter belongs just
@@ -31,6 +35,9 @@ func Filter(gateway string, o Options) map[string]any {
 	metadata := list{fields{"key": GatewayMetadata, "value": gateway}}
 	if o.TrustedHops > 0 {
 		metadata = append(metadata, fields{"key": "sluice-trusted-hops", "value": strconv.Itoa(o.TrustedHops)})
+	}
+	if o.MaxWait > 0 {
+		metadata = append(metadata, fields{"key": "sluice-max-wait", "value": seconds(o.MaxWait)})
 	}
 	return fields{
 		"name": EnvoyName,
@@ -42,7 +49,7 @@ func Filter(gateway string, o Options) map[string]any {
 				"retry_policy":     retryPolicy(),
 			},
 			"failure_mode_allow":  o.OnFailure != Deny,
-			"message_timeout":     "1s", // for all tries; a request that waits longer is unchecked
+			"message_timeout":     seconds(messageTimeout(o.MaxWait)),
 			"allow_mode_override": true,
 			"processing_mode":     fields{"request_header_mode": "SEND", "response_header_mode": "SKIP"},
 			"request_attributes":  list{"xds.route_name", ruleAttribute, "source.address"},
@@ -51,10 +58,22 @@ func Filter(gateway string, o Options) map[string]any {
 	}
 }
 
+// messageTimeout returns the time for all attempts of a request, after which it is unchecked. An enforcer cannot know
+// how long a request has waited at another one, and a rollout can stop several in turn. So each attempt gets the whole wait.
+//
+// An enforcer could extend the timeout with override_message_timeout instead. But Envoy does not retry after that answer,
+// so a crash would admit all requests that wait there.
+func messageTimeout(maxWait time.Duration) time.Duration { return (1+retries)*maxWait + time.Second }
+
+// seconds formats a duration for Envoy, which knows no other unit.
+func seconds(d time.Duration) string {
+	return strconv.FormatFloat(float64(d.Milliseconds())/1000, 'f', -1, 64) + "s"
+}
+
 // retryPolicy asks another enforcer while one restarts. Envoy repeats a stream only before its first answer.
 func retryPolicy() fields {
 	return fields{
-		"num_retries":    int64(3),
+		"num_retries":    int64(retries),
 		"retry_on":       "connect-failure,refused-stream,reset,unavailable",
 		"retry_back_off": fields{"base_interval": "0.005s", "max_interval": "0.05s"},
 		"retry_host_predicate": list{fields{

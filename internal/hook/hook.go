@@ -12,6 +12,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -71,6 +72,9 @@ type Options struct {
 
 	// TrustedHops is the number of proxies in front of the Gateway that append to X-Forwarded-For.
 	TrustedHops int
+
+	// MaxWait is how long a request may wait its turn at a limit with the field wait.
+	MaxWait time.Duration
 }
 
 // Name returns the name of the EnvoyPatchPolicy or EnvoyFilter of a Gateway.

@@ -1,9 +1,11 @@
 package hook
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -122,6 +124,15 @@ func TestNamesAreValidAndDistinct(t *testing.T) {
 	for name := range middlewares {
 		if strings.Contains(name, ".") || strings.Contains(name, "--") {
 			t.Errorf("Traefik would not find %s", name)
+		}
+	}
+}
+
+func TestEnvoyOutlastsTheWaitOfEachAttempt(t *testing.T) {
+	for maxWait, want := range map[time.Duration]string{0: "1s []", 1500 * time.Millisecond: "7s [map[key:sluice-max-wait value:1.5s]]", time.Minute: "241s [map[key:sluice-max-wait value:60s]]"} {
+		config := Filter("edge/public", Options{MaxWait: maxWait})["typed_config"].(fields)
+		if got := fmt.Sprint(config["message_timeout"], " ", config["grpc_service"].(fields)["initial_metadata"].(list)[1:]); got != want {
+			t.Errorf("%v: the timeout and the metadata are %s, want %s", maxWait, got, want)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
@@ -18,6 +19,9 @@ const MaxBodyField = "maxResponseBodySize"
 // maxDenialBytes bounds the body of an enforcer's answer. A denial lists at most a few hundred limits.
 const maxDenialBytes int64 = 1 << 20
 
+// TraefikMaxWait is the longest wait at Traefik, whose forwardAuth has a fixed timeout of 30 s.
+const TraefikMaxWait = 25 * time.Second
+
 // Route is an HTTPRoute or GRPCRoute of Traefik, and how it asks a pool.
 type Route struct {
 	Kind, Namespace, Name string
@@ -25,8 +29,9 @@ type Route struct {
 	// Gateways are its parents, as NAMESPACE/NAME. Traefik does not say through which one a request came.
 	Gateways []string
 
-	// TrustedHops is as in Options.
+	// TrustedHops and MaxWait are as in Options. A MaxWait above TraefikMaxWait counts as that.
 	TrustedHops int
+	MaxWait     time.Duration
 
 	// KeepsForwarded leaves trustForwardHeader unset. Traefik then logs a warning, but passes on the headers for which
 	// IsForwarded is true.
@@ -49,6 +54,9 @@ func Middlewares(name string, r Route, pool Pool) []*unstructured.Unstructured {
 		pool.Service, cmp.Or(pool.HTTPPort, defaultHTTPPort), strings.ToLower(r.Kind), r.Namespace, r.Name, r.Gateways[0], r.TrustedHops+1)
 	if len(r.Gateways) > 1 {
 		address += "&also=" + strings.Join(r.Gateways[1:], ",")
+	}
+	if r.MaxWait > 0 {
+		address += "&wait=" + seconds(min(r.MaxWait, TraefikMaxWait))
 	}
 	auth := fields{"address": address, MaxBodyField: maxDenialBytes}
 	if r.TrustedHops == 0 {

@@ -1777,6 +1777,18 @@ spec:
                       - Istio
                       - Traefik
                       type: string
+                    maxWait:
+                      description: |-
+                        MaxWait is how long a request may wait its turn at a limit with wait, from
+                        1ms to 60s. By default no request waits. Traefik waits only for tokens, and
+                        at most 25s. With Envoy, a request to an enforcer that hangs can take four
+                        times this long, until onFailure decides.
+                      maxLength: 32
+                      type: string
+                      x-kubernetes-validations:
+                      - message: use a duration from 1ms to 60s, such as 5s or 500ms
+                        rule: self.matches('^([0-9]{1,5}(m|s|ms)){1,3}$') && duration(self)
+                          >= duration('1ms') && duration(self) <= duration('60s')
                     name:
                       description: Name of the Gateway. It need not exist yet.
                       maxLength: 253

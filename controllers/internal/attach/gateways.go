@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
@@ -44,9 +45,10 @@ func (p *pass) planPool(pool *Pool) {
 	plan := PoolPlan{UID: pool.UID, Generation: pool.Generation}
 	for _, entry := range pool.Spec.Gateways {
 		name := types.NamespacedName{Namespace: entry.Namespace, Name: entry.Name}
+		maxWait, _ := time.ParseDuration(entry.MaxWait) // the API server has checked it; without one, no request waits
 		g := &gateway{
 			GatewayState: GatewayState{Name: name}, pool: pool, implementation: entry.Implementation,
-			Options: hook.Options{OnFailure: hook.OnFailure(entry.OnFailure), TrustedHops: int(entry.TrustedHops)},
+			Options: hook.Options{OnFailure: hook.OnFailure(entry.OnFailure), TrustedHops: int(entry.TrustedHops), MaxWait: maxWait},
 		}
 		if first := p.gateways[name]; first != nil {
 			g.Accepted = Problem{v1alpha1.ReasonGatewayNotInPool, fmt.Sprintf(
@@ -56,13 +58,23 @@ func (p *pass) planPool(pool *Pool) {
 			p.planGateway(g)
 		}
 		state := g.GatewayState
-		if state.Accepted.none() && g.implementation == traefik && g.OnFailure == hook.Admit { // its policies still apply
-			state.Accepted = g.unsupported("has onFailure Admit for it, and Traefik answers 500 if no enforcer answers: remove onFailure")
-		}
+		state.Accepted = cmp.Or(state.Accepted, g.unsupportedSetting()) // its policies still apply
 		plan.Gateways = append(plan.Gateways, state)
 		plan.Incomplete = !cmp.Or(p.Gateways.unreadable(), p.Classes.unreadable(), p.unreadableRoutes()).none()
 	}
 	p.plan.Pools[pool.Name] = plan
+}
+
+// unsupportedSetting returns a problem if the Gateway's implementation cannot follow its entry in spec.gateways.
+func (g *gateway) unsupportedSetting() Problem {
+	switch {
+	case g.implementation != traefik:
+	case g.OnFailure == hook.Admit:
+		return g.unsupported("has onFailure Admit for it, and Traefik answers 500 if no enforcer answers: remove onFailure")
+	case g.MaxWait > hook.TraefikMaxWait:
+		return g.unsupported(fmt.Sprintf("has maxWait %gs for it, and Traefik gives up after 30s: use at most %v", g.MaxWait.Seconds(), hook.TraefikMaxWait))
+	}
+	return Problem{}
 }
 
 func (p *pass) planGateway(g *gateway) {

@@ -102,8 +102,10 @@ func (p *pass) planMiddleware(r *Route, key Key, referenced bool, policies []*v1
 	switch gateways, undecided := p.traefiksOf(r); {
 	case len(gateways) > 0:
 		route := hook.Route{Kind: r.Kind, Namespace: r.Namespace, Name: r.Name, TrustedHops: trustedHopsOf(gateways), KeepsForwarded: p.readsForwarded(key, policies)}
+		route.MaxWait = gateways[0].MaxWait
 		for _, g := range gateways {
 			route.Gateways = append(route.Gateways, g.Name.String())
+			route.MaxWait = min(route.MaxWait, g.MaxWait) // Traefik does not say through which one a request came
 		}
 		m := middleware{Key: key, gateways: gateways}
 		for _, u := range hook.Middlewares(key.Name, route, gateways[0].pool.forTraefik()) {

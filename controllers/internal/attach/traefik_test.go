@@ -128,3 +128,21 @@ func TestPoliciesKeepTheForwardedHeadersThatTheyRead(t *testing.T) {
 		}
 	}
 }
+
+func TestHooksDeclareTheWaitOfTheirGateway(t *testing.T) {
+	w := newWorld(t)
+	w.filtered("cart", "sluice-cart")
+	for _, c := range []struct{ maxWait, inEnvoy, inTraefik, reason string }{
+		{"5s", `"value":"5s"`, `wait=5s"`, ""},
+		{"1m", `"value":"60s"`, `wait=25s"`, v1alpha1.ReasonUnsupported},
+	} {
+		w.Pools[0].Spec.Gateways = []v1alpha1.PoolGateway{{Namespace: "shop", Name: "traefik", MaxWait: c.maxWait}, {Namespace: "shop", Name: "istio", MaxWait: c.maxWait}}
+		states := w.plan().Pools["default"].Gateways
+		if states[0].Accepted.Reason != c.reason || !states[1].Accepted.none() {
+			t.Errorf("%s: the Gateways are %+v", c.maxWait, states)
+		}
+		if m, f := w.hook("Middleware", "sluice-cart").Spec, w.hook("EnvoyFilter", "sluice-istio").Spec; !strings.Contains(m, c.inTraefik) || !strings.Contains(f, c.inEnvoy) {
+			t.Errorf("%s: the hooks are %s and %s", c.maxWait, m, f)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
 // These are the keys of the gRPC metadata that a hook sets in grpc_service.initial_metadata.
@@ -20,6 +22,7 @@ const (
 	domainKey       = "sluice-domain"        // for an Envoy without the Gateway API; it overrides the Gateway
 	quotaHeadersKey = "sluice-quota-headers" // always
 	trustedHopsKey  = "sluice-trusted-hops"  // a number
+	maxWaitKey      = "sluice-max-wait"      // a duration
 )
 
 // hook is the configuration of an ext_proc filter, as far as it reaches the enforcer.
@@ -31,6 +34,9 @@ type hook struct {
 
 	// trustedHops is the number of proxies in front of Envoy that append to X-Forwarded-For.
 	trustedHops int
+
+	// maxWait is how long a request may wait its turn. The filter's message_timeout must cover it for each attempt.
+	maxWait time.Duration
 }
 
 // hookOf returns the hook that has opened a stream. Its errors have a gRPC status.
@@ -52,8 +58,11 @@ func hookOf(ctx context.Context) (hook, error) {
 	default:
 		return invalid("%s is %.100q: write always, or remove it", quotaHeadersKey, value)
 	}
+	var err error
+	if h.maxWait, err = maxwait.Parse(maxWaitKey, get(maxWaitKey)); err != nil {
+		return invalid("%v", err)
+	}
 	if value := get(trustedHopsKey); value != "" {
-		var err error
 		if h.trustedHops, err = strconv.Atoi(value); err != nil || h.trustedHops < 0 {
 			return invalid("%s is %.100q: write the number of proxies in front of Envoy, such as 1", trustedHopsKey, value)
 		}

@@ -23,11 +23,12 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/maxwait"
 )
 
 // decisionTimeout is how long a decision may wait for other enforcers. Envoy does not send its message_timeout,
-// which is 1 s in the hook and also covers retries and the gate. Larger: Envoy may give up first, and admit the
-// request unchecked. Smaller: more requests are denied while the pool hands over counters.
+// which in the hook is 1 s beyond the declared waits, and also covers retries and the gate. Larger: Envoy may give up
+// first, and admit the request unchecked. Smaller: more requests are denied while the pool hands over counters.
 const decisionTimeout = 400 * limit.Millisecond
 
 // Options configure a Server.
@@ -43,7 +44,8 @@ type Options struct {
 	// OmitXRateLimit leaves out the X-RateLimit-* headers.
 	OmitXRateLimit bool
 
-	// Observe is called with the outcome and the duration of each decision. A wrong hook has the outcome "invalid".
+	// Observe is called with the outcome and the duration of each decision, without the time that the request has waited
+	// its turn. A wrong hook has the outcome "invalid".
 	Observe func(outcome string, took time.Duration)
 
 	// Report is called for each stream of a wrong hook, with the address of its proxy and the correction.
@@ -111,15 +113,19 @@ func (s *Server) process(stream grpc.ServerStream) error {
 	}
 	began := time.Now()
 	open := s.options.Frontend.Open(&w.req, &w.ans)
-	s.options.Observe(w.ans.Outcome.String(), time.Since(began))
+	s.options.Observe(w.ans.Outcome.String(), time.Since(began)-w.ans.Waited.Duration())
 	if open != nil || h.quotaHeaders && w.ans.Outcome == request.Admitted {
 		return newExchange(stream, w, open, h.quotaHeaders).follow(s.stopping)
 	}
 	defer s.scratch.Put(w)
-	if w.ans.Outcome == request.Denied {
+	switch w.ans.Outcome {
+	case request.Denied:
 		return stream.SendMsg(denial(&w.ans, s.options.Status(&w.ans), w.fields.Borrow(&w.ans), quotafields.IsGRPC(w.first.headers.Get("content-type"))))
+	case request.Abandoned: // Envoy asks another enforcer, unless the client has left
+		return maxwait.Stopping()
+	default:
+		return stream.SendMsg(admission)
 	}
-	return stream.SendMsg(admission)
 }
 
 var admission = reply(requestHeaders, nil)
@@ -147,7 +153,8 @@ func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 	w.query, _ = received.Describe(&w.http)
 	w.tokens = tokens{encoded: m.tokens}
 	w.http.Headers, w.http.Query, w.http.JWT, w.http.Route = &m.headers, &w.query, &w.tokens, nil
-	w.req = request.Request{Domain: h.domain, HTTP: &w.http, Cost: 1, Patience: decisionTimeout, Caller: ctx}
+	wait := limit.Span(h.maxWait)
+	w.req = request.Request{Domain: h.domain, HTTP: &w.http, Cost: 1, MaxWait: wait, Patience: wait + decisionTimeout, Caller: ctx}
 	if h.gateway != "" {
 		name := m.routeName[:min(len(m.routeName), maxRouteName)]
 		w.http.Route = s.rules.of(s.options.Frontend.Route(h.gateway, name, w.http.Host, w.http.RawPath), m.rule)
