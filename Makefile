@@ -218,6 +218,11 @@ bench-database: build ## Measure real enforcers with PostgreSQL: latency when it
 	go build -o bin/local/bench ./hack/bench
 	@exec bin/local/bench database --check $(BENCH)
 
+.PHONY: queue
+queue: build ## Measure how real enforcers share 20 workers, beside HAProxy and an ideal queue (2 minutes); QUEUE=--help lists the flags
+	go build -o bin/local/queue ./hack/queue
+	@exec bin/local/queue $(QUEUE)
+
 .PHONY: envoy
 envoy: build module ## Check the module in a real Envoy: counts, failures, load (2 minutes); ENVOY=--help lists the flags
 	go build -o bin/local/envoy ./hack/envoy

@@ -1,0 +1,110 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/sluice-dev/sluice/internal/program"
+)
+
+const poolSize = 3
+
+// httpClient keeps a connection for each request that may wait, so that connecting adds nothing to the waits.
+var httpClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 1000}}
+
+// policyText is a policy with a name, further fields of its limit, and overrides.
+const policyText = `---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: %[1]s, namespace: queue}
+spec:
+  domain: %[1]s
+  limits:
+  - name: capacity
+    algorithm: FairShare
+    key: ["request.headers['client']"]
+    inFlight: {requests: %[2]d, timeout: 1m}
+    wait: %[3]s
+    overrides: %[4]s
+`
+
+func domainOf(s *scenario, wait bool) string { return fmt.Sprintf("%s-%t", s.name, wait) }
+
+// startPool starts enforcers that have two policies for each scenario: with wait, and without it.
+func startPool(stage *program.Stage, binary string, chosen []scenario) (program.Pool, error) {
+	var text []byte
+	for i := range chosen {
+		for _, wait := range []bool{true, false} {
+			field, overrides := fmt.Sprintf("{upTo: %v}", maxWait), slices.Clone(chosen[i].overrides)
+			if !wait {
+				field = "null"
+				for j := range overrides {
+					overrides[j].Priority = "" // it needs wait
+				}
+			}
+			list, err := json.Marshal(overrides)
+			if err != nil {
+				return nil, err
+			}
+			text = fmt.Appendf(text, policyText, domainOf(&chosen[i], wait), workers, field, list)
+		}
+	}
+	file := filepath.Join(stage.Dir, "policies.yaml")
+	if err := os.WriteFile(file, text, 0o644); err != nil {
+		return nil, err
+	}
+	return stage.StartPool(program.PoolOptions{Size: poolSize, Binary: binary, Flags: []string{"--policies", file}})
+}
+
+// sluice is a gate that reserves a slot for each request, as an application does with the HTTP API.
+type sluice struct {
+	pool   program.Pool
+	domain string
+	wait   bool
+}
+
+func (s *sluice) pass(ctx context.Context, client string, enforcer int, work func()) (bool, error) {
+	api, wait := "http://"+s.pool[enforcer].HTTP+"/v1/", ""
+	if s.wait {
+		wait = fmt.Sprintf(`, "wait": "%v"`, maxWait)
+	}
+	status, body, err := post(ctx, api+"reserve/"+s.domain, fmt.Sprintf(`{"headers": {"client": %q}, "cost": 1%s}`, client, wait))
+	if err != nil || status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
+		return false, err
+	}
+	var answer struct{ Hold string }
+	if json.Unmarshal(body, &answer) != nil || answer.Hold == "" {
+		return false, fmt.Errorf("a reservation got %d without a hold: %s", status, body)
+	}
+	work()
+	for {
+		switch status, body, err := post(ctx, api+"settle/"+answer.Hold, `{"cost": 0}`); {
+		case err != nil || status < http.StatusMultipleChoices || status == http.StatusGone:
+			return true, err
+		case status != http.StatusServiceUnavailable:
+			return true, fmt.Errorf("a settlement got %d: %s", status, body)
+		}
+	}
+}
+
+func post(ctx context.Context, url, text string) (status int, body []byte, err error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(text))
+	if err != nil {
+		return 0, nil, err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	resp, err := httpClient.Do(req)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer resp.Body.Close()
+	body, err = io.ReadAll(resp.Body)
+	return resp.StatusCode, body, err
+}
