@@ -116,6 +116,24 @@ func (b exactBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
 	return allowed
 }
 
+// probe is peek for the enforced limits, but asks their owners if it has to. It then returns true, and w is woken later.
+func (b exactBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	for _, x := range s.exact {
+		if x.incurred() || x.Cost < 0 {
+			x.Cost = 0
+		}
+		if x.shadow {
+			continue
+		}
+		b.lease.Take(now, &x.Charge, w)
+		if x.write(s); x.Outcome == lease.Admitted {
+			b.lease.Undo(now, &x.Charge)
+		}
+		waits = waits || x.Outcome == lease.Pending
+	}
+	return waits
+}
+
 func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
 	charge := leaseCharge(c.Key, c.meter, tokens)
 	charge.Done, charge.Rule = true, c.rule

@@ -25,6 +25,7 @@ func (b fairBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	}
 	defer s.releaseClaims()
 	blocked := b.prepare(now, s, allowed)
+	s.countCallsOnce()
 	admits := b.charge(now, s) && !blocked
 	othersAdmit := allowed && !s.recordDenies && s.onlyTotalsDeny()
 	for i := range s.priced {

@@ -2,9 +2,11 @@ package engine
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -82,10 +84,20 @@ func (b slotBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	defer b.mu.Unlock()
 	defer b.sendHoldsLocked()
 	b.protocols.start(now, hold.Version)
+	var awaited *slotCharge
+	if allowed && s.turn != nil {
+		if awaited = b.awaitLocked(now, s, w); awaited != nil && awaited.result == hold.Waiting {
+			return pending
+		}
+	}
 	admits, waits := allowed, false
+	allowed = allowed && (awaited == nil || awaited.result == hold.Done)
 	for i := range s.slots {
 		c, free := &s.slots[i], true
-		if allowed || c.shadow { // otherwise another limit denies, so this one is not asked
+		switch {
+		case c == awaited:
+			free = c.result == hold.Done
+		case allowed || c.shadow: // otherwise another limit denies, so this one is not asked
 			c.result = b.askLocked(now, c, holdWaiter(w))
 			waits, free = waits || c.result == hold.Waiting, c.result == hold.Done || c.ask.Op == hold.Settle
 		}
@@ -101,12 +113,59 @@ func (b slotBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	return outcomeOf(admits)
 }
 
+// awaitLocked asks for the slot that a request waits for, if there is one. It has to come before all others.
+func (b slotBackend) awaitLocked(now limit.Instant, s *scratch, w lease.Waiter) *slotCharge {
+	at := slices.IndexFunc(s.slots, func(c slotCharge) bool { return c.ask.Wait > 0 })
+	if at < 0 {
+		return nil
+	}
+	c := &s.slots[at]
+	if b.protocols.view.Minority && b.onUnreachable(c) != policy.Deny {
+		w = nil // no owner would ever call it
+	}
+	switch c.result = b.askLocked(now, c, holdWaiter(w)); c.result {
+	case hold.Waiting:
+	case hold.Done:
+		b.turns.EndSlot(now, s.turn, waiting.Served)
+	case hold.Queued, hold.NoAnswer:
+		b.turns.EndSlot(now, s.turn, waiting.TimedOut)
+	default:
+		b.turns.EndSlot(now, s.turn, waiting.Full)
+	}
+	return c
+}
+
+// probe is peek for the enforced limits, but asks their owners. While it has to wait for them, it returns true.
+func (b slotBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	defer b.sendHoldsLocked()
+	for _, c := range s.slots {
+		if c.shadow {
+			continue
+		}
+		c.ask = countAsk(s.matched[c.match].Key, c.meter)
+		c.ask.Number = askNumber(hold.Count, c.ask.Hold)
+		result := hold.NoAnswer
+		if !b.holds.Unreachable(now, c.ask.Hold) {
+			result = b.holds.Do(now, c.ask, w)
+		}
+		s.results[c.match].admits, waits = result != hold.Full, waits || result == hold.Waiting
+	}
+	return waits
+}
+
+// onUnreachable returns what a limit does without the owner.
+func (b slotBackend) onUnreachable(c *slotCharge) policy.OnUnreachable {
+	if b.failOpen && c.meter.OnUnreachableUnset && b.protocols.view.Minority {
+		return policy.Admit
+	}
+	return c.meter.OnUnreachable
+}
+
 // askLocked asks the owner for a slot. Without the owner, onUnreachable decides.
 func (b slotBackend) askLocked(now limit.Instant, c *slotCharge, w hold.Waiter) hold.Result {
-	mode := c.meter.OnUnreachable
-	if b.failOpen && c.meter.OnUnreachableUnset && b.protocols.view.Minority {
-		mode = policy.Admit
-	}
+	mode := b.onUnreachable(c)
 	if mode == policy.Deny || c.ask.Op == hold.Settle {
 		return b.holds.Do(now, c.ask, w)
 	}
@@ -151,7 +210,7 @@ func (b slotBackend) undo(now limit.Instant, s *scratch) {
 func (b slotBackend) undoLocked(now limit.Instant, s *scratch) {
 	for i := range s.slots {
 		if c := &s.slots[i]; c.ask.Op == hold.Take { // also of a shadow limit: a denied request is not in flight
-			if s.waited && c.result != hold.Full { // an earlier attempt may have got the slot
+			if s.waited && c.result != hold.Full && c.result != hold.PushedOut { // an earlier attempt may have got the slot
 				c.result = hold.Done
 			}
 			b.holds.Cancel(now, c.ask, c.result, askNumber(hold.Settle, c.ask.Hold))

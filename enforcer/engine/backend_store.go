@@ -19,6 +19,7 @@ func (storeBackend) add(s *scratch, i int) int32 {
 
 func (b storeBackend) take(now limit.Instant, s *scratch, allowed bool, _ lease.Waiter) outcome {
 	s.prepareCharges(allowed)
+	s.countCallsOnce()
 	return outcomeOf(b.charge(now, s))
 }
 
@@ -86,9 +87,6 @@ func (s *scratch) prepareCharges(allowed bool) {
 		if m := &s.matched[i]; !m.Quota.Shadow && s.isRevocable(m, &s.charges[r.index]) {
 			s.charges[r.index].Cost = 0
 		}
-	}
-	if len(s.charges) < len(s.matched) {
-		s.countCallsOnce()
 	}
 }
 

@@ -52,6 +52,9 @@ func (s *scratch) numberOf(group int32) uint8 {
 // make all decisions: the first that denied, or else a charge in the store, or else the first that
 // admitted. The store selects one of its own charges.
 func (s *scratch) countCallsOnce() {
+	if len(s.charges) == len(s.matched) {
+		return
+	}
 	counted := s.countElsewhere(false, 0)
 	byStore := uint64(0)
 	for i := range s.charges {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -22,13 +23,21 @@ func (e *Engine) Decide(now limit.Instant, req *request.Request, ans *request.An
 // DecideOrWait is like Decide, but returns true if another node must decide first. Then nothing
 // is decided or charged. The engine wakes w when the caller should try again.
 func (e *Engine) DecideOrWait(now limit.Instant, req *request.Request, ans *request.Answer, w lease.Waiter) (waits bool) {
+	return e.DecideInTurn(now, req, ans, nil, w)
+}
+
+// DecideInTurn is DecideOrWait for a request that may also wait its turn. Pass the same Turn in each attempt, or nil if the
+// request must not wait. If you give it up before it is decided, call EndTurn.
+func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *request.Answer, turn *waiting.Turn, w lease.Waiter) (waits bool) {
 	ans.Reset(len(req.Descriptors))
 	s, kept := ans.Work.(*scratch)
 	if !kept {
 		s, kept = e.scratchFor(ans)
 	}
 	if e.match(req, ans, s) && !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) {
-		waits = e.decide(now, s, e.gather(now, s), ans, w)
+		s.turn = turn
+		waits = e.decideAll(now, s, ans, w)
+		s.turn = nil
 	}
 	if !kept {
 		e.scratches.Put(s)
@@ -61,6 +70,12 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 	return len(s.matched) > 0
 }
 
+// decideAll decides a request that keeps nothing, and to which any limits may apply.
+func (e *Engine) decideAll(now limit.Instant, s *scratch, ans *request.Answer, w lease.Waiter) (waits bool) {
+	allowed, waits := e.gatherInTurn(now, s, w)
+	return waits || e.decide(now, s, allowed, ans, w)
+}
+
 // decide asks the backends, and fills in ans. If an enforced limit denies, no enforced limit is charged.
 // Shadow limits are charged in any case, and so are limits with charge: Always. If another node must
 // decide first, decide returns waits. Allowed is the result of gather.
@@ -75,6 +90,12 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 				earlier.undo(now, s)
 			}
 		}
+	}
+	if s.rules.queues {
+		if !allowed && s.mayWaitAgain && e.waitsAgain(now, s, w) {
+			return true
+		}
+		e.endTurn(now, s)
 	}
 	if s.rules.bans != nil {
 		s.applyBans()
@@ -151,6 +172,9 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		}
 		if s.rules.bans != nil && e.checkBan(now, s, m, r) {
 			allowed = allowed && m.Quota.Shadow
+		}
+		if s.refusedFor > 0 && i == s.refused {
+			r.kind, r.rule, r.banLeft = banned, nil, s.refusedFor
 		}
 		switch r.kind {
 		case banned, refusedRefund:

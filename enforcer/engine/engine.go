@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/tally"
+	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -99,6 +100,7 @@ type Engine struct {
 	busyUntil              atomic.Int64  // an Instant, see OwnersAreBusy
 	startedAt              atomic.Int64  // the Instant of the first SetPolicy
 
+	turns    *waiting.Table
 	names    *names.Table
 	noteName func(uint64, limit.Key, []string) // adds to names; nil without Options.KeepNames
 
@@ -137,6 +139,7 @@ type ruleset struct {
 	plain     []bool           // the same: the store decides alone, see decideInStore
 	byRef     map[account.Ref]*policy.Meter
 	mayWait   bool         // some limit needs the owner of its counters
+	queues    bool         // some limit lets requests wait their turn
 	slots     bool         // some limit is on requests in flight
 	uncounted []*uncounted // by position in snapshot.Meters, see uncountedOf
 	seed      match.Seed
@@ -158,7 +161,7 @@ func New(o Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e := &Engine{store: store, room: plan, failOpen: o.FailOpen, savesRecords: o.KeepRecords}
+	e := &Engine{store: store, room: plan, turns: waiting.NewTable(plan), failOpen: o.FailOpen, savesRecords: o.KeepRecords}
 	e.scratches.New = func() any { return newScratch() }
 	e.rules.Store(&ruleset{seed: o.Seed})
 	e.gossip, err = gossip.New(gossip.Options{
@@ -229,6 +232,7 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 		namespaces[ban.Limit] = namespaces[id]
 	}
 	e.room.SetLimits(namespaces)
+	rules.queues = e.setQueuesLocked(now, snapshot)
 	e.records.SetBans(rules.bans)
 	e.records.SetOwnRules(globalRules(snapshot))
 	rules.refs = e.setMetersLocked(now, rules.meters)
@@ -254,9 +258,12 @@ func (e *Engine) SetView(now limit.Instant, v gossip.View) {
 // Room returns the plan by which namespaces and limits share the tables of this node.
 func (e *Engine) Room() *room.Plan { return e.room }
 
-// MayWait reports whether a limit needs the owner of its counters, so that DecideOrWait may return
+// MayWait reports whether a limit needs the owner of its counters or has a queue, so that DecideInTurn may return
 // true.
-func (e *Engine) MayWait() bool { return e.rules.Load().mayWait }
+func (e *Engine) MayWait() bool {
+	rules := e.rules.Load()
+	return rules.mayWait || rules.queues
+}
 
 // HasSlots reports whether a policy limits requests in flight. Then a caller that sees the end of a
 // request should take its slots with Reserve.

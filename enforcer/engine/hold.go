@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -41,6 +42,12 @@ type Reservation struct {
 
 	// KeepsEstimate leaves the reserved tokens charged if the hold expires.
 	KeepsEstimate bool
+
+	// MaxSlotTimeout shortens the timeout of the slots, for a caller that renews them. 0 means that it does not.
+	MaxSlotTimeout limit.Span
+
+	// Turn is as for DecideInTurn. While the request waits, Reserve may change Hold.
+	Turn *waiting.Turn
 
 	tickets []record.Ticket
 	parts   []hold.Part // the other charges that a settlement replaces; nil before the decision
@@ -182,7 +189,9 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	var plans []holdPlan
 	if e.match(req, ans, s) {
 		if plans, waits = e.decideMatches(now, s, req, ans, r, w); waits {
-			r.waited = true
+			if r.waited = !s.slotsReturned; s.slotsReturned {
+				r.Hold.Lo = askNumber(hold.Take, r.Hold)
+			}
 			return true, nil
 		}
 	} else {
@@ -198,15 +207,15 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 
 // beginReservation makes a scratch decide a reservation. Call endReservation before it decides another request.
 func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
-	s.hold, s.slotTimeout, s.waited = r.Hold, r.SlotTimeout, r.waited
-	s.maxDuration = cmp.Or(req.MaxDuration, limit.Forever)
+	s.hold, s.slotTimeout, s.waited, s.turn, s.slotsReturned = r.Hold, r.SlotTimeout, r.waited, r.Turn, false
+	s.maxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
 	if !r.SlotsOnly {
 		s.work, s.matcher.Reserves = account.Reserved, true
 	}
 }
 
 func (s *scratch) endReservation() {
-	s.hold, s.waited, s.work, s.matcher.Reserves = hold.ID{}, false, 0, false
+	s.hold, s.waited, s.work, s.matcher.Reserves, s.turn = hold.ID{}, false, 0, false, nil
 }
 
 // decideMatches is decideHold for a request to which limits apply.
@@ -215,9 +224,12 @@ func (e *Engine) decideMatches(now limit.Instant, s *scratch, req *request.Reque
 	estimates := ans.AwaitsResponse && e.estimateResponseCosts(now, s)
 	if r.SlotsOnly && !estimates && !s.takesSlots() {
 		s.slots = s.slots[:0]
-		return nil, !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) && e.decide(now, s, e.gather(now, s), ans, w)
+		return nil, !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) && e.decideAll(now, s, ans, w)
 	}
-	allowed := e.gather(now, s)
+	allowed, waits := e.gatherInTurn(now, s, w)
+	if waits {
+		return nil, true
+	}
 	plans = s.planHolds(now, req, r, estimates)
 	return plans, e.decide(now, s, allowed, ans, w)
 }

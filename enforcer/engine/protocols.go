@@ -140,7 +140,7 @@ func (ps *protocols) receive(now limit.Instant, p *protocol, from string, frame 
 func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	next = e.gossip.Tick(now, out)
+	next = min(e.gossip.Tick(now, out), e.turns.Tick(now))
 	e.updateViewLocked(now)
 	for _, p := range e.protocols.started {
 		next = min(next, p.Tick(now, e.carry(now, out)))

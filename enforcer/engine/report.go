@@ -71,7 +71,7 @@ func (e *Engine) Report() Report {
 	r := Report{
 		Snapshot: rules.snapshot, Since: rules.since,
 		Usage: map[uint64]account.Usage{}, Uncounted: map[uint64]uint64{}, Store: e.store.Stats(), Failed: e.failed.Load(),
-		Refunds: e.refunds.all(), Shortages: e.room.Shortages(),
+		Refunds: e.refunds.all(), Shortages: e.room.Shortages(), Queues: e.turns.Stats(),
 	}
 	addBanShortages(r.Shortages, rules.bans)
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })

@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -58,6 +59,13 @@ type scratch struct {
 	slotTimeout limit.Span // see Reservation.SlotTimeout
 	maxDuration limit.Span // of the request; limit.Forever if unknown
 	waited      bool       // an earlier attempt of Engine.Reserve was pending
+
+	// See turn.go.
+	turn          *waiting.Turn // nil unless the request may wait
+	mayWaitAgain  bool          // for tokens
+	slotsReturned bool          // so the next attempt needs other IDs for them
+	refused       int           // the match whose line has no place for the request
+	refusedFor    limit.Span    // until it may have one; 0: there is no such match
 }
 
 // typicalLimits is the number of limits for which Decide does not allocate memory.

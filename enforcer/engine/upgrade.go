@@ -139,7 +139,7 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset) {
 			rules.recordRuleOf[meterID{m.Limit, m.Variant}] = rules.recordRules[i]
 		}
 		k := rules.kindOf(m)
-		rules.kinds, rules.plain = append(rules.kinds, k), append(rules.plain, k == inStore && m.Fair == nil && rules.bans[m.Limit] == nil)
+		rules.kinds, rules.plain = append(rules.kinds, k), append(rules.plain, k == inStore && m.Fair == nil && rules.bans[m.Limit] == nil && !m.Waits)
 	}
 	rules.recording = !e.upgrade.mixed
 	e.costs.setLimits(rules.snapshot)

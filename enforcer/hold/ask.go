@@ -28,6 +28,14 @@ type Ask struct {
 	Timeout limit.Span
 	Most    limit.Amount
 	Parts   []Part // at most MaxParts
+
+	// Wait is how long a Take may wait in the queue of its limit, see SetQueues. The ID of such a slot must be random.
+	Wait limit.Span
+
+	// Only for such a Take. The round grows whenever the asker has to repeat a Take that was queued. So the owner and the
+	// asker can tell each other's late messages from new ones.
+	round uint32
+	age   limit.Span
 }
 
 // KeepEstimate returns a Settle that ends a hold, and leaves its reserved tokens charged. Set its Hold and Number.
@@ -56,13 +64,15 @@ type Result uint8
 
 // The results.
 const (
-	Waiting  Result = iota // the owner has not answered yet
-	Done                   // the hold is made, settled or renewed, or the slot is taken or free
-	Full                   // Most slots are in use, or the owner has no memory for the hold; for a Renew, see search
-	Settled                // the hold was settled before, so the Ask had no effect
-	Expired                // it was not settled in time, so the Ask had no effect
-	Unknown                // it never existed, or ended long ago
-	NoAnswer               // no owner can be reached
+	Waiting   Result = iota // the owner has not answered yet
+	Done                    // the hold is made, settled or renewed, or the slot is taken or free
+	Full                    // Most slots are in use, or the owner has no memory for the hold; for a Renew, see search
+	Settled                 // the hold was settled before, so the Ask had no effect
+	Expired                 // it was not settled in time, so the Ask had no effect
+	Unknown                 // it never existed, or ended long ago
+	NoAnswer                // no owner can be reached
+	Queued                  // the caller has given up a Take that was waiting in the owner's queue
+	PushedOut               // the queue has no place for the Take
 )
 
 // pendingAsk is an Ask of this node.
@@ -76,6 +86,12 @@ type pendingAsk struct {
 	doneAt  limit.Instant
 	result  Result
 	inUse   int // slots, according to the answer
+
+	// Only for a Take that may wait.
+	parkedIn  map[uint64]*pendingAsk // nil unless it is in the owner's queue
+	unlisted  bool                   // it is not in asks.list
+	wasQueued bool
+	alerted   bool // its callers know that the owner is unreachable
 }
 
 // asks are the Asks of this node, in their order.
@@ -84,25 +100,43 @@ type asks struct {
 	byNumber map[uint64]*pendingAsk
 	examined int // sendAsks has seen the list up to here
 	open     int // without a result
+
+	parked map[uint64]*pendingAsk // in the queues of this node
+}
+
+// relist makes sendAsks and forgetAsks see an Ask that may have been parked.
+func (s *asks) relist(a *pendingAsk) {
+	delete(a.parkedIn, a.Number)
+	a.parkedIn = nil
+	if a.unlisted {
+		a.unlisted, s.list = false, append(s.list, a)
+	} else if a.result == Waiting {
+		s.examined = 0
+	}
 }
 
 // Do performs an Ask. If another node has to answer first, the result is Waiting, and w is woken
 // when Do should be called again with the same Ask. With a nil w the caller gives up: the result is
-// then NoAnswer, but the node goes on asking.
+// then NoAnswer or Queued, but the node goes on asking.
 func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
 	n.lastAsk = now
 	pending := n.asks.byNumber[a.Number]
 	if pending == nil {
-		if result := n.doAtOnce(now, &a); result != Waiting {
+		result := n.doAtOnce(now, &a)
+		if result != Waiting && result != Queued {
 			return result
 		}
 		pending = &pendingAsk{Ask: a, began: now}
 		n.asks.list, n.asks.byNumber[a.Number] = append(n.asks.list, pending), pending
-		n.asks.open++
+		if n.asks.open++; result == Queued {
+			n.park(pending, nil)
+		}
 	}
 	switch {
 	case pending.result != Waiting:
-	case w == nil, now.Sub(pending.began) > askTime:
+	case w == nil && pending.wasQueued && !n.Unreachable(now, a.Hold):
+		return Queued
+	case w == nil, now.Sub(pending.began) > askTime+pending.Wait:
 		return NoAnswer
 	default:
 		pending.waiters = append(pending.waiters, w)
@@ -118,7 +152,7 @@ func (n *Node) doAtOnce(now limit.Instant, a *Ask) Result {
 		result = n.apply(now, a, self)
 	case n.settleAlone(now, a):
 		result = Done
-	case n.withoutOwner(a.Hold) && a.Op != Settle && a.Op != Renew:
+	case n.withoutOwner(a.Hold) && a.Op != Settle && a.Op != Renew && a.Wait == 0:
 		result = NoAnswer
 	}
 	if result == Waiting && len(n.asks.list) >= maxAsks {
@@ -146,7 +180,7 @@ func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64)
 		return
 	}
 	settle := Ask{Op: Settle, Hold: take.Hold, Number: number}
-	if result == Full && (asked == nil || asked.sends <= 1) {
+	if (result == Full || result == PushedOut) && (asked == nil || asked.sends <= 1) {
 		settle = settle.WithoutMemory() // only the network can repeat the Take, so the owner needs no record
 	}
 	n.Do(now, settle, nil)
@@ -163,6 +197,9 @@ func (n *Node) InUse(a Ask) limit.Amount {
 // forgetAsks removes the Asks that were answered some time ago.
 func (n *Node) forgetAsks(now limit.Instant) {
 	n.asks.list = slices.DeleteFunc(n.asks.list, func(a *pendingAsk) bool {
+		if a.unlisted = a.parkedIn != nil; a.unlisted { // thousands may wait, so they are not visited
+			return true
+		}
 		over := a.result != Waiting && now.Sub(a.doneAt) > answerTime
 		if over && n.asks.byNumber[a.Number] == a {
 			delete(n.asks.byNumber, a.Number)
@@ -175,9 +212,9 @@ func (n *Node) forgetAsks(now limit.Instant) {
 // sendAsks sends the Asks whose answer is missing, as far as the windows allow. It performs those for holds that
 // this node owns now. Only after forgetAsks does it look at all of them.
 func (n *Node) sendAsks(now limit.Instant) {
-	for ; n.asks.examined < len(n.asks.list); n.asks.examined++ {
+	for n.asks.examined < len(n.asks.list) {
 		a := n.asks.list[n.asks.examined]
-		if a.result != Waiting {
+		if n.asks.examined++; a.result != Waiting || a.parkedIn != nil {
 			continue
 		}
 		owner, _ := n.keepers(a.Hold)
@@ -185,22 +222,35 @@ func (n *Node) sendAsks(now limit.Instant) {
 		if a.sentTo != nil && (a.sentTo != p || now.Sub(a.sentAt) >= p.backoff.Timeout(now, resendAfter)) {
 			a.leaveWindow()
 		}
-		if now.Sub(a.began) > askTime {
+		if a.Wait > 0 && !a.alerted && n.Unreachable(now, a.Hold) { // its caller may decide without the owner
+			a.alerted = true
+			a.wake()
+		} else if now.Sub(a.began) > askTime+a.Wait {
 			a.wake()
 		}
+		a.age = now.Sub(a.began)
 		switch {
 		case now.Sub(a.began) > a.timeout():
 			n.finish(now, a, NoAnswer, 0)
 		case n.owns(a.Hold):
-			if result := n.apply(now, &a.Ask, self); result != Waiting {
-				n.finish(now, a, result, n.unavailableTo(&a.Ask))
-			}
+			n.applyOwn(now, a)
 		case p != nil && !n.minority && a.sentTo == nil && p.asks < askWindow:
 			a.sentTo, a.sentAt, a.sends = p, now, a.sends+1
 			p.asks++
 			p.backoff.Sent(now)
-			n.send(p, appendAsk(n.message[:0], &a.Ask))
+			n.send(p, appendAsk(n.message[:0], &a.Ask, a.Wait > 0 && p.Revision >= waitRevision))
 		}
+	}
+}
+
+// applyOwn performs an Ask of this node for a hold that it owns.
+func (n *Node) applyOwn(now limit.Instant, a *pendingAsk) {
+	switch result := n.apply(now, &a.Ask, self); result {
+	case Waiting:
+	case Queued:
+		n.park(a, nil)
+	default:
+		n.finish(now, a, result, n.unavailableTo(&a.Ask))
 	}
 }
 
@@ -209,7 +259,7 @@ func (a *pendingAsk) timeout() limit.Span {
 	if a.Op == Settle {
 		return settleAskTime
 	}
-	return askTime
+	return askTime + a.Wait
 }
 
 func (a *pendingAsk) leaveWindow() {
@@ -234,6 +284,7 @@ func (n *Node) finish(now limit.Instant, a *pendingAsk, r Result, inUse int) {
 	a.leaveWindow()
 	a.result, a.doneAt, a.inUse = r, now, inUse
 	n.asks.open--
+	n.asks.relist(a)
 	a.wake()
 }
 

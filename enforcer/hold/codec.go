@@ -24,11 +24,16 @@ import (
 //	Answer:  kind 1 | number 8 | result 1 | slots in use
 //	Claim:   kind 1 | epoch 4 | digest of the owners 8
 //	Confirm: kind 1 | epoch 4
+//	Wait:    as Ask | round | age
+//	Queued:  kind 1 | number 8 | round | epoch 4
+//	Turn:    kind 1 | number 8 | round
+//	Poll:    kind 1
 //
 // Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens.
 //
 // Fields without a size are varints, and times are in milliseconds. A node rejects the whole frame
-// if any part of it does not have this form. So Claim and Confirm go only to nodes of revision 1 or later.
+// if any part of it does not have this form. So Claim and Confirm go only to nodes of revision 1 or later,
+// and the last four entries and the result PushedOut only to those of waitRevision.
 const (
 	// Version is the first byte of a frame. Nodes that do not know it drop the frame.
 	Version = 130
@@ -47,6 +52,10 @@ const (
 	kindAnswer
 	kindClaim
 	kindConfirm
+	kindWait
+	kindQueued
+	kindTurn
+	kindPoll
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -68,7 +77,7 @@ type entry struct {
 	slot     bool
 	left     limit.Span
 	parts    []Part
-	ask      Ask // an Answer has only the Number
+	ask      Ask // an Answer has only the Number, and Queued and Turn also the round
 	result   Result
 	inUse    uint64
 	epoch    uint32
@@ -116,12 +125,21 @@ func (r *reader) entry() (e entry) {
 		r.Require(e.revision > 0)
 	case kindAck:
 		e.id, e.revision = ID(r.Key()), r.revision()
-	case kindAsk:
+	case kindAsk, kindWait:
 		e.ask = Ask{Hold: ID(r.Key()), Number: r.Uint64(), Op: Op(r.Byte()), Cost: r.cost(), Timeout: r.span(), Most: r.cost(), Parts: r.parts()}
 		r.Require(e.ask.Number > expired && e.ask.Op >= Reserve && e.ask.Op <= Count)
+		if e.kind == kindWait { // the asker ends the wait, so the owner only needs to know that there is one
+			e.ask.Wait, e.ask.round, e.ask.age = limit.Forever, r.revision(), r.span()
+			r.Require(e.ask.Op == Take)
+		}
+	case kindQueued:
+		e.ask.Number, e.ask.round, e.epoch = r.Uint64(), r.revision(), r.Uint32()
+	case kindTurn:
+		e.ask.Number, e.ask.round = r.Uint64(), r.revision()
+	case kindPoll:
 	case kindAnswer:
 		e.ask.Number, e.result, e.inUse = r.Uint64(), Result(r.Byte()), r.Uvarint(math.MaxUint32)
-		r.Require(e.result >= Done && e.result <= Unknown)
+		r.Require(e.result >= Done && e.result <= Unknown || e.result == PushedOut)
 	case kindClaim:
 		e.epoch, e.digest = r.Uint32(), r.Uint64()
 	case kindConfirm:
@@ -165,12 +183,28 @@ func appendAck(b []byte, id ID, revision uint32) []byte {
 	return binary.AppendUvarint(wire.AppendKey(append(b, byte(kindAck)), limit.Key(id)), uint64(revision))
 }
 
-func appendAsk(b []byte, a *Ask) []byte {
-	b = wire.AppendKey(append(b, byte(kindAsk)), limit.Key(a.Hold))
+func appendAsk(b []byte, a *Ask, waits bool) []byte {
+	k := kindAsk
+	if waits {
+		k = kindWait
+	}
+	b = wire.AppendKey(append(b, byte(k)), limit.Key(a.Hold))
 	b = binary.BigEndian.AppendUint64(b, a.Number)
 	b = binary.AppendUvarint(append(b, byte(a.Op)), uint64(a.Cost))
 	b = binary.AppendUvarint(b, millis(a.Timeout))
-	return appendParts(binary.AppendUvarint(b, uint64(a.Most)), a.Parts)
+	if b = appendParts(binary.AppendUvarint(b, uint64(a.Most)), a.Parts); waits {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(a.round)), millis(a.age))
+	}
+	return b
+}
+
+func appendQueued(b []byte, number uint64, round, epoch uint32) []byte {
+	b = binary.BigEndian.AppendUint64(append(b, byte(kindQueued)), number)
+	return binary.BigEndian.AppendUint32(binary.AppendUvarint(b, uint64(round)), epoch)
+}
+
+func appendTurn(b []byte, number uint64, round uint32) []byte {
+	return binary.AppendUvarint(binary.BigEndian.AppendUint64(append(b, byte(kindTurn)), number), uint64(round))
 }
 
 func appendAnswer(b []byte, number uint64, r Result, inUse int) []byte {

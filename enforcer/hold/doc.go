@@ -30,6 +30,16 @@
 // remembers the Ask that ended it. The owner grants a hold when the backup has confirmed it. So a
 // crash neither loses a hold, nor leads to more requests in flight than a limit allows.
 //
+// # Waiting for a slot
+//
+//	Wait    any node to the owner  a Take that may wait
+//	Queued  answer to Wait, Poll   "It has a place", and an epoch that grows when the owner forgets the node's Takes
+//	Turn    owner to that node     "Ask again": a slot is kept for the Take, or it has lost its place
+//	Poll    node to the owner      one message for all its queued Takes
+//
+// The owner grants a slot only to a Take that has asked again. So a node that has crashed gets none. The queue is neither
+// copied nor stored: after a change of the pool or of the epoch, the nodes repeat their Takes. A Settle removes one.
+//
 // # Changes of the owner
 //
 // Each node with a hold sends it to the present owner, and the owner to the present backup. Another

@@ -32,6 +32,12 @@ func (n *Node) sharesOf(limitID uint64) *fair.Slots {
 
 // admits reports whether a slot is free for an Ask.
 func (n *Node) admits(a Ask) bool {
+	if len(n.byLimit) > 0 && len(a.Parts) > 0 {
+		if c := a.Parts[0].Counter; n.byLimit[c.Limit] != nil && n.isContended(n.byLimit[c.Limit], c) {
+			n.denied = a.Number
+			return false
+		}
+	}
 	if c, ok := clientOf(a.Hold, a.Parts); ok && n.capacities[c.Limit] != nil {
 		admits := n.sharesOf(c.Limit).Admits(n.capacities[c.Limit], c.Key, c.Variant)
 		if n.denied = 0; !admits {
@@ -70,7 +76,7 @@ func (n *Node) expireShares(now limit.Instant) {
 func (n *Node) Statuses(f func(limit uint64, s fair.Status)) {
 	for id, rule := range n.capacities {
 		if n.owns(ID(Capacity(id))) {
-			f(id, n.sharesOf(id).Status(rule))
+			f(id, n.withQueue(id, n.sharesOf(id).Status(rule)))
 		}
 	}
 }

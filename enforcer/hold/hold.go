@@ -118,6 +118,9 @@ type Node struct {
 	shares     map[uint64]*fair.Slots // the same
 	denied     uint64                 // number of the Ask that shares have just denied, see unavailableTo
 
+	queues
+	lastEpoch uint32 // see epochOf
+
 	keepsChanges bool
 	changes      map[ID]struct{} // since the last TakeChanges
 }
@@ -128,6 +131,7 @@ type peer struct {
 	pool.Packer
 	outbound
 	claims
+	turns
 	asks    int // in its window
 	backoff pool.Backoff
 }
@@ -147,6 +151,7 @@ func (n *Node) forget() {
 	n.room.Clear()
 	n.table, n.shares = newTable(), map[uint64]*fair.Slots{}
 	n.header = newHeader(n.incarnation, n.seedTag)
+	n.dropQueues()
 }
 
 // SetPool replaces the view of the pool. Name is that of this node.
@@ -163,8 +168,12 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	old, oldPeers, oldDigest, wasMinority := n.owners, n.peers, n.digest, n.minority
 	wasApart := n.minority || len(oldPeers) == 0 // other nodes may have decided meanwhile
 	n.peers, n.byAddr, n.sorted = map[int32]*peer{}, map[string]*peer{}, nil
+	stayed := 0
 	for _, m := range v.Peers {
 		p := cmp.Or(oldPeers[m.Number], &peer{})
+		if oldPeers[m.Number] != nil && p.Incarnation == m.Incarnation {
+			stayed++
+		}
 		p.Member, n.peers[m.Number], n.byAddr[m.Address], n.sorted = m, p, p, append(n.sorted, p)
 	}
 	n.owners, n.digest, n.minority, n.poolSize = pool.Alone().Table(), v.Digest(), v.Minority, limit.Amount(max(1, v.Expected))
@@ -173,6 +182,9 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	}
 	if n.digest != oldDigest || n.minority != wasMinority || len(n.peers) != len(oldPeers) {
 		n.recountOwned()
+	}
+	if n.digest != oldDigest || n.minority != wasMinority || stayed < len(oldPeers) {
+		n.restartTurns(oldPeers)
 	}
 	if n.missesNodes(oldPeers) {
 		for _, r := range n.expiries {
@@ -227,6 +239,11 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 	n.expireShares(now)
 	n.forgetAsks(now)
 	n.forgetSearches(now)
+	n.sweepQueues(now)
+	for _, p := range n.sorted {
+		n.repeatCalls(now, p)
+		n.poll(now, p)
+	}
 	n.Flush(now, out)
 	n.idle = !n.busy()
 	if n.idle {
@@ -237,7 +254,8 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 
 // busy reports whether there is something to send or to repeat.
 func (n *Node) busy() bool {
-	return len(n.asks.list) > 0 || n.takeover.partitions != nil || n.sending()
+	return len(n.asks.list) > 0 || n.takeover.partitions != nil || n.sending() || len(n.changed) > 0 ||
+		slices.ContainsFunc(n.sorted, func(p *peer) bool { return len(p.calls) > 0 || p.polling && len(p.parked) > 0 })
 }
 
 // NeedsTick reports whether the driver has to call Tick now, although the last Tick returned a
@@ -250,13 +268,15 @@ func (n *Node) NeedsTick() bool {
 
 // Flush sends the messages that callers wait for.
 func (n *Node) Flush(now limit.Instant, out Outbox) {
-	n.sendAsks(now)
+	for n.sendAsks(now); len(n.changed) > 0; n.sendAsks(now) {
+		n.dispatch(now)
+	}
 	for _, p := range n.sorted {
 		if !n.minority {
 			n.sendPuts(now, p)
 			n.sendClaims(now, p)
 		}
-		if p.asks == 0 && len(p.inFlight) == 0 {
+		if p.asks == 0 && len(p.inFlight) == 0 && len(p.parked) == 0 {
 			p.backoff.Cancel()
 		}
 		p.Flush(p.Address, out)
@@ -292,10 +312,17 @@ func (n *Node) receive(now limit.Instant, p *peer, e *entry) {
 		n.receivePut(now, p, e)
 	case kindAck:
 		n.receiveAck(now, p, e)
-	case kindAsk:
+	case kindAsk, kindWait:
 		n.receiveAsk(now, p, &e.ask)
 	case kindAnswer:
 		n.receiveAnswer(now, p, e)
+	case kindQueued:
+		n.receiveQueued(now, p, e)
+	case kindTurn:
+		n.lastAsk = now
+		n.receiveTurn(e.ask.Number, e.ask.round)
+	case kindPoll:
+		n.send(p, appendQueued(n.message[:0], 0, 0, n.epochOf(p)))
 	case kindClaim:
 		p.claimed, p.epoch, p.digest = true, e.epoch, e.digest
 	case kindConfirm:

@@ -13,11 +13,16 @@ import (
 // has to confirm a hold first.
 func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 	r := n.records[a.Hold]
+	if a.Op == Settle || r != nil {
+		n.giveUp(now, a.Hold)
+	}
 	switch {
 	case a.Op == Reserve && (r == nil || r.endedBy == unknown):
 		return n.grant(now, a, from)
 	case a.Op == Count || a.Op == Take && r == nil:
 		return n.takeSlot(now, a, from)
+	case a.Op == Take && !r.open() && a.Wait > 0:
+		return PushedOut // a late frame, because its ID is not used again
 	case a.Op == Take && !r.open():
 		// Callers may repeat a request with its ID. But the Take may also be a late frame of the last one.
 		if now.Sub(r.endedAt) < lateTime {
@@ -95,14 +100,17 @@ func (c *canceled) has(now limit.Instant, id ID) bool {
 
 // takeSlot counts the slots in use, and takes a free one for Take.
 func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
+	late := a.Op == Take && from != self && n.canceled.has(now, a.Hold)
 	switch {
 	case !n.decides(now, a.Hold):
 		return Waiting
+	case a.Op == Take && a.Wait > 0 && !late && n.queueOf(a) != nil:
+		return n.takeInTurn(now, n.queueOf(a), a, from)
 	case a.onlyReads(), !n.admits(*a):
 		return Full
 	case a.Op == Count:
 		return Done
-	case from != self && n.canceled.has(now, a.Hold):
+	case late:
 		return Waiting // a caller that has repeated its request asks again
 	}
 	return n.grant(now, a, from)
@@ -142,7 +150,11 @@ func (n *Node) receiveAsk(now limit.Instant, p *peer, a *Ask) {
 		return
 	}
 	n.lastAsk = now
-	if result := n.apply(now, a, p.Number); result != Waiting {
+	switch result := n.apply(now, a, p.Number); result {
+	case Waiting:
+	case Queued:
+		n.send(p, appendQueued(n.message[:0], a.Number, a.round, n.epochOf(p)))
+	default:
 		n.send(p, appendAnswer(n.message[:0], a.Number, result, n.unavailableTo(a)))
 	}
 }

@@ -131,12 +131,13 @@ func (n *Node) count(r *record, by int) {
 		n.sharesOf(c.Limit).Add(c.Key, c.Variant, by)
 	}
 	n.countSlot(r, by)
+	n.noteSlot(r)
 	if r.alone {
 		addTo(n.alone, r.id.Hi, by)
 	}
 }
 
-func addTo(counts map[uint64]int, key uint64, by int) {
+func addTo[K comparable](counts map[K]int, key K, by int) {
 	if counts[key] += by; counts[key] == 0 {
 		delete(counts, key)
 	}
@@ -167,6 +168,7 @@ func (n *Node) end(now limit.Instant, r *record, cost limit.Amount, by uint64) {
 			n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost, r.since})
 		}
 	}
+	n.chargeSlot(now, r)
 	forgetAt := now.Add(endedTime)
 	if r.stray && r.endsAt > now { // until that copy has expired too
 		forgetAt = r.endsAt.Add(endedTime)

@@ -69,6 +69,17 @@ const (
 	// callers that settle it again or too late get Unknown, and not the reason.
 	endedTime = limit.Minute
 
+	// pollTime is the time between two Polls. Larger: Takes that an owner has forgotten return later, and a silent owner is
+	// noticed later. Smaller: more frames.
+	pollTime = 250 * limit.Millisecond
+
+	// callTime is how long the owner keeps a slot for a Take that it has called. Larger: a node that crashes keeps slots idle
+	// for longer. Smaller: the Takes of a slow node lose their places.
+	callTime = 250 * limit.Millisecond
+
+	// sweepTime is the time between two passes over the clients of a queue. Larger: more memory. Smaller: more CPU.
+	sweepTime = limit.Second
+
 	// MaxParts is the highest number of counters of one hold, so that a Put fits into a frame.
 	MaxParts = 32
 

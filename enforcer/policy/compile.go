@@ -58,6 +58,7 @@ func (r *Compiler) Compile(d *Document) (*Snapshot, error) {
 		domain.finish()
 	}
 	s.attached.finish(d.Routes)
+	s.Meters = slices.Clone(s.Meters) // without spare capacity
 	return s, nil
 }
 
@@ -137,6 +138,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	checkKeyVisibility(f, field, l)
 	c.compileExpressions(f, field, out, p, l)
 	checkWait(f, field, out, l)
+	c.snapshot.addQueue(out.ID, l)
 	l = withImpliedCharge(out, l)
 	out.Meter, out.Quota = c.meter(p, l, 0, limitParams(f, field, l))
 	if l.Algorithm == FairShare {
@@ -213,7 +215,7 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 		Sharing: sharing, OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
 		Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
 		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l), Global: l.Scope == ScopeGlobal, PlainKey: l.KeyVisibility == KeyPlain,
-		Wait: waitOf(l),
+		Waits: l.waits(),
 	})
 	return len(s.Meters) - 1, q
 }

@@ -300,5 +300,10 @@ func Decode(encoded []byte) (*Document, error) {
 	if d.Version < 1 || d.Version > NewestVersion() {
 		return nil, fmt.Errorf("the document has version %d, but this program reads only versions up to %d: upgrade the enforcers before the manager", d.Version, NewestVersion())
 	}
+	for _, p := range d.Policies {
+		for i := range p.Limits {
+			p.Limits[i].Overrides = slices.Clone(p.Limits[i].Overrides) // the decoder leaves room for twice as many
+		}
+	}
 	return d, nil
 }

@@ -20,6 +20,9 @@ type Snapshot struct {
 	// Meters are all ways to count in this snapshot. Compiled limits refer to them by index.
 	Meters []Meter
 
+	// Queues has the limits at which requests may wait for a slot or for tokens, by Meter.Limit.
+	Queues map[uint64]waiting.Rule
+
 	domains  map[string]*Domain
 	attached attachments
 	warned   []*CompiledLimit // those with Warnings
@@ -102,8 +105,8 @@ type Meter struct {
 	// and the timeout as the period.
 	InFlight bool
 
-	// Wait says how long and how many requests may wait for a slot or for tokens.
-	Wait waiting.Rule
+	// Waits means that the limit is in Snapshot.Queues.
+	Waits bool
 
 	// Fair is the capacity of a limit with algorithm FairShare, and otherwise nil. With a rate, Params
 	// then count prices instead of tokens.

@@ -32,13 +32,19 @@ const (
 // priorities has the valid values of Override.Priority.
 var priorities = map[string]fair.Priority{"": fair.Normal, PriorityNormal: fair.Normal, PriorityHigh: fair.High, PriorityLow: fair.Low}
 
-// waitOf returns the queue of a limit. It is zero without a valid one, and for a shadow limit, which never delays a request.
-func waitOf(l *Limit) waiting.Rule {
-	if l.Wait == nil || l.Mode == Shadow {
-		return waiting.Rule{}
+// waits reports whether requests wait at a limit. A shadow limit never delays one.
+func (l *Limit) waits() bool { return l.Wait != nil && l.Mode != Shadow }
+
+// addQueue adds the queue of a limit, if it has one.
+func (s *Snapshot) addQueue(id uint64, l *Limit) {
+	if !l.waits() {
+		return
 	}
-	upTo, _, _ := ParsePer(l.Wait.UpTo)
-	return waiting.Rule{UpTo: upTo, Requests: int(cmp.Or(l.Wait.Requests, DefaultWaiting))}
+	if s.Queues == nil {
+		s.Queues = map[uint64]waiting.Rule{}
+	}
+	upTo, _, _ := ParsePer(l.Wait.UpTo) // checkWait reports an error
+	s.Queues[id] = waiting.Rule{UpTo: upTo, Requests: int(cmp.Or(l.Wait.Requests, DefaultWaiting))}
 }
 
 // checkWait reports errors in the wait of a limit. Out has its expressions.

@@ -45,6 +45,7 @@ var rows = []row{
 	{[]string{"enforcer/internal/sharing/wire", "enforcer/ring"}, "all protocols read frames and choose owners alike"},
 	{[]string{"enforcer/internal/sharing/pool"}, "all protocols share one view of the pool"},
 	{[]string{"enforcer/internal/sharing/..."}, "the state of a shared counter is arithmetic too"},
+	{[]string{"enforcer/internal/waiting"}, "slots and tokens have the same lines of waiting requests"},
 	{[]string{"internal/ratelimit"}, "enforcers and the plugin read the configuration of envoyproxy/ratelimit alike"},
 	{[]string{"internal/canonical"}, "limits read one description of a request, whichever front end received it"},
 	{[]string{"enforcer/expression"}, "expressions read only requests"},
@@ -123,7 +124,7 @@ var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide",
 	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/internal/sharing/pool", "enforcer/internal/sharing/record", "enforcer/ring",
 	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/tally", "enforcer/engine", "internal/canonical",
-	"enforcer/internal/usage", "enforcer/internal/names", "enforcer/internal/room", "internal/hook",
+	"enforcer/internal/usage", "enforcer/internal/names", "enforcer/internal/room", "enforcer/internal/waiting", "internal/hook",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}

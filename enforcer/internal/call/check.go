@@ -2,6 +2,7 @@ package call
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -30,28 +31,60 @@ type Check struct {
 	Answer  *request.Answer
 
 	watch stopwatch
+	turn  waiting.Turn
 }
 
 // Step implements Operation.
 func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
-	c.watch.start(now)
-	pending = c.Engine.DecideOrWait(now, c.Request, c.Answer, w)
+	pending = c.Engine.DecideInTurn(now, c.Request, c.Answer, c.start(now), w)
 	c.noteAnswer(now, pending)
+	c.endTurn(now, pending)
 	return pending, nil
+}
+
+// start is the beginning of each step. It returns the Turn of a request that may wait, and otherwise nil. The wait leaves
+// enough of the caller's deadline to ask the owners of other limits.
+func (c *Check) start(now limit.Instant) *waiting.Turn {
+	if c.Request.MaxWait > 0 && !c.watch.running {
+		c.turn.Began, c.turn.MaxWait = now, min(c.Request.MaxWait, c.callerTimeout()-lease.Patience)
+	}
+	if c.watch.start(now); c.turn.MaxWait <= 0 {
+		return nil
+	}
+	return &c.turn
+}
+
+// endTurn is the end of each step. A decided request still has a place only if its limit has gone.
+func (c *Check) endTurn(now limit.Instant, pending bool) {
+	if !pending && c.turn.MaxWait > 0 {
+		c.Engine.EndTurn(now, &c.turn, waiting.Served)
+		c.Answer.Waited = c.turn.Waited
+	}
+}
+
+// waitsItsTurn implements queuer.
+func (c *Check) waitsItsTurn() bool { return c.turn.Waits() }
+
+// remaining returns how much is left of a timeout that begins when the request has had its turn.
+func (c *Check) remaining(now limit.Instant, timeout limit.Span) limit.Span {
+	return c.watch.remaining(now, min(c.turn.Waited+timeout, c.callerTimeout()))
 }
 
 // noteAnswer tells the engine if a request has waited long for an owner that did answer.
 func (c *Check) noteAnswer(now limit.Instant, pending bool) {
-	if !pending && c.watch.remaining(now, slowAnswer) == 0 && !c.Answer.Verdict.Unavailable && !c.Engine.HandingOver(now) {
+	if !pending && c.watch.remaining(now, c.turn.Waited+slowAnswer) == 0 && !c.Answer.Verdict.Unavailable && !c.Engine.HandingOver(now) {
 		c.Engine.NoteSlowAnswer(now)
 	}
 }
 
 // Timeout implements Operation. A request waits for lease.Patience. While the pool hands over counters,
 // it keeps waiting in steps of that length, up to handOverTimeout, and while owners are busy up to
-// busyTimeout. It never waits beyond its caller's deadline.
+// busyTimeout. The time in which it waits its turn comes on top. It never waits beyond its caller's deadline.
 func (c *Check) Timeout(now limit.Instant) limit.Span {
-	if left := c.watch.remaining(now, min(lease.Patience, c.callerTimeout())); left > 0 {
+	if c.turn.Waits() {
+		return max(c.turn.Left(now), c.watch.remaining(now, lease.Patience))
+	}
+	if left := c.remaining(now, lease.Patience); left > 0 {
 		return left
 	}
 	longest := limit.Span(0)
@@ -62,17 +95,28 @@ func (c *Check) Timeout(now limit.Instant) limit.Span {
 	case c.Engine.OwnersAreBusy(now):
 		longest = busyTimeout
 	}
-	return min(c.watch.remaining(now, min(longest, c.callerTimeout())), lease.Patience)
+	return min(c.remaining(now, longest), lease.Patience)
 }
 
 // Expire implements Operation.
 func (c *Check) Expire(now limit.Instant) error {
-	c.Engine.DecideOrWait(now, c.Request, c.Answer, c.lastWaiter(now))
+	c.Engine.DecideInTurn(now, c.Request, c.Answer, c.start(now), c.lastWaiter(now))
+	c.endTurn(now, false)
 	return nil
 }
 
 // Cancel implements Operation. The outcome is request.Abandoned.
-func (c *Check) Cancel(limit.Instant) { abandon(c.Request, c.Answer) }
+func (c *Check) Cancel(now limit.Instant) {
+	c.leave(now)
+	abandon(c.Request, c.Answer)
+}
+
+// leave frees the place of a request whose caller has left.
+func (c *Check) leave(now limit.Instant) {
+	if c.turn.Waits() {
+		c.Engine.EndTurn(now, &c.turn, waiting.Left)
+	}
+}
 
 // callerTimeout returns the longest wait that the caller's deadline allows.
 func (c *Check) callerTimeout() limit.Span {

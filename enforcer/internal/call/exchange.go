@@ -19,6 +19,10 @@ const (
 	// Larger: the holds of a dead enforcer take memory for longer. Smaller: more requests need a renewal.
 	responseTimeout = 3 * limit.Minute
 
+	// slotLease is how long the slots of an Exchange last without a renewal, if their limit allows that long. Larger: the slots
+	// of a crashed enforcer stay in use for longer. Smaller: running requests lose theirs during a shorter outage of the owner.
+	slotLease = 30 * limit.Second
+
 	// renewalsPerTimeout is how often KeepAlive renews within the timeout of a hold. With 3, one renewal can fail.
 	renewalsPerTimeout = 3
 
@@ -54,6 +58,7 @@ func (f *Frontend) Open(req *request.Request, ans *request.Answer) *Exchange {
 	p := pendingPool.Get().(*Pending)
 	defer pendingPool.Put(p)
 	p.op = Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newExchangeReservation(0)}
+	p.op.Reservation.MaxSlotTimeout = slotLease
 	p.call = Call{Operation: &p.op, Caller: req.Caller}
 	if pending, _ := f.Runner.Start(&p.call); pending { // the answer says what an error means for the request
 		_ = f.Runner.Wait(&p.call)
@@ -83,7 +88,7 @@ func (f *Frontend) exchangeOf(op *Reserve) *Exchange {
 	if op.Request.UnknownCost {
 		holds.estimated = op.Reservation.Limits()
 	}
-	x := &Exchange{frontend: f, holds: holds, slotTimeout: limit.Forever, tokenTimeout: op.Reservation.Timeout}
+	x := &Exchange{frontend: f, holds: holds, slotTimeout: cmp.Or(op.Reservation.MaxSlotTimeout, limit.Forever), tokenTimeout: op.Reservation.Timeout}
 	for i := range op.Answer.Applied {
 		if q := op.Answer.Applied[i].Quota; q.InFlight {
 			x.slotTimeout = min(x.slotTimeout, q.Per)

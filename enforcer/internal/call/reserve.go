@@ -20,8 +20,7 @@ type Reserve struct {
 
 // Step implements Operation.
 func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
-	r.watch.start(now)
-	r.Reservation.WantsTickets = true
+	r.Reservation.Turn, r.Reservation.WantsTickets = r.start(now), true
 	r.Reservation.KeepsEstimate = r.Reservation.KeepsEstimate || r.Request.KeepEstimate
 	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)
 	if err != nil && r.deniesAfter(err) {
@@ -30,6 +29,7 @@ func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 		r.Answer.Verdict = request.Verdict{Denied: true, Unavailable: true, RetryAfter: limit.Second}
 	}
 	r.noteAnswer(now, pending || w == nil)
+	r.endTurn(now, pending)
 	r.granted = !pending && err == nil && r.Answer.Outcome != request.Denied
 	return pending, err
 }
@@ -49,7 +49,7 @@ func (r *Reserve) Expire(now limit.Instant) error {
 // Cancel implements Operation. An owner may already have granted a slot or tokens, and only a
 // decision finds them. So Cancel decides a pending request, and returns whatever it got.
 func (r *Reserve) Cancel(now limit.Instant) {
-	if r.watch.running {
+	if r.leave(now); r.watch.running {
 		_, _ = r.Step(now, nil) // after an error, there is nothing to return
 		// The reservation's own request has the number Hold.Lo|2, so the settlement needs another.
 		newUpdate(r.Engine, r.Holds(), realCost(0), nil, ^r.Reservation.Hold.Lo).Send(now)

@@ -1,6 +1,7 @@
 package call
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -11,7 +12,8 @@ import (
 )
 
 // maxWaiting is the maximum number of calls that wait for other enforcers, across all front ends.
-// A waiting call uses no CPU, but about 16 KB. Further calls expire at once.
+// A waiting call uses no CPU, but about 16 KB. Further calls expire at once. Calls that wait their turn
+// do not count, or one long queue would deny the requests of all other limits. Package waiting bounds them.
 const maxWaiting = 2048
 
 // ErrCallerLeft means that an operation was canceled because its caller had left.
@@ -19,22 +21,45 @@ var ErrCallerLeft = errors.New("the caller left before the answer")
 
 func hasLeft(c request.Caller) bool { return c != nil && c.Err() != nil }
 
+// doneOf returns the channel that is closed when a caller leaves, or nil if it has none.
+func doneOf(c request.Caller) <-chan struct{} {
+	if ctx, ok := c.(interface{ Done() <-chan struct{} }); ok {
+		return ctx.Done()
+	}
+	return nil
+}
+
+// queuer is an Operation that may wait its turn in the queue of a limit.
+type queuer interface{ waitsItsTurn() bool }
+
 // Call is an Operation that a Runner drives.
 type Call struct {
 	Operation Operation
 	Caller    request.Caller // may be nil
 
-	runner *Runner // set while the call counts as waiting
-	waiter *waiter // set between Runner.Start and Runner.Wait
+	runner  *Runner // set while the call is pending
+	counted bool    // in Runner.waiting
+	waiter  *waiter // set between Runner.Start and Runner.Wait
 }
 
-// Release stops counting a call as waiting. A Runner does so when the call ends, so only a driver
-// that drops a pending call needs it.
+func (c *Call) waitsItsTurn() bool {
+	q, ok := c.Operation.(queuer)
+	return ok && q.waitsItsTurn()
+}
+
+// Release stops counting a call as waiting, and frees its place in a queue. A Runner does so when the call ends, so only a
+// driver that drops a pending call needs it.
 func (c *Call) Release() {
-	if c.runner != nil {
-		c.runner.waiting.Add(-1)
-		c.runner = nil
+	if c.runner == nil {
+		return
 	}
+	if c.waitsItsTurn() {
+		c.Operation.Cancel(c.runner.now())
+	}
+	if c.counted {
+		c.runner.waiting.Add(-1)
+	}
+	c.runner, c.counted = nil, false
 }
 
 // Runner drives Operations in real time. An enforcer has one. It is safe for concurrent use.
@@ -42,14 +67,22 @@ type Runner struct {
 	now     func() limit.Instant
 	waiting atomic.Int64 // pending calls
 	waiters sync.Pool    // of *waiter
+
+	serving context.Context // ends with Drain
+	drain   context.CancelFunc
 }
 
 // NewRunner returns a Runner that reads the time from now.
 func NewRunner(now func() limit.Instant) *Runner {
 	r := &Runner{now: now}
+	r.serving, r.drain = context.WithCancel(context.Background())
 	r.waiters.New = func() any { return &waiter{woken: make(chan struct{}, 1), timer: time.NewTimer(time.Hour)} }
 	return r
 }
+
+// Drain ends the calls that wait their turn, now and later, as if their callers had left. Call it when the enforcer is about
+// to stop, so that the callers ask another one.
+func (r *Runner) Drain() { r.drain() }
 
 // Step advances a call without blocking. While the call is pending, step it again when w is woken,
 // and when its Timeout has dropped to 0.
@@ -64,16 +97,31 @@ func (r *Runner) Step(c *Call, w Waiter) (pending bool, err error) {
 	default:
 		pending, err = op.Step(now, w)
 	}
-	if pending && c.runner == nil {
-		c.runner = r
-		if r.waiting.Add(1) > maxWaiting {
-			pending, err = false, op.Expire(now)
-		}
+	if pending {
+		pending, err = r.admit(now, c)
 	}
 	if !pending {
 		c.Release()
 	}
 	return pending, err
+}
+
+// admit lets a pending call go on waiting, or ends it.
+func (r *Runner) admit(now limit.Instant, c *Call) (pending bool, err error) {
+	c.runner = r
+	switch queued := c.waitsItsTurn(); {
+	case queued && r.serving.Err() != nil:
+		c.Operation.Cancel(now)
+		return false, ErrCallerLeft
+	case queued && c.counted:
+		c.counted = false
+		r.waiting.Add(-1)
+	case !queued && !c.counted:
+		if c.counted = true; r.waiting.Add(1) > maxWaiting {
+			return false, c.Operation.Expire(now)
+		}
+	}
+	return true, nil
 }
 
 // Timeout returns how much longer a pending call may wait. Ask again after that time, because the
@@ -108,15 +156,21 @@ func (r *Runner) Start(c *Call) (pending bool, err error) {
 }
 
 // Wait blocks until a call that Start left pending has ended. It checks the caller after each
-// wake-up and each timeout.
+// wake-up and each timeout. While the call waits its turn, it notices at once that the caller leaves.
 func (r *Runner) Wait(c *Call) error {
 	w := c.waiter
 	c.waiter = nil
 	defer r.waiters.Put(w)
 	defer w.timer.Stop()
 	for {
+		var left, drained <-chan struct{}
+		if c.waitsItsTurn() {
+			left, drained = doneOf(c.Caller), r.serving.Done()
+		}
 		w.timer.Reset(r.Timeout(c))
 		select {
+		case <-left:
+		case <-drained:
 		case <-w.woken:
 		case <-w.timer.C:
 			if !hasLeft(c.Caller) && r.Timeout(c) > 0 {

@@ -4,7 +4,7 @@ package waiting
 
 import "github.com/sluice-dev/sluice/enforcer/limit"
 
-// Rule is the field wait of a limit. With the zero value, no request waits.
+// Rule is the field wait of a limit.
 type Rule struct {
 	UpTo     limit.Span
 	Requests int // of all clients together
@@ -40,4 +40,12 @@ type Stats struct {
 
 	// CouldNotWait counts requests that the limit denied at once, because their callers had declared no time to wait.
 	CouldNotWait uint64
+}
+
+// Client describes one client of a limit with slots, as their owner sees it.
+type Client struct {
+	Key            limit.Key
+	Variant        uint16
+	InUse, Waiting int
+	Wait           limit.Span // of its oldest waiting request
 }

@@ -45,6 +45,12 @@ func (r *Rule) class(variant uint16) Class {
 	return r.Classes[variant]
 }
 
+// Class returns the class of the clients of a variant.
+func (r *Rule) Class(variant uint16) Class { return r.class(variant) }
+
+// InUse returns the slots of a client.
+func (s *Slots) InUse(key limit.Key) int { return int(s.clients[key].inUse) }
+
 // Share returns what a client may use at a water level.
 func (r *Rule) Share(variant uint16, level float64) float64 {
 	c := r.class(variant)

@@ -1,0 +1,197 @@
+package hold
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file has the messages of Takes that wait, see the package comment.
+
+// waitRevision is the first revision of the protocols whose nodes know these messages, see pool.Member.
+const waitRevision = 6
+
+// turns is the state of the waiting Takes between this node and one peer.
+type turns struct {
+	// As the owner.
+	queueEpoch uint32    // grows when this node forgets the peer's Takes
+	calls      []*queued // that it has not answered, the oldest first
+
+	// As the asker.
+	parked   map[uint64]*pendingAsk // Takes in the peer's queues, by number
+	heard    uint32                 // the peer's queueEpoch
+	polledAt limit.Instant
+	polling  bool // the last Poll has no answer yet
+}
+
+// call tells the asker of a Take to ask again: it has a slot now, or no place.
+func (n *Node) call(now limit.Instant, e *queued, why status) {
+	q, c := e.queue, e.client()
+	q.lines.Remove(&e.place)
+	if e.status, e.calledAt = why, now; why == called {
+		q.keep(c.Key, 1)
+	}
+	n.rank(now, q, c)
+	if p := n.peers[e.asker]; p != nil {
+		p.calls, e.sentAt = append(p.calls, e), now
+		n.send(p, appendTurn(n.message[:0], e.ask.Number, e.round))
+	} else if !n.receiveTurn(e.ask.Number, e.round) {
+		n.dequeue(now, e)
+	}
+}
+
+// repeatCalls repeats the lost Turns for a peer. If it does not answer, its Takes lose their places. So a node that has
+// crashed keeps slots idle only for callTime, and gets none.
+func (n *Node) repeatCalls(now limit.Instant, p *peer) {
+	p.calls = slices.DeleteFunc(p.calls, func(e *queued) bool { return e.status == gone })
+	if len(p.calls) > 0 && now.Sub(p.calls[0].calledAt) > callTime {
+		n.dropTakesOf(now, p.Number)
+		return
+	}
+	for _, e := range p.calls {
+		if now.Sub(e.sentAt) >= max(p.backoff.Timeout(now, resendAfter), now.Sub(e.calledAt)/4) {
+			e.sentAt = now
+			n.send(p, appendTurn(n.message[:0], e.ask.Number, e.round))
+		}
+	}
+}
+
+// dropTakesOf forgets the waiting Takes of one asker, which repeats them if it still can.
+func (n *Node) dropTakesOf(now limit.Instant, asker int32) {
+	var all []*queued
+	for _, e := range n.byHold {
+		if e.asker == asker {
+			all = append(all, e)
+		}
+	}
+	slices.SortFunc(all, func(a, b *queued) int { return cmp.Compare(a.ask.Number, b.ask.Number) }) // for repeatable simulations
+	for _, e := range all {
+		n.dequeue(now, e)
+	}
+	if p := n.peers[asker]; p != nil {
+		n.beginEpoch(p)
+	} else {
+		n.unpark(n.asks.parked)
+	}
+}
+
+// dropQueues forgets all waiting Takes, which their askers then repeat.
+func (n *Node) dropQueues() {
+	n.byLimit, n.byHold, n.changed = map[uint64]*queue{}, map[ID]*queued{}, nil
+	n.unpark(n.asks.parked)
+	for _, p := range n.sorted {
+		n.beginEpoch(p)
+	}
+}
+
+// beginEpoch tells a peer that its Takes are forgotten. If this message is lost, the answer to its next Poll says so.
+func (n *Node) beginEpoch(p *peer) {
+	hadTakes := p.queueEpoch > 0
+	if p.calls = nil; hadTakes {
+		p.queueEpoch = 0
+		n.send(p, appendQueued(n.message[:0], 0, 0, n.epochOf(p)))
+	}
+}
+
+// epochOf returns the queueEpoch of a peer. It is above that of any earlier peer with its number.
+func (n *Node) epochOf(p *peer) uint32 {
+	if p.queueEpoch == 0 {
+		n.lastEpoch++
+		p.queueEpoch = n.lastEpoch
+	}
+	return p.queueEpoch
+}
+
+// restartTurns begins again after a change of the pool: the askers repeat their Takes at the present owners.
+func (n *Node) restartTurns(oldPeers map[int32]*peer) {
+	n.dropQueues()
+	for _, number := range slices.Sorted(maps.Keys(oldPeers)) {
+		p := oldPeers[number]
+		n.unpark(p.parked)
+		p.heard = 0
+	}
+	for _, a := range n.asks.list {
+		a.alerted = false
+	}
+}
+
+// park stops repeating a Take that is in the queue of its owner. The peer is nil if that is this node.
+func (n *Node) park(a *pendingAsk, p *peer) {
+	in := &n.asks.parked
+	if p != nil {
+		in = &p.parked
+	}
+	if *in == nil {
+		*in = map[uint64]*pendingAsk{}
+	}
+	a.leaveWindow()
+	a.parkedIn, a.wasQueued, a.alerted = *in, true, false
+	a.parkedIn[a.Number] = a
+}
+
+// unpark repeats Takes, the oldest first.
+func (n *Node) unpark(parked map[uint64]*pendingAsk) {
+	for _, a := range slices.SortedFunc(maps.Values(parked), func(a, b *pendingAsk) int {
+		return cmp.Or(cmp.Compare(a.began, b.began), cmp.Compare(a.Number, b.Number))
+	}) {
+		n.askAgain(a)
+	}
+}
+
+// askAgain begins the next round of a Take.
+func (n *Node) askAgain(a *pendingAsk) {
+	a.leaveWindow()
+	a.round++
+	n.asks.relist(a)
+}
+
+// receiveTurn repeats a Take that its owner has called. It returns false if the Take no longer waits.
+func (n *Node) receiveTurn(number uint64, round uint32) bool {
+	a := n.asks.byNumber[number]
+	if a == nil || a.result != Waiting {
+		return false
+	}
+	if a.round == round { // otherwise it is asking already
+		n.askAgain(a)
+	}
+	return true
+}
+
+// receiveQueued handles the answer to a Take that has to wait, or with the number 0 the answer to a Poll.
+func (n *Node) receiveQueued(now limit.Instant, p *peer, e *entry) {
+	if e.epoch > p.heard {
+		p.heard = e.epoch
+		n.unpark(p.parked)
+	}
+	a := n.asks.byNumber[e.ask.Number]
+	switch {
+	case e.ask.Number == 0 && p.polling:
+		p.polling = false
+		p.backoff.Answered(now, p.polledAt)
+	case a != nil && a.result == Waiting && a.sentTo == p && a.round == e.ask.round && e.epoch == p.heard:
+		p.backoff.Answered(now, a.sentAt)
+		if len(p.parked) == 0 {
+			p.polledAt, p.polling = now, false
+		}
+		n.park(a, p)
+	}
+}
+
+// poll asks a peer whether it still has the Takes of this node. One message does that for all of them.
+func (n *Node) poll(now limit.Instant, p *peer) {
+	pause := pollTime
+	if p.polling {
+		pause = p.backoff.Timeout(now, resendAfter)
+	}
+	switch {
+	case len(p.parked) == 0:
+	case p.backoff.Silence(now) > silentAfter:
+		n.unpark(p.parked)
+	case now.Sub(p.polledAt) >= pause:
+		p.polledAt, p.polling = now, true
+		p.backoff.Sent(now)
+		n.send(p, append(n.message[:0], byte(kindPoll)))
+	}
+}
