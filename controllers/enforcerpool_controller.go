@@ -28,6 +28,7 @@ type poolReconciler struct {
 	cache          *poolCache
 	collector      *collector
 	clients        *clients
+	endpoints      *endpointWatch
 	policyRequests *requestSource
 	events         events.EventRecorder
 	now            func() time.Time
@@ -43,7 +44,8 @@ type poolMemory struct {
 	published   *publication // nil: nothing is published
 	publishedAt time.Time    // zero: not by this manager
 	compiled    *assemble.Cache
-	records     recordsByVersion // of published
+	records     recordsByVersion                   // of published
+	following   map[types.NamespacedName]following // of published
 	applied     appliedObjects
 	expiry      time.Time // of the last certificate with an event CertificateExpires
 	copied      keyCopies
@@ -147,6 +149,7 @@ func (r *poolReconciler) memoryOf(pool string) *poolMemory {
 func (r *poolReconciler) forget(ctx context.Context, pool types.NamespacedName) {
 	r.collector.stopPolling(ctx, pool.Name)
 	r.clients.forget(pool.Name)
+	r.endpoints.count(pool, nil)
 	r.cache.forget(pool.Name)
 	r.statuses.forget(pool)
 	r.mu.Lock()

@@ -34,14 +34,20 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 		return err
 	}
 	observed := r.cache.get(s.pool.Name).observation
-	assembled, err := r.assemble(ctx, s, policies, observed)
+	followers := followersOf(policies)
+	counts := r.endpoints.count(client.ObjectKeyFromObject(s.pool), followers.services)
+	waiting := followers.waiting(counts)
+	assembled, err := r.assemble(ctx, s, policies, observed, counts, waiting)
 	if err != nil {
 		return err
 	}
 	// Copied, so that the list of policies, which takes megabytes, is free during publishing.
 	results := policyResults(policies, assembled)
-	if observed == nil && dropUndecided(results) && s.memory.published == nil {
-		// The ConfigMaps may have been deleted while enforcers run these policies. The first poll starts another pass.
+	for _, name := range waiting {
+		delete(results, name)
+	}
+	if (observed == nil && dropUndecided(results) || len(waiting) > 0) && s.memory.published == nil {
+		// The ConfigMaps may have been deleted while enforcers run these policies. The first poll or count starts another pass.
 		r.cache.setResult(s.pool.Name, &poolResult{})
 		r.collector.poll(ctx, s.pool.Name, s.pool.Service())
 		return nil
@@ -53,13 +59,16 @@ func (r *poolReconciler) reconcileDocument(ctx context.Context, s *poolScope) er
 	}
 
 	s.memory.records = s.memory.records.update(s.memory.published)
+	s.memory.following = followers.describe(counts, s.memory.published, s.memory.following)
 	r.policyRequests.enqueue(r.cache.setResult(s.pool.Name, newPoolResult(results, s.memory, err))...)
 	r.collector.poll(ctx, s.pool.Name, s.pool.Service())
 	return err
 }
 
-// assemble builds the next document of a pool.
-func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []v1alpha1.RateLimitPolicy, observed *observation) (assemble.Result, error) {
+// assemble builds the next document of a pool. The waiting policies keep their version.
+func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []v1alpha1.RateLimitPolicy, observed *observation,
+	counts endpointCounts, waiting []types.NamespacedName,
+) (assemble.Result, error) {
 	rejected, err := r.rejectedNamespaces(ctx, s.pool, policies)
 	if err != nil {
 		return assemble.Result{}, err
@@ -68,10 +77,14 @@ func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []
 	if err != nil {
 		return assemble.Result{}, err
 	}
+	unchecked := outlinesOf(policies)
+	for _, name := range waiting {
+		unchecked[name] = "the endpoints are not counted yet"
+	}
 	apart := whyApart(s.facts.enforcers) != ""
 	result := assemble.Document(assemble.Input{
 		Pool: s.pool.Name, Policies: policies, Gateways: s.gateways(), Routes: s.routes(),
-		Barred: rejected, Unchecked: outlinesOf(policies), Domains: s.pool.Spec.Domains, Namespaces: named,
+		Barred: rejected, Unchecked: unchecked, Endpoints: counts.ready, Domains: s.pool.Spec.Domains, Namespaces: named,
 		Defaults: s.pool.Spec.Defaults, Protection: s.pool.Spec.Protection, Oldest: oldestOf(s.pool, observed, r.applier.image),
 		Previous: s.memory.document(), Cache: s.memory.compiled, Database: s.facts.mayHaveDatabase(s.pool) && !apart,
 	})
@@ -176,7 +189,7 @@ func policyResults(policies []v1alpha1.RateLimitPolicy, assembled assemble.Resul
 }
 
 func newPoolResult(policies map[types.NamespacedName]policyResult, memory *poolMemory, publishErr error) *poolResult {
-	r := &poolResult{policies: policies, records: memory.records}
+	r := &poolResult{policies: policies, records: memory.records, following: memory.following}
 	if memory.published != nil {
 		r.digest, r.versions = memory.published.digest, memory.published.versions
 	}

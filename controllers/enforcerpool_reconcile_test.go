@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -110,8 +111,8 @@ func newPoolReconciler(t *testing.T, answers interceptor.Funcs, objects ...clien
 	return &poolReconciler{
 		client: c, statuses: &statusWriter{client: c},
 		applier:   &applier{client: c, live: c, image: "enforcer:test", random: bytes.NewReader(make([]byte, gossipkey.Size))},
-		publisher: &publisher{client: c, live: c},
-		cache:     states, collector: &collector{cache: states, commands: make(chan command, 1)}, clients: newClients(newHTTPClient(), nil),
+		publisher: &publisher{client: c, live: c}, endpoints: newEndpointWatch(nil, logr.Discard(), &requestSource{}),
+		cache: states, collector: &collector{cache: states, commands: make(chan command, 1)}, clients: newClients(newHTTPClient(), nil),
 		policyRequests: &requestSource{}, events: &events.FakeRecorder{}, now: func() time.Time { return day }, memory: map[string]*poolMemory{},
 	}
 }

@@ -35,6 +35,7 @@ type poolResult struct {
 	digest       string         // of the published document; "" before the first
 	versions     policyVersions // in the published document
 	records      recordsByVersion
+	following    map[types.NamespacedName]following
 	publishError string // why the newest document is not published; "" if it is
 }
 
@@ -79,7 +80,8 @@ func (c *poolCache) setResult(pool string, next *poolResult) (changed []types.Na
 	c.pools[pool] = state
 
 	for name, policy := range next.policies {
-		if previous == nil || previous.policies[name] != policy || previous.versions[name] != next.versions[name] || previous.publishError != next.publishError {
+		if previous == nil || previous.policies[name] != policy || previous.versions[name] != next.versions[name] || previous.publishError != next.publishError ||
+			!reflect.DeepEqual(previous.following[name], next.following[name]) {
 			changed = append(changed, name)
 		}
 	}

@@ -3,6 +3,7 @@ package controllers
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -79,6 +80,13 @@ func versionsOf(d *policy.Document, digests []uint64) policyVersions {
 		versions[types.NamespacedName{Namespace: p.Namespace, Name: p.Name}] = policyVersion{types.UID(p.UID), p.Generation, report.Digest(digests[i])}
 	}
 	return versions
+}
+
+// policy returns a policy that the document has.
+func (p *publication) policy(name types.NamespacedName) *policy.Policy {
+	i, _ := slices.BinarySearchFunc(p.document.Policies, &policy.Policy{Namespace: name.Namespace, Name: name.Name},
+		func(a policy.Policy, b *policy.Policy) int { return a.Compare(b) })
+	return &p.document.Policies[i]
 }
 
 // unreadableError is the error for a published document that cannot be decoded.

@@ -2,6 +2,7 @@ package controllers
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -103,14 +104,15 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 		return facts, false, nil
 	}
 	facts.outcome, facts.omittedRoute, facts.publishError = result.outcome, result.omittedRoute, state.result.publishError
-	facts.usage = state.observation.usage[policy.UID]
+	facts.usage, facts.following = state.observation.usage[policy.UID], state.result.following[name]
 	facts.records, facts.recordsOff = state.result.records[state.result.versions[name]], state.observation.recordsOff
 	facts.traffic, facts.unsupplied, facts.mismatched = state.observation.traffic, state.observation.unsupplied[name], state.observation.mismatched[name]
 	facts.ancestors = withOldest(facts.ancestors, state.observation.oldest)
 	for _, e := range state.observation.enforcers {
 		o := policyObservation{name: e.name, version: e.version, problem: e.problem, rejected: e.rejected}
 		if version := e.versions[name]; version.uid == policy.UID {
-			o.generation, o.differs = version.generation, version.differsFrom(state.result.versions[name])
+			o.generation = version.generation
+			o.differs = version.differsFrom(state.result.versions[name]) && !slices.Contains(facts.following.earlier, version.digest)
 		}
 		facts.enforcers = append(facts.enforcers, o)
 	}

@@ -27,6 +27,7 @@ type policyFacts struct {
 	omittedRoute string                  // a target that does not fit into the document, or ""
 	traffic      traffic                 // of the pool
 	records      []limitRecords          // of the version in force
+	following    following               // of this generation
 	recordsOff   bool                    // an old node keeps the pool from recording
 	unsupplied   []string                // values that its limits read and front ends lack
 	mismatched   []string                // keys that the traffic contradicts
@@ -196,7 +197,7 @@ func (f *policyFacts) setUsage(policy *v1alpha1.RateLimitPolicy, status *v1alpha
 	hasTrial := false
 	for i := range policy.Spec.Limits {
 		l := &policy.Spec.Limits[i]
-		status.Limits = append(status.Limits, f.withRecords(f.usageOf(l.Name, shown.Limits)))
+		status.Limits = append(status.Limits, f.withEndpoints(f.withRecords(f.usageOf(l.Name, shown.Limits))))
 		calls := f.measured(l.Name)
 		if f.defaults.ModeOf(l) == v1alpha1.ModeShadow {
 			hasTrial = true

@@ -21,6 +21,9 @@ func (f *policyFacts) setWarning(conditions *[]metav1.Condition) []metav1.Condit
 			c.Reason, messages = cmp.Or(c.Reason, reason), append(messages, message)
 		}
 	}
+	for _, p := range f.following.problems {
+		add(p.Reason, p.Message)
+	}
 	add(v1alpha1.ReasonSuspectLimit, f.outcome.Mistakes)
 	add(v1alpha1.ReasonTrafficMismatch, enumerate(f.mismatched))
 	if len(f.ancestors) > maxAncestors {

@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/selection"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/dynamic"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/workqueue"
@@ -150,6 +151,11 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, o *Options, states *p
 	recorder := &eventWriter{client: mgr.GetClient(), log: mgr.GetLogger().WithName("events")}
 	policyRequests, poolRequests := &requestSource{}, &requestSource{}
 	pool := poolReconcilerFor(mgr, o, states, recorder, policyRequests, poolRequests)
+	objects, err := dynamic.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
+	if err != nil {
+		return err
+	}
+	pool.endpoints = newEndpointWatch(objects, mgr.GetLogger().WithName("endpoints"), poolRequests)
 	policy := &policyReconciler{
 		client:    mgr.GetClient(),
 		statuses:  &statusWriter{client: mgr.GetClient()},
@@ -175,7 +181,7 @@ func addReconcilers(ctx context.Context, mgr ctrl.Manager, o *Options, states *p
 			return err
 		}
 	}
-	return errors.Join(mgr.Add(pool.collector), pool.setup(mgr, o.Namespace, poolRequests), policy.setup(mgr, policyRequests),
+	return errors.Join(mgr.Add(pool.collector), mgr.Add(pool.endpoints), pool.setup(mgr, o.Namespace, poolRequests), policy.setup(mgr, policyRequests),
 		gateways.setup(ctx, mgr, o), misplaced.setup(mgr), access.setup(mgr))
 }
 
@@ -229,6 +235,7 @@ var notOnlyStatus = predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 //   - a certificate that it uses, or the Secret of its database
 //   - the problem of one of its pods
 //   - the labels of a namespace, if it selects namespaces by labels
+//   - the ready endpoints of a Service that one of its policies follows
 //   - the state of its Gateways, or their routes
 //   - the state of its enforcers, which the collector enqueues
 func (r *poolReconciler) setup(mgr ctrl.Manager, namespace string, requests *requestSource) error {

@@ -201,6 +201,9 @@ func optionRows(f *inspect.Finding) (all [][]string) {
 	add("startDay", f.StartDay)
 	add("strict", f.Strict)
 	add("ban", f.Ban)
+	if f.PerEndpointOf != "" {
+		add("perEndpointOf", f.PerEndpointOf+": the rate is that of one endpoint; to count them, ask the cluster without -f")
+	}
 	if w := f.Wait; w != nil {
 		add("wait", fmt.Sprintf("up to %s, in a queue of at most %d", w.UpTo, w.Requests))
 	}

@@ -113,7 +113,7 @@ spec:
     inFlight: {requests: 8, timeout: 1m}
     wait: {upTo: 5s}
     overrides: [{key: [/reindex], priority: Low}]
-  - {name: trial, mode: Shadow, rate: {requests: 1, per: 1s}, wait: {upTo: 1s}}
+  - {name: trial, mode: Shadow, inFlight: {requests: 1, timeout: 1s, perEndpointOf: {service: search}}, wait: {upTo: 1s}}
 `)
 	shows(t, plugin.Options{}, plugin.Explain{Question: ask("search", requestjson.Request{Path: "/reindex"}), Files: path}, `
 shop/search/capacity applies
@@ -127,9 +127,11 @@ shop/search/capacity applies
   records        no, because it limits requests in flight
 
 shop/search/trial applies, in mode Shadow: it counts, but denies nothing
-  cost     1
-  rate     1 per 1s
-  records  no, because it refills within a minute
+  cost           1
+  rate           1 in flight, for at most 1s
+  perEndpointOf  search: the rate is that of one endpoint; to count them, ask the cluster without -f
+  onUnreachable  Deny
+  records        no, because it limits requests in flight
 
 2 of 2 limits of domain shop.search apply.
 `)

@@ -34,7 +34,7 @@ const (
 	// condition is absent otherwise. Ready does not depend on it.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
-	// TooManyAncestors.
+	// TooManyAncestors, ServiceNotFound, Forbidden, Reconciling.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -127,6 +127,10 @@ const (
 	// recent requests apart. The warning ends when it does again, or after ten
 	// minutes without requests.
 	ReasonTrafficMismatch = "TrafficMismatch"
+
+	// ReasonServiceNotFound: inFlight.perEndpointOf names a Service that does not
+	// exist or has no EndpointSlice. The limit has the slots of one endpoint.
+	ReasonServiceNotFound = "ServiceNotFound"
 
 	// ReasonInvalid: an expression does not compile, or a value is out of range.
 	// The message names the field and the position in the expression. The last

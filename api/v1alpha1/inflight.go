@@ -11,6 +11,15 @@ type InFlight struct {
 	// +kubebuilder:validation:Maximum=1000000
 	Requests int64 `json:"requests"`
 
+	// PerEndpointOf makes requests the number for each ready endpoint of a Service,
+	// so the slots grow and shrink with the backend. At least one endpoint counts,
+	// and the product is at most 1000000. The inFlight of an override is multiplied
+	// too, but its minimum is not. It needs the manager: an enforcer that reads
+	// files rejects it.
+	//
+	// +optional
+	PerEndpointOf *EndpointSource `json:"perEndpointOf,omitempty"`
+
 	// Timeout is when a slot returns by itself, because its caller may have died.
 	// Use more than the longest request takes. It is a duration from 100ms to 24h,
 	// in hours, minutes, seconds and milliseconds, such as 10m.
@@ -42,4 +51,27 @@ type InFlightOverride struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1000000
 	Requests int64 `json:"requests"`
+}
+
+// EndpointSource names the Service whose ready endpoints do the work.
+type EndpointSource struct {
+	// Service is the name of a Service in the policy's namespace.
+	//
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="use the name of a Service in the policy's namespace, without a namespace or a port"
+	Service string `json:"service"`
+}
+
+// EndpointsStatus describes a limit with inFlight.perEndpointOf.
+type EndpointsStatus struct {
+	// Ready is the number of ready endpoints of the Service. It is absent if they
+	// cannot be counted. The condition Warning then has the cause.
+	//
+	// +optional
+	Ready *int32 `json:"ready,omitempty"`
+
+	// Slots is the resulting number of requests in flight.
+	Slots int64 `json:"slots"`
 }

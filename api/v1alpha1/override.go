@@ -47,7 +47,9 @@ type Override struct {
 
 	// Minimum is the least share of this client, with algorithm FairShare. It has
 	// the unit of the limit's rate.requests or inFlight.requests. The key must name
-	// one client, and all minimums together must not exceed the capacity.
+	// one client, and all minimums together must not exceed the capacity. With
+	// inFlight.perEndpointOf it is a number of slots of all endpoints together, and
+	// all minimums shrink by the same factor while they exceed the capacity.
 	//
 	// +optional
 	// +kubebuilder:validation:Minimum=1

@@ -130,6 +130,12 @@ type LimitStatus struct {
 	// +kubebuilder:validation:MaxLength=512
 	RecordsReason string `json:"recordsReason,omitempty"`
 
+	// Endpoints has the ready endpoints and the slots of a limit with
+	// inFlight.perEndpointOf. It is updated with each change.
+	//
+	// +optional
+	Endpoints *EndpointsStatus `json:"endpoints,omitempty"`
+
 	// Shares describes the capacity of a limit with algorithm FairShare.
 	//
 	// +optional

@@ -17,6 +17,10 @@ rules:
 - apiGroups: [""]
   resources: [namespaces]  # their labels, for spec.allowedNamespaces of pools
   verbs: [get, list, watch]
+# For inFlight.perEndpointOf of policies. All else works without it.
+- apiGroups: [discovery.k8s.io]
+  resources: [endpointslices]
+  verbs: [list, watch]
 # For spec.gateways of pools and spec.targetRefs of policies. All else works without these.
 - apiGroups: [gateway.networking.k8s.io]
   resources: [gatewayclasses, gateways, listenersets, httproutes, grpcroutes]

@@ -38,8 +38,8 @@ type Input struct {
 	// the authors of these policies.
 	Barred map[string]string
 
-	// Unchecked has the policies whose limits the caller had no memory for. They are above a budget, and keep their last
-	// good version. The value is a message for their authors.
+	// Unchecked has the policies that the caller cannot check yet, such as those whose limits it had no memory for. They count
+	// as above a budget, and keep their last good version. The value is a message for their authors.
 	Unchecked map[types.NamespacedName]string
 
 	// Domains say which namespace may use which domain, as in spec.domains of the pool.
@@ -49,6 +49,10 @@ type Input struct {
 	// domain begins. They own these domains. With nil, a namespace owns only those of them that
 	// its own policies have.
 	Namespaces map[string]bool
+
+	// Endpoints has the number of ready endpoints of each Service in an inFlight.perEndpointOf. For a Service that is
+	// missing here, an unchanged policy keeps its slots in Previous, and another one has those of one endpoint.
+	Endpoints map[types.NamespacedName]int
 
 	// Oldest limits the fields that policies may begin to use.
 	Oldest Reader
@@ -63,7 +67,8 @@ type Input struct {
 	Database bool
 
 	// Standalone means that the policies have one author, so no budget has to protect a namespace from another. Only
-	// policy.MaxPoolMemory then rejects policies, and the other budgets set Outcome.Warning.
+	// policy.MaxPoolMemory then rejects policies, and the other budgets set Outcome.Warning. Nobody counts
+	// endpoints then, so inFlight.perEndpointOf is invalid.
 	Standalone bool
 
 	// Previous is the document in force, or nil. If the new version of a policy is rejected, the
@@ -126,6 +131,7 @@ type candidate struct {
 	last      *measured // the last good version, or nil
 	excessive *measured // the new version, if it is above a budget
 	unchanged bool      // the new version is the last good one, apart from the pool's defaults
+	follows   bool      // the new version has inFlight.perEndpointOf
 	outcome   Outcome
 }
 
@@ -170,6 +176,9 @@ func (in *Input) assemble() (_ Result, again bool) {
 			policies = append(policies, *c.version.Policy)
 			if !c.outcome.Accepted() {
 				c.outcome.Message = fmt.Sprintf("%s; generation %d stays in force", c.outcome.Message, c.version.Generation)
+				if c.follows {
+					c.outcome.Message += frozenSlots
+				}
 			} else {
 				c.outcome.Mistakes = c.version.size.Warnings
 			}
@@ -209,8 +218,9 @@ func (in *Input) check(p *v1alpha1.RateLimitPolicy, previous map[types.Namespace
 	next := in.Cache.policy(p, settingsOf(in.Defaults, in.Protection))
 	c := &candidate{name: name, created: p.CreationTimestamp.Time}
 	c.outcome = Outcome{Reason: v1alpha1.ReasonAccepted, Message: validMessage + in.taken(p), Domain: next.Domain}
+	c.follows = slices.ContainsFunc(next.Limits, followsEndpoints)
 	var err error
-	c.version, err = in.Cache.measure(next)
+	c.version, err = in.measure(next, previous[name])
 	switch last := previous[name]; {
 	case last == nil || last.UID != next.UID:
 	case err == nil && sameVersion(last, next):

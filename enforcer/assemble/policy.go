@@ -77,6 +77,9 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 		if f.Slot != nil {
 			out.InFlight.Slot = string(*f.Slot)
 		}
+		if f.PerEndpointOf != nil {
+			out.InFlight.PerEndpointOf = f.PerEndpointOf.Service
+		}
 	} else if s := defaults.SharingOf(l); s != v1alpha1.SharingGossip {
 		out.Sharing = string(s)
 	}

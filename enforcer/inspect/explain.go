@@ -78,6 +78,9 @@ type Finding struct {
 	Scope         string `json:"scope,omitempty"`
 	KeyVisibility string `json:"keyVisibility,omitempty"`
 
+	// PerEndpointOf is the Service of inFlight.perEndpointOf, for policies from files. Rate is then that of one endpoint.
+	PerEndpointOf string `json:"perEndpointOf,omitempty"`
+
 	// Slot identifies the request among those in flight. It is nil for other limits.
 	Slot *Part `json:"slot,omitempty"`
 

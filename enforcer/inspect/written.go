@@ -48,6 +48,9 @@ func (f *Finding) addWritten(l *policy.Limit) {
 		rate = l.Overrides[o.Index].Rate
 	}
 	f.Ban, f.Strict, f.TimeZone, f.StartDay = l.Ban, l.Strict, rate.TimeZone, rate.StartDay
+	if l.InFlight != nil {
+		f.PerEndpointOf = l.InFlight.PerEndpointOf
+	}
 	if l.Wait == nil || f.Shadow { // a shadow limit never delays a request
 		return
 	}

@@ -137,6 +137,10 @@ type InFlight struct {
 	Requests int64  `json:"requests"`
 	Timeout  string `json:"timeout"`        // a duration such as 10m
 	Slot     string `json:"slot,omitempty"` // an expression that identifies the request
+
+	// PerEndpointOf is the Service by whose endpoints the writer of the document has multiplied Requests, or "". It is not
+	// encoded: enforcers of all releases need only the product.
+	PerEndpointOf string `json:"-"`
 }
 
 // InFlightOverride is the number of requests in flight for the clients of an override.

@@ -60,6 +60,8 @@ func (p *plan) compile(has *accesslog.Values) (*policy.Snapshot, error) {
 		case l.skipped != "":
 		case l.spec.InFlight != nil && !has.Duration:
 			l.skipped = "it limits requests in flight, and the log does not say how long they took"
+		case l.spec.InFlight != nil && l.spec.InFlight.PerEndpointOf != "":
+			l.skipped = "the log does not say how many endpoints its Service had; remove perEndpointOf, and set inFlight.requests to the total"
 		case p.needsRoutes(l.policy) && !has.Route:
 			l.skipped = "its policy has routes as targets, and the log names no route; " + allRequestsHint(l.policy)
 		default:

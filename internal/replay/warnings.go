@@ -21,6 +21,7 @@ const (
 	NoMatch           = "NoMatch"           // a limit applied to no request
 	ShortLog          = "ShortLog"          // the log is shorter than the period of a limit
 	LocalSharing      = "LocalSharing"      // a pool would admit more than one enforcer
+	NoWait            = "NoWait"            // requests that would wait count as denied
 	NoDurations       = "NoDurations"       // costs from the response are charged too early
 	TargetsIgnored    = "TargetsIgnored"    // a policy with targets was applied to all requests
 	AlreadyLimited    = "AlreadyLimited"    // the log has answers with status 429
@@ -77,6 +78,9 @@ func (r *run) limitWarnings(l *plannedLimit, result *Limit, s accesslog.Summary)
 	}
 	if l.spec.Sharing == policy.Local.String() {
 		add(LocalSharing, "has sharing: Local. The replay has one enforcer; a pool of N enforcers admits up to N times as much.")
+	}
+	if l.spec.Wait != nil {
+		add(NoWait, "has wait. No request waits in a replay, so those that would have waited count as denied.")
 	}
 	if l.compiled.ResponseCost != nil && !s.Has.Duration {
 		add(NoDurations, "has a cost from the response, and the log has no durations. Each cost counts at once, so parallel requests may be denied differently.")

@@ -33,6 +33,8 @@ func TestWarnings(t *testing.T) {
 		{with(costs("int(request.path)")), timed, replay.FailedExpressions, "3 times", false},
 		{with(keyed("request.query['user']")), timed + line(0, bob, "/?user=b", 200, 0), replay.EmptyKey, "3 of its 4 requests", false},
 		{with(when("request.method == 'PUT'")), timed, replay.NoMatch, "web/l applies to no request", false},
+		{perAddress(0, "", inFlight(1), func(l *policy.Limit) { l.InFlight.PerEndpointOf = "web" }), timed, replay.Skipped, "how many endpoints", true},
+		{with(func(l *policy.Limit) { l.Wait = &policy.Wait{UpTo: "1s"} }), timed, replay.NoWait, "count as denied", false},
 		{with(shared("Local")), timed, replay.LocalSharing, "N times", false},
 		{perAddress(1, "1h"), timed, replay.ShortLog, "counts per 1h, but the log covers only 2s", false},
 		{plain, timed + line(0, bob, "/", 429, 0), replay.AlreadyLimited, "429 for 1 of", false},

@@ -228,6 +228,27 @@ spec:
                       description: InFlight is how many requests a client may have
                         at the same time.
                       properties:
+                        perEndpointOf:
+                          description: |-
+                            PerEndpointOf makes requests the number for each ready endpoint of a Service,
+                            so the slots grow and shrink with the backend. At least one endpoint counts,
+                            and the product is at most 1000000. The inFlight of an override is multiplied
+                            too, but its minimum is not. It needs the manager: an enforcer that reads
+                            files rejects it.
+                          properties:
+                            service:
+                              description: Service is the name of a Service in the
+                                policy's namespace.
+                              maxLength: 63
+                              minLength: 1
+                              type: string
+                              x-kubernetes-validations:
+                              - message: use the name of a Service in the policy's
+                                  namespace, without a namespace or a port
+                                rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                          required:
+                          - service
+                          type: object
                         requests:
                           description: Requests is the highest number of requests
                             in flight. Each takes a slot.
@@ -435,7 +456,9 @@ spec:
                             description: |-
                               Minimum is the least share of this client, with algorithm FairShare. It has
                               the unit of the limit's rate.requests or inFlight.requests. The key must name
-                              one client, and all minimums together must not exceed the capacity.
+                              one client, and all minimums together must not exceed the capacity. With
+                              inFlight.perEndpointOf it is a number of slots of all endpoints together, and
+                              all minimums shrink by the same factor while they exceed the capacity.
                             format: int64
                             maximum: 1000000000
                             minimum: 1
@@ -1440,6 +1463,25 @@ spec:
                         were admitted recently.
                       format: int64
                       type: integer
+                    endpoints:
+                      description: |-
+                        Endpoints has the ready endpoints and the slots of a limit with
+                        inFlight.perEndpointOf. It is updated with each change.
+                      properties:
+                        ready:
+                          description: |-
+                            Ready is the number of ready endpoints of the Service. It is absent if they
+                            cannot be counted. The condition Warning then has the cause.
+                          format: int32
+                          type: integer
+                        slots:
+                          description: Slots is the resulting number of requests in
+                            flight.
+                          format: int64
+                          type: integer
+                      required:
+                      - slots
+                      type: object
                     full:
                       description: |-
                         Full is true for ten minutes after an enforcer has had no room for a counter,

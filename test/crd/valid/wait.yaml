@@ -6,7 +6,7 @@ spec:
   - name: shared
     algorithm: FairShare
     key: [request.path]
-    inFlight: {requests: 8, timeout: 10m}
+    inFlight: {requests: 8, timeout: 10m, perEndpointOf: {service: search}}
     wait: {upTo: 1m, requests: 10000}
     overrides:
     - {key: ["gold-*"], priority: High}
