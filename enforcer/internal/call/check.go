@@ -43,10 +43,11 @@ func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 }
 
 // start is the beginning of each step. It returns the Turn of a request that may wait, and otherwise nil. The wait leaves
-// enough of the caller's deadline to ask the owners of other limits.
+// a part of the caller's deadline to ask the owners of other limits.
 func (c *Check) start(now limit.Instant) *waiting.Turn {
 	if c.Request.MaxWait > 0 && !c.watch.running {
-		c.turn.Began, c.turn.MaxWait = now, min(c.Request.MaxWait, c.callerTimeout()-lease.Patience)
+		timeout := c.callerTimeout()
+		c.turn.Began, c.turn.MaxWait = now, min(c.Request.MaxWait, timeout-min(lease.Patience, timeout/returnDivisor))
 	}
 	if c.watch.start(now); c.turn.MaxWait <= 0 {
 		return nil
@@ -62,8 +63,8 @@ func (c *Check) endTurn(now limit.Instant, pending bool) {
 	}
 }
 
-// waitsItsTurn implements queuer.
-func (c *Check) waitsItsTurn() bool { return c.turn.Waits() }
+// WaitsItsTurn reports whether the request has a place in the queue of a limit.
+func (c *Check) WaitsItsTurn() bool { return c.turn.Waits() }
 
 // remaining returns how much is left of a timeout that begins when the request has had its turn.
 func (c *Check) remaining(now limit.Instant, timeout limit.Span) limit.Span {
@@ -82,7 +83,7 @@ func (c *Check) noteAnswer(now limit.Instant, pending bool) {
 // busyTimeout. The time in which it waits its turn comes on top. It never waits beyond its caller's deadline.
 func (c *Check) Timeout(now limit.Instant) limit.Span {
 	if c.turn.Waits() {
-		return max(c.turn.Left(now), c.watch.remaining(now, lease.Patience))
+		return max(c.turn.Left(now), c.watch.remaining(now, min(lease.Patience, c.callerTimeout())))
 	}
 	if left := c.remaining(now, lease.Patience); left > 0 {
 		return left
@@ -109,6 +110,7 @@ func (c *Check) Expire(now limit.Instant) error {
 func (c *Check) Cancel(now limit.Instant) {
 	c.leave(now)
 	abandon(c.Request, c.Answer)
+	c.Answer.Waited = c.turn.Waited
 }
 
 // leave frees the place of a request whose caller has left.

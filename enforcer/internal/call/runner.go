@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -30,7 +31,7 @@ func doneOf(c request.Caller) <-chan struct{} {
 }
 
 // queuer is an Operation that may wait its turn in the queue of a limit.
-type queuer interface{ waitsItsTurn() bool }
+type queuer interface{ WaitsItsTurn() bool }
 
 // Call is an Operation that a Runner drives.
 type Call struct {
@@ -40,11 +41,13 @@ type Call struct {
 	runner  *Runner // set while the call is pending
 	counted bool    // in Runner.waiting
 	waiter  *waiter // set between Runner.Start and Runner.Wait
+
+	ignoreDrain func() bool // set once the call has waited its turn
 }
 
 func (c *Call) waitsItsTurn() bool {
 	q, ok := c.Operation.(queuer)
-	return ok && q.waitsItsTurn()
+	return ok && q.WaitsItsTurn()
 }
 
 // Release stops counting a call as waiting, and frees its place in a queue. A Runner does so when the call ends, so only a
@@ -59,7 +62,10 @@ func (c *Call) Release() {
 	if c.counted {
 		c.runner.waiting.Add(-1)
 	}
-	c.runner, c.counted = nil, false
+	if c.ignoreDrain != nil {
+		c.ignoreDrain()
+	}
+	c.runner, c.counted, c.ignoreDrain = nil, false, nil
 }
 
 // Runner drives Operations in real time. An enforcer has one. It is safe for concurrent use.
@@ -98,7 +104,7 @@ func (r *Runner) Step(c *Call, w Waiter) (pending bool, err error) {
 		pending, err = op.Step(now, w)
 	}
 	if pending {
-		pending, err = r.admit(now, c)
+		pending, err = r.admit(now, c, w)
 	}
 	if !pending {
 		c.Release()
@@ -107,9 +113,13 @@ func (r *Runner) Step(c *Call, w Waiter) (pending bool, err error) {
 }
 
 // admit lets a pending call go on waiting, or ends it.
-func (r *Runner) admit(now limit.Instant, c *Call) (pending bool, err error) {
+func (r *Runner) admit(now limit.Instant, c *Call, w Waiter) (pending bool, err error) {
 	c.runner = r
-	switch queued := c.waitsItsTurn(); {
+	queued := c.waitsItsTurn()
+	if queued && c.ignoreDrain == nil {
+		c.ignoreDrain = context.AfterFunc(r.serving, guard.Func(w.Wake))
+	}
+	switch {
 	case queued && r.serving.Err() != nil:
 		c.Operation.Cancel(now)
 		return false, ErrCallerLeft
@@ -163,14 +173,13 @@ func (r *Runner) Wait(c *Call) error {
 	defer r.waiters.Put(w)
 	defer w.timer.Stop()
 	for {
-		var left, drained <-chan struct{}
+		var left <-chan struct{}
 		if c.waitsItsTurn() {
-			left, drained = doneOf(c.Caller), r.serving.Done()
+			left = doneOf(c.Caller)
 		}
 		w.timer.Reset(r.Timeout(c))
 		select {
 		case <-left:
-		case <-drained:
 		case <-w.woken:
 		case <-w.timer.C:
 			if !hasLeft(c.Caller) && r.Timeout(c) > 0 {

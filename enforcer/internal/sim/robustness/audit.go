@@ -70,7 +70,7 @@ func (r *runner) audit() {
 	var drains []*drain
 	for _, c := range r.clients {
 		for _, i := range c.limits {
-			if l := r.Script.Limits[i]; l.isLong() && c.adjusts == pays || l.Kind == Slots {
+			if l := r.Script.Limits[i]; l.isLong() && c.adjusts == pays || l.Kind == Slots || l.hasSlots() && l.Wait && c.honest {
 				drains = append(drains, &drain{client: c, limit: i})
 			}
 		}
@@ -82,8 +82,8 @@ func (r *runner) audit() {
 				continue
 			}
 			call := &Call{Node: ready[d.calls%len(ready)], Client: d.client.name, Limits: []int{d.limit}, Cost: 1, client: d.client, audit: true}
-			if kind := r.Script.Limits[d.limit].Kind; kind == Slots || kind == Priced || kind == Always { // a check would count in any case
-				call.Op, call.Timeout, call.Priced = Reserve, holdTimeout, kind == Priced
+			if l := r.Script.Limits[d.limit]; l.hasSlots() || l.Kind == Priced || l.Kind == Always { // a check would count in any case
+				call.Op, call.Timeout, call.Priced = Reserve, holdTimeout, l.Kind == Priced
 			}
 			d.calls, d.open = d.calls+1, true
 			r.send(call, func() {

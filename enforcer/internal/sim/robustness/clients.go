@@ -37,12 +37,13 @@ type behaviour struct {
 
 	slowUntil time.Duration // after the start of the load; until then, it makes a call in each slowGap
 
-	parallel int           // reservations at a time; 0: it only checks
-	estimate int           // tokens that it reserves; 0: the real cost
-	keeps    time.Duration // time from a reservation to its settlement
-	timeout  time.Duration // of its reservations; 0: holdTimeout
-	quits    quitting
-	adjusts  adjusting
+	parallel  int           // reservations at a time; 0: it only checks
+	estimate  int           // tokens that it reserves; 0: the real cost
+	keeps     time.Duration // time from a reservation to its settlement
+	timeout   time.Duration // of its reservations; 0: holdTimeout
+	impatient bool          // it waits only briefly, if its limit has a queue
+	quits     quitting
+	adjusts   adjusting
 }
 
 const (
@@ -95,6 +96,9 @@ func behaviours(l Limit) map[string]behaviour {
 			"full": {every: 200 * ms, parallel: 4 * slots, keeps: forever}, "also-full": {every: 200 * ms, parallel: 4 * slots, keeps: forever},
 		}
 	case FairSlots:
+		if l.Wait {
+			return waitingClients()
+		}
 		all := map[string]behaviour{starving: {every: time.Second, parallel: 1, keeps: 200 * ms, begins: time.Second}}
 		for i := range slots {
 			all[fmt.Sprint("busy-", i)] = behaviour{every: 10 * ms, parallel: 1, keeps: 300 * ms}
@@ -152,7 +156,7 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 	all = slices.DeleteFunc(all, func(c *client) bool { return s.OnlyPaced && (!c.paced || c.mixesCosts) })
 	for _, c := range all {
 		c.routing, c.node = pick(r, random, random, roundRobin, sticky), -1
-		if r.IntN(5) == 0 && !s.OnlyPaced {
+		if l := s.Limits[c.limits[0]]; r.IntN(5) == 0 && !s.OnlyPaced && (l.Kind != FairSlots || !l.Wait || !c.honest) { // it has to wait for its share
 			c.deadline = envoyDeadline
 		}
 	}

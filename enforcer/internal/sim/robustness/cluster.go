@@ -120,6 +120,7 @@ type Call struct {
 	Limits   []int // positions in the script
 	Cost     int
 	Deadline time.Duration // that the caller tells the enforcer, as Envoy does; 0: none
+	Wait     time.Duration // that the caller declares
 	Timeout  time.Duration // of a reservation
 	Hold     string        // result of Reserve, and argument of Settle
 
@@ -134,5 +135,6 @@ type Call struct {
 	client   *client
 	releases *Call // for Settle: the Reserve
 	repeats  bool  // for Settle: an earlier one has been answered
+	drained  bool  // a stopping node has ended the wait, and a proxy would ask another one
 	audit    bool  // the call belongs to the final audit
 }

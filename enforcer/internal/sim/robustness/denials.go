@@ -51,7 +51,9 @@ func (h *History) isFalseDenial(c *Call) bool {
 	a := &account{History: h, Limit: l, clients: []*client{c.client}, calls: c.client.calls}
 	switch {
 	case c.Outcome != Denied:
-		return c.Outcome == Unavailable && !h.mayLackOwner(c)
+		return c.Outcome == Unavailable && !c.drained && !h.mayLackOwner(c)
+	case l.hasSlots() && c.Wait > 0 && c.To-c.From >= upTo: // the owner has returned too late for it
+		return !h.mayLackOwner(c)
 	case l.Pace > 0 && c.client.name != "honest" && l.Algorithm == policy.SlidingWindow && h.replays(l, c):
 		return false
 	case c.client.paced && l.Kind == Rate:

@@ -16,7 +16,8 @@
 //	lost       no usage, slot, hold or ban is lost
 //	doubled    no usage is counted twice, and no returned slot stays in use
 //	denied     no client within its limit is denied
-//	yield      a greedy client gets its rate
+//	yield      a greedy client gets its rate, and no slot stays free while a request waits
+//	inTime     no request waits longer than its limit and its caller allow
 //	quiet      an idle pool sends only its heartbeats
 //	billed     the usage view of the database shows the admitted costs
 //

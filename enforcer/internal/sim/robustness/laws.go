@@ -20,6 +20,7 @@ const (
 	Doubled   Law = "doubled"
 	Denial    Law = "denied"
 	Yield     Law = "yield"
+	InTime    Law = "inTime"
 	Quiet     Law = "quiet"
 	Billed    Law = "billed"
 	Completes Law = "completes" // nodes start and stop, and calls end
@@ -65,7 +66,7 @@ func (h *History) Violations() (all []Violation) {
 		}
 		all = append(all, a.checkSettlements()...)
 	}
-	return slices.Concat(all, h.checkHonestClients(), h.checkCrowd(), h.checkBills())
+	return slices.Concat(all, h.checkHonestClients(), h.checkWaits(), h.checkCrowd(), h.checkBills())
 }
 
 // accounts yields an account for each client of each limit, and one for each capacity.
@@ -107,9 +108,10 @@ func (a *account) name() string {
 func (a *account) laws(yield func(Law, func() string) bool) {
 	switch {
 	case a.Kind == FairSlots:
-		_ = yield(Bound, a.checkSlotsInUse) && yield(Denial, a.checkStarvation)
+		_ = yield(Bound, a.checkSlotsInUse) && yield(Denial, a.checkStarvation) && yield(Yield, a.checkIdleSlots) &&
+			(!a.Wait || yield(Doubled, a.checkFreeSlots))
 	case a.hasSlots():
-		_ = yield(Bound, a.checkSlotsInUse) && yield(Doubled, a.checkFreeSlots)
+		_ = yield(Bound, a.checkSlotsInUse) && yield(Doubled, a.checkFreeSlots) && yield(Yield, a.checkIdleSlots)
 	case a.Kind == Banning:
 		yield(Lost, a.checkBan)
 	case a.clients[0].adjusts != pays: // see checkBills

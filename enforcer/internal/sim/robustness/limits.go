@@ -24,6 +24,8 @@ type Limit struct {
 	Zoned  bool `json:"zoned,omitempty"`  // a long FixedWindow is a month with a time zone and a start day
 	Huge   bool `json:"huge,omitempty"`   // a long FixedWindow counts hugeUnit for each token
 
+	Wait bool `json:"wait,omitempty"` // a TokenBucket or a limit with slots has a queue
+
 	Global bool `json:"global,omitempty"` // a long limit has scope Global
 }
 
@@ -126,6 +128,9 @@ func policyOf(s *Script, factor int, flipped bool) (all []policy.Limit) {
 		}
 		if l.Kind == Rate && l.Override != flipped {
 			out.Overrides = []policy.Override{{Key: []string{"idle"}, Rate: &policy.Rate{Requests: size, Per: "1h"}}}
+		}
+		if l.Wait {
+			out.Wait = &policy.Wait{UpTo: upTo.String(), Requests: queueLength}
 		}
 		if l.Kind == Banning {
 			out.Ban = "1h"

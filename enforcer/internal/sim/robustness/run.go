@@ -212,7 +212,7 @@ func (r *runner) ready() (nodes []int) {
 
 // request sends one request of a client, in the way that its limits need.
 func (r *runner) request(c *client, node, cost int) {
-	call := &Call{Node: node, Client: c.name, Limits: c.limits, Cost: cost, Deadline: c.deadline, client: c}
+	call := &Call{Node: node, Client: c.name, Limits: c.limits, Cost: cost, Deadline: c.deadline, Wait: r.Script.maxWaitOf(c), client: c}
 	switch kind := r.Script.Limits[c.limits[0]].Kind; {
 	case kind == Always:
 		call.Cost = 0
@@ -269,6 +269,7 @@ func (r *runner) send(call *Call, done func()) {
 	call.unit = r.Script.Limits[call.Limits[0]].unit()
 	r.cluster.Send(call, func() {
 		r.open--
+		call.drained = call.Wait > 0 && call.Outcome == Unavailable && r.cluster.State(call.Node) != Ready
 		done()
 	})
 }

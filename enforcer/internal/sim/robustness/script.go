@@ -110,6 +110,7 @@ func Generate(seed uint64) Script {
 	s.Limits = append(s.Limits, banningLimit(seed)...)
 	s.Limits = append(s.Limits, pricedLimit(seed)...)
 	makeOrdinary(&s)
+	addQueues(&s)
 	return s
 }
 

@@ -102,16 +102,20 @@ func (a *account) checkFreeSlots() string {
 // leaked returns how many slots may be in use without a client that knows them: the answer was lost, or the
 // node that should return the slot of a refused request has crashed, or the storage has missed its return.
 func (a *account) leaked() (n float64) {
+	waiting := 0.0
 	for _, c := range a.calls {
 		crashed := slices.ContainsFunc(a.Events, func(e Event) bool {
 			return e.crashes() && slices.Contains(e.Nodes, c.Node) && Interval{e.From, e.From}.widen(unreplicated, 0).overlaps(c.Interval)
 		})
 		unstored := slices.ContainsFunc(a.Events, func(e Event) bool { return e.crashes() && e.missesDatabase() && e.unstored().overlaps(c.Interval) })
-		if c.Op == Reserve && (c.Outcome == NoAnswer || crashed) || c.Op == Settle && (unstored || a.mayBeLost(c.releases, c.To) && a.Script.stores()) {
+		switch unanswered := c.Op == Reserve && (c.Outcome == NoAnswer || crashed); {
+		case unanswered && c.Wait > 0 && crashed:
+			waiting++
+		case unanswered, c.Op == Settle && (unstored || a.mayBeLost(c.releases, c.To) && a.Script.stores()):
 			n++
 		}
 	}
-	return n
+	return n + min(waiting, a.unusedAtCrashes())
 }
 
 // checkStarvation checks that a client who obeys Retry-After gets a slot of a busy capacity.

@@ -62,6 +62,7 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 	var body struct {
 		requestjson.Request
 		Timeout string `json:"timeout,omitempty"`
+		Wait    string `json:"wait,omitempty"`
 
 		Response *httpcheck.Response `json:"response,omitempty"`
 		Usage    *httpcheck.Usage    `json:"usage,omitempty"`
@@ -83,6 +84,9 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 		if call.Priced {
 			body.Descriptors[0].Cost = body.Cost
 		}
+	}
+	if call.Wait > 0 {
+		body.Wait = call.Wait.String()
 	}
 	if call.Op == robustness.Reserve {
 		path, body.Timeout = "/v1/reserve/"+robustness.Domain, call.Timeout.String()

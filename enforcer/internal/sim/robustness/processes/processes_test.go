@@ -106,7 +106,8 @@ func TestTheFirstSeedsHaveTheFaultsOfTheDatabase(t *testing.T) {
 func adapt(s robustness.Script) robustness.Script {
 	s.Static, s.Slowdown, s.Limits = true, 0, slices.Clone(s.Limits)
 	for i := 0; s.Previous && i < len(s.Limits); i++ {
-		s.Limits[i].Pace = 0 // release 0.3 denies such clients, also without a fault
+		s.Limits[i].Pace = 0     // release 0.3 denies such clients, also without a fault
+		s.Limits[i].Wait = false // nor has it queues
 	}
 	return s
 }

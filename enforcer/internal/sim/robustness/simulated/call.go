@@ -25,6 +25,7 @@ type openCall struct {
 	answer    request.Answer
 	refused   error // of the handle
 	woken     bool
+	timed     bool // wait has been called
 }
 
 // Send implements robustness.Cluster. The call arrives at some time in the next step.
@@ -33,16 +34,12 @@ func (c *Cluster) Send(in *robustness.Call, done func()) {
 	out := &openCall{Call: in, process: p, done: done}
 	in.From, p.calls = c.Now()+delay.Duration(), append(p.calls, out)
 	out.prepare(c.random)
-	p.machine.After(delay, func() {
-		if out.step(); out.done != nil {
-			out.wait()
-		}
-	})
+	p.machine.After(delay, out.step)
 }
 
 func (c *openCall) prepare(random *rand.Rand) {
 	e := c.process.engine
-	req := &request.Request{Domain: robustness.Domain, Cost: limit.Amount(c.Tokens()), Patience: limit.Span(c.Deadline), Descriptors: make([]request.Descriptor, 1)}
+	req := &request.Request{Domain: robustness.Domain, Cost: limit.Amount(c.Tokens()), Patience: limit.Span(c.Deadline), MaxWait: limit.Span(c.Wait), Descriptors: make([]request.Descriptor, 1)}
 	for _, position := range c.Limits {
 		req.Descriptors[0].Entries = append(req.Descriptors[0].Entries, request.Entry{Key: robustness.LimitName(position), Value: c.Client})
 	}
@@ -89,6 +86,17 @@ func (c *openCall) step() {
 	}
 	if pending, err := c.operation.Step(c.process.now(), c); !pending {
 		c.end(cmp.Or(c.refused, err))
+	} else if c.drain(); !c.timed || c.Wait > 0 { // the timeout of a call that has had its turn is shorter
+		c.timed = true
+		c.wait()
+	}
+}
+
+// drain ends a call that waits its turn at a node that stops, as call.Runner does.
+func (c *openCall) drain() {
+	if op, ok := c.operation.(interface{ WaitsItsTurn() bool }); ok && op.WaitsItsTurn() && c.process.drains && c.done != nil {
+		c.operation.Cancel(c.process.now())
+		c.finish(robustness.Unavailable)
 	}
 }
 

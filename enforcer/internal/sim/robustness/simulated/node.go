@@ -94,6 +94,10 @@ func (n *node) stop() {
 	n.machine.After(0, n.member.announceLeave)
 	drained := p.now().Add(limit.Span(lifecycle.NoticeTime))
 	n.machine.Every(limit.Span(lifecycle.NoticeTime), poll, func() bool {
+		p.drains = true
+		for _, c := range slices.Clone(p.calls) {
+			c.drain()
+		}
 		if p.now().Sub(drained) < limit.Span(lifecycle.LeaveTime) && (len(p.calls) > 0 || !p.engine.Left()) {
 			return true
 		}

@@ -27,6 +27,7 @@ type process struct {
 	engine *engine.Engine
 	out    sim.Outbox
 	calls  []*openCall // that are open
+	drains bool        // it ends the calls that wait their turn
 
 	inbox     []frame
 	busyUntil limit.Instant

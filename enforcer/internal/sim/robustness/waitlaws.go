@@ -1,0 +1,167 @@
+package robustness
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// This file has the clients and the laws of limits with a queue. Change it together with docs/guarantees.md.
+
+const (
+	// upTo is the longest wait of these limits, and queueLength their wait.requests.
+	upTo, queueLength = 3 * time.Second, 20
+
+	// answerTime is how long a decision may take beside the wait.
+	answerTime = 100 * time.Millisecond
+
+	// refillTime is how long slots may be free while a request waits. The owner keeps a slot for 250 ms if it has called a
+	// request of a node that does not answer.
+	refillTime = 400 * time.Millisecond
+)
+
+// addQueues gives some limits of a seed a queue. It has its own random numbers, so the seed keeps its other limits and faults.
+func addQueues(s *Script) {
+	const stream = 0x717565756573
+	r := rand.New(rand.NewPCG(s.Seed, stream))
+	for i := range s.Limits {
+		l := &s.Limits[i]
+		l.Wait = (l.hasSlots() || l.Kind == Rate && l.Algorithm == policy.TokenBucket) && r.IntN(2) == 0
+	}
+}
+
+// waitingClients returns the clients of a capacity with a queue.
+func waitingClients() map[string]behaviour {
+	const ms = time.Millisecond
+	return map[string]behaviour{
+		"greedy": {every: 10 * ms, parallel: 2 * queueLength, keeps: 150 * ms}, "slow": {every: 10 * ms, parallel: 4, keeps: 600 * ms},
+		"impatient": {every: 10 * ms, parallel: 4, keeps: 150 * ms, impatient: true},
+		"honest":    {honest: true, every: 300 * ms, parallel: 1, keeps: 100 * ms, begins: time.Second},
+	}
+}
+
+// maxWaitOf returns the wait that a client declares. One with Envoy's short deadline declares none.
+func (s *Script) maxWaitOf(c *client) time.Duration {
+	switch {
+	case c.deadline > 0 || !slices.ContainsFunc(c.limits, func(i int) bool { return s.Limits[i].Wait }):
+		return 0
+	case c.impatient:
+		return 100 * time.Millisecond
+	}
+	return time.Minute
+}
+
+// checkWaits looks for calls that took longer than their limit and their caller allow.
+func (h *History) checkWaits() (all []Violation) {
+	for _, c := range h.clients {
+		at := slices.IndexFunc(c.calls, func(call *Call) bool {
+			bound := min(call.Wait, upTo) + answerTime
+			if slices.ContainsFunc(h.Events, func(e Event) bool { return e.effect().overlaps(call.Interval) }) {
+				bound += time.Second // for a hand-over of another limit, after its turn
+			}
+			return call.Wait > 0 && call.Outcome != NoAnswer && call.To-call.From > bound && !h.wasPaused(call)
+		})
+		if at >= 0 {
+			call := c.calls[at]
+			all = append(all, Violation{Law: InTime, Limit: h.Script.Limits[c.limits[0]], Detail: fmt.Sprintf(
+				"client %s: %v by node %d at %v, after %v", c.name, call.Outcome, call.Node, call.To, call.To-call.From)})
+		}
+	}
+	return all
+}
+
+// wasPaused reports whether the node of a call may have had no CPU time.
+func (h *History) wasPaused(c *Call) bool {
+	return slices.ContainsFunc(h.Stalls, c.overlaps) ||
+		slices.ContainsFunc(h.Events, func(e Event) bool {
+			return e.Kind == Pause && slices.Contains(e.Nodes, c.Node) && e.effect().overlaps(c.Interval)
+		})
+}
+
+// checkIdleSlots looks for a stretch of time in which one request waited, and in which the slots were never all in use.
+func (a *account) checkIdleSlots() string {
+	if !a.Wait || len(a.clients[0].limits) > 1 { // such a client may wait for another limit
+		return ""
+	}
+	shortages := a.shortages()
+	for _, c := range a.calls {
+		if c.Op != Reserve || c.Wait == 0 || c.Outcome == NoAnswer || c.Outcome == Unavailable || a.wasPaused(c) {
+			continue
+		}
+		for _, s := range shortages {
+			if idle := (Interval{max(s.From, c.From), min(s.To, c.To)}); idle.To-idle.From > refillTime && idle.To-idle.From > a.allowedIdle(idle) {
+				return fmt.Sprintf("had a free slot from %v to %v, while client %s waited at node %d", idle.From, idle.To, c.Client, c.Node)
+			}
+		}
+	}
+	return ""
+}
+
+// allowedIdle returns how long slots may stay free at some time.
+func (a *account) allowedIdle(in Interval) time.Duration {
+	allowed := refillTime
+	for _, e := range a.Events {
+		switch {
+		case !e.effect().overlaps(in):
+		case e.Kind == Split || e.Kind == Pause || e.Kind == Link && e.Before < 3 || 2*e.Fewest <= e.Before:
+			return forever // some nodes may have no owner, and then cannot return their slots
+		default:
+			allowed = refillTime + takeover
+		}
+	}
+	return allowed
+}
+
+// shortages returns the times in which clients had fewer slots than the pool could grant.
+func (a *account) shortages() (all []Interval) {
+	type change struct {
+		at time.Duration
+		by float64
+	}
+	var changes []change
+	for _, c := range a.calls {
+		switch {
+		case c.Op == Reserve && c.Outcome == Admitted:
+			changes = append(changes, change{c.To, 1})
+		case c.Op == Settle && (c.Outcome == Admitted || c.Outcome == Unknown):
+			changes = append(changes, change{c.To, -1})
+		}
+	}
+	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(a.at, b.at) })
+	inUse, leaked, since := 0.0, a.leaked(), time.Duration(0)
+	for _, c := range changes {
+		if inUse < a.sizeAt(since)-leaked && inUse+c.by >= a.sizeAt(c.at)-leaked {
+			all = append(all, Interval{since, c.at})
+		}
+		if inUse >= a.sizeAt(since)-leaked {
+			since = c.at
+		}
+		inUse += c.by
+	}
+	if inUse < a.sizeAt(since)-leaked {
+		all = append(all, Interval{since, forever})
+	}
+	return all
+}
+
+// unusedAtCrashes returns how many slots no client was using when nodes crashed. A request that waits has no slot, so
+// these are all that the many calls without an answer can have taken with them.
+func (a *account) unusedAtCrashes() (n float64) {
+	uses := a.slotUses()
+	for _, e := range a.Events {
+		if !e.crashes() {
+			continue
+		}
+		n += a.sizeAt(e.From)
+		for _, u := range uses {
+			if u.From < e.From-unreplicated && u.To > e.From+unreplicated && !a.mayBeLost(u.reserve, e.From-2*unreplicated) {
+				n--
+			}
+		}
+	}
+	return max(0, n)
+}
