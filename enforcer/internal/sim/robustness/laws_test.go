@@ -38,6 +38,14 @@ func auditReserves(n int) []*Call {
 	return repeat(n, Call{Op: Reserve, Outcome: Admitted, audit: true})
 }
 
+// late moves calls to the end of the load.
+func late(calls []*Call) []*Call {
+	for _, c := range calls {
+		c.Interval = Interval{10 * time.Second, 10 * time.Second}
+	}
+	return calls
+}
+
 // settled returns a reservation and its settlement, before the calls of repeat.
 func settled(o Outcome) []*Call {
 	reserve := &Call{Op: Reserve, Outcome: Admitted}
@@ -78,6 +86,23 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 	idle := func(frames float64) *History {
 		return with(historyOf(rate), func(h *History) { h.IdleFrames = frames })
 	}
+	// A request waits in vain, while others have some of the slots.
+	waited := func(inUse int, declared, took time.Duration) *History {
+		call := &Call{Op: Reserve, Outcome: Denied, Wait: declared, Interval: Interval{2 * time.Second, 2*time.Second + took}}
+		return historyOf(Limit{Kind: Slots, Wait: true}, reserves(inUse), []*Call{call}, late(auditReserves(slots-inUse)))
+	}
+	// A node crashes with many waiting requests, while all slots but one are in use.
+	crashed := func(free int) *History {
+		crash := Event{Fault: Fault{Kind: Kill}, Interval: Interval{2 * time.Second, 3 * time.Second}, Nodes: []int{1}, Before: 3, Fewest: 2}
+		calls := reserves(slots - 1)
+		for _, reserve := range calls {
+			calls = append(calls, &Call{Op: Settle, Outcome: Admitted, Interval: Interval{4 * time.Second, 4 * time.Second}, releases: reserve})
+		}
+		for range 2 * slots {
+			calls = append(calls, &Call{Node: 1, Op: Reserve, Wait: upTo, Interval: Interval{time.Second, crash.From}})
+		}
+		return with(historyOf(Limit{Kind: Slots, Wait: true}, calls, late(auditReserves(free))), func(h *History) { h.Events = []Event{crash} })
+	}
 
 	for _, c := range []struct {
 		name           string
@@ -99,6 +124,10 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 		{"unavailable after the takeover", Denial, refusedAt(takeover), refusedAt(takeover + 1)},
 		{"a paced client", Denial, paced(perSecond - 1), paced(perSecond - 2)},
 		{"a greedy client", Yield, greedy(18), greedy(16)},
+		{"a free slot", Yield, waited(slots, upTo, upTo), waited(slots-1, upTo, upTo)},
+		{"the limit's wait", InTime, waited(slots, time.Minute, upTo+answerTime), waited(slots, time.Minute, upTo+answerTime+1)},
+		{"the caller's wait", InTime, waited(slots, time.Second, time.Second), waited(slots, time.Second, 2*time.Second)},
+		{"waiting requests in a crash", Doubled, crashed(slots - 1), crashed(slots - 2)},
 		{"twice the heartbeats", Quiet, idle(6), idle(12)},
 		{"a node does not start", Completes, historyOf(rate), with(historyOf(rate), func(h *History) { h.problems = []string{"waited"} })},
 	} {
