@@ -24,11 +24,12 @@ type Shares struct {
 // shownClients is the number of clients of one capacity in the table.
 const shownClients = 30
 
-// capacity is a limit with algorithm FairShare, and its busiest clients.
+// capacity is a limit with algorithm FairShare or with a queue, and its busiest clients.
 type capacity struct {
 	inspect.Name
-	report.Shares
-	Clients []inspect.Share `json:"clients"`
+	*report.Shares                 // nil without FairShare
+	Queued         bool            `json:"queued,omitempty"` // the limit has inFlight and wait
+	Clients        []inspect.Share `json:"clients"`
 }
 
 func (s Shares) run(ctx context.Context, o *Options) error {
@@ -54,7 +55,7 @@ func (s Shares) run(ctx context.Context, o *Options) error {
 	all, problem := capacitiesOf(t, states, samples), cmp.Or(problem, err)
 	switch {
 	case len(all) == 0:
-		return errors.Join(fmt.Errorf("no enforcer reports shares of policy %s/%s: give a limit algorithm FairShare, and with --enforcer name all enforcers", t.namespace, t.policy), problem)
+		return errors.Join(fmt.Errorf("no enforcer reports shares of policy %s/%s: give a limit algorithm FairShare, or inFlight and wait, and with --enforcer name all enforcers", t.namespace, t.policy), problem)
 	case o.Output == outputJSON:
 		return o.writeJSON(all)
 	}
@@ -76,13 +77,34 @@ func capacitiesOf(t *target, states []*report.State, samples []*inspect.Shares) 
 			for _, l := range p.Limits {
 				if p.Namespace == t.namespace && p.Name == t.policy && l.Shares != nil {
 					name := inspect.Name{Namespace: p.Namespace, Policy: p.Name, Limit: l.Name}
-					all = append(all, capacity{name, *l.Shares, clientsOf(name, samples)})
+					all = append(all, capacity{Name: name, Shares: l.Shares, Clients: clientsOf(name, samples)})
 				}
 			}
 		}
 	}
+	for _, q := range queuesOf(samples) {
+		if q.Namespace != t.namespace || q.Policy != t.policy {
+			continue
+		}
+		i := slices.IndexFunc(all, func(c capacity) bool { return c.Name == q.Name })
+		if i < 0 {
+			i, all = len(all), append(all, capacity{Name: q.Name})
+		}
+		all[i].Queued, all[i].Clients = true, q.Clients
+	}
 	slices.SortFunc(all, func(a, b capacity) int { return cmp.Compare(a.Limit, b.Limit) })
 	return all
+}
+
+// queuesOf joins the queues of all enforcers. A sample may be nil.
+func queuesOf(samples []*inspect.Shares) []inspect.Queue {
+	var all inspect.Shares
+	for _, sample := range samples {
+		if sample != nil {
+			all.Queues, all.Clients = append(all.Queues, sample.Queues...), append(all.Clients, sample.Clients...)
+		}
+	}
+	return inspect.JoinQueues(all.Queues, all.Clients)
 }
 
 // sumClients adds up the samples of all enforcers, for each limit. A sample may be nil.
@@ -116,27 +138,49 @@ func clientsOf(name inspect.Name, samples []*inspect.Shares) []inspect.Share {
 
 func (c *capacity) table() string {
 	var out strings.Builder
-	fmt.Fprintf(&out, "%s: %s\n", c.Name, sharesText(&c.Shares, c.Used))
+	summary, columns := "requests wait for slots", "GUARANTEED\tSHARE"
+	if c.Shares != nil {
+		summary = sharesText(c.Shares, c.Used)
+	}
+	if c.Queued {
+		columns = "SLOTS\tWAITING\tLONGEST WAIT"
+	}
+	fmt.Fprintf(&out, "%s: %s\n", c.Name, summary)
 	table := tabwriter.NewWriter(&out, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(table, "CLIENT\tOVERRIDE\tWEIGHT\tGUARANTEED\tSHARE\tCALLS/S\tDENIED/S")
-	for _, client := range c.Clients[:min(len(c.Clients), shownClients)] {
-		override := "-"
-		if client.Override != nil {
-			override = fmt.Sprint(*client.Override)
-		}
-		key := client.Key
-		if client.PlainKey != nil {
-			key = client.PlainKey
-		}
-		share := func(level float64) string { return figure(min(c.Capacity, max(client.Minimum, client.Weight*level))) }
-		fmt.Fprintf(table, "%s\t%s\t%.0f\t%s\t%s\t%s\t%s\n", keyText(key), override, client.Weight,
-			share(c.Guaranteed), share(c.Share), figure(client.Asked), figure(client.Denied))
+	fmt.Fprintf(table, "CLIENT\tOVERRIDE\tWEIGHT\t%s\tCALLS/S\tDENIED/S\n", columns)
+	for i := range min(len(c.Clients), shownClients) {
+		fmt.Fprintln(table, c.row(&c.Clients[i]))
 	}
 	_ = table.Flush() // to a strings.Builder
 	if more := len(c.Clients) - shownClients; more > 0 {
 		fmt.Fprintf(&out, "-o json has %d more clients.\n", more)
 	}
 	return out.String()
+}
+
+// row returns the cells of a client, separated by tabs.
+func (c *capacity) row(client *inspect.Share) string {
+	key, override, weight := keyText(client.Key), "-", "-"
+	switch {
+	case client.PlainKey != nil:
+		key = keyText(client.PlainKey)
+	case client.Key == nil && c.Queued:
+		key = "(not sampled)"
+	}
+	if client.Override != nil {
+		override = fmt.Sprint(*client.Override)
+	}
+	if client.Weight > 0 {
+		weight = fmt.Sprintf("%.0f", client.Weight)
+	}
+	cells := []string{key, override, weight}
+	if c.Queued {
+		cells = append(cells, fmt.Sprint(client.Slots), fmt.Sprint(client.Waiting), fmt.Sprintf("%.0fms", 1000*client.WaitSeconds))
+	} else {
+		share := func(level float64) string { return figure(min(c.Capacity, max(client.Minimum, client.Weight*level))) }
+		cells = append(cells, share(c.Guaranteed), share(c.Share))
+	}
+	return strings.Join(append(cells, figure(client.Asked), figure(client.Denied)), "\t")
 }
 
 // sharesText describes a capacity of which so much is used.

@@ -18,6 +18,9 @@ calls come from a sample.
 GUARANTEED is what a client gets if all active clients ask for their shares. SHARE is what
 it may use now. Both are tokens per second, or requests in flight.
 
+For a limit with inFlight and wait, with or without FairShare, it shows each client's slots in
+use, its waiting requests, and how long the oldest of them has waited.
+
 Usage:
   kubectl sluice shares POLICY [flags]
 

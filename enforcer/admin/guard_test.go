@@ -48,7 +48,10 @@ func twoTeams(g admin.Guard) admin.Options {
 			return report.State{Refused: "bank", Warnings: []string{"bank"}, Policies: []report.Policy{{Namespace: "bank"}, {Namespace: "shop", Name: "own"}}}
 		},
 		Shares: func() *inspect.Shares {
-			return &inspect.Shares{Clients: []inspect.Share{{Client: inspect.Client{Name: bank}}, {Client: inspect.Client{Name: shop}}}}
+			return &inspect.Shares{
+				Clients: []inspect.Share{{Client: inspect.Client{Name: bank}}, {Client: inspect.Client{Name: shop}}},
+				Queues:  []inspect.Queue{{Name: bank}, {Name: shop}},
+			}
 		},
 		Requests: func(_ string, limit int) *inspect.Requests {
 			return &inspect.Requests{Requests: inspect.Latest([]inspect.Seen{

@@ -81,7 +81,10 @@ func (v view) shares() *inspect.Shares {
 	if v.namespace == "" {
 		return all
 	}
-	return &inspect.Shares{Clients: slices.DeleteFunc(slices.Clone(all.Clients), func(s inspect.Share) bool { return s.Namespace != v.namespace })}
+	return &inspect.Shares{
+		Clients: slices.DeleteFunc(slices.Clone(all.Clients), func(s inspect.Share) bool { return s.Namespace != v.namespace }),
+		Queues:  slices.DeleteFunc(slices.Clone(all.Queues), func(q inspect.Queue) bool { return q.Namespace != v.namespace }),
+	}
 }
 
 // checkDomain returns the same error for a domain of another namespace as for one that does not exist.

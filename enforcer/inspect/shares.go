@@ -1,10 +1,11 @@
 package inspect
 
-// Shares is the answer to GET /v1/shares: the busiest clients of limits with algorithm FairShare or with
+// Shares is the answer to GET /v1/shares: the busiest clients of limits with algorithm FairShare, with a Queue or with
 // keyVisibility: Plain, by a sample of one enforcer's requests and those of its guests. A client may appear
-// several times: add up its rates. The first question starts the sample, so its answer is empty.
+// several times: add up its rates. The first question starts the sample, so its answer has no Clients.
 type Shares struct {
 	Clients []Share `json:"clients"`
+	Queues  []Queue `json:"queues,omitempty"`
 }
 
 // Share describes a client of a limit. Its Key is hashed.
@@ -19,4 +20,10 @@ type Share struct {
 
 	Asked  float64 `json:"askedPerSecond"` // calls
 	Denied float64 `json:"deniedPerSecond"`
+
+	// Only clients of limits with a Queue have these. Counter identifies the client at all enforcers of the pool.
+	Counter     string  `json:"counter,omitempty"`
+	Slots       int     `json:"slots,omitempty"`       // in use
+	Waiting     int     `json:"waiting,omitempty"`     // requests
+	WaitSeconds float64 `json:"waitSeconds,omitempty"` // of the oldest waiting request, so far
 }

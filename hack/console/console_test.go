@@ -63,6 +63,30 @@ func TestThePageShowsTheWholePool(t *testing.T) {
 	})
 }
 
+func TestThePageShowsQueues(t *testing.T) {
+	chromium(t)
+	pool := startPool(t, "testdata/queue", 3)
+	p := open(t, "http://"+pool[0].Admin+"/")
+	p.sees("#summary", "Figures of all 3 enforcers") // so all of them sample
+	p.sees("#limits", "4 in flight, waits up to 1m")
+	p.sees("#queues-section", "No slot is in use")
+
+	reserve(t, pool[1], markup)
+	p.sees("#queues", markup)
+	for i := range 10 {
+		reserve(t, pool[i%len(pool)], "acme")
+	}
+	row := regexp.MustCompile(`acme\s+capacity\s+shop/search\s+3\s+7\s+[1-9][\d,.]*\w? ms`)
+	eventually(t, "acme has 3 slots and 7 waiting requests", func() error {
+		if text := value[string](p, "document.querySelector('#queues').innerText"); !row.MatchString(text) {
+			return fmt.Errorf("the table says %q", text)
+		}
+		return nil
+	})
+	p.looksEverywhere("queues")
+	p.isClean()
+}
+
 func TestThePageWithoutPolicies(t *testing.T) {
 	chromium(t)
 	p := open(t, "http://"+startPool(t, t.TempDir(), 1)[0].Admin+"/")

@@ -1,7 +1,9 @@
 package console
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -75,6 +77,27 @@ func ask(ctx context.Context, e *program.Enforcer, domain, path, client string) 
 		_, _ = io.Copy(io.Discard, resp.Body)
 		_ = resp.Body.Close()
 	}
+}
+
+// reserve takes a slot of the domain search and keeps it, or waits for one until the test ends.
+func reserve(t *testing.T, e *program.Enforcer, client string) {
+	t.Helper()
+	body, err := json.Marshal(map[string]any{"headers": map[string]string{"x-customer": client}, "cost": 1, "wait": "60s"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var done sync.WaitGroup
+	t.Cleanup(done.Wait)
+	done.Go(func() {
+		for status := 0; status != http.StatusOK && t.Context().Err() == nil; { // a new pool may not know the owner yet
+			req, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+e.HTTP+"/v1/reserve/search", bytes.NewReader(body))
+			req.Header.Set("Content-Type", "application/json")
+			if resp, err := http.DefaultClient.Do(req); err == nil {
+				status = resp.StatusCode
+				_ = resp.Body.Close()
+			}
+		}
+	})
 }
 
 func eventually(t *testing.T, what string, check func() error) {

@@ -54,6 +54,9 @@ type Options struct {
 	// Clients lists the busiest clients of this enforcer, busiest first.
 	Clients func() []Client
 
+	// Queues lists the limits with inFlight and wait, and what this enforcer knows of their clients.
+	Queues func() []inspect.Queue
+
 	// Used returns how much the pool has used of a limit whose clients share one counter.
 	Used func(inspect.Name) Use
 

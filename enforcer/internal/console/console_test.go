@@ -59,7 +59,8 @@ func newPool(names ...string) *pool {
 					{Client: inspect.Client{Name: inspect.Name{Namespace: "shop", Policy: "web", Limit: "capacity"}}, PerSecond: 4},
 				}
 			},
-			Used: func(inspect.Name) console.Use { return console.Use{Used: 250, Allowed: 1000} },
+			Queues: func() []inspect.Queue { return nil },
+			Used:   func(inspect.Name) console.Use { return console.Use{Used: 250, Allowed: 1000} },
 			Send: func(node string, message []byte) error {
 				switch {
 				case p.consoles[node] == nil:
@@ -159,6 +160,33 @@ func TestOnlyLimitsWithPlainKeysHaveNames(t *testing.T) {
 		got := ""
 		for _, c := range console.Merge(policy.New("default", []policy.Policy{p}), shares, nil).Clients {
 			got += fmt.Sprintf("%s %v %v, ", c.Limit, c.PlainKey, c.PerSecond)
+		}
+		if got != want {
+			t.Errorf("with keyVisibility %q: %s, want %s", visibility, got, want)
+		}
+	}
+}
+
+// The owner of the slots knows no keys, and the enforcers that see the requests know no slots.
+func TestQueuesJoinSlotsAndKeys(t *testing.T) {
+	name := client("trial", "", 0, 0).Name
+	queue := func(clients ...inspect.Share) console.Share {
+		for i := range clients {
+			clients[i].Name = name
+		}
+		return console.Share{Queues: []inspect.Queue{{Name: name, Clients: clients}}}
+	}
+	shares := []console.Share{
+		queue(inspect.Share{Counter: "1", Slots: 3}, inspect.Share{Counter: "2", Slots: 1, Waiting: 7}),
+		queue(inspect.Share{Counter: "2", Client: inspect.Client{Key: []string{"#b"}}, PlainKey: []string{"bob"}}, inspect.Share{Counter: "idle", Asked: 9}),
+	}
+	for visibility, want := range map[string]string{policy.KeyPlain: "[#b] [bob] 1 7, [] [] 3 0, ", "": "[#b] [] 1 7, [] [] 3 0, "} {
+		p := document.Policies[0]
+		p.Limits = slices.Clone(p.Limits)
+		p.Limits[3].KeyVisibility = visibility
+		got := ""
+		for _, c := range console.Merge(policy.New("default", []policy.Policy{p}), shares, nil).Queues[0].Clients {
+			got += fmt.Sprintf("%v %v %d %d, ", c.Key, c.PlainKey, c.Slots, c.Waiting)
 		}
 		if got != want {
 			t.Errorf("with keyVisibility %q: %s, want %s", visibility, got, want)

@@ -14,7 +14,8 @@ import (
 
 const (
 	maxLimits  = 500 // limits in Figures: those with the most traffic
-	maxClients = 10
+	maxClients = 10  // also in each queue
+	maxQueues  = 50  // the first by name
 )
 
 // Figures are the figures of a pool, by one of its enforcers. They are the answer of GET
@@ -32,6 +33,9 @@ type Figures struct {
 	Clients    []Client   `json:"clients"` // busiest first
 	Warnings   []string   `json:"warnings"`
 	History    History    `json:"history"`
+
+	// Queues has the limits with inFlight and wait whose slots are in use.
+	Queues []inspect.Queue `json:"queues,omitempty"`
 }
 
 // Enforcer is one enforcer of the pool.
@@ -63,6 +67,9 @@ type Limit struct {
 
 	// PerClient reports whether each client has its own counter.
 	PerClient bool `json:"perClient"`
+
+	// Queued reports whether requests can wait for the limit's slots.
+	Queued bool `json:"queued,omitempty"`
 
 	// Capacity is the rate of a token bucket whose clients share one counter, in tokens per
 	// second, and 0 for other limits.
@@ -103,6 +110,7 @@ func merge(d *policy.Document, shares []Share, peers []Peer) *Figures {
 	})
 	f.Limits, f.MoreLimits = busiest(f.Limits)
 	f.Clients = mergeClients(shares, shadow, plain)
+	f.Queues = mergeQueues(shares, plain)
 	f.Enforcers = enforcers(shares, peers)
 	return f
 }
@@ -126,7 +134,10 @@ func limitOf(name inspect.Name, p *policy.Policy, l *policy.Limit, usage *Usage)
 		out.Rate += ", then a ban of " + l.Ban
 	}
 	if f := l.InFlight; f != nil {
-		out.Rate = fmt.Sprintf("%d in flight", f.Requests)
+		out.Rate, out.Queued = fmt.Sprintf("%d in flight", f.Requests), l.Wait != nil && !out.Shadow
+	}
+	if l.Wait != nil {
+		out.Rate += ", waits up to " + l.Wait.UpTo
 	}
 	if usage != nil {
 		out.Usage = *usage
@@ -200,6 +211,26 @@ func mergeClients(shares []Share, shadow, plain map[inspect.Name]bool) []Client 
 	}
 	slices.SortStableFunc(all, func(a, b Client) int { return cmp.Compare(b.PerSecond, a.PerSecond) })
 	return all[:min(len(all), maxClients)]
+}
+
+// mergeQueues returns the queues with clients that have slots or wait for them.
+func mergeQueues(shares []Share, plain map[inspect.Name]bool) (out []inspect.Queue) {
+	var all []inspect.Queue
+	for i := range shares {
+		all = append(all, shares[i].Queues...)
+	}
+	for _, q := range inspect.JoinQueues(all, nil) {
+		q.Clients = slices.DeleteFunc(q.Clients[:min(len(q.Clients), maxClients)], func(c inspect.Share) bool { return c.Slots+c.Waiting == 0 })
+		if !plain[q.Name] { // as in mergeClients
+			for i := range q.Clients {
+				q.Clients[i].PlainKey = nil
+			}
+		}
+		if len(q.Clients) > 0 && len(out) < maxQueues {
+			out = append(out, q)
+		}
+	}
+	return out
 }
 
 // matters reports whether c says more about a client than o, which is the same client of another

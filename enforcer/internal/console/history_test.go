@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -63,6 +64,7 @@ func (p *changingPool) join(names ...string) {
 		c := New(Options{
 			State: func() report.State { return report.State{Node: name} }, Document: func() *policy.Document { return oneLimit },
 			Read: read, Peers: func() []Peer { return read().Peers }, Clients: func() []Client { return nil }, Send: p.send,
+			Queues: func() []inspect.Queue { return nil },
 		})
 		ctx, stop := context.WithCancel(p.t.Context())
 		p.change(func() { p.members[name] = &member{Console: c, stop: stop} })

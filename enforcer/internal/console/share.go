@@ -38,6 +38,8 @@ type Share struct {
 	Measured bool     `json:"measured"`
 	Limits   []Usage  `json:"limits"`
 	Clients  []Client `json:"clients"`
+
+	Queues []inspect.Queue `json:"queues,omitempty"`
 }
 
 // Peer is an enforcer, as another one sees it.
@@ -96,7 +98,7 @@ func (c *Console) share() Share {
 	state, clients := c.opts.State(), c.opts.Clients()
 	s := Share{
 		Node: state.Node, Version: state.Version, Ready: state.Ready, Refused: state.Refused, Warnings: state.Warnings,
-		Peers: c.opts.Peers(), Clients: clients, HasPast: true,
+		Peers: c.opts.Peers(), Clients: clients, Queues: c.opts.Queues(), HasPast: true,
 	}
 	if state.APIServer != "" {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%s cannot watch the API server, so changes of policies and peers wait: %s", s.Node, state.APIServer))

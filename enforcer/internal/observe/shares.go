@@ -1,18 +1,26 @@
 package observe
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"math"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// namedClients is the number of clients that Shares returns of a limit that is no capacity. A client that
-// is among the busiest of a pool is among these on most of its enforcers.
-const namedClients = 20
+const (
+	// namedClients is the number of clients that Shares returns of a limit that is no capacity. A client that
+	// is among the busiest of a pool is among these on most of its enforcers.
+	namedClients = 20
 
-// Shares returns the sampled clients of all capacities, and then the busiest ones of other limits with
-// keyVisibility: Plain.
+	// queuedClients is the number of clients in each of the Queues.
+	queuedClients = 100
+)
+
+// Shares returns the Queues, the sampled clients of all capacities and queues, and then the busiest ones of other
+// limits with keyVisibility: Plain.
 func (o *Observer) Shares() *inspect.Shares {
 	snapshot := o.engine.Snapshot()
 	limits, listed := map[inspect.Name]*policy.CompiledLimit{}, map[inspect.Name]int{}
@@ -28,7 +36,12 @@ func (o *Observer) Shares() *inspect.Shares {
 		}
 		share := inspect.Share{Client: b.Client, PlainKey: b.PlainKey(l.PlainKey), Asked: b.PerSecond, Denied: b.Denied}
 		share.Key = b.ShownKey()
-		if !l.Quota.FairShare {
+		if hasQueue(snapshot, l) && !b.IsCut() {
+			if c, _, ok := o.engine.Look(o.now(), policy.Name(b.Name), b.Key); ok && !c.Deny && !c.Unlimited {
+				share.Counter = counterName(c.Key)
+			}
+		}
+		if !l.Quota.FairShare && share.Counter == "" {
 			if share.PlainKey != nil && listed[b.Name] < namedClients {
 				listed[b.Name]++
 				named = append(named, share)
@@ -39,12 +52,65 @@ func (o *Observer) Shares() *inspect.Shares {
 			continue
 		}
 		at, _ := l.OverrideAt(b.Key)
-		class := snapshot.Meters[l.Meter].Fair.Classes[at+1]
-		share.Weight, share.Minimum = class.Weight, class.Minimum
-		if at >= 0 {
-			share.Override = &at
-		}
+		setOverride(&share, &snapshot.Meters[l.Meter], at)
 		shares = append(shares, share)
 	}
-	return &inspect.Shares{Clients: append(shares, named...)}
+	return &inspect.Shares{Clients: append(shares, named...), Queues: o.Queues()}
+}
+
+// Queues returns all limits with inFlight and wait, with the clients whose slots this enforcer owns.
+func (o *Observer) Queues() (all []inspect.Queue) {
+	snapshot := o.engine.Snapshot()
+	if snapshot == nil {
+		return nil
+	}
+	for i := range snapshot.Document.Policies {
+		p := &snapshot.Document.Policies[i]
+		for j := range p.Limits {
+			if p.Limits[j].Wait == nil {
+				continue
+			}
+			name := inspect.Name{Namespace: p.Namespace, Policy: p.Name, Limit: p.Limits[j].Name}
+			if l := snapshot.Limit(policy.Name(name)); l != nil && hasQueue(snapshot, l) {
+				all = append(all, o.queueOf(name, &snapshot.Meters[l.Meter]))
+			}
+		}
+	}
+	return all
+}
+
+func (o *Observer) queueOf(name inspect.Name, meter *policy.Meter) inspect.Queue {
+	q := inspect.Queue{Name: name, Clients: []inspect.Share{}}
+	for _, c := range o.engine.SlotClients(o.now(), meter.Limit, queuedClients) {
+		share := inspect.Share{
+			Client: inspect.Client{Name: name}, Counter: counterName(c.Key),
+			Slots: c.InUse, Waiting: c.Waiting, WaitSeconds: c.Wait.Duration().Seconds(),
+		}
+		setOverride(&share, meter, int(c.Variant)-1)
+		q.Clients = append(q.Clients, share)
+	}
+	return q
+}
+
+func hasQueue(s *policy.Snapshot, l *policy.CompiledLimit) bool {
+	meter := &s.Meters[l.Meter]
+	return meter.InFlight && meter.Waits && !l.Quota.Shadow
+}
+
+// counterName returns inspect.Share.Counter. It hashes the key again, because the key decides where a client's counter
+// is kept, and clients must not learn that.
+func counterName(key limit.Key) string {
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, key.Hi, key.Lo)))
+}
+
+// setOverride describes the override with an index, or with -1 the limit itself. A slot can be older than the policy,
+// so the override may no longer exist.
+func setOverride(share *inspect.Share, meter *policy.Meter, at int) {
+	if at >= 0 {
+		share.Override = &at
+	}
+	if meter.Fair != nil && at+1 < len(meter.Fair.Classes) {
+		class := meter.Fair.Classes[at+1]
+		share.Weight, share.Minimum = class.Weight, class.Minimum
+	}
 }

@@ -32,9 +32,23 @@ func (e *Reporter) NewConsole() *console.Console {
 			}
 			return out
 		},
-		Used: func(limit inspect.Name) console.Use { return e.used(inspect.Client{Name: limit}) },
-		Send: func(node string, message []byte) error { return e.Membership.Send(node, message) },
+		Queues: e.consoleQueues,
+		Used:   func(limit inspect.Name) console.Use { return e.used(inspect.Client{Name: limit}) },
+		Send:   func(node string, message []byte) error { return e.Membership.Send(node, message) },
 	})
+}
+
+// consoleQueues returns the queues, with the busiest clients that this enforcer owns or has sampled.
+func (e *Reporter) consoleQueues() []inspect.Queue {
+	if len(e.Observer.Queues()) == 0 {
+		return nil // saves reading the whole sample
+	}
+	shares := e.Observer.Shares()
+	queues := inspect.JoinQueues(shares.Queues, shares.Clients)
+	for i, q := range queues {
+		queues[i].Clients = q.Clients[:min(len(q.Clients), sharedClients)]
+	}
+	return queues
 }
 
 // document returns the policies in force, or nil before the first ones.

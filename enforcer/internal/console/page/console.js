@@ -152,10 +152,23 @@ function showTrials(f) {
   }));
 }
 
+// clientCells returns the cells with the key and the limit of a client.
+const clientCells = (c) => [
+  c.key?.length ? text((c.plainKey ?? c.key).map((part) => printable(part) || "(empty)").join(", "), c.plainKey ? "key name" : "key")
+    : text(c.key ? "all clients" : "not in the sample", "quiet"),
+  { parts: [{ text: c.limit }, { text: limitName(c), kind: "sub" }] },
+];
+
+function showQueues(f) {
+  const clients = (f.queues ?? []).flatMap((q) => q.clients);
+  const figure = (value, unit) => ({ kind: "number", ...text(plain(value ?? 0) + unit, value ? "" : "quiet") });
+  fill("queues", clients.map((c) => [...clientCells(c), figure(c.slots, ""), figure(c.waiting, ""), figure(Math.round(1000 * (c.waitSeconds ?? 0)), " ms")]));
+  $("queues-section").hidden = !f.limits.some((l) => l.queued);
+}
+
 function showClients(f) {
   fill("clients", f.clients.map((c) => [
-    text((c.plainKey ?? c.key).map((part) => printable(part) || "(empty)").join(", "), c.plainKey ? "key name" : "key"),
-    { parts: [{ text: c.limit }, { text: limitName(c), kind: "sub" }] },
+    ...clientCells(c),
     { kind: "number", parts: [{ text: number(c.requestsPerSecond) }] },
     use(c.use.used, c.use.allowed, ""),
   ]));
@@ -212,6 +225,7 @@ function show(f) {
   $("lacking").hidden = f.history.coverage.every((c) => c === "all");
   showProblems(f);
   showLimits(f);
+  showQueues(f);
   showTrials(f);
   showClients(f);
   showEnforcers(f);
