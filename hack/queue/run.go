@@ -119,16 +119,16 @@ func (r *run) modest(ctx context.Context, m *modest) {
 func (r *run) request(ctx context.Context, group, client string, enforcer int, length time.Duration) (waited time.Duration, admitted bool) {
 	sent, started := time.Since(r.began), make(chan time.Duration, 1)
 	admitted, err := r.gate.pass(ctx, client, enforcer, func() {
-		from := time.Since(r.began)
+		from, at := time.Since(r.began), 0
 		started <- from
 		r.record(func(res *result) {
 			if r.busy++; ctx.Err() == nil { // afterwards, clients abandon their requests
 				res.peak = max(res.peak, r.busy)
 			}
-			res.work = append(res.work, work{group, from, from + length})
+			at, res.work = len(res.work), append(res.work, work{group, from, from + length})
 		})
 		sleep(ctx, length)
-		r.record(func(*result) { r.busy-- })
+		r.record(func(res *result) { r.busy, res.work[at].to = r.busy-1, time.Since(r.began) }) // a timer can be late
 	})
 	if err != nil {
 		r.stop(err)

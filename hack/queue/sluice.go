@@ -19,7 +19,7 @@ const poolSize = 3
 // httpClient keeps a connection for each request that may wait, so that connecting adds nothing to the waits.
 var httpClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 1000}}
 
-// policyText is a policy with a name, further fields of its limit, and overrides.
+// policyText is a policy with a name and a number of slots. Further fields of its limit can follow.
 const policyText = `---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
@@ -31,30 +31,31 @@ spec:
     algorithm: FairShare
     key: ["request.headers['client']"]
     inFlight: {requests: %[2]d, timeout: 1m}
-    wait: %[3]s
-    overrides: %[4]s
 `
 
 func domainOf(s *scenario, wait bool) string { return fmt.Sprintf("%s-%t", s.name, wait) }
+
+func policyOf(s *scenario, wait bool) []byte {
+	text, overrides := fmt.Appendf(nil, policyText, domainOf(s, wait), workers), slices.Clone(s.overrides)
+	if wait {
+		text = fmt.Appendf(text, "    wait: {upTo: %v}\n", maxWait)
+	} else {
+		for i := range overrides {
+			overrides[i].Priority = "" // it needs wait
+		}
+	}
+	if overrides != nil {
+		list, _ := json.Marshal(overrides) // JSON can represent all fields
+		text = fmt.Appendf(text, "    overrides: %s\n", list)
+	}
+	return text
+}
 
 // startPool starts enforcers that have two policies for each scenario: with wait, and without it.
 func startPool(stage *program.Stage, binary string, chosen []scenario) (program.Pool, error) {
 	var text []byte
 	for i := range chosen {
-		for _, wait := range []bool{true, false} {
-			field, overrides := fmt.Sprintf("{upTo: %v}", maxWait), slices.Clone(chosen[i].overrides)
-			if !wait {
-				field = "null"
-				for j := range overrides {
-					overrides[j].Priority = "" // it needs wait
-				}
-			}
-			list, err := json.Marshal(overrides)
-			if err != nil {
-				return nil, err
-			}
-			text = fmt.Appendf(text, policyText, domainOf(&chosen[i], wait), workers, field, list)
-		}
+		text = slices.Concat(text, policyOf(&chosen[i], true), policyOf(&chosen[i], false))
 	}
 	file := filepath.Join(stage.Dir, "policies.yaml")
 	if err := os.WriteFile(file, text, 0o644); err != nil {
