@@ -101,10 +101,11 @@ func (r *run) modest(ctx context.Context, m *modest) {
 	defer requests.Wait()
 	random := rand.New(rand.NewPCG(0, 0))
 	for at := m.start; m.clients > 0 && at < runTime && r.sleepUntil(ctx, at); {
-		for range max(1, m.burst) {
+		for i := range max(1, m.burst) {
 			sent, client := at, fmt.Sprint(modestName, random.IntN(m.clients))
 			enforcer, length := random.IntN(poolSize), lengthAround(short, random)
 			requests.Go(func() {
+				sleep(ctx, time.Duration(i)) // nanoseconds, so that a burst has the same order in each simulated run
 				waited, admitted := r.request(ctx, modestName, client, enforcer, length)
 				r.record(func(res *result) { res.addModest(sent, waited, admitted) })
 			})
