@@ -68,7 +68,7 @@ func TestThePageShowsQueues(t *testing.T) {
 	pool := startPool(t, "testdata/queue", 3)
 	p := open(t, "http://"+pool[0].Admin+"/")
 	p.sees("#summary", "Figures of all 3 enforcers") // so all of them sample
-	p.sees("#limits", "4 in flight, waits up to 1m")
+	p.sees("#limits", "4 in flight, waits up to 60s")
 	p.sees("#queues-section", "No slot is in use")
 
 	reserve(t, pool[1], markup)
@@ -83,6 +83,7 @@ func TestThePageShowsQueues(t *testing.T) {
 		}
 		return nil
 	})
+	p.sees("#limits", "4 of 4")
 	p.looksEverywhere("queues")
 	p.isClean()
 }

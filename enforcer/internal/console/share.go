@@ -111,6 +111,11 @@ func (c *Console) share() Share {
 	for i := range clients {
 		fullest[clients[i].Name] = fullest[clients[i].Name].fuller(clients[i].Use)
 	}
+	each(&state, func(name inspect.Name, u report.Usage) {
+		if u.Shares != nil && slices.ContainsFunc(s.Queues, func(q inspect.Queue) bool { return q.Name == name }) {
+			fullest[name] = Use{Used: u.Shares.Used, Allowed: u.Shares.Capacity}
+		}
+	})
 	shared := sharedWindows(c.opts.Document())
 	for i := range s.Limits {
 		l := &s.Limits[i]
