@@ -56,6 +56,8 @@ type Reservation struct {
 	limit   uint64      // a hold without parts takes the room of this limit; 0 in an unknown domain
 	waited  bool        // an attempt to decide it was pending
 
+	awaited hold.ID // the slot that it waits or has waited for, see followAwaited
+
 	responses []ResponseHold
 	kept      int // the first responses, which their owners have
 }
@@ -188,14 +190,18 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	s.beginReservation(req, r)
 	var plans []holdPlan
 	if e.match(req, ans, s) {
-		if plans, waits = e.decideMatches(now, s, req, ans, r, w); waits {
-			if r.waited = !s.slotsReturned; s.slotsReturned {
-				r.Hold.Lo = askNumber(hold.Take, r.Hold)
-			}
-			return true, nil
-		}
+		plans, waits = e.decideMatches(now, s, req, ans, r, w)
 	} else {
 		s.matched, s.slots = s.matched[:0], s.slots[:0] // they may be from an earlier request
+	}
+	if r.Turn != nil {
+		e.followAwaited(now, s, r)
+	}
+	if waits {
+		if r.waited = !s.slotsReturned; s.slotsReturned {
+			r.Hold.Lo = askNumber(hold.Take, r.Hold)
+		}
+		return true, nil
 	}
 	if ans.Outcome == request.Denied {
 		e.dropHolds(now, s, plans)

@@ -208,6 +208,24 @@ func (e *Engine) chooseSlot(now limit.Instant, s *scratch, w lease.Waiter) outco
 	return admitted
 }
 
+// followAwaited notes the slot that a reservation waits for. If a new policy has freed the request from that limit, it gives
+// up the slot, which the owner would grant in any case.
+func (e *Engine) followAwaited(now limit.Instant, s *scratch, r *Reservation) {
+	before := r.awaited
+	r.awaited = hold.ID{}
+	for i := range s.slots {
+		if a := &s.slots[i].ask; a.Hold == before || a.Wait > 0 {
+			r.awaited = a.Hold
+		}
+	}
+	if before != r.awaited && before != (hold.ID{}) {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.holds.Cancel(now, hold.Ask{Op: hold.Take, Hold: before, Number: askNumber(hold.Take, before)}, hold.Done, askNumber(hold.Settle, before))
+		e.sendHoldsLocked()
+	}
+}
+
 // endTurn counts how the wait of a decided request has ended, or that it could not wait.
 func (e *Engine) endTurn(now limit.Instant, s *scratch) {
 	end := waiting.Served

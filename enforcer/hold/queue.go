@@ -173,7 +173,7 @@ func (q *queue) keep(client limit.Key, by int) {
 	q.calls += by
 }
 
-// giveUp removes a Take whose caller has left, or has waited in vain.
+// giveUp removes a Take whose caller has left, or that has timed out.
 func (n *Node) giveUp(now limit.Instant, id ID) {
 	if e := n.byHold[id]; e != nil {
 		e.queue.lines.NoteGivenUp(e.client().Key)

@@ -105,7 +105,7 @@ func (q *Lines[T]) Remove(p *Place[T]) {
 	delete(q.byClient, l.client)
 }
 
-// jumpsPerLoss is the number of newest requests that go first for each one that has waited in vain. Larger: a client whose
+// jumpsPerLoss is the number of newest requests that go first for each one that has timed out. Larger: a client whose
 // requests would all be served in time keeps losing the oldest ones. Smaller: under overload, more are served too late.
 const jumpsPerLoss = 2
 
@@ -116,7 +116,7 @@ func (q *Lines[T]) NoteGivenUp(client limit.Key) {
 	}
 }
 
-// Next selects the request to serve. That is the oldest one. But a client whose requests wait in vain has too many, and the
+// Next selects the request to serve. That is the oldest one. But a client whose requests time out has too many, and the
 // callers of its oldest ones are about to leave too. So its newest ones go first.
 func (l *Line[T]) Next() *Place[T] {
 	if l.jumps == 0 {

@@ -86,7 +86,7 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 	idle := func(frames float64) *History {
 		return with(historyOf(rate), func(h *History) { h.IdleFrames = frames })
 	}
-	// A request waits in vain, while others have some of the slots.
+	// A request times out, while others have some of the slots.
 	waited := func(inUse int, declared, took time.Duration) *History {
 		call := &Call{Op: Reserve, Outcome: Denied, Wait: declared, Interval: Interval{2 * time.Second, 2*time.Second + took}}
 		return historyOf(Limit{Kind: Slots, Wait: true}, reserves(inUse), []*Call{call}, late(auditReserves(slots-inUse)))

@@ -1,0 +1,126 @@
+package call
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// modest sends a request of a client every 100 ms.
+func (c *crowd) modest(client string) {
+	c.Every(c.Now(), 100*ms, func() bool {
+		c.send(client, anyNode, shortWork, nil)
+		return true
+	})
+}
+
+func TestWaitingRequestsSurviveACrash(t *testing.T) {
+	for _, ownerCrashes := range []bool{true, false} {
+		var c *crowd
+		unused := policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"}, When: []string{"false"}}
+		for i := 0; c == nil || (c.owner() == 2) != ownerCrashes; i++ { // the position of a limit changes its owner
+			c = waitingCrowd(t, append(slices.Repeat([]policy.Limit{unused}, i), capacity(20))...)
+		}
+		c.loops("greedy", 0, 30, shortWork)
+		c.loops("doomed", 2, 30, shortWork)
+		c.modest("modest")
+		c.Run(2 * limit.Second)
+		lost := 0
+		for _, v := range c.ended {
+			if v.node == 2 && v.granted && v.began.Add(v.took+v.length) > c.Now() {
+				lost++
+			}
+		}
+		c.nodes = c.nodes[:2]
+		c.Run(2 * limit.Second)
+		c.announce(gossip.MaxRevision, 0)
+		parts := c.measure(10*limit.Second, 20)
+		if busy := 20 * (parts["greedy"] + parts["modest"]); busy < float64(20-lost)-1.5 || c.mostInUse > 20 || len(c.denied("modest")) > 0 {
+			t.Errorf("owner crashes: %v: %.1f slots are busy after %d were lost, %d at most, and %d modest requests failed",
+				ownerCrashes, busy, lost, c.mostInUse, len(c.denied("modest")))
+		}
+	}
+}
+
+func TestLostFramesLeakNoSlotAndStrandNoRequest(t *testing.T) {
+	c := waitingCrowd(t, capacity(20))
+	c.Link = func(string, string) sim.Link { return sim.Link{Loss: .1, Repeat: .1, Min: ms / 5, Max: 3 * ms} }
+	running := true
+	var again func()
+	again = func() {
+		if !running {
+			return
+		}
+		v := c.send(fmt.Sprint(c.Rand().IntN(5)), anyNode, shortWork, again)
+		if c.Rand().IntN(4) == 0 {
+			c.At(c.Now().Add(limit.Span(c.Rand().Int64N(int64(shortWork)))), func() {
+				if !v.over {
+					v.leave()
+					again()
+				}
+			})
+		}
+	}
+	for range 40 {
+		again()
+	}
+	c.Run(limit.Minute)
+	running = false
+	c.Run(10 * limit.Second)
+	for _, v := range c.ended {
+		if !v.granted {
+			t.Fatalf("a request got %+v after %v", v.Answer.Verdict, v.took)
+		}
+	}
+	c.loops("audit", anyNode, 20, limit.Minute)
+	if c.Run(limit.Second); c.inUse != 20 || c.mostInUse != 20 {
+		t.Errorf("%d slots are free in the end, and up to %d were in use", c.inUse, c.mostInUse)
+	}
+}
+
+func TestWaitingRequestsCostOneMessageForEachNode(t *testing.T) {
+	frames := func(requests int) int {
+		c := waitingCrowd(t, capacity(1))
+		c.loops("a", anyNode, requests, limit.Minute)
+		c.Run(limit.Second)
+		before := c.frames
+		c.Run(3 * limit.Second)
+		return c.frames - before
+	}
+	if few, many := frames(10), frames(900); many > few+few/10 {
+		t.Errorf("%d frames for 10 waiting requests, and %d for 900", few, many)
+	}
+}
+
+// Nodes of an earlier release drop a whole frame with an entry that they don't know.
+func TestAnOlderOwnerDeniesAtOnce(t *testing.T) {
+	c := waitingCrowd(t, capacity(1))
+	c.announce(gossip.Revision, 4*limit.Second)
+	c.send("a", 0, limit.Minute, nil)
+	c.Run(10 * ms)
+	v := c.send("b", (c.owner()+1)%3, ms, nil)
+	if c.Run(10 * ms); !v.over || v.Answer.Outcome != request.Denied || v.Answer.Unavailable() {
+		t.Errorf("the request is still waiting, or got %+v", v.Answer.Verdict)
+	}
+}
+
+func TestAWaitWithoutTheOwner(t *testing.T) {
+	for mode, admits := range map[string]bool{"Deny": false, "Admit": true, "LocalShare": true} {
+		l := capacity(3)
+		l.OnUnreachable = mode
+		c := waitingCrowd(t, l)
+		asker := (c.owner() + 1) % 3
+		c.Link = func(string, string) sim.Link { return sim.Link{Loss: 1} }
+		v := c.send("b", asker, ms, nil)
+		c.Run(6 * limit.Second)
+		if admits && (!v.granted || v.took > 600*ms) || !admits && (!v.Answer.Unavailable() || v.took != 5*limit.Second) {
+			t.Errorf("%s: %v (%+v) after %v", mode, v.Answer.Outcome, v.Answer.Verdict, v.took)
+		}
+	}
+}
