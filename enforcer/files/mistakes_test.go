@@ -39,7 +39,7 @@ func TestErrorsShowTheCorrectedLine(t *testing.T) {
 }
 
 func TestNoSampleHasAWarning(t *testing.T) {
-	for _, folder := range []string{"../../config/samples", "../../config/cookbook"} {
+	for _, folder := range []string{"../../config/samples", "../../config/cookbook", "../../config/autoscaling/queue.yaml"} {
 		if s, err := files.Load(t.Context(), folder); err != nil {
 			t.Error(err)
 		} else if warnings := s.Warnings(); len(warnings) > 0 {
