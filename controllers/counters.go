@@ -1,6 +1,7 @@
 package controllers
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -30,6 +31,7 @@ type limitCounters struct {
 	notShared                                   bool // report.Usage.Apart
 	losesCosts                                  bool // report.Usage.Uncounted is not 0
 	full                                        bool
+	waiting                                     int32
 	shares                                      *report.Shares
 }
 
@@ -57,7 +59,11 @@ func (r *policyReports) add(p *report.Policy) {
 		if l.Calls != nil {
 			calls, r.hasCalls = *l.Calls, true
 		}
-		r.counts = append(r.counts, limitCounters{l.ActiveKeys, l.Admitted, l.Limited, l.OverAdmitted, calls, l.Apart, l.Uncounted > 0, l.Full, l.Shares})
+		var waiting int32
+		if l.Queue != nil {
+			waiting = int32(min(l.Queue.Waiting, math.MaxInt32))
+		}
+		r.counts = append(r.counts, limitCounters{l.ActiveKeys, l.Admitted, l.Limited, l.OverAdmitted, calls, l.Apart, l.Uncounted > 0, l.Full, waiting, l.Shares})
 	}
 }
 

@@ -44,9 +44,8 @@ type observation struct {
 
 	recordsOff bool // an old node keeps the pool from recording
 
-	traffic    traffic
-	unsupplied map[types.NamespacedName][]string // by policy: values that its limits read and front ends lack
-	mismatched map[types.NamespacedName][]string // by policy: keys that the traffic contradicts
+	traffic traffic
+	calls   map[types.NamespacedName]callProblems // by policy
 }
 
 // enforcer is the last known state of one enforcer.
@@ -176,7 +175,7 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 	}
 	o.guests, o.recordsOff = guestsOf(states), recordsOff(states)
 	o.traffic = trafficOf(states)
-	o.unsupplied, o.mismatched = unsuppliedOf(states)
+	o.calls = callProblemsOf(states)
 	setMaxVersions(o.guests, states)
 	o.oldest = t.oldest.update(now, o.enforcers, o.guests)
 	t.enforcers = records // without members that left
@@ -291,7 +290,7 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 		runsDifferently := pool && !slices.EqualFunc(o.enforcers, next.enforcers, func(a, b enforcer) bool {
 			return a.name == b.name && a.problem == b.problem && a.rejected == b.rejected && a.versions[name] == b.versions[name]
 		})
-		calledDifferently := arrived[name.Namespace] || !slices.Equal(o.unsupplied[name], next.unsupplied[name]) || !slices.Equal(o.mismatched[name], next.mismatched[name])
+		calledDifferently := arrived[name.Namespace] || !o.calls[name].equal(next.calls[name])
 		if runsDifferently || calledDifferently || o.recordsOff != next.recordsOff || o.oldest != next.oldest || !slices.Equal(o.usage[policy.uid], next.usage[policy.uid]) {
 			policies = append(policies, name)
 		}

@@ -106,7 +106,7 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	facts.outcome, facts.omittedRoute, facts.publishError = result.outcome, result.omittedRoute, state.result.publishError
 	facts.usage, facts.following = state.observation.usage[policy.UID], state.result.following[name]
 	facts.records, facts.recordsOff = state.result.records[state.result.versions[name]], state.observation.recordsOff
-	facts.traffic, facts.unsupplied, facts.mismatched = state.observation.traffic, state.observation.unsupplied[name], state.observation.mismatched[name]
+	facts.traffic, facts.callProblems = state.observation.traffic, state.observation.calls[name]
 	facts.ancestors = withOldest(facts.ancestors, state.observation.oldest)
 	for _, e := range state.observation.enforcers {
 		o := policyObservation{name: e.name, version: e.version, problem: e.problem, rejected: e.rejected}

@@ -29,8 +29,7 @@ type policyFacts struct {
 	records      []limitRecords          // of the version in force
 	following    following               // of this generation
 	recordsOff   bool                    // an old node keeps the pool from recording
-	unsupplied   []string                // values that its limits read and front ends lack
-	mismatched   []string                // keys that the traffic contradicts
+	callProblems
 }
 
 // policyObservation is the state of a policy at one enforcer.
@@ -237,7 +236,7 @@ func (f *policyFacts) usageOf(limit string, shown []v1alpha1.LimitStatus) v1alph
 	u := f.measured(limit)
 	return v1alpha1.LimitStatus{
 		Name: limit, ActiveKeys: u.activeKeys, AdmittedPerSecond: u.admitted, LimitedPerSecond: u.limited,
-		OverAdmission: percent(u.overAdmitted), Full: u.full, Shares: sharesStatus(u.shares),
+		OverAdmission: percent(u.overAdmitted), Full: u.full, Waiting: u.waiting, Shares: sharesStatus(u.shares),
 	}
 }
 

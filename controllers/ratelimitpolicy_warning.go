@@ -26,6 +26,7 @@ func (f *policyFacts) setWarning(conditions *[]metav1.Condition) []metav1.Condit
 	}
 	add(v1alpha1.ReasonSuspectLimit, f.outcome.Mistakes)
 	add(v1alpha1.ReasonTrafficMismatch, enumerate(f.mismatched))
+	add(v1alpha1.ReasonCannotWait, enumerate(f.impatient))
 	if len(f.ancestors) > maxAncestors {
 		add(v1alpha1.ReasonTooManyAncestors, fmt.Sprintf("status.ancestors lists only %d of %d entries: split the policy to see all", maxAncestors, len(f.ancestors)))
 	}

@@ -32,20 +32,35 @@ func (t traffic) namespacesBeyond(earlier traffic) map[string]bool {
 	return namespaces
 }
 
-// unsuppliedOf describes the values that front ends could not supply, and the keys that the traffic contradicts, for each policy.
-// The texts are sorted and distinct.
-func unsuppliedOf(states map[string]*report.State) (values, keys map[types.NamespacedName][]string) {
-	values, keys = map[types.NamespacedName][]string{}, map[types.NamespacedName][]string{}
+// callProblems describes what is wrong with the recent calls of a policy. The texts are sorted and distinct.
+type callProblems struct {
+	unsupplied []string // values that its limits read and front ends lack
+	mismatched []string // keys that the traffic contradicts
+	impatient  []string // limits whose callers cannot wait
+}
+
+func (p callProblems) equal(other callProblems) bool {
+	return slices.Equal(p.unsupplied, other.unsupplied) && slices.Equal(p.mismatched, other.mismatched) && slices.Equal(p.impatient, other.impatient)
+}
+
+// callProblemsOf returns the problems of each policy that has any.
+func callProblemsOf(states map[string]*report.State) map[types.NamespacedName]callProblems {
+	all := map[types.NamespacedName]callProblems{}
 	for _, s := range states {
 		for _, u := range s.Unsupplied {
-			name, all := types.NamespacedName{Namespace: u.Namespace, Name: u.Policy}, values
+			name := types.NamespacedName{Namespace: u.Namespace, Name: u.Policy}
+			p := all[name]
+			texts := &p.unsupplied
 			if u.IsAboutKey() {
-				all = keys
+				texts = &p.mismatched
+			} else if u.Value == report.MaxWait {
+				texts = &p.impatient
 			}
-			if i, found := slices.BinarySearch(all[name], u.Message); !found {
-				all[name] = slices.Insert(all[name], i, u.Message)
+			if i, found := slices.BinarySearch(*texts, u.Message); !found {
+				*texts = slices.Insert(*texts, i, u.Message)
 			}
+			all[name] = p
 		}
 	}
-	return values, keys
+	return all
 }

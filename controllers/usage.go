@@ -50,6 +50,8 @@ type limitUsage struct {
 
 	full bool // at some enforcer, see report.Usage
 
+	waiting int64 // requests, at the last sample
+
 	shares *report.Shares // nil unless clients share the limit
 }
 
@@ -148,7 +150,7 @@ func rates(before, after map[string]*counters) map[types.UID]policyUsage {
 // total is the sum for one limit, before rounding. Rates are in tokens per second.
 type total struct {
 	name                            string
-	activeKeys                      int64
+	activeKeys, waiting             int64
 	admitted, limited, overAdmitted float64
 	admittedCalls, limitedCalls     float64
 	losesCosts, full                bool
@@ -157,7 +159,7 @@ type total struct {
 
 func (t *total) round() limitUsage {
 	whole := func(v float64) int64 { return int64(math.Round(min(v, 1<<62))) }
-	return limitUsage{t.name, t.activeKeys, whole(t.admitted), whole(t.limited), t.overAdmission(), whole(t.admittedCalls), whole(t.limitedCalls), t.losesCosts, t.full, t.shares}
+	return limitUsage{t.name, t.activeKeys, whole(t.admitted), whole(t.limited), t.overAdmission(), whole(t.admittedCalls), whole(t.limitedCalls), t.losesCosts, t.full, t.waiting, t.shares}
 }
 
 // overAdmission returns the over-admitted part of the admitted tokens, in thousandths.
@@ -184,6 +186,7 @@ func addTotal(totals []total, limit string, now, before limitCounters, elapsed t
 	t.admittedCalls += float64(calls.Admitted) / seconds
 	t.limitedCalls += float64(calls.Limited) / seconds
 	t.losesCosts, t.full = t.losesCosts || now.losesCosts, t.full || now.full
+	t.waiting += int64(now.waiting)
 	t.shares = cmp.Or(now.shares, t.shares)
 	return totals
 }
@@ -191,7 +194,7 @@ func addTotal(totals []total, limit string, now, before limitCounters, elapsed t
 // idle reports whether no client uses any of the limits.
 func (u policyUsage) idle() bool {
 	return !slices.ContainsFunc(u, func(l limitUsage) bool {
-		return l.activeKeys != 0 || l.admitted != 0 || l.limited != 0 || l.limitedCalls != 0 || l.full
+		return l.activeKeys != 0 || l.admitted != 0 || l.limited != 0 || l.limitedCalls != 0 || l.full || l.waiting != 0
 	})
 }
 
@@ -202,7 +205,7 @@ func (u policyUsage) differs(shown policyUsage) bool {
 		step := max(a.overAdmitted, b.overAdmitted) - min(a.overAdmitted, b.overAdmitted)
 		return a.name == b.name && similar(a.activeKeys, b.activeKeys) && similar(a.admitted, b.admitted) &&
 			similar(a.limited, b.limited) && similar(a.admittedCalls, b.admittedCalls) && similar(a.limitedCalls, b.limitedCalls) &&
-			step <= overAdmissionStep && a.losesCosts == b.losesCosts && a.full == b.full && similarShares(a.shares, b.shares)
+			step <= overAdmissionStep && a.losesCosts == b.losesCosts && a.full == b.full && similar(a.waiting, b.waiting) && similarShares(a.shares, b.shares)
 	})
 }
 

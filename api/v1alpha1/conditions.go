@@ -34,7 +34,7 @@ const (
 	// condition is absent otherwise. Ready does not depend on it.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
-	// TooManyAncestors, ServiceNotFound, Forbidden, Reconciling.
+	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -127,6 +127,11 @@ const (
 	// recent requests apart. The warning ends when it does again, or after ten
 	// minutes without requests.
 	ReasonTrafficMismatch = "TrafficMismatch"
+
+	// ReasonCannotWait: a limit with wait has denied requests at once, because
+	// their callers declared no time to wait. The warning ends after ten minutes
+	// without such a denial.
+	ReasonCannotWait = "CannotWait"
 
 	// ReasonServiceNotFound: inFlight.perEndpointOf names a Service that does not
 	// exist or has no EndpointSlice. The limit has the slots of one endpoint.

@@ -130,6 +130,12 @@ type LimitStatus struct {
 	// +kubebuilder:validation:MaxLength=512
 	RecordsReason string `json:"recordsReason,omitempty"`
 
+	// Waiting is the number of requests that wait their turn. It is absent if
+	// no request waits.
+	//
+	// +optional
+	Waiting int64 `json:"waiting,omitempty"`
+
 	// Endpoints has the ready endpoints and the slots of a limit with
 	// inFlight.perEndpointOf. It is updated with each change.
 	//

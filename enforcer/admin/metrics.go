@@ -51,6 +51,8 @@ type Counts struct {
 	Limits  []Usage
 	Refunds []Refunds // only limits that have had one
 
+	Queues []Queue // only limits with wait
+
 	Estimates []Estimates // only limits and reasons that have had one
 
 	Keys, MaxKeys    int
@@ -166,7 +168,7 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 		limitTokens, policyCalls, overTokens, uncounted, refunds, estimates, limitFull, noRoom, activeKeys, banned, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
 		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
-		syncAge, rows, unwritten, apart,
+		syncAge, rows, unwritten, apart, queueLength, queueWaits, queueDrops, couldNotWait,
 	} {
 		ch <- d
 	}

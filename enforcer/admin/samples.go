@@ -6,6 +6,7 @@ import "github.com/prometheus/client_golang/prometheus"
 func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	n := c.read()
 	n.collectLimits(ch)
+	n.collectQueues(ch)
 	n.collectCounters(ch)
 	n.collectNetwork(ch)
 	n.collectStorage(ch)

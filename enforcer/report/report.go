@@ -196,6 +196,9 @@ type Usage struct {
 
 	// Shares describes a limit with algorithm FairShare. Only the owner of its capacity has it.
 	Shares *Shares `json:"shares,omitempty"`
+
+	// Queue describes the requests that wait. It is nil unless the limit has wait and mode Enforce.
+	Queue *Queue `json:"queue,omitempty"`
 }
 
 // Calls counts requests, whatever they cost.
@@ -226,6 +229,7 @@ func (u Usage) Since(before Usage) Usage {
 	u.Limited = increase(before.Limited, u.Limited)
 	u.OverAdmitted = increase(before.OverAdmitted, u.OverAdmitted)
 	u.Uncounted = increase(before.Uncounted, u.Uncounted)
+	u.Queue = u.Queue.since(before.Queue)
 	if u.Calls != nil {
 		calls := *u.Calls
 		if before.Calls != nil {

@@ -14,14 +14,14 @@ type Traffic struct {
 
 // Unsupplied says that a limit reads a value that a front end has not supplied in any call of the last ten minutes.
 // A policy has at most one for each value and front end. With the values EmptyKey and ProxyAddress, it says that the key of a
-// limit does not tell its clients apart.
+// limit does not tell its clients apart. With MaxWait, it says that some callers of a limit with wait could not wait.
 type Unsupplied struct {
 	Namespace string `json:"namespace"`
 	Policy    string `json:"policy"`
 	Limit     string `json:"limit"`
 
-	Value    string `json:"value"`    // jwt, route, route.rule, response, usage, or limit if it is skipped; or EmptyKey or ProxyAddress
-	Frontend string `json:"frontend"` // as in the label frontend of metrics; empty for a key
+	Value    string `json:"value"`    // jwt, route, route.rule, response, usage, or limit if it is skipped; or one of the constants
+	Frontend string `json:"frontend"` // as in the label frontend of metrics; empty with the constants
 
 	// Message describes the effect and the remedy to the author of the policy. It names the limit.
 	Message string `json:"message"`
@@ -32,6 +32,9 @@ const (
 	EmptyKey     = "key"
 	ProxyAddress = "source.address"
 )
+
+// MaxWait is the Unsupplied.Value for requests that were denied at once, because their callers declared no time to wait.
+const MaxWait = "maxWait"
 
 // IsAboutKey reports whether the traffic contradicts the key of the limit, whichever front end it came through.
 func (u *Unsupplied) IsAboutKey() bool { return u.Value == EmptyKey || u.Value == ProxyAddress }

@@ -54,11 +54,11 @@ type metric struct {
 func metricsPage(ctx context.Context) (string, error) {
 	ofEnforcer, err := enforcerMetrics(ctx, "config/samples/per-client.yaml")
 	ofLogins, loginsErr := enforcerMetrics(ctx, "config/cookbook/failed-logins.yaml") // has a ban, and a cost from the response
-	ofDatabase, databaseErr := databaseMetrics()
-	if err := errors.Join(err, loginsErr, databaseErr); err != nil {
+	optional, optionalErr := optionalMetrics()
+	if err := errors.Join(err, loginsErr, optionalErr); err != nil {
 		return "", fmt.Errorf("enforcer: %w", err)
 	}
-	for _, m := range slices.Concat(ofLogins, ofDatabase) {
+	for _, m := range slices.Concat(ofLogins, optional) {
 		if !slices.ContainsFunc(ofEnforcer, func(known metric) bool { return known.name == m.name }) {
 			ofEnforcer = append(ofEnforcer, m)
 		}
@@ -110,10 +110,10 @@ func enforcerMetrics(ctx context.Context, policyFile string) ([]metric, error) {
 	return all, errors.Join(err, <-done)
 }
 
-// databaseMetrics returns the metrics of the collector of an enforcer with a database. It needs no PostgreSQL.
-func databaseMetrics() ([]metric, error) {
+// optionalMetrics returns the metrics of the collector of an enforcer with a database and a queue. It needs no PostgreSQL.
+func optionalMetrics() ([]metric, error) {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(admin.NewCollector(func() admin.Counts { return admin.Counts{Database: &report.Database{}} }))
+	registry.MustRegister(admin.NewCollector(func() admin.Counts { return admin.Counts{Database: &report.Database{}, Queues: []admin.Queue{{}}} }))
 	families, err := registry.Gather()
 	var all []metric
 	for _, family := range families {

@@ -13,6 +13,9 @@ import (
 // runbookPage has a section for each alert.
 const runbookPage = "https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md"
 
+// The grouping and the legend of a query with one line for each limit.
+const eachLimit, limitName = "by (namespace, policy, limit)", "{{namespace}}/{{policy}}/{{limit}}"
+
 // newDashboard returns the dashboard. Each row answers the question in its title.
 //
 //nolint:staticcheck // older versions of Grafana cannot read the successor of this format, dashboardv2
@@ -50,7 +53,6 @@ func newDashboard() *dashboard.DashboardBuilder {
 			query(`sum by (reason) (rate(sluice_requests_refused_total{pool=~"$pool"}[$__rate_interval]))`, "refused: {{reason}}"),
 			query(`sum(rate(sluice_expression_errors_total{pool=~"$pool"}[$__rate_interval]))`, "expression errors")))
 
-	const eachLimit, limitName = "by (namespace, policy, limit)", "{{namespace}}/{{policy}}/{{limit}}"
 	d.WithRow(dashboard.NewRowBuilder("Which policies limit?")).
 		WithPanel(graph("Denied calls", "The ten limits that deny most. Limits in mode Shadow deny nothing.", units.RequestsPerSecond,
 			query(`topk(10, sum `+eachLimit+` (rate(sluice_policy_calls_total{pool=~"$pool", namespace=~"$namespace", mode="Enforce", outcome="limited"}[$__rate_interval])) > 0)`, limitName))).
@@ -83,7 +85,23 @@ func newDashboard() *dashboard.DashboardBuilder {
 			query(`sum by (pool) (rate(sluice_gossip_bytes_total{pool=~"$pool", direction="sent"}[$__rate_interval]))`, "{{pool}}"))).
 		WithPanel(graph("Dropped messages", "A few are normal when enforcers start or stop.", units.OpsPerSecond,
 			query(`sum by (reason) (rate(sluice_gossip_frames_dropped_total{pool=~"$pool"}[$__rate_interval])) > 0`, "{{reason}}")))
-	return withDatabase(d)
+	return withDatabase(withQueues(d))
+}
+
+// withQueues adds the row for limits with wait.
+//
+//nolint:staticcheck // as for newDashboard
+func withQueues(d *dashboard.DashboardBuilder) *dashboard.DashboardBuilder {
+	const selected = `{pool=~"$pool", namespace=~"$namespace"}`
+	return d.WithRow(dashboard.NewRowBuilder("Do requests wait their turn?")).
+		WithPanel(graph("Waiting requests", "The ten longest queues. Empty without a limit with wait.", units.Short,
+			query(`topk(10, sum `+eachLimit+` (sluice_queue_requests`+selected+`))`, limitName))).
+		WithPanel(graph("Time in the queue", "The 99th percentile of the requests that waited and were served.", units.Seconds,
+			query(`topk(10, histogram_quantile(0.99, sum by (namespace, policy, limit, le) (rate(sluice_queue_wait_seconds_bucket`+selected+`[$__rate_interval]))) > 0)`, limitName))).
+		WithPanel(graph("Dropped requests", "timeout and full: the backend is too small, or a client floods it. caller_gone: callers give up first.", units.RequestsPerSecond,
+			query(`topk(10, sum by (namespace, policy, limit, reason) (rate(sluice_queue_dropped_total`+selected+`[$__rate_interval])) > 0)`, limitName+" {{reason}}"))).
+		WithPanel(graph("Requests that could not wait", "Their callers declared no time to wait. The status of the policy has the remedies.", units.RequestsPerSecond,
+			query(`topk(10, sum `+eachLimit+` (rate(sluice_queue_could_not_wait_total`+selected+`[$__rate_interval])) > 0)`, limitName)))
 }
 
 // withDatabase adds the row for pools with PostgreSQL.

@@ -62,6 +62,7 @@ type Host struct {
 type hosted struct {
 	report.Guest
 	clients []inspect.Share
+	waiting map[uint64]int64 // as in Usage
 }
 
 // NewHost returns a Host.
@@ -113,7 +114,7 @@ func (h *Host) answer(q *question) *answer {
 		h.pruneLocked()
 	}
 	q.LastHeard = time.Now()
-	h.guests[q.Node] = hosted{q.Guest, slices.Clone(busiest(q.Clients))}
+	h.guests[q.Node] = hosted{q.Guest, slices.Clone(busiest(q.Clients)), q.Usage.Waiting}
 	h.usage.add(document, digest, q.Usage.Limits)
 	if q.Usage.Unavailable > 0 {
 		h.opts.Unavailable(q.Usage.Unavailable)

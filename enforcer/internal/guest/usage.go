@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// The bounds of one question, which keep it below about 500 kB. Limits that do not fit go into a later
+// The bounds of one question, which keep it below about 500 kB, or 1 MB with queues. Limits that do not fit go into a later
 // question. Clients that do not fit are omitted.
 const (
 	maxLimits  = 2000
@@ -19,6 +19,9 @@ const (
 type Usage struct {
 	Limits      map[uint64]LimitUsage `json:"limits,omitempty"`      // by policy.LimitID
 	Unavailable int64                 `json:"unavailable,omitempty"` // calls whose limits could not be checked
+
+	// Waiting has the requests that wait at the end of the period, for the limits that have any.
+	Waiting map[uint64]int64 `json:"waiting,omitempty"`
 }
 
 // LimitUsage is the usage of one limit, as in report.Usage.
@@ -28,6 +31,8 @@ type LimitUsage struct {
 	AdmittedCalls int64 `json:"admittedCalls,omitempty"`
 	LimitedCalls  int64 `json:"limitedCalls,omitempty"`
 	Uncounted     int64 `json:"uncounted,omitempty"`
+
+	Queue *QueueUsage `json:"queue,omitempty"` // nil if no request has waited or tried to
 }
 
 // combine applies f to each pair of counters.
@@ -35,6 +40,7 @@ func combine(a, b LimitUsage, f func(a, b int64) int64) LimitUsage {
 	return LimitUsage{
 		f(a.Admitted, b.Admitted), f(a.Limited, b.Limited),
 		f(a.AdmittedCalls, b.AdmittedCalls), f(a.LimitedCalls, b.LimitedCalls), f(a.Uncounted, b.Uncounted),
+		combineQueues(a.Queue, b.Queue, f),
 	}
 }
 
@@ -76,7 +82,7 @@ func (b *backlog) take(read func() Usage) (taken Usage) {
 		b.unsent.addLimit(id, combine(b.totals.Limits[id], u, increase))
 	}
 	taken.Unavailable = b.unsent.Unavailable + increase(b.totals.Unavailable, totals.Unavailable)
-	b.totals, b.unsent.Unavailable = totals, 0
+	b.totals, b.unsent.Unavailable, taken.Waiting = totals, 0, totals.Waiting
 	for id, u := range b.unsent.Limits { // in random order, so no limit waits forever
 		if len(taken.Limits) == maxLimits {
 			break

@@ -30,17 +30,18 @@ type Observer struct {
 	Latency *admin.Latency
 	Refused *admin.Refused
 
-	engine   *engine.Engine
-	now      func() limit.Instant
-	log      *slog.Logger
-	calls    *admin.Calls
-	requests *recent.Requests
-	clients  recent.Clients
-	domains  recent.Warnings[string]
-	proxies  recent.Warnings[proxyProblem]
-	traffic  traffic
-	supplies supplies
-	keys     mismatches
+	engine    *engine.Engine
+	now       func() limit.Instant
+	log       *slog.Logger
+	calls     *admin.Calls
+	requests  *recent.Requests
+	clients   recent.Clients
+	domains   recent.Warnings[string]
+	proxies   recent.Warnings[proxyProblem]
+	traffic   traffic
+	supplies  supplies
+	keys      mismatches
+	impatient impatience
 
 	unavailable atomic.Int64
 }

@@ -14,11 +14,20 @@ import (
 // GuestUsage returns what the enforcer has decided since its start, for its host.
 func (e *Reporter) GuestUsage() guest.Usage {
 	r := e.Engine.Report()
-	out := guest.Usage{Limits: make(map[uint64]guest.LimitUsage, len(r.Usage)), Unavailable: e.Observer.Unavailable()}
+	out := guest.Usage{Limits: make(map[uint64]guest.LimitUsage, len(r.Usage)), Unavailable: e.Observer.Unavailable(), Waiting: map[uint64]int64{}}
 	for id, u := range r.Usage {
 		out.Limits[id] = guest.LimitUsage{
 			Admitted: u.Admitted, Limited: u.Limited, AdmittedCalls: u.AdmittedCalls, LimitedCalls: u.LimitedCalls,
 			Uncounted: int64(r.Uncounted[id]),
+		}
+	}
+	e.Observer.NoteQueues(r.Queues)
+	for id := range r.Queues {
+		u, queue := out.Limits[id], r.Queues[id]
+		u.Queue = guest.QueueUsageOf(&queue)
+		out.Limits[id] = u
+		if queue.Waiting > 0 {
+			out.Waiting[id] = int64(queue.Waiting)
 		}
 	}
 	return out
@@ -59,7 +68,9 @@ func (e *Reporter) reportWithGuests() engine.Report {
 	if e.Host == nil {
 		return r
 	}
-	for id, hosted := range e.Host.Usage() {
+	usage := e.Host.Usage()
+	addGuestQueues(&r, usage, e.Host.Waiting())
+	for id, hosted := range usage {
 		u := r.Usage[id]
 		u.Admitted += min(hosted.Admitted, math.MaxInt64-u.Admitted)
 		u.Limited += min(hosted.Limited, math.MaxInt64-u.Limited)

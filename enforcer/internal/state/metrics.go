@@ -72,7 +72,7 @@ func (e *Reporter) counts() admin.Counts {
 			c.Peers++
 		}
 	}
-	c.Limits, c.Refunds = limitsOf(now, &r), refundsOf(&r)
+	c.Limits, c.Refunds, c.Queues = limitsOf(now, &r), refundsOf(&r), queuesOf(&r)
 	c.Estimates = estimatesOf(r.Snapshot, e.Engine.EstimatedCosts())
 	return c
 }

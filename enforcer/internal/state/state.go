@@ -155,6 +155,7 @@ func (e *Reporter) keyNames() (all []string) {
 func (e *Reporter) report() engine.Report {
 	r := e.Engine.Report()
 	e.noteMinority(r.Minority)
+	e.Observer.NoteQueues(r.Queues)
 	if e.Usage != nil {
 		r.Usage = e.Usage()
 	}
@@ -182,7 +183,7 @@ func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
 				Calls:        &report.Calls{Admitted: u.AdmittedCalls, Limited: u.LimitedCalls},
 				OverAdmitted: thousandths(r.Gossip.Over[id]), Uncounted: int64(r.Uncounted[id]), Capacity: capacityOf(&p.Limits[j]),
 				Shares: sharesOf(r, id, &p.Limits[j]), Full: now.Sub(r.Shortages[id].Last) < fullTime,
-				PlainKeys: p.Limits[j].KeyVisibility == policy.KeyPlain,
+				PlainKeys: p.Limits[j].KeyVisibility == policy.KeyPlain, Queue: queueOf(r, id, &p.Limits[j]),
 			})
 		}
 		all = append(all, entry)

@@ -1547,6 +1547,12 @@ spec:
                       - heldBackClients
                       - utilization
                       type: object
+                    waiting:
+                      description: |-
+                        Waiting is the number of requests that wait their turn. It is absent if
+                        no request waits.
+                      format: int64
+                      type: integer
                   required:
                   - activeKeys
                   - admittedPerSecond

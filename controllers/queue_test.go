@@ -1,0 +1,31 @@
+package controllers
+
+import (
+	"testing"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+func TestTheStatusAddsUpTheWaitingRequests(t *testing.T) {
+	latest := map[string]*counters{}
+	for name, waiting := range map[string]int64{"a": 3, "b": 4} {
+		var r policyReports
+		r.add(&report.Policy{UID: "u1", Limits: []report.Usage{{Name: "l", Queue: &report.Queue{Waiting: waiting}}}})
+		latest[name] = r.counters(&report.State{Started: day, Now: day.Add(time.Minute)}, nil)
+	}
+	f := policyFacts{usage: rates(nil, latest)["u1"]}
+	if got := f.usageOf("l", nil).Waiting; got != 7 || f.usage.idle() || !f.usage.differs(policyUsage{{name: "l"}}) {
+		t.Errorf("the status has %d waiting requests of the usage %+v, want a visible 7", got, f.usage)
+	}
+}
+
+func TestCallersThatCannotWaitAreNoMissingValue(t *testing.T) {
+	s := &report.State{Unsupplied: []report.Unsupplied{{Namespace: "shop", Policy: "web", Value: report.MaxWait, Message: "set maxWait"}}}
+	got := callProblemsOf(map[string]*report.State{"a": s, "b": s})[types.NamespacedName{Namespace: "shop", Name: "web"}]
+	if !got.equal(callProblems{impatient: []string{"set maxWait"}}) || got.equal(callProblems{}) {
+		t.Errorf("got %+v", got)
+	}
+}
