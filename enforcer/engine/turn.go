@@ -117,7 +117,7 @@ func (e *Engine) lineUp(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 }
 
 // checkRates writes the results of all limits that count tokens, without charging them. The outcome is denied if one without
-// a queue denies.
+// a queue denies, or one that cannot be checked. Otherwise an outage would fill the line of a client within its rate.
 func (e *Engine) checkRates(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	if (exactBackend{e}).probe(now, s, w) {
 		return pending
@@ -125,7 +125,7 @@ func (e *Engine) checkRates(now limit.Instant, s *scratch, w lease.Waiter) outco
 	e.backends[recorded].peek(now, s, true)
 	e.backends[inStore].peek(now, s, true)
 	for i, r := range s.counters {
-		if m := &s.matched[i]; r.kind.countsTokens() && !r.admits && !m.Quota.Shadow && !s.waitsFor(m, r) {
+		if m := &s.matched[i]; r.kind.countsTokens() && !r.admits && !m.Quota.Shadow && (r.unavailable || !s.waitsFor(m, r)) {
 			return denied
 		}
 	}
@@ -167,7 +167,7 @@ func (e *Engine) returnSlots(now limit.Instant, s *scratch) {
 func (e *Engine) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if m.Quota.Shadow || r.kind.countsTokens() && e.paramsOf(r).ChargesAlways() || !r.admits && !s.waitsForTokens(i) {
+		if m.Quota.Shadow || r.kind.countsTokens() && e.paramsOf(r).ChargesAlways() || !r.admits && (r.unavailable || !s.waitsForTokens(i)) {
 			return false
 		}
 	}

@@ -35,6 +35,7 @@ type Stats struct {
 	Ended   [Ends]uint64 // since the start of the node
 
 	// Waits counts the Served requests by their first bound that is not below their wait. WaitTime is the sum of these waits.
+	// They include the requests that could have waited for a slot, and got one at once.
 	Waits    [len(Bounds)]uint64
 	WaitTime limit.Span
 

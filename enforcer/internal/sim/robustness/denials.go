@@ -52,8 +52,8 @@ func (h *History) isFalseDenial(c *Call) bool {
 	switch {
 	case c.Outcome != Denied:
 		return c.Outcome == Unavailable && !c.drained && !h.mayLackOwner(c)
-	case l.hasSlots() && c.Wait > 0 && c.To-c.From >= upTo: // the owner has returned too late for it
-		return !h.mayLackOwner(c)
+	case l.hasSlots() && c.Wait > 0 && c.To-c.From >= upTo: // the owner may have returned too late for it
+		return !h.mayLackOwner(c) && !h.mayHaveLeakedAll(c.Limits[0])
 	case l.Pace > 0 && c.client.name != "honest" && l.Algorithm == policy.SlidingWindow && h.replays(l, c):
 		return false
 	case c.client.paced && l.Kind == Rate:

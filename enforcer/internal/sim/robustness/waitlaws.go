@@ -148,6 +148,16 @@ func (a *account) shortages() (all []Interval) {
 	return all
 }
 
+// mayHaveLeakedAll reports whether crashes may have left a capacity without slots, see leaked.
+func (h *History) mayHaveLeakedAll(position int) bool {
+	for a := range h.accounts {
+		if a.position == position && a.isFair() {
+			return a.leaked() >= float64(a.size())
+		}
+	}
+	return false
+}
+
 // unusedAtCrashes returns how many slots no client was using when nodes crashed. A request that waits has no slot, so
 // these are all that the many calls without an answer can have taken with them.
 func (a *account) unusedAtCrashes() (n float64) {
