@@ -126,7 +126,8 @@ func (e *Enforcer) reportHealth() {
 	e.rls.SetServing(e.ready() == nil)
 }
 
-// drain stops the front ends. They finish the calls in progress and accept no new ones.
+// drain stops the front ends. They finish the calls in progress and accept no new ones. Calls that wait their turn end
+// at once, because they could outlast lifecycle.DrainTime.
 func (e *Enforcer) drain(ctx context.Context) {
 	e.stopping.Store(true)
 	e.reportHealth()
@@ -137,6 +138,8 @@ func (e *Enforcer) drain(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
+	// Callers have chosen other enforcers by now, so the retry of a waiting call does not come back here.
+	e.runner.Drain()
 	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.DrainTime)
 	defer cancel()
 	forced := context.AfterFunc(limit, guard.Func(e.grpc.Stop))

@@ -5,7 +5,9 @@ import (
 	"runtime/cgo"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -147,5 +149,26 @@ func TestRepeatedHeaders(t *testing.T) {
 	c.addHeader("cookie", "b=2")
 	if n := testing.AllocsPerRun(100, func() { c.headers.Conflicts() }); n > 0 {
 		t.Errorf("an ordinary request needs %v allocations", n)
+	}
+}
+
+func TestARequestThatWaitsIsNotAdmittedWhenTheEnforcerStops(t *testing.T) {
+	p, s := newTestProcess(t)
+	if err := p.add(s); err != nil {
+		t.Fatal(err)
+	}
+	e, first, second := p.current.Load(), asked(s, nil, "/queue"), asked(s, nil, "/queue")
+	if a, b := first.decide(e, &first.waiter), second.decide(e, &second.waiter); a != admitted || b != waits {
+		t.Errorf("the decisions are %d and %d", a, b)
+	}
+	woken := make(chan struct{})
+	wake := sync.OnceFunc(func() { close(woken) })
+	second.waiter.pause(time.Hour, func(bool) { wake() })
+	defer second.waiter.end(func() {})
+	p.remove()
+	<-woken
+	d := second.decide(e, &second.waiter)
+	if _, body := second.answer(d); d != denied || second.Status() != http.StatusServiceUnavailable || string(body) != failureBody {
+		t.Errorf("the decision is %d, with the status %d and the body %s", d, second.Status(), body)
 	}
 }

@@ -33,6 +33,7 @@ spec:
   limits:
   - {name: burst, when: ["request.path == '/cart'"], key: ["request.headers['x-user']"], rate: {requests: 2, per: 1h}}
   - {name: tokens, when: ["request.path == '/chat'"], charge: Always, key: ["request.headers['x-user']"], rate: {requests: 100, per: 1h}}
+  - {name: queue, when: ["request.path == '/queue'"], inFlight: {requests: 1, timeout: 1m}, wait: {upTo: 60s}}
 `
 
 // newTestProcess returns a process, and the settings of a filter for it.

@@ -3,6 +3,7 @@ package program
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"github.com/sluice-dev/sluice/internal/loopback"
 )
@@ -101,4 +102,17 @@ func (p Pool) Metrics() (Metrics, error) {
 		}
 	}
 	return total, nil
+}
+
+// AwaitWaiting waits until n requests wait their turn in a pool. It gives up after half of the longest wait, so a request
+// that times out does not count as one that has left.
+func (s *Stage) AwaitWaiting(p Pool, n int) error {
+	_, err := s.Within(fmt.Sprintf("%d waiting requests", n), 30*time.Second, func() error {
+		metrics, err := p.Metrics()
+		if got := metrics.Sum("sluice_queue_requests"); err == nil && int(got) != n {
+			err = fmt.Errorf("%v requests wait", got)
+		}
+		return err
+	})
+	return err
 }

@@ -34,6 +34,7 @@ import (
 type stage struct {
 	*testing.T
 	*Server
+	now    func() limit.Instant
 	grpc   *grpc.Server
 	client extprocv3.ExternalProcessorClient
 
@@ -57,7 +58,7 @@ func run(t *testing.T, name string, limits []policy.Limit, test func(*stage)) {
 		limits[i].Name = fmt.Sprint("limit-", i)
 	}
 	web := policy.Policy{Namespace: "shop", Name: "web", Domain: "web", Usage: policy.OpenAI, Limits: limits}
-	snapshot, err := policy.Compile(&policy.Document{Version: policy.MaxVersion, Pool: "default", Policies: []policy.Policy{web}})
+	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion(), Pool: "default", Policies: []policy.Policy{web}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +74,7 @@ func newStage(t *testing.T, snapshot *policy.Snapshot) *stage {
 	}
 	e.SetView(now(), gossip.View{Expected: 1})
 	e.SetPolicy(now(), snapshot)
-	s := &stage{T: t, grpc: rls.New(rls.Options{}).GRPC()}
+	s := &stage{T: t, now: now, grpc: rls.New(rls.Options{}).GRPC()}
 	record := func(req *request.Request, _ *request.Answer) { s.decided, s.domain = *req.HTTP, req.Domain }
 	s.Server = New(Options{
 		Frontend: &call.Frontend{Engine: e, Runner: call.NewRunner(now), Record: record}, Observe: func(string, time.Duration) {},

@@ -1,0 +1,116 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sluice-dev/sluice/client"
+	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/program"
+)
+
+const queuePolicy = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: queue, namespace: shop}
+spec:
+  domain: queue
+  limits:
+  - {name: one, inFlight: {requests: 1, timeout: 1h}, wait: {upTo: 60s}}
+`
+
+// waiters are the ways to wait for the slot of the domain queue. Each returns the HTTP status of its request.
+var waiters = map[string]func(context.Context, *client.Client, *enforcer.Enforcer) int{
+	"Handler": func(ctx context.Context, c *client.Client, _ *enforcer.Enforcer) int {
+		w, next := httptest.NewRecorder(), http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+		c.Handler("queue", next).ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
+		return w.Code
+	},
+	"Reserve": func(ctx context.Context, c *client.Client, _ *enforcer.Enforcer) int {
+		hold, err := c.Reserve(ctx, client.Request{Domain: "queue"}, 1)
+		if err == nil {
+			hold.Release()
+			return http.StatusOK
+		}
+		if denied, ok := errors.AsType[*client.DeniedError](err); ok && !denied.Unavailable {
+			return http.StatusTooManyRequests
+		}
+		return http.StatusServiceUnavailable
+	},
+	"HTTP": func(ctx context.Context, _ *client.Client, e *enforcer.Enforcer) int {
+		req, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+e.Addresses().HTTP+"/v1/reserve/queue", strings.NewReader(`{"wait": "60s"}`))
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			return 0
+		}
+		defer resp.Body.Close()
+		return resp.StatusCode
+	},
+}
+
+func TestRequestsWaitAtARealEnforcer(t *testing.T) {
+	for name, wait := range waiters {
+		for _, inProcess := range []bool{false, true} {
+			if inProcess && name == "HTTP" {
+				continue
+			}
+			t.Run(fmt.Sprintf("%s, in process: %t", name, inProcess), func(t *testing.T) {
+				t.Parallel()
+				e, stop := startWithPolicies(t, enforcer.Options{RLSListen: "127.0.0.1:0"}, queuePolicy)
+				o := client.Options{Target: e.Addresses().RLS, MaxWait: time.Minute}
+				if inProcess {
+					o.Target, o.Enforcer = "", e
+				}
+				c := connect(t, o)
+				enter := func(ctx context.Context) <-chan int {
+					status := make(chan int, 1)
+					go func() { status <- wait(ctx, c, e) }()
+					awaitWaiting(t, e, 1)
+					return status
+				}
+				slot, err := c.Reserve(t.Context(), client.Request{Domain: "queue"}, 1)
+				if err != nil {
+					t.Fatal(err)
+				}
+
+				ctx, leave := context.WithCancel(t.Context())
+				status := enter(ctx)
+				leave()
+				if awaitWaiting(t, e, 0); <-status == http.StatusOK {
+					t.Error("a request that has left is admitted")
+				}
+
+				status = enter(t.Context())
+				slot.Release()
+				if got := <-status; got != http.StatusOK {
+					t.Fatalf("after the release: status %d", got)
+				}
+
+				if name != "HTTP" { // its hold is still open
+					if slot, err = c.Reserve(t.Context(), client.Request{Domain: "queue"}, 1); err != nil {
+						t.Fatal(err)
+					}
+				}
+				status = enter(t.Context())
+				stop()
+				if got := <-status; got != http.StatusServiceUnavailable {
+					t.Errorf("at a stopping enforcer: status %d", got)
+				}
+			})
+		}
+	}
+}
+
+func awaitWaiting(t *testing.T, e *enforcer.Enforcer, n int) {
+	t.Helper()
+	admin := &program.Enforcer{Program: &program.Program{}, Admin: e.Addresses().Admin}
+	eventually(t, fmt.Sprintf("%d requests wait", n), func() bool {
+		metrics, err := admin.Metrics()
+		return err == nil && int(metrics.Sum("sluice_queue_requests")) == n
+	})
+}
