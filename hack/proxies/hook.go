@@ -101,7 +101,7 @@ func (g *gateway) checkAll(checks map[string]func() error) error {
 
 // start starts the enforcers and Envoy.
 func (g *gateway) start(envoy, app string) (err error) {
-	policies, config := filepath.Join(g.Dir, "hook-limits.yaml"), filepath.Join(g.Dir, "hook.json")
+	policies := filepath.Join(g.Dir, "hook-limits.yaml")
 	if err := os.WriteFile(policies, []byte(hookLimits+"---\n"+frontends.Policies), 0o644); err != nil {
 		return err
 	}
@@ -121,17 +121,22 @@ func (g *gateway) start(envoy, app string) (err error) {
 			return err
 		}
 	}
-	text, err := json.Marshal(envoytest.Bootstrap(g.admin,
-		[]object{g.listener(g.admit, hook.Admit, hook.EnvoyName), g.listener(g.deny, hook.Deny, hook.EnvoyName), g.listener(g.exact, hook.Admit, "alone")},
-		envoytest.Enforcers(g.pool.Each(func(e *program.Enforcer) string { return e.RLS })...),
-		alone, envoytest.Cluster("app", app), envoytest.Cluster("down", down)))
+	listeners := []object{g.listener(g.admit, hook.Admit, hook.EnvoyName), g.listener(g.deny, hook.Deny, hook.EnvoyName), g.listener(g.exact, hook.Admit, "alone")}
+	return g.startEnvoy(hookName, envoy, hook.Options{}, listeners, alone, envoytest.Cluster("app", app), envoytest.Cluster("down", down))
+}
+
+// startEnvoy starts an Envoy with the hook's cluster for the pool, and with more clusters.
+func (g *gateway) startEnvoy(name, envoy string, o hook.Options, listeners []object, more ...object) error {
+	pool := envoytest.EnforcersWith(o, g.pool.Each(func(e *program.Enforcer) string { return e.RLS })...)
+	text, err := json.Marshal(envoytest.Bootstrap(g.admin, listeners, append(more, pool)...))
 	if err != nil {
 		return err
 	}
+	config := filepath.Join(g.Dir, name+".json")
 	if err := os.WriteFile(config, text, 0o644); err != nil {
 		return err
 	}
-	if g.envoy, err = g.Start(hookName, nil, envoy, envoyCommand(site{}, config)...); err != nil {
+	if g.envoy, err = g.Start(name, nil, envoy, envoyCommand(site{}, config)...); err != nil {
 		return err
 	}
 	return g.Eventually("the hook's Envoy to be ready", func() error { return g.envoy.Ready("http://" + g.admin + "/ready") })

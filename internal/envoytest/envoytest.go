@@ -50,8 +50,11 @@ func Route(prefix, cluster, resource string) Object {
 }
 
 // Enforcers returns the cluster of the hook, with addresses in place of the pool's Services.
-func Enforcers(addresses ...string) Object {
-	c := hook.Cluster(hook.Pool{})
+func Enforcers(addresses ...string) Object { return EnforcersWith(hook.Options{}, addresses...) }
+
+// EnforcersWith is Enforcers for a Gateway with settings.
+func EnforcersWith(o hook.Options, addresses ...string) Object {
+	c := hook.Cluster(hook.Pool{}, o)
 	c["load_assignment"] = assignment(hook.EnvoyName, addresses...)
 	return c
 }

@@ -25,8 +25,12 @@ const (
 	// a limit waits for its response. With Envoy's default, 1,024 such requests would let all others pass unchecked.
 	unlimited int64 = math.MaxInt32
 
-	// retries is the number of further enforcers that Envoy asks about one request.
-	retries = 3
+	// retries is how often Envoy repeats a call. A request that waits its turn needs more: it can be at several enforcers
+	// when they stop, and each time Envoy may first try one that has already gone.
+	retries, retriesWithWait int64 = 3, 12
+
+	// coveredWaits is the number of whole waits in Envoy's timeout: one, and one more for each of three enforcers that stop.
+	coveredWaits = 4
 )
 
 // Filter returns the ext_proc filter of a Gateway, which is given as NAMESPACE/NAME. The filter belongs just
@@ -46,7 +50,7 @@ func Filter(gateway string, o Options) map[string]any {
 			"grpc_service": fields{
 				"envoy_grpc":       fields{"cluster_name": EnvoyName},
 				"initial_metadata": metadata,
-				"retry_policy":     retryPolicy(),
+				"retry_policy":     retryPolicy(o),
 			},
 			"failure_mode_allow":  o.OnFailure != Deny,
 			"message_timeout":     seconds(messageTimeout(o.MaxWait)),
@@ -59,11 +63,11 @@ func Filter(gateway string, o Options) map[string]any {
 }
 
 // messageTimeout returns the time for all attempts of a request, after which it is unchecked. An enforcer cannot know
-// how long a request has waited at another one, and a rollout can stop several in turn. So each attempt gets the whole wait.
+// how long a request has waited at another one, so the wait begins again with each attempt.
 //
 // An enforcer could extend the timeout with override_message_timeout instead. But Envoy does not retry after that answer,
 // so a crash would admit all requests that wait there.
-func messageTimeout(maxWait time.Duration) time.Duration { return (1+retries)*maxWait + time.Second }
+func messageTimeout(maxWait time.Duration) time.Duration { return coveredWaits*maxWait + time.Second }
 
 // seconds formats a duration for Envoy, which knows no other unit.
 func seconds(d time.Duration) string {
@@ -71,9 +75,13 @@ func seconds(d time.Duration) string {
 }
 
 // retryPolicy asks another enforcer while one restarts. Envoy repeats a stream only before its first answer.
-func retryPolicy() fields {
+func retryPolicy(o Options) fields {
+	n := retries
+	if o.MaxWait > 0 {
+		n = retriesWithWait
+	}
 	return fields{
-		"num_retries":    int64(retries),
+		"num_retries":    n,
 		"retry_on":       "connect-failure,refused-stream,reset,unavailable",
 		"retry_back_off": fields{"base_interval": "0.005s", "max_interval": "0.05s"},
 		"retry_host_predicate": list{fields{
@@ -89,7 +97,7 @@ func retryPolicy() fields {
 // It spreads calls over the healthy addresses of the headless Service. DNS caches can keep those for 30 s, and a
 // rollout can replace all enforcers sooner. So the address of the other Service, which never changes, is the
 // fallback. It has no health check, because each connection to it reaches another enforcer.
-func Cluster(pool Pool) map[string]any {
+func Cluster(pool Pool, o Options) map[string]any {
 	const protocolOptions = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions"
 	cluster := fields{
 		"name":            EnvoyName,
@@ -98,7 +106,7 @@ func Cluster(pool Pool) map[string]any {
 		"load_assignment": fields{"cluster_name": EnvoyName, "endpoints": endpoints(pool)},
 		"typed_extension_protocol_options": fields{protocolOptions: fields{
 			"@type":                typePrefix + protocolOptions,
-			"explicit_http_config": fields{"http2_protocol_options": fields{}},
+			"explicit_http_config": fields{"http2_protocol_options": http2Options(o)},
 		}},
 		"circuit_breakers": fields{"thresholds": list{fields{
 			"max_connections": unlimited, "max_pending_requests": unlimited, "max_requests": unlimited, "max_retries": unlimited,
@@ -114,6 +122,15 @@ func Cluster(pool Pool) map[string]any {
 		cluster["transport_socket"] = transportSocket(pool)
 	}
 	return cluster
+}
+
+// http2Options lets Envoy notice that an enforcer hangs or that its node is gone, so that waiting requests move to another
+// one. Otherwise they would all be admitted after messageTimeout. Enforcers accept a ping every 10 s.
+func http2Options(o Options) fields {
+	if o.MaxWait == 0 {
+		return fields{}
+	}
+	return fields{"connection_keepalive": fields{"interval": "10s", "timeout": "2s"}}
 }
 
 func endpoints(pool Pool) list {

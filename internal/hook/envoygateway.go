@@ -40,7 +40,7 @@ func EnvoyPatchPolicy(g *gatewayv1.Gateway, naming Naming, pool Pool, o Options)
 	patches := list{fields{
 		"type":      typePrefix + "envoy.config.cluster.v3.Cluster",
 		"name":      EnvoyName,
-		"operation": fields{"op": "add", "path": "", "value": Cluster(pool)},
+		"operation": fields{"op": "add", "path": "", "value": Cluster(pool, o)},
 	}}
 	for _, l := range firstOfEachPort(g) {
 		name := fmt.Sprintf("%s/%s", gatewayID(g), l.Name)

@@ -21,7 +21,7 @@ func EnvoyFilter(g *gatewayv1.Gateway, pool Pool, o Options) *unstructured.Unstr
 		"workloadSelector": fields{"labels": fields{gatewayv1.GatewayNameLabelKey: g.Name}},
 		"priority":         lastPriority,
 		"configPatches": list{
-			fields{"applyTo": "CLUSTER", "match": match(), "patch": fields{"operation": "ADD", "value": Cluster(pool)}},
+			fields{"applyTo": "CLUSTER", "match": match(), "patch": fields{"operation": "ADD", "value": Cluster(pool, o)}},
 			fields{"applyTo": "HTTP_FILTER", "match": router, "patch": fields{"operation": "INSERT_BEFORE", "value": Filter(gatewayID(g), o)}},
 		},
 	})
