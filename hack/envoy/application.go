@@ -43,12 +43,16 @@ func (a *application) serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	switch r.URL.Path {
-	case "/slow":
+	case "/slow", "/queued":
 		now := a.inFlight.Add(1)
 		for highest := a.highest.Load(); now > highest && !a.highest.CompareAndSwap(highest, now); highest = a.highest.Load() {
 		}
 		time.Sleep(100 * time.Millisecond)
 		a.inFlight.Add(-1)
+	case "/endless":
+		_ = http.NewResponseController(w).Flush() // the client notices a broken connection
+		<-r.Context().Done()
+		return
 	case "/chat":
 		w.Header().Set("X-Cost", costOfChat)
 	case "/ends/trailer":

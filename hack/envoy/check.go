@@ -22,6 +22,8 @@ spec:
   - {name: few, when: ["request.path == '/few'"], key: ["request.headers['x-user']"], rate: {requests: 30, per: 1h}}
   - {name: grpc, when: ["request.path == '/shop.Orders/List'"], rate: {requests: 1, per: 1h}}
   - {name: parallel, when: ["request.path == '/slow'"], key: ["request.headers['x-user']"], inFlight: {requests: 2, timeout: 1m}}
+  - {name: queued, when: ["request.path == '/queued'"], inFlight: {requests: 2, timeout: 1m}, wait: {upTo: 60s}}
+  - {name: endless, when: ["request.path == '/endless'"], inFlight: {requests: 1, timeout: 1m}, wait: {upTo: 60s}}
 ---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
@@ -58,6 +60,8 @@ var facts = []fact{
 	{"one client over all three: 98 to 102 % of the limit", (*guests).checkSteady},
 	{"sharing: Exact never admits more than the limit", (*guests).checkExact},
 	{"a limit on requests in flight holds over both Envoys", (*guests).checkInFlight},
+	{"requests at both Envoys wait their turn", (*guests).checkQueue},
+	{"a client that leaves frees its turn", (*guests).checkLeaving},
 	{"the response has the cost of a request", (*guests).checkCost},
 	{"the table of front ends in docs/guarantees.md holds", (*guests).checkTable},
 	{"a request that ends unusually pays what it should", (*guests).checkEnds},
