@@ -35,14 +35,14 @@ func TestSharesOfQueues(t *testing.T) {
 	)
 	owner := serve(t, map[string]string{
 		"GET /v1/state": state + `, "shares": {"inFlight": true, "capacity": 20, "used": 20, "active": 2, "heldBack": 1}}]}]}`,
-		"GET /v1/shares": `{"queues": [` + all + `"clients": [` + all + `"counter": "1", "override": 0, "weight": 3, "slots": 4}, ` +
-			all + `"counter": "2", "weight": 1, "slots": 16, "waiting": 24, "waitSeconds": 0.31}]}, ` + otherQueue + `]}`,
+		"GET /v1/shares": `{"queues": [` + all + `"clients": [` + all + `"counterId": "1", "override": 0, "weight": 3, "slots": 4}, ` +
+			all + `"counterId": "2", "weight": 1, "slots": 16, "waiting": 24, "waitSeconds": 0.31}]}, ` + otherQueue + `]}`,
 	})
 	other := serve(t, map[string]string{
 		"GET /v1/state": state + `}]}]}`,
-		"GET /v1/shares": `{"clients": [` + all + `"counter": "2", "key": ["#bb"], "weight": 1, "askedPerSecond": 80}, ` +
-			each + `"counter": "2", "key": ["#cc"], "plainKey": ["c\u001b"], "askedPerSecond": 10}], ` +
-			`"queues": [` + all + `"clients": []}, ` + each + `"clients": [` + each + `"counter": "2", "slots": 2, "waiting": 1, "waitSeconds": 2}]}]}`,
+		"GET /v1/shares": `{"clients": [` + all + `"counterId": "2", "key": ["#bb"], "weight": 1, "askedPerSecond": 80}, ` +
+			each + `"counterId": "2", "key": ["#cc"], "plainKey": ["c\u001b"], "askedPerSecond": 10}], ` +
+			`"queues": [` + all + `"clients": []}, ` + each + `"clients": [` + each + `"counterId": "2", "slots": 2, "waiting": 1, "waitSeconds": 2}]}]}`,
 	})
 	shows(t, plugin.Options{Enforcers: []string{owner.URL, other.URL}}, plugin.Shares{Policy: "api"}, `
 shop/api/all: 100% of 20 in flight, 1 of 2 clients held back

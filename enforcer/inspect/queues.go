@@ -6,7 +6,7 @@ import (
 )
 
 // Queue describes a limit with inFlight and wait. An enforcer lists the busiest clients whose slots it owns. It knows
-// them only by their Counter, so their keys come from the samples of all enforcers: see JoinQueues.
+// them only by their CounterID, so their keys come from the samples of all enforcers: see JoinQueues.
 type Queue struct {
 	Name
 	Clients []Share `json:"clients"`
@@ -25,14 +25,14 @@ func JoinQueues(queues []Queue, sampled []Share) []Queue {
 		for i := range clients {
 			c := &clients[i]
 			at, queued := queueAt[c.Name]
-			if !queued || c.Counter == "" {
+			if !queued || c.CounterID == "" {
 				continue
 			}
 			q := &out[at]
-			if j, known := clientAt[id{c.Name, c.Counter}]; known {
+			if j, known := clientAt[id{c.Name, c.CounterID}]; known {
 				q.Clients[j].add(c)
 			} else {
-				clientAt[id{c.Name, c.Counter}], q.Clients = len(q.Clients), append(q.Clients, *c)
+				clientAt[id{c.Name, c.CounterID}], q.Clients = len(q.Clients), append(q.Clients, *c)
 			}
 		}
 	}
@@ -45,7 +45,7 @@ func JoinQueues(queues []Queue, sampled []Share) []Queue {
 	add(sampled)
 	for _, q := range out {
 		slices.SortFunc(q.Clients, func(a, b Share) int {
-			return cmp.Or(cmp.Compare(b.Waiting, a.Waiting), cmp.Compare(b.Slots, a.Slots), cmp.Compare(b.Asked, a.Asked), cmp.Compare(a.Counter, b.Counter))
+			return cmp.Or(cmp.Compare(b.Waiting, a.Waiting), cmp.Compare(b.Slots, a.Slots), cmp.Compare(b.Asked, a.Asked), cmp.Compare(a.CounterID, b.CounterID))
 		})
 	}
 	slices.SortFunc(out, func(a, b Queue) int { return cmp.Compare(a.String(), b.String()) })

@@ -21,8 +21,8 @@ type Share struct {
 	Asked  float64 `json:"askedPerSecond"` // calls
 	Denied float64 `json:"deniedPerSecond"`
 
-	// Only clients of limits with a Queue have these. Counter identifies the client at all enforcers of the pool.
-	Counter     string  `json:"counter,omitempty"`
+	// Only clients of limits with a Queue have these. CounterID identifies the client at all enforcers of the pool.
+	CounterID   string  `json:"counterId,omitempty"`
 	Slots       int     `json:"slots,omitempty"`       // in use
 	Waiting     int     `json:"waiting,omitempty"`     // requests
 	WaitSeconds float64 `json:"waitSeconds,omitempty"` // of the oldest waiting request, so far

@@ -177,8 +177,8 @@ func TestQueuesJoinSlotsAndKeys(t *testing.T) {
 		return console.Share{Queues: []inspect.Queue{{Name: name, Clients: clients}}}
 	}
 	shares := []console.Share{
-		queue(inspect.Share{Counter: "1", Slots: 3}, inspect.Share{Counter: "2", Slots: 1, Waiting: 7}),
-		queue(inspect.Share{Counter: "2", Client: inspect.Client{Key: []string{"#b"}}, PlainKey: []string{"bob"}}, inspect.Share{Counter: "idle", Asked: 9}),
+		queue(inspect.Share{CounterID: "1", Slots: 3}, inspect.Share{CounterID: "2", Slots: 1, Waiting: 7}),
+		queue(inspect.Share{CounterID: "2", Client: inspect.Client{Key: []string{"#b"}}, PlainKey: []string{"bob"}}, inspect.Share{CounterID: "idle", Asked: 9}),
 	}
 	for visibility, want := range map[string]string{policy.KeyPlain: "[#b] [bob] 1 7, [] [] 3 0, ", "": "[#b] [] 1 7, [] [] 3 0, "} {
 		p := document.Policies[0]

@@ -38,10 +38,10 @@ func (o *Observer) Shares() *inspect.Shares {
 		share.Key = b.ShownKey()
 		if hasQueue(snapshot, l) && !b.IsCut() {
 			if c, _, ok := o.engine.Look(o.now(), policy.Name(b.Name), b.Key); ok && !c.Deny && !c.Unlimited {
-				share.Counter = counterName(c.Key)
+				share.CounterID = counterID(c.Key)
 			}
 		}
-		if !l.Quota.FairShare && share.Counter == "" {
+		if !l.Quota.FairShare && share.CounterID == "" {
 			if share.PlainKey != nil && listed[b.Name] < namedClients {
 				listed[b.Name]++
 				named = append(named, share)
@@ -83,7 +83,7 @@ func (o *Observer) queueOf(name inspect.Name, meter *policy.Meter) inspect.Queue
 	q := inspect.Queue{Name: name, Clients: []inspect.Share{}}
 	for _, c := range o.engine.SlotClients(o.now(), meter.Limit, queuedClients) {
 		share := inspect.Share{
-			Client: inspect.Client{Name: name}, Counter: counterName(c.Key),
+			Client: inspect.Client{Name: name}, CounterID: counterID(c.Key),
 			Slots: c.InUse, Waiting: c.Waiting, WaitSeconds: c.Wait.Duration().Seconds(),
 		}
 		setOverride(&share, meter, int(c.Variant)-1)
@@ -97,9 +97,9 @@ func hasQueue(s *policy.Snapshot, l *policy.CompiledLimit) bool {
 	return meter.InFlight && meter.Waits && !l.Quota.Shadow
 }
 
-// counterName returns inspect.Share.Counter. It hashes the key again, because the key decides where a client's counter
+// counterID returns inspect.Share.CounterID. It hashes the key again, because the key decides where a client's counter
 // is kept, and clients must not learn that.
-func counterName(key limit.Key) string {
+func counterID(key limit.Key) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, key.Hi, key.Lo)))
 }
 
