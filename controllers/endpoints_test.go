@@ -1,11 +1,16 @@
 package controllers
 
 import (
+	"context"
 	"slices"
 	"testing"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/yaml"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
@@ -77,4 +82,44 @@ func TestOnlyAChangeOfSlotsExcusesAnEarlierDigest(t *testing.T) {
 	if got := publish(2, 8); got != nil {
 		t.Errorf("after a change of the spec: %v", got)
 	}
+}
+
+func TestAChangeWaitsForTheFirstCount(t *testing.T) {
+	pool, p := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: defaultPool.Namespace, Name: defaultPool.Name}}, policyAt(1)
+	p.Spec.Limits = []v1alpha1.Limit{{Name: "l", InFlight: &v1alpha1.InFlight{Requests: 80, Timeout: "1m"}}}
+	r := newPoolReconciler(t, interceptor.Funcs{
+		Apply: func(context.Context, client.WithWatch, runtime.ApplyConfiguration, ...client.ApplyOption) error {
+			return nil
+		},
+	}, pool, p)
+	r.collector.commands = make(chan command, 3) // one for each pass
+	r.cache.pools[pool.Name] = poolState{observation: &observation{}}
+	s := &poolScope{pool: pool, memory: r.memoryOf(pool.Name)}
+	publishes := func(when string, slots int64, hasResult bool) {
+		t.Helper()
+		if err := r.reconcileDocument(t.Context(), s); err != nil {
+			t.Fatal(err)
+		}
+		d, results := s.memory.document(), r.cache.get(pool.Name).result.policies
+		if d == nil || len(d.Policies) == 0 {
+			t.Fatalf("%s: nothing is published, with the results %+v", when, results)
+		}
+		if got := d.Policies[0].Limits[0].InFlight.Requests; got != slots || (len(results) > 0) != hasResult {
+			t.Errorf("%s: %d slots and the results %+v, want %d slots", when, got, results, slots)
+		}
+	}
+	publishes("with a fixed number", 80, true)
+
+	p.Generation, p.Spec.Limits[0].InFlight = 2, &v1alpha1.InFlight{Requests: 8, Timeout: "1m", PerEndpointOf: &v1alpha1.EndpointSource{Service: "search"}}
+	if err := r.client.Update(t.Context(), p); err != nil {
+		t.Fatal(err)
+	}
+	publishes("before the first count", 80, false)
+
+	slice := &converted[endpointSlice]{item: &endpointSlice{service: "search", ready: []uint64{1, 2, 3}}}
+	slice.Namespace = p.Namespace
+	if err := r.endpoints.slices.Replace([]any{slice}, ""); err != nil {
+		t.Fatal(err)
+	}
+	publishes("after it", 24, true)
 }

@@ -73,22 +73,6 @@ func TestSlotsFollowTheEndpoints(t *testing.T) {
 		}
 		return nil
 	})
-
-	// The first count of a new manager must come before it publishes a change.
-	w.stop()
-	e.lag(true)
-	w.change(p, func(s *v1alpha1.RateLimitPolicySpec) { s.Limits[0].InFlight.Requests = 10 })
-	w.startManager()
-	w.eventually("the change is published", func() error {
-		w.read(p)
-		if p.Status.ObservedGeneration != p.Generation {
-			return fmt.Errorf("the status is %+v", p.Status)
-		}
-		return nil
-	})
-	if got := p.Status.Limits[0].Endpoints; got == nil || got.Slots != 30 {
-		t.Errorf("the first status of a new manager has %+v, want 30 slots", got)
-	}
 }
 
 func TestAManagerWithTheOldRoleSaysWhatIsMissing(t *testing.T) {
