@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -98,6 +99,7 @@ func TestRequestsWaitAtARealEnforcer(t *testing.T) {
 				}
 				status = enter(t.Context())
 				stop()
+				runtime.KeepAlive(slot) // or it would no longer be renewed
 				if got := <-status; got != http.StatusServiceUnavailable {
 					t.Errorf("at a stopping enforcer: status %d", got)
 				}

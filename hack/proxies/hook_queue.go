@@ -204,8 +204,10 @@ func (g *gateway) checkTurns(work *backend) error {
 		name  string
 		fault func() error
 	}{
-		{"in a steady pool", func() error { return nil }}, {"in a rollout", g.rollOut},
-		{"when the owner hangs", g.freezeOwner}, {"when the owner is killed", g.killOwner},
+		{"in a steady pool", func() error { return nil }},
+		{"in a rollout", g.rollOut},
+		{"when the owner hangs", g.freezeOwner},
+		{"when the owner is killed", g.killOwner},
 	} {
 		retries, err := envoytest.Statistic(g.admin, `^cluster\.sluice\.upstream_rq_retry$`)
 		if err := errors.Join(err, phase.fault(), g.awaitProgress(c)); err != nil {
