@@ -69,7 +69,7 @@ func (c *checker) reserve(url, domain, body string, headers ...string) (hold str
 
 func holds(c *checker, url string) {
 	const cost = `{"cost":1234}`
-	hold := c.reserve(url, "models", `{`+alice+`,"cost":9000,"timeout":"1h","keepEstimate":true}`)
+	hold := c.reserve(url, "models", `{`+alice+`,"cost":9000,"timeout":"1h","keepEstimate":true,"wait":"1s"}`)
 	c.send(url, 429, call{route: "POST /v1/reserve/models", body: `{` + alice + `,"cost":9000}`})
 	c.send(url, 200, call{route: "POST /v1/balance/models", body: `{` + alice + `}`})
 	c.send(url, 200, call{route: "POST /v1/renew/" + hold, body: `{"timeout":"2h"}`})
@@ -114,7 +114,7 @@ func forwardAuth(c *checker, url string) {
 		}
 		c.send(url, 400, call{route: route, headers: twoKeys})
 	}
-	const nginx = "GET /v1/auth/storefront?deny=403&headers=x-original&hops=1"
+	const nginx = "GET /v1/auth/storefront?deny=403&headers=x-original&hops=1&wait=1s"
 	c.send(url, 403, call{route: nginx, headers: []string{"X-Api-Key", "banned", "X-Original-Url", "https://shop.example/"}})
 	c.send(url, 403, call{route: nginx, headers: twoKeys})
 	c.send(url, 400, call{route: "GET /v1/auth/storefront?hops=-1", invalid: true})
