@@ -39,7 +39,8 @@ func (c *compiler) divide(f *faults, field string, l *Limit, index int) {
 	}
 	m.Fair.Total = float64(total.Requests()) / per
 	for _, o := range l.Overrides {
-		m.Fair.Classes = append(m.Fair.Classes, fair.Class{Weight: float64(max(1, o.Weight)), Minimum: float64(o.Minimum) / per, Priority: priorities[o.Priority]})
+		priority, _ := priorityOf(o.Priority) // checkWait reports an error
+		m.Fair.Classes = append(m.Fair.Classes, fair.Class{Weight: float64(max(1, o.Weight)), Minimum: float64(o.Minimum) / per, Priority: priority})
 	}
 	if !m.InFlight {
 		bucket := totalMeter(m, &total)

@@ -29,8 +29,16 @@ const (
 	MaxWaiting     = 10_000
 )
 
-// priorities has the valid values of Override.Priority.
-var priorities = map[string]fair.Priority{"": fair.Normal, PriorityNormal: fair.Normal, PriorityHigh: fair.High, PriorityLow: fair.Low}
+// priorityOf parses Override.Priority.
+func priorityOf(text string) (_ fair.Priority, known bool) {
+	switch text {
+	case PriorityHigh:
+		return fair.High, true
+	case PriorityLow:
+		return fair.Low, true
+	}
+	return fair.Normal, text == "" || text == PriorityNormal
+}
 
 // waits reports whether requests wait at a limit. A shadow limit never delays one.
 func (l *Limit) waits() bool { return l.Wait != nil && l.Mode != Shadow }
@@ -72,7 +80,7 @@ func checkWait(f *faults, field string, out *CompiledLimit, l *Limit) {
 func checkPriorities(f *faults, field string, l *Limit) {
 	for i, o := range l.Overrides {
 		at := fmt.Sprintf("%s.overrides[%d].priority", field, i)
-		switch _, known := priorities[o.Priority]; {
+		switch _, known := priorityOf(o.Priority); {
 		case !known:
 			f.add(at, "%q: use High, Normal or Low", o.Priority)
 		case o.Priority != "" && l.Wait == nil:
