@@ -149,7 +149,7 @@ func (s *Slots) setRule(r *Rule) {
 // Free returns how many more slots a client may take.
 func (s *Slots) Free(r *Rule, key limit.Key, variant uint16) int {
 	c, share := s.clients[key], r.Share(variant, s.level(r))
-	allowed := wholeSlots(share)
+	allowed := max(1, wholeSlots(share)) // in a crowd, slots would otherwise stay idle while all clients are held back
 	if !c.held || s.heldInUse < int(r.Total)-s.peak() { // the fractions of the shares leave a slot
 		allowed = int32(math.Ceil(share))
 	}
@@ -160,7 +160,7 @@ func (s *Slots) Free(r *Rule, key limit.Key, variant uint16) int {
 	}
 	head := s.queue.head(r)
 	if i := slices.Index(head, key); i >= 0 { // it leaves the slots of the clients before it
-		allowed, head = max(1, allowed), head[:i]
+		head = head[:i]
 	}
 	if len(head) > 0 { // reservations do not keep a client from its part
 		available = max(available-len(head), min(available, int(wholeSlots(s.part(r, variant))-c.inUse)))
