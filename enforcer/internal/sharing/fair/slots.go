@@ -149,7 +149,7 @@ func (s *Slots) setRule(r *Rule) {
 // Free returns how many more slots a client may take.
 func (s *Slots) Free(r *Rule, key limit.Key, variant uint16) int {
 	c, share := s.clients[key], r.Share(variant, s.level(r))
-	allowed := max(1, wholeSlots(share)) // in a crowd, slots would otherwise stay idle while all clients are held back
+	allowed := max(1, wholeSlots(share))                // in a crowd, slots would otherwise stay idle while all clients are held back
 	if !c.held || s.heldInUse < int(r.Total)-s.peak() { // the fractions of the shares leave a slot
 		allowed = int32(math.Ceil(share))
 	}
