@@ -70,9 +70,16 @@ func (r *running) reserve(client string, cost int, members string) string {
 
 func (r *running) settle(hold string, cost int) {
 	r.t.Helper()
-	if code, answer := r.post("/v1/settle/"+hold, fmt.Sprintf(`{"cost":%d}`, cost)); code != http.StatusOK {
-		r.t.Fatalf("settled: %d %v", code, answer)
-	}
+	r.eventually("a settlement", func() error {
+		switch code, answer := r.post("/v1/settle/"+hold, fmt.Sprintf(`{"cost":%d}`, cost)); code {
+		case http.StatusOK:
+		case http.StatusServiceUnavailable: // as in tryReserve
+			return fmt.Errorf("%d %v", code, answer)
+		default:
+			r.t.Fatalf("settled: %d %v", code, answer)
+		}
+		return nil
+	})
 }
 
 // balance returns the balance of a client's only limit.
