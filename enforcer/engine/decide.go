@@ -35,9 +35,13 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 		s, kept = e.scratchFor(ans)
 	}
 	if e.match(req, ans, s) && !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) {
-		s.turn = turn
-		waits = e.decideAll(now, s, ans, w)
-		s.turn = nil
+		if s.rules.queues {
+			s.turn = turn
+			waits = e.decideAll(now, s, ans, w)
+			s.turn = nil
+		} else { // saves two calls
+			waits = e.decide(now, s, e.gather(now, s), ans, w)
+		}
 	}
 	if !kept {
 		e.scratches.Put(s)
