@@ -114,7 +114,7 @@ type Decision struct {
 // Count adds a decision to the next report.
 func (c *Capacity) Count(d Decision) {
 	level, tokens := c.Level(), float64(d.Tokens)
-	followsLevel := c.rule.Share(d.Variant, level) == c.rule.class(d.Variant).Weight*level
+	followsLevel := c.rule.Share(d.Variant, level) == c.rule.Class(d.Variant).Weight*level
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.active[d.Variant].add(uint32(d.Client.Lo))

@@ -37,23 +37,20 @@ func (r *Rule) equal(o *Rule) bool {
 	return r.Total == o.Total && r.Burst == o.Burst && r.BurstTime == o.BurstTime && slices.Equal(r.Classes, o.Classes)
 }
 
-// class returns a class. Another node may name one that this node's policy does not have yet.
-func (r *Rule) class(variant uint16) Class {
+// Class returns the class of a variant. Another node may name one that this node's policy does not have yet.
+func (r *Rule) Class(variant uint16) Class {
 	if int(variant) >= len(r.Classes) {
 		variant = 0
 	}
 	return r.Classes[variant]
 }
 
-// Class returns the class of the clients of a variant.
-func (r *Rule) Class(variant uint16) Class { return r.class(variant) }
-
 // InUse returns the slots of a client.
 func (s *Slots) InUse(key limit.Key) int { return int(s.clients[key].inUse) }
 
 // Share returns what a client may use at a water level.
 func (r *Rule) Share(variant uint16, level float64) float64 {
-	c := r.class(variant)
+	c := r.Class(variant)
 	return min(r.Total, max(c.Minimum, c.Weight*level))
 }
 
@@ -65,7 +62,7 @@ func (r *Rule) levelFor(total float64, clients []float64) float64 {
 	for { // each round finds more clients whose minimum is above their part
 		rest, weights := total, 0.0
 		for variant, n := range clients {
-			if c := r.class(uint16(variant)); c.Minimum > c.Weight*level {
+			if c := r.Class(uint16(variant)); c.Minimum > c.Weight*level {
 				rest -= n * c.Minimum
 			} else {
 				weights += n * c.Weight

@@ -93,7 +93,7 @@ func (s *Slots) Admits(r *Rule, key limit.Key, variant uint16) bool {
 	s.setRule(r)
 	s.update(key, func(c *slotClient) {
 		c.others[0] = max(c.others[0], int32(s.peak())-c.peak())
-		c.variant, c.asked, c.minimum = variant, true, int32(r.class(variant).Minimum)
+		c.variant, c.asked, c.minimum = variant, true, int32(r.Class(variant).Minimum)
 	})
 	if s.Free(r, key, variant) == 0 {
 		s.deny(r, key)
@@ -140,7 +140,7 @@ func (s *Slots) setRule(r *Rule) {
 	}
 	s.rule = r
 	for key, c := range s.clients {
-		if minimum := int32(r.class(c.variant).Minimum); c.minimum > minimum {
+		if minimum := int32(r.Class(c.variant).Minimum); c.minimum > minimum {
 			s.update(key, func(c *slotClient) { c.minimum = minimum })
 		}
 	}
