@@ -67,7 +67,7 @@ type Input struct {
 	Database bool
 
 	// Standalone means that the policies have one author, so no budget has to protect a namespace from another. Only
-	// policy.MaxPoolMemory then rejects policies, and the other budgets set Outcome.Warning. Nobody counts
+	// policy.MaxPoolMemory then rejects policies, and the other budgets set Outcome.Warning. No manager counts
 	// endpoints then, so inFlight.perEndpointOf is invalid.
 	Standalone bool
 

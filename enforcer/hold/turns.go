@@ -86,7 +86,7 @@ func (n *Node) dropQueues() {
 	}
 }
 
-// beginEpoch tells a peer that its Takes are forgotten. If this message is lost, the answer to its next Poll says so.
+// beginEpoch sends a peer a new epoch, so that it repeats its Takes. The answer to its next Poll has that epoch too.
 func (n *Node) beginEpoch(p *peer) {
 	hadTakes := p.queueEpoch > 0
 	if p.calls = nil; hadTakes {

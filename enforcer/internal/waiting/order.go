@@ -21,7 +21,7 @@ const debtTime = 10 * limit.Second
 //  5. It has waited longer.
 //
 // A client that begins to wait gets at least the lowest slot time of those that wait with its priority. So a pause earns no
-// credit, and slots that nobody else wanted leave no debt.
+// credit, and slots that no other client wanted leave no debt.
 //
 // It is not safe for concurrent use. Make one with NewOrder.
 type Order struct {
@@ -128,7 +128,7 @@ func (o *Order) Set(now limit.Instant, key limit.Key, d Demand) {
 	o.next.put(c)
 }
 
-// Charge adds the length of a request that has ended to the slot time of its client, unless nobody waits.
+// Charge adds the length of a request that has ended to the slot time of its client, unless no client is waiting.
 func (o *Order) Charge(key limit.Key, length limit.Span) {
 	c := o.clients[key]
 	if c == nil || o.next.Len() == 0 {
