@@ -3,6 +3,7 @@ package modelusage
 import (
 	"strconv"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/jsonscan"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -105,7 +106,7 @@ func outerField(object field, key []byte, wrapperKey string) field {
 type document struct {
 	anthropic bool
 
-	scanner scanner
+	scanner jsonscan.Scanner
 	objects [maxDepth]field // that the scanner has entered
 	field   field           // of the next value
 
@@ -121,25 +122,25 @@ type document struct {
 
 func (d *document) read(p []byte) {
 	for s := &d.scanner; len(p) > 0; {
-		token, n := s.next(p)
+		token, n := s.Next(p)
 		switch token {
-		case keyEnd:
-			if object := d.objects[s.objects-1]; d.anthropic {
-				d.field = anthropicField(object, s.unquoted())
+		case jsonscan.KeyEnd:
+			if object := d.objects[s.Objects()-1]; d.anthropic {
+				d.field = anthropicField(object, s.Unquoted())
 			} else {
-				d.field = openAIField(object, s.unquoted())
+				d.field = openAIField(object, s.Unquoted())
 			}
-		case valueStart:
+		case jsonscan.ValueStart:
 			n = d.beginValue(p[0])
-		case valueEnd:
+		case jsonscan.ValueEnd:
 			d.value()
-		case objectEnd:
-			if s.inArray() {
+		case jsonscan.ObjectEnd:
+			if s.InArray() {
 				d.extra.endIteration()
-			} else if s.objects == 0 {
+			} else if s.Objects() == 0 {
 				d.complete, d.lastEvent = true, d.lastEvent || d.ends && d.hasTotals
 			}
-		case arrayEnd:
+		case jsonscan.ArrayEnd:
 			d.extra.endList()
 		}
 		p = p[n:]
@@ -149,18 +150,18 @@ func (d *document) read(p []byte) {
 // beginValue enters the value that begins with a byte, if it has fields that matter. It returns the number of bytes to skip.
 func (d *document) beginValue(first byte) int {
 	s := &d.scanner
-	if s.objects == 0 {
+	if s.Objects() == 0 {
 		d.field, d.complete, d.ends = root, false, false
-	} else if s.inArray() {
+	} else if s.InArray() {
 		d.field = iteration
 	}
 	switch {
 	case first == '{' && d.field >= root && d.field <= iteration:
-		d.objects[s.objects] = d.field
-		s.enter()
+		d.objects[s.Objects()] = d.field
+		s.Enter()
 	case first == '[' && d.field == iterations:
 		d.extra.beginList()
-		s.enterArray()
+		s.EnterArray()
 	default:
 		return 0
 	}
@@ -170,21 +171,21 @@ func (d *document) beginValue(first byte) int {
 // value reads the value that has ended.
 func (d *document) value() {
 	s, counts := &d.scanner, &d.counts
-	if s.arrayAt > 0 {
+	if s.Depth() > s.Objects() {
 		counts = &d.extra.current
 	}
 	switch d.field {
 	case iterationType:
-		d.extra.setType(s.unquoted())
+		d.extra.setType(s.Unquoted())
 	case root:
-		d.lastEvent = d.lastEvent || string(s.text()) == "[DONE]" && d.hasTotals
+		d.lastEvent = d.lastEvent || string(s.Text()) == "[DONE]" && d.hasTotals
 	case eventType:
-		switch string(s.unquoted()) {
+		switch string(s.Unquoted()) {
 		case "message_stop", "response.completed", "response.incomplete", "response.failed":
 			d.ends = true
 		}
 	case model:
-		if name := s.unquoted(); len(name) > 0 && string(name) != d.counts.Model {
+		if name := s.Unquoted(); len(name) > 0 && string(name) != d.counts.Model {
 			d.counts.Model = string(name)
 		}
 	case input:
@@ -202,7 +203,7 @@ func (d *document) value() {
 
 // count stores a number of tokens. Null, and anything else that is no such number, keeps the value before.
 func (d *document) count(into *int64) {
-	text := d.scanner.text()
+	text := d.scanner.Text()
 	if len(text) == 0 || text[0] < '0' || text[0] > '9' {
 		return
 	}

@@ -24,7 +24,7 @@ func (b *body) writeEvents(p []byte) {
 			if l.matched == len(dataField) {
 				b.read(p[:1]) // white space between the lines of an event
 			} else if l.matched == 0 && !l.other {
-				b.scanner.reset() // a damaged event does not affect the next one
+				b.scanner.Reset() // a damaged event does not affect the next one
 			}
 			*l = line{afterCR: c == '\r'}
 		case l.other:

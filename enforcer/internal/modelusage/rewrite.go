@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strings"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/jsonscan"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -23,7 +24,7 @@ func Rewrites(format, method, path string) bool {
 // The client may want to avoid the count. So the Rewriter knows the spellings that some servers accept: escaped, repeated
 // and upper-case keys, and "stream": 1.
 type Rewriter struct {
-	scanner scanner
+	scanner jsonscan.Scanner
 	member  member
 	held    []byte // the comma, key and colon of a member that may be dropped
 
@@ -60,31 +61,31 @@ func NewRewriter() *Rewriter { return &Rewriter{} }
 func (r *Rewriter) Append(out, chunk []byte) []byte {
 	s := &r.scanner
 	for len(chunk) > 0 && !r.done {
-		token, n := s.next(chunk)
+		token, n := s.Next(chunk)
 		switch part := chunk[:n]; token {
-		case separator:
-			if s.objects == 0 {
+		case jsonscan.Separator:
+			if s.Objects() == 0 {
 				out = append(out, part...)
 			} else {
 				r.holdSeparator(part[0])
 			}
-		case keyPart, keyEnd:
+		case jsonscan.KeyPart, jsonscan.KeyEnd:
 			r.held, r.member = append(r.held, part...), r.memberOf(token)
-			if s.text() == nil { // too long for a key that matters
+			if s.Text() == nil { // too long for a key that matters
 				out = r.release(out)
 			}
-		case valueStart:
+		case jsonscan.ValueStart:
 			out, n = r.beginValue(out, chunk[0])
-		case valuePart, valueEnd:
+		case jsonscan.ValuePart, jsonscan.ValueEnd:
 			if !r.dropping {
 				out = append(out, part...)
 			}
-			if token == valueEnd && r.member == streamMember {
-				r.streams = r.streams || string(s.text()) != "false" && string(s.text()) != "null"
+			if token == jsonscan.ValueEnd && r.member == streamMember {
+				r.streams = r.streams || string(s.Text()) != "false" && string(s.Text()) != "null"
 			}
-		case objectEnd:
+		case jsonscan.ObjectEnd:
 			out = r.endObject(out)
-		case invalid:
+		case jsonscan.Invalid:
 			out, n, r.done = append(out, r.held...), 0, true
 		}
 		chunk = chunk[n:]
@@ -94,16 +95,16 @@ func (r *Rewriter) Append(out, chunk []byte) []byte {
 
 // holdSeparator holds a byte between keys and values. A valid member has one comma and one colon.
 func (r *Rewriter) holdSeparator(c byte) {
-	if len(r.held) < maxHeld || !isSpace(c) && len(r.held) < 2*maxHeld {
+	if len(r.held) < maxHeld || !jsonscan.IsSpace(c) && len(r.held) < 2*maxHeld {
 		r.held = append(r.held, c)
 	}
 }
 
-func (r *Rewriter) memberOf(t token) member {
-	if t != keyEnd {
+func (r *Rewriter) memberOf(t jsonscan.Token) member {
+	if t != jsonscan.KeyEnd {
 		return plainMember
 	}
-	key, inOptions := r.scanner.unquoted(), r.scanner.objects == 2
+	key, inOptions := r.scanner.Unquoted(), r.scanner.Objects() == 2
 	switch {
 	case inOptions && bytes.EqualFold(key, []byte("include_usage")):
 		return includeMember
@@ -124,10 +125,10 @@ func (r *Rewriter) beginValue(out []byte, first byte) ([]byte, int) {
 	isOptions := r.member == optionsMember || r.member == upperOptionsMember
 	r.dropping = r.member == includeMember || isOptions && first != '{'
 	switch {
-	case s.objects == 0 && first != '{':
+	case s.Objects() == 0 && first != '{':
 		r.done = true
 		return out, 0
-	case s.objects == 0:
+	case s.Objects() == 0:
 	case r.dropping:
 		r.held = r.held[:0]
 		return out, 0
@@ -136,14 +137,14 @@ func (r *Rewriter) beginValue(out []byte, first byte) ([]byte, int) {
 	default:
 		return r.release(out), 0
 	}
-	r.wrote[s.objects] = false
-	s.enter()
+	r.wrote[s.Objects()] = false
+	s.Enter()
 	return append(out, '{'), 1
 }
 
 // release writes what is held of a member that stays. It has no comma if all members before it were dropped.
 func (r *Rewriter) release(out []byte) []byte {
-	held, wrote := r.held, &r.wrote[r.scanner.objects-1]
+	held, wrote := r.held, &r.wrote[r.scanner.Objects()-1]
 	if rest := bytes.TrimLeft(held, " \t\r\n"); !*wrote && len(rest) > 0 && rest[0] == ',' {
 		held = rest[1:]
 	}
@@ -153,7 +154,7 @@ func (r *Rewriter) release(out []byte) []byte {
 
 // endObject closes stream_options or the request.
 func (r *Rewriter) endObject(out []byte) []byte {
-	closed, added := r.scanner.objects, includeUsage
+	closed, added := r.scanner.Objects(), includeUsage
 	if r.done = closed == 0; r.done {
 		added = `"stream_options":{` + includeUsage + `}`
 	}
