@@ -14,8 +14,10 @@ type JWT struct {
 
 // UsageSource says how responses report the tokens of a language model.
 type UsageSource struct {
-	// Format is the API of the responses: OpenAI or Anthropic. Each covers JSON
-	// and event streams.
+	// Format is the API of the responses. Auto covers those of OpenAI,
+	// Anthropic, Gemini and Ollama. The older values OpenAI and Anthropic read
+	// the same responses, and enforcers of release 0.3 accept them. With
+	// Anthropic, Sluice does not ask a stream of completions for its usage.
 	//
 	// +required
 	Format UsageFormat `json:"format"`
@@ -23,11 +25,12 @@ type UsageSource struct {
 
 // UsageFormat is the API of a language model.
 //
-// +kubebuilder:validation:Enum=OpenAI;Anthropic
+// +kubebuilder:validation:Enum=Auto;OpenAI;Anthropic
 type UsageFormat string
 
 // The formats.
 const (
+	UsageFormatAuto      UsageFormat = "Auto"
 	UsageFormatOpenAI    UsageFormat = "OpenAI"
 	UsageFormatAnthropic UsageFormat = "Anthropic"
 )

@@ -38,6 +38,9 @@ func (c *Compiler) Bool(source string) (*Bool, error) {
 	if err != nil {
 		return nil, err
 	}
+	if e.reads.JSON && !c.DryRun {
+		holdWithoutBody(&e)
+	}
 	requires := requirementsOf(root)
 	for i := range requires {
 		if l := &requires[i].Lookup; l.From == Claim {
@@ -145,7 +148,7 @@ func (c *Compiler) check(source string, want *cel.Type) (*cel.Ast, Reads, error)
 }
 
 // dashedName matches a name that needs brackets, as in request.headers.x-api-key.
-var dashedName = regexp.MustCompile(`\b((?:request|response)\.(?:headers|trailers|query|cookies)|descriptor|jwt)\.(\w+(?:-\w+)+)`)
+var dashedName = regexp.MustCompile(`\b((?:request|response)\.(?:headers|trailers|query|cookies|json)|descriptor|jwt)\.(\w+(?:-\w+)+)`)
 
 // firstIssue returns the first error that CEL found in the source.
 func firstIssue(source string, issues *cel.Issues) *Error {

@@ -28,6 +28,7 @@ type Input struct {
 
 	failure  error   // why the value of the current evaluation is wrong, or nil
 	tooEarly bool    // an expression has read the response before its arrival
+	noBody   bool    // an expression has read a field of an unknown body
 	issuer   string  // of the last expression that read a claim
 	networks *[]byte // results of network() since the last Reuse; nil before the first Reuse
 }
@@ -61,6 +62,9 @@ type Reads struct {
 	// JWT, Route, Response and Usage: it reads jwt, route.*, response.* or usage.*. Not every front end has them. The
 	// expression applies without them too, and reads "" or 0.
 	JWT, Route, Response, Usage bool
+
+	// JSON: it reads request.json. Without the body a field is "", and a condition that reads one is true.
+	JSON bool
 }
 
 // AfterResponse reports whether the value is known only after the request has ended.
@@ -76,6 +80,7 @@ func (r Reads) Union(o Reads) Reads {
 		Route:      r.Route || o.Route,
 		Response:   r.Response || o.Response,
 		Usage:      r.Usage || o.Usage,
+		JSON:       r.JSON || o.JSON,
 	}
 }
 

@@ -53,6 +53,9 @@ func (l Lookup) Get(in *Input) string {
 		if in.HTTP.JWT != nil {
 			return in.HTTP.JWT.Claim(l.Issuer, l.Name)
 		}
+	case JSON:
+		in.noBody = in.noBody || in.HTTP.JSON == nil
+		return request.Find(in.HTTP.JSON, l.Name)
 	case RouteName, RouteNamespace, RouteRule:
 		return l.ofRoute(in.HTTP.Route)
 	}

@@ -27,7 +27,7 @@ const (
 	RouteNamespace                   // route.namespace
 	RouteRule                        // route.rule
 
-	// Only a cost can read the following places.
+	// Only a cost can read the following places, up to UsageModel.
 
 	ResponseStatus   // response.status
 	ResponseHeader   // response.headers['x']
@@ -39,12 +39,14 @@ const (
 	UsageTotal       // usage.total
 	UsageModel       // usage.model
 
-	lastPlace = UsageModel
+	JSON // request.json['x']
+
+	lastPlace = JSON
 )
 
 // variables lists the variables for error messages.
 const variables = "request.method, request.path, request.rawPath, request.host, request.headers['x'], request.query['x'], " +
-	"request.cookies['x'], source.address, jwt['x'], route.name, route.namespace, route.rule and descriptor['x'], " +
+	"request.cookies['x'], request.json['x'], source.address, jwt['x'], route.name, route.namespace, route.rule and descriptor['x'], " +
 	"and a cost also sees response.status, response.headers['x'], response.trailers['x'], " +
 	"usage.input, usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model"
 
@@ -53,7 +55,7 @@ const variables = "request.method, request.path, request.rawPath, request.host, 
 //nolint:gochecknoglobals // a constant table
 var variableNames = [...]string{
 	Method: "request.method", Path: "request.path", RawPath: "request.rawPath", Host: "request.host",
-	Header: "request.headers", Query: "request.query", Cookie: "request.cookies",
+	Header: "request.headers", Query: "request.query", Cookie: "request.cookies", JSON: "request.json",
 	SourceAddress: "source.address", DescriptorEntry: "descriptor", Claim: "jwt",
 	RouteName: "route.name", RouteNamespace: "route.namespace", RouteRule: "route.rule",
 	ResponseStatus: "response.status", ResponseHeader: "response.headers", ResponseTrailer: "response.trailers",
@@ -66,7 +68,7 @@ func placeOf(variable string) Place { return Place(max(0, slices.Index(variableN
 
 // named reports whether the values of a place have names.
 func (p Place) named() bool {
-	return p == Query || p == DescriptorEntry || p == Cookie || p == Claim || p.hasHeaders()
+	return p == Query || p == DescriptorEntry || p == Cookie || p == Claim || p == JSON || p.hasHeaders()
 }
 
 func (p Place) hasHeaders() bool { return p == Header || p == ResponseHeader || p == ResponseTrailer }
@@ -75,7 +77,7 @@ func (p Place) hasHeaders() bool { return p == Header || p == ResponseHeader || 
 func (p Place) numeric() bool { return p == ResponseStatus || p >= UsageInput && p <= UsageTotal }
 
 // inResponse reports whether a place has its value only after the request has ended.
-func (p Place) inResponse() bool { return p >= ResponseStatus }
+func (p Place) inResponse() bool { return p >= ResponseStatus && p <= UsageModel }
 
 // declareVariables returns the declarations of all variables for CEL.
 func declareVariables() (all []cel.EnvOption) {

@@ -42,6 +42,8 @@ func (r *Reads) add(p Place) {
 		r.Descriptor = true
 	case Claim:
 		r.HTTP, r.JWT = true, true
+	case JSON:
+		r.HTTP, r.JSON = true, true
 	case RouteName, RouteNamespace, RouteRule:
 		r.HTTP, r.Route = true, true
 	case ResponseStatus, ResponseHeader, ResponseTrailer:
@@ -70,6 +72,8 @@ func checkUse(tree *ast.AST, variable ast.NavigableExpr) (entry string, err erro
 		return "", errorAt(tree, variable, "the entries of a descriptor are named by a literal: write descriptor.values('name')")
 	case place == DescriptorEntry && use == indexed && key == "":
 		return "", errorAt(tree, variable, "the entry of a descriptor is named by a literal: write descriptor['name']")
+	case place == JSON && key == "":
+		return "", errorAt(tree, variable, "a field of the body is named by a literal: write request.json['model'] or request.json['params.name']")
 	case place.hasHeaders() && key != strings.ToLower(key):
 		return "", errorAt(tree, variable, "header names are lower case: write '%s'", strings.ToLower(key))
 	case place == DescriptorEntry && (use == indexed || use == gathered):

@@ -30,6 +30,9 @@ type Size struct {
 
 	// InNetwork means that the expression calls inNetwork(), which came with version 9.
 	InNetwork bool
+
+	// JSON means that the expression reads request.json, which came with version 11.
+	JSON bool
 }
 
 // Bytes of compiled expressions. TestMemoryIsNotUnderestimated compares them with the heap.
@@ -64,6 +67,7 @@ func sizeOf(tree *cel.Ast) Size {
 			s.Cost.Add(CostOf(place))
 			s.Extended = s.Extended || place == RawPath
 			s.NewVariables = s.NewVariables || place >= Cookie
+			s.JSON = s.JSON || place == JSON
 			if place == Cookie {
 				s.Typical += typicalCookies
 			}

@@ -146,7 +146,10 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	}
 	c.overrides(f, field, out, p, l)
 	c.markResponseCost(out)
-	markBeyondForwardAuth(out)
+	markQuotas(out)
+	if out.ReadsBody() {
+		c.snapshot.addBodyReader(out)
+	}
 	out.Work = out.work()
 	if warnings := mistakesIn(field, out, p, l); len(warnings) > 0 {
 		out.warnings, c.snapshot.warned = &warnings, append(c.snapshot.warned, out)

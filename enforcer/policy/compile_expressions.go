@@ -9,6 +9,7 @@ import (
 
 // The values of Policy.Usage.
 const (
+	Auto      = "Auto"
 	OpenAI    = "OpenAI"
 	Anthropic = "Anthropic"
 )
@@ -42,6 +43,9 @@ func (c *compiler) compileExpressions(f *faults, field string, out *CompiledLimi
 		if err != nil {
 			f.addErr(field+".inFlight.slot", err)
 			return
+		}
+		if e.Reads().JSON {
+			f.add(field+".inFlight.slot", "a proxy that sends the body also returns the slot by itself: remove slot")
 		}
 		out.Slot = e // not in Reads: the limit applies to requests without it too
 	}
@@ -83,9 +87,9 @@ func (c *compiler) compileCost(f *faults, field string, out *CompiledLimit, p *P
 func checkUsage(f *faults, field string, p *Policy) {
 	switch {
 	case p.Usage == "" && len(p.Targets) > 0:
-		f.add(field+".cost", "the proxy needs the format of the responses to read usage.*: set spec.usage.format to OpenAI or Anthropic")
-	case p.Usage != "" && p.Usage != OpenAI && p.Usage != Anthropic:
-		f.add("spec.usage.format", "%q: use OpenAI or Anthropic", p.Usage)
+		f.add(field+".cost", "the proxy needs the format of the responses to read usage.*: set spec.usage.format to Auto")
+	case p.Usage != "" && p.Usage != Auto && p.Usage != OpenAI && p.Usage != Anthropic:
+		f.add("spec.usage.format", "%q: use Auto, OpenAI or Anthropic", p.Usage)
 	}
 }
 
@@ -106,13 +110,13 @@ func (c *compiler) markResponseCost(out *CompiledLimit) {
 	}
 }
 
-// markBeyondForwardAuth sets Quota.BeyondForwardAuth in all quotas of a limit.
-func markBeyondForwardAuth(out *CompiledLimit) {
-	beyond := out.Reads.JWT || out.Reads.AfterResponse() || out.Quota.InFlight
-	out.Quota.BeyondForwardAuth = beyond
+// markQuotas notes in all quotas of a limit what its expressions read.
+func markQuotas(out *CompiledLimit) {
+	beyond := out.Reads.JWT || out.Reads.JSON || out.Reads.AfterResponse() || out.Quota.InFlight
+	out.Quota.BeyondForwardAuth, out.Quota.ReadsUsage = beyond, out.Reads.Usage
 	for _, o := range out.overrides.all {
 		if q := o.exception.Quota; q != nil { // nil in an invalid override
-			q.BeyondForwardAuth = beyond
+			q.BeyondForwardAuth, q.ReadsUsage = beyond, out.Reads.Usage
 		}
 	}
 }

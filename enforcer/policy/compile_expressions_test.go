@@ -44,7 +44,7 @@ func TestCostsFromTheResponseThatCannotWork(t *testing.T) {
 		"remove charge":           func(p *policy.Policy) { p.Limits[0].Charge = policy.WhenAdmitted },
 		"instead of inFlight":     func(p *policy.Policy) { p.Limits[0].InFlight = &policy.InFlight{Requests: 1, Timeout: "1m"} },
 		"set spec.usage.format":   func(p *policy.Policy) { p.Targets = []policy.Target{{Kind: request.HTTPRoute, Name: "chat"}} },
-		"use OpenAI or Anthropic": func(p *policy.Policy) { p.Usage = "Gemini" },
+		"use Auto, OpenAI or Anthropic": func(p *policy.Policy) { p.Usage = "Gemini" },
 	} {
 		p := plain()
 		p.Limits[0].Cost = "usage.total"

@@ -28,7 +28,8 @@ import (
 // targets, costs from the response, bans, and the other features that version.go lists for it.
 // Version 8 added Limit.Scope and Limit.KeyVisibility. No document has version 9: an enforcer reports it to
 // say that it knows inNetwork() and what HookVersion lists. Version 10 added Limit.Wait and Override.Priority.
-func NewestVersion() int { return 10 }
+// Version 11 added the format Auto. Its readers also know request.json.
+func NewestVersion() int { return 11 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
 const MaxVersion = 8
@@ -65,7 +66,7 @@ type Policy struct {
 	Targets []Target `json:"targets,omitempty"`
 
 	Issuer string `json:"issuer,omitempty"` // of the token that jwt[…] reads; empty: any
-	Usage  string `json:"usage,omitempty"`  // OpenAI or Anthropic; empty: no response body is read
+	Usage  string `json:"usage,omitempty"`  // Auto, OpenAI or Anthropic; empty: no response body is read
 }
 
 // Target is a Gateway, a route or a rule of a route, in the namespace of its policy.

@@ -72,7 +72,7 @@ type Size struct {
 	EveryCall, SomeCalls int64
 
 	// These are true if they are for an expression, see expression.Size.
-	Extended, NewVariables, InNetwork bool
+	Extended, NewVariables, InNetwork, JSON bool
 
 	// Warnings has the first of the limits' Warnings, and counts the others.
 	Warnings string
@@ -144,6 +144,7 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 			s.Largest, s.LargestField = size.Memory, fmt.Sprintf("spec.limits[%d].%s", index, field)
 		}
 		s.Extended, s.NewVariables, s.InNetwork = s.Extended || size.Extended, s.NewVariables || size.NewVariables, s.InNetwork || size.InNetwork
+		s.JSON = s.JSON || size.JSON
 		cost += size.Typical
 	}
 	return cost + l.Work.Fixed

@@ -23,6 +23,9 @@ type Snapshot struct {
 	// Queues has the limits at which requests may wait for a slot or for tokens, by Meter.Limit.
 	Queues map[uint64]waiting.Rule
 
+	// BodyReaders has the limits for which CompiledLimit.ReadsBody, by Meter.Limit.
+	BodyReaders map[uint64]*CompiledLimit
+
 	domains  map[string]*Domain
 	attached attachments
 	warned   []*CompiledLimit // those with Warnings
@@ -213,6 +216,16 @@ type CompiledLimit struct {
 	warnings *[]string // usually nil; a slice would add to the memory of every limit
 
 	overrides overrides
+}
+
+// ReadsBody reports whether a proxy has to read the body of a request for the limit: for its fields, or to estimate its usage.
+func (l *CompiledLimit) ReadsBody() bool { return l.Reads.JSON || l.Needs.Usage != "" }
+
+func (s *Snapshot) addBodyReader(l *CompiledLimit) {
+	if s.BodyReaders == nil {
+		s.BodyReaders = map[uint64]*CompiledLimit{}
+	}
+	s.BodyReaders[l.ID] = l
 }
 
 // Shadow reports whether the limit never denies.

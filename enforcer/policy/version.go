@@ -48,6 +48,9 @@ const newVariablesVersion = 7
 // inNetworkVersion is the same for those of Size.InNetwork.
 const inNetworkVersion = 9
 
+// modelsVersion is the same for those of Size.JSON, and for the format Auto.
+const modelsVersion = 11
+
 // HookVersion is the lowest version whose readers know Route.Matches, trusted hops of a Gateway, and routes of Traefik with several Gateways.
 const HookVersion = 9
 
@@ -55,6 +58,8 @@ const HookVersion = 9
 func (p *Policy) newestFeature() feature {
 	newest := feature{version: 1}
 	switch {
+	case p.Usage == Auto:
+		newest = feature{version: modelsVersion, name: "spec.usage.format: Auto"}
 	case len(p.Targets) > 0:
 		newest = feature{version: 7, name: "targetRefs"}
 	case p.Issuer != "":
@@ -76,6 +81,9 @@ func (p *Policy) newestFeature() feature {
 // is that of the policy.
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
+	if size.JSON && f.version < modelsVersion {
+		return modelsVersion, "request.json"
+	}
 	if size.InNetwork && f.version < inNetworkVersion {
 		return inNetworkVersion, "inNetwork()"
 	}

@@ -67,6 +67,8 @@ func checkWait(f *faults, field string, out *CompiledLimit, l *Limit) {
 		f.add(field+".upTo", "%q: use a duration from 1ms to 60s, such as 5s", l.Wait.UpTo)
 	case l.Wait.Requests < 0 || l.Wait.Requests > MaxWaiting:
 		f.add(field+".requests", "%d: use 1 to %d", l.Wait.Requests, MaxWaiting)
+	case out.Reads.JSON:
+		f.add(field, "a request waits before its body is read, so this limit cannot read request.json: remove wait, or use a header or the path")
 	case l.InFlight != nil:
 	case l.Algorithm != TokenBucket:
 		f.add(field, "a request can wait for a slot or for a token bucket, but not for a rate of algorithm %s: use inFlight or TokenBucket, or remove wait", l.Algorithm)

@@ -57,6 +57,9 @@ type Answer struct {
 	// Verdict is that limit's, and nothing is charged.
 	Conflict string
 
+	// Refusal says why a limit cannot read the body of the request, or is nil. Outcome and Verdict are then as for a Conflict.
+	Refusal *Refusal
+
 	// Waited is how long the request has waited its turn, see Request.MaxWait.
 	Waited limit.Span
 
@@ -84,7 +87,7 @@ type Answer struct {
 // Reset prepares a for a request with n descriptors. It keeps the memory of the slices.
 func (a *Answer) Reset(n int) {
 	a.Outcome, a.KnownDomain, a.RefundRefused, a.AwaitsResponse, a.Conflict = NotLimited, false, false, false, ""
-	a.Waited = 0
+	a.Waited, a.Refusal = 0, nil
 	a.Verdict = Verdict{} // a separate statement, because a tuple assignment would copy it once more
 	a.Applied = a.Applied[:0]
 	a.Descriptors = a.Descriptors[:0]
@@ -97,6 +100,12 @@ func (a *Answer) Reset(n int) {
 // Unavailable reports whether the request is denied only because a limit could not be checked. The
 // Quota of the Verdict is nil if no single limit is at fault.
 func (a *Answer) Unavailable() bool { return a.Outcome == Denied && a.Verdict.Unavailable }
+
+// Refusal is the answer to a request whose body a limit cannot read.
+type Refusal struct {
+	Status int    // 400, 413 or 415
+	Detail string // the cause, and what to send instead
+}
 
 // Verdict is the decision of one limit about a request.
 type Verdict struct {
@@ -150,6 +159,9 @@ type Quota struct {
 
 	// BeyondForwardAuth means that the limit needs verified claims, the response, or the end of the request.
 	BeyondForwardAuth bool
+
+	// ReadsUsage means that the cost of the limit reads usage.*, so it counts the tokens of a model or their price.
+	ReadsUsage bool
 
 	// Shadow limits count and report their decisions, but never deny.
 	Shadow bool

@@ -56,6 +56,9 @@ type Request struct {
 	// KeepEstimate leaves the tokens of a reservation charged if its hold expires. Otherwise they return.
 	KeepEstimate bool
 
+	// Body says whether the front end can read the body. If it can, limits that need the body wait for it.
+	Body Body
+
 	// Counted selects limits that don't apply: they have counted this request before a proxy redirected it, or the front
 	// end does not support them. It is usually nil.
 	Counted func(*Quota) bool
@@ -64,6 +67,16 @@ type Request struct {
 	// caller stays.
 	Caller Caller
 }
+
+// Body is what a front end sees of the body of a request.
+type Body uint8
+
+// The values of Body.
+const (
+	BodyUnseen  Body = iota // the front end gets only the headers
+	BodyAbsent              // the request has ended with its headers
+	BodyFollows             // a body or the frames of a WebSocket follow
+)
 
 // Caller waits for the answer to a Request. If it also has the method Done of a context.Context, a request that waits
 // its turn frees its place as soon as the caller leaves.
@@ -89,6 +102,9 @@ type HTTP struct {
 
 	// JWT has the claims of the tokens that the proxy has verified. It is nil if the front end cannot know them.
 	JWT Claims
+
+	// JSON has the fields of the body that limits read. The name of a nested field has dots. It is nil if the body is unknown.
+	JSON Lookup
 }
 
 // Claims are those of verified tokens.

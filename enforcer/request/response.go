@@ -14,9 +14,12 @@ type Response struct {
 
 	// NeverSent means that the proxy had no connection to the application, so no work was done.
 	NeverSent bool
+
+	// Background is the ID of a response whose work goes on after the request, or of a stored one that the request has read.
+	Background string
 }
 
-// Usage is what a language model has reported about one request, in tokens.
+// Usage is the tokens that a language model has processed for one request.
 type Usage struct {
 	Input       int64 // without CachedInput and CacheWrite
 	CachedInput int64 // read from the cache
@@ -24,8 +27,12 @@ type Usage struct {
 	Output      int64
 	Model       string
 
-	// Seen means that the response has reported some usage. Final means that it has reported all of it.
+	// Seen means that the response has reported some usage. Final means that it has reported all of it. A call without
+	// model work has only Final.
 	Seen, Final bool
+
+	// Estimated means that the usage is not final, and that the front end has estimated the rest from both bodies.
+	Estimated bool
 }
 
 // Total returns the number of all tokens.
@@ -35,7 +42,7 @@ func (u *Usage) Total() int64 { return u.Input + u.CachedInput + u.CacheWrite + 
 type Needs struct {
 	Headers, Trailers bool
 
-	// Usage is the format of the body, OpenAI or Anthropic. It is empty if no limit reads the body.
+	// Usage is the format of the body, such as policy.Auto. It is empty if no limit reads the body.
 	Usage string
 
 	// End means that the request has a slot, which it keeps until the response has ended.

@@ -1025,9 +1025,12 @@ spec:
                 properties:
                   format:
                     description: |-
-                      Format is the API of the responses: OpenAI or Anthropic. Each covers JSON
-                      and event streams.
+                      Format is the API of the responses. Auto covers those of OpenAI,
+                      Anthropic, Gemini and Ollama. The older values OpenAI and Anthropic read
+                      the same responses, and enforcers of release 0.3 accept them. With
+                      Anthropic, Sluice does not ask a stream of completions for its usage.
                     enum:
+                    - Auto
                     - OpenAI
                     - Anthropic
                     type: string
