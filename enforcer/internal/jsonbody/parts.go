@@ -1,0 +1,174 @@
+package jsonbody
+
+import (
+	"bytes"
+	"mime"
+	"net/http"
+	"regexp"
+	"strings"
+)
+
+// parts parses multipart/form-data as browsers and SDKs write it, and refuses the variants that servers read
+// differently. Package mime/multipart does not fit, because it blocks until the next chunk comes.
+type parts struct {
+	values    *values
+	delimiter []byte // two dashes and the boundary
+	state     partState
+	window    []byte // not yet consumed, because a delimiter may begin in it
+	text      []byte // the current headers, or a value that is read
+	name      []byte // folded
+	wanted    bool
+}
+
+type partState uint8
+
+const (
+	inPreamble partState = iota
+	afterDelimiter
+	inHeaders
+	inContent
+	inEpilogue
+)
+
+const (
+	maxBoundary = 70      // as in RFC 2046
+	maxHeaders  = 8 << 10 // of a part, in bytes
+	windowSize  = 8 << 10
+	crlf        = "\r\n"
+)
+
+// extendedParameter matches the syntax of RFC 2231, which only some servers decode, on the parameters that matter here.
+var extendedParameter = regexp.MustCompile(`(?i);\s*(name|boundary|charset)\*`)
+
+func newParts(v *values, boundary string) *parts {
+	// The first delimiter needs no line break before it.
+	return &parts{values: v, delimiter: []byte("--" + boundary), window: []byte(crlf)}
+}
+
+func (m *parts) closed() bool { return m.state == inEpilogue }
+
+func (m *parts) end() {}
+
+func (m *parts) write(p []byte) {
+	for len(p) > 0 && !m.values.failed {
+		n := min(len(p), windowSize)
+		m.window, p = append(m.window, p[:n]...), p[n:]
+		rest := m.window
+		for !m.values.failed {
+			consumed := m.step(rest)
+			if consumed == 0 {
+				break
+			}
+			rest = rest[consumed:]
+		}
+		m.window = append(m.window[:0], rest...)
+	}
+}
+
+// step returns how many bytes it has consumed, or 0 if it needs more.
+func (m *parts) step(p []byte) int {
+	switch m.state {
+	case inEpilogue:
+		if len(bytes.TrimLeft(p, " \t\r\n")) > 0 {
+			m.values.fail(http.StatusBadRequest, "The form has data after its last boundary. Send nothing after it.")
+		}
+		return len(p)
+	case afterDelimiter:
+		return m.endDelimiter(p)
+	}
+	at := bytes.Index(p, m.delimiter)
+	if at < 0 {
+		n := max(0, len(p)-len(crlf)-len(m.delimiter))
+		m.read(p[:n])
+		return n
+	}
+	part, ownLine := bytes.CutSuffix(p[:at], []byte(crlf))
+	m.read(part)
+	switch {
+	case !ownLine, m.state == inHeaders:
+		m.values.fail(http.StatusBadRequest, strayBoundary)
+	case m.wanted:
+		m.values.each(m.name, func(f *field) { m.values.set(f, string(m.text)) })
+	}
+	m.state = afterDelimiter
+	return at + len(m.delimiter)
+}
+
+const strayBoundary = "The form has its boundary within a part. Use a long, random boundary, and end lines with CRLF."
+
+func (m *parts) endDelimiter(p []byte) int {
+	if len(p) < 2 {
+		return 0
+	}
+	switch string(p[:2]) {
+	case "--":
+		m.state = inEpilogue
+	case crlf:
+		m.state, m.text, m.wanted = inHeaders, m.text[:0], false
+	default:
+		m.values.fail(http.StatusBadRequest, strayBoundary)
+	}
+	return 2
+}
+
+// read continues the current part.
+func (m *parts) read(p []byte) {
+	if m.state == inHeaders {
+		const blankLine = crlf + crlf
+		before := len(m.text)
+		m.text = keep(m.text, p, maxHeaders)
+		from := max(0, before-len(blankLine))
+		at := bytes.Index(m.text[from:], []byte(blankLine))
+		if at < 0 {
+			if len(m.text) > maxHeaders {
+				m.values.fail(http.StatusBadRequest, "A part of the form has more than 8 KiB of headers. Send shorter ones.")
+			}
+			return
+		}
+		m.endHeaders(string(m.text[:from+at]))
+		m.state, m.text, p = inContent, m.text[:0], p[from+at+len(blankLine)-before:]
+	}
+	if m.wanted {
+		m.text = keep(m.text, p, MaxValue)
+	}
+}
+
+func (m *parts) endHeaders(headers string) {
+	name, encoded, ok := parseHeaders(headers)
+	if !ok {
+		m.values.fail(http.StatusBadRequest, `A part of the form has unclear headers. Send one Content-Disposition: form-data; name="…".`)
+		return
+	}
+	m.name = appendFolded(m.name[:0], []byte(name))
+	if m.wanted = !encoded && m.values.reads(m.name); encoded {
+		m.values.each(m.name, func(f *field) {
+			m.values.reject(f, "has a Content-Transfer-Encoding or another charset. Send it as plain UTF-8.")
+		})
+	}
+}
+
+// parseHeaders returns the name of a part, and whether some servers would decode its content.
+func parseHeaders(headers string) (name string, encoded, ok bool) {
+	for line := range strings.SplitSeq(headers, crlf) {
+		key, value, found := strings.Cut(line, ":")
+		if !found || strings.ContainsAny(key, " \t") || strings.ContainsAny(line, crlf) {
+			return "", false, false
+		}
+		switch strings.ToLower(key) {
+		case "content-disposition":
+			kind, params, err := mime.ParseMediaType(value)
+			if ok || err != nil || kind != "form-data" || extendedParameter.MatchString(value) || strings.Contains(params["name"], `\`) {
+				return "", false, false
+			}
+			name, ok = params["name"], true
+		case "content-type":
+			_, params, err := mime.ParseMediaType(value)
+			encoded = encoded || err != nil || !isUTF8(params["charset"]) || extendedParameter.MatchString(value)
+		case "content-transfer-encoding":
+			// Java's clients label plain text as 8bit or binary, which changes nothing.
+			value = strings.ToLower(strings.TrimSpace(value))
+			encoded = encoded || value != "7bit" && value != "8bit" && value != "binary"
+		}
+	}
+	return name, encoded, ok
+}
