@@ -72,12 +72,16 @@ type statusRecorder struct {
 	http.ResponseWriter
 	client   context.Context // ends when the client leaves
 	response *Response
+	edit     func(http.Header) // changes the headers before they are sent; may be nil
 }
 
 // note keeps the first final status. After the client has left, a handler may answer anything, so the status stays unknown.
 func (s *statusRecorder) note(code int) {
 	final := code >= http.StatusOK || code == http.StatusSwitchingProtocols
 	if final && s.response.Status == 0 && s.client.Err() == nil {
+		if s.edit != nil {
+			s.edit(s.Header())
+		}
 		s.response.Status, s.response.Headers = code, s.Header().Clone()
 	}
 }

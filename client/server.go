@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -17,10 +18,12 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
+
+	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 )
 
 // Handler limits the requests to next by the policies of a domain. A denied request gets status 429
-// with Retry-After, and all answers have the RateLimit headers. A request keeps the slots of limits on requests
+// with Retry-After, and all answers have the RateLimit headers, unless onDeny of a limit says otherwise. A request keeps the slots of limits on requests
 // in flight until next returns. Limits whose cost reads the response get it then, see also ReportUsage. Behind a proxy, set Options.TrustedHops.
 // With Options.MaxWait, a request waits its turn at limits with the field wait.
 //
@@ -47,7 +50,7 @@ func (c *Client) Handler(domain string, next http.Handler) http.Handler {
 			w.Header().Set(name, value)
 		}
 		if err == nil && d.Admitted {
-			slots.serveHTTP(next, w, r)
+			slots.serveHTTP(replacingQuota(next, d.answer), w, r)
 			return
 		}
 		refusal := c.refusalOf(&d, err)
@@ -57,7 +60,7 @@ func (c *Client) Handler(domain string, next http.Handler) http.Handler {
 		if kind := r.Header.Get("Content-Type"); kind == grpcType || strings.HasPrefix(kind, grpcType+"+") {
 			refusal.writeGRPC(w)
 		} else {
-			refusal.writeProblem(w, d.answer.GetProblem())
+			refusal.writeProblem(w, d.answer)
 		}
 	})
 }
@@ -75,6 +78,8 @@ type refusal struct {
 func (c *Client) refusalOf(d *Decision, err error) refusal {
 	invalid, isInvalid := errors.AsType[invalidError](err)
 	switch {
+	case err == nil && d.answer.GetStatus() != 0:
+		return refusal{int(d.answer.GetStatus()), codeOf(d.answer.GetStatus()), d.answer.GetMessage()}
 	case err == nil && d.Unavailable && !asksFor429(d.answer.GetProblem()):
 		return refusal{http.StatusServiceUnavailable, codes.Unavailable, (&DeniedError{*d}).Error()}
 	case err == nil:
@@ -102,7 +107,8 @@ func asksFor429(problem []byte) bool {
 const unavailableType = "https://iana.org/assignments/http-problem-types#temporary-reduced-capacity"
 
 // writeProblem writes the refusal with the body from an enforcer. Without one, it writes its own.
-func (r refusal) writeProblem(w http.ResponseWriter, body []byte) {
+func (r refusal) writeProblem(w http.ResponseWriter, answer *limitsv1.HTTPAnswer) {
+	body := answer.GetProblem()
 	if body == nil {
 		problem := map[string]any{"title": http.StatusText(r.status), "status": r.status, "detail": r.message}
 		if r.code == codes.Unavailable {
@@ -110,7 +116,7 @@ func (r refusal) writeProblem(w http.ResponseWriter, body []byte) {
 		}
 		body, _ = json.Marshal(problem) // texts and a number cannot fail
 	}
-	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Content-Type", cmp.Or(answer.GetContentType(), "application/problem+json"))
 	w.WriteHeader(r.status)
 	_, _ = w.Write(body)
 }

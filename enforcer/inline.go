@@ -90,7 +90,7 @@ func (c *InlineCall) Status() int {
 	case c.Answer.Outcome == request.Abandoned:
 		return http.StatusServiceUnavailable
 	}
-	return quotafields.Status(&c.Answer)
+	return quotafields.ClientStatus(&c.Answer, quotafields.Status(&c.Answer))
 }
 
 // Timeout returns how much longer a waiting call may wait. Ask again after that time, because the wait

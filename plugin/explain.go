@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -181,6 +183,9 @@ func rows(f *inspect.Finding) (all [][]string) {
 	if f.Rate != nil {
 		all = append(append(all, []string{"rate", f.Rate.String()}), optionRows(f)...)
 	}
+	if f.OnDeny != nil {
+		all = append(all, []string{"onDeny", describeOnDeny(f.OnDeny)})
+	}
 	switch {
 	case f.Records:
 		all = append(all, []string{"records", "yes, because " + f.RecordsReason})
@@ -188,6 +193,17 @@ func rows(f *inspect.Finding) (all [][]string) {
 		all = append(all, []string{"records", "no, because " + f.RecordsReason})
 	}
 	return all
+}
+
+func describeOnDeny(on *policy.OnDeny) string {
+	text := fmt.Sprintf("status %d, format %s", cmp.Or(on.Status, http.StatusTooManyRequests), cmp.Or(on.Format, policy.Problem))
+	if on.QuotaHeaders == policy.QuotaHide {
+		text += ", quota hidden"
+	}
+	if on.Message != "" {
+		text += fmt.Sprintf(", message %q", on.Message)
+	}
+	return text
 }
 
 // optionRows returns a row for each option of a limit that differs from its default.

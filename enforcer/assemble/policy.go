@@ -86,6 +86,9 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 	if w := l.Wait; w != nil {
 		out.Wait = &policy.Wait{UpTo: w.UpTo, Requests: ptr.Deref(w.Requests, 0)}
 	}
+	if d := l.OnDeny; d != nil {
+		out.OnDeny = &policy.OnDeny{Status: ptr.Deref(d.Status, 0), Message: d.Message, Format: string(d.Format), QuotaHeaders: string(d.QuotaHeaders)}
+	}
 	if out.Algorithm == "" {
 		out.Algorithm = policy.TokenBucket
 	}

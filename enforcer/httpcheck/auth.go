@@ -8,11 +8,9 @@ import (
 	"net/netip"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/quotafields"
-	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/headers"
 )
 
 // proxyTimeout is assumed for forward auth, on top of a declared wait, because proxies do not send their timeout. The
@@ -89,24 +87,6 @@ func (s *scratch) describe(received *canonical.Received, r *http.Request) (err e
 	return nil
 }
 
-// writeAuth writes an empty 200, or a denial with the status that the proxy expects. A limit that
-// could not be checked gets that status too, because proxies fail open on 5xx.
-func writeAuth(w http.ResponseWriter, s *scratch) {
-	if s.ans.Outcome != request.Denied {
-		w.WriteHeader(http.StatusOK)
-		return
-	}
-	if s.ans.RefundRefused {
-		s.denial = http.StatusForbidden
-	} else if s.ans.Conflict != "" {
-		s.denial = conflictStatus(w, s.denial)
-	} else if s.denial != http.StatusTooManyRequests {
-		w.Header().Set("X-RateLimit-Status", "429")
-	}
-	s.body = quotafields.AppendProblem(s.body[:0], &s.ans, s.denial)
-	jsonhttp.WriteText(w, s.denial, jsonhttp.ProblemType, s.body)
-}
-
 // client returns the client's address from X-Forwarded-For. Each proxy appends the address that
 // called it. With n hops, the client's is the nth from the end. With 0 hops, it is the last one
 // that is not a trusted proxy. Without any address, client returns that of the peer.
@@ -172,6 +152,9 @@ func (f *fields) Get(name string) string {
 		return values[0]
 	}
 }
+
+// Conflicts implements request.Repeater.
+func (f *fields) Conflicts() []string { return headers.Conflicts(f.header) }
 
 // All implements request.Lister.
 func (f *fields) All() iter.Seq2[string, string] {

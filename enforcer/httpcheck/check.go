@@ -54,7 +54,7 @@ func writeAnswer(w http.ResponseWriter, s *scratch, extend func(body []byte) []b
 	code, mediaType := http.StatusOK, jsonhttp.Type
 	if s.ans.Outcome == request.Denied {
 		code, mediaType = s.status(&s.ans), jsonhttp.ProblemType
-		s.body = quotafields.AppendProblem(s.body[:0], &s.ans, code)
+		s.body = appendOnDeny(quotafields.AppendProblem(s.body[:0], &s.ans, code), &s.ans, code)
 	} else {
 		s.body = quotafields.AppendAnswer(s.body[:0], &s.ans)
 	}

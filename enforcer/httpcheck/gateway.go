@@ -43,10 +43,10 @@ func writeRoute(w http.ResponseWriter, s *scratch) {
 		header["X-Forwarded-Host"] = []string{s.headers.host}
 		writeAuth(w, s)
 	case quotafields.IsGRPC(s.headers.Get("content-type")): // the proxy would admit a request with the status 200
-		code := quotafields.GRPCCode(s.status(&s.ans))
+		code := quotafields.GRPCCode(quotafields.ClientStatus(&s.ans, s.status(&s.ans)))
 		header.Set("Content-Type", "application/grpc")
 		header.Set("Grpc-Status", strconv.Itoa(int(code)))
-		header.Set("Grpc-Message", url.PathEscape(string(quotafields.AppendProblem(nil, &s.ans, s.denial))))
+		header.Set("Grpc-Message", url.PathEscape(string(quotafields.AppendDenial(nil, &s.ans, quotafields.ClientStatus(&s.ans, s.denial)))))
 		w.WriteHeader(s.denial)
 	default:
 		writeAuth(w, s)

@@ -64,6 +64,9 @@ type Finding struct {
 	Wait     *policy.Wait `json:"wait,omitempty"`
 	Priority string       `json:"priority,omitempty"`
 
+	// OnDeny is the field of the limit, or nil.
+	OnDeny *policy.OnDeny `json:"onDeny,omitempty"`
+
 	// Sharing is how the enforcers count together, or "" for Gossip. OnUnreachable is what an
 	// enforcer does while it cannot reach the owner of the count, with sharing Exact or inFlight.
 	Sharing       string `json:"sharing,omitempty"`

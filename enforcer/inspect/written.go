@@ -33,7 +33,7 @@ func (e *Explanation) addWritten(s *policy.Snapshot) {
 		}
 		for _, f := range byPolicy[Name{Namespace: p.Namespace, Policy: p.Name}] {
 			f.Targets = targets
-			if at := slices.IndexFunc(p.Limits, func(l policy.Limit) bool { return l.Name == f.Limit }); at >= 0 && f.Rate != nil {
+			if at := slices.IndexFunc(p.Limits, func(l policy.Limit) bool { return l.Name == f.Limit }); at >= 0 && (f.Rate != nil || f.Override != nil) {
 				f.addWritten(&p.Limits[at])
 			}
 		}
@@ -43,6 +43,9 @@ func (e *Explanation) addWritten(s *policy.Snapshot) {
 }
 
 func (f *Finding) addWritten(l *policy.Limit) {
+	if f.OnDeny = l.OnDeny; f.Rate == nil { // the override denies or admits all requests
+		return
+	}
 	rate := &l.Rate
 	if o := f.Override; o != nil && l.Overrides[o.Index].Rate != nil {
 		rate = l.Overrides[o.Index].Rate

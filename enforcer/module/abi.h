@@ -56,7 +56,7 @@ typedef struct {
   size_t denied, failed, estimated; // counters in Envoy's statistics
 } filter_config;
 
-enum { max_fields = 8, max_counted = 8 };
+enum { max_fields = 14, max_counted = 8 };
 
 // stream is what the module keeps for each request.
 typedef struct {
@@ -73,11 +73,12 @@ typedef struct {
 
   // The answer of the enforcer: fields for the client and, with a denial, the body.
   uint32_t status;
+  bool replaces_quota;     // the response must lose the quota headers of a provider
   size_t n;
-  field fields[max_fields];
+  field *fields;           // in room or in more
   text body;
   char *more;              // memory of an answer that is too long for room, or null
-  char room[640];          // keeps a stream below 1 kB, which glibc allocates quickly
+  char room[880];          // keeps a stream below 1 kB, which glibc allocates quickly
 } stream;
 
 // received is a request as Envoy has received it. Its memory is valid only during the call.

@@ -130,8 +130,13 @@ func (c *call) answer(d decision) (fields []quotafields.Field, body []byte) {
 		}
 		return fields, nil
 	}
-	c.body = quotafields.AppendProblem(c.body[:0], &c.Answer, c.Status())
-	return append(fields, quotafields.Field{Name: "Content-Type", Value: jsonhttp.ProblemType}), c.body
+	c.body = quotafields.AppendDenial(c.body[:0], &c.Answer, c.Status())
+	return append(fields, quotafields.Field{Name: "Content-Type", Value: quotafields.ContentType(&c.Answer)}), c.body
+}
+
+// replacesQuota reports whether the response must lose the quota headers of a provider.
+func (c *call) replacesQuota() bool {
+	return quotafields.Replaces(&c.Answer) || c.before != nil && c.before.replacesQuota
 }
 
 // The answer to a request that cannot be decided, with onFailure: Deny, or that a limit has no room for.

@@ -202,6 +202,7 @@ func finish(c *call, p *enforcer.Inline, config *settings, d decision, s *C.stre
 	}
 	fields, body := c.answer(d)
 	write(s, c.Status(), fields, body)
+	s.replaces_quota = C.bool(c.replacesQuota())
 	if h := c.hold(p); h != nil {
 		s.held = C.uintptr_t(cgo.NewHandle(h))
 		s.reads_usage, s.rewrites = h.format != "", h.rewriter != nil
@@ -242,7 +243,8 @@ func recoverTo(result *C.int, config *settings, s *C.stream) {
 
 // write copies an answer into memory of C. Envoy converts the names of fields to lower case.
 func write(s *C.stream, status int, fields []quotafields.Field, body []byte) {
-	size := len(body)
+	table := len(fields) * C.sizeof_field // it comes before the texts
+	size := table + len(body)
 	for _, f := range fields {
 		size += len(f.Name) + len(f.Value)
 	}
@@ -252,16 +254,17 @@ func write(s *C.stream, status int, fields []quotafields.Field, body []byte) {
 		s.more = (*C.char)(C.malloc(C.size_t(size)))
 		room = unsafe.Slice((*byte)(unsafe.Pointer(s.more)), size)
 	}
+	s.fields, room = (*C.field)(unsafe.Pointer(unsafe.SliceData(room))), room[table:]
 	put := func(text string) C.text {
 		n := copy(room, text)
 		t := C.text{at: (*C.char)(unsafe.Pointer(unsafe.SliceData(room))), length: C.size_t(n)}
 		room = room[n:]
 		return t
 	}
-	s.status, s.n = C.uint32_t(status), 0
-	for _, f := range fields[:min(len(fields), len(s.fields))] {
-		s.fields[s.n] = C.field{name: put(f.Name), value: put(f.Value)}
-		s.n++
+	s.status, s.n = C.uint32_t(status), C.size_t(len(fields))
+	out := unsafe.Slice(s.fields, len(fields))
+	for i, f := range fields {
+		out[i] = C.field{name: put(f.Name), value: put(f.Value)}
 	}
 	s.body = put(unsafe.String(unsafe.SliceData(body), len(body)))
 }
@@ -293,11 +296,11 @@ func sluiceEnd(filter unsafe.Pointer, s *C.stream) C.bool {
 //export sluiceRedirect
 func sluiceRedirect(filter unsafe.Pointer, s *C.stream) {
 	defer guard.Recover()
-	r := &redirected{held: takeHeld(s)}
+	r := &redirected{held: takeHeld(s), replacesQuota: bool(s.replaces_quota)}
 	for _, id := range s.counted[:s.n_counted] {
 		r.counted = append(r.counted, uint32(id))
 	}
-	for _, f := range s.fields[:s.n] {
+	for _, f := range unsafe.Slice(s.fields, s.n) {
 		r.fields = append(r.fields, quotafields.Field{Name: strings.Clone(stringOf(f.name)), Value: strings.Clone(stringOf(f.value))})
 	}
 	C.set_request_header(filter, viewOf(redirectHeader(cgo.Handle(s.config.settings))), viewOf(redirects.park(r)))

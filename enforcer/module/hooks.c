@@ -67,6 +67,7 @@ HOOK(const void *, http_filter_new)(const void *config, void *filter) {
   stream *s = malloc(sizeof *s);
   if (!s) return NULL;
   s->config = config, s->waiting = 0, s->held = 0, s->n_counted = 0, s->n = 0, s->more = NULL;
+  s->fields = NULL, s->replaces_quota = false;
   s->responded = s->complete = s->reads_usage = s->rewrites = false;
   return s;
 }
@@ -90,10 +91,11 @@ static bool is_grpc(void *filter) {
          type.length >= grpc.length && !strncasecmp(type.at, grpc.at, grpc.length);
 }
 
-// grpc_status returns the code of gRPC for the HTTP status of a rejected request.
+// grpc_status returns the code of gRPC for the HTTP status of a rejected request, like quotafields.GRPCCode.
 static text grpc_status(uint32_t status) {
-  const text invalid_argument = TEXT("3"), resource_exhausted = TEXT("8"), unavailable = TEXT("14");
-  return status == 429 ? resource_exhausted : status == 400 ? invalid_argument : unavailable;
+  const text invalid_argument = TEXT("3"), permission_denied = TEXT("7"), resource_exhausted = TEXT("8"), unavailable = TEXT("14");
+  if (status == 400 || status == 413 || status == 415) return invalid_argument;
+  return status == 403 ? permission_denied : status == 503 ? unavailable : resource_exhausted;
 }
 
 // reject sends the answer as a local reply. Envoy gives a module's reply the gRPC status OK, unless
@@ -103,7 +105,7 @@ static void reject(void *filter, stream *s) {
   size_t n = s->n;
   memcpy(fields, s->fields, n * sizeof *fields);
   if (is_grpc(filter)) fields[n++] = (field){TEXT("grpc-status"), grpc_status(s->status)};
-  s->n = 0; // response_headers must not add the fields again
+  s->n = 0, s->replaces_quota = false; // response_headers must leave the fields as they are
   envoy_dynamic_module_callback_http_send_response(filter, s->status, fields, n, s->body, TEXT("sluice_denied"));
 }
 
@@ -168,6 +170,7 @@ static bool all_new(void *filter, const stream *s) {
 HOOK(int, http_filter_response_headers)(void *filter, stream *s, bool end) {
   s->responded = true, s->complete = end;
   if (s->reads_usage && s->held) sluiceBeginResponse(filter, s);
+  if (s->replaces_quota) sluiceDropProviderQuota(filter);
   bool add = s->n && all_new(filter, s);
   for (const field *f = s->fields; f < s->fields + s->n; f++) {
     if (add) envoy_dynamic_module_callback_http_add_header(filter, response_headers, f->name, f->value);

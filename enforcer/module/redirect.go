@@ -35,6 +35,8 @@ type redirected struct {
 	held    *held               // may be nil
 	fields  []quotafields.Field // for the client
 
+	replacesQuota bool
+
 	expiry *time.Timer
 }
 

@@ -146,7 +146,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	}
 	c.overrides(f, field, out, p, l)
 	c.markResponseCost(out)
-	markQuotas(out)
+	markQuotas(out, compileOnDeny(f, field, l.OnDeny))
 	if out.ReadsBody() {
 		c.snapshot.addBodyReader(out)
 	}

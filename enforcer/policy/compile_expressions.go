@@ -110,13 +110,13 @@ func (c *compiler) markResponseCost(out *CompiledLimit) {
 	}
 }
 
-// markQuotas notes in all quotas of a limit what its expressions read.
-func markQuotas(out *CompiledLimit) {
+// markQuotas notes in all quotas of a limit what its expressions read, and what its clients get.
+func markQuotas(out *CompiledLimit, onDeny *request.OnDeny) {
 	beyond := out.Reads.JWT || out.Reads.JSON || out.Reads.AfterResponse() || out.Quota.InFlight
-	out.Quota.BeyondForwardAuth, out.Quota.ReadsUsage = beyond, out.Reads.Usage
+	out.Quota.BeyondForwardAuth, out.Quota.ReadsUsage, out.Quota.OnDeny = beyond, out.Reads.Usage, onDeny
 	for _, o := range out.overrides.all {
 		if q := o.exception.Quota; q != nil { // nil in an invalid override
-			q.BeyondForwardAuth, q.ReadsUsage = beyond, out.Reads.Usage
+			q.BeyondForwardAuth, q.ReadsUsage, q.OnDeny = beyond, out.Reads.Usage, onDeny
 		}
 	}
 }

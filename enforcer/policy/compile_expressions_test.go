@@ -41,9 +41,9 @@ func TestACostFromTheResponse(t *testing.T) {
 
 func TestCostsFromTheResponseThatCannotWork(t *testing.T) {
 	for want, change := range map[string]func(*policy.Policy){
-		"remove charge":           func(p *policy.Policy) { p.Limits[0].Charge = policy.WhenAdmitted },
-		"instead of inFlight":     func(p *policy.Policy) { p.Limits[0].InFlight = &policy.InFlight{Requests: 1, Timeout: "1m"} },
-		"set spec.usage.format":   func(p *policy.Policy) { p.Targets = []policy.Target{{Kind: request.HTTPRoute, Name: "chat"}} },
+		"remove charge":                 func(p *policy.Policy) { p.Limits[0].Charge = policy.WhenAdmitted },
+		"instead of inFlight":           func(p *policy.Policy) { p.Limits[0].InFlight = &policy.InFlight{Requests: 1, Timeout: "1m"} },
+		"set spec.usage.format":         func(p *policy.Policy) { p.Targets = []policy.Target{{Kind: request.HTTPRoute, Name: "chat"}} },
 		"use Auto, OpenAI or Anthropic": func(p *policy.Policy) { p.Usage = "Gemini" },
 	} {
 		p := plain()

@@ -28,7 +28,7 @@ import (
 // targets, costs from the response, bans, and the other features that version.go lists for it.
 // Version 8 added Limit.Scope and Limit.KeyVisibility. No document has version 9: an enforcer reports it to
 // say that it knows inNetwork() and what HookVersion lists. Version 10 added Limit.Wait and Override.Priority.
-// Version 11 added the format Auto. Its readers also know request.json.
+// Version 11 added Limit.OnDeny and the format Auto. Its readers also know request.json.
 func NewestVersion() int { return 11 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
@@ -119,6 +119,8 @@ type Limit struct {
 
 	// KeyVisibility is Plain, or empty for Hash.
 	KeyVisibility string `json:"keyVisibility,omitempty"`
+
+	OnDeny *OnDeny `json:"onDeny,omitempty"`
 
 	Overrides []Override `json:"overrides,omitempty"`
 }

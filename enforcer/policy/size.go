@@ -38,7 +38,8 @@ const (
 	policyBytes   = 960 // with a domain of its own
 	limitBytes    = 704
 	overrideBytes = 320
-	meterBytes    = 864
+	meterBytes    = 880
+	onDenyBytes   = 128 // without its message
 	partBytes     = 96  // an expression of a limit, a pattern of an override, or an entry that a limit reads
 	requireBytes  = 448 // the maps of an index for one look-up
 	valueBytes    = 96  // a value in these maps
@@ -118,6 +119,9 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 // those that s includes already.
 func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost int64) {
 	s.Memory += limitBytes + partBytes*int64(len(l.Reads.Entries)) + int64(len(l.overrides.all))*(overrideBytes+partBytes*int64(len(l.Key)))
+	if l.Quota.OnDeny != nil {
+		s.Memory += onDenyBytes
+	}
 	s.Rates++
 	for _, at := range slices.Concat(l.overrides.patterns, l.overrides.networks) {
 		if e := l.overrides.all[at].exception; !e.Deny && !e.Unlimited {

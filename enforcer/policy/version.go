@@ -12,6 +12,7 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{modelsVersion, "onDeny", func(l *Limit) bool { return l.OnDeny != nil }},
 		{10, "wait", func(l *Limit) bool { return l.Wait != nil }},
 		{8, "scope: Global", func(l *Limit) bool { return l.Scope == ScopeGlobal }},
 		{8, "keyVisibility: Plain", func(l *Limit) bool { return l.KeyVisibility == KeyPlain }},

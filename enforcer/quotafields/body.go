@@ -2,7 +2,6 @@ package quotafields
 
 import (
 	"encoding/json"
-	"net/http"
 	"strconv"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -16,10 +15,14 @@ const (
 )
 
 // AppendProblem appends the JSON body of a denial to b, a problem of RFC 9457. Status is the
-// HTTP status that the client receives.
+// HTTP status that goes with it. It is for an application that asks about a request, so it ignores onDeny.
 func AppendProblem(b []byte, ans *request.Answer, status int) []byte {
-	if ans.Conflict != "" {
-		return appendConflict(b, ans, status)
+	return appendProblem(b, ans, status, view{})
+}
+
+func appendProblem(b []byte, ans *request.Answer, status int, show view) []byte {
+	if invalid(ans) {
+		return appendInvalid(b, ans, status, show)
 	}
 	head := quotaExceeded
 	if ans.Unavailable() {
@@ -28,14 +31,14 @@ func AppendProblem(b []byte, ans *request.Answer, status int) []byte {
 		head = refundRefused
 	}
 	b = strconv.AppendInt(append(b, head...), int64(status), 10)
-	b = appendDetail(append(b, `,"detail":"`...), ans)
-	b = appendViolated(append(b, '"'), ans.Applied)
-	return append(appendAnswer(append(b, ','), ans), '}')
+	b = appendDetail(append(b, `,"detail":"`...), ans, show)
+	b = appendViolated(append(b, '"'), ans.Applied, show)
+	return append(appendAnswer(append(b, ','), ans, show), '}')
 }
 
 // AppendAnswer appends the JSON body of an answer that is not a denial to b.
 func AppendAnswer(b []byte, ans *request.Answer) []byte {
-	return append(appendAnswer(append(b, '{'), ans), '}')
+	return append(appendAnswer(append(b, '{'), ans, view{}), '}')
 }
 
 // AppendLimits adds the verdict of each limit that applied to a body that AppendProblem or
@@ -52,27 +55,6 @@ func AppendLimits(b []byte, ans *request.Answer) []byte {
 		b = append(appendVerdict(append(b, '{'), &ans.Applied[i]), '}')
 	}
 	return append(b, "]}"...)
-}
-
-// appendDetail appends the explanation of a denial.
-func appendDetail(b []byte, ans *request.Answer) []byte {
-	v := &ans.Verdict
-	if v.Quota == nil {
-		b = append(b, "the rate limit"...)
-	} else {
-		b = appendName(append(b, "limit "...), v.Quota)
-	}
-	if ans.RefundRefused {
-		return append(b, refundAdvice...)
-	}
-	if v.Unavailable {
-		return appendWait(append(b, " cannot be checked now: retry after "...), WaitSeconds(v))
-	}
-	b = append(b, " has no room for this request"...)
-	if v.RetryAfter == limit.Forever {
-		return append(b, ", and never will have"...)
-	}
-	return appendWait(append(b, ": retry after "...), WaitSeconds(v))
 }
 
 // appendWait appends a time, rounded up to a convenient unit.
@@ -95,11 +77,11 @@ func appendWait(b []byte, seconds int64) []byte {
 
 // appendViolated appends the names of the limits that denied. A limit can deny several
 // descriptors of one call, and is listed once.
-func appendViolated(b []byte, applied []request.Verdict) []byte {
+func appendViolated(b []byte, applied []request.Verdict, show view) []byte {
 	before := `,"violated-policies":["`
 	for i := range applied {
 		q := applied[i].Quota
-		if !denies(applied[i:i+1], q) || denies(applied[:i], q) {
+		if !denies(applied[i:i+1], q) || denies(applied[:i], q) || !show.shows(q) {
 			continue
 		}
 		b = append(appendName(append(b, before...), q), '"')
@@ -123,9 +105,9 @@ func denies(verdicts []request.Verdict, q *request.Quota) bool {
 }
 
 // appendAnswer appends the members that all bodies have.
-func appendAnswer(b []byte, ans *request.Answer) []byte {
+func appendAnswer(b []byte, ans *request.Answer, show view) []byte {
 	b = append(append(append(b, `"outcome":"`...), ans.Outcome.String()...), '"')
-	if ans.Verdict.Quota == nil {
+	if !show.shows(ans.Verdict.Quota) {
 		return b
 	}
 	return appendVerdict(append(b, ','), &ans.Verdict)
@@ -168,18 +150,4 @@ func appendText(b []byte, s string) []byte {
 		}
 	}
 	return append(b, s...)
-}
-
-// Status returns the HTTP status of a denial: 429, 400 for conflicting headers, 403 for a refused refund, or 503 if a
-// limit could not be checked. Don't send 503 to a proxy that fails open, because it would admit the request.
-func Status(ans *request.Answer) int {
-	switch {
-	case ans.Unavailable():
-		return http.StatusServiceUnavailable
-	case ans.RefundRefused:
-		return http.StatusForbidden
-	case ans.Conflict != "":
-		return http.StatusBadRequest
-	}
-	return http.StatusTooManyRequests
 }

@@ -11,7 +11,7 @@ func GRPCCode(status int) uint32 {
 	switch status {
 	case http.StatusServiceUnavailable:
 		return unavailable
-	case http.StatusBadRequest:
+	case http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType:
 		return invalidArgument
 	case http.StatusForbidden:
 		return permissionDenied

@@ -1,6 +1,7 @@
 // Package quotafields writes the state of a quota for the client: as HTTP fields, and as the JSON
 // body of an answer. The fields are RateLimit and RateLimit-Policy of
-// draft-ietf-httpapi-ratelimit-headers-12, Retry-After of RFC 9110, and the older X-RateLimit-*.
+// draft-ietf-httpapi-ratelimit-headers-12, Retry-After of RFC 9110, and the older X-RateLimit-*. A limit
+// with onDeny can hide them, or add those of a provider of language models.
 package quotafields
 
 import (
@@ -42,8 +43,8 @@ const maxInteger = 999_999_999_999_999
 const neverWait = limit.Day
 
 // Of returns the fields for an answer. They describe the limit that decided it. If there is no
-// such limit, the client is unlimited, or the request has conflicting headers, Of returns no fields. If the limit could not be checked,
-// it returns only Retry-After. The result is valid until the next call.
+// such limit, the client is unlimited, or the request is invalid, Of returns no fields. If the limit could not be checked,
+// or is hidden and denies, it returns only Retry-After. A provider's format adds its own fields. The result is valid until the next call.
 func (w *Writer) Of(ans *request.Answer) []Field { return w.write(ans, false) }
 
 // Borrow is like Of, but allocates no memory. The next call also overwrites the bytes of the
@@ -53,11 +54,36 @@ func (w *Writer) Borrow(ans *request.Answer) []Field { return w.write(ans, true)
 func (w *Writer) write(ans *request.Answer, borrow bool) []Field {
 	v := &ans.Verdict
 	if v.Unavailable { // the state of the quota is unknown
-		wait, _ := RetryAfter(v)
-		w.fields = append(w.fields[:0], Field{"Retry-After", wait})
-		return w.fields
+		return w.onlyRetryAfter(v)
 	}
-	if v.Quota == nil || v.Quota.Requests == limit.MaxAmount || ans.Conflict != "" {
+	if v.Quota == nil || invalid(ans) {
+		return nil
+	}
+	var fields []Field
+	switch {
+	case !v.Quota.Hidden():
+		fields = w.standard(v, borrow)
+	case v.Denied:
+		fields = w.onlyRetryAfter(v)
+	default:
+		fields = w.standard(tightest(ans.Applied, func(*request.Quota) bool { return true }), borrow)
+	}
+	if format := formatOf(ans); format != request.FormatProblem {
+		fields = appendProvider(fields, ans, format)
+		w.fields = fields
+	}
+	return fields
+}
+
+func (w *Writer) onlyRetryAfter(v *request.Verdict) []Field {
+	wait, _ := RetryAfter(v)
+	w.fields = append(w.fields[:0], Field{"Retry-After", wait})
+	return w.fields
+}
+
+// standard returns the fields that describe a verdict, which may be nil.
+func (w *Writer) standard(v *request.Verdict, borrow bool) []Field {
+	if v == nil || v.Quota.Requests == limit.MaxAmount {
 		return nil
 	}
 	q := w.quotas.Of(v.Quota, describe)

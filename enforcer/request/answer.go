@@ -150,6 +150,9 @@ type Quota struct {
 	// is then the nominal length of the period.
 	Calendar string
 
+	// OnDeny is nil unless the limit has that field.
+	OnDeny *OnDeny
+
 	// InFlight means that Requests is a number of requests in flight, and Per the timeout after which
 	// one no longer counts.
 	InFlight bool

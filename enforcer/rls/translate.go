@@ -145,7 +145,7 @@ func (w *scratch) response() *rlsv3.RateLimitResponse {
 	if ans.Outcome == request.Denied {
 		out.OverallCode = rlsv3.RateLimitResponse_OVER_LIMIT
 		out.ResponseHeadersToAdd = headers(w.fields.Of(ans))
-		out.RawBody = quotafields.AppendProblem(make([]byte, 0, usualProblem), ans, http.StatusTooManyRequests)
+		out.RawBody = quotafields.AppendDenial(make([]byte, 0, usualProblem), ans, http.StatusTooManyRequests)
 	}
 	return out
 }
@@ -204,6 +204,7 @@ func (w *scratch) describe(v *request.Verdict, out *statusRoom) {
 		return
 	}
 	switch {
+	case v.Quota.Hidden(): // Envoy writes its own quota headers from a CurrentLimit
 	case v.Unavailable: // with a CurrentLimit, Envoy's headers would claim that no quota is left
 	case w.multiplies:
 		out.CurrentLimit = w.multiplied.Of(v.Quota, multipliedLimit) // shared by all answers, which only read it

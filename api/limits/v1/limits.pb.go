@@ -1021,11 +1021,17 @@ func (x *Rate) GetBurst() int64 {
 
 // HTTPAnswer is what a server tells its client.
 type HTTPAnswer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Fields        map[string]string      `protobuf:"bytes,1,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // RateLimit, Retry-After and others
-	Problem       []byte                 `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`                                                                         // body of a denial as application/problem+json: status 429, or 503 if unavailable
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Fields  map[string]string      `protobuf:"bytes,1,rep,name=fields,proto3" json:"fields,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // RateLimit, Retry-After and others
+	Problem []byte                 `protobuf:"bytes,2,opt,name=problem,proto3" json:"problem,omitempty"`                                                                         // body of a denial as application/problem+json: status 429, or 503 if unavailable
+	// These are set if the limit that denies has onDeny. They replace the status and the type above.
+	Status      int32  `protobuf:"varint,3,opt,name=status,proto3" json:"status,omitempty"`
+	ContentType string `protobuf:"bytes,4,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
+	Message     string `protobuf:"bytes,5,opt,name=message,proto3" json:"message,omitempty"` // the explanation in the body, for a client of gRPC
+	// The server removes its own response headers whose names begin like this, before it sets the fields. They are in lower case.
+	ReplacedPrefixes []string `protobuf:"bytes,6,rep,name=replaced_prefixes,json=replacedPrefixes,proto3" json:"replaced_prefixes,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *HTTPAnswer) Reset() {
@@ -1068,6 +1074,34 @@ func (x *HTTPAnswer) GetFields() map[string]string {
 func (x *HTTPAnswer) GetProblem() []byte {
 	if x != nil {
 		return x.Problem
+	}
+	return nil
+}
+
+func (x *HTTPAnswer) GetStatus() int32 {
+	if x != nil {
+		return x.Status
+	}
+	return 0
+}
+
+func (x *HTTPAnswer) GetContentType() string {
+	if x != nil {
+		return x.ContentType
+	}
+	return ""
+}
+
+func (x *HTTPAnswer) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *HTTPAnswer) GetReplacedPrefixes() []string {
+	if x != nil {
+		return x.ReplacedPrefixes
 	}
 	return nil
 }
@@ -2072,11 +2106,15 @@ const file_limits_v1_limits_proto_rawDesc = "" +
 	"\x04Rate\x12\x1a\n" +
 	"\brequests\x18\x01 \x01(\x03R\brequests\x12+\n" +
 	"\x03per\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03per\x12\x14\n" +
-	"\x05burst\x18\x03 \x01(\x03R\x05burst\"\xa3\x01\n" +
+	"\x05burst\x18\x03 \x01(\x03R\x05burst\"\xa5\x02\n" +
 	"\n" +
 	"HTTPAnswer\x12@\n" +
 	"\x06fields\x18\x01 \x03(\v2(.sluice.limits.v1.HTTPAnswer.FieldsEntryR\x06fields\x12\x18\n" +
-	"\aproblem\x18\x02 \x01(\fR\aproblem\x1a9\n" +
+	"\aproblem\x18\x02 \x01(\fR\aproblem\x12\x16\n" +
+	"\x06status\x18\x03 \x01(\x05R\x06status\x12!\n" +
+	"\fcontent_type\x18\x04 \x01(\tR\vcontentType\x12\x18\n" +
+	"\amessage\x18\x05 \x01(\tR\amessage\x12+\n" +
+	"\x11replaced_prefixes\x18\x06 \x03(\tR\x10replacedPrefixes\x1a9\n" +
 	"\vFieldsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"o\n" +

@@ -169,7 +169,7 @@ func (x *exchange) readHeaders(m *message) *extprocv3.ProcessingResponse {
 	if x.needs.Usage != "" {
 		x.usage = modelusage.New(x.needs.Usage, h.Get("content-type"), h.Get("content-encoding"))
 	}
-	r := reply(responseHeaders, &extprocv3.CommonResponse{HeaderMutation: setHeaders(x.w.fields.Borrow(&x.w.ans))})
+	r := reply(responseHeaders, &extprocv3.CommonResponse{HeaderMutation: x.w.setQuota(m.headers)})
 	if x.needs.Trailers && !quotafields.IsGRPC(h.Get("content-type")) {
 		// This response may have no trailers. Then only its body shows whether it is complete.
 		r.ModeOverride = x.mode(true)

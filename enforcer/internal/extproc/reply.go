@@ -5,9 +5,9 @@ import (
 	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 
-	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
 
 // reply returns the answer to a message. Changes may be nil. Envoy ignores them for trailers.
@@ -32,18 +32,32 @@ func reply(k kind, changes *extprocv3.CommonResponse) *extprocv3.ProcessingRespo
 
 // denial returns the message with which Envoy answers the client itself.
 func denial(ans *request.Answer, status int, fields []quotafields.Field, isGRPC bool) *extprocv3.ProcessingResponse {
+	status = quotafields.ClientStatus(ans, status)
 	r := &extprocv3.ImmediateResponse{
 		Status:  &typev3.HttpStatus{Code: typev3.StatusCode(status)},
-		Body:    quotafields.AppendProblem(nil, ans, status), // gRPC clients get it as the message of their status
+		Body:    quotafields.AppendDenial(nil, ans, status), // gRPC clients get it as the message of their status
 		Details: "sluice_denied",
 	}
 	if isGRPC { // Envoy would also add the status to the answers for other clients
 		r.GrpcStatus = &extprocv3.GrpcStatus{Status: quotafields.GRPCCode(status)}
 	} else {
-		fields = append(fields, quotafields.Field{Name: "Content-Type", Value: jsonhttp.ProblemType})
+		fields = append(fields, quotafields.Field{Name: "Content-Type", Value: quotafields.ContentType(ans)})
 	}
 	r.Headers = setHeaders(fields)
 	return &extprocv3.ProcessingResponse{Response: &extprocv3.ProcessingResponse_ImmediateResponse{ImmediateResponse: r}}
+}
+
+// setQuota returns the change that gives a response with the headers h the quota of an admitted request.
+func (w *scratch) setQuota(h canonical.Headers) *extprocv3.HeaderMutation {
+	m := setHeaders(w.fields.Borrow(&w.ans))
+	if quotafields.Replaces(&w.ans) {
+		for _, f := range h {
+			if quotafields.IsReplaced(f.Name) {
+				m.RemoveHeaders = append(m.RemoveHeaders, f.Name) // Envoy removes headers before it sets any
+			}
+		}
+	}
+	return m
 }
 
 // setHeaders returns the change that adds headers, or replaces those with the same names.

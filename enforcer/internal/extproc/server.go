@@ -114,6 +114,7 @@ func (s *Server) process(stream grpc.ServerStream) error {
 	began := time.Now()
 	open := s.options.Frontend.Open(&w.req, &w.ans)
 	s.options.Observe(w.ans.Outcome.String(), time.Since(began)-w.ans.Waited.Duration())
+	h.quotaHeaders = h.quotaHeaders || quotafields.Replaces(&w.ans)
 	if open != nil || h.quotaHeaders && w.ans.Outcome == request.Admitted {
 		return newExchange(stream, w, open, h.quotaHeaders).follow(s.stopping)
 	}

@@ -299,7 +299,8 @@ func (c *check) decision() *limitsv1.Decision {
 		d.Applied = c.applied()
 	}
 	// The problem also tells gRPC interceptors that a limit that cannot be checked should look like a used-up one.
-	if c.in.GetWithHttp() || c.ans.Unavailable() && c.status(&c.ans) == http.StatusTooManyRequests {
+	// They need the message of onDeny too.
+	if c.in.GetWithHttp() || c.ans.OnDeny() != nil || c.ans.Unavailable() && c.status(&c.ans) == http.StatusTooManyRequests {
 		d.Http = c.httpAnswer()
 	}
 	if v.Quota != nil {
@@ -337,7 +338,14 @@ func (c *check) httpAnswer() *limitsv1.HTTPAnswer {
 	}
 	if after, ok := quotafields.RetryAfter(&c.ans.Verdict); ok && c.ans.Outcome == request.Denied {
 		out.Fields["Retry-After"] = after
-		out.Problem = quotafields.AppendProblem(nil, &c.ans, c.status(&c.ans))
+		status := quotafields.ClientStatus(&c.ans, c.status(&c.ans))
+		out.Problem = quotafields.AppendDenial(nil, &c.ans, status)
+		if c.ans.OnDeny() != nil {
+			out.Status, out.ContentType, out.Message = int32(status), quotafields.ContentType(&c.ans), quotafields.Explanation(&c.ans)
+		}
+	}
+	if quotafields.Replaces(&c.ans) {
+		out.ReplacedPrefixes = quotafields.ReplacedPrefixes()
 	}
 	return out
 }

@@ -374,6 +374,48 @@ spec:
                       - message: a limit's name is made of lower case letters, digits
                           and '-', and begins and ends with a letter or digit
                         rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                    onDeny:
+                      description: |-
+                        OnDeny sets the status, the message and the format of a denial over HTTP,
+                        and can hide the quota from clients. It applies to all overrides too.
+                      properties:
+                        format:
+                          description: |-
+                            Format is Problem, OpenAI or Anthropic. The default is Problem, a body of
+                            RFC 9457.
+
+                            With OpenAI or Anthropic, a denial has the error body of that API, and tells
+                            its SDKs not to retry a long wait. Responses have that API's quota headers
+                            with the client's numbers, instead of those that the provider has sent.
+                          enum:
+                          - Problem
+                          - OpenAI
+                          - Anthropic
+                          type: string
+                        message:
+                          description: Message replaces the explanation in the body
+                            of a denial.
+                          maxLength: 256
+                          minLength: 1
+                          type: string
+                        quotaHeaders:
+                          description: |-
+                            QuotaHeaders is Show or Hide. The default is Show. With Hide, no header or
+                            body has the name or the numbers of this limit. Denials keep Retry-After.
+                          enum:
+                          - Show
+                          - Hide
+                          type: string
+                        status:
+                          description: |-
+                            Status is the HTTP status of a denial, such as 402. The default is 429.
+                            Forward auth sends 429 instead of a status from 500 up, because proxies
+                            admit the request after those.
+                          format: int32
+                          maximum: 599
+                          minimum: 400
+                          type: integer
+                      type: object
                     onUnreachable:
                       description: |-
                         OnUnreachable is what an enforcer does while it cannot reach the owner of a
@@ -808,7 +850,7 @@ spec:
                       ''FairShare'']'
                   - message: 'a limit needs either rate or inFlight: set one of them'
                     rule: has(self.rate) != has(self.inFlight)
-                  - message: 'inFlight goes with when, key, mode, wait, onUnreachable,
+                  - message: 'inFlight goes with when, key, mode, wait, onDeny, onUnreachable,
                       algorithm FairShare, and overrides without a rate: remove the
                       other fields'
                     rule: '!has(self.inFlight) || self.algorithm in [''TokenBucket'',
