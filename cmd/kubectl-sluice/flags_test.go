@@ -36,11 +36,12 @@ func TestParse(t *testing.T) {
 			})},
 		},
 		"a route with claims and cookies": {
-			args: []string{"try", "httproute/cart", "--gateway", "edge/public", "--claim", "sub=a=b", "-b", "x=1", "--cookie", "y=2", "-H", "cookie: z=3"},
+			args: []string{"try", "httproute/cart", "--gateway", "edge/public", "--claim", "sub=a=b", "--json", `{"n":1}`, "-b", "x=1", "--cookie", "y=2", "-H", "cookie: z=3"},
 			want: plugin.Try{Question: plugin.Question{Target: "httproute/cart", Gateway: "edge/public", Request: inspect.Request{Request: requestjson.Request{
-				Method: "GET", Path: "/", Headers: map[string]string{"Cookie": "x=1; y=2; z=3"}, JWT: map[string]any{"sub": "a=b"},
+				Method: "GET", Path: "/", Headers: map[string]string{"Cookie": "x=1; y=2; z=3"}, JWT: map[string]any{"sub": "a=b"}, JSON: []byte(`{"n":1}`),
 			}}}},
 		},
+		"a body that is no JSON":       {args: []string{"explain", "web", "--json", "model=small"}, wantErr: "write an object"},
 		"a claim without a value":      {args: []string{"explain", "web", "--claim", "sub"}, wantErr: "write name=value"},
 		"a cookie without a value":     {args: []string{"explain", "web", "-b", "jar.txt"}, wantErr: "write name=value"},
 		"the requests of a route":      {args: []string{"requests", "httproute/cart"}, want: plugin.Requests{Target: "httproute/cart", Limit: 20}},

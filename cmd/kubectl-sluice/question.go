@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/url"
 	"strings"
@@ -31,6 +32,7 @@ Usage:
 Examples:
   kubectl sluice explain storefront -n shop -X POST --path '/api/orders?page=2' -H 'X-Api-Key: alice'
   kubectl sluice explain httproute/cart -n shop --claim sub=alice
+  kubectl sluice explain models -n shop --json '{"model": "small"}'
   kubectl sluice explain httproute/cart/checkout -n shop --gateway edge/public --cookie session=4f2a
   kubectl sluice explain gateway/public -n edge --source 203.0.113.9
   kubectl sluice explain httproute/cart -f policies/
@@ -78,6 +80,7 @@ Examples:
 func readQuestion(set *pflag.FlagSet) func(args []string) (plugin.Question, error) {
 	var q plugin.Question
 	var cost int64
+	var body string
 	var headers, query, descriptors, claims, cookies []string
 	r := &q.Request
 	set.StringVar(&r.Domain, "domain", "", "`domain` of the request, instead of a policy's domain")
@@ -89,6 +92,7 @@ func readQuestion(set *pflag.FlagSet) func(args []string) (plugin.Question, erro
 	set.StringArrayVar(&query, "query", nil, "query `parameter`, as name=value; repeat it for several")
 	set.StringArrayVarP(&cookies, "cookie", "b", nil, "`cookie` of the request, as name=value; repeat it for several")
 	set.StringArrayVar(&claims, "claim", nil, "verified `claim` of the client's token, as name=value; repeat it for several, and add iss if the policy has spec.jwt")
+	set.StringVar(&body, "json", "", "`object` with the fields of the body that limits read; without it, a condition on request.json is true")
 	set.StringVar(&r.Source.Address, "source", "", "IP `address` of the client")
 	set.StringArrayVar(&descriptors, "descriptor", nil, "`entries` of a descriptor of Envoy's rate limit protocol, as name=value, separated by commas; repeat it for several descriptors")
 	set.Int64Var(&cost, "cost", 1, "number of `tokens` that the request takes; limits with their own cost ignore it")
@@ -101,6 +105,11 @@ func readQuestion(set *pflag.FlagSet) func(args []string) (plugin.Question, erro
 		}
 		if set.Changed("cost") {
 			r.Cost = &cost
+		}
+		if body != "" {
+			if r.JSON = json.RawMessage(body); !json.Valid(r.JSON) {
+				return q, fmt.Errorf(`--json %q: write an object such as '{"model": "small"}'`, body)
+			}
 		}
 		if err := identify(&r.Request, claims, cookies); err != nil {
 			return q, err
@@ -167,7 +176,7 @@ func describe(r *requestjson.Request, headers, query, descriptors []string) (err
 		}
 		r.Descriptors = append(r.Descriptors, requestjson.Descriptor{Entries: entries})
 	}
-	if len(r.Descriptors) > 0 && r.Method+r.Path+r.Host+r.Source.Address == "" && r.Query == nil && r.Headers == nil && r.JWT == nil {
+	if len(r.Descriptors) > 0 && r.Method+r.Path+r.Host+r.Source.Address == "" && r.Query == nil && r.Headers == nil && r.JWT == nil && r.JSON == nil {
 		return nil
 	}
 	r.Path = path

@@ -19,7 +19,7 @@ and some with unknown domains.
 Values that may identify a client are replaced by hashes: "#" and the first 8 digits of the
 value's SHA-256. This prints the hash of the client alice:
   printf %s alice | sha256sum | cut -c1-8
-Claims are never shown, and all cookies of a request have one hash.
+Claims and bodies are never shown, and all cookies of a request have one hash.
 
 Usage:
   kubectl sluice requests [DOMAIN] [flags]

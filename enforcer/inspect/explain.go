@@ -51,7 +51,7 @@ type Finding struct {
 	// AfterResponse means that CostFrom reads the response. Cost is then 0, because it is not known yet.
 	AfterResponse bool `json:"afterResponse,omitempty"`
 
-	// BeyondForwardAuth means that the limit needs verified claims, the response, or the end of the request.
+	// BeyondForwardAuth means that the limit needs verified claims, the body, the response, or the end of the request.
 	BeyondForwardAuth bool `json:"beyondForwardAuth,omitempty"`
 
 	// These are the fields of the limit and its rate with the same names.

@@ -20,7 +20,7 @@ type Unsupplied struct {
 	Policy    string `json:"policy"`
 	Limit     string `json:"limit"`
 
-	Value    string `json:"value"`    // jwt, route, route.rule, response, usage, or limit if it is skipped; or one of the constants
+	Value    string `json:"value"`    // jwt, request.json, route, route.rule, response, usage, or limit if it is skipped; or one of the constants
 	Frontend string `json:"frontend"` // as in the label frontend of metrics; empty with the constants
 
 	// Message describes the effect and the remedy to the author of the policy. It names the limit.

@@ -48,6 +48,9 @@ type Request struct {
 	// JWT has the claims of a token that the caller has verified. The caller is trusted for them, as for the headers.
 	JWT map[string]any `json:"jwt,omitempty"`
 
+	// JSON is an object with the fields of the body that limits read as request.json. Without it, the body is unknown.
+	JSON json.RawMessage `json:"json,omitempty"`
+
 	// Route is what expressions read as route. It does not select the policies: the domain does.
 	Route *Route `json:"route,omitempty"`
 
@@ -197,7 +200,8 @@ func (r *Request) fillHTTP(http *request.HTTP) error {
 		}
 		http.JWT = claims.OfPayload(payload)
 	}
-	return nil
+	http.JSON, err = bodyOf(r.JSON)
+	return err
 }
 
 // repeated are the headers of a request with Request.Conflicts.
@@ -229,7 +233,7 @@ func (p parameters) Len() int { return p.path.Len() }
 // describesHTTP reports whether the request has more than descriptors.
 func (r *Request) describesHTTP() bool {
 	return len(r.Descriptors) == 0 || r.Method+r.Path+r.Host+r.Source.Address != "" || r.Query != nil || r.Headers != nil || len(r.Conflicts) > 0 ||
-		r.JWT != nil || r.Route != nil
+		r.JWT != nil || r.JSON != nil || r.Route != nil
 }
 
 // All implements request.Lister.

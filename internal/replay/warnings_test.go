@@ -21,6 +21,7 @@ func TestWarnings(t *testing.T) {
 		inconclusive    bool
 	}{
 		{with(keyed("request.headers['x-api-key']")), timed, replay.MissingValue, "web/l reads request.headers['x-api-key'], which the log lacks. A missing value is empty, so all requests share one key.", true},
+		{with(keyed("request.json['model']")), timed, replay.MissingValue, "request.json['model'], which the log lacks", true},
 		{with(keyed("source.address", "jwt['sub']")), timed, replay.MissingValue, "jwt['sub'], which the log lacks. A missing value is empty, so different clients may share a key", true},
 		{with(keyed("request.cookies['id']")), timed, replay.MissingValue, "reads request.cookies['id'], which", true},
 		{with(when("request.host == 'a' && route.name == 'b'")), timed, replay.MissingValue, "request.host and route.name, which the log lacks. A missing value is empty, so the limit may apply to the wrong", true},

@@ -66,6 +66,7 @@ func TestAncestors(t *testing.T) {
 
 		"Traefik":                {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"route.name", "invalid("}}), "traefik: fine"},
 		"Traefik and a key":      {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"jwt['sub']"}}), "traefik: not accepted, Unsupported: limit second reads jwt.*"},
+		"Traefik and the body":   {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"request.json['model']"}}), "traefik: .*limit second reads request.json.*"},
 		"Traefik and when":       {onTraefik(v1alpha1.Limit{When: []v1alpha1.Expression{"jwt['plan'] == 'a'"}}), "traefik: .*limit second reads jwt.*"},
 		"Traefik and a response": {onTraefik(v1alpha1.Limit{Cost: new(v1alpha1.Expression("response.status"))}), "traefik: .*limit second reads response.*"},
 		"Traefik and usage":      {onTraefik(v1alpha1.Limit{Cost: new(v1alpha1.Expression("usage.total"))}), "traefik: .*limit second reads usage.*"},

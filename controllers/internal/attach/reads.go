@@ -87,6 +87,8 @@ func needsEnvoy(l *v1alpha1.Limit, reads expression.Reads) string {
 	switch {
 	case reads.JWT:
 		return "reads jwt, and Traefik sends no verified claims: read a header that your authentication sets"
+	case reads.JSON:
+		return "reads request.json, and Traefik sends no body: " + remedy
 	case reads.Response:
 		return "reads response, and Traefik does not report the response: " + remedy
 	case reads.Usage:

@@ -83,7 +83,7 @@ func (m *mismatches) add(now limit.Instant, domain *policy.Domain, req *request.
 	for i := range findings {
 		f := &findings[i]
 		// An override for a client is deliberate. Unsupplied has the values that the front end lacks.
-		if len(f.Key) == 0 || f.Charge.Quota != f.Limit.Quota || f.Limit.Reads.JWT && req.HTTP.JWT == nil || f.Limit.Reads.Route && req.HTTP.Route == nil {
+		if len(f.Key) == 0 || f.Charge.Quota != f.Limit.Quota || lacksValue(f.Limit.Reads, req.HTTP) {
 			continue
 		}
 		name := nameOf(f.Limit.Quota)
@@ -100,6 +100,11 @@ func (m *mismatches) add(now limit.Instant, domain *policy.Domain, req *request.
 		}
 	}
 	return begun
+}
+
+// lacksValue reports whether a limit that applies reads a value that the front end has not supplied.
+func lacksValue(reads expression.Reads, h *request.HTTP) bool {
+	return reads.JWT && h.JWT == nil || reads.JSON && h.JSON == nil || reads.Route && h.Route == nil
 }
 
 func (m *mismatches) pruneLocked(now limit.Instant) {

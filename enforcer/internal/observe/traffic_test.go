@@ -115,6 +115,7 @@ func TestValuesThatAFrontEndCannotSupply(t *testing.T) {
 		policies := []policy.Policy{
 			shopPolicy("claims", "jwt['sub']", ""), shopPolicy("routes", "route.name", ""), shopPolicy("plain", "request.path", ""),
 			shopPolicy("logins", "''", "response.status == 401 ? 1 : 0"), shopPolicy("tokens", "''", "usage.output"), shopPolicy("rules", "route.rule", ""),
+			shopPolicy("models", "request.json['model']", ""),
 		}
 		o := observed(t, policies...)
 		check := func(when string, want ...string) {
@@ -130,14 +131,14 @@ func TestValuesThatAFrontEndCannotSupply(t *testing.T) {
 		}
 		for _, p := range policies {
 			frontend(o, "http").Decide(&request.Request{Domain: p.Domain, Cost: 1, HTTP: &request.HTTP{}}, &request.Answer{})
-			complete := &request.Request{Domain: p.Domain, Cost: 1, HTTP: &request.HTTP{JWT: noClaims{}, Route: &request.Route{}}}
+			complete := &request.Request{Domain: p.Domain, Cost: 1, Body: request.BodyAbsent, HTTP: &request.HTTP{JWT: noClaims{}, Route: &request.Route{}}}
 			if x := frontend(o, "extproc").Open(complete, &request.Answer{}); x != nil {
 				x.End(nil)
 			}
 		}
 		frontend(o, "envoy").Decide(&request.Request{Domain: "rules", Cost: 1, HTTP: &request.HTTP{Route: &request.Route{Name: "cart"}}}, &request.Answer{})
 		check("after checks", "envoy rules route.rule: read request.path", "extproc tokens usage: set spec.usage.format", "http claims jwt: use ext_proc",
-			"http logins response: use ext_proc", "http routes route: use targetRefs,", "http rules route: use targetRefs,", "http tokens usage: use ext_proc")
+			"http logins response: use ext_proc", "http models request.json: use ext_proc", "http routes route: use targetRefs,", "http rules route: use targetRefs,", "http tokens usage: use ext_proc")
 
 		if _, err := frontend(o, "http").Reserve(&request.Request{Domain: "tokens", Cost: 1}, &request.Answer{}, time.Minute); err != nil {
 			t.Fatal(err)

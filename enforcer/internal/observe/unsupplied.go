@@ -19,6 +19,7 @@ const suppliedFor = 10 * limit.Minute
 // The values of report.Unsupplied.Value.
 const (
 	jwtValue      = "jwt"
+	jsonValue     = "request.json"
 	routeValue    = "route"
 	ruleValue     = "route.rule"
 	responseValue = "response"
@@ -69,6 +70,9 @@ func (s *supplies) add(now limit.Instant, frontend string, domain *policy.Domain
 		}
 		if l.Reads.JWT { // also if the limit did not apply, because its conditions may read the claims
 			note(l, jwtValue, req.HTTP != nil && req.HTTP.JWT != nil)
+		}
+		if l.Reads.JSON { // a front end that sees bodies may decide before it has one
+			note(l, jsonValue, req.Body != request.BodyUnseen || req.HTTP != nil && req.HTTP.JSON != nil)
 		}
 		if l.Reads.Route {
 			note(l, routeValue, hasRoute)
@@ -155,6 +159,8 @@ func stillLacks(l *policy.CompiledLimit, value string, e supply) bool {
 	switch value {
 	case jwtValue:
 		return l.Reads.JWT
+	case jsonValue:
+		return l.Reads.JSON
 	case skippedValue:
 		return l.Quota.BeyondForwardAuth
 	case routeValue:
@@ -175,7 +181,7 @@ func unsuppliedText(key supplyKey, e supply) string {
 	}[key.frontend]
 	switch {
 	case key.value == skippedValue:
-		return fmt.Sprintf("limit %s needs verified claims, the response or the end of the request, so it does not apply to routes that use forward auth: "+
+		return fmt.Sprintf("limit %s needs verified claims, the body, the response or the end of the request, so it does not apply to routes that use forward auth: "+
 			"use ext_proc or the Envoy module, or read a header that your authentication sets", e.limit)
 	case key.value == jwtValue && readsResponses(key.frontend):
 		return fmt.Sprintf("limit %s reads jwt, but its %s have had no verified claims, so all clients look alike: let Envoy verify tokens before it asks Sluice", e.limit, calls)
@@ -184,6 +190,9 @@ func unsuppliedText(key supplyKey, e supply) string {
 	case key.value == jwtValue:
 		return fmt.Sprintf("limit %s reads jwt, but its %s have no verified claims, so all clients look alike: "+
 			"use ext_proc or the Envoy module, or read a header that your authentication sets", e.limit, calls)
+	case key.value == jsonValue:
+		return fmt.Sprintf("limit %s reads request.json, but its %s have no body, so each field is empty and each condition on one is true: "+
+			"use ext_proc or the Envoy module, or send the fields as json in an HTTP check", e.limit, calls)
 	case key.value == routeValue:
 		return fmt.Sprintf("limit %s reads route, but its %s name no route, so all routes look alike: use targetRefs, or read request.host and request.path", e.limit, calls)
 	case e.noFormat:

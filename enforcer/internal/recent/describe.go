@@ -22,8 +22,8 @@ const (
 	maxHost   = 100
 )
 
-// describe copies what operators may see of a request and its answer. That includes no claims, and of cookies only
-// the hash of the header.
+// describe copies what operators may see of a request and its answer. That includes no claims and no fields of the body,
+// and of cookies only the hash of the header.
 func describe(req *request.Request, ans *request.Answer) *inspect.Seen {
 	seen := new(inspect.Seen)
 	seen.SetAnswer(ans, maxLimits)
