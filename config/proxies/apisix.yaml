@@ -15,7 +15,7 @@ routes:
     forward-auth:
       uri: http://sluice.sluice-system:8080/v1/auth/shop?headers=x-forwarded&hops=1
       request_headers: [X-Api-Key]  # each header that a policy reads; by default none is sent
-      client_headers: [Retry-After, RateLimit, RateLimit-Policy, Content-Type]  # for clients that get 429
+      client_headers: [Retry-After, RateLimit, RateLimit-Policy, Content-Type, X-Should-Retry, Retry-After-Ms]  # for clients that get 429
       timeout: 250                  # milliseconds
       allow_degradation: true       # fail open; false: clients get status_on_error
       status_on_error: 503

@@ -19,10 +19,23 @@ data:
     auth_request_set $sluice_retry_after $upstream_http_retry_after;
     auth_request_set $sluice_ratelimit $upstream_http_ratelimit;
     auth_request_set $sluice_policy $upstream_http_ratelimit_policy;
+    auth_request_set $sluice_denial $upstream_http_x_ratelimit_denial;
+    auth_request_set $sluice_should_retry $upstream_http_x_should_retry;
+    auth_request_set $sluice_retry_after_ms $upstream_http_retry_after_ms;
     add_header RateLimit $sluice_ratelimit always;
   server-snippet: |
     error_page 403 = @sluice_limited;
     location @sluice_limited {
+      # For limits with onDeny. return takes no variable as its status, so add a line for each other one.
+      types {}
+      default_type application/json;
+      if ($sluice_denial ~ "^400 (?<sluice_body>.+)") { return 400 $sluice_body; }
+      if ($sluice_denial ~ "^402 (?<sluice_body>.+)") { return 402 $sluice_body; }
+      if ($sluice_denial ~ "^403 (?<sluice_body>.+)") { return 403 $sluice_body; }
+      if ($sluice_denial ~ "^... (?<sluice_body>.+)") { return 429 $sluice_body; }
+      add_header X-Should-Retry $sluice_should_retry always;
+      add_header Retry-After-Ms $sluice_retry_after_ms always;
+
       if ($sluice_status = 400) { return 400; }   # a header that a limit reads has different values
       if ($sluice_status != 429) { return 403; }  # another reason than a limit
       add_header Retry-After $sluice_retry_after always;

@@ -200,9 +200,12 @@ paths:
             X-RateLimit-Status:
               description: The status that the proxy should send to its client.
               schema: {type: integer, enum: [400, 429]}
+            X-RateLimit-Denial:
+              description: The status and the body for the client, with a space between them, if the limit has onDeny.
+              schema: {type: string}
           content: *problem
         "429":
-          description: A limit denies the request, or cannot be checked. Proxies would admit the request after a 503.
+          description: A limit denies the request, or cannot be checked. Proxies would admit the request after a 503. With onDeny, a limit can choose another status below 500, and another body.
           headers: {<<: *quota, Retry-After: *retryAfter}
           content: *problem
         "503": *unavailable
@@ -227,7 +230,7 @@ paths:
       description: |
         It works like /v1/auth/{domain}, with the policies that target the Gateway or the route. The manager writes
         this address into the Middleware of a Traefik route. With /RULE after the name, the policies of that rule apply too.
-        Limits that need claims, the response or a slot are left out. A denial of a gRPC call has `grpc-status`.
+        Limits that need claims, the body, the response or a slot are left out. A denial of a gRPC call has `grpc-status`.
       parameters:
       - {name: kind, in: path, required: true, description: The kind of the route., schema: {type: string, enum: [httproute, grpcroute]}}
       - {name: namespace, in: path, required: true, description: The namespace of the route., schema: {type: string}, example: shop}
@@ -369,6 +372,7 @@ components:
         headers: {type: object, additionalProperties: {type: string}, description: Names may have any case. Different values for one header get 400.}
         source: {$ref: "#/components/schemas/Source"}
         jwt: {type: object, additionalProperties: true, description: "The claims of a token that the caller has verified. Expressions read them as jwt['NAME']."}
+        json: {type: object, additionalProperties: true, description: "The fields of the request's body that expressions read as request.json['NAME']. Without it, a condition that reads one is true."}
         route: {$ref: "#/components/schemas/Route"}
         descriptors: {type: array, maxItems: 1024, items: {$ref: "#/components/schemas/Descriptor"}}
         cost:
@@ -507,6 +511,15 @@ components:
         status: {type: integer}
         detail: {type: string, description: An explanation for people.}
         violated-policies: {type: array, items: {type: string}, description: "The limits that are used up, as POLICY/LIMIT."}
+        onDeny: {$ref: "#/components/schemas/OnDeny"}
+    OnDeny:
+      type: object
+      description: The answer for your own client. A check or a reservation has it if the limit that denies has onDeny.
+      required: [status, contentType, body]
+      properties:
+        status: {type: integer}
+        contentType: {type: string}
+        body: {type: object, additionalProperties: true}
     Balances:
       type: object
       required: [limits]

@@ -19,7 +19,7 @@ func tableRoutes() []object {
 // checkTable checks the module's column in the table of front ends.
 func (g *guests) checkTable() error {
 	address := g.envoys[0].traffic
-	f := &frontends.Frontend{Application: g.table, Call: frontends.CallHTTP(address), CallGRPC: frontends.CallUnary(address)}
+	f := &frontends.Frontend{Application: g.table, Address: address, Call: frontends.CallHTTP(address), CallGRPC: frontends.CallUnary(address)}
 	var errs []error
 	for behaviour, err := range f.Check(g.Context, frontends.Module) {
 		if err != nil {

@@ -35,6 +35,8 @@ var facts = []fact{
 	{"another spelling of a path counts too", spellings},
 	{"429 has Retry-After, RateLimit, -Policy", fieldsOfDenial},
 	{factProblem, bodyOfDenial},
+	{factOnDeny, onDeny},
+	{"onDeny with 503 still denies", onDenyNeverAdmits},
 	{factQuotaOn200, fieldsOfSuccess},
 	{"path and query arrive unchanged", unchanged},
 	{"a 403 of the application stays one", forbidden},

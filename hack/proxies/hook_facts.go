@@ -166,7 +166,7 @@ func (g *gateway) checkTrailers() error {
 }
 
 func (g *gateway) checkTable() error {
-	f := &frontends.Frontend{Application: g.app.table, Call: frontends.CallHTTP(g.exact), CallGRPC: frontends.CallUnary(g.exact)}
+	f := &frontends.Frontend{Application: g.app.table, Address: g.exact, Call: frontends.CallHTTP(g.exact), CallGRPC: frontends.CallUnary(g.exact)}
 	var errs []error
 	for behaviour, err := range f.Check(g.Context, frontends.ExtProc) {
 		if err != nil {

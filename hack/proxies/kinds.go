@@ -89,6 +89,7 @@ var proxies = []proxy{
 		lacks: map[string]string{
 			factQuotaOn200: "Envoy's filter has fields of its own: enable_x_ratelimit_headers",
 			factRepeated:   "Envoy's filter sends one value",
+			factOnDeny:     "Envoy's filter sets the status itself: rate_limited_status",
 		},
 	},
 	{

@@ -39,3 +39,13 @@ spec:
     when: ["request.path == '/rare'"]
     rate: {requests: 1, per: 50s}
     wait: {upTo: 60s}
+  - name: paid
+    when: ["request.path.startsWith('/paid/')"]
+    key: ["request.path"]
+    rate: {requests: 1, per: 1h}
+    onDeny: {status: 402, message: "Pay $5 for <more>, s'il vous plaît.", format: OpenAI}
+  - name: overloaded
+    when: ["request.path.startsWith('/overloaded/')"]
+    key: ["request.path"]
+    rate: {requests: 1, per: 1h}
+    onDeny: {status: 503}

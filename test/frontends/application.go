@@ -63,6 +63,7 @@ func (a *Application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.grpc.ServeHTTP(w, r)
 		return
 	}
+	setProviderQuota(w.Header())
 	a.do(r.Context(), r.Header.Get(workHeader))
 }
 

@@ -69,7 +69,7 @@ func overHTTP(t *testing.T, h http.Handler) *frontends.Frontend {
 		t.Fatal(err)
 	}
 	t.Cleanup(stop)
-	return &frontends.Frontend{Call: frontends.CallHTTP(address), CallGRPC: frontends.CallUnary(address)}
+	return &frontends.Frontend{Address: address, Call: frontends.CallHTTP(address), CallGRPC: frontends.CallUnary(address)}
 }
 
 func overGRPC(t *testing.T, server *grpc.Server) *frontends.Frontend {

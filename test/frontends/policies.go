@@ -28,6 +28,8 @@ const (
 	statusPath  = PathPrefix + "Status"
 	addressPath = PathPrefix + "Address"
 	slotPath    = PathPrefix + "Slot"
+	modelPath   = PathPrefix + "Model"
+	hiddenPath  = PathPrefix + "Hidden"
 	streamPath  = PathPrefix + "Stream"
 
 	// streamTime is longer than the timeout of the limit stream, and than the 5 s for which the Go client gets a slot.
@@ -53,6 +55,12 @@ spec:
     cost: "response.status == 200 ? 0 : 1"
   - {name: slot, when: ["request.path.endsWith('/Slot')"], key: ["request.headers['x-user']"], inFlight: {requests: 1, timeout: 1h}}
   - {name: stream, when: ["request.path.endsWith('/Stream')"], key: ["request.headers['x-user']"], inFlight: {requests: 1, timeout: 3s}}
+  - {name: model, when: ["request.path.endsWith('/Model')"], key: ["request.headers['x-user']"], rate: {requests: 1, per: 24h}, onDeny: {status: 402, format: OpenAI}}
+  - name: hidden
+    when: ["request.path.endsWith('/Hidden')"]
+    key: ["request.headers['x-user']"]
+    rate: {requests: 1, per: 24h}
+    onDeny: {status: 451, message: Not today., format: Anthropic, quotaHeaders: Hide}
 ---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy

@@ -66,11 +66,18 @@ var table = []row{
 	{"a stream keeps its slot beyond `inFlight.timeout`", (*trial).longStream, [columns]string{
 		"no: Envoy cannot renew it", yes, "no: it takes no slot", "yes, with `/v1/renew`", yes, yes, yes,
 	}},
+	{"[`onDeny`](policies.md#the-answer-to-a-denial) sets the status", (*trial).onDenyStatus, [columns]string{
+		"no: Envoy's `rate_limited_status` does", yes, "yes, below 500", "the caller sends the one in `onDeny`", yes, yes, "it selects the gRPC code",
+	}},
+	{"a provider's format replaces the provider's quota headers", (*trial).providerQuota, [columns]string{
+		"no: only denials have them", yes, "the proxy decides", "the caller decides", yes, yes, "no: they send no headers",
+	}},
 }
 
 // Frontend is a running front end with Policies, in front of an Application.
 type Frontend struct {
 	Application *Application
+	Address     string // only for front ends that answer HTTP callers themselves
 	Call        Caller
 	CallGRPC    Caller // only for front ends that answer gRPC callers themselves
 }

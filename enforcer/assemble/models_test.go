@@ -1,0 +1,41 @@
+package assemble
+
+import (
+	"strings"
+	"testing"
+
+	"k8s.io/utils/ptr"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+func TestPartsOfVersion11NeedNewEnforcers(t *testing.T) {
+	for part, change := range map[string]func(*v1alpha1.RateLimitPolicySpec){
+		"onDeny": func(s *v1alpha1.RateLimitPolicySpec) { s.Limits[0].OnDeny = &v1alpha1.OnDeny{} },
+		"request.json": func(s *v1alpha1.RateLimitPolicySpec) {
+			s.Limits[0].Key = []v1alpha1.Expression{"request.json['model']"}
+		},
+		"spec.usage.format: Auto": func(s *v1alpha1.RateLimitPolicySpec) {
+			s.Usage = &v1alpha1.UsageSource{Format: v1alpha1.UsageFormatAuto}
+		},
+	} {
+		p := resource("shop/p", 1, 0, "", good)
+		change(&p.Spec)
+		if _, o := only(Input{Oldest: Reader{MaxVersion: 11}}, p); !o.Accepted() {
+			t.Errorf("%s with new enforcers: %+v", part, o)
+		}
+		if _, o := only(Input{Oldest: Reader{MaxVersion: 10}}, p); o.Reason != v1alpha1.ReasonEnforcersTooOld || !strings.HasPrefix(o.Message, part+" needs") {
+			t.Errorf("%s with old enforcers: %+v", part, o)
+		}
+	}
+}
+
+func TestTheDocumentHasOnDeny(t *testing.T) {
+	p := resource("shop/p", 1, 0, "", good)
+	p.Spec.Limits[0].OnDeny = &v1alpha1.OnDeny{Status: ptr.To[int32](402), Message: "Pay.", Format: v1alpha1.ErrorFormatOpenAI, QuotaHeaders: v1alpha1.QuotaHeadersHide}
+	d, _ := only(Input{Oldest: Reader{MaxVersion: 11}}, p)
+	if got := d.Policies[0].Limits[0].OnDeny; *got != (policy.OnDeny{Status: 402, Message: "Pay.", Format: policy.OpenAI, QuotaHeaders: policy.QuotaHide}) {
+		t.Errorf("the document has %+v", got)
+	}
+}
