@@ -49,6 +49,9 @@ type Reservation struct {
 	// Turn is as for DecideInTurn. While the request waits, Reserve may change Hold.
 	Turn *waiting.Turn
 
+	// Stage is nil unless the caller sees bodies.
+	Stage *Stage
+
 	tickets []record.Ticket
 	parts   []hold.Part // the other charges that a settlement replaces; nil before the decision
 	final   []hold.Part // the other charges
@@ -189,7 +192,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	defer s.endReservation()
 	s.beginReservation(req, r)
 	var plans []holdPlan
-	if e.match(req, ans, s) {
+	if e.match(req, ans, s) && (r.Stage == nil || r.Stage.selectMatches(s)) {
 		plans, waits = e.decideMatches(now, s, req, ans, r, w)
 	} else {
 		s.matched, s.slots = s.matched[:0], s.slots[:0] // they may be from an earlier request
@@ -202,6 +205,9 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 			r.Hold.Lo = askNumber(hold.Take, r.Hold)
 		}
 		return true, nil
+	}
+	if r.Stage != nil && r.Stage.second {
+		e.endSecond(r.Stage, s, ans)
 	}
 	if ans.Outcome == request.Denied {
 		e.dropHolds(now, s, plans)
@@ -227,8 +233,8 @@ func (s *scratch) endReservation() {
 // decideMatches is decideHold for a request to which limits apply.
 func (e *Engine) decideMatches(now limit.Instant, s *scratch, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (plans []holdPlan, waits bool) {
 	ans.AwaitsResponse = !r.SlotsOnly || r.AwaitsResponse
-	estimates := ans.AwaitsResponse && e.estimateResponseCosts(now, s)
-	if r.SlotsOnly && !estimates && !s.takesSlots() {
+	estimates := ans.AwaitsResponse && e.estimateResponseCosts(now, s, req, r.Stage)
+	if r.SlotsOnly && !estimates && !s.takesSlots() && !r.Stage.defers() {
 		s.slots = s.slots[:0]
 		return nil, !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) && e.decideAll(now, s, ans, w)
 	}
@@ -284,7 +290,7 @@ func (e *Engine) undoReservation(now limit.Instant, parts []hold.Part, h hold.Ha
 }
 
 // RefundFinal refunds the charges of a granted reservation that no settlement changes. Call it once, if the
-// hold will never reach its caller.
+// hold will never reach its caller, or if the second reservation of its request is denied.
 func (e *Engine) RefundFinal(now limit.Instant, r *Reservation) {
 	e.undoReservation(now, r.final, hold.Handle{})
 }

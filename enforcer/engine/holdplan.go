@@ -76,7 +76,7 @@ func (e *Engine) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 // noteCharges notes in a reservation what its admitted request has taken.
 func (e *Engine) noteCharges(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan) {
 	r.parts, r.limit = []hold.Part{}, s.firstLimit()
-	undoable := s.reserves() || slices.ContainsFunc(plans, func(p holdPlan) bool { return p.response })
+	undoable := s.reserves() || r.Stage.defers() || slices.ContainsFunc(plans, func(p holdPlan) bool { return p.response })
 	for i, p := range plans {
 		m, result := &s.matched[i], &s.results[i]
 		switch {
@@ -92,6 +92,7 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, r *Reservation, plan
 			r.noteResponseHold(s, m, nil)
 		case p.replaced:
 			r.parts = append(r.parts, s.partOf(m))
+		case r.Stage.defers() && (m.Quota.Shadow || !m.ResponseCost && s.meterOf(m).Params.ChargesAlways()): // counts after a denial too
 		case undoable:
 			r.final = append(r.final, s.partOf(m))
 		}

@@ -39,7 +39,7 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 	}
 	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.rules.Load().records(rule.Limit, 0) {
 		e.store.TallyCall(ref, true, cost-t.Estimate(), false)
-		if cost > 0 {
+		if cost > 0 && cost != t.Estimate() { // an estimate that stays says nothing about real costs
 			e.costs.observe(rule.Limit, cost)
 		}
 	}

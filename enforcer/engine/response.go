@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // A response cost is a cost expression that reads the response. A check cannot know it, so it only asks whether a token
@@ -31,7 +32,7 @@ type ResponseHold struct {
 	// IsTicket means that the hold is among Reservation.Tickets.
 	IsTicket bool
 
-	part hold.Part // zero for a ticket
+	part hold.Part // zero in a hold from a handle
 }
 
 // ReadsRequest reports whether the cost reads the request too.
@@ -59,16 +60,30 @@ func awaitsResponse(m *match.Charge) bool { return m.Awaited && !m.Deny && !m.Un
 
 // estimateResponseCosts gives each match that awaits the response its estimate, and reports whether there is one.
 //
-// The estimate is the average of the limit, but at most what the client has left. So one token is enough to be admitted.
-func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch) (estimates bool) {
+// The estimate is at most what the client has left. So one token is enough to be admitted.
+func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request, st *Stage) (estimates bool) {
 	for i := range s.matched {
 		if m := &s.matched[i]; awaitsResponse(m) {
-			if estimates, m.Cost = true, e.costs.of(m.Limit); m.Cost > 1 {
+			if estimates, m.Cost = true, e.estimate(s, m, req, st); m.Cost > 1 {
 				m.Cost = min(m.Cost, max(1, e.tokensLeft(now, s.rules, m)))
 			}
 		}
 	}
 	return estimates
+}
+
+// estimate returns the cost of the expected usage, or else the average of the limit. It is at least 1.
+func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request, st *Stage) limit.Amount {
+	h := ResponseHold{Limit: s.rules.snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
+	expected := st.expectedResponse(h.Limit)
+	if expected == nil {
+		return e.costs.of(m.Limit)
+	}
+	cost, err := h.evaluate(req, expected)
+	if err != nil { // it may need a header of the response
+		cost = limit.Amount(expected.Usage.Total())
+	}
+	return max(1, cost)
 }
 
 // tokensLeft returns what the client of a match has left, as far as this node knows. If the owner of an Exact counter
@@ -131,11 +146,11 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 // noteResponseHold notes the hold of a match with a response cost. Ticket is nil if the limit has no records.
 func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *record.Ticket) {
 	at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
-	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: s.domain.Limits[at], Descriptor: m.Descriptor}
+	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: s.domain.Limits[at], Descriptor: m.Descriptor, part: s.partOf(m)}
 	if ticket != nil {
 		h.ID, h.IsTicket = hold.ID(ticket.ID()), true
 	} else {
-		h.ID, h.part = hold.ID{Hi: r.Hold.Hi + 1 + uint64(len(r.responses)), Lo: r.Hold.Lo}, s.partOf(m)
+		h.ID = hold.ID{Hi: r.Hold.Hi + 1 + uint64(len(r.responses)), Lo: r.Hold.Lo}
 	}
 	r.responses = append(r.responses, h)
 }

@@ -11,7 +11,9 @@ import (
 // minErrorStatus is the lowest HTTP status that is no success.
 const minErrorStatus = 300
 
-// EstimateReason says why a response cost is at least its estimate.
+const statusOK = 200
+
+// EstimateReason says why a response cost is an estimate.
 type EstimateReason uint8
 
 // The reasons.
@@ -32,14 +34,24 @@ func (r EstimateReason) String() string {
 }
 
 // ResponseCost returns the cost with which to settle a hold. The response is nil if it is unknown. The request may be nil
-// unless h.ReadsRequest. If the real cost is unknown, the result is at least the estimate, so that aborting is never free.
+// unless h.ReadsRequest. If the real cost is unknown, the result is at least the reserved estimate, so that aborting is
+// never free. A front end that has seen both bodies has a better estimate, which may be lower.
 func (e *Engine) ResponseCost(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
 	cost, reason := h.cost(req, resp)
-	if reason != costIsKnown {
-		cost = max(cost, h.Estimate)
-		e.costs.countEstimate(h.LimitID, reason)
+	if reason == costIsKnown {
+		return cost
 	}
-	return cost
+	e.costs.countEstimate(h.LimitID, reason)
+	if resp != nil && resp.Usage.Estimated && h.Limit.Needs.Usage != "" && (req != nil || !h.ReadsRequest()) {
+		served := *resp
+		if served.Status == 0 || served.Aborted && served.Status >= minErrorStatus { // the status is unknown, or that of the proxy
+			served.Status = statusOK
+		}
+		if estimate, err := h.evaluate(req, &served); err == nil {
+			return max(1, estimate)
+		}
+	}
+	return max(cost, h.Estimate)
 }
 
 // cost returns what the response shows of the cost, and why the real cost may be higher.
@@ -51,9 +63,9 @@ func (h *ResponseHold) cost(req *request.Request, resp *request.Response) (limit
 	if resp.Aborted {
 		unfinished = Aborted
 	}
-	rejected := resp.Status >= minErrorStatus && !resp.Usage.Seen && !resp.Aborted // so a model has done no work
+	idle := !resp.Usage.Seen && (resp.Usage.Final || resp.Status >= minErrorStatus && !resp.Aborted) // a model has done no work
 	switch {
-	case resp.NeverSent && (resp.Status == 0 || !reads.Response), rejected && !reads.Response:
+	case resp.NeverSent && (resp.Status == 0 || !reads.Response), idle && !reads.Response:
 		return 0, costIsKnown
 	case resp.Status == 0 && reads.Response:
 		return 0, unfinished
@@ -62,7 +74,7 @@ func (h *ResponseHold) cost(req *request.Request, resp *request.Response) (limit
 	switch {
 	case resp.NeverSent:
 		return cost, costIsKnown
-	case resp.Aborted && h.Limit.Needs.Trailers && resp.Trailers == nil, reads.Usage && !resp.Usage.Final && !rejected:
+	case resp.Aborted && h.Limit.Needs.Trailers && resp.Trailers == nil, reads.Usage && !resp.Usage.Final && !idle:
 		return cost, unfinished
 	case err != nil:
 		return 0, Failed

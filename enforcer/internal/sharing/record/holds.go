@@ -92,6 +92,36 @@ func newTicket(key limit.Key, c *row, h *hold, reservedAt limit.Instant) *Ticket
 	}}
 }
 
+// Defer charges an estimate that any node can later replace, if it knows the name. It returns false if the name is in use.
+//
+// The estimate is an expired hold that stays charged, in a cell whose writer is the name. So other nodes treat it like
+// the hold of a process that has died.
+func (n *Node) Defer(now limit.Instant, key limit.Key, rule *Rule, name uint64, estimate limit.Amount) bool {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r := n.use(now, sh, key, rule)
+	if slices.ContainsFunc(r.rows, func(c row) bool { return c.writer == name }) {
+		return false
+	}
+	sh.since = max(now, r.rows.coveredUntil(), limit.Instant(n.cellsFrom.Load()), sh.since+1, imported+1)
+	c := row{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: name, at: now, version: 1}
+	c.details = &details{holds: []hold{{c.version, true, min(estimate, rule.maxEstimate()), now}}}
+	return n.merge(now, sh, r, rows{c}, self)
+}
+
+// Deferred returns the ticket for an estimate of Defer, or nil if this node does not have it.
+func (n *Node) Deferred(key limit.Key, name uint64) (t *Ticket) {
+	n.with(key, func(_ *shard, r *record) {
+		for i := range r.rows {
+			if c := &r.rows[i]; c.kind == cell && c.writer == name && len(c.openHolds()) > 0 {
+				t = newTicket(key, c, &c.holds[0], c.at)
+			}
+		}
+	})
+	return t
+}
+
 // Release replaces a hold by a cost, if its ticket has never left this process. It does nothing without a ticket.
 func (n *Node) Release(now limit.Instant, h *Hold, cost limit.Amount) {
 	if h == nil || h.Ticket == nil {

@@ -1,0 +1,93 @@
+package engine
+
+import (
+	"hash/fnv"
+
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// This file has the costs that a hold cannot settle: those of the many responses on a WebSocket, and those of a response
+// in the background, which a later request reads. The holds must come from a Reservation of this node.
+
+// ChargeResponse charges the cost of one more response to the counter of a hold, which stays open.
+func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request.Request, resp *request.Response) {
+	part := hold.Part{Counter: h.part.Counter, Tokens: e.ResponseCost(h, req, resp)}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.correctLocked(now, hold.Correction{Part: part})
+	e.requestFlush()
+}
+
+// UsedUp reports whether the client of a hold has used its whole quota, as far as this node knows. Open holds do not
+// count if the limit has records.
+func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
+	rules, key := e.rules.Load(), h.part.Counter.Key
+	l := rules.snapshot.BodyReaders[h.LimitID]
+	if l == nil || l.Shadow() {
+		return false
+	}
+	m := match.Charge{Key: key, Meter: l.Meter}
+	for i := l.Meter; i < len(rules.snapshot.Meters) && rules.snapshot.Meters[i].Limit == l.ID; i++ {
+		if rules.snapshot.Meters[i].Variant == h.part.Counter.Variant {
+			m.Meter = i
+		}
+	}
+	rule := rules.recordRules[m.Meter]
+	if m.Quota = rules.snapshot.Meters[m.Meter].Quota; rule == nil {
+		return e.read(now, rules, m).Remaining == 0
+	}
+	e.records.Take(now, &record.Charge{Key: key, Rule: rule}) // asks the owner for the rows of other nodes
+	if ban := rules.bans[l.ID]; ban != nil && e.records.Banned(now, key, ban) > 0 {
+		return true
+	}
+	return e.records.Balance(now, key, rule).Used >= m.Quota.Burst
+}
+
+// Key returns the key of the hold's counter.
+func (h *ResponseHold) Key() limit.Key { return h.part.Counter.Key }
+
+// deferRule returns the rule for the deferred costs of a hold, or nil if it cannot have any. The request that reads a
+// response differs from the one that has created it, so a cost that reads the request keeps its estimate.
+func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
+	if h.Limit.Needs.Usage == "" || h.ReadsRequest() {
+		return nil
+	}
+	return e.RecordRule(h.LimitID, h.part.Counter.Variant)
+}
+
+// Defer charges an estimate for a response in the background, outside of the hold, so that any node can find it by the
+// ID of that response. If it returns true, settle the hold with 0.
+func (e *Engine) Defer(now limit.Instant, h *ResponseHold, id string, estimate limit.Amount) bool {
+	rule := e.deferRule(h)
+	if rule == nil || !e.records.Defer(now, h.Key(), rule, nameOf(id), estimate) {
+		return false
+	}
+	e.lease.Refresh(h.Key())
+	return true
+}
+
+// SettleDeferred replaces the estimate of Defer by the cost of a stored response. Only the first call in the pool counts.
+// If it returns false, this node lacks the estimate: fetch the record, and try once more.
+func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *request.Response) (done bool) {
+	if e.deferRule(h) == nil {
+		return true
+	}
+	t := e.records.Deferred(h.Key(), nameOf(resp.Background))
+	if t == nil {
+		return false
+	}
+	if cost, reason := h.cost(nil, resp); reason == costIsKnown && !t.Lapsed(now) {
+		e.SettleTicket(now, t, cost, nil)
+	}
+	return true
+}
+
+func nameOf(id string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(id))
+	return h.Sum64()
+}

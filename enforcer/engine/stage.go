@@ -1,0 +1,128 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// A request whose body a limit needs has two reservations. The first one, at the headers, leaves such limits out, and
+// is the only one that waits in a queue. The second one has only those limits. If it is denied, the caller undoes the first.
+
+// Stage is the part of a Reservation for a caller that sees bodies. The zero value decides all limits at once.
+type Stage struct {
+	// BodyFollows leaves the limits that need the body to a second reservation.
+	BodyFollows bool
+
+	// Expected is the usage to reserve. While it is nil, the limits that read the usage need the body.
+	Expected *request.Usage
+
+	// Stored means that the request only reads what a model server has stored. Limits that count only usage do not apply.
+	Stored bool
+
+	// Later has the limits for the second reservation, and Skipped the counters that Stored has left out. Reserve sets both.
+	Later   []*policy.CompiledLimit
+	Skipped []ResponseHold
+
+	second  bool
+	earlier []request.Verdict // of the first reservation
+	counted []int32           // the groups for which it has counted the call
+}
+
+// ReadsBodies reports whether a limit needs the body of a request. Then a caller that sees it should use a Stage.
+func (e *Engine) ReadsBodies() bool {
+	s := e.rules.Load().snapshot
+	return s != nil && s.BodyReaders != nil
+}
+
+// Second returns the Stage of the second reservation. First is the answer to the first one.
+func (st *Stage) Second(first *request.Answer, expected *request.Usage) *Stage {
+	earlier := slices.DeleteFunc(slices.Clone(first.Applied), func(v request.Verdict) bool {
+		return slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return sameLimit(l.Quota, v.Quota) })
+	})
+	return &Stage{Expected: expected, Later: st.Later, second: true, earlier: earlier, counted: st.counted}
+}
+
+func sameLimit(a, b *request.Quota) bool {
+	return a.Limit == b.Limit && a.Policy == b.Policy && a.Namespace == b.Namespace
+}
+
+// defers reports whether a second reservation will follow. The Stage may be nil.
+func (st *Stage) defers() bool { return st != nil && !st.second && len(st.Later) > 0 }
+
+// selectMatches removes the matches that belong to the other reservation, and reports whether any are left.
+func (st *Stage) selectMatches(s *scratch) bool {
+	if !st.second {
+		st.Later, st.Skipped, st.counted = nil, nil, nil // of an earlier attempt
+	}
+	kept := s.matched[:0]
+	for i := range s.matched {
+		if m := &s.matched[i]; st.second && st.inSecond(m) || !st.second && st.inFirst(s, m) {
+			kept = append(kept, *m)
+		}
+	}
+	s.matched = kept
+	for i := 0; st.defers() && i < len(kept); i++ {
+		if kept[i].Cost > 0 {
+			st.counted = append(st.counted, kept[i].Group)
+		}
+	}
+	return len(kept) > 0
+}
+
+// inFirst reports whether a match is part of the first reservation. A budget is part of both: the first one only asks
+// whether a token is left, so that a client without any neither waits nor sends its body.
+func (st *Stage) inFirst(s *scratch, m *match.Charge) bool {
+	l := s.rules.snapshot.BodyReaders[m.Limit]
+	switch {
+	case l == nil:
+	case st.BodyFollows && l.Reads.JSON:
+		st.Later = append(st.Later, l)
+		return false
+	case l.Needs.Usage == "" || !awaitsResponse(m):
+	case st.Stored && !l.Reads.Response:
+		st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: l, Descriptor: m.Descriptor, part: s.partOf(m)})
+		return false
+	case st.BodyFollows && st.Expected == nil:
+		st.Later, m.Awaited = append(st.Later, l), false
+		return !l.Shadow()
+	}
+	return true
+}
+
+func (st *Stage) inSecond(m *match.Charge) bool {
+	if slices.Contains(st.counted, m.Group) {
+		m.Group = 0
+	}
+	return slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
+}
+
+// expectedResponse returns the response whose cost a match reserves, or nil if it reserves the average. The Stage may be nil.
+func (st *Stage) expectedResponse(l *policy.CompiledLimit) *request.Response {
+	if st == nil || st.Expected == nil || l == nil || l.Needs.Usage == "" {
+		return nil
+	}
+	return &request.Response{Status: statusOK, Usage: *st.Expected}
+}
+
+// endSecond adds the verdicts of the first reservation to the answer of the second one. It also counts a denial for the
+// groups whose call the first one has counted.
+func (e *Engine) endSecond(st *Stage, s *scratch, ans *request.Answer) {
+	open := slices.Clone(st.counted)
+	for i := range s.matched {
+		l := s.rules.snapshot.BodyReaders[s.matched[i].Limit]
+		if v := &ans.Applied[i]; l != nil && v.Denied && !v.Unavailable && slices.Contains(open, l.Group) {
+			open = slices.DeleteFunc(open, func(group int32) bool { return group == l.Group })
+			e.store.TallyCall(s.rules.refs[l.Meter], false, 0, true)
+		}
+	}
+	ans.KnownDomain, ans.Applied = true, slices.Insert(ans.Applied, 0, st.earlier...)
+	for i := 0; ans.Outcome != request.Denied && i < len(st.earlier); i++ {
+		if v := &st.earlier[i]; !v.Quota.Shadow {
+			ans.Outcome = request.Admitted
+			updateStrictest(&ans.Verdict, v)
+		}
+	}
+}
