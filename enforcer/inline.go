@@ -73,7 +73,9 @@ func (p *Inline) Decide(c *InlineCall, w lease.Waiter) (waits bool, err error) {
 		c.began = p.clock.Now()
 	}
 	waits, err = p.frontend.Step(&c.state, &c.Request, &c.Answer, c.ReserveFor, w)
-	if !waits && err == nil {
+	if !waits && c.state.Exchange().Bodies().Awaited() {
+		c.began = 0 // the decision at the body is the one that counts
+	} else if !waits && err == nil {
 		p.recordLatency(c)
 		if c.Answer.Unavailable() {
 			c.unavailableStatus = p.status(&c.Answer)
@@ -122,6 +124,10 @@ func (c *InlineCall) Held() *Held {
 
 // Needs returns the parts of the response that EndWithResponse reads.
 func (h *Held) Needs() request.Needs { return h.exchange.Needs() }
+
+// Bodies is for the Envoy module, which sets Request.Body. It returns nil unless a limit reads a body. If the result
+// asks for a decision, pass the same InlineCall to Decide again.
+func (h *Held) Bodies() *call.Bodies { return h.exchange.Bodies() }
 
 // ReadsRequest reports whether EndWithResponse needs the request.
 func (h *Held) ReadsRequest() bool { return h.exchange.ReadsRequest() }

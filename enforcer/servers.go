@@ -66,7 +66,7 @@ func (e *Enforcer) newReporter() *state.Reporter {
 
 // frontend returns the call path of a front end. Metrics have its name as a label.
 func (e *Enforcer) frontend(name string) *call.Frontend {
-	return &call.Frontend{Engine: e.engine, Runner: e.runner, Record: e.observer.Recorder(name)}
+	return &call.Frontend{Engine: e.engine, Runner: e.runner, Record: e.observer.Recorder(name), NoteUnread: e.observer.UnreadUsage(name)}
 }
 
 // newLimits returns the gRPC service Limits. With nil for callers it trusts all.

@@ -31,10 +31,14 @@ type Stage struct {
 	counted []int32           // the groups for which it has counted the call
 }
 
-// ReadsBodies reports whether a limit needs the body of a request. Then a caller that sees it should use a Stage.
-func (e *Engine) ReadsBodies() bool {
+// ReadsBodies reports whether a limit of a domain needs the body of a request. Then a caller that sees it should use a Stage.
+func (e *Engine) ReadsBodies(domain string) bool {
 	s := e.rules.Load().snapshot
-	return s != nil && s.BodyReaders != nil
+	if s == nil || s.BodyReaders == nil {
+		return false
+	}
+	d := s.Domain(domain)
+	return d != nil && d.ReadsBodies()
 }
 
 // Second returns the Stage of the second reservation. First is the answer to the first one.

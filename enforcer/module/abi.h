@@ -18,8 +18,10 @@ typedef struct { text name, value; } field;
 enum { request_headers = 0, response_headers = 2, response_trailers = 3 }; // sets of header fields
 enum { response_code_details = 16, source_address = 24, route_name = 61 }; // attributes
 enum { received_request_body = 0, received_response_body = 2 };            // the latest part of a body
+enum { buffered_request_body = 1, no_body = -1 };                          // the parts that the filter has kept back, or none
 enum { dynamic_metadata = 0 };
-enum { go_on = 0, stop = 1, stop_all = 4 };              // results of request_headers
+enum { go_on = 0, stop = 1, stop_all = 4 };              // results of the hooks for headers and trailers
+enum { keep_back = 2 };                                  // result of the hooks for bodies
 
 CALLBACK(void, log)(int level, text message);
 CALLBACK(bool, log_enabled)(int level);
@@ -43,6 +45,7 @@ CALLBACK(bool, http_drain_body)(void *filter, int body, size_t length);
 CALLBACK(bool, http_append_body)(void *filter, int body, text data);
 CALLBACK(void, http_send_response)(void *filter, uint32_t status, field *fields, size_t n, text body, text details);
 CALLBACK(void, http_filter_continue_decoding)(void *filter);
+CALLBACK(void, http_filter_continue_encoding)(void *filter);
 CALLBACK(void *, http_filter_scheduler_new)(void *filter);
 CALLBACK(void, http_filter_scheduler_commit)(void *scheduler, uint64_t event);
 CALLBACK(void, http_filter_scheduler_delete)(void *scheduler);
@@ -65,8 +68,12 @@ typedef struct {
   uintptr_t held;          // handle of what the request has until it ends, or 0
   bool responded;          // the headers of a response have passed the filter
   bool complete;           // so has its end
-  bool reads_usage;        // a cost reads the body of the response
-  bool rewrites;           // the body of the request must ask for the usage
+  bool uploaded;           // the end of the request has arrived while it waited at its headers
+  bool response_waits;     // the headers of the response wait for the decision at the body
+
+  // What the limits read. Go sets these with held.
+  bool reads_request, reads_response, reads_usage; // the body of the request, the headers of the response, and its body
+  bool holds_headers;                              // the headers of the request wait for the first part of its body
 
   // The limits that have counted the request, for an internal redirect. See quotaID.
   uint32_t n_counted, counted[max_counted];
@@ -88,6 +95,7 @@ typedef struct {
   const field *fields;
   size_t n;
   text client;
+  bool end; // the request has no body
 } received;
 
 enum { admitted = 0, denied = 1, waits = 2, failed = 3 }; // decisions

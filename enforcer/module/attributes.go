@@ -25,7 +25,7 @@ type attributes interface {
 // addAttributes gives the request its claims and its route, if a limit reads them. Reading them costs a call into Envoy.
 // A value that Envoy cannot supply stays nil.
 func (c *call) addAttributes(p *enforcer.Inline, from attributes) {
-	c.http.JWT, c.http.Route = nil, nil
+	c.http.JWT, c.http.Route, c.http.JSON = nil, nil, nil
 	readsClaims, readsRoute := false, false
 	for _, l := range slices.Backward(p.Lookups(c.Request.Domain)) {
 		if l.From < expression.Claim { // they are sorted

@@ -38,6 +38,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 var (
@@ -122,14 +123,22 @@ func sluiceDecide(r *C.received, s *C.stream) (result C.int) {
 		c.addHeader(stringOf(f.name), stringOf(f.value))
 	}
 	c.describe(config, c.route.of(cgo.Handle(r.route)), stringOf(r.client))
+	if c.Request.Body = request.BodyFollows; r.end {
+		c.Request.Body = request.BodyAbsent
+	}
 	c.addAttributes(p, envoyAttributes{r.filter})
 	if redirects.any() {
 		resumeRedirect(c, r)
 	}
+	return decideOrPause(c, p, config, r.filter, s)
+}
+
+// decideOrPause makes the decision at the headers, or the one at the body.
+func decideOrPause(c *call, p *enforcer.Inline, config *settings, filter unsafe.Pointer, s *C.stream) C.int {
 	c.waiter.prepare()
 	d := c.decide(p, &c.waiter)
 	if d == waits {
-		s.waiting = C.uintptr_t(cgo.NewHandle(&paused{call: c, by: p, config: config, scheduler: pause(c, p, r.filter)}))
+		s.waiting = C.uintptr_t(cgo.NewHandle(&paused{call: c, by: p, config: config, scheduler: pause(c, p, filter)}))
 		return C.waits
 	}
 	return finish(c, p, config, d, s)
@@ -190,7 +199,7 @@ func sluiceAbandon(s *C.stream) {
 	w := unpause(s)
 	w.by.Cancel(&w.InlineCall)
 	w.dropRedirect()
-	calls.Put(w.call)
+	w.release()
 }
 
 // finish writes the answer to a decided request, and releases the call.
@@ -203,13 +212,24 @@ func finish(c *call, p *enforcer.Inline, config *settings, d decision, s *C.stre
 	fields, body := c.answer(d)
 	write(s, c.Status(), fields, body)
 	s.replaces_quota = C.bool(c.replacesQuota())
-	if h := c.hold(p); h != nil {
-		s.held = C.uintptr_t(cgo.NewHandle(h))
-		s.reads_usage, s.rewrites = h.format != "", h.rewriter != nil
+	if s.held == 0 { // otherwise this is the decision at the body
+		keep(s, c.hold(p))
 	}
 	s.n_counted = C.uint32_t(c.listCounted(unsafe.Slice((*uint32)(&s.counted[0]), len(s.counted))))
-	c.before = nil
+	if s.held == 0 || !heldOf(s).upload.Awaited() {
+		c.before = nil
+	}
 	return C.int(d)
+}
+
+// keep gives a stream what its request holds, which may be nil.
+func keep(s *C.stream, h *held) {
+	if h == nil {
+		return
+	}
+	s.held = C.uintptr_t(cgo.NewHandle(h))
+	s.reads_request, s.reads_response, s.reads_usage = h.upload != nil, h.download != nil, C.bool(h.readsUsage())
+	s.holds_headers = C.bool(h.upload != nil && h.upload.HoldsRequest())
 }
 
 // release lets another request use the call, unless a cost still has to read this one.

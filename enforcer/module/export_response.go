@@ -14,60 +14,15 @@ static bool metadata_number(void *filter, text space, text key, double *value) {
 static bool metadata_text(void *filter, text space, text key, text *value) {
 	return envoy_dynamic_module_callback_http_get_metadata_string(filter, dynamic_metadata, space, key, value);
 }
-static void replace_request_body(void *filter, size_t length, text body) {
-	envoy_dynamic_module_callback_http_drain_body(filter, received_request_body, length);
-	if (body.length) envoy_dynamic_module_callback_http_append_body(filter, received_request_body, body);
-}
 */
 import "C"
 
 import (
-	"runtime/cgo"
 	"strconv"
 	"unsafe"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
-
-func heldOf(s *C.stream) *held { return cgo.Handle(s.held).Value().(*held) }
-
-// sluiceRewrite replaces the part of a request's body that Envoy has received.
-//
-//export sluiceRewrite
-func sluiceRewrite(filter unsafe.Pointer, s *C.stream, chunks *C.text, n C.size_t) {
-	defer guard.Recover()
-	const addedBytes = 64 // for stream_options
-	var length C.size_t
-	for _, chunk := range unsafe.Slice(chunks, n) {
-		length += chunk.length
-	}
-	out, rewriter := make([]byte, 0, length+addedBytes), heldOf(s).rewriter
-	for _, chunk := range unsafe.Slice(chunks, n) {
-		out = rewriter.Append(out, bytesOf(chunk))
-	}
-	C.replace_request_body(filter, length, viewOf(unsafe.String(unsafe.SliceData(out), len(out))))
-}
-
-//export sluiceBeginResponse
-func sluiceBeginResponse(filter unsafe.Pointer, s *C.stream) {
-	defer guard.Recover()
-	heldOf(s).beginResponse(envoyHeaders{filter, C.response_headers})
-}
-
-// sluiceRead reads the part of a response's body that Envoy has received.
-//
-//export sluiceRead
-func sluiceRead(_ unsafe.Pointer, s *C.stream, chunks *C.text, n C.size_t) {
-	defer guard.Recover()
-	reader := heldOf(s).reader
-	for _, chunk := range unsafe.Slice(chunks, n) {
-		reader.Write(bytesOf(chunk))
-	}
-}
-
-// bytesOf is stringOf for a part of a body.
-func bytesOf(t C.text) []byte { return unsafe.Slice((*byte)(unsafe.Pointer(t.at)), t.length) }
 
 // envoyHeaders are the headers or the trailers of a response.
 type envoyHeaders struct {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	core "github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -27,15 +28,17 @@ func (c *call) hold(p *enforcer.Inline) *held {
 	if c.before != nil {
 		h = c.before.held
 	}
+	var bodies *core.Bodies
 	if own := c.Held(); own != nil {
 		p.KeepAlive(own)
+		bodies = own.Bodies()
 		h = &held{Held: own, by: p, cost: c.cost, before: h}
 		if own.ReadsRequest() {
 			h.request, c.kept = &c.Request, true
 		}
 	}
 	if h != nil {
-		h.beginWatch(&c.http)
+		h.watch = c.beginWatch(bodies)
 	}
 	return h
 }

@@ -1,6 +1,6 @@
 // The functions that Envoy calls. A call from C into Go takes about a microsecond, so a request makes
 // one: to decide. Few requests make more: to wait, to return what they hold, to renew the time slice, or for each
-// part of a body with the usage of a language model.
+// part of a body that a limit reads.
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,7 +68,8 @@ HOOK(const void *, http_filter_new)(const void *config, void *filter) {
   if (!s) return NULL;
   s->config = config, s->waiting = 0, s->held = 0, s->n_counted = 0, s->n = 0, s->more = NULL;
   s->fields = NULL, s->replaces_quota = false;
-  s->responded = s->complete = s->reads_usage = s->rewrites = false;
+  s->responded = s->complete = s->uploaded = s->response_waits = false;
+  s->reads_request = s->reads_response = s->reads_usage = s->holds_headers = false;
   return s;
 }
 HOOK(void, http_filter_destroy)(stream *s) {
@@ -110,9 +111,9 @@ static void reject(void *filter, stream *s) {
 }
 
 // ask_for_usage prepares the headers of a request whose cost reads the body of the response.
-static void ask_for_usage(void *filter, const stream *s) {
+static void ask_for_usage(void *filter, stream *s) {
   envoy_dynamic_module_callback_http_set_header(filter, request_headers, TEXT("accept-encoding"), TEXT("identity"));
-  if (s->rewrites) envoy_dynamic_module_callback_http_set_header(filter, request_headers, TEXT("content-length"), (text){NULL, 0});
+  sluicePrepareRequest(filter, s);
 }
 
 // act returns the decision after the answer of a denied request.
@@ -121,13 +122,12 @@ static int act(void *filter, stream *s, int decision) {
   if (decision == denied) count(filter, s->config->denied);
   if (decision == failed) decision = s->status ? denied : admitted;
   if (decision == denied) reject(filter, s);
-  if (decision == admitted && s->reads_usage) ask_for_usage(filter, s);
   return decision;
 }
 
 HOOK(int, http_filter_request_headers)(void *filter, stream *s, bool end) {
   field some[usual], *fields = some;
-  received r = {.filter = filter, .settings = s->config->settings};
+  received r = {.filter = filter, .settings = s->config->settings, .end = end};
   const filter_config *route = any_route ? envoy_dynamic_module_callback_get_most_specific_route_config(filter) : NULL;
   if (route) r.route = route->settings;
   r.n = envoy_dynamic_module_callback_http_get_headers_size(filter, request_headers);
@@ -137,17 +137,9 @@ HOOK(int, http_filter_request_headers)(void *filter, stream *s, bool end) {
   r.fields = fields;
   int decision = sluiceDecide(&r, s);
   if (fields != some) free(fields);
-  switch (act(filter, s, decision)) {
-  case denied: return stop;
-  case waits: return stop_all;
-  default: return go_on;
-  }
-}
-
-// Envoy calls this in the thread of the request, after a scheduler has committed an event.
-HOOK(void, http_filter_scheduled)(void *filter, stream *s, uint64_t event) {
-  if (s->waiting && act(filter, s, sluiceResume(s, event)) == admitted)
-    envoy_dynamic_module_callback_http_filter_continue_decoding(filter);
+  if (act(filter, s, decision) != admitted) return stop;
+  if (s->reads_usage) ask_for_usage(filter, s);
+  return s->holds_headers ? stop : go_on;
 }
 
 static bool has_field(const field *fields, size_t n, text name) {
@@ -167,36 +159,68 @@ static bool all_new(void *filter, const stream *s) {
 }
 
 // The fields of the answer replace those of the application. Envoy adds a field twice as fast as it replaces one.
-HOOK(int, http_filter_response_headers)(void *filter, stream *s, bool end) {
-  s->responded = true, s->complete = end;
-  if (s->reads_usage && s->held) sluiceBeginResponse(filter, s);
+static void set_fields(void *filter, stream *s) {
   if (s->replaces_quota) sluiceDropProviderQuota(filter);
   bool add = s->n && all_new(filter, s);
   for (const field *f = s->fields; f < s->fields + s->n; f++) {
     if (add) envoy_dynamic_module_callback_http_add_header(filter, response_headers, f->name, f->value);
     else envoy_dynamic_module_callback_http_set_header(filter, response_headers, f->name, f->value);
   }
-  return go_on;
 }
 
-// pass_body gives Go the part of a body that Envoy has just received.
-static void pass_body(void *filter, stream *s, int body, void (*to)(void *, stream *, text *, size_t)) {
+HOOK(int, http_filter_response_headers)(void *filter, stream *s, bool end) {
+  s->responded = true, s->complete = end;
+  int decision = s->reads_response && s->held ? act(filter, s, sluiceBeginResponse(filter, s)) : admitted;
+  if (decision == admitted) set_fields(filter, s);
+  s->response_waits = decision == waits;
+  return decision == admitted ? go_on : stop_all;
+}
+
+// read_body gives Go a part of a body, and returns the decision about it.
+static int read_body(void *filter, stream *s, int which, bool end) {
   text some[usual], *chunks = some;
-  size_t n = envoy_dynamic_module_callback_http_get_body_chunks_size(filter, body);
-  if (!n || (n > usual && !(chunks = malloc(n * sizeof *chunks)))) return;
-  if (envoy_dynamic_module_callback_http_get_body_chunks(filter, body, chunks)) to(filter, s, chunks, n);
+  size_t n = which == no_body ? 0 : envoy_dynamic_module_callback_http_get_body_chunks_size(filter, which);
+  if (n > usual && !(chunks = malloc(n * sizeof *chunks))) n = 0, chunks = some;
+  if (n && !envoy_dynamic_module_callback_http_get_body_chunks(filter, which, chunks)) n = 0;
+  int decision = sluiceReadBody(filter, s, which, chunks, n, end);
   if (chunks != some) free(chunks);
+  return act(filter, s, decision);
+}
+
+// read_request is read_body for the request. While that waits at its headers, Envoy keeps its body for the hook below.
+static int read_request(void *filter, stream *s, int which, bool end) {
+  if (s->reads_request && s->held) return read_body(filter, s, which, end);
+  s->uploaded = end;
+  return s->waiting ? waits : admitted;
 }
 
 HOOK(int, http_filter_request_body)(void *filter, stream *s, bool end) {
-  if (s->rewrites && s->held) pass_body(filter, s, received_request_body, sluiceRewrite);
-  return go_on;
+  return read_request(filter, s, received_request_body, end) == admitted ? go_on : keep_back;
+}
+
+HOOK(int, http_filter_request_trailers)(void *filter, stream *s) {
+  return read_request(filter, s, no_body, true) == admitted ? go_on : stop;
+}
+
+// Envoy calls this in the thread of the request, after a scheduler has committed an event.
+//
+// It reads the body that has arrived before it continues. If it left that to the hook for bodies, and the request waited
+// again there, Envoy would ignore the next continue_decoding.
+HOOK(void, http_filter_scheduled)(void *filter, stream *s, uint64_t event) {
+  bool at_headers = !s->held;
+  if (!s->waiting || act(filter, s, sluiceResume(s, event)) != admitted) return;
+  if (at_headers && s->reads_usage) ask_for_usage(filter, s);
+  if (at_headers && s->reads_request && read_body(filter, s, buffered_request_body, s->uploaded) != admitted) return;
+  if (s->response_waits) {
+    set_fields(filter, s);
+    envoy_dynamic_module_callback_http_filter_continue_encoding(filter);
+  }
+  envoy_dynamic_module_callback_http_filter_continue_decoding(filter);
 }
 
 HOOK(int, http_filter_response_body)(void *filter, stream *s, bool end) {
   s->complete = end;
-  if (s->reads_usage && s->held && s->responded) pass_body(filter, s, received_response_body, sluiceRead);
-  return go_on;
+  return s->reads_usage && s->held && s->responded && read_body(filter, s, received_response_body, end) == denied ? keep_back : go_on;
 }
 
 HOOK(int, http_filter_response_trailers)(void *filter, stream *s) {
@@ -226,12 +250,12 @@ static bool is_redirected(void *filter, const stream *s) {
 }
 
 HOOK(void, http_filter_stream_complete)(void *filter, stream *s) {
+  if (s->waiting) sluiceAbandon(s);
   if (s->n_counted && is_redirected(filter, s)) sluiceRedirect(filter, s);
   if (s->held && sluiceEnd(filter, s)) count(filter, s->config->estimated);
 }
 
 // Envoy rejects a library without these hooks. The module does not need them.
-HOOK(int, http_filter_request_trailers)(void *filter, stream *s) { return go_on; }
 #define UNUSED(name) HOOK(void, http_filter_##name)(void) {}
 UNUSED(http_callout_done)
 UNUSED(http_stream_headers)

@@ -1,51 +1,79 @@
 package main
 
 import (
-	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/modelusage"
+	core "github.com/sluice-dev/sluice/enforcer/internal/call"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// watch follows the bodies of a request whose cost reads usage.*. The zero value follows none.
+// watch follows the bodies of a request whose limits read them. The zero value follows none.
 type watch struct {
-	format   string               // of the usage, or ""
-	rewriter *modelusage.Rewriter // nil: the body of the request stays as it is
-	reader   *modelusage.Reader   // nil until the headers of the response
+	upload   *core.Bodies // nil unless the body of the request is read
+	download *core.Bodies // nil unless the response is; after an internal redirect, it may be that of the first route
+
+	call   *call // for the decision at the body
+	config *settings
 }
 
-// beginWatch prepares for the bodies of a request. After an internal redirect, the limits of the first route read the usage too.
-func (h *held) beginWatch(http *request.HTTP) {
-	h.watch = watch{}
-	for o := h; o != nil; o = o.before {
-		h.format = cmp.Or(h.format, o.Needs().Usage)
+// beginWatch prepares for the bodies of a call that has made a hold of its own, or has taken one over.
+func (c *call) beginWatch(own *core.Bodies) (w watch) {
+	if c.before != nil && c.before.held != nil {
+		w.download = c.before.held.download
 	}
-	if modelusage.Rewrites(h.format, http.Method, http.Path) {
-		h.rewriter = modelusage.NewRewriter()
+	if own == nil {
+		return w
 	}
+	if own.Model != nil || w.download == nil {
+		w.download = own
+	}
+	if own.ReadsRequest() {
+		w.upload = own
+	}
+	w.call, w.config = c, c.settings.value
+	return w
 }
 
-// beginResponse must see the headers as they pass the module, because a later filter may compress the body.
-func (w *watch) beginResponse(headers request.Lookup) {
-	w.reader = modelusage.New(w.format, headers.Get("content-type"), headers.Get("content-encoding"))
+// readsUsage reports whether a limit reads the body of the response.
+func (w *watch) readsUsage() bool { return w.download != nil && w.download.Model != nil }
+
+// readParts passes the parts of one chunk to read. If it changes any, out replaces the whole chunk.
+func readParts(read func([]byte, bool) ([]byte, bool, core.Action), parts [][]byte, end bool) (out []byte, changed bool, next core.Action) {
+	for i := 0; i < len(parts) && next != core.Deny; i++ {
+		part, changes, action := read(parts[i], end && i == len(parts)-1)
+		if changes && !changed {
+			out, changed = slices.Concat(parts[:i]...), true
+		}
+		if next = max(next, action); changed {
+			out = append(out, part...)
+		}
+	}
+	return out, changed, next
 }
 
 // describe returns a response that has ended as costs read it.
 func (w *watch) describe(r response) *request.Response {
 	out, details := &request.Response{}, r.details()
 	out.Headers, out.Trailers = r.headers(), r.trailers()
-	out.Status, _ = strconv.Atoi(request.Find(out.Headers, ":status"))
+	out.Status = statusOf(out.Headers)
 	out.NeverSent = neverSent(details)
 	out.Aborted = !r.complete() || !out.NeverSent && gaveUp(details)
-	if w.reader != nil {
-		out.Usage = w.reader.Usage()
-	}
+	w.download.Describe(out)
 	return out
+}
+
+func statusOf(headers request.Lookup) int {
+	status, _ := strconv.Atoi(request.Find(headers, ":status")) // 0 without headers
+	return status
 }
 
 // gaveUp reports whether Envoy has answered a request itself, although the application may have done the work.
 func gaveUp(details string) bool {
-	return strings.HasSuffix(details, "_timeout") || strings.HasPrefix(details, "upstream_reset_") || strings.HasSuffix(details, "max_stream_duration_reached")
+	return details == deniedDetails || strings.HasSuffix(details, "_timeout") || strings.HasPrefix(details, "upstream_reset_") ||
+		strings.HasSuffix(details, "max_stream_duration_reached")
 }
+
+// deniedDetails is the %RESPONSE_CODE_DETAILS% of a denial, as in hooks.c.
+const deniedDetails = "sluice_denied"

@@ -69,7 +69,12 @@ func TestAttributes(t *testing.T) {
 func TestACostReadsTheRequestAndTheUsageAfterARedirect(t *testing.T) {
 	p, s := newTestProcess(t)
 	e, models := started(t, p, s), &routeSettings{Domain: "models"}
-	first := asked(s, models, "/chat")
+	chat := func() *call {
+		c := asked(s, models, "/chat")
+		c.Request.Body = request.BodyAbsent
+		return c
+	}
+	first := chat()
 	admit(t, e, first)
 	next := asked(s, nil, "/unlimited")
 	next.follow(&redirected{held: first.hold(e)})
@@ -78,11 +83,11 @@ func TestACostReadsTheRequestAndTheUsageAfterARedirect(t *testing.T) {
 	if !first.kept || next.kept {
 		t.Error("the module must keep the first call, and only that one")
 	}
-	h.beginResponse(r.headers())
-	h.reader.Write([]byte(`{"usage": {"prompt_tokens": 60, "completion_tokens": 40}}`))
+	h.download.BeginResponse(200, r.headers())
+	h.download.Response([]byte(`{"usage": {"prompt_tokens": 60, "completion_tokens": 40}}`), true)
 	h.end(r)
-	if left := admit(t, e, asked(s, models, "/chat")); left != 400 {
-		t.Errorf("%d tokens are left, want 1000 - 300, and the same as the next estimate", left)
+	if left := admit(t, e, chat()); left != 699 {
+		t.Errorf("%d tokens are left, want 1000 - 300, and 1 less for the next estimate", left)
 	}
 }
 

@@ -29,6 +29,7 @@ func join(targets []*Domain) (d *Domain, bytes int) {
 		}
 		d.Parts, d.Limits = append(d.Parts, part), slices.Concat(d.Limits, part.Limits)
 		d.hasSlots, d.refusesRefunds = d.hasSlots || part.hasSlots, d.refusesRefunds || part.refusesRefunds
+		d.readsBodies = d.readsBodies || part.readsBodies
 		all, enforced = append(all, part.lookups...), append(enforced, part.enforcedLookups...)
 		d.headerReaders = joinReaders(d.headerReaders, part.headerReaders)
 	}

@@ -139,6 +139,7 @@ type Domain struct {
 
 	perRequest, perDescriptor index
 	hasSlots, refusesRefunds  bool
+	readsBodies               bool
 
 	lookups, enforcedLookups expression.Lookups
 	headerReaders            map[string]*CompiledLimit // see HeaderReader; "" is for computed names
@@ -150,11 +151,14 @@ func (d *Domain) RefusesRefunds() bool { return d.refusesRefunds }
 // HasSlots reports whether the domain has a limit on requests in flight.
 func (d *Domain) HasSlots() bool { return d.hasSlots }
 
+// ReadsBodies reports whether CompiledLimit.ReadsBody for any limit of the domain.
+func (d *Domain) ReadsBodies() bool { return d.readsBodies }
+
 // buildIndexes creates the indexes. Call it when the domain has all its limits.
 func (d *Domain) buildIndexes() {
 	var perRequest, perDescriptor []int
 	for at, l := range d.Limits {
-		d.hasSlots = d.hasSlots || l.Quota.InFlight
+		d.hasSlots, d.readsBodies = d.hasSlots || l.Quota.InFlight, d.readsBodies || l.ReadsBody()
 		if l.Reads.Descriptor {
 			perDescriptor = append(perDescriptor, at)
 		} else {

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -30,12 +31,16 @@ const (
 	minRenewalPause = 30 * time.Millisecond
 )
 
-// Exchange is an admitted request that has slots or reserved tokens until its response has ended. It is safe for
-// concurrent use.
+// Exchange is an admitted request that has slots, reserved tokens or Bodies until its response has ended. Apart from
+// its Bodies, it is safe for concurrent use.
 type Exchange struct {
 	frontend *Frontend
 	req      *request.Request // nil unless it comes from Open
 	holds    Holds
+
+	bodies *Bodies   // nil unless a limit reads a body
+	second *Exchange // the holds of the second decision of bodies, or nil
+	stop   *atomic.Bool
 
 	slotTimeout  limit.Span // the shortest one
 	tokenTimeout limit.Span
@@ -49,21 +54,21 @@ type Exchange struct {
 // an estimate of each response cost. Its other costs are final.
 //
 // If the request has nothing to end, Open returns nil, and does not allocate memory. Otherwise the Exchange is renewed until
-// End, and req must stay valid until then.
+// End, and req must stay valid until then. So must ans, if the Exchange has Bodies.
 func (f *Frontend) Open(req *request.Request, ans *request.Answer) *Exchange {
-	if !f.Engine.DomainHasSlots(req.Domain) && !f.Engine.HasResponseCosts() {
+	stage, kind := f.stageOf(req)
+	if stage == nil && !f.Engine.DomainHasSlots(req.Domain) && !f.Engine.HasResponseCosts() {
 		f.Decide(req, ans)
 		return nil
 	}
 	p := pendingPool.Get().(*Pending)
 	defer pendingPool.Put(p)
-	p.op = Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newExchangeReservation(0)}
-	p.op.Reservation.MaxSlotTimeout = slotLease
+	p.op = Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newExchangeReservation(0), kind: kind}
+	p.op.Reservation.MaxSlotTimeout, p.op.Reservation.Stage = slotLease, stage
 	p.call = Call{Operation: &p.op, Caller: req.Caller}
 	if pending, _ := f.Runner.Start(&p.call); pending { // the answer says what an error means for the request
 		_ = f.Runner.Wait(&p.call)
 	}
-	f.Record(req, ans)
 	x := f.exchangeOf(&p.op)
 	if x != nil {
 		x.req = req
@@ -79,8 +84,26 @@ func newExchangeReservation(timeout time.Duration) engine.Reservation {
 	return r
 }
 
-// exchangeOf returns the Exchange of a decided request, or nil if it has nothing to end.
+// exchangeOf returns the Exchange of a request after its first decision, or nil if it has nothing to end. It records the
+// request, unless a second decision will follow.
 func (f *Frontend) exchangeOf(op *Reserve) *Exchange {
+	x := f.holdsOf(op)
+	if op.Reservation.Stage != nil && op.granted {
+		with := cmp.Or(x, &Exchange{frontend: f})
+		if with.bodies = newBodies(with, op); with.bodies != nil {
+			x = with
+		}
+	}
+	if x == nil || !x.bodies.Awaited() {
+		f.Record(op.Request, op.Answer)
+	} else if x.bodies.refuses() { // its headers are enough to see that
+		return nil
+	}
+	return x
+}
+
+// holdsOf returns an Exchange with the holds of one decision, or nil if it has none.
+func (f *Frontend) holdsOf(op *Reserve) *Exchange {
 	holds := op.Holds()
 	if holds.IsZero() {
 		return nil
@@ -97,14 +120,49 @@ func (f *Frontend) exchangeOf(op *Reserve) *Exchange {
 	return x
 }
 
-// Needs returns the parts of the response that End reads.
-func (x *Exchange) Needs() request.Needs { return x.holds.Needs() }
+// attach adds the holds of the second decision.
+func (x *Exchange) attach(second *Exchange) {
+	x.second = second
+	second.KeepAlive(x.stop)
+}
 
-// ReadsRequest reports whether a response cost reads the request too.
-func (x *Exchange) ReadsRequest() bool { return x.holds.ReadsRequest() }
+// Bodies returns what follows the bodies of the request, or nil if no limit reads one. X may be nil.
+func (x *Exchange) Bodies() *Bodies {
+	if x == nil {
+		return nil
+	}
+	return x.bodies
+}
+
+// Needs returns the parts of the response that End reads. Before a second decision, it returns all that End may read.
+func (x *Exchange) Needs() request.Needs {
+	all := x.holds.Needs()
+	if x.second != nil {
+		all = union(all, x.second.Needs())
+	}
+	if x.bodies == nil {
+		return all
+	}
+	if x.bodies.Model != nil {
+		all = union(all, request.Needs{Headers: true, Usage: policy.Auto})
+	}
+	for i := 0; x.bodies.awaited && i < len(x.bodies.final.Stage.Later); i++ {
+		l := x.bodies.final.Stage.Later[i]
+		all = union(all, request.Needs{Headers: true, Trailers: l.Needs.Trailers, End: l.Quota.InFlight})
+	}
+	return all
+}
+
+func union(a, b request.Needs) request.Needs {
+	return request.Needs{Headers: a.Headers || b.Headers, Trailers: a.Trailers || b.Trailers, Usage: cmp.Or(a.Usage, b.Usage), End: a.End || b.End}
+}
+
+// ReadsRequest reports whether the request must stay valid until End.
+func (x *Exchange) ReadsRequest() bool { return x.bodies != nil || x.holds.ReadsRequest() }
 
 // KeepAlive renews the holds until the Exchange ends, or until stop is set. Stop may be nil.
 func (x *Exchange) KeepAlive(stop *atomic.Bool) {
+	x.stop = stop
 	slots, tokens := x.holds.split() // slots may need many more renewals
 	x.renew(slots, x.slotTimeout, stop)
 	x.renew(tokens, x.tokenTimeout, stop)
@@ -160,17 +218,24 @@ func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.R
 	if !x.stopRenewing() {
 		return
 	}
-	op, runner := NewEnd(x.frontend.Engine, x.holds, limit.Amount(cost), req, resp, random()), x.frontend.Runner
-	if !op.mustWait() {
-		op.Send(runner.now())
+	f := x.frontend
+	if x.bodies.Awaited() { // the client has left before the end of its body
+		f.Record(x.bodies.req, x.bodies.ans)
+	}
+	if x.second != nil {
+		x.second.EndWithCost(cost, req, resp)
+	}
+	if x.holds.IsZero() {
 		return
 	}
-	c := &Call{Operation: op}
-	if pending, _ := runner.Start(c); pending { // after an error, the estimate stays charged
-		go func() {
-			defer guard.Recover()
-			_ = runner.Wait(c)
-		}()
+	op := NewEnd(f.Engine, x.holds, limit.Amount(cost), req, resp, random())
+	if resp != nil && resp.Background != "" {
+		op.deferCosts(f.Runner.now(), x.holds.responses, resp.Background)
+	}
+	if op.mustWait() {
+		f.runDetached(op) // after an error, the estimate stays charged
+	} else {
+		op.Send(f.Runner.now())
 	}
 }
 
@@ -189,7 +254,7 @@ func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Reque
 	}
 	for i := range holds.responses {
 		h := &holds.responses[i]
-		if costs[h.ID] = e.ResponseCost(h, req, resp); costs[h.ID] > 0 && !h.IsTicket {
+		if costs[h.ID] = e.ResponseCost(h, req, resp); costs[h.ID] > 0 && costs[h.ID] != h.Estimate && !h.IsTicket {
 			e.ObserveCost([]uint64{h.LimitID}, costs[h.ID])
 		}
 	}
@@ -200,8 +265,7 @@ func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Reque
 func (h Holds) Needs() request.Needs {
 	all := request.Needs{End: h.slots > 0}
 	for i := range h.responses {
-		n := &h.responses[i].Limit.Needs
-		all.Headers, all.Trailers, all.Usage = all.Headers || n.Headers, all.Trailers || n.Trailers, cmp.Or(all.Usage, n.Usage)
+		all = union(all, h.responses[i].Limit.Needs)
 	}
 	return all
 }

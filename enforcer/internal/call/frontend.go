@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -21,6 +22,9 @@ type Frontend struct {
 
 	// Record is called once for each request that has ended, even if its caller has left.
 	Record func(*request.Request, *request.Answer)
+
+	// NoteUnread is called for each limit of a successful call to a model whose usage was not understood. It may be nil.
+	NoteUnread func(limitID uint64, path string)
 }
 
 // Pending is a request that waits for another enforcer. Pass it to Frontend.Finish.
@@ -157,6 +161,17 @@ func (f *Frontend) Renew(ctx context.Context, handle string, timeout time.Durati
 		return err
 	}
 	return f.Runner.Run(ctx, NewRenew(f.Engine, holds, limit.Span(timeout), random()))
+}
+
+// runDetached runs an operation without blocking, and ignores its error.
+func (f *Frontend) runDetached(op Operation) {
+	c := &Call{Operation: op}
+	if pending, _ := f.Runner.Start(c); pending {
+		go func() {
+			defer guard.Recover()
+			_ = f.Runner.Wait(c)
+		}()
+	}
 }
 
 // unlessCallerLeft drops ErrCallerLeft, which the outcome of a request already expresses.

@@ -13,34 +13,50 @@ type Inline struct {
 	Call
 	op Reserve // only its Check runs if the request has nothing to hold
 
-	frontend *Frontend
+	exchange *Exchange
 }
 
 // Exchange returns what a decided request has until it ends, or nil. Nothing renews it before Exchange.KeepAlive.
-func (c *Inline) Exchange() *Exchange { return c.frontend.exchangeOf(&c.op) }
+func (c *Inline) Exchange() *Exchange { return c.exchange }
 
 // Step advances a request like Runner.Step. If reserveFor is above 0, the request's tokens stay
-// reserved for that long. Pass the same arguments in each step.
+// reserved for that long. Pass the same arguments in each step. If the Bodies of the Exchange ask for a
+// decision, Step makes that one too.
 func (f *Frontend) Step(c *Inline, req *request.Request, ans *request.Answer, reserveFor time.Duration, w Waiter) (pending bool, err error) {
-	if c.Operation == nil {
-		reserves := reserveFor != 0 || f.Engine.HasSlots() || f.Engine.HasResponseCosts()
+	switch {
+	case c.Operation != nil:
+	case c.exchange != nil:
+		c.op = c.exchange.bodies.secondDecision()
+		c.Call = Call{Operation: &c.op, Caller: req.Caller}
+	default:
+		stage, kind := f.stageOf(req)
+		reserves := reserveFor != 0 || stage != nil || f.Engine.HasSlots() || f.Engine.HasResponseCosts()
 		if !reserves && f.decideDirectly(req, ans) {
 			return false, nil
 		}
 		c.op.Check = Check{Engine: f.Engine, Request: req, Answer: ans}
 		c.Call = Call{Operation: &c.op.Check, Caller: req.Caller}
 		if reserves {
-			c.frontend, c.op.Reservation, c.Operation = f, newExchangeReservation(reserveFor), &c.op
+			c.op.Reservation, c.Operation = newExchangeReservation(reserveFor), &c.op
+			c.op.Reservation.Stage, c.op.kind = stage, kind
 		}
 	}
 	if pending, err = f.Runner.Step(&c.Call, w); !pending {
-		f.Record(req, ans)
+		f.endStep(c)
 	}
 	return pending, unlessCallerLeft(err)
 }
 
-// Cancel ends a pending request whose client has left, and returns whatever it holds.
+func (f *Frontend) endStep(c *Inline) {
+	if c.exchange != nil {
+		c.exchange.bodies.endSecond(&c.op)
+	} else if c.exchange = f.exchangeOf(&c.op); c.exchange.Bodies().Awaited() {
+		c.Operation = nil
+	}
+}
+
+// Cancel ends a pending request whose client has left, and returns whatever this decision holds.
 func (f *Frontend) Cancel(c *Inline) {
 	f.Runner.Cancel(&c.Call)
-	f.Record(c.op.Request, c.op.Answer)
+	f.endStep(c)
 }

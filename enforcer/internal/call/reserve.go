@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/modelusage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -16,6 +17,10 @@ type Reserve struct {
 	Reservation engine.Reservation // its Hold must be random
 
 	granted bool
+
+	// For Bodies: the kind of the request, and how long it has waited for its first decision.
+	kind   modelusage.Kind
+	waited limit.Span
 }
 
 // Step implements Operation.

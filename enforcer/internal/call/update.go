@@ -116,6 +116,15 @@ func (u *Update) askFor(id hold.ID) hold.Ask {
 	return ask
 }
 
+// deferCosts charges the costs of some holds as the estimates of a response in the background, where that is possible.
+func (u *Update) deferCosts(now limit.Instant, holds []engine.ResponseHold, id string) {
+	for i := range holds {
+		if h := &holds[i]; h.IsTicket && !u.mustWait() && u.engine.Defer(now, h, id, u.costs[h.ID]) {
+			u.costs[h.ID] = 0
+		}
+	}
+}
+
 // Step implements Operation.
 func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	u.watch.start(now)

@@ -53,7 +53,9 @@ func TestEnvoyIsAskedOnlyForWhatLimitsRead(t *testing.T) {
 		"status":     {daily(100, failedLogin), chat, "headers"},
 		"trailers":   {daily(100, failedCall), chat, "headers trailers"},
 		"slot":       {oneSlot, chat, "trailers"},
-		"embeddings": {daily(100, "usage.total"), "/v1/embeddings", "body headers trailers"},
+		"embeddings": {daily(100, "usage.total"), "/v1/embeddings", "body headers trailers upload"},
+		"a file":     {daily(100, "usage.total"), "/v1/files", "body headers trailers"},
+		"a field":    {daily(100, "", "request.json['user']"), "/login", "headers upload"},
 		"chat":       {daily(100, "usage.total"), chat, "body headers trailers upload"},
 	} {
 		run(t, name, []policy.Limit{c.limit}, func(s *stage) {
@@ -118,6 +120,18 @@ func TestOnlyTheBodyShowsTheEndOfAResponseWithoutTrailers(t *testing.T) {
 	})
 }
 
+// forwarded returns what Envoy passes on of a chunk.
+func forwarded(m *extprocv3.ProcessingRequest, r *extprocv3.ProcessingResponse) []byte {
+	answer, chunk := r.GetRequestBody(), m.GetRequestBody()
+	if chunk == nil {
+		answer, chunk = r.GetResponseBody(), m.GetResponseBody()
+	}
+	if change := answer.GetResponse().GetBodyMutation(); change != nil {
+		return change.GetBody()
+	}
+	return chunk.GetBody()
+}
+
 func TestAChatAsksForItsUsage(t *testing.T) {
 	run(t, "", []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
 		one := s.open()
@@ -125,19 +139,14 @@ func TestAChatAsksForItsUsage(t *testing.T) {
 		if !slices.Equal(linesOf(changes), []string{"Accept-Encoding: identity"}) || !slices.Equal(changes.GetRemoveHeaders(), []string{"content-length"}) {
 			s.Errorf("the changes of the headers are %v", changes)
 		}
-		s.EndStreams() // must not cut the body
 		var body []byte
 		for _, m := range []*extprocv3.ProcessingRequest{upload(`{"`, false), upload(`str`, false), upload(`eam":true}`, true)} {
-			change, replaces := one.send(m).GetRequestBody().GetResponse().GetBodyMutation().GetMutation().(*extprocv3.BodyMutation_Body)
-			if !replaces {
-				s.Fatalf("%v is not replaced", m)
-			}
-			body = append(body, change.Body...)
+			body = append(body, forwarded(m, one.send(m))...)
 		}
 		if want := `{"stream":true,"stream_options":{"include_usage":true}}`; string(body) != want {
 			s.Errorf("the body is %s, want %s", body, want)
 		}
-		one.expectEnd()
+		one.leave()
 	})
 }
 

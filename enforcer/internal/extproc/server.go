@@ -94,7 +94,8 @@ func (s *Server) Register(g grpc.ServiceRegistrar) {
 }
 
 // EndStreams ends the streams that wait for a response, now and in the future. Their requests are charged like
-// aborted ones. The streams end without an error, so Envoy continues the responses in any failure mode.
+// aborted ones. The streams end without an error, so Envoy continues the responses in any failure mode. Requests that
+// would escape a limit that way are ended, see call.Bodies.Stop.
 func (s *Server) EndStreams() { s.stop() }
 
 var errNoHeaders = status.Error(codes.InvalidArgument,
@@ -113,20 +114,26 @@ func (s *Server) process(stream grpc.ServerStream) error {
 	}
 	began := time.Now()
 	open := s.options.Frontend.Open(&w.req, &w.ans)
-	s.options.Observe(w.ans.Outcome.String(), time.Since(began)-w.ans.Waited.Duration())
-	h.quotaHeaders = h.quotaHeaders || quotafields.Replaces(&w.ans)
-	if open != nil || h.quotaHeaders && w.ans.Outcome == request.Admitted {
-		return newExchange(stream, w, open, h.quotaHeaders).follow(s.stopping)
+	if !open.Bodies().Awaited() {
+		s.options.Observe(w.ans.Outcome.String(), time.Since(began)-w.ans.Waited.Duration())
+	}
+	if open != nil || (h.quotaHeaders || quotafields.Replaces(&w.ans)) && w.ans.Outcome == request.Admitted {
+		return s.newExchange(stream, w, open, h.quotaHeaders).follow()
 	}
 	defer s.scratch.Put(w)
 	switch w.ans.Outcome {
 	case request.Denied:
-		return stream.SendMsg(denial(&w.ans, s.options.Status(&w.ans), w.fields.Borrow(&w.ans), quotafields.IsGRPC(w.first.headers.Get("content-type"))))
+		return stream.SendMsg(s.denial(w))
 	case request.Abandoned: // Envoy asks another enforcer, unless the client has left
 		return maxwait.Stopping()
 	default:
 		return stream.SendMsg(admission)
 	}
+}
+
+// denial returns the message for a denied request.
+func (s *Server) denial(w *scratch) *extprocv3.ProcessingResponse {
+	return denial(&w.ans, s.options.Status(&w.ans), w.fields.Borrow(&w.ans), quotafields.IsGRPC(w.first.headers.Get("content-type")))
 }
 
 var admission = reply(requestHeaders, nil)
@@ -153,9 +160,12 @@ func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 	// A malformed escape is an error. The path then has it as plain text, and limits still apply.
 	w.query, _ = received.Describe(&w.http)
 	w.tokens = tokens{encoded: m.tokens}
-	w.http.Headers, w.http.Query, w.http.JWT, w.http.Route = &m.headers, &w.query, &w.tokens, nil
+	w.http.Headers, w.http.Query, w.http.JWT, w.http.Route, w.http.JSON = &m.headers, &w.query, &w.tokens, nil, nil
 	wait := limit.Span(h.maxWait)
 	w.req = request.Request{Domain: h.domain, HTTP: &w.http, Cost: 1, MaxWait: wait, Patience: wait + decisionTimeout, Caller: ctx}
+	if w.req.Body = request.BodyFollows; m.end {
+		w.req.Body = request.BodyAbsent
+	}
 	if h.gateway != "" {
 		name := m.routeName[:min(len(m.routeName), maxRouteName)]
 		w.http.Route = s.rules.of(s.options.Frontend.Route(h.gateway, name, w.http.Host, w.http.RawPath), m.rule)

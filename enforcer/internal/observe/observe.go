@@ -42,6 +42,7 @@ type Observer struct {
 	supplies  supplies
 	keys      mismatches
 	impatient impatience
+	unread    unreadUsage
 
 	unavailable atomic.Int64
 }

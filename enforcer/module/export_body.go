@@ -1,0 +1,86 @@
+package main
+
+/*
+#include "abi.h"
+
+// Go cannot call weak symbols directly.
+static void replace_body(void *filter, int which, size_t length, text body) {
+	if (length) envoy_dynamic_module_callback_http_drain_body(filter, which, length);
+	if (body.length) envoy_dynamic_module_callback_http_append_body(filter, which, body);
+}
+static void remove_header(void *filter, int set, text name) { envoy_dynamic_module_callback_http_set_header(filter, set, name, (text){NULL, 0}); }
+*/
+import "C"
+
+import (
+	"runtime/cgo"
+	"unsafe"
+
+	core "github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+)
+
+func heldOf(s *C.stream) *held { return cgo.Handle(s.held).Value().(*held) }
+
+// sluicePrepareRequest removes the headers that would hide the usage of a request, or no longer fit its body.
+//
+//export sluicePrepareRequest
+func sluicePrepareRequest(filter unsafe.Pointer, s *C.stream) {
+	defer guard.Recover()
+	if b := heldOf(s).upload; b != nil && b.Model != nil {
+		for _, name := range b.Model.RequestHeaders() {
+			C.remove_header(filter, C.request_headers, viewOf(name))
+		}
+	}
+}
+
+// sluiceReadBody reads a part of a request's or a response's body, and returns the decision about it.
+//
+//export sluiceReadBody
+func sluiceReadBody(filter unsafe.Pointer, s *C.stream, which C.int, chunks *C.text, n C.size_t, end C.bool) (result C.int) {
+	h := heldOf(s)
+	defer recoverTo(&result, cgo.Handle(s.config.settings).Value().(*settings), s)
+	read := h.upload.Request
+	if which == C.received_response_body {
+		read = h.download.Response
+	}
+	parts, length := make([][]byte, max(1, n)), 0
+	for i, chunk := range unsafe.Slice(chunks, n) {
+		parts[i] = unsafe.Slice((*byte)(unsafe.Pointer(chunk.at)), chunk.length)
+		length += len(parts[i])
+	}
+	out, changed, next := readParts(read, parts, bool(end))
+	if changed && next != core.Deny {
+		C.replace_body(filter, which, C.size_t(length), viewOf(unsafe.String(unsafe.SliceData(out), len(out))))
+	}
+	return h.act(next, filter, s)
+}
+
+// sluiceBeginResponse must see the headers as they pass the module, because a later filter may compress the body.
+//
+//export sluiceBeginResponse
+func sluiceBeginResponse(filter unsafe.Pointer, s *C.stream) (result C.int) {
+	h, headers := heldOf(s), envoyHeaders{filter, C.response_headers}
+	defer recoverTo(&result, cgo.Handle(s.config.settings).Value().(*settings), s)
+	changesBody, next := h.download.BeginResponse(statusOf(headers), headers)
+	if changesBody {
+		C.remove_header(filter, C.response_headers, viewOf("content-length"))
+	}
+	if h.upload != nil && h.upload != h.download {
+		_, next = h.upload.BeginResponse(statusOf(headers), headers)
+	}
+	return h.act(next, filter, s)
+}
+
+// act does what the bodies of a request ask for, and returns the decision.
+func (h *held) act(next core.Action, filter unsafe.Pointer, s *C.stream) C.int {
+	switch {
+	case next == core.Forward:
+		return C.admitted
+	case s.waiting != 0:
+		return C.waits
+	case next == core.Decide:
+		return decideOrPause(h.call, h.by, h.config, filter, s)
+	}
+	return finish(h.call, h.by, h.config, denied, s)
+}
