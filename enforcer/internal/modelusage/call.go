@@ -1,13 +1,22 @@
+// Package modelusage finds out how many tokens a call to a language model has used. It reads the APIs of OpenAI and
+// compatible servers, Anthropic, Gemini, Ollama, Cohere and Bedrock's Converse: as JSON, as streams and on WebSockets. Where
+// the usage is missing, it estimates it from the request and from the response so far.
+//
+// A body may arrive in any chunks, and may have any size. A Call keeps a few KiB of it, or 48 KiB if the response is
+// compressed. It follows the structure of the JSON, so generated text that looks like usage has no effect.
 package modelusage
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"cmp"
+	"slices"
+	"strings"
+
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Budget is what pays for a Socket. Neither method may block.
 type Budget interface {
-	// Charge pays for one finished response.
+	// Charge pays for one finished response, or for an estimated part of one.
 	Charge(*request.Usage)
 
 	// UsedUp reports whether the socket must close.
@@ -16,30 +25,51 @@ type Budget interface {
 
 // Call follows one request and its response. It is not safe for concurrent use.
 type Call struct {
-	kind     Kind
-	rewriter *Rewriter
-	reader   *Reader
-	format   string
-	out      []byte
+	kind      Kind
+	pathModel string
+	cancels   bool // the request cancels an earlier one
+	noOutput  bool // the model generates no text
+	connect   bool // the method is CONNECT
+	announced bool // the headers announce a body
+
+	prompt   prompt
+	rewriter *rewriter // nil: the request stays as it is
+	socket   *socket   // nil unless the request asks for an upgrade that the server has not refused
+
+	body   body
+	filter *filter // nil: the response stays as it is
+	reply  reply
 }
 
 // Begin returns a Call that keeps no reference to h. With rewrite, it asks a stream of OpenAI's completions for its
 // usage. Only a Socket needs a Budget.
-func Begin(h *request.HTTP, kind Kind, rewrite bool, _ Budget) *Call {
-	c := &Call{kind: kind, format: policy.Anthropic}
-	if rewrite {
-		c.format = policy.OpenAI
-	}
-	if kind == Work && Rewrites(c.format, h.Method, h.Path) {
-		c.rewriter = NewRewriter()
+func Begin(h *request.HTTP, kind Kind, rewrite bool, b Budget) *Call {
+	c := &Call{kind: kind, pathModel: modelInPath(h.Path), connect: h.Method == "CONNECT"}
+	c.cancels = kind == Auxiliary && matchesAny(h.Path, cancelPaths)
+	c.noOutput = isCanonical(h) && matchesAny(h.Path, noOutputPaths)
+	c.announced = strings.Trim(request.Find(h.Headers, "content-length"), "0") != ""
+	c.prompt.stream = matchesAny(h.Path, streamPaths)
+	c.prompt.compressed = contentEncoding(h.Headers) != ""
+	c.prompt.upload = isUpload(request.Find(h.Headers, "content-type"))
+	switch {
+	case kind == Socket:
+		c.socket = newSocket(h, b)
+	case kind == Work && rewrite && h.Method == "POST" && isCompletions(h.Path) && !c.prompt.compressed:
+		c.rewriter = &rewriter{}
 	}
 	return c
+}
+
+func isUpload(contentType string) bool {
+	contentType = strings.ToLower(contentType)
+	return slices.ContainsFunc([]string{"multipart/", "audio/", "video/", "image/", "application/octet-stream"},
+		func(prefix string) bool { return strings.HasPrefix(contentType, prefix) })
 }
 
 // RequestHeaders returns the headers that the front end must remove from the request.
 func (c *Call) RequestHeaders() (remove []string) {
 	switch {
-	case c.kind == Socket:
+	case c.kind == Socket: // compressed frames would hide the usage
 		return []string{"sec-websocket-extensions"}
 	case c.rewriter != nil:
 		return []string{"content-length"}
@@ -47,44 +77,88 @@ func (c *Call) RequestHeaders() (remove []string) {
 	return nil
 }
 
-// Request reads the next chunk of the request, and returns what to forward. Out is valid until the next call.
+// Request reads the next chunk of the request, and returns what to forward: the chunk itself, unless it has changed.
 func (c *Call) Request(chunk []byte) (out []byte, changed bool) {
+	if c.socket != nil {
+		c.socket.request(chunk)
+	}
+	// A server may ignore the request for an upgrade, and answer the body.
+	if c.kind == Work || c.kind == Socket && !c.upgraded() {
+		c.prompt.write(chunk)
+	}
 	if c.rewriter == nil {
 		return chunk, false
 	}
-	c.out = c.rewriter.Append(c.out[:0], chunk)
-	return c.out, true
+	s := sink{chunk: chunk}
+	c.rewriter.rewrite(&s, chunk)
+	return s.result()
 }
+
+func (c *Call) upgraded() bool { return c.socket != nil && c.socket.upgraded }
 
 // RequestComplete reports whether the JSON of the request has closed.
-func (c *Call) RequestComplete() bool { return c.rewriter != nil && c.rewriter.done }
+func (c *Call) RequestComplete() bool { return c.kind == Work && c.prompt.complete }
 
-// Expected returns the usage to reserve for the request.
-func (c *Call) Expected() request.Usage { return request.Usage{} }
-
-// BeginResponse reads the headers of the response. If the body may change, the front end must remove Content-Length.
-func (c *Call) BeginResponse(_ int, headers request.Lookup) (changesBody bool) {
-	c.reader = New(c.format, request.Find(headers, "content-type"), request.Find(headers, "content-encoding"))
-	return false
+// Expected returns the usage to reserve: the estimated input, and the maximum that the request states as the output. It is
+// zero unless the request is Work and has a body.
+func (c *Call) Expected() request.Usage {
+	if c.kind != Work || c.prompt.size == 0 {
+		return request.Usage{}
+	}
+	return request.Usage{Input: c.prompt.input(), Output: c.expectedOutput(), Model: c.model()}
 }
 
-// Response reads the next chunk of the response, and returns what to forward. Out is valid until the next call.
-func (c *Call) Response(chunk []byte, _ bool) (out []byte, changed bool) {
-	if c.reader != nil {
-		c.reader.Write(chunk)
+func (c *Call) expectedOutput() int64 {
+	if c.noOutput || c.prompt.size == 0 {
+		return 0
 	}
-	return chunk, false
+	return c.prompt.output()
+}
+
+func (c *Call) model() string { return cmp.Or(c.pathModel, c.prompt.model) }
+
+// BeginResponse reads the headers of the response. If the body may change, the front end must remove Content-Length.
+func (c *Call) BeginResponse(status int, headers request.Lookup) (changesBody bool) {
+	if c.socket != nil && (status == 101 || c.connect && status/100 == 2) {
+		c.socket.upgraded = true
+		return true
+	}
+	c.socket = nil
+	c.reply.begin(status, headers)
+	c.body.begin(headers, c.prompt.upload && !c.prompt.complete)
+	if r := c.rewriter; r != nil && r.streams && !r.clientAsked && status/100 == 2 && c.body.syntax == undecided {
+		c.filter = &filter{}
+	}
+	return c.filter != nil
+}
+
+// Response reads the next chunk of the response, and returns what to forward: the chunk itself, unless it has changed. With
+// end, that includes everything that was held back.
+func (c *Call) Response(chunk []byte, end bool) (out []byte, changed bool) {
+	s := sink{chunk: chunk}
+	if c.upgraded() {
+		c.socket.response(&s, chunk)
+		return s.result()
+	}
+	c.reply.write(chunk)
+	n := c.body.decide(chunk)
+	if c.filter == nil || c.body.syntax != eventStream {
+		c.body.write(chunk[n:])
+		return chunk, false
+	}
+	s.write(chunk[:n])
+	c.filter.pass(&s, &c.body, chunk[n:])
+	if end {
+		c.filter.release(&s)
+	}
+	return s.result()
 }
 
 // Holding reports whether a body would be damaged if the front end stopped passing it through the Call.
-func (c *Call) Holding() bool { return c.rewriter != nil && !c.rewriter.done }
-
-// Closed reports whether the budget of a Socket is used up. The front end then resets the stream at the next chunk.
-func (c *Call) Closed() bool { return false }
-
-// Describe completes a response that has Status, Aborted and NeverSent. It sets Usage and Background, and may set Aborted.
-func (c *Call) Describe(r *request.Response) {
-	if c.reader != nil {
-		r.Usage = c.reader.Usage()
-	}
+func (c *Call) Holding() bool {
+	return c.rewriter != nil && c.prompt.size > 0 && !c.rewriter.done || c.filter != nil && len(c.filter.held) > 0
 }
+
+// Closed reports whether the budget of a Socket is used up. The front end then forwards nothing more from the client, and
+// resets the stream at the next chunk.
+func (c *Call) Closed() bool { return c.socket != nil && c.socket.closed }

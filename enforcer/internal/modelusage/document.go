@@ -1,123 +1,73 @@
 package modelusage
 
 import (
-	"strconv"
+	"bytes"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/jsonscan"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// maxCount is the highest number of tokens in one field, as in the rate of a limit. Sums of counts cannot overflow.
-const maxCount = 1e15
+// maxDepth is the number of objects and arrays around the deepest field of a response.
+const maxDepth = 12
 
-// field is a place in the JSON of a response or an event.
-type field uint8
-
-const (
-	ignored field = iota
-
-	root    // the objects come first
-	wrapper // the response or message in an event
-	usage
-	inputDetails
-	iteration
-
-	iterations
-	iterationType
-	eventType
-	model
-	input
-	cachedInput
-	cacheWrite
-	output
-	total
-)
-
-// maxDepth is the number of objects around the deepest field: root, wrapper, usage, and inputDetails or iteration.
-const maxDepth = 4
-
-// openAIField returns the field with a key in an object. Chat completions, completions and embeddings say prompt and
-// completion. The Responses API says input and output.
-func openAIField(object field, key []byte) field {
-	switch object {
-	case root, wrapper:
-		return outerField(object, key, "response")
-	case usage:
-		switch string(key) {
-		case "prompt_tokens", "input_tokens":
-			return input
-		case "completion_tokens", "output_tokens":
-			return output
-		case "total_tokens":
-			return total
-		case "prompt_tokens_details", "input_tokens_details":
-			return inputDetails
-		}
-	case inputDetails:
-		switch string(key) {
-		case "cached_tokens":
-			return cachedInput
-		case "cache_write_tokens":
-			return cacheWrite
-		}
-	}
-	return ignored
-}
-
-// anthropicField returns the field with a key in an object.
-func anthropicField(object field, key []byte) field {
-	switch {
-	case object == root || object == wrapper:
-		return outerField(object, key, "message")
-	case object == usage && string(key) == "iterations":
-		return iterations
-	case object == iteration && string(key) == "type":
-		return iterationType
-	}
-	switch string(key) {
-	case "input_tokens":
-		return input
-	case "cache_read_input_tokens":
-		return cachedInput
-	case "cache_creation_input_tokens":
-		return cacheWrite
-	case "output_tokens":
-		return output
-	}
-	return ignored
-}
-
-func outerField(object field, key []byte, wrapperKey string) field {
-	switch {
-	case string(key) == "usage":
-		return usage
-	case string(key) == "model":
-		return model
-	case object == root && string(key) == "type":
-		return eventType
-	case object == root && string(key) == wrapperKey:
-		return wrapper
-	}
-	return ignored
-}
-
-// document reads the JSON of a response, or that of one event after another. The last value of each field wins, because
-// the numbers in a stream are cumulative.
+// document reads the JSON of a response, or that of one event after another.
 type document struct {
-	anthropic bool
+	stream bool // the response has several events
+	framed bool // the caller separates them, so an array is not a list of events
 
 	scanner jsonscan.Scanner
-	objects [maxDepth]field // that the scanner has entered
-	field   field           // of the next value
+	fields  [maxDepth]field // that the scanner has entered
+	field   field           // of the current value
 
-	counts   request.Usage // as reported
-	total    int64         // as reported; some servers count tokens only there
-	extra    extraIterations
-	complete bool // the JSON has reached its end
+	event event
+	progress
 
-	ends      bool // the event has a type that ends a stream
-	lastEvent bool // such an event is complete
-	hasTotals bool // the stream has reported more than the usage at its beginning
+	model, id  string
+	isResponse bool // it is an object of the Responses API
+	pending    bool // its status says that the work goes on
+	background bool
+	failed     bool // it has an error
+}
+
+// event describes the current or last JSON object.
+type event struct {
+	open, complete bool
+	phase          phase
+	known          bool // its type belongs to OpenAI's APIs on sockets
+	isGreeting     bool
+	isSound        bool // its delta is audio
+
+	hasUsage, hasCounts  bool // it has a usage object; and a count above zero
+	hasChoices, hasError bool
+
+	textSize, soundSize int64 // bytes
+	start               int64 // text.units before it
+}
+
+// phase is what the type of an event says about its response.
+type phase uint8
+
+const (
+	middle phase = iota
+	opening
+	closing
+	refusal // an error instead of a response
+	aside   // its usage is not that of the response
+)
+
+// progress is what a response has reported and generated.
+type progress struct {
+	counts    counts // the last value above zero wins, because the numbers in a stream are cumulative
+	extra     extraIterations
+	hasTotals bool // it has reported more than the usage at its beginning
+	stale     bool // text has followed the last report
+	ended     bool // the last event of a stream is complete
+
+	// These describe the text that the reported output does not cover.
+	text      estimator
+	deltas    int64
+	covered   int64 // that output
+	reasoning field // the spelling that this response uses
 }
 
 func (d *document) read(p []byte) {
@@ -125,23 +75,26 @@ func (d *document) read(p []byte) {
 		token, n := s.Next(p)
 		switch token {
 		case jsonscan.KeyEnd:
-			if object := d.objects[s.Objects()-1]; d.anthropic {
-				d.field = anthropicField(object, s.Unquoted())
-			} else {
-				d.field = openAIField(object, s.Unquoted())
-			}
+			d.field = fieldOf(d.fields[s.Depth()-1], s.Unquoted(), d.stream)
 		case jsonscan.ValueStart:
 			n = d.beginValue(p[0])
+		case jsonscan.ValuePart:
+			d.generated(p[:n])
 		case jsonscan.ValueEnd:
-			d.value()
+			if d.field != ignored {
+				d.generated(p[:n])
+				d.endValue()
+			}
 		case jsonscan.ObjectEnd:
-			if s.InArray() {
+			if s.Objects() == 0 {
+				d.endEvent()
+			} else if d.fields[s.Depth()] == iterations {
 				d.extra.endIteration()
-			} else if s.Objects() == 0 {
-				d.complete, d.lastEvent = true, d.lastEvent || d.ends && d.hasTotals
 			}
 		case jsonscan.ArrayEnd:
-			d.extra.endList()
+			if d.fields[s.Depth()] == iterations {
+				d.extra.endList()
+			}
 		}
 		p = p[n:]
 	}
@@ -149,65 +102,188 @@ func (d *document) read(p []byte) {
 
 // beginValue enters the value that begins with a byte, if it has fields that matter. It returns the number of bytes to skip.
 func (d *document) beginValue(first byte) int {
-	s := &d.scanner
-	if s.Objects() == 0 {
-		d.field, d.complete, d.ends = root, false, false
-	} else if s.InArray() {
-		d.field = iteration
+	s, depth := &d.scanner, d.scanner.Depth()
+	inArray := s.InArray()
+	if depth == 0 {
+		d.field = root
+	} else if inArray {
+		d.field = d.fields[depth-1]
+		d.event.hasChoices = d.event.hasChoices || d.field == choices
 	}
 	switch {
-	case first == '{' && d.field >= root && d.field <= iteration:
-		d.objects[s.Objects()] = d.field
+	case d.field == ignored:
+		return 0
+	case d.field > content || depth == maxDepth || first != '{' && first != '[':
+		d.beginLeaf(first)
+		return 0
+	case first == '{':
+		if d.field == root {
+			d.beginEvent()
+		}
+		d.event.hasUsage = d.event.hasUsage || d.field == usage && depth == 1
 		s.Enter()
-	case first == '[' && d.field == iterations:
-		d.extra.beginList()
+	case !inArray && (d.field >= iterations || d.field == root && !d.framed):
+		d.stream = d.stream || d.field == root // Gemini streams an array
+		if d.field == iterations {
+			d.extra.beginList()
+		}
 		s.EnterArray()
 	default:
+		d.beginLeaf(first)
 		return 0
 	}
+	d.fields[depth] = d.field
 	return 1
 }
 
-// value reads the value that has ended.
-func (d *document) value() {
-	s, counts := &d.scanner, &d.counts
-	if s.Depth() > s.Objects() {
-		counts = &d.extra.current
-	}
+// beginLeaf prepares for a value that is not entered. Generated text becomes content or reasoning.
+func (d *document) beginLeaf(first byte) {
 	switch d.field {
-	case iterationType:
-		d.extra.setType(s.Unquoted())
-	case root:
-		d.lastEvent = d.lastEvent || string(s.Text()) == "[DONE]" && d.hasTotals
-	case eventType:
-		switch string(s.Unquoted()) {
-		case "message_stop", "response.completed", "response.incomplete", "response.failed":
-			d.ends = true
+	case response, delta, content, arguments:
+		if first == '"' || first == '{' && d.field == arguments {
+			d.field = content
+		} else {
+			d.field = ignored
 		}
-	case model:
-		if name := s.Unquoted(); len(name) > 0 && string(name) != d.counts.Model {
-			d.counts.Model = string(name)
+	case reasoning, altReasoning:
+		if first != '"' || d.reasoning != ignored && d.reasoning != d.field {
+			d.field = ignored
 		}
-	case input:
-		d.count(&counts.Input)
-	case cachedInput:
-		d.count(&counts.CachedInput)
-	case cacheWrite:
-		d.count(&counts.CacheWrite)
-	case output:
-		d.count(&counts.Output)
-	case total:
-		d.count(&d.total)
+	case failure:
+		d.event.hasError = d.event.hasError || first != 'n'
+	case greeting:
+		d.event.isGreeting = true
 	}
 }
 
-// count stores a number of tokens. Null, and anything else that is no such number, keeps the value before.
-func (d *document) count(into *int64) {
-	text := d.scanner.Text()
-	if len(text) == 0 || text[0] < '0' || text[0] > '9' {
+// generated reads a part of the current value, if the model has generated it.
+func (d *document) generated(p []byte) {
+	switch d.field {
+	case content, reasoning, altReasoning:
+		d.text.write(p)
+		d.event.textSize += int64(len(p))
+	case sound:
+		d.event.soundSize += int64(len(p))
+	}
+}
+
+func (d *document) endValue() {
+	s := &d.scanner
+	switch d.field {
+	case content, reasoning, altReasoning:
+		if len(s.Text()) == len(`""`) {
+			d.event.textSize -= int64(len(`""`))
+		} else if d.field != content {
+			d.reasoning = d.field
+		}
+	case root:
+		d.ended = d.ended || string(s.Text()) == "[DONE]"
+	case iterationType:
+		d.extra.setType(s.Unquoted())
+	case eventType:
+		d.event.setType(s.Unquoted())
+	case done:
+		if string(s.Text()) == "true" {
+			d.event.phase = closing
+		}
+	case model:
+		if name := s.Unquoted(); len(name) > 0 && string(name) != d.model {
+			d.model = string(name)
+		}
+	case id:
+		if d.id == "" {
+			d.id = string(s.Unquoted())
+		}
+	case objectType:
+		d.isResponse = d.isResponse || string(s.Text()) == `"response"`
+	case status:
+		d.pending = string(s.Text()) == `"queued"` || string(s.Text()) == `"in_progress"`
+	case background:
+		d.background = string(s.Text()) == "true"
+	default:
+		if d.field >= firstCount {
+			d.count(parseCount(s.Text()))
+		}
+	}
+}
+
+func (d *document) count(n int64) {
+	switch {
+	case n == 0:
+	case d.fields[d.scanner.Depth()-1] == iterations:
+		d.extra.current[d.field-firstCount] = n
+	default:
+		d.counts[d.field-firstCount], d.event.hasCounts = n, true
+		d.hasTotals = d.hasTotals || d.scanner.Depth() == 1 || d.fields[1] != message
+	}
+}
+
+func (e *event) setType(name []byte) {
+	switch string(name) {
+	case "response.created":
+		e.phase = opening
+	case "message_stop", "response.completed", "response.incomplete", "response.failed", "response.done":
+		e.phase = closing
+	case "error":
+		e.phase = refusal
+	case "conversation.item.input_audio_transcription.completed":
+		e.phase = aside
+	}
+	e.isSound = bytes.HasSuffix(name, []byte("audio.delta"))
+	switch family, _, _ := bytes.Cut(name, []byte(".")); string(family) {
+	case "response", "session", "transcription_session", "error":
+		e.known = true
+	}
+}
+
+func (d *document) beginEvent() {
+	d.stream = d.stream || d.event.complete // a second object makes it a stream of lines
+	d.text.escape = 0                       // the last event may be damaged
+	d.event = event{open: true, start: d.text.units}
+}
+
+func (d *document) endEvent() {
+	e := &d.event
+	d.text.units, d.deltas = d.uncovered()
+	e.open, e.complete = false, true
+	d.stale = !e.hasCounts && (d.stale || e.textSize > 0)
+	d.ended, d.failed = d.ended || e.phase == closing, d.failed || e.hasError
+	if !e.hasCounts {
 		return
 	}
-	n, _ := strconv.ParseFloat(string(text), 64) // infinite if it is too large, and 0 if it is malformed
-	*into = int64(min(n, maxCount))
-	d.hasTotals = d.hasTotals || !d.anthropic || d.objects[1] != wrapper // Anthropic has only message_start in a wrapper
+	// Gemini's first events have text, but report only the input.
+	if out := d.counts.usage(d.extra.sum).Output; out > d.covered {
+		d.covered, d.text.units, d.deltas = out, 0, 0
+	}
+}
+
+// uncovered returns the text that the reported output does not cover, including that of an unfinished event.
+func (d *document) uncovered() (units, deltas int64) {
+	switch e := &d.event; {
+	case !e.open:
+		return d.text.units, d.deltas
+	case e.isSound:
+		return e.start + e.textSize*perToken/bytesPerSound, d.deltas
+	default:
+		return d.text.units + e.soundSize*perToken/bytesPerSound, d.deltas + min(e.textSize, 1)
+	}
+}
+
+// unreported estimates the tokens of that text. A delta has at least one token.
+func (d *document) unreported() int64 {
+	units, deltas := d.uncovered()
+	return max(roundUp(units), deltas)
+}
+
+// reported returns the usage so far.
+func (d *document) reported() request.Usage {
+	u := d.counts.usage(d.extra.sum)
+	u.Model = d.model
+	return u
+}
+
+// covers reports whether the reported usage includes everything that has arrived.
+func (d *document) covers() bool {
+	onlyInput := d.stream && d.covered == 0 && d.deltas > 0 && d.counts.of(wholeInput) > 0
+	return d.hasTotals && !d.stale && !d.event.open && !onlyInput
 }

@@ -14,16 +14,18 @@ type line struct {
 	afterCR bool // the line before has ended with CR, so LF may follow
 }
 
-func (b *body) writeEvents(p []byte) {
-	for len(p) > 0 {
-		n, l := 1, &b.line
+// readEvent reads up to the end of the next event, and returns the number of bytes. An LF that follows the CR at the end of
+// an event is left for the next call.
+func (b *body) readEvent(chunk []byte) (read int, ended bool) {
+	for l := &b.line; read < len(chunk) && !ended; {
+		n, p := 1, chunk[read:]
 		switch c := p[0]; {
 		case c == '\n' && l.afterCR:
 			l.afterCR = false
 		case c == '\n' || c == '\r':
 			if l.matched == len(dataField) {
 				b.read(p[:1]) // white space between the lines of an event
-			} else if l.matched == 0 && !l.other {
+			} else if ended = l.matched == 0 && !l.other; ended {
 				b.scanner.Reset() // a damaged event does not affect the next one
 			}
 			*l = line{afterCR: c == '\r'}
@@ -34,12 +36,12 @@ func (b *body) writeEvents(p []byte) {
 			b.read(p[:n])
 		case c == dataField[l.matched]:
 			*l = line{matched: l.matched + 1}
-		case c >= 0x80 && l.matched == 0: // byte-order mark
 		default:
 			*l = line{other: true}
 		}
-		p = p[n:]
+		read += n
 	}
+	return read, ended
 }
 
 // lineLength returns the number of bytes before the end of the line, or fewer. It searches only a window, because the

@@ -20,30 +20,71 @@ const (
 // KindOf returns the kind of a request. Only canonical paths are Auxiliary or Stored, because a server may route another
 // spelling to a model. The path may have any prefix.
 func KindOf(h *request.HTTP, hasBody bool) Kind {
-	if strings.EqualFold(request.Find(h.Headers, "upgrade"), "websocket") {
-		return Socket
-	}
-	if h.RawPath != "" && h.RawPath != h.Path || strings.Contains(h.Path, ";") {
-		return Work
+	for protocol := range strings.SplitSeq(request.Find(h.Headers, "upgrade"), ",") {
+		if strings.EqualFold(strings.TrimSpace(protocol), "websocket") {
+			return Socket
+		}
 	}
 	switch h.Method {
 	case "GET", "HEAD", "DELETE":
-		if !hasBody && matchesAny(h.Path, storedPaths) {
+		if !hasBody && isCanonical(h) && matchesAny(h.Path, storedPaths) {
 			return Stored
 		}
 	case "POST":
-		if matchesAny(h.Path, auxiliaryPaths) {
+		if isCanonical(h) && (matchesAny(h.Path, auxiliaryPaths) || matchesAny(h.Path, cancelPaths)) {
 			return Auxiliary
 		}
 	}
 	return Work
 }
 
-// These are the ends of paths. A * stands for one segment.
+func isCanonical(h *request.HTTP) bool {
+	return (h.RawPath == "" || h.RawPath == h.Path) && !strings.ContainsAny(h.Path, `;#\`)
+}
+
+// These are the ends of paths. A * stands for a segment, or for its start before a colon.
 var (
-	storedPaths    = []string{"/models", "/models/*", "/api/tags", "/responses/*", "/batches", "/batches/*", "/files", "/files/*"}
-	auxiliaryPaths = []string{"/messages/count_tokens", "/responses/input_tokens", "/tokenize", "/files", "/api/show"}
+	storedPaths = []string{
+		"/models", "/models/*", "/api/tags", "/api/ps", "/api/version",
+		"/responses/*", "/responses/*/input_items", "/interactions/*",
+		"/chat/completions", "/chat/completions/*", "/chat/completions/*/messages",
+		"/conversations/*", "/conversations/*/items", "/conversations/*/items/*",
+		"/threads/*/runs", "/threads/*/runs/*", "/threads/*/runs/*/steps", "/threads/*/runs/*/steps/*",
+		"/batches", "/batches/*", "/batches/*/results", "/batch/jobs", "/batch/jobs/*", "/operations", "/operations/*",
+		"/files", "/files/*", "/files/*/content", "/cachedContents", "/cachedContents/*", "/videos", "/videos/*", "/videos/*/content",
+		"/usage", "/organization/usage/*", "/organization/costs", "/organizations/usage_report/*", "/organizations/cost_report",
+	}
+	auxiliaryPaths = []string{
+		"/messages/count_tokens", "/responses/input_tokens", ":countTokens", ":computeTokens", "/model/*/count-tokens",
+		"/tokenize", "/detokenize", "/api/show",
+		"/files", "/uploads", "/uploads/*/parts", "/uploads/*/complete", "/api/blobs/*",
+		"/conversations/*/items", "/assistants", "/threads", "/threads/*/messages", "/vector_stores",
+		"/realtime/client_secrets", "/realtime/sessions", "/realtime/transcription_sessions",
+	}
+	// The usage in the answer to a cancellation belongs to an earlier request.
+	cancelPaths = []string{
+		"/responses/*/cancel", "/interactions/*/cancel", "/runs/*/cancel", "/uploads/*/cancel", "/jobs/*/cancel",
+		"/batches/*/cancel", "/batches/*:cancel", "/operations/*:cancel",
+	}
+	noOutputPaths = []string{"/embeddings", "/embed", ":embedContent", ":batchEmbedContents", "/rerank", "/reranking", "/moderations"}
+	streamPaths   = []string{":streamGenerateContent", "/api/chat", "/api/generate", "/converse-stream", "/invoke-with-response-stream"}
 )
+
+// isCompletions reports whether a path may lead to OpenAI's completions, in any spelling.
+func isCompletions(path string) bool {
+	const suffix = "/completions"
+	path = strings.TrimSuffix(path, "/")
+	return strings.EqualFold(path[max(0, len(path)-len(suffix)):], suffix)
+}
+
+// modelInPath returns the model of a path such as Gemini's /v1beta/models/NAME:generateContent, or "".
+func modelInPath(path string) string {
+	_, rest, _ := strings.Cut(path, "/models/")
+	if end := strings.LastIndexByte(rest, ':'); end >= 0 {
+		return strings.Clone(rest[:end])
+	}
+	return ""
+}
 
 func matchesAny(path string, patterns []string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return matches(path, pattern) })

@@ -185,7 +185,6 @@ func TestResponsesWithoutAllTheirUsage(t *testing.T) {
 		{"no counts", policy.OpenAI, jsonType, `{"usage":{"prompt_tokens":-5,"completion_tokens":"7"}}`, request.Usage{}},
 		{"an error", policy.OpenAI, jsonType, `{"error":{"message":TEXT}}`, request.Usage{}},
 		{"a transcript", policy.OpenAI, "text/plain", `{"usage":{"prompt_tokens":1}}`, request.Usage{}},
-		{"an array", policy.OpenAI, jsonType, `[{"usage":{"prompt_tokens":1}}]`, request.Usage{}},
 		{"an error in a stream", policy.Anthropic, streamType, messageStart + events(`{"type":"error"}`), started},
 		{"no message_delta", policy.Anthropic, streamType, messageStart + messageStop, started},
 	} {

@@ -1,0 +1,74 @@
+package modelusage
+
+import (
+	"cmp"
+
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// noWork is the usage of a call for which no model has worked.
+func noWork() request.Usage { return request.Usage{Final: true} }
+
+// Describe completes a response that has Status, Aborted and NeverSent. It sets Usage and Background, and may set Aborted.
+// The usage stays zero for an error that reports none.
+//
+// For a Socket, the usage is only what Budget.Charge has not seen. For a Stored request or a cancellation, it belongs to
+// the earlier request that has the same Background.
+func (c *Call) Describe(r *request.Response) {
+	r.Usage, r.Background = request.Usage{}, ""
+	if c.upgraded() {
+		r.Usage = c.socket.rest()
+		return
+	}
+	b := c.body.plain()
+	u, stream := b.reported(), b.stream || c.prompt.stream
+	u.Model = cmp.Or(u.Model, c.model())
+	u.Final = u.Seen && b.covers() && (b.ended || !stream || !r.Aborted && !b.truncated)
+	if r.NeverSent || r.Status >= 300 && !u.Seen && !c.reply.gaveUp(r.Status, r.Aborted) {
+		return
+	}
+	r.Aborted = r.Aborted || r.Status >= 300 && !u.Seen
+	switch earlier := c.kind == Stored || c.cancels; {
+	case earlier && u.Final && b.isResponse && b.id != "":
+		r.Usage, r.Background = u, b.id
+	case earlier:
+		r.Usage = noWork()
+	case u.Final:
+		r.Usage = u
+	case !u.Seen && !c.hasPrompt() && (!b.stream || b.unreported() == 0):
+		r.Usage = noWork()
+	default:
+		c.estimate(r, b, u)
+	}
+}
+
+// hasPrompt reports whether the request may have given a model something to work on.
+func (c *Call) hasPrompt() bool { return c.kind != Auxiliary && (c.prompt.size > 0 || c.announced) }
+
+// estimate adds to the reported usage what the model has probably processed.
+func (c *Call) estimate(r *request.Response, b *body, u request.Usage) {
+	u.Estimated = true
+	if u.Total() == u.Output {
+		u.Input = c.prompt.input()
+	}
+	u.Output += b.unreported()
+
+	// Every stream of the Responses API begins as pending, but only one in the background outlives its client.
+	inBackground := c.prompt.background || b.background || b.pending && !b.stream && !r.Aborted
+	if inBackground {
+		r.Background = b.id
+	}
+	var unseen bool // the model may have generated more than has arrived
+	switch {
+	case inBackground || b.truncated:
+		unseen = true
+	case r.Aborted:
+		unseen = !b.stream && !c.prompt.stream
+	default:
+		unseen = u.Output == 0 && !u.Seen && !b.failed
+	}
+	if unseen {
+		u.Output = max(u.Output, c.expectedOutput())
+	}
+	r.Usage = u
+}

@@ -1,0 +1,203 @@
+package modelusage
+
+// field is a place in the JSON of a response or an event. The names of all APIs are known at once, so the result never
+// depends on the format that a policy states.
+type field uint8
+
+const (
+	ignored field = iota
+
+	// Objects, and lists of them.
+	root
+	response // in an event; its text repeats the deltas. Ollama has its text here.
+	message  // in Anthropic's first event, and in Ollama's events
+	delta    // text, or an object with text
+	envelope // an object around the usage
+	usage
+	inputDetails
+	iterations
+	choices
+	content // generated text, or an object with some
+
+	// Generated values.
+	arguments    // of a tool: text, or any JSON
+	reasoning    // some servers repeat it as altReasoning
+	altReasoning //
+	sound        // base64
+
+	// Other values.
+	iterationType
+	eventType
+	objectType
+	id
+	model
+	status
+	background
+	done
+	failure
+	greeting // Gemini Live's first message
+
+	firstCount // the fields from here on are counters
+)
+
+// The counters of a usage report.
+const (
+	input        = firstCount + iota // includes cachedPart and writtenPart
+	wholeInput                       // includes all tokens of the cache
+	toolInput                        // in addition to the input
+	cachedPart                       //
+	writtenPart                      //
+	cachedPrompt                     // a part of wholeInput, and meaningless without it
+	cacheRead                        // in addition to input
+	cacheWrite                       //
+	output                           //
+	thoughts                         // in addition to the output
+	total                            // some servers count tokens only here
+	endCounts
+)
+
+// fieldOf returns the field with a key in an object. In a stream, it ignores text that only repeats the deltas.
+func fieldOf(object field, key []byte, stream bool) field {
+	switch object {
+	case root:
+		return rootField(key, stream)
+	case response, envelope:
+		return reportField(key)
+	case message, delta:
+		if string(key) == "usage" || string(key) == "model" {
+			return reportField(key)
+		}
+	case usage, iterations:
+		return usageField(object, key)
+	case inputDetails:
+		switch string(key) {
+		case "cached_tokens":
+			return cachedPart
+		case "cache_write_tokens":
+			return writtenPart
+		}
+		return ignored
+	case choices:
+		if stream && string(key) == "message" {
+			return ignored
+		}
+		if string(key) == "usage" { // Moonshot
+			return usage
+		}
+	}
+	return contentField(key)
+}
+
+func rootField(key []byte, stream bool) field {
+	switch string(key) {
+	case "type":
+		return eventType
+	case "choices":
+		return choices
+	case "delta":
+		return delta
+	case "response":
+		return response
+	case "message":
+		return message
+	case "x_groq":
+		return envelope
+	case "candidates", "content", "thinking", "completion", "serverContent", "toolCall":
+		return content
+	case "output", "text":
+		if !stream {
+			return content
+		}
+	case "prompt_eval_count":
+		return wholeInput
+	case "eval_count":
+		return output
+	case "done":
+		return done
+	case "error":
+		return failure
+	case "setupComplete":
+		return greeting
+	}
+	return reportField(key)
+}
+
+// reportField returns a field of an object that describes a whole response.
+func reportField(key []byte) field {
+	switch string(key) {
+	case "usage", "usageMetadata":
+		return usage
+	case "meta":
+		return envelope
+	case "billed_units":
+		return usage
+	case "model", "modelVersion":
+		return model
+	case "id":
+		return id
+	case "object":
+		return objectType
+	case "status":
+		return status
+	case "background":
+		return background
+	}
+	return ignored
+}
+
+func usageField(object field, key []byte) field {
+	switch string(key) {
+	case "input_tokens", "inputTokens":
+		return input
+	case "prompt_tokens", "promptTokenCount":
+		return wholeInput
+	case "toolUsePromptTokenCount":
+		return toolInput
+	case "cached_tokens", "num_cached_tokens", "prompt_cache_hit_tokens", "cachedContentTokenCount":
+		return cachedPrompt
+	case "cache_read_input_tokens", "cacheReadInputTokens", "cacheReadInputTokenCount":
+		return cacheRead
+	case "cache_creation_input_tokens", "cacheWriteInputTokens", "cacheWriteInputTokenCount":
+		return cacheWrite
+	case "completion_tokens", "output_tokens", "outputTokens", "candidatesTokenCount", "responseTokenCount":
+		return output
+	case "thoughtsTokenCount":
+		return thoughts
+	case "total_tokens", "totalTokens", "totalTokenCount":
+		return total
+	}
+	if object == iterations {
+		if string(key) == "type" {
+			return iterationType
+		}
+		return ignored
+	}
+	switch string(key) {
+	case "prompt_tokens_details", "input_tokens_details", "input_token_details":
+		return inputDetails
+	case "iterations":
+		return iterations
+	case "billed_units": // Cohere
+		return usage
+	}
+	return ignored
+}
+
+// contentField returns a field of what the model has generated. Nothing below it counts as usage.
+func contentField(key []byte) field {
+	switch string(key) {
+	case "content", "text", "delta", "message", "parts", "thinking", "summary", "refusal", "transcript", "value", "partial_json",
+		"tool_calls", "tool_plan", "function", "function_call", "functionCall", "functionCalls", "toolUse", "executableCode", "code",
+		"modelTurn", "outputTranscription", "audio", "inlineData":
+		return content
+	case "arguments", "args", "input":
+		return arguments
+	case "reasoning":
+		return reasoning
+	case "reasoning_content":
+		return altReasoning
+	case "data":
+		return sound
+	}
+	return ignored
+}
