@@ -137,6 +137,27 @@ shop/search/trial applies, in mode Shadow: it counts, but denies nothing
 `)
 }
 
+func TestExplainShowsOnDenyAndTheBody(t *testing.T) {
+	path := files(t, `
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: models, namespace: shop}
+spec:
+  limits:
+  - {name: rate, key: ["request.json['model']"], rate: {requests: 5, per: 1s}, onDeny: {message: Slow down., format: OpenAI, quotaHeaders: Hide}}
+`)
+	shows(t, plugin.Options{}, plugin.Explain{Question: ask("models", requestjson.Request{Path: "/", JSON: []byte(`{"model": "small"}`)}), Files: path}, `
+shop/models/rate applies
+  key      request.json['model']  "small"
+  cost     1
+  rate     5 per 1s
+  onDeny   status 429, format OpenAI, quota hidden, message "Slow down."
+  records  no, because it refills within a minute
+
+1 of 1 limits of domain shop.models apply.
+`)
+}
+
 func TestExplainByFiles(t *testing.T) {
 	path := files(t, storefront)
 	for name, c := range map[string]struct {

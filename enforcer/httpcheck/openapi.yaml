@@ -350,7 +350,12 @@ components:
     TooLarge: {description: The body is larger than 64 KiB., content: *problem}
     Denied:
       description: A limit denies the request, or with --unavailable-status 429 cannot be checked. Nothing was charged.
-      headers: {<<: *quota, Retry-After: *retryAfter}
+      headers:
+        <<: *quota
+        Retry-After: *retryAfter
+        X-Should-Retry:
+          description: Present for a long wait if the limit has the format of a provider, whose quota headers the answer then has too.
+          schema: {type: string, enum: ["false"]}
       content: *problem
     Unavailable:
       description: |
@@ -519,7 +524,18 @@ components:
       properties:
         status: {type: integer}
         contentType: {type: string}
-        body: {type: object, additionalProperties: true}
+        body:
+          type: object
+          description: A Problem, or the error of OpenAI or Anthropic.
+          additionalProperties: true
+          properties:
+            error:
+              type: object
+              properties:
+                message: {type: string}
+                type: {type: string}
+                param: {type: [string, "null"]}
+                code: {type: string}
     Balances:
       type: object
       required: [limits]

@@ -38,7 +38,7 @@ const (
 	policyBytes   = 960 // with a domain of its own
 	limitBytes    = 704
 	overrideBytes = 320
-	meterBytes    = 880
+	meterBytes    = 872
 	onDenyBytes   = 128 // without its message
 	partBytes     = 96  // an expression of a limit, a pattern of an override, or an entry that a limit reads
 	requireBytes  = 448 // the maps of an index for one look-up

@@ -52,12 +52,18 @@ func TestTheBodyOfADenial(t *testing.T) {
 		"hidden":    {request.OnDeny{HideQuota: true}, nil, 429, exceeded + `"status":429,"detail":"the rate limit ` + noRoom + `","outcome":"denied"}`},
 		"OpenAI":    {openAI, nil, 402, `{"error":{"message":"Pay.","type":"insufficient_quota","param":null,"code":"insufficient_quota"}}`},
 		"Anthropic": {anthropic, nil, 429, `{"type":"error","error":{"type":"rate_limit_error","message":"limit chat/tokens ` + noRoom + `"}}`},
-		"unchecked": {openAI, unavailable, 503,
-			`{"error":{"message":"limit chat/tokens cannot be checked now: retry after 1 second","type":"server_error","param":null,"code":"service_unavailable"}}`},
-		"a refusal": {request.OnDeny{Status: 402}, tooLarge, 413,
-			`{"title":"Unreadable body","status":413,"detail":"limit chat/tokens reads the body: Send less.","outcome":"denied","limit":"chat/tokens"}`},
-		"a hidden refusal": {request.OnDeny{HideQuota: true}, tooLarge, 413,
-			`{"title":"Unreadable body","status":413,"detail":"the rate limit reads the body: Send less.","outcome":"denied"}`},
+		"unchecked": {openAI, unavailable, 503, `{"error":{"message":"limit chat/tokens cannot be checked now: retry after 1 second",` +
+			`"type":"server_error","param":null,"code":"service_unavailable"}}`},
+		"a refusal": {
+			request.OnDeny{Status: 402},
+			tooLarge, 413,
+			`{"title":"Unreadable body","status":413,"detail":"limit chat/tokens reads the body: Send less.","outcome":"denied","limit":"chat/tokens"}`,
+		},
+		"a hidden refusal": {
+			request.OnDeny{HideQuota: true},
+			tooLarge, 413,
+			`{"title":"Unreadable body","status":413,"detail":"the rate limit reads the body: Send less.","outcome":"denied"}`,
+		},
 		"a refusal for Anthropic": {anthropic, tooLarge, 413, `{"type":"error","error":{"type":"request_too_large","message":"limit chat/tokens reads the body: Send less."}}`},
 	} {
 		ans := decidedBy(verdictOf("tokens", 0, &tc.on))
@@ -99,14 +105,18 @@ func TestTheHeadersOfAProvider(t *testing.T) {
 			replaces bool
 			want     string
 		}{
-			"the tightest of each kind": {decidedBy(verdictOf("a", 7, nil), verdictOf("b", 9, nil), verdictOf("tokens", 8, openAI), shadow), true,
+			"the tightest of each kind": {
+				decidedBy(verdictOf("a", 7, nil), verdictOf("b", 9, nil), verdictOf("tokens", 8, openAI), shadow), true,
 				`RateLimit=chat/a x-ratelimit-limit-requests=100 x-ratelimit-remaining-requests=7 x-ratelimit-reset-requests=50s ` +
-					`x-ratelimit-limit-tokens=100 x-ratelimit-remaining-tokens=8 x-ratelimit-reset-tokens=50s`},
+					`x-ratelimit-limit-tokens=100 x-ratelimit-remaining-tokens=8 x-ratelimit-reset-tokens=50s`,
+			},
 			"a denial": {decidedBy(verdictOf("tokens", 0, anthropic)), false, `RateLimit=chat/tokens Retry-After=30 x-should-retry=false ` +
 				`anthropic-ratelimit-tokens-limit=100 anthropic-ratelimit-tokens-remaining=0 anthropic-ratelimit-tokens-reset=2000-01-01T00:00:50Z`},
 			"only a hidden limit": {decidedBy(verdictOf("tokens", 5, hidden)), true, ""},
-			"a hidden and a visible limit": {decidedBy(verdictOf("tokens", 5, hidden), verdictOf("a", 7, nil)), true,
-				`RateLimit=chat/a x-ratelimit-limit-requests=100 x-ratelimit-remaining-requests=7 x-ratelimit-reset-requests=50s`},
+			"a hidden and a visible limit": {
+				decidedBy(verdictOf("tokens", 5, hidden), verdictOf("a", 7, nil)), true,
+				`RateLimit=chat/a x-ratelimit-limit-requests=100 x-ratelimit-remaining-requests=7 x-ratelimit-reset-requests=50s`,
+			},
 			"a hidden denial":     {decidedBy(verdictOf("tokens", 0, hidden), verdictOf("a", 7, nil)), false, "Retry-After=30 x-should-retry=false"},
 			"only a shadow limit": {decidedBy(verdictOf("a", 7, nil), shadow), false, "RateLimit=chat/a"},
 		} {

@@ -120,7 +120,7 @@ func (s *stage) startGuests() (g *guests, err error) {
 	if g.keys, err = s.writeKeys(); err != nil {
 		return nil, err
 	}
-	path, err := s.write("policies.yaml", []byte(policies+"---\n"+endPolicies+"---\n"+responsePolicies+"---\n"+frontends.Policies))
+	path, err := s.write("policies.yaml", []byte(policies+"---\n"+endPolicies+"---\n"+responsePolicies+"---\n"+frontends.AllPolicies))
 	if err != nil {
 		return nil, err
 	}

@@ -102,7 +102,7 @@ func (g *gateway) checkAll(checks map[string]func() error) error {
 // start starts the enforcers and Envoy.
 func (g *gateway) start(envoy, app string) (err error) {
 	policies := filepath.Join(g.Dir, "hook-limits.yaml")
-	if err := os.WriteFile(policies, []byte(hookLimits+"---\n"+frontends.Policies), 0o644); err != nil {
+	if err := os.WriteFile(policies, []byte(hookLimits+"---\n"+frontends.AllPolicies), 0o644); err != nil {
 		return err
 	}
 	o := program.PoolOptions{Name: "hooked", Size: poolSize, Binary: filepath.Join(g.opts.bin, "enforcer"), Flags: []string{"--policies", policies}}

@@ -89,7 +89,7 @@ func startEnforcer(t *testing.T) enforcer.Addresses {
 	t.Helper()
 	const free = "127.0.0.1:0"
 	path := filepath.Join(t.TempDir(), "table.yaml")
-	if err := os.WriteFile(path, []byte(frontends.Policies), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(frontends.AllPolicies), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	e, err := enforcer.New(t.Context(), enforcer.Options{

@@ -55,12 +55,6 @@ spec:
     cost: "response.status == 200 ? 0 : 1"
   - {name: slot, when: ["request.path.endsWith('/Slot')"], key: ["request.headers['x-user']"], inFlight: {requests: 1, timeout: 1h}}
   - {name: stream, when: ["request.path.endsWith('/Stream')"], key: ["request.headers['x-user']"], inFlight: {requests: 1, timeout: 3s}}
-  - {name: model, when: ["request.path.endsWith('/Model')"], key: ["request.headers['x-user']"], rate: {requests: 1, per: 24h}, onDeny: {status: 402, format: OpenAI}}
-  - name: hidden
-    when: ["request.path.endsWith('/Hidden')"]
-    key: ["request.headers['x-user']"]
-    rate: {requests: 1, per: 24h}
-    onDeny: {status: 451, message: Not today., format: Anthropic, quotaHeaders: Hide}
 ---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
@@ -73,4 +67,20 @@ spec:
     when: ["descriptor['path'].endsWith('/Slot')"]
     key: ["descriptor['user']"]
     inFlight: {requests: 1, timeout: 1h, slot: "descriptor['request_id']"}
+`
+
+// AllPolicies adds the limits with onDeny to Policies, whose value is that of release 0.3.
+const AllPolicies = Policies + `---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: table-on-deny, namespace: shop}
+spec:
+  domain: table
+  limits:
+  - {name: model, when: ["request.path.endsWith('/Model')"], key: ["request.headers['x-user']"], rate: {requests: 1, per: 24h}, onDeny: {status: 402, format: OpenAI}}
+  - name: hidden
+    when: ["request.path.endsWith('/Hidden')"]
+    key: ["request.headers['x-user']"]
+    rate: {requests: 1, per: 24h}
+    onDeny: {status: 451, message: Not today., format: Anthropic, quotaHeaders: Hide}
 `

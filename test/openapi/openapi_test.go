@@ -56,6 +56,7 @@ func checks(c *checker, url string) {
 	c.send(url, 200, call{route: check, body: withKey("partner")})
 	c.send(url, 403, call{route: check, body: `{"headers":{"x-api-key":"alice"},"cost":-1}`})
 	c.send(url, 200, call{route: "POST /v1/check/misspelled"})
+	c.send(url, 429, call{route: "POST /v1/check/paid", body: `{"path":"/model"}`})
 	for _, key := range []string{"alice", "banned", "partner"} {
 		c.send(url, 200, call{route: "POST /v1/balance/storefront", body: withKey(key)})
 	}
@@ -117,6 +118,7 @@ func forwardAuth(c *checker, url string) {
 	const nginx = "GET /v1/auth/storefront?deny=403&headers=x-original&hops=1&wait=1s"
 	c.send(url, 403, call{route: nginx, headers: []string{"X-Api-Key", "banned", "X-Original-Url", "https://shop.example/"}})
 	c.send(url, 403, call{route: nginx, headers: twoKeys})
+	c.send(url, 403, call{route: "GET /v1/auth/paid?deny=403", headers: []string{"X-Forwarded-Uri", "/plain"}})
 	c.send(url, 400, call{route: "GET /v1/auth/storefront?hops=-1", invalid: true})
 	c.send(url, 400, call{route: "GET /v1/auth/storefront?headers=both", invalid: true})
 }

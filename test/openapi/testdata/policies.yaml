@@ -48,3 +48,12 @@ spec:
   targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: cart}]
   limits:
   - {name: per-key, key: ["request.headers['x-api-key']"], rate: {requests: 2, per: 1h}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: paid, namespace: shop}
+spec:
+  domain: paid
+  limits:
+  - {name: plain, key: [request.path], rate: {requests: 1, per: 1h}, overrides: [{key: [/plain], deny: true}], onDeny: {status: 402}}
+  - {name: model, key: [request.path], rate: {requests: 1, per: 1h}, overrides: [{key: [/model], deny: true}], onDeny: {format: OpenAI, quotaHeaders: Hide}}
