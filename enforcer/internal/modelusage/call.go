@@ -105,7 +105,7 @@ func (c *Call) Expected() request.Usage {
 	if c.kind != Work || c.prompt.size == 0 {
 		return request.Usage{}
 	}
-	return request.Usage{Input: c.prompt.input(), Output: c.expectedOutput(), Model: c.model()}
+	return request.Usage{Input: c.prompt.input(c.model()), Output: c.expectedOutput(), Model: c.model()}
 }
 
 func (c *Call) expectedOutput() int64 {

@@ -32,7 +32,8 @@ func (c *counts) usage(extra request.Usage) request.Usage {
 		Output:      c.of(output) + c.of(thoughts),
 	}
 	// Gateways mix the names of OpenAI and Anthropic. An input below the tokens of the cache cannot include them.
-	if cache := u.CachedInput + u.CacheWrite; c.of(cachedPart)+c.of(writtenPart) > 0 || c.of(wholeInput) >= cache {
+	cache, hasParts := u.CachedInput+u.CacheWrite, c.of(cachedPart)+c.of(writtenPart) > 0
+	if hasParts && u.Input >= u.CachedInput || c.of(wholeInput) >= cache {
 		u.Input = max(0, u.Input-cache)
 	}
 	u.Input += c.of(toolInput)

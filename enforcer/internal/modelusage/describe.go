@@ -29,7 +29,7 @@ func (c *Call) Describe(r *request.Response) {
 	}
 	r.Aborted = r.Aborted || r.Status >= 300 && !u.Seen
 	switch earlier := c.kind == Stored || c.cancels; {
-	case earlier && u.Final && b.isResponse && b.id != "":
+	case earlier && u.Final && b.isOneResponse():
 		r.Usage, r.Background = u, b.id
 	case earlier:
 		r.Usage = noWork()
@@ -49,7 +49,7 @@ func (c *Call) hasPrompt() bool { return c.kind != Auxiliary && (c.prompt.size >
 func (c *Call) estimate(r *request.Response, b *body, u request.Usage) {
 	u.Estimated = true
 	if u.Total() == u.Output {
-		u.Input = c.prompt.input()
+		u.Input = c.prompt.input(c.model())
 	}
 	u.Output += b.unreported()
 

@@ -12,8 +12,9 @@ const maxDepth = 12
 
 // document reads the JSON of a response, or that of one event after another.
 type document struct {
-	stream bool // the response has several events
-	framed bool // the caller separates them, so an array is not a list of events
+	stream    bool // the response has several events
+	framed    bool // the caller separates them, so an array is not a list of events
+	keepsText bool // the caller decides which text a report covers
 
 	scanner jsonscan.Scanner
 	fields  [maxDepth]field // that the scanner has entered
@@ -23,7 +24,6 @@ type document struct {
 	progress
 
 	model, id  string
-	isResponse bool // it is an object of the Responses API
 	pending    bool // its status says that the work goes on
 	background bool
 	failed     bool // it has an error
@@ -33,11 +33,12 @@ type document struct {
 type event struct {
 	open, complete bool
 	phase          phase
-	known          bool // its type belongs to OpenAI's APIs on sockets
+	known          bool // its type belongs to the Responses or Realtime API
+	isResponse     bool // it is a response of the Responses API
 	isGreeting     bool
 	isSound        bool // its delta is audio
 
-	hasUsage, hasCounts  bool // it has a usage object; and a count above zero
+	hasUsage, hasCounts  bool // it has a usage object; and a count
 	hasChoices, hasError bool
 
 	textSize, soundSize int64 // bytes
@@ -57,16 +58,16 @@ const (
 
 // progress is what a response has reported and generated.
 type progress struct {
-	counts    counts // the last value above zero wins, because the numbers in a stream are cumulative
+	counts    counts // the last value wins, because the numbers in a stream are cumulative
 	extra     extraIterations
-	hasTotals bool // it has reported more than the usage at its beginning
-	stale     bool // text has followed the last report
-	ended     bool // the last event of a stream is complete
+	report    request.Usage // at the end of the last event, because half an event may be inconsistent
+	hasTotals bool          // it has reported more than the usage at its beginning
+	stale     bool          // text has followed the last report
+	ended     bool          // the last event of a stream is complete
 
 	// These describe the text that the reported output does not cover.
 	text      estimator
 	deltas    int64
-	covered   int64 // that output
 	reasoning field // the spelling that this response uses
 }
 
@@ -195,23 +196,25 @@ func (d *document) endValue() {
 			d.id = string(s.Unquoted())
 		}
 	case objectType:
-		d.isResponse = d.isResponse || string(s.Text()) == `"response"`
+		d.event.isResponse = d.event.isResponse || s.Depth() == 1 && string(s.Text()) == `"response"`
 	case status:
 		d.pending = string(s.Text()) == `"queued"` || string(s.Text()) == `"in_progress"`
 	case background:
 		d.background = string(s.Text()) == "true"
 	default:
 		if d.field >= firstCount {
-			d.count(parseCount(s.Text()))
+			d.count(s.Text())
 		}
 	}
 }
 
-func (d *document) count(n int64) {
-	switch {
-	case n == 0:
+// count stores a counter. Null keeps the value before. So does zero, which gateways send for what they do not know, except
+// for the tokens of the cache: Anthropic may move those to an iteration.
+func (d *document) count(text []byte) {
+	switch n := parseCount(text); {
+	case n == 0 && (string(text) != "0" || d.field != cacheRead && d.field != cacheWrite):
 	case d.fields[d.scanner.Depth()-1] == iterations:
-		d.extra.current[d.field-firstCount] = n
+		d.extra.current[d.field-firstCount], d.event.hasCounts = n, true
 	default:
 		d.counts[d.field-firstCount], d.event.hasCounts = n, true
 		d.hasTotals = d.hasTotals || d.scanner.Depth() == 1 || d.fields[1] != message
@@ -252,8 +255,9 @@ func (d *document) endEvent() {
 		return
 	}
 	// Gemini's first events have text, but report only the input.
-	if out := d.counts.usage(d.extra.sum).Output; out > d.covered {
-		d.covered, d.text.units, d.deltas = out, 0, 0
+	before := d.report.Output
+	if d.report = d.counts.usage(d.extra.sum); d.report.Output > before && !d.keepsText {
+		d.text.units, d.deltas = 0, 0
 	}
 }
 
@@ -277,13 +281,18 @@ func (d *document) unreported() int64 {
 
 // reported returns the usage so far.
 func (d *document) reported() request.Usage {
-	u := d.counts.usage(d.extra.sum)
+	u := d.report
 	u.Model = d.model
 	return u
 }
 
+// isOneResponse reports whether the body is a response of the Responses API or its stream, unlike the results of a batch.
+func (d *document) isOneResponse() bool {
+	return d.id != "" && (d.event.known || d.event.isResponse && !d.stream)
+}
+
 // covers reports whether the reported usage includes everything that has arrived.
 func (d *document) covers() bool {
-	onlyInput := d.stream && d.covered == 0 && d.deltas > 0 && d.counts.of(wholeInput) > 0
+	onlyInput := d.stream && d.report.Output == 0 && d.deltas > 0 && d.counts.of(wholeInput) > 0
 	return d.hasTotals && !d.stale && !d.event.open && !onlyInput
 }

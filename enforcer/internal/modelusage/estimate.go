@@ -10,6 +10,7 @@ const (
 	mediaTokens        = 1500 // an image or a file in a request, however large
 	bytesPerUpload     = 500  // bytes of raw audio or video for each token
 	bytesPerSound      = 2000 // bytes of base64 for each token of streamed audio or of a generated image
+	bytesPerSealed     = 12   // bytes of encrypted reasoning for each token
 	bytesPerUnreadable = 3    // bytes of what may be text for each token
 )
 
@@ -94,14 +95,14 @@ func costOf(a, b, c class) uint8 {
 			return 8
 		}
 		return 24
-	case digit:
-		if b == digit {
-			return 16
+	case digit: // some tokenizers have a token for each digit, and others for three
+		if b == space {
+			return 32
 		}
-		return 28
+		return 16
 	case punctuation:
-		if b == punctuation {
-			return 14
+		if b == punctuation || b == digit {
+			return 16
 		}
 		return 22
 	case repeat:
@@ -129,9 +130,9 @@ func letterCost(a, b, c class) uint8 {
 	case b != vowel && b != consonant && b != capital:
 		return 24
 	case c == capital && b == capital:
-		return 11
+		return 13
 	case c == capital:
-		return 26
+		return 30
 	case a == consonant && b == consonant && c == consonant:
 		return 24
 	}

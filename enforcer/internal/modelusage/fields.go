@@ -20,10 +20,10 @@ const (
 	content // generated text, or an object with some
 
 	// Generated values.
-	arguments    // of a tool: text, or any JSON
-	reasoning    // some servers repeat it as altReasoning
-	altReasoning //
-	sound        // base64
+	arguments // of a tool: text, or any JSON
+	reasoning // some servers repeat it as altReasoning
+	altReasoning
+	sound // base64
 
 	// Other values.
 	iterationType
@@ -42,17 +42,17 @@ const (
 
 // The counters of a usage report.
 const (
-	input        = firstCount + iota // includes cachedPart and writtenPart
-	wholeInput                       // includes all tokens of the cache
-	toolInput                        // in addition to the input
-	cachedPart                       //
-	writtenPart                      //
-	cachedPrompt                     // a part of wholeInput, and meaningless without it
-	cacheRead                        // in addition to input
-	cacheWrite                       //
-	output                           //
-	thoughts                         // in addition to the output
-	total                            // some servers count tokens only here
+	input      = firstCount + iota // includes cachedPart and writtenPart
+	wholeInput                     // includes all tokens of the cache
+	toolInput                      // in addition to the input
+	cachedPart
+	writtenPart
+	cachedPrompt // a part of wholeInput, and meaningless without it
+	cacheRead    // in addition to input
+	cacheWrite
+	output
+	thoughts // in addition to the output
+	total    // some servers count tokens only here
 	endCounts
 )
 
@@ -125,12 +125,10 @@ func rootField(key []byte, stream bool) field {
 // reportField returns a field of an object that describes a whole response.
 func reportField(key []byte) field {
 	switch string(key) {
-	case "usage", "usageMetadata":
+	case "usage", "usageMetadata", "billed_units":
 		return usage
 	case "meta":
 		return envelope
-	case "billed_units":
-		return usage
 	case "model", "modelVersion":
 		return model
 	case "id":

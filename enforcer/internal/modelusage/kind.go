@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/jsonscan"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -77,13 +78,18 @@ func isCompletions(path string) bool {
 	return strings.EqualFold(path[max(0, len(path)-len(suffix)):], suffix)
 }
 
-// modelInPath returns the model of a path such as Gemini's /v1beta/models/NAME:generateContent, or "".
+// modelInPath returns the model of Gemini's /models/NAME:generateContent or of Bedrock's /model/NAME/converse, or "".
 func modelInPath(path string) string {
-	_, rest, _ := strings.Cut(path, "/models/")
-	if end := strings.LastIndexByte(rest, ':'); end >= 0 {
-		return strings.Clone(rest[:end])
+	_, rest, found := strings.Cut(path, "/models/")
+	end := strings.LastIndexByte(rest, ':')
+	if !found {
+		_, rest, _ = strings.Cut(path, "/model/")
+		end = strings.LastIndexByte(rest, '/')
 	}
-	return ""
+	if end < 0 || end > jsonscan.MaxText {
+		return ""
+	}
+	return strings.Clone(rest[:end])
 }
 
 func matchesAny(path string, patterns []string) bool {

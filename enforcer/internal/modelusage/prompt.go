@@ -12,6 +12,9 @@ const (
 	backgroundOutput = 16384 // the client need not wait, and may never read the real usage
 )
 
+// claudeToolTokens is the size of the system prompt that Anthropic adds to a request with tools. It is 300 to 550 tokens.
+const claudeToolTokens = 400
+
 // maxUnreadable is the highest estimate for a body that is not JSON, in tokens. Hardly any model reads more.
 const maxUnreadable = 1 << 20
 
@@ -21,6 +24,7 @@ type role uint8
 const (
 	promptText role = iota
 	media           // base64, unless it has other characters
+	sealed          // earlier reasoning, as base64
 	label           // not for the model
 
 	// These exist only in settings.
@@ -48,8 +52,10 @@ func roleOf(object role, key []byte) role {
 		}
 	}
 	switch string(name) {
-	case "data", "url", "imageurl", "filedata", "image", "images", "audio", "bytes", "signature", "thoughtsignature", "encryptedcontent":
+	case "data", "url", "imageurl", "filedata", "image", "images", "audio", "bytes":
 		return media
+	case "signature", "thoughtsignature", "encryptedcontent":
+		return sealed
 	case "mimetype":
 		return label
 	}
@@ -112,6 +118,7 @@ type prompt struct {
 	batchOutput        int64 // of its requests so far
 	model              string
 	stream, background bool
+	hasTools           bool
 	passive            bool // the message has a type that asks for no response
 }
 
@@ -149,6 +156,7 @@ func (r *prompt) endKey(last []byte) {
 	s := &r.scanner
 	key := s.Unquoted()
 	r.role, r.isModel = roleOf(r.roles[s.Depth()-1], key), s.Depth() == 1 && string(key) == "model"
+	r.hasTools = r.hasTools || string(key) == "tools"
 	if r.role == promptText && s.Depth() > 1 {
 		r.text.write(last)
 	} else {
@@ -209,7 +217,7 @@ var isBase64 = func() (table [256]bool) {
 }()
 
 func (r *prompt) valuePart(p []byte) {
-	if r.role == media {
+	if r.role == media || r.role == sealed {
 		n := 0
 		for n < len(p) && isBase64[p[n]] {
 			n++
@@ -226,6 +234,8 @@ func (r *prompt) valuePart(p []byte) {
 func (r *prompt) endValue() {
 	short := r.scanner.Text() != nil // anything longer is text, whatever its key says
 	switch {
+	case r.role == sealed:
+		r.text.units += r.base64 * perToken / bytesPerSealed
 	case r.role == media && r.live:
 		r.text.units += min(r.base64*perToken/bytesPerSound, mediaTokens*perToken)
 	case r.role == media:
@@ -273,14 +283,18 @@ func (r *prompt) setting() {
 }
 
 // input returns the estimated tokens of the body so far.
-func (r *prompt) input() int64 {
+func (r *prompt) input(model string) int64 {
 	rest := r.unreadable / bytesPerUnreadable
 	if r.compressed { // text shrinks to about a byte for each token
 		rest = r.unreadable
 	} else if r.upload {
 		rest = max(min(rest, mediaTokens), r.unreadable/bytesPerUpload)
 	}
-	return roundUp(r.text.units) + min(rest, maxUnreadable)
+	tokens := roundUp(r.text.units) + min(rest, maxUnreadable)
+	if r.hasTools && strings.Contains(model, "claude") {
+		tokens += claudeToolTokens
+	}
+	return tokens
 }
 
 // output returns the number of tokens that the request allows the model to generate.

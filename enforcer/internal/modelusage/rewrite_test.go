@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/modelusage"
-	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 const options = `"stream_options":{"include_usage":true}`
@@ -38,9 +38,10 @@ var rewrites = []struct{ body, want string }{ // want is empty if the body stays
 }
 
 func rewrite(chunks ...[]byte) (out []byte) {
-	r := modelusage.NewRewriter()
+	c := post(chatPath, "")
 	for _, chunk := range chunks {
-		out = r.Append(out, chunk)
+		part, _ := c.Request(chunk)
+		out = append(out, part...)
 	}
 	return out
 }
@@ -117,18 +118,33 @@ func TestRewriterHoldsLittleBack(t *testing.T) {
 
 func TestOnlyCompletionsAreRewritten(t *testing.T) {
 	for _, tc := range []struct {
-		format, method, path string
-		want                 bool
+		rewrite                bool
+		method, path, encoding string
+		want                   bool
 	}{
-		{policy.OpenAI, "POST", "/v1/chat/completions", true},
-		{policy.OpenAI, "POST", "/v1/Completions/", true},
-		{policy.OpenAI, "GET", "/v1/chat/completions", false},
-		{policy.OpenAI, "POST", "/v1/responses", false},
-		{policy.OpenAI, "POST", "/", false},
-		{policy.Anthropic, "POST", "/v1/completions", false},
+		{true, "POST", chatPath, "", true},
+		{true, "POST", "/v1/Completions/", "identity", true},
+		{true, "POST", chatPath, "br", false},
+		{true, "GET", chatPath, "", false},
+		{true, "POST", "/v1/responses", "", false},
+		{true, "POST", "/", "", false},
+		{false, "POST", "/v1/completions", "", false},
 	} {
-		if modelusage.Rewrites(tc.format, tc.method, tc.path) != tc.want {
+		h := &request.HTTP{Method: tc.method, Path: tc.path, Headers: request.Values{"content-encoding": tc.encoding}}
+		c := modelusage.Begin(h, modelusage.Work, tc.rewrite, nil)
+		if _, changed := c.Request([]byte(streamRequest)); changed != tc.want || (c.RequestHeaders() != nil) != tc.want {
 			t.Errorf("%+v is wrong", tc)
+		}
+	}
+}
+
+func TestUnchangedChunksAreNotCopied(t *testing.T) {
+	c := post(chatPath, "")
+	for _, text := range []string{`{"stream":false,"messages":["a`, "b", `c"]}`} {
+		chunk := []byte(text)
+		out, changed := c.Request(chunk)
+		if last := strings.HasSuffix(text, "}"); changed || &out[0] != &chunk[0] || c.Holding() == last || c.RequestComplete() != last {
+			t.Errorf("%s: changed %t, holding %t, complete %t", text, changed, c.Holding(), c.RequestComplete())
 		}
 	}
 }

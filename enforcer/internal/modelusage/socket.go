@@ -43,7 +43,7 @@ type socket struct {
 
 func newSocket(h *request.HTTP, b Budget) *socket {
 	s := &socket{budget: b, model: strings.Clone(request.Find(h.Query, "model"))}
-	s.document.stream, s.document.framed = true, true
+	s.document = document{stream: true, framed: true, keepsText: true}
 	return s
 }
 
@@ -101,8 +101,8 @@ type fromServer struct{ *socket }
 func (s fromServer) beginMessage() {
 	d := &s.document
 	d.scanner.Reset()
-	d.event, d.counts, d.extra = event{}, counts{}, extraIterations{}
-	d.covered = maxCount // finish clears the text, because not every report covers it
+	d.text.units, d.deltas = d.uncovered() // the last message may be damaged
+	d.event, d.counts, d.extra, d.report = event{}, counts{}, extraIterations{}, request.Usage{}
 }
 
 func (s fromServer) payload(p []byte) { s.document.read(p) }

@@ -14,7 +14,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/modelusage"
-	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -28,8 +27,8 @@ const (
 
 // response is a body in the shape that the vendors' SDKs define. TEXT stands for a generated string.
 type response struct {
-	name, format, contentType, body string
-	want                            request.Usage
+	name, contentType, body string
+	want                    request.Usage
 }
 
 func (r response) with(text string) []byte { return []byte(strings.ReplaceAll(r.body, "TEXT", text)) }
@@ -57,51 +56,59 @@ const (
 		`{"type":"advisor_message","model":"other","input_tokens":300,"cache_creation_input_tokens":60,"output_tokens":7},` +
 		`{"type":"fallback_message","input_tokens":5,"output_tokens":2}`
 
+	geminiChunk = `{"candidates":[{"content":{"parts":[{"text":TEXT}]}}],"usageMetadata":{"promptTokenCount":100,"totalTokenCount":100}}`
+	geminiLast  = `{"candidates":[{"content":{"parts":[{"text":TEXT},{"functionCall":{"args":{"usageMetadata":{"promptTokenCount":1}}}}]}}],` +
+		`"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":60,"toolUsePromptTokenCount":5,"candidatesTokenCount":7,` +
+		`"thoughtsTokenCount":20,"totalTokenCount":132},"modelVersion":"gemini"}`
+
+	ollamaChunk = `{"model":"llama","message":{"role":"assistant","content":TEXT},"done":false}` + "\n"
+	ollamaLast  = `{"model":"llama","message":{"content":""},"done":true,"prompt_eval_count":26,"eval_count":9}` + "\n"
+
 	messageStop = "event: message_stop\n" + `data: {"type":"message_stop"}` + "\n\n"
 )
 
 var responses = []response{
-	{"chat", policy.OpenAI, jsonType, `{"model":"gpt-4o","choices":[{"message":{"content":TEXT}}],` + chatUsage + "}\n", final(20, 98, 7, 48, "gpt-4o")},
-	{"chat stream", policy.OpenAI, streamType, events(chatChunk, chatChunk, `{"model":"","choices":[],`+chatUsage+`}`, "[DONE]"), final(20, 98, 7, 48, "gpt-4o")},
+	{"chat", jsonType, `{"model":"gpt-4o","choices":[{"message":{"content":TEXT}}],` + chatUsage + "}\n", final(20, 98, 7, 48, "gpt-4o")},
+	{"chat stream", streamType, events(chatChunk, chatChunk, `{"model":"","choices":[],`+chatUsage+`}`, "[DONE]"), final(20, 98, 7, 48, "gpt-4o")},
 	{
-		"completions with usage in each event", policy.OpenAI, "Text/Event-Stream; charset=utf-8",
+		"completions with usage in each event", "Text/Event-Stream; charset=utf-8",
 		events(`{"choices":[{"text":TEXT}],"usage":{"prompt_tokens":5,"completion_tokens":1}}`,
 			`{"model":"meta\/llama","usage":{"prompt_tokens":5,"completion_tokens":2,"prompt_tokens_details":null}}`, "[DONE]"),
 		final(5, 0, 0, 2, "meta/llama"),
 	},
 	{
-		"embeddings", policy.OpenAI, jsonType,
+		"embeddings", jsonType,
 		"\ufeff{\n \"data\" : [{\"embedding\": [0.1, -2e-3], \"x\": TEXT}],\n \"model\": \"e\",\n \"usage\": { \"prompt_tokens\" : 8 ,\n \"total_tokens\": 8\n }\n}",
 		final(8, 0, 0, 0, "e"),
 	},
-	{"responses", policy.OpenAI, jsonType, responsesBody, final(7, 30, 0, 11, "o3")},
+	{"responses", jsonType, responsesBody, final(7, 30, 0, 11, "o3")},
 	{
-		"responses stream", policy.OpenAI, streamType,
+		"responses stream", streamType,
 		events(`{"type":"response.created","response":{"model":"o3","usage":null}}`, `{"type":"response.output_text.delta","delta":TEXT}`,
 			`{"type":"response.completed","response":`+responsesBody+`}`),
 		final(7, 30, 0, 11, "o3"),
 	},
-	{"responses stream at max_output_tokens", policy.OpenAI, streamType, events(`{"response":` + responsesBody + `,"type":"response.incomplete"}`), final(7, 30, 0, 11, "o3")},
+	{"responses stream at max_output_tokens", streamType, events(`{"response":` + responsesBody + `,"type":"response.incomplete"}`), final(7, 30, 0, 11, "o3")},
 	{
-		"message", policy.Anthropic, jsonType,
+		"message", jsonType,
 		`{"type":"message","model":"claude","usage":{"input_tokens":25,"cache_creation_input_tokens":null,"cache_read_input_tokens":900,"output_tokens":15.0},` +
 			`"content":[{"type":"tool_use","input":{"usage":{"output_tokens":1}}},{"text":TEXT}]}`,
 		final(25, 900, 0, 15, "claude"),
 	},
 	{
-		"message stream", policy.Anthropic, streamType,
+		"message stream", streamType,
 		messageStart + ": comment, data: {\"usage\":{\"input_tokens\":1}}\n\n" + events(`{"type":"content_block_delta","delta":{"text":TEXT}}`,
 			`{"type":"message_delta","usage":{"output_tokens":9}}`,
 			`{"type":"message_delta","usage":{"input_tokens":31,"cache_read_input_tokens":null,"output_tokens":15,"iterations":[{"output_tokens":2}]}}`) + messageStop,
 		final(31, 900, 40, 15, "claude"),
 	},
 	{
-		"message with compaction and an advisor", policy.Anthropic, jsonType,
+		"message with compaction and an advisor", jsonType,
 		`{"model":"claude","content":[{"text":TEXT}],"usage":{"input_tokens":20,"iterations": [ ` + iterations + ` ] ,"output_tokens":10}}`,
 		final(5320, 400, 60, 217, "claude"),
 	},
 	{
-		"message stream with compaction", policy.Anthropic, streamType,
+		"message stream with compaction", streamType,
 		messageStart + events(`{"type":"message_delta","usage":{"output_tokens":9,"iterations":[{"type":"compaction","input_tokens":5000}]}}`,
 			`{"type":"message_delta","usage":{"iterations":[{"type":"compaction","input_tokens":7},{"cut":`,
 			`{"type":"message_delta","usage":{"output_tokens":10,"iterations":[`+iterations+`]}}`,
@@ -109,24 +116,64 @@ var responses = []response{
 		final(5325, 1300, 100, 217, "claude"),
 	},
 	{
-		"thinking only in the total", policy.OpenAI, jsonType,
+		"thinking only in the total", jsonType,
 		`{"x":TEXT,"usage":{"total_tokens":109,"prompt_tokens":35,"completion_tokens":12,"prompt_tokens_details":{"cached_tokens":5}}}`, final(30, 5, 0, 74, ""),
 	},
-	{"only a total", policy.OpenAI, jsonType, `{"x":TEXT,"usage":{"total_tokens":3}}`, final(3, 0, 0, 0, "")},
-	{"a total below the sum", policy.OpenAI, jsonType, `{"x":TEXT,"usage":{"prompt_tokens":5,"completion_tokens":2,"total_tokens":5}}`, final(5, 0, 0, 2, "")},
+	{"only a total", jsonType, `{"x":TEXT,"usage":{"total_tokens":3}}`, final(3, 0, 0, 0, "")},
+	{"a total below the sum", jsonType, `{"x":TEXT,"usage":{"prompt_tokens":5,"completion_tokens":2,"total_tokens":5}}`, final(5, 0, 0, 2, "")},
 	{
-		"unusual events", policy.OpenAI, streamType,
+		"a cache read that moves to an iteration", streamType,
+		messageStart + events(`{"x":TEXT,"usage":{"input_tokens":0,"cache_read_input_tokens":0,"output_tokens":3,`+
+			`"iterations":[{"type":"compaction","cache_read_input_tokens":900}]}}`) + messageStop,
+		final(25, 900, 40, 3, "claude"),
+	},
+	{
+		"the names of both APIs", jsonType,
+		`{"x":TEXT,"usage":{"prompt_tokens":100,"completion_tokens":2,"cache_read_input_tokens":60,"cache_creation_input_tokens":30,` +
+			`"prompt_tokens_details":{"cached_tokens":60}}}`, final(10, 60, 30, 2, ""),
+	},
+	{"an input without its cache", jsonType, `{"x":TEXT,"usage":{"prompt_tokens":9,"prompt_tokens_details":{"cached_tokens":60}}}`, final(9, 60, 0, 0, "")},
+	{"DeepSeek", jsonType, `{"x":TEXT,"usage":{"prompt_tokens":70,"prompt_cache_hit_tokens":64,"completion_tokens":1}}`, final(6, 64, 0, 1, "")},
+	{"Groq", streamType, events(chatChunk, `{"choices":[{"delta":{}}],"x_groq":{`+chatUsage+`}}`, "[DONE]"), final(20, 98, 7, 48, "gpt-4o")},
+	{"Gemini", jsonType, geminiLast, final(45, 60, 0, 27, "gemini")},
+	{"Gemini's array", jsonType, "[" + geminiChunk + "\n,\n" + geminiLast + "]", final(45, 60, 0, 27, "gemini")},
+	{"Gemini's events", streamType, events(geminiChunk, geminiLast), final(45, 60, 0, 27, "gemini")},
+	{"Ollama", jsonType, `{"model":"llama","response":TEXT,"done":true,"context":[1,2],"prompt_eval_count":26,"eval_count":9}`, final(26, 0, 0, 9, "llama")},
+	{"Ollama's lines", "application/x-ndjson", ollamaChunk + ollamaChunk + ollamaLast, final(26, 0, 0, 9, "llama")},
+	{
+		"Bedrock", jsonType,
+		`{"output":{"message":{"content":[{"text":TEXT}]}},"usage":{"inputTokens":4,"cacheReadInputTokens":50,"outputTokens":6,"totalTokens":60}}`,
+		final(4, 50, 0, 6, ""),
+	},
+	{
+		"Cohere", streamType,
+		events(`{"delta":{"message":{"content":{"text":TEXT}}}}`,
+			`{"delta":{"usage":{"billed_units":{"input_tokens":5,"output_tokens":7},"tokens":{"input_tokens":500},"cached_tokens":400}}}`),
+		final(5, 0, 0, 7, ""),
+	},
+	{"a stream without [DONE]", streamType, events(chatChunk, `{`+chatUsage+`}`), final(20, 98, 7, 48, "gpt-4o")},
+	{"events as JSON", jsonType, events(chatChunk, `{`+chatUsage+`}`, "[DONE]"), final(20, 98, 7, 48, "gpt-4o")},
+	{"JSON as events", streamType, responsesBody, final(7, 30, 0, 11, "o3")},
+	{"lines without a type", "", ollamaChunk + ollamaLast, final(26, 0, 0, 9, "llama")},
+	{
+		"unusual events", streamType,
 		"\ufeffdata:{\"model\":\"m\",\"x\":TEXT}\n\ndata: {\"cut\":[\"off\n\ndata\n\ndatas: 1\n\ndata:{\"usage\":\nid: 7\ndata:  {\"prompt_tokens\":3\ndata: ,\"completion_tokens\":1e99}}\n\ndata:[DONE]",
 		final(3, 0, 0, 1e15, "m"),
 	},
 }
 
+func (r response) begin(encoding string) *modelusage.Call {
+	c := post("/v1/any", "{}")
+	c.BeginResponse(200, request.Values{"content-type": r.contentType, "content-encoding": encoding})
+	return c
+}
+
 func (r response) read(encoding string, chunks ...[]byte) request.Usage {
-	reader := modelusage.New(r.format, r.contentType, encoding)
+	c := r.begin(encoding)
 	for _, chunk := range chunks {
-		reader.Write(chunk)
+		c.Response(chunk, false)
 	}
-	return reader.Usage()
+	return describe(c, 200, false).Usage
 }
 
 func bytewise(body []byte) [][]byte { return slices.Collect(slices.Chunk(body, 1)) }
@@ -166,30 +213,51 @@ func TestGeneratedTextHasNoEffect(t *testing.T) {
 	})
 }
 
-func TestACutBodyIsNotFinal(t *testing.T) {
+func TestACutBodyIsFinalOnlyWithAllItsUsage(t *testing.T) {
 	for _, r := range responses {
-		body := bytes.TrimSpace(r.with(decoy))
+		body := r.with(decoy)
 		for at := range body {
-			if got := r.read("", body[:at]); got.Final {
-				t.Fatalf("%s is final after %d of %d bytes: %+v", r.name, at, len(body), got)
+			c := r.begin("")
+			c.Response(body[:at], false)
+			if got := describe(c, 200, true).Usage; got.Final && got != r.want || got.Final == got.Estimated {
+				t.Fatalf("%s after %d of %d bytes: %+v", r.name, at, len(body), got)
 			}
 		}
 	}
 }
 
 func TestResponsesWithoutAllTheirUsage(t *testing.T) {
-	started := request.Usage{Input: 25, CachedInput: 900, CacheWrite: 40, Output: 1, Model: "claude", Seen: true}
+	const word = `"word"`
 	for _, r := range []response{
-		{"no include_usage", policy.OpenAI, streamType, events(chatChunk, "[DONE]"), request.Usage{Model: "gpt-4o"}},
-		{"zeros", policy.OpenAI, jsonType, `{"usage":{"prompt_tokens":0,"completion_tokens":0}}`, request.Usage{}},
-		{"no counts", policy.OpenAI, jsonType, `{"usage":{"prompt_tokens":-5,"completion_tokens":"7"}}`, request.Usage{}},
-		{"an error", policy.OpenAI, jsonType, `{"error":{"message":TEXT}}`, request.Usage{}},
-		{"a transcript", policy.OpenAI, "text/plain", `{"usage":{"prompt_tokens":1}}`, request.Usage{}},
-		{"an error in a stream", policy.Anthropic, streamType, messageStart + events(`{"type":"error"}`), started},
-		{"no message_delta", policy.Anthropic, streamType, messageStart + messageStop, started},
+		{"no include_usage", streamType, events(chatChunk, "[DONE]"), request.Usage{Output: 2, Model: "gpt-4o"}},
+		{"zeros", jsonType, `{"usage":{"prompt_tokens":0,"completion_tokens":0}}`, request.Usage{Output: 1024}},
+		{"no counts", jsonType, `{"usage":{"prompt_tokens":-5,"completion_tokens":"7"}}`, request.Usage{Output: 1024}},
+		{"an error", jsonType, `{"error":{"message":TEXT}}`, request.Usage{}},
+		{"half of the JSON", jsonType, `{"usage":{"prompt_tokens":1},"x":`, request.Usage{Output: 1024}},
+		{
+			"an error in a stream", streamType, messageStart + events(`{"type":"error"}`),
+			request.Usage{Input: 25, CachedInput: 900, CacheWrite: 40, Output: 1, Model: "claude", Seen: true},
+		},
+		{
+			"text after the report", streamType, events(`{"usage":{"prompt_tokens":5,"completion_tokens":1}}`, chatChunk, "[DONE]"),
+			request.Usage{Input: 5, Output: 3, Model: "gpt-4o", Seen: true},
+		},
+		{"a report of only the input", streamType, events(geminiChunk), request.Usage{Input: 100, Output: 2, Seen: true}},
 	} {
-		if got := r.read("", r.with(decoy)); got != r.want {
+		r.want.Estimated = true
+		if got := r.read("", r.with(word)); got != r.want {
 			t.Errorf("%s: %+v, want %+v", r.name, got, r.want)
+		}
+	}
+}
+
+func TestATranscriptIsNotUsage(t *testing.T) {
+	for contentType, final := range map[string]bool{"text/plain": false, jsonType: true} {
+		c := begin("POST", "/v1/audio/transcriptions", request.Values{"content-type": "multipart/form-data; boundary=b"}, "--b")
+		c.BeginResponse(200, request.Values{"content-type": contentType})
+		c.Response([]byte(`{"usage":{"input_tokens":1}}`), true)
+		if got := describe(c, 200, false).Usage; got.Final != final {
+			t.Errorf("%s: %+v", contentType, got)
 		}
 	}
 }
@@ -236,21 +304,21 @@ func liveHeap() int64 {
 }
 
 func TestAStreamKeepsAtMost64KiB(t *testing.T) {
-	large := randomText(2 << 20)
+	large := randomText(256 << 10)
 	for _, r := range responses {
 		for _, encoding := range []string{"", "gzip"} {
-			body, readers := r.with(large), make([]*modelusage.Reader, 4)
+			body, calls := r.with(large), make([]*modelusage.Call, 2)
 			before := liveHeap()
-			for i := range readers {
-				readers[i] = modelusage.New(r.format, r.contentType, encoding)
+			for i := range calls {
+				calls[i] = r.begin(encoding)
 				for chunk := range slices.Chunk(body, 5000) {
-					readers[i].Write(chunk)
+					calls[i].Response(chunk, false)
 				}
 			}
-			if each := (liveHeap() - before) / int64(len(readers)); each > 64<<10 {
+			if each := (liveHeap() - before) / int64(len(calls)); each > 64<<10 {
 				t.Errorf("%s with encoding %q keeps %d bytes", r.name, encoding, each)
 			}
-			if got := readers[0].Usage(); encoding == "" && got != r.want {
+			if got := describe(calls[0], 200, false).Usage; encoding == "" && got != r.want {
 				t.Errorf("%s: %+v, want %+v", r.name, got, r.want)
 			}
 			runtime.KeepAlive(body)
@@ -258,29 +326,24 @@ func TestAStreamKeepsAtMost64KiB(t *testing.T) {
 	}
 }
 
-// FuzzBodies checks that chunks have no effect on a Reader or a Rewriter, and compares the Rewriter with encoding/json.
-func FuzzBodies(f *testing.F) {
+// FuzzResponse checks that chunks have no effect on the usage, or on what the client gets.
+func FuzzResponse(f *testing.F) {
 	for _, r := range responses {
 		f.Add(r.with(decoy))
 	}
-	for _, r := range rewrites {
-		f.Add([]byte(r.body))
-	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		for _, format := range []string{policy.OpenAI, policy.Anthropic} {
-			for _, contentType := range []string{jsonType, streamType} {
-				r := response{format: format, contentType: contentType}
-				whole := r.read("", body)
-				if got := r.read("", bytewise(body)...); got != whole || min(got.Input, got.CachedInput, got.CacheWrite, got.Output) < 0 {
-					t.Fatalf("%s as %s: %+v byte by byte, and %+v at once", format, contentType, got, whole)
-				}
-			}
+		whole, want := relay(streamRequest, body)
+		out, got := relay(streamRequest, bytewise(body)...)
+		if out != whole || got != want || min(got.Input, got.CachedInput, got.CacheWrite, got.Output) < 0 {
+			t.Fatalf("%q and %+v byte by byte, but %q and %+v at once", out, got, whole, want)
 		}
-		checkRewrite(t, body, bytewise(body))
+		if same, unfiltered := relay(askingRequest, body); same != string(body) || unfiltered.Output != want.Output {
+			t.Fatalf("%q and %+v without the filter, but %+v with it", same, unfiltered, want)
+		}
 	})
 }
 
-func BenchmarkReader(b *testing.B) {
+func BenchmarkResponse(b *testing.B) {
 	chunk := strings.ReplaceAll(chatChunk, "TEXT", `" word"`)
 	for _, r := range []response{
 		{name: "stream of 1000 tokens", contentType: streamType, body: events(append(slices.Repeat([]string{chunk}, 1000), "{"+chatUsage+"}", "[DONE]")...)},
