@@ -1,4 +1,4 @@
-# Requests, tokens, money and parallel requests of a language model, in one decision.
+# A monthly budget in money for each team, over the APIs of OpenAI, Anthropic, Gemini and Ollama.
 # Give the pool storage, or the spend resets if all enforcers restart at the same time.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
@@ -8,22 +8,25 @@ metadata:
 spec:
   targetRefs:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: models}
-  usage: {format: OpenAI}
+  usage: {format: Auto}
   limits:
-  - name: requests
-    key: ["jwt['sub']"]
-    rate: {requests: 60, per: 1m}
-  - name: output
-    key: ["jwt['sub']"]
-    cost: usage.output
-    rate: {requests: 20000, per: 1m}
-  - name: parallel
-    key: ["jwt['sub']"]
-    inFlight: {requests: 4, timeout: 1m}
   - name: spend # in millionths of a dollar: $5,000 a month
     key: ["jwt['org']"]
-    cost: (usage.input + usage.cacheWrite) * 150 + usage.cachedInput * 15 + usage.output * 600
+    # Put in your own prices. A model that is unknown or not named pays the highest.
+    cost: >-
+      ((usage.input + usage.cacheWrite) * 10 + usage.cachedInput + usage.output * 40) *
+      (usage.model.matches('^gpt-5-mini[-0-9]*$') ? 1 :
+      usage.model.matches('^claude-sonnet[-0-9]*$') ? 3 : 15)
     algorithm: FixedWindow
     rate: {requests: 5000000000, per: Month, timeZone: Europe/Berlin, startDay: 15}
     sharing: Exact
     onUnreachable: Deny
+    onDeny: {status: 402, format: OpenAI, message: Your team has used up this month's budget.}
+  - name: batches # Sluice never sees what a batch costs
+    when:
+    - request.method == 'POST'
+    - request.path.matches('(?i)(/batches/?|:batchGenerateContent|:asyncBatchEmbedContent)$')
+    key: ["jwt['org']"]
+    rate: {requests: 1, per: 1s}
+    overrides: [{key: ["*"], deny: true}]
+    onDeny: {status: 403, format: OpenAI, message: Batches would bypass your budget. Send each request on its own.}

@@ -7,13 +7,15 @@ metadata:
 spec:
   targetRefs:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: models}
-  usage: {format: Anthropic}
+  usage: {format: Auto}
   limits:
   - name: input
     key: ["jwt['org']"]
     cost: usage.input + usage.cacheWrite
     rate: {requests: 30000, per: 1m}
+    onDeny: {format: Anthropic}
   - name: output
     key: ["jwt['org']"]
     cost: usage.output
     rate: {requests: 8000, per: 1m}
+    onDeny: {format: Anthropic}

@@ -1,7 +1,8 @@
-// Package cookbook_test drives each policy of config/cookbook to its 429.
+// Package cookbook_test drives each policy of config/cookbook to its denial.
 package cookbook_test
 
 import (
+	"cmp"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -18,19 +19,23 @@ type step struct {
 	exchange
 	admitted   int
 	limit      string
+	deniedWith int           // the default is 429
 	retryAfter time.Duration // 0: not checked
 }
 
 const (
 	anthropic = `{"type": "message", "stop_reason": "end_turn", "usage": {"input_tokens": 1000, "cache_read_input_tokens": 90000, "output_tokens": 2000}}`
 	longInput = `{"type": "message", "stop_reason": "end_turn", "usage": {"input_tokens": 5000, "cache_creation_input_tokens": 10000, "output_tokens": 1}}`
-	shortChat = `{"object": "chat.completion", "usage": {"prompt_tokens": 10, "completion_tokens": 10}}`
-	longChat  = `{"object": "chat.completion", "usage": {"prompt_tokens": 10, "completion_tokens": 5000}}`
+	miniJob   = `{"object": "chat.completion", "model": "gpt-5-mini-2025-08-07", "usage": {"prompt_tokens": 20000000, "completion_tokens": 0}}`
 	largeJob  = `{"object": "chat.completion", "usage": {"prompt_tokens": 20000000, "prompt_tokens_details": {"cached_tokens": 4000000}, "completion_tokens": 100}}`
 	cachedJob = `{"object": "chat.completion", "usage": {"prompt_tokens": 20000000, "prompt_tokens_details": {"cache_write_tokens": 19999000}, "completion_tokens": 100}}`
 
 	day = 24 * time.Hour
 )
+
+func asking(model string) exchange {
+	return exchange{route: "models", line: "POST /v1/chat/completions", json: `{"model": "` + model + `"}`}
+}
 
 // recipes has the steps for each file.
 var recipes = map[string][]step{
@@ -71,11 +76,27 @@ var recipes = map[string][]step{
 		{exchange: exchange{route: "models", claims: "org=b", body: longInput}, admitted: 2, limit: "input"},
 	},
 	"model-spend": {
-		{exchange: exchange{route: "models", claims: "sub=a org=a", body: shortChat}, admitted: 60, limit: "requests"},
-		{exchange: exchange{route: "models", claims: "sub=b org=a", unanswered: true}, admitted: 4, limit: "parallel"},
-		{exchange: exchange{route: "models", claims: "sub=c org=a", body: longChat}, admitted: 4, limit: "output"},
-		{exchange: exchange{route: "models", claims: "sub=d org=b", body: largeJob}, admitted: 3, limit: "spend"},
-		{exchange: exchange{route: "models", claims: "sub=e org=c", body: cachedJob}, admitted: 2, limit: "spend"},
+		{exchange: exchange{route: "models", claims: "org=a", body: largeJob}, admitted: 3, limit: "spend", deniedWith: http.StatusPaymentRequired},
+		{exchange: exchange{route: "models", claims: "org=b", body: cachedJob}, admitted: 2, limit: "spend", deniedWith: http.StatusPaymentRequired},
+		{exchange: exchange{route: "models", claims: "org=c", body: miniJob}, admitted: 25, limit: "spend", deniedWith: http.StatusPaymentRequired},
+		{exchange: exchange{route: "models", claims: "org=d", line: "POST /v1/messages/batches"}, limit: "batches", deniedWith: http.StatusForbidden},
+		{exchange: exchange{route: "models", claims: "org=d", line: "POST /v1/batches/1/cancel"}, admitted: 1},
+	},
+	"model-rates": {
+		{exchange: asking("gpt-5-pro"), admitted: 10},
+		{exchange: asking("gpt-5-mini-pro"), admitted: 10, limit: "by-body"},
+		{exchange: asking(""), limit: "by-body"},
+		{exchange: asking("claude-sonnet-4-5"), admitted: 50},
+		{exchange: asking("claude-sonnet-4-5-20250929"), admitted: 50, limit: "by-body"},
+		{exchange: asking("gpt-5-mini"), admitted: 600, limit: "by-body"},
+		{exchange: exchange{route: "models", line: "POST /upload/v1beta/files", json: "an image"}, admitted: 1},
+		{exchange: exchange{route: "models", line: "POST /v1beta/models/gemini-2.5-pro:generateContent"}, admitted: 20, limit: "by-path"},
+		{exchange: exchange{route: "models", line: "POST /v1beta/models/gemini-2.5-flash:streamGenerateContent"}, admitted: 600, limit: "by-path"},
+	},
+	"model-queue": {
+		// This Gateway declares no time to wait.
+		{exchange: exchange{route: "models", line: "POST /v1/messages", claims: "org=a", unanswered: true}, admitted: 32, limit: "servers"},
+		{exchange: exchange{route: "models", line: "GET /v1/models", claims: "org=a"}, admitted: 1},
 	},
 	"midnight": {
 		{exchange: exchange{claims: "project=a"}, admitted: 250, limit: "daily", retryAfter: 20 * time.Hour},
@@ -134,7 +155,7 @@ var recipes = map[string][]step{
 	},
 }
 
-func TestEachRecipeReachesIts429(t *testing.T) {
+func TestEachRecipeReachesItsDenial(t *testing.T) {
 	page, err := os.ReadFile(root + "docs/cookbook.md")
 	must(t, err)
 	paths, err := filepath.Glob(root + "config/cookbook/*.yaml")
@@ -166,7 +187,8 @@ func (g *gateway) play(number int, s step) {
 		return
 	}
 	d := g.send(s.exchange)
-	if d.status != http.StatusTooManyRequests || d.limit != s.limit || s.retryAfter != 0 && d.retryAfter != s.retryAfter {
-		g.t.Fatalf("step %d: after %d requests, the answer is %+v; want 429 by %s, for %v", number, s.admitted, d, s.limit, s.retryAfter)
+	status := cmp.Or(s.deniedWith, http.StatusTooManyRequests)
+	if d.status != status || d.limit != s.limit || s.retryAfter != 0 && d.retryAfter != s.retryAfter {
+		g.t.Fatalf("step %d: after %d requests, the answer is %+v; want %d by %s, for %v", number, s.admitted, d, status, s.limit, s.retryAfter)
 	}
 }

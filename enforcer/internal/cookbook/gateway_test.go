@@ -37,6 +37,7 @@ import (
 type gateway struct {
 	t        *testing.T
 	now      atomic.Int64
+	deniedBy atomic.Pointer[request.Quota] // the errors of the providers do not name the limit
 	frontend *call.Frontend
 	client   extprocv3.ExternalProcessorClient
 }
@@ -54,7 +55,8 @@ func newGateway(t *testing.T, file string) *gateway {
 	must(t, err)
 	e.SetView(now(), gossip.View{Expected: 1})
 	e.SetPolicy(now(), snapshot)
-	g.frontend = &call.Frontend{Engine: e, Runner: call.NewRunner(now), Record: func(*request.Request, *request.Answer) {}}
+	record := func(_ *request.Request, ans *request.Answer) { g.deniedBy.Store(ans.Verdict.Quota) }
+	g.frontend = &call.Frontend{Engine: e, Runner: call.NewRunner(now), Record: record}
 
 	server, listener := rls.New(rls.Options{Decider: g.frontend}).GRPC(), bufconn.Listen(1<<20)
 	extproc.New(extproc.Options{Frontend: g.frontend, Observe: func(string, time.Duration) {}}).Register(server)
@@ -82,6 +84,7 @@ type exchange struct {
 	address string // the default is 192.0.2.1
 	claims  string // pairs
 	headers string // pairs
+	json    string // the body of the request
 
 	status          int    // the default is 200
 	responseHeaders string // pairs
@@ -130,7 +133,7 @@ func (x *exchange) requestHeaders() *extprocv3.ProcessingRequest {
 	method, path, _ := strings.Cut(cmp.Or(x.line, "GET /"), " ")
 	route, rule, _ := strings.Cut(cmp.Or(x.route, "api"), "/")
 	h := headersOf(fmt.Sprintf(":method=%s :path=%s :authority=example.com %s", method, path, x.headers))
-	h.EndOfStream = true
+	h.EndOfStream = x.json == ""
 	m := &extprocv3.ProcessingRequest{
 		Request: &extprocv3.ProcessingRequest_RequestHeaders{RequestHeaders: h},
 		Attributes: map[string]*structpb.Struct{"envoy.filters.http.ext_proc": structOf(map[string]string{
@@ -160,8 +163,13 @@ func (g *gateway) send(x exchange) denial {
 		return r
 	}
 	first := ask(x.requestHeaders())
-	if denied := first.GetImmediateResponse(); denied != nil {
-		return denialOf(denied)
+	denied := first.GetImmediateResponse()
+	if x.json != "" && first.GetModeOverride().GetRequestBodyMode() == filterv3.ProcessingMode_STREAMED {
+		body := &extprocv3.HttpBody{Body: []byte(x.json), EndOfStream: true}
+		denied = ask(&extprocv3.ProcessingRequest{Request: &extprocv3.ProcessingRequest_RequestBody{RequestBody: body}}).GetImmediateResponse()
+	}
+	if denied != nil {
+		return g.denialOf(denied)
 	}
 	if x.unanswered {
 		return denial{}
@@ -178,17 +186,14 @@ func (g *gateway) send(x exchange) denial {
 	return denial{}
 }
 
-func denialOf(r *extprocv3.ImmediateResponse) denial {
-	d := denial{status: int(r.GetStatus().GetCode())}
+func (g *gateway) denialOf(r *extprocv3.ImmediateResponse) denial {
+	d := denial{status: int(r.GetStatus().GetCode()), limit: g.deniedBy.Load().Limit}
 	for _, h := range r.GetHeaders().GetSetHeaders() {
 		if h.GetHeader().GetKey() == "Retry-After" {
 			seconds, _ := strconv.Atoi(string(h.GetHeader().GetRawValue())) // a wrong value fails the comparison
 			d.retryAfter = time.Duration(seconds) * time.Second
 		}
 	}
-	_, violated, _ := strings.Cut(string(r.GetBody()), `"violated-policies":["`)
-	violated, _, _ = strings.Cut(violated, `"`)
-	d.limit = violated[strings.LastIndex(violated, "/")+1:]
 	return d
 }
 
