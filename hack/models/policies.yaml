@@ -1,0 +1,107 @@
+# The first segment of a request's path selects the limits of a test.
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: tokens, namespace: shop}
+spec:
+  domain: shop
+  usage: {format: Auto}
+  limits:
+  - name: auto
+    when: ["request.path.startsWith('/auto/')"]
+    key: ["request.headers['authorization']"]
+    cost: usage.total
+    algorithm: FixedWindow
+    rate: {requests: 1000000000, per: Year}
+  - name: cold
+    when: ["request.path.startsWith('/cold/')"]
+    key: ["request.headers['authorization']"]
+    cost: usage.total
+    algorithm: FixedWindow
+    rate: {requests: 1000000000, per: Year}
+  - name: openai
+    when: ["request.path.startsWith('/openai/')"]
+    key: ["request.headers['authorization']"]
+    cost: usage.total
+    algorithm: FixedWindow
+    rate: {requests: 10000, per: Year}
+    sharing: Exact
+    onDeny: {status: 402, format: OpenAI, message: The budget is used up.}
+  - name: anthropic
+    when: ["request.path.startsWith('/anthropic/')"]
+    key: ["request.headers['authorization']"]
+    cost: usage.total
+    algorithm: FixedWindow
+    rate: {requests: 10000, per: Year}
+    sharing: Exact
+    onDeny: {format: Anthropic, message: The budget is used up.}
+  - name: hidden
+    when: ["request.path.startsWith('/hidden/')"]
+    key: ["request.headers['authorization']"]
+    cost: usage.total
+    algorithm: FixedWindow
+    rate: {requests: 10000, per: Year}
+    sharing: Exact
+    onDeny: {format: OpenAI, quotaHeaders: Hide}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: first, namespace: shop}
+spec:
+  domain: shop
+  usage: {format: OpenAI}
+  limits:
+  - name: tokens
+    when: ["request.path.startsWith('/two/')"]
+    key: ["request.headers['authorization']"]
+    cost: usage.total
+    algorithm: FixedWindow
+    rate: {requests: 1000000000, per: Year}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: second, namespace: shop}
+spec:
+  domain: shop
+  usage: {format: Anthropic}
+  limits:
+  - name: tokens
+    when: ["request.path.startsWith('/two/')"]
+    key: ["request.headers['authorization']"]
+    cost: usage.total
+    algorithm: FixedWindow
+    rate: {requests: 1000000000, per: Year}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: bodies, namespace: shop}
+spec:
+  domain: shop
+  limits:
+  - name: per-model
+    when: ["request.path.startsWith('/model/')"]
+    key: ["request.headers['authorization']", "request.json['model']"]
+    algorithm: FixedWindow
+    rate: {requests: 2, per: Year}
+    sharing: Exact
+    onDeny: {format: OpenAI}
+  - name: requests
+    when: ["request.path.startsWith('/model/')"]
+    key: ["request.headers['authorization']"]
+    algorithm: FixedWindow
+    rate: {requests: 1000, per: Year}
+  - name: slots
+    when: ["request.path.startsWith('/model/')"]
+    key: ["request.headers['authorization']"]
+    inFlight: {requests: 100, timeout: 10m}
+  - name: queue
+    when: ["request.path.startsWith('/model/queue/')"]
+    key: ["request.headers['authorization']"]
+    inFlight: {requests: 1, timeout: 10m}
+    wait: {upTo: 30s}
+  - name: searches
+    when: ["request.path.startsWith('/tools/')", "request.json['params.name'] == 'search'"]
+    key: ["request.headers['authorization']"]
+    cost: int(request.json['params']['arguments']['pages'])
+    algorithm: FixedWindow
+    rate: {requests: 10, per: Year}
+    sharing: Exact

@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# Drives the SDKs of OpenAI and Anthropic through a real Envoy, with ext_proc and with the module. It installs them in
+# bin/models, and needs Python 3.11 with pip.
+#
+#   hack/models/run.sh               lints and type-checks the tests, and runs them all
+#   hack/models/run.sh module        only runs those of one stage: ext_proc, module or cookbook
+#   hack/models/run.sh -k socket     only runs the tests with this text in their name
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")"
+root=$(cd ../.. && pwd)
+out=$root/bin/models
+
+if [[ ${1-} == --help || ${1-} == -h ]]; then
+  sed -n '2,7s/^# \{0,1\}//p' run.sh
+  exit 0
+fi
+
+checkers=$root/test/openapi/tools/requirements.txt
+versions=$(cat requirements.txt "$checkers" && python3 --version)
+if [[ $versions != "$(cat "$out/versions" 2>/dev/null)" ]]; then
+  rm -rf "$out"
+  PIP_ROOT_USER_ACTION=ignore python3 -m pip install -q --disable-pip-version-check --no-deps --no-compile \
+    --target "$out/python" -r requirements.txt -r "$checkers"
+  printf '%s\n' "$versions" >"$out/versions"
+fi
+
+export PYTHONPATH=$out/python PYTHONPYCACHEPREFIX=$out/cache
+ENVOY=$(../proxies/install.sh envoy)
+export ENVOY ENVOY_DYNAMIC_MODULES_SEARCH_PATH=$root/bin/module/$(go env GOARCH)
+if (($#)); then exec python3 main.py "$@"; fi
+
+"$out/python/bin/ruff" check --quiet --no-cache --isolated --line-length 110 --target-version py311 --select E,F,W,B,I,UP,SIM .
+python3 -m mypy --strict --python-version 3.11 --cache-dir "$out/mypy" --no-error-summary . &
+status=0
+python3 main.py || status=$?
+wait $!
+exit $status

@@ -1,0 +1,149 @@
+"""Starts a model server, three enforcers, and Envoy with a file of config/proxies."""
+
+import contextlib
+import os
+import re
+import shutil
+import socket
+import subprocess
+import threading
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any, Self
+
+import httpx2
+
+from server import PATIENCE, ModelServer
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parent.parent
+
+
+def eventually(check: Callable[[], object]) -> None:
+    """Repeats a check until it raises nothing."""
+    deadline = time.monotonic() + PATIENCE
+    while True:
+        try:
+            check()
+            return
+        except (AssertionError, httpx2.HTTPError):
+            if time.monotonic() > deadline:
+                raise
+        time.sleep(0.03)
+
+
+def free_ports() -> Iterator[int]:
+    """Yields ports below those that Linux takes for connections, and apart from those of other stages."""
+    for port in range(10_000 + os.getpid() * 61 % 20_000, 32_768):
+        with socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
+            try:
+                tcp.bind(("127.0.0.1", port))
+                udp.bind(("127.0.0.1", port))
+            except OSError:
+                continue
+        yield port
+
+
+def replace(text: str, changes: dict[str, str]) -> str:
+    for old, new in changes.items():
+        assert old in text, f"the file no longer has {old!r}"
+        text = text.replace(old, new)
+    return text
+
+
+class Stage:
+    def __init__(self, name: str, front_end: str, policies: str) -> None:
+        self.front_end, self.policies = front_end, policies
+        self.folder = ROOT / "bin" / "local" / f"models-{name}-{os.getpid()}"
+        self.server = ModelServer()
+        self.http = httpx2.Client(timeout=PATIENCE)
+        ports = free_ports()
+        self.port, self.guest_port = next(ports), next(ports)
+        self.enforcers = [{use: next(ports) for use in ("http", "rls", "gossip", "admin")} for _ in range(3)]
+        self.peers = ",".join(f"127.0.0.1:{e['gossip']}" for e in self.enforcers)
+        self.processes: list[subprocess.Popen[bytes]] = []
+
+    def __enter__(self) -> Self:
+        with contextlib.ExitStack() as on_failure:
+            on_failure.callback(self.stop)
+            self.folder.mkdir(parents=True, exist_ok=True)
+            threading.Thread(target=self.server.serve_forever, daemon=True).start()
+            self.start_pool()
+            self.start_envoy()
+            on_failure.pop_all()
+        return self
+
+    def __exit__(self, failure: object, *_: object) -> None:
+        self.stop()
+        if not failure:
+            shutil.rmtree(self.folder)
+
+    def stop(self) -> None:
+        for process in self.processes:
+            process.kill()
+            process.wait()
+
+    def start(self, name: str, *command: str | Path) -> None:
+        with open(self.folder / f"{name}.log", "w") as log:
+            self.processes.append(subprocess.Popen(command, stdout=log, stderr=log))
+
+    def start_pool(self) -> None:
+        policies = self.folder / "policies.yaml"
+        policies.write_text(self.policies)
+        for i, ports in enumerate(self.enforcers):
+            flags = [f"--{use}-listen=127.0.0.1:{port}" for use, port in ports.items()]
+            flags += [f"--node-name=enforcer-{i}", f"--peers={self.peers}", f"--policies={policies}"]
+            self.start(f"enforcer-{i}", ROOT / "bin" / "enforcer", *flags)
+        eventually(lambda: self.check_connected([e["admin"] for e in self.enforcers]))
+
+    def check_connected(self, admin_ports: list[int]) -> None:
+        for port in admin_ports:
+            state = self.http.get(f"http://127.0.0.1:{port}/v1/state").json()
+            assert state["ready"] and len(state["peers"]) >= 2, f"no pool yet; see the logs in {self.folder}"
+
+    def start_envoy(self) -> None:
+        config = self.folder / "envoy.yaml"
+        config.write_text(self.envoy_config())
+        self.start("envoy", os.environ["ENVOY"], "-c", config, "--concurrency", "1", "--disable-hot-restart")
+        if self.front_end == "module":
+            eventually(lambda: self.check_connected([self.guest_port]))
+        eventually(lambda: self.http.get(f"http://127.0.0.1:{self.port}/v1/models").raise_for_status())
+
+    def envoy_config(self) -> str:
+        app = self.server.server_port
+        impatient = "- {match: {prefix: /auto/impatient/}, route: {cluster: app, timeout: 0.5s}}"
+        changes = {
+            '"::", port_value: 80, ipv4_compat: true': f"127.0.0.1, port_value: {self.port}",
+            "address: app, port_value: 8080": f"address: 127.0.0.1, port_value: {app}",
+            " routes:\n": f" routes:\n{' ' * 14}{impatient}\n",
+        }
+        if self.front_end == "module":
+            changes["dns:default-enforcers.sluice-system:7946"] = self.peers
+            changes["gossipKeyFile: /etc/sluice/gossip/keys"] = (
+                f"gossipListen: 127.0.0.1:0\n{' ' * 18}adminListen: 127.0.0.1:{self.guest_port}"
+            )
+        else:
+            for i, ports in enumerate(self.enforcers):
+                changes[f"enforcer-{i + 1}, port_value: 8081"] = f"127.0.0.1, port_value: {ports['rls']}"
+            # As docs/proxies.md says for requests that wait.
+            domain = "- {key: sluice-domain, value: shop}"
+            changes[domain] = f"{domain}\n{' ' * 16}- {{key: sluice-max-wait, value: 30s}}"
+            changes["message_timeout: 1s"] = "message_timeout: 121s"
+        file = f"envoy-{self.front_end.replace('_', '-')}.yaml"
+        return replace((ROOT / "config" / "proxies" / file).read_text(), changes)
+
+    def balances(self, path: str, authorization: str) -> dict[str, dict[str, Any]]:
+        url = f"http://127.0.0.1:{self.enforcers[0]['http']}/v1/balance/shop"
+        call = {"method": "POST", "path": path, "headers": {"authorization": authorization}}
+        return {b["limit"]: b for b in self.http.post(url, json=call).raise_for_status().json()["limits"]}
+
+    def waiting(self) -> float:
+        """Returns the number of requests in all queues."""
+        pages = "".join(self.http.get(f"http://127.0.0.1:{e['admin']}/metrics").text for e in self.enforcers)
+        return sum(map(float, re.findall(r"^sluice_queue_requests\b.* (\S+)$", pages, re.MULTILINE)))
+
+    def peak_memory(self) -> list[int]:
+        """Returns the most bytes that each program has ever used."""
+        pages = "".join(Path(f"/proc/{p.pid}/status").read_text() for p in self.processes)
+        return [int(kib) << 10 for kib in re.findall(r"VmHWM:\s*(\d+)", pages)]
