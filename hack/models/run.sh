@@ -24,9 +24,11 @@ if [[ $versions != "$(cat "$out/versions" 2>/dev/null)" ]]; then
   printf '%s\n' "$versions" >"$out/versions"
 fi
 
+export NO_PROXY=127.0.0.1 no_proxy=127.0.0.1 # the SDKs would use a proxy of the environment
 export PYTHONPATH=$out/python PYTHONPYCACHEPREFIX=$out/cache
 ENVOY=$(../proxies/install.sh envoy)
-export ENVOY ENVOY_DYNAMIC_MODULES_SEARCH_PATH=$root/bin/module/$(go env GOARCH)
+ENVOY_DYNAMIC_MODULES_SEARCH_PATH=$root/bin/module/$(go env GOARCH)
+export ENVOY ENVOY_DYNAMIC_MODULES_SEARCH_PATH
 if (($#)); then exec python3 main.py "$@"; fi
 
 "$out/python/bin/ruff" check --quiet --no-cache --isolated --line-length 110 --target-version py311 --select E,F,W,B,I,UP,SIM .

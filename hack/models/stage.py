@@ -85,8 +85,10 @@ class Stage:
             process.wait()
 
     def start(self, name: str, *command: str | Path) -> None:
+        # An enforcer otherwise lets 32 MiB of garbage pile up, which would hide what a request needs.
+        env = os.environ | {"GOGC": "25"}
         with open(self.folder / f"{name}.log", "w") as log:
-            self.processes.append(subprocess.Popen(command, stdout=log, stderr=log))
+            self.processes.append(subprocess.Popen(command, stdout=log, stderr=log, env=env))
 
     def start_pool(self) -> None:
         policies = self.folder / "policies.yaml"

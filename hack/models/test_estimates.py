@@ -98,7 +98,8 @@ class Estimates(Case):
         with ThreadPoolExecutor(40) as pool:
             calls = [pool.submit(ask) for _ in range(40)]
             eventually(lambda: self.assertEqual(len(denied) + len(c.account.received), 40))
+            balance = c.balance("tokens/openai")
             c.account.gate.set()
         for call in calls:
             call.result()
-        self.assertIn(len(c.account.received), (2, 3))
+        self.assertIn(len(c.account.received), (2, 3), balance)

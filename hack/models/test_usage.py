@@ -99,9 +99,11 @@ class Usage(Case):
     def test_a_background_response_pays_once(self) -> None:
         c = self.client("/auto")
         c.account.output = 7000
-        queued = c.openai.responses.create(model="small", input=PROMPT, background=True)
+        queued = c.openai.responses.create(
+            model="small", input=PROMPT, max_output_tokens=9000, background=True
+        )
         self.assertEqual(c.openai.responses.retrieve(queued.id).status, "in_progress")
-        c.paid(AUTO, 50, 7000)
+        c.paid(AUTO, 50, 9000 + 200)
         c.account.finished = True
         for _ in range(6):  # Envoy asks the enforcers in turn
             self.assertEqual(c.openai.responses.retrieve(queued.id).status, "completed")
