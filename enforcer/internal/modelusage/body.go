@@ -3,6 +3,7 @@ package modelusage
 import (
 	"bytes"
 	"compress/gzip"
+	"errors"
 	"io"
 	"strings"
 
@@ -24,6 +25,7 @@ const (
 	undecided syntax = iota // until the first byte that is not white space
 	plainJSON               // one value, or one in each line
 	eventStream
+	amazonStream
 	gzipped
 	opaque
 )
@@ -33,6 +35,7 @@ type body struct {
 	document
 	syntax     syntax
 	line       line
+	amazon     amazonMessage
 	compressed []byte
 	truncated  bool // only a part could be decompressed
 }
@@ -51,6 +54,8 @@ func (b *body) begin(headers request.Lookup, mayBeTranscript bool) {
 		b.syntax = gzipped
 	case encoding != "":
 		b.syntax = opaque
+	case media == amazonStreamType:
+		b.syntax, b.framed, b.stream = amazonStream, true, true
 	}
 }
 
@@ -90,6 +95,8 @@ func (b *body) write(p []byte) {
 			n, _ := b.readEvent(p)
 			p = p[n:]
 		}
+	case amazonStream:
+		b.readAmazon(p)
 	case gzipped:
 		p = p[:min(len(p), maxCompressed-len(b.compressed))]
 		if need := len(b.compressed) + len(p); need > cap(b.compressed) { // append could grow beyond the bound
@@ -113,6 +120,6 @@ func (b *body) plain() *body {
 		plain.write(chunk[:n])
 		size += n
 	}
-	plain.truncated = err != io.EOF
+	plain.truncated = !errors.Is(err, io.EOF)
 	return plain
 }

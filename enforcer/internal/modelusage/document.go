@@ -21,6 +21,7 @@ type document struct {
 	field   field           // of the current value
 
 	event event
+	shape shape
 	progress
 
 	model, id  string
@@ -38,12 +39,14 @@ type event struct {
 	isGreeting     bool
 	isSound        bool // its delta is audio
 
-	hasUsage, hasCounts  bool // it has a usage object; and a count
-	hasChoices, hasError bool
+	hasCounts bool
 
 	textSize, soundSize int64 // bytes
 	start               int64 // text.units before it
 }
+
+// shape says which members the events have had since the filter has reset it.
+type shape struct{ hasChoices, hasUsage, hasError bool }
 
 // phase is what the type of an event says about its response.
 type phase uint8
@@ -109,7 +112,7 @@ func (d *document) beginValue(first byte) int {
 		d.field = root
 	} else if inArray {
 		d.field = d.fields[depth-1]
-		d.event.hasChoices = d.event.hasChoices || d.field == choices
+		d.shape.hasChoices = d.shape.hasChoices || d.field == choices
 	}
 	switch {
 	case d.field == ignored:
@@ -121,7 +124,7 @@ func (d *document) beginValue(first byte) int {
 		if d.field == root {
 			d.beginEvent()
 		}
-		d.event.hasUsage = d.event.hasUsage || d.field == usage && depth == 1
+		d.shape.hasUsage = d.shape.hasUsage || d.field == usage && depth == 1
 		s.Enter()
 	case !inArray && (d.field >= iterations || d.field == root && !d.framed):
 		d.stream = d.stream || d.field == root // Gemini streams an array
@@ -151,7 +154,9 @@ func (d *document) beginLeaf(first byte) {
 			d.field = ignored
 		}
 	case failure:
-		d.event.hasError = d.event.hasError || first != 'n'
+		if first != 'n' { // null
+			d.shape.hasError, d.failed = true, true
+		}
 	case greeting:
 		d.event.isGreeting = true
 	}
@@ -250,7 +255,7 @@ func (d *document) endEvent() {
 	d.text.units, d.deltas = d.uncovered()
 	e.open, e.complete = false, true
 	d.stale = !e.hasCounts && (d.stale || e.textSize > 0)
-	d.ended, d.failed = d.ended || e.phase == closing, d.failed || e.hasError
+	d.ended = d.ended || e.phase == closing
 	if !e.hasCounts {
 		return
 	}

@@ -108,9 +108,9 @@ func rootField(key []byte, stream bool) field {
 		if !stream {
 			return content
 		}
-	case "prompt_eval_count":
+	case "prompt_eval_count", "prompt_token_count":
 		return wholeInput
-	case "eval_count":
+	case "eval_count", "generation_token_count":
 		return output
 	case "done":
 		return done
@@ -185,7 +185,7 @@ func usageField(object field, key []byte) field {
 func contentField(key []byte) field {
 	switch string(key) {
 	case "content", "text", "delta", "message", "parts", "thinking", "summary", "refusal", "transcript", "value", "partial_json",
-		"tool_calls", "tool_plan", "function", "function_call", "functionCall", "functionCalls", "toolUse", "executableCode", "code",
+		"tool_calls", "tool_plan", "function", "function_call", "functionCall", "functionCalls", "toolUse", "reasoningContent", "executableCode", "code",
 		"modelTurn", "outputTranscription", "audio", "inlineData":
 		return content
 	case "arguments", "args", "input":

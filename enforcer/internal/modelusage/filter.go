@@ -25,9 +25,8 @@ func (f *filter) pass(out *sink, b *body, p []byte) {
 			continue
 		}
 		n, ended := b.readEvent(p)
-		e := &b.event
-		f.keeping = f.keeping || e.hasChoices || len(f.held)+n > maxUsageEvent
-		f.dropped = ended && !f.keeping && e.complete && e.hasUsage && !e.hasError
+		f.keeping = f.keeping || b.shape.hasChoices || b.shape.hasError || len(f.held)+n > maxUsageEvent
+		f.dropped = ended && !f.keeping && b.event.complete && b.shape.hasUsage
 		switch {
 		case f.dropped:
 			f.held = f.held[:0]
@@ -37,8 +36,8 @@ func (f *filter) pass(out *sink, b *body, p []byte) {
 		default:
 			f.held = append(f.held, p[:n]...)
 		}
-		if ended { // the next event may be a comment, which would leave these set
-			f.keeping, e.hasUsage, e.hasChoices = false, false, false
+		if ended {
+			f.keeping, b.shape = false, shape{}
 		}
 		f.afterCR, p = ended && p[n-1] == '\r', p[n:]
 	}

@@ -11,6 +11,7 @@ import (
 // Kind says what a request can cost, judged from its headers.
 type Kind uint8
 
+// The kinds of requests.
 const (
 	Work      Kind = iota // may make a model work; the default for anything unknown
 	Auxiliary             // a known call without model work, such as counting tokens; its body is not read

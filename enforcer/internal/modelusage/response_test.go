@@ -331,6 +331,7 @@ func FuzzResponse(f *testing.F) {
 	for _, r := range responses {
 		f.Add(r.with(decoy))
 	}
+	f.Add([]byte(events(`{"choices":[{}]}{"usage":{}}`)))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		whole, want := relay(streamRequest, body)
 		out, got := relay(streamRequest, bytewise(body)...)
