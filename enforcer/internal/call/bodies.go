@@ -164,7 +164,7 @@ func (b *Bodies) Request(chunk []byte, end bool) (out []byte, changed bool, next
 		if b.fields.Write(chunk); end {
 			b.fields.End()
 		}
-		complete = b.fields.Complete() || complete && b.fields.Refusal() != nil
+		complete = b.fields.Complete()
 	}
 	switch {
 	case b.deciding:

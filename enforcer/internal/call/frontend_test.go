@@ -23,7 +23,7 @@ func compile(t *testing.T, limits ...policy.Limit) *policy.Snapshot {
 		limits[i].Name = fmt.Sprint("limit-", i)
 	}
 	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
-		Namespace: "shop", Name: "web", Domain: "web", Limits: limits,
+		Namespace: "shop", Name: "web", Domain: "web", Limits: limits, Usage: policy.OpenAI,
 	}}})
 	if err != nil {
 		t.Fatal(err)
