@@ -19,7 +19,7 @@ static_resources:
             virtual_hosts:
             - name: all
               domains: ["*"]
-              routes:
+              routes:                  # for a language model, add timeout: 0s to the route; the default is 15 s
               - match: {prefix: /}
                 route: {cluster: app}
           http_filters:
