@@ -144,7 +144,8 @@ func TestAnSDKRetriesOnlyAShortWait(t *testing.T) {
 	}{
 		{1, false, quotafields.Field{Name: "retry-after-ms", Value: "1"}},
 		{750 * limit.Millisecond, false, quotafields.Field{Name: "retry-after-ms", Value: "750"}},
-		{limit.Second, false, quotafields.Field{Name: "x-should-retry", Value: "false"}},
+		{limit.Second, false, quotafields.Field{Name: "retry-after-ms", Value: "750"}},
+		{limit.Second + 1, false, quotafields.Field{Name: "x-should-retry", Value: "false"}},
 		{limit.Second, true, quotafields.Field{Name: "retry-after-ms", Value: "750"}},
 		{limit.Forever, true, quotafields.Field{Name: "x-should-retry", Value: "false"}},
 	} {

@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// maxSDKWait is the longest wait after which the SDKs of OpenAI and Anthropic may retry. They retry twice and sleep as long
+// maxSDKWait is the longest that the SDKs of OpenAI and Anthropic sleep before a retry. They retry twice and sleep as long
 // as they are told, so a used-up budget raises their error within 2 s. Smaller: more callers see an error that a retry would avoid.
 const maxSDKWait = 750 * limit.Millisecond
 
@@ -84,11 +84,11 @@ func appendRetry(fields []Field, v *request.Verdict) []Field {
 	switch {
 	case v.Quota.InFlight && v.RetryAfter != limit.Forever: // a slot can return at any moment
 		return append(fields, Field{"retry-after-ms", strconv.FormatInt(ceilMilliseconds(maxSDKWait), 10)})
-	case v.RetryAfter > maxSDKWait:
+	case v.RetryAfter > limit.Second: // a budget that open requests have reserved has a wait of exactly this
 		return append(fields, Field{"x-should-retry", "false"})
 	}
 	// Retry-After has whole seconds, and two of those would already be too long.
-	return append(fields, Field{"retry-after-ms", strconv.FormatInt(max(1, ceilMilliseconds(v.RetryAfter)), 10)})
+	return append(fields, Field{"retry-after-ms", strconv.FormatInt(max(1, ceilMilliseconds(min(v.RetryAfter, maxSDKWait))), 10)})
 }
 
 func ceilMilliseconds(s limit.Span) int64 {

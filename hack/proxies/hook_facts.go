@@ -129,7 +129,13 @@ func (g *gateway) checkAbort() error {
 	const budget = 100 // each abort costs at least one token
 	ann := user(holdHeader, "never")
 	for range budget + 1 {
-		r, err := g.open(g.exact, modelPath, ann)
+		var r *reply
+		err := g.Eventually("the last request to return its reservation", func() (err error) {
+			if r, err = g.open(g.exact, modelPath, ann); err == nil && r.header.Get("Retry-After") == "1" {
+				return errors.Join(errors.New("the budget is reserved"), r.Close())
+			}
+			return err
+		})
 		if err != nil {
 			return err
 		}

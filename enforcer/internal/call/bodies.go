@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/expression"
@@ -37,8 +38,9 @@ type Bodies struct {
 	ans   *request.Answer
 
 	// Model follows a request with a limit that reads usage.*. Otherwise it is nil.
-	Model *modelusage.Call
-	kind  modelusage.Kind
+	Model  *modelusage.Call
+	kind   modelusage.Kind
+	budget *request.Quota // an enforced limit that does, or nil
 
 	fields *jsonbody.Reader // nil unless a limit reads request.json
 	reader *request.Quota   // an enforced limit that does, or nil
@@ -55,6 +57,9 @@ func (f *Frontend) stageOf(req *request.Request) (*engine.Stage, modelusage.Kind
 		return nil, 0
 	}
 	kind := modelusage.KindOf(req.HTTP, req.Body == request.BodyFollows)
+	if kind == modelusage.Socket && (req.HTTP.Method != http.MethodGet && req.HTTP.Method != http.MethodConnect || lengthOf(req) > 0) {
+		kind = modelusage.Work // most servers ignore the header Upgrade, and act on the body
+	}
 	st := &engine.Stage{BodyFollows: req.Body == request.BodyFollows && kind != modelusage.Socket, Stored: kind == modelusage.Stored}
 	if !st.BodyFollows || kind != modelusage.Work {
 		st.Expected = &request.Usage{}
@@ -65,29 +70,46 @@ func (f *Frontend) stageOf(req *request.Request) (*engine.Stage, modelusage.Kind
 	return st, kind
 }
 
+// lengthOf returns the Content-Length of a request, or -1.
+func lengthOf(req *request.Request) int64 {
+	if n, err := strconv.ParseInt(request.Find(req.HTTP.Headers, "content-length"), 10, 64); err == nil {
+		return n
+	}
+	return -1
+}
+
 // newBodies returns the Bodies of an admitted request, or nil if its limits read none.
 func newBodies(x *Exchange, op *Reserve) *Bodies {
 	st := op.Reservation.Stage
 	if st == nil || !op.granted {
 		return nil
 	}
-	b := &Bodies{first: x, final: op.Reservation, req: op.Request, ans: op.Answer, kind: op.kind, left: -1, awaited: len(st.Later) > 0}
+	b := &Bodies{first: x, final: op.Reservation, req: op.Request, ans: op.Answer, kind: op.kind, left: lengthOf(op.Request), awaited: len(st.Later) > 0}
 	limits := slices.Clone(st.Later)
 	for _, h := range slices.Concat(x.holds.responses, st.Skipped) {
 		limits = append(limits, h.Limit)
 	}
-	if slices.ContainsFunc(limits, func(l *policy.CompiledLimit) bool { return l.Needs.Usage != "" }) {
-		rewrite := slices.ContainsFunc(limits, func(l *policy.CompiledLimit) bool { return l.Needs.Usage != "" && l.Needs.Usage != policy.Anthropic })
-		b.Model = modelusage.Begin(b.req.HTTP, b.kind, rewrite, socketBudget{b})
-	}
-	if b.Model == nil && !b.awaited {
+	if b.readUsage(limits); b.Model == nil && !b.awaited {
 		return nil
-	}
-	if n, err := strconv.ParseInt(request.Find(b.req.HTTP.Headers, "content-length"), 10, 64); err == nil {
-		b.left = n
 	}
 	b.readFields(st.Later)
 	return b
+}
+
+// readUsage prepares for the usage, if any of some limits reads it.
+func (b *Bodies) readUsage(limits []*policy.CompiledLimit) {
+	reads, rewrite := false, false
+	for _, l := range limits {
+		if l.Needs.Usage == "" {
+			continue
+		}
+		if reads, rewrite = true, rewrite || l.Needs.Usage != policy.Anthropic; !l.Shadow() {
+			b.budget = l.Quota
+		}
+	}
+	if reads {
+		b.Model = modelusage.Begin(b.req.HTTP, b.kind, rewrite, socketBudget{b})
+	}
 }
 
 // readFields prepares for the fields that some limits read.
@@ -132,15 +154,12 @@ func (b *Bodies) KeepsBytes() bool {
 }
 
 // Stop is for a front end that cannot follow the request any longer. It denies a request that still lacks a decision, and
-// a WebSocket, whose further responses would be free. B may be nil.
+// a WebSocket, whose further responses would be free. Shadow limits deny nothing. B may be nil.
 func (b *Bodies) Stop() Action {
-	if b == nil || !b.awaited && b.kind != modelusage.Socket {
+	if b == nil || !b.awaited && b.kind != modelusage.Socket || b.reader == nil && b.budget == nil {
 		return Forward
 	}
-	b.deny(nil, limit.Second)
-	if b.ans.Verdict.Unavailable = true; b.awaited {
-		b.decided()
-	}
+	b.deny(request.Verdict{Unavailable: true, RetryAfter: limit.Second}, nil)
 	return Deny
 }
 
@@ -182,25 +201,34 @@ func (b *Bodies) refuses() bool {
 	if b.reader == nil || b.fields.Refusal() == nil {
 		return false
 	}
-	b.deny(b.reader, limit.Forever)
-	if b.ans.Refusal = b.fields.Refusal(); b.awaited {
-		b.decided()
-	}
+	b.refuse(b.reader, b.fields.Refusal())
 	return true
 }
 
-func (b *Bodies) deny(q *request.Quota, retryAfter limit.Span) {
+func (b *Bodies) refuse(q *request.Quota, why *request.Refusal) {
+	b.deny(request.Verdict{Quota: q, RetryAfter: limit.Forever}, why)
+}
+
+// deny denies the request without asking the engine. The Refusal may be nil.
+func (b *Bodies) deny(v request.Verdict, why *request.Refusal) {
 	waited := b.ans.Waited
 	b.ans.Reset(0)
-	b.ans.Outcome, b.ans.KnownDomain, b.ans.Waited = request.Denied, true, waited
-	b.ans.Verdict = request.Verdict{Quota: q, Denied: true, RetryAfter: retryAfter}
+	b.ans.Outcome, b.ans.KnownDomain, b.ans.Waited, b.ans.Refusal = request.Denied, true, waited, why
+	v.Denied = true
+	if b.ans.Verdict = v; b.awaited && !b.deciding {
+		b.decided()
+	}
 }
 
 // BeginResponse reads the headers of the response. If the body may change, the front end must remove Content-Length.
 //
 // An application may answer a request whose body never ends. Unless it has failed, the limits decide by what has arrived.
 func (b *Bodies) BeginResponse(status int, headers request.Lookup) (changesBody bool, next Action) {
-	if b.responded = true; b.awaited && status < http.StatusInternalServerError {
+	switch b.responded = true; {
+	case status == http.StatusSwitchingProtocols && b.budget != nil && b.kind != modelusage.Socket && strings.EqualFold(request.Find(headers, "upgrade"), "websocket"):
+		b.refuse(b.budget, &request.Refusal{Status: http.StatusBadRequest, Detail: "The request opens a WebSocket. Send it as a GET without a body."})
+		return false, Deny
+	case b.awaited && status < http.StatusInternalServerError:
 		next = Decide
 	}
 	return b.Model != nil && b.Model.BeginResponse(status, headers), next

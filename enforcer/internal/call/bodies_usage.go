@@ -61,7 +61,7 @@ func (b *Bodies) charge(resp *request.Response) {
 
 // closeSocket denies the rest of a WebSocket. Its client gets no answer, because the response has begun.
 func (b *Bodies) closeSocket() Action {
-	b.deny(b.usageHolds()[0].Limit.Quota, limit.Second)
+	b.deny(request.Verdict{Quota: b.budget, RetryAfter: limit.Second}, nil)
 	return Deny
 }
 

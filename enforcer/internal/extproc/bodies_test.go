@@ -68,6 +68,7 @@ func TestALimitReadsTheBody(t *testing.T) {
 		"a repeated field":    {messages{post("/"), upload(`{"user": {"name": "bob", "name": "ann"}}`, true)}, 400},
 		"a second document":   {messages{post("/"), upload(`{"user": {"name": "bob"}}`, false), upload(ann, true)}, 400},
 		"compression":         {messages{post("/", "content-encoding: gzip")}, 415},
+		"a false upgrade":     {messages{post("/", "upgrade: websocket"), upload(ann, false)}, 429},
 		"no body":             {messages{get("/", true)}, 200},
 	} {
 		run(t, name, []policy.Limit{daily(1, "", byUser)}, func(s *stage) {
@@ -254,5 +255,11 @@ func TestAWebSocketEndsWithItsBudget(t *testing.T) {
 		s.expectStatus("one more frame", one.play(upload("\x81\x80mask", false)), 429)
 		one.leave()
 		s.expectUsed(120)
+	})
+}
+
+func TestOnlyAGetOpensAWebSocket(t *testing.T) {
+	run(t, "", []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
+		s.expectStatus("a POST", s.play(post("/v1/responses", "upgrade: websocket"), respond(false, ":status: 101", "upgrade: websocket")), 400)
 	})
 }

@@ -27,6 +27,8 @@ const (
 
 	// estimate is what the first request of a limit reserves.
 	estimate = 1
+
+	helloTokens = 2 // as estimated from its text
 )
 
 // parts returns what an answer asks Envoy for.
@@ -85,8 +87,8 @@ func TestWhatAStreamCosts(t *testing.T) {
 		"an aborted call":         {failedCall, messages{okCall}, false, estimate},
 		"no trailers":             {failedCall, messages{ok, download("text", true)}, true, 0},
 		"events":                  {"usage.total", messages{okEvents, download(hello+usage[:30], false), download(usage[30:]+done, true)}, true, 40},
-		"events without usage":    {"usage.total", messages{okEvents, download(hello+done, true)}, true, estimate},
-		"an abort before usage":   {"usage.total", messages{okEvents, download(hello, false)}, false, estimate},
+		"events without usage":    {"usage.total", messages{okEvents, download(hello+done, true)}, true, helloTokens},
+		"an abort before usage":   {"usage.total", messages{okEvents, download(hello, false)}, false, helloTokens},
 		"an abort after usage":    {"usage.total", messages{okEvents, download(hello+usage, false)}, false, 40},
 		"an error of the model":   {"usage.total", messages{respond(false, ":status: 500"), download("sorry", true)}, true, 0},
 		"an error without a body": {"usage.total", messages{respond(true, ":status: 503")}, true, 0},
@@ -204,7 +206,7 @@ func TestAStreamKeepsNoBody(t *testing.T) {
 		runtime.ReadMemStats(&stats)
 		return int64(stats.HeapAlloc)
 	}
-	run(t, "", []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
+	run(t, "", []policy.Limit{daily(1e9, "usage.total")}, func(s *stage) {
 		s.status(post(chat)) // opens the connection
 		text, before := strings.Repeat("a", 2*maxBytes), live()
 		for range streams {

@@ -123,7 +123,7 @@ func (s *stream) send(m *extprocv3.ProcessingRequest) *extprocv3.ProcessingRespo
 	_ = s.Send(m) // Recv returns the error
 	r, err := s.Recv()
 	if err != nil {
-		s.Fatalf("no answer to %v: %v", m, err)
+		s.Fatalf("no answer to %.200s: %v", m.String(), err)
 	}
 	return r
 }
