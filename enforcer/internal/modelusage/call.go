@@ -28,6 +28,7 @@ type Call struct {
 	kind      Kind
 	pathModel string
 	cancels   bool // the request cancels an earlier one
+	readsOne  bool // it reads or cancels a response. Other stored things, such as files, may have what the client has written.
 	noOutput  bool // the model generates no text
 	connect   bool // the method is CONNECT
 	announced bool // the headers announce a body
@@ -46,6 +47,7 @@ type Call struct {
 func Begin(h *request.HTTP, kind Kind, rewrite bool, b Budget) *Call {
 	c := &Call{kind: kind, pathModel: modelInPath(h.Path), connect: h.Method == "CONNECT"}
 	c.cancels = kind == Auxiliary && matchesAny(h.Path, cancelPaths)
+	c.readsOne = matchesAny(h.Path, responsePaths)
 	c.noOutput = isCanonical(h) && matchesAny(h.Path, noOutputPaths)
 	c.announced = strings.Trim(request.Find(h.Headers, "content-length"), "0") != ""
 	c.prompt.stream = matchesAny(h.Path, streamPaths)

@@ -126,6 +126,7 @@ var calls = []struct {
 	{name: "cancelled", request: "POST /v1/responses/r1/cancel", status: 200, response: storedBody, want: final(9, 0, 0, 1, "m"), background: "r1"},
 	{name: "still queued", request: "GET /v1/responses/r1", status: 200, response: queuedBody, want: free},
 	{name: "a batch", request: "GET /v1/batches/b1", status: 200, response: `{"id":"b1","object":"batch","usage":{"input_tokens":9}}`, want: free},
+	{name: "a file that poses as a response", request: "GET /v1/files/f/content", status: 200, response: storedBody, want: free},
 	{name: "its results", request: "GET /v1/files/f/content", status: 200, response: strings.Repeat(`{"id":"b","response":`+storedBody+"}\n", 2), want: free},
 }
 

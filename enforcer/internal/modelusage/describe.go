@@ -29,7 +29,7 @@ func (c *Call) Describe(r *request.Response) {
 	}
 	r.Aborted = r.Aborted || r.Status >= 300 && !u.Seen
 	switch earlier := c.kind == Stored || c.cancels; {
-	case earlier && u.Final && b.isOneResponse():
+	case earlier && u.Final && c.readsOne:
 		r.Usage, r.Background = u, b.id
 	case earlier:
 		r.Usage = noWork()

@@ -35,7 +35,6 @@ type event struct {
 	open, complete bool
 	phase          phase
 	known          bool // its type belongs to the Responses or Realtime API
-	isResponse     bool // it is a response of the Responses API
 	isGreeting     bool
 	isSound        bool // its delta is audio
 
@@ -200,8 +199,6 @@ func (d *document) endValue() {
 		if d.id == "" {
 			d.id = string(s.Unquoted())
 		}
-	case objectType:
-		d.event.isResponse = d.event.isResponse || s.Depth() == 1 && string(s.Text()) == `"response"`
 	case status:
 		d.pending = string(s.Text()) == `"queued"` || string(s.Text()) == `"in_progress"`
 	case background:
@@ -289,11 +286,6 @@ func (d *document) reported() request.Usage {
 	u := d.report
 	u.Model = d.model
 	return u
-}
-
-// isOneResponse reports whether the body is a response of the Responses API or its stream, unlike the results of a batch.
-func (d *document) isOneResponse() bool {
-	return d.id != "" && (d.event.known || d.event.isResponse && !d.stream)
 }
 
 // covers reports whether the reported usage includes everything that has arrived.

@@ -28,7 +28,6 @@ const (
 	// Other values.
 	iterationType
 	eventType
-	objectType
 	id
 	model
 	status
@@ -133,8 +132,6 @@ func reportField(key []byte) field {
 		return model
 	case "id":
 		return id
-	case "object":
-		return objectType
 	case "status":
 		return status
 	case "background":

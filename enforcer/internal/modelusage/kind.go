@@ -68,6 +68,7 @@ var (
 		"/responses/*/cancel", "/interactions/*/cancel", "/runs/*/cancel", "/uploads/*/cancel", "/jobs/*/cancel",
 		"/batches/*/cancel", "/batches/*:cancel", "/operations/*:cancel",
 	}
+	responsePaths = []string{"/responses/*", "/responses/*/cancel", "/interactions/*", "/interactions/*/cancel"}
 	noOutputPaths = []string{"/embeddings", "/embed", ":embedContent", ":batchEmbedContents", "/rerank", "/reranking", "/moderations"}
 	streamPaths   = []string{":streamGenerateContent", "/api/chat", "/api/generate", "/converse-stream", "/invoke-with-response-stream"}
 )
