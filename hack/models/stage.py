@@ -118,7 +118,7 @@ class Stage:
         changes = {
             '"::", port_value: 80, ipv4_compat: true': f"127.0.0.1, port_value: {self.port}",
             "address: app, port_value: 8080": f"address: 127.0.0.1, port_value: {app}",
-            " routes:\n": f" routes:\n{' ' * 14}{impatient}\n",
+            "- match: {prefix: /}": f"{impatient}\n{' ' * 14}- match: {{prefix: /}}",
         }
         if self.front_end == "module":
             changes["dns:default-enforcers.sluice-system:7946"] = self.peers
