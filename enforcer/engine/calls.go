@@ -19,8 +19,11 @@ func (e *Engine) countUsage(s *scratch, admitted bool) {
 		if r.kind == inStore || r.ref == noRef || r.unavailable && !r.incurred || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
 			continue
 		}
-		takes := r.admits || r.incurred
-		e.store.TallyCall(r.ref, takes, r.tokens, m.Group != 0)
+		takes, tokens := r.admits || r.incurred, r.tokens
+		if s.expected != nil && r.rule != nil && s.expects(m) {
+			tokens = 1 // see ResponseHold.untallied
+		}
+		e.store.TallyCall(r.ref, takes, tokens, m.Group != 0)
 		if r.kind.countsTokens() && takes {
 			e.keepOwn(m.Key, r.ref, r.rule, r.tokens, m.Quota.Burst-r.reading.Remaining, settled)
 		}

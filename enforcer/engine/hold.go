@@ -192,7 +192,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	defer s.endReservation()
 	s.beginReservation(req, r)
 	var plans []holdPlan
-	if e.match(req, ans, s) && (r.Stage == nil || r.Stage.selectMatches(s)) {
+	if e.match(req, ans, s) && (r.Stage == nil || e.selectMatches(now, s, r.Stage)) {
 		plans, waits = e.decideMatches(now, s, req, ans, r, w)
 	} else {
 		s.matched, s.slots = s.matched[:0], s.slots[:0] // they may be from an earlier request
@@ -213,7 +213,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		e.dropHolds(now, s, plans)
 		return false, nil
 	}
-	e.noteCharges(now, s, r, plans)
+	e.noteCharges(now, s, req, r, plans)
 	return false, e.checkRoom(now, r)
 }
 
@@ -221,19 +221,22 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
 	s.hold, s.slotTimeout, s.waited, s.turn, s.slotsReturned = r.Hold, r.SlotTimeout, r.waited, r.Turn, false
 	s.maxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
+	if r.Stage != nil {
+		s.expected = r.Stage.Expected
+	}
 	if !r.SlotsOnly {
 		s.work, s.matcher.Reserves = account.Reserved, true
 	}
 }
 
 func (s *scratch) endReservation() {
-	s.hold, s.waited, s.work, s.matcher.Reserves, s.turn = hold.ID{}, false, 0, false, nil
+	s.hold, s.waited, s.work, s.matcher.Reserves, s.turn, s.expected = hold.ID{}, false, 0, false, nil, nil
 }
 
 // decideMatches is decideHold for a request to which limits apply.
 func (e *Engine) decideMatches(now limit.Instant, s *scratch, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (plans []holdPlan, waits bool) {
 	ans.AwaitsResponse = !r.SlotsOnly || r.AwaitsResponse
-	estimates := ans.AwaitsResponse && e.estimateResponseCosts(now, s, req, r.Stage)
+	estimates := ans.AwaitsResponse && e.estimateResponseCosts(now, s, req, r)
 	if r.SlotsOnly && !estimates && !s.takesSlots() && !r.Stage.defers() {
 		s.slots = s.slots[:0]
 		return nil, !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) && e.decideAll(now, s, ans, w)

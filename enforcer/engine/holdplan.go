@@ -74,7 +74,7 @@ func (e *Engine) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 }
 
 // noteCharges notes in a reservation what its admitted request has taken.
-func (e *Engine) noteCharges(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan) {
+func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request, r *Reservation, plans []holdPlan) {
 	r.parts, r.limit = []hold.Part{}, s.firstLimit()
 	undoable := s.reserves() || r.Stage.defers() || slices.ContainsFunc(plans, func(p holdPlan) bool { return p.response })
 	for i, p := range plans {
@@ -85,6 +85,7 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, r *Reservation, plan
 			if p.inRecord.Ticket == nil { // the estimate is 0
 				e.records.Reserve(now, m.Key, result.rule, 0, p.inRecord)
 			}
+			e.reserveRest(now, s, m, req, p.inRecord.Ticket)
 			if r.tickets = append(r.tickets, *p.inRecord.Ticket); p.response {
 				r.noteResponseHold(s, m, p.inRecord.Ticket)
 			}

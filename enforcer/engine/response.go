@@ -33,6 +33,9 @@ type ResponseHold struct {
 	IsTicket bool
 
 	part hold.Part // zero in a hold from a handle
+
+	// untallied means that the usage has only one token of the estimate, which is usually far above the real cost.
+	untallied bool
 }
 
 // ReadsRequest reports whether the cost reads the request too.
@@ -61,29 +64,55 @@ func awaitsResponse(m *match.Charge) bool { return m.Awaited && !m.Deny && !m.Un
 // estimateResponseCosts gives each match that awaits the response its estimate, and reports whether there is one.
 //
 // The estimate is at most what the client has left. So one token is enough to be admitted.
-func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request, st *Stage) (estimates bool) {
+func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request, r *Reservation) (estimates bool) {
 	for i := range s.matched {
 		if m := &s.matched[i]; awaitsResponse(m) {
-			if estimates, m.Cost = true, e.estimate(s, m, req, st); m.Cost > 1 {
-				m.Cost = min(m.Cost, max(1, e.tokensLeft(now, s.rules, m)))
+			if estimates, m.Cost = true, e.estimate(s, m, req); m.Cost == 1 {
+				continue
 			}
+			left := max(1, e.tokensLeft(now, s.rules, m))
+			if left < m.Cost && s.expects(m) && s.rules.kinds[m.Meter] == exact {
+				left = r.Stage.lastTokens(m.Key, &s.meterOf(m).Params, left)
+			}
+			m.Cost = min(m.Cost, left)
 		}
 	}
 	return estimates
 }
 
 // estimate returns the cost of the expected usage, or else the average of the limit. It is at least 1.
-func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request, st *Stage) limit.Amount {
-	h := ResponseHold{Limit: s.rules.snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
-	expected := st.expectedResponse(h.Limit)
-	if expected == nil {
+func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) limit.Amount {
+	if !s.expects(m) {
 		return e.costs.of(m.Limit)
 	}
-	cost, err := h.evaluate(req, expected)
+	h := ResponseHold{Limit: s.rules.snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
+	cost, err := h.evaluate(req, &request.Response{Status: statusOK, Usage: *s.expected})
 	if err != nil { // it may need a header of the response
-		cost = limit.Amount(expected.Usage.Total())
+		cost = limit.Amount(s.expected.Total())
 	}
-	return max(1, cost)
+	return max(1, min(cost, m.Quota.Burst))
+}
+
+// expects reports whether a match reserves the usage that its request states.
+func (s *scratch) expects(m *match.Charge) bool {
+	if s.expected == nil || !awaitsResponse(m) {
+		return false
+	}
+	l := s.rules.snapshot.BodyReaders[m.Limit]
+	return l != nil && l.Needs.Usage != ""
+}
+
+// reserveRest makes the ticket of an admitted match reserve all its expected usage, although the client has less left.
+// Otherwise each token that refills would admit one more request.
+func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req *request.Request, t *record.Ticket) {
+	if !s.expects(m) {
+		return
+	}
+	if whole := e.estimate(s, m, req); whole > m.Cost {
+		e.records.Grow(now, t, whole)
+		e.lease.Refresh(m.Key)
+		m.Cost = t.Estimate()
+	}
 }
 
 // tokensLeft returns what the client of a match has left, as far as this node knows. If the owner of an Exact counter
@@ -148,7 +177,7 @@ func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *reco
 	at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
 	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: s.domain.Limits[at], Descriptor: m.Descriptor, part: s.partOf(m)}
 	if ticket != nil {
-		h.ID, h.IsTicket = hold.ID(ticket.ID()), true
+		h.ID, h.IsTicket, h.untallied = hold.ID(ticket.ID()), true, s.expects(m)
 	} else {
 		h.ID = hold.ID{Hi: r.Hold.Hi + 1 + uint64(len(r.responses)), Lo: r.Hold.Lo}
 	}

@@ -37,6 +37,17 @@ func (r EstimateReason) String() string {
 // unless h.ReadsRequest. If the real cost is unknown, the result is at least the reserved estimate, so that aborting is
 // never free. A front end that has seen both bodies has a better estimate, which may be lower.
 func (e *Engine) ResponseCost(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
+	cost := e.costOrEstimate(h, req, resp)
+	if !h.untallied {
+		return cost
+	}
+	if ref, ok := e.store.Ref(h.LimitID, 0); ok { // the settlement tallies what is above the estimate
+		e.store.TallyCall(ref, true, min(cost, h.Estimate)-1, false)
+	}
+	return cost
+}
+
+func (e *Engine) costOrEstimate(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
 	cost, reason := h.cost(req, resp)
 	if reason == costIsKnown {
 		return cost

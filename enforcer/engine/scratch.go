@@ -56,6 +56,8 @@ type scratch struct {
 	work account.Work
 	hold hold.ID
 
+	expected *request.Usage // see Stage.Expected
+
 	slotTimeout limit.Span // see Reservation.SlotTimeout
 	maxDuration limit.Span // of the request; limit.Forever if unknown
 	waited      bool       // an earlier attempt of Engine.Reserve was pending

@@ -3,6 +3,9 @@ package engine
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -29,6 +32,8 @@ type Stage struct {
 	second  bool
 	earlier []request.Verdict // of the first reservation
 	counted []int32           // the groups for which it has counted the call
+
+	asked map[limit.Key]limit.Amount // see lastTokens
 }
 
 // ReadsBodies reports whether a limit of a domain needs the body of a request. Then a caller that sees it should use a Stage.
@@ -57,13 +62,13 @@ func sameLimit(a, b *request.Quota) bool {
 func (st *Stage) defers() bool { return st != nil && !st.second && len(st.Later) > 0 }
 
 // selectMatches removes the matches that belong to the other reservation, and reports whether any are left.
-func (st *Stage) selectMatches(s *scratch) bool {
+func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 	if !st.second {
 		st.Later, st.Skipped, st.counted = nil, nil, nil // of an earlier attempt
 	}
 	kept := s.matched[:0]
 	for i := range s.matched {
-		if m := &s.matched[i]; st.second && st.inSecond(m) || !st.second && st.inFirst(s, m) {
+		if m := &s.matched[i]; st.second && st.inSecond(m) || !st.second && e.inFirst(now, s, st, m) {
 			kept = append(kept, *m)
 		}
 	}
@@ -76,9 +81,10 @@ func (st *Stage) selectMatches(s *scratch) bool {
 	return len(kept) > 0
 }
 
-// inFirst reports whether a match is part of the first reservation. A budget is part of both: the first one only asks
-// whether a token is left, so that a client without any neither waits nor sends its body.
-func (st *Stage) inFirst(s *scratch, m *match.Charge) bool {
+// inFirst reports whether a match is part of the first reservation. A budget that seems used up is part of both: the
+// first one only asks whether a token is left, so that a client without any neither waits nor sends its body. To ask for
+// every request would lease single tokens to all nodes, and each of those could admit a request beyond the budget.
+func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
 	l := s.rules.snapshot.BodyReaders[m.Limit]
 	switch {
 	case l == nil:
@@ -91,7 +97,7 @@ func (st *Stage) inFirst(s *scratch, m *match.Charge) bool {
 		return false
 	case st.BodyFollows && st.Expected == nil:
 		st.Later, m.Awaited = append(st.Later, l), false
-		return !l.Shadow()
+		return !l.Shadow() && e.tokensLeft(now, s.rules, m) <= 0
 	}
 	return true
 }
@@ -103,12 +109,22 @@ func (st *Stage) inSecond(m *match.Charge) bool {
 	return slices.ContainsFunc(st.Later, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
 }
 
-// expectedResponse returns the response whose cost a match reserves, or nil if it reserves the average. The Stage may be nil.
-func (st *Stage) expectedResponse(l *policy.CompiledLimit) *request.Response {
-	if st == nil || st.Expected == nil || l == nil || l.Needs.Usage == "" {
-		return nil
+// lastTokens returns how many tokens to ask the owner of a counter for, if fewer are left than the request expects. If the
+// counter refills, two rules keep parallel requests from each getting a few:
+//   - It asks for at least what refills until the owner learns of another node's reserveRest.
+//   - It asks for no more than in an earlier attempt, or the refill would always be ahead of its lease.
+func (st *Stage) lastTokens(key limit.Key, p *decide.Params, left limit.Amount) limit.Amount {
+	if earlier, ok := st.asked[key]; ok {
+		left = min(left, earlier)
 	}
-	return &request.Response{Status: statusOK, Usage: *st.Expected}
+	if a := p.Algorithm(); a == decide.Bucket || a == decide.Sliding {
+		left = max(left, limit.Amount(float64(p.Requests())*float64(lease.Patience)/float64(p.Per())))
+	}
+	if st.asked == nil {
+		st.asked = map[limit.Key]limit.Amount{}
+	}
+	st.asked[key] = left
+	return left
 }
 
 // endSecond adds the verdicts of the first reservation to the answer of the second one. It also counts a denial for the

@@ -143,10 +143,10 @@ func TestAnSDKRetriesOnlyAShortWait(t *testing.T) {
 		want     quotafields.Field
 	}{
 		{1, false, quotafields.Field{Name: "retry-after-ms", Value: "1"}},
-		{750 * limit.Millisecond, false, quotafields.Field{Name: "retry-after-ms", Value: "750"}},
-		{limit.Second, false, quotafields.Field{Name: "retry-after-ms", Value: "750"}},
+		{500 * limit.Millisecond, false, quotafields.Field{Name: "retry-after-ms", Value: "500"}},
+		{limit.Second, false, quotafields.Field{Name: "retry-after-ms", Value: "500"}},
 		{limit.Second + 1, false, quotafields.Field{Name: "x-should-retry", Value: "false"}},
-		{limit.Second, true, quotafields.Field{Name: "retry-after-ms", Value: "750"}},
+		{limit.Second, true, quotafields.Field{Name: "retry-after-ms", Value: "500"}},
 		{limit.Forever, true, quotafields.Field{Name: "x-should-retry", Value: "false"}},
 	} {
 		v := verdictOf("a", 0, &request.OnDeny{Format: request.FormatOpenAI, HideQuota: true})

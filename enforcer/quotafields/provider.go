@@ -12,7 +12,7 @@ import (
 
 // maxSDKWait is the longest that the SDKs of OpenAI and Anthropic sleep before a retry. They retry twice and sleep as long
 // as they are told, so a used-up budget raises their error within 2 s. Smaller: more callers see an error that a retry would avoid.
-const maxSDKWait = 750 * limit.Millisecond
+const maxSDKWait = 500 * limit.Millisecond
 
 // MaxFields is the most fields that a Writer returns.
 const MaxFields = 13

@@ -21,11 +21,13 @@ class Denials(Case):
         return c
 
     def denial(self, kind: type[Error], call: Callable[[], object]) -> Error:
+        """An enforcer that has not heard of the last settlement yet lets the SDK retry, but only briefly."""
         began = time.monotonic()
         with self.assertRaises(kind) as raised:
             call()
-        self.assertEqual(raised.exception.request.headers["x-stainless-retry-count"], "0")
         self.assertLess(time.monotonic() - began, 2)
+        headers = raised.exception.response.headers
+        self.assertTrue(headers.get("x-should-retry") == "false" or int(headers["retry-after-ms"]) <= 500)
         return raised.exception
 
     def test_openai_raises_its_own_error(self) -> None:

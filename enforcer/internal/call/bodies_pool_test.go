@@ -21,9 +21,11 @@ func (p *simulatedPool) openStage(node int, st engine.Stage) *Reserve {
 }
 
 func TestOfFortyRequestsThatStateTheirMaximumThreePass(t *testing.T) {
-	budget := daily(10_500, "usage.total")
-	budget.Sharing = "Exact"
-	for gap := range 6 { // between two arrivals, in milliseconds
+	quota := daily(10_500, "usage.total")
+	refilling := policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 10_500, Per: "1m"}, Burst: 10_500, Cost: quota.Cost}
+	for gap := range 60 { // between two arrivals, in milliseconds
+		budget := []policy.Limit{quota, refilling}[gap%2]
+		budget.Sharing = "Exact"
 		p := newSimulatedPool(t, 3, compile(t, budget))
 		admitted, waiting := 0, make([]*Reserve, 40)
 		for ms, decided := 0, 0; decided < len(waiting); ms++ {
@@ -44,7 +46,7 @@ func TestOfFortyRequestsThatStateTheirMaximumThreePass(t *testing.T) {
 			p.Run(limit.Millisecond)
 		}
 		if admitted != 3 {
-			t.Errorf("with %d ms between them, %d requests pass", gap, admitted)
+			t.Errorf("%s: with %d ms between them, %d requests pass", budget.Algorithm, gap, admitted)
 		}
 	}
 }

@@ -111,7 +111,7 @@ func TestEachLimitOfAnExchangeGetsItsOwnCost(t *testing.T) {
 	money := policy.Limit{Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: int64(decide.MaxFixedRequests), Per: "Year"}, Cost: "usage.output * 1000000000000", Sharing: "Exact"}
 	f, req := alone(t, daily(10, ""), daily(1000, "usage.output"), money, policy.Limit{InFlight: &policy.InFlight{Requests: 1, Timeout: "1m"}})
 	x := open(t, f, req)
-	if want := (request.Needs{Headers: true, End: true}); x.Needs() != want {
+	if want := (request.Needs{Headers: true, Usage: policy.OpenAI, End: true}); x.Needs() != want {
 		t.Errorf("needs %+v, want %+v", x.Needs(), want)
 	}
 	var ans request.Answer

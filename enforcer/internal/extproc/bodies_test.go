@@ -196,6 +196,16 @@ func TestARequestReservesItsMaximum(t *testing.T) {
 	})
 }
 
+func TestMetricsCountTheRealUsageAndNotTheMaximum(t *testing.T) {
+	run(t, "", []policy.Limit{daily(10_000, "usage.total")}, func(s *stage) {
+		s.play(post(chat), upload(`{"max_tokens": 4000}`, true), respond(false, ":status: 200", events), download(usage+done, true))
+		e := s.options.Frontend.Engine
+		if got := e.Report().Usage[e.Snapshot().Meters[0].Limit]; got.Admitted != 40 || got.AdmittedCalls != 1 {
+			s.Errorf("the usage is %+v, want 40 tokens in one call", got)
+		}
+	})
+}
+
 func TestOneClientDoesNotSetThePriceOfAnother(t *testing.T) {
 	run(t, "", []policy.Limit{daily(1e6, "usage.total", "request.headers['x-user']")}, func(s *stage) {
 		s.play(post(chat, "x-user: large"), upload("{}", true), respond(false, ":status: 200", jsonType), download(`{"usage": {"prompt_tokens": 100000}}`, true))

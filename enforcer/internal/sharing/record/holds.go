@@ -92,6 +92,20 @@ func newTicket(key limit.Key, c *row, h *hold, reservedAt limit.Instant) *Ticket
 	}}
 }
 
+// Grow raises the estimate of a hold whose ticket has not left this process yet, even beyond the tokens that are left.
+func (n *Node) Grow(now limit.Instant, t *Ticket, estimate limit.Amount) {
+	n.with(t.Key, func(sh *shard, r *record) {
+		c := r.rows.sibling(&t.receipt, 0)
+		if c == nil || c.hold(t.receipt.number) == nil { // a reset has voided it
+			return
+		}
+		h := c.hold(t.receipt.number)
+		more := min(estimate, c.rule.maxEstimate()) - h.estimate
+		c.version, h.estimate, t.receipt.charged, r.cached.rule = c.version+1, h.estimate+more, h.estimate+more, nil
+		n.changed(now, sh, r, c, more)
+	})
+}
+
 // Defer charges an estimate that any node can later replace, if it knows the name. It returns false if the name is in use.
 //
 // The estimate is an expired hold that stays charged, in a cell whose writer is the name. So other nodes treat it like
