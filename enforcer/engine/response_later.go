@@ -10,8 +10,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// This file has the costs that a hold cannot settle: those of the many responses on a WebSocket, and those of a response
-// in the background, which a later request reads. The holds must come from a Reservation of this node.
+// This file has the costs that a hold cannot settle: a WebSocket has many responses, and a later request reads the
+// usage of a background response. The holds must come from a Reservation of this node.
 
 // ChargeResponse charges the cost of one more response to the counter of a hold, which stays open.
 func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request.Request, resp *request.Response) {

@@ -41,6 +41,7 @@ const (
 // Token is what some bytes of JSON are.
 type Token uint8
 
+// The tokens.
 const (
 	Separator  Token = iota // one byte: white space, a comma, a colon, or a part of a byte-order mark
 	KeyPart                 // more of the key follows

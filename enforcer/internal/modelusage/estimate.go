@@ -5,7 +5,7 @@ import (
 	"unicode/utf8"
 )
 
-// What is not text counts by its size.
+// Content other than text counts by its size.
 const (
 	mediaTokens        = 1500 // an image or a file in a request, however large
 	bytesPerUpload     = 500  // bytes of raw audio or video for each token
