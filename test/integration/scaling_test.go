@@ -20,7 +20,9 @@ func TestAnAutoscalerThatCannotScaleIsReported(t *testing.T) {
 	setActive := func(active corev1.ConditionStatus, reason, message string) {
 		h := &autoscalingv2.HorizontalPodAutoscaler{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default-enforcers"}}
 		w.eventually("the status of the autoscaler is written", func() error {
-			w.read(h)
+			if err := w.client.Get(w.Context(), client.ObjectKeyFromObject(h), h); err != nil { // the manager may not have created it yet
+				return err
+			}
 			h.Status.Conditions = []autoscalingv2.HorizontalPodAutoscalerCondition{{Type: autoscalingv2.ScalingActive, Status: active, Reason: reason, Message: message}}
 			h.Status.CurrentMetrics = []autoscalingv2.MetricStatus{{Type: autoscalingv2.ResourceMetricSourceType}, {Type: autoscalingv2.PodsMetricSourceType}}
 			return w.client.Status().Update(w.Context(), h)
