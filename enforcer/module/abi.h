@@ -69,6 +69,7 @@ typedef struct {
   bool responded;          // the headers of a response have passed the filter
   bool complete;           // so has its end
   bool uploaded;           // the end of the request has arrived while it waited at its headers
+  bool forwarded;          // a part of the request's body has passed the filter
   bool response_waits;     // the headers of the response wait for the decision at the body
 
   // What the limits read. Go sets these with held.

@@ -8,6 +8,11 @@ static void replace_body(void *filter, int which, size_t length, text body) {
 	if (length) envoy_dynamic_module_callback_http_drain_body(filter, which, length);
 	if (body.length) envoy_dynamic_module_callback_http_append_body(filter, which, body);
 }
+// All filters of a request have one buffer. If a later one keeps the start of the body there, as the router does for
+// retries, it would get that start again when the module continues after a pause.
+static bool shares_buffer(void *filter, stream *s) {
+	return s->forwarded && envoy_dynamic_module_callback_http_get_body_chunks_size(filter, buffered_request_body);
+}
 static void remove_header(void *filter, int set, text name) { envoy_dynamic_module_callback_http_set_header(filter, set, name, (text){NULL, 0}); }
 */
 import "C"
@@ -52,6 +57,9 @@ func sluiceReadBody(filter unsafe.Pointer, s *C.stream, which C.int, chunks *C.t
 	out, changed, next := readParts(read, parts, bool(end))
 	if changed && next != core.Deny {
 		C.replace_body(filter, which, C.size_t(length), viewOf(unsafe.String(unsafe.SliceData(out), len(out))))
+	}
+	if next == core.Decide && s.waiting == 0 && C.shares_buffer(filter, s) {
+		return finish(h.call, h.by, h.config, h.call.decideNow(h.by), s)
 	}
 	return h.act(next, filter, s)
 }

@@ -68,7 +68,7 @@ HOOK(const void *, http_filter_new)(const void *config, void *filter) {
   if (!s) return NULL;
   s->config = config, s->waiting = 0, s->held = 0, s->n_counted = 0, s->n = 0, s->more = NULL;
   s->fields = NULL, s->replaces_quota = false;
-  s->responded = s->complete = s->uploaded = s->response_waits = false;
+  s->responded = s->complete = s->uploaded = s->forwarded = s->response_waits = false;
   s->reads_request = s->reads_response = s->reads_usage = s->holds_headers = false;
   return s;
 }
@@ -195,7 +195,9 @@ static int read_request(void *filter, stream *s, int which, bool end) {
 }
 
 HOOK(int, http_filter_request_body)(void *filter, stream *s, bool end) {
-  return read_request(filter, s, received_request_body, end) == admitted ? go_on : keep_back;
+  if (read_request(filter, s, received_request_body, end) != admitted) return keep_back;
+  s->forwarded = true;
+  return go_on;
 }
 
 HOOK(int, http_filter_request_trailers)(void *filter, stream *s) {
@@ -211,6 +213,7 @@ HOOK(void, http_filter_scheduled)(void *filter, stream *s, uint64_t event) {
   if (!s->waiting || act(filter, s, sluiceResume(s, event)) != admitted) return;
   if (at_headers && s->reads_usage) ask_for_usage(filter, s);
   if (at_headers && s->reads_request && read_body(filter, s, buffered_request_body, s->uploaded) != admitted) return;
+  s->forwarded = true;
   if (s->response_waits) {
     set_fields(filter, s);
     envoy_dynamic_module_callback_http_filter_continue_encoding(filter);

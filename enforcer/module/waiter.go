@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 )
 
@@ -57,4 +58,33 @@ func (w *waiter) end(f func()) {
 	defer w.mu.Unlock()
 	w.resume = nil
 	f()
+}
+
+// maxBlock is how long decideNow may block a thread of Envoy. Larger: an owner that hangs delays the thread's other
+// requests for longer. Smaller: a busy owner makes more requests fail with 503.
+const maxBlock = 200 * time.Millisecond
+
+// decideNow is decide for a request that Envoy cannot pause. It blocks until the other enforcers have answered.
+func (c *call) decideNow(p *enforcer.Inline) decision {
+	woken, deadline := make(signal, 1), time.Now().Add(maxBlock)
+	for time.Now().Before(deadline) {
+		if d := c.decide(p, woken); d != waits {
+			return d
+		}
+		select {
+		case <-woken:
+		case <-time.After(min(p.Timeout(&c.InlineCall), time.Until(deadline))):
+		}
+	}
+	return c.decide(p, nil)
+}
+
+// signal is a lease.Waiter for a blocked thread.
+type signal chan struct{}
+
+func (s signal) Wake() {
+	select {
+	case s <- struct{}{}:
+	default:
+	}
 }

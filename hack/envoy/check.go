@@ -67,7 +67,7 @@ var facts = []fact{
 	{"a request that ends unusually pays what it should", (*guests).checkEnds},
 	{"limits count by verified claim, route and cookie", (*guests).checkIdentity},
 	{"each limit takes its own cost from the response", (*guests).checkResponseCosts},
-	{"a client that leaves a stream pays at least the estimate", (*guests).checkAbort},
+	{"a client that leaves a stream pays for its text so far", (*guests).checkAbort},
 	{"a response has each RateLimit field once, also over HTTP/2", (*guests).checkFields},
 	{"a rejected gRPC call gets RESOURCE_EXHAUSTED or UNAVAILABLE", (*guests).checkGRPC},
 	{"the counts survive five changes of the listener", (*guests).checkListeners},

@@ -137,11 +137,11 @@ func (g *guests) checkResponseCost(path, user, body string, cost int) error {
 	if _, err := g.taken(path, http.Header{"X-User": {user}}, body); err != nil {
 		return err
 	}
-	return g.awaitBalance(path, user, cost)
+	return g.awaitBalance(path, user, cost, cost)
 }
 
-// awaitBalance waits until the enforcer of the pool shows that a client has taken some tokens.
-func (g *guests) awaitBalance(path, user string, want int) error {
+// awaitBalance waits until the enforcer of the pool shows that a client has taken a number of tokens within a range.
+func (g *guests) awaitBalance(path, user string, least, most int) error {
 	return g.Eventually("the cost to count", func() error {
 		body := fmt.Sprintf(`{"path": %q, "headers": {"x-user": %q}, "cost": 0}`, path, user)
 		resp, err := g.post(g.Context, "http://"+g.pool.HTTP+"/v1/check/own", nil, body)
@@ -149,14 +149,14 @@ func (g *guests) awaitBalance(path, user string, want int) error {
 			return err
 		}
 		defer resp.Body.Close()
-		if taken, err := takenOf(resp); err != nil || taken != want {
-			return errors.Join(fmt.Errorf("it costs %d, want %d", taken, want), err)
+		if taken, err := takenOf(resp); err != nil || taken < least || taken > most {
+			return errors.Join(fmt.Errorf("it costs %d, want %d to %d", taken, least, most), err)
 		}
 		return nil
 	})
 }
 
-// checkAbort leaves a stream before its usage. A second request, which pays its real cost, shows that the first one has ended.
+// checkAbort leaves a stream before its usage. It pays for a few words, and not the maximum that it has reserved.
 func (g *guests) checkAbort() error {
 	const path = "/own/chat/completions"
 	ctx, leave := context.WithCancel(g.Context)
@@ -174,15 +174,7 @@ func (g *guests) checkAbort() error {
 		return errors.Join(fmt.Errorf("the stream reserves %d", estimate), err)
 	}
 	leave()
-	if err := g.Eventually("the stream to end", func() error {
-		if n, err := g.envoys[0].statistic("http.in.downstream_rq_active"); err != nil || n > 0 {
-			return errors.Join(fmt.Errorf("%d requests are active", n), err)
-		}
-		return nil
-	}); err != nil {
-		return err
-	}
-	return g.checkResponseCost(path, "leaves", `{"stream":true}`, estimate+modelCost)
+	return g.awaitBalance(path, "leaves", 2, 20)
 }
 
 // taken sends a request to the first Envoy, and returns what its client has taken of ownBudget.

@@ -115,10 +115,11 @@ class Stage:
     def envoy_config(self) -> str:
         app = self.server.server_port
         impatient = "- {match: {prefix: /auto/impatient/}, route: {cluster: app, timeout: 0.5s}}"
+        retries = "- {match: {prefix: /model/retry/}, route: {cluster: app, retry_policy: {retry_on: 5xx}}}"
         changes = {
             '"::", port_value: 80, ipv4_compat: true': f"127.0.0.1, port_value: {self.port}",
             "address: app, port_value: 8080": f"address: 127.0.0.1, port_value: {app}",
-            "- match: {prefix: /}": f"{impatient}\n{' ' * 14}- match: {{prefix: /}}",
+            "- match: {prefix: /}": f"\n{' ' * 14}".join([impatient, retries, "- match: {prefix: /}"]),
         }
         if self.front_end == "module":
             changes["dns:default-enforcers.sluice-system:7946"] = self.peers

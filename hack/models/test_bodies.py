@@ -4,6 +4,7 @@ import gzip
 import itertools
 import json
 import threading
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import httpx2
@@ -70,6 +71,19 @@ class Bodies(Case):
         with self.assertRaises(openai.RateLimitError):
             c.openai.audio.transcriptions.create(model="large", file=("talk.mp3", prompt.encode()))
         self.assert_nothing_more_arrived(c)
+
+    def test_a_route_with_retries_gets_each_byte_once(self) -> None:
+        """The router keeps the start of such a body, in the buffer that a paused filter uses too."""
+
+        def parts(c: Client) -> Iterator[bytes]:
+            yield b'{"input": "' + b"x" * 20_000
+            eventually(lambda: self.assertTrue(c.account.begun))
+            yield b'", "model": "large"}'
+
+        for _ in range(6):  # for some of these clients, another enforcer has to answer
+            c = self.client("/model/retry")
+            self.stage.http.post(c.url + CHAT, content=parts(c), headers={"authorization": c.authorization})
+            self.assertEqual(c.account.received, [{"input": "x" * 20_000, "model": "large"}])
 
     def test_no_disguise_escapes(self) -> None:
         c = self.used_up()
