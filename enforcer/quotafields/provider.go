@@ -96,7 +96,7 @@ func ceilMilliseconds(s limit.Span) int64 {
 }
 
 // tightest returns the verdict with the smallest fraction of its quota left, among the selected limits that a client
-// may see. A denial comes first. It returns nil if there is none.
+// may see. A denial comes first. It returns nil if no limit qualifies.
 func tightest(applied []request.Verdict, selects func(*request.Quota) bool) (found *request.Verdict) {
 	left := func(v *request.Verdict) float64 {
 		if v.Denied {

@@ -26,7 +26,7 @@ type field struct {
 	// The rest is for JSON.
 	parents   []int  // those seen so far, each as the length of its path
 	list      []byte // the elements so far, while the value is an open list
-	listDepth int    // of those elements, or 0
+	listDepth int    // how deep the elements are nested; 0 outside a list
 }
 
 func newValues(fields []Field) values {

@@ -101,8 +101,8 @@ type prompt struct {
 	live               bool // media arrives in small pieces, so it counts by size
 
 	scanner jsonscan.Scanner
-	roles   [jsonscan.MaxDepth]role // of what the scanner has entered
-	role    role                    // of the current value
+	roles   [jsonscan.MaxDepth]role // one for each open object or list
+	role    role                    // what the current value means
 	isModel bool                    // that value is the member "model" of the request, in exactly that spelling
 	scalar  bool                    // it is a number, true, false or null
 	start   int64                   // text.units before the current key or value

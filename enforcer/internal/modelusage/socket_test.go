@@ -74,7 +74,7 @@ func (s *socket) receive(chunks ...[]byte) {
 	}
 }
 
-// talk exchanges messages. Those of the client begin with >.
+// talk exchanges messages. The client's messages begin with >.
 func (s *socket) talk(messages ...string) {
 	for _, m := range messages {
 		if sent, ok := strings.CutPrefix(m, ">"); ok {
