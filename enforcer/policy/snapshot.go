@@ -23,7 +23,7 @@ type Snapshot struct {
 	// Queues has the limits at which requests may wait for a slot or for tokens, by Meter.Limit.
 	Queues map[uint64]waiting.Rule
 
-	// BodyReaders has the limits for which CompiledLimit.ReadsBody, by Meter.Limit.
+	// BodyReaders has the limits that read the body of a request, by Meter.Limit.
 	BodyReaders map[uint64]*CompiledLimit
 
 	domains  map[string]*Domain
@@ -151,7 +151,7 @@ func (d *Domain) RefusesRefunds() bool { return d.refusesRefunds }
 // HasSlots reports whether the domain has a limit on requests in flight.
 func (d *Domain) HasSlots() bool { return d.hasSlots }
 
-// ReadsBodies reports whether CompiledLimit.ReadsBody for any limit of the domain.
+// ReadsBodies reports whether any limit of the domain reads the body of a request.
 func (d *Domain) ReadsBodies() bool { return d.readsBodies }
 
 // buildIndexes creates the indexes. Call it when the domain has all its limits.

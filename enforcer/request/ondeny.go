@@ -23,7 +23,7 @@ const (
 // Hidden reports whether HTTP clients must not learn the name and the numbers of the limit.
 func (q *Quota) Hidden() bool { return q.OnDeny != nil && q.OnDeny.HideQuota }
 
-// OnDeny returns that of the limit that has denied the request, or nil.
+// OnDeny returns the settings of the limit that has denied the request, or nil.
 func (a *Answer) OnDeny() *OnDeny {
 	if a.Outcome != Denied || a.Verdict.Quota == nil {
 		return nil

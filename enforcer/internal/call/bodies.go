@@ -40,10 +40,10 @@ type Bodies struct {
 	// Model follows a request with a limit that reads usage.*. Otherwise it is nil.
 	Model  *modelusage.Call
 	kind   modelusage.Kind
-	budget *request.Quota // an enforced limit that does, or nil
+	budget *request.Quota // an enforced limit that reads usage.*, or nil
 
 	fields *jsonbody.Reader // nil unless a limit reads request.json
-	reader *request.Quota   // an enforced limit that does, or nil
+	reader *request.Quota   // an enforced limit that reads request.json, or nil
 	left   int64            // bytes of the request that are still to come; negative if that is unknown
 
 	awaited   bool // the second decision is still to come

@@ -102,7 +102,7 @@ type prompt struct {
 
 	scanner jsonscan.Scanner
 	roles   [jsonscan.MaxDepth]role // one for each open object or list
-	role    role                    // what the current value means
+	role    role                    // the role of the current value
 	isModel bool                    // that value is the member "model" of the request, in exactly that spelling
 	scalar  bool                    // it is a number, true, false or null
 	start   int64                   // text.units before the current key or value
