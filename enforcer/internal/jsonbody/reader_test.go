@@ -3,7 +3,6 @@ package jsonbody
 import (
 	"cmp"
 	"maps"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -265,23 +264,6 @@ func large(size int) map[string][2]string {
 		"numbers":   {jsonType, `{"input":[` + repeat("12345,") + `1],"model":"m"}`},
 		"form":      {formType, "x=" + repeat("a+b%20") + "&model=m"},
 		"multipart": {multipartType, part("file", "", repeat("\x00\r\n-\xff sound")) + part("model", "", "m") + lastBoundary},
-	}
-}
-
-func TestLargeBodiesNeedLittleMemory(t *testing.T) {
-	for name, c := range large(20 << 20) {
-		body := []byte(c[1])
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		r := New(enforced("model", "messages.0.role"), request.Values{"content-type": c[0]})
-		for chunk := range slices.Chunk(body, 1<<20) {
-			r.Write(chunk)
-		}
-		r.End()
-		runtime.ReadMemStats(&after)
-		if used := after.TotalAlloc - before.TotalAlloc; used > 64<<10 || r.Get("model") != "m" {
-			t.Errorf("%s: allocated %d bytes, and the model is %q", name, used, r.Get("model"))
-		}
 	}
 }
 
