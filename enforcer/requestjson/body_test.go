@@ -32,8 +32,12 @@ func TestTheBodyIsUnknownWithoutTheField(t *testing.T) {
 func TestBodiesThatLimitsCannotRead(t *testing.T) {
 	for body, want := range map[string]string{
 		`"model"`: "json is no object", `[1]`: "json is no object",
-		`{"a": [{"model": "x", "MODEL": "y"}]}`:                               `several spellings of the name "model"`,
-		`{"a":` + strings.Repeat("[", 5000) + strings.Repeat("]", 5000) + `}`: "json cannot be read",
+		`{"a": [{"model": "x", "MODEL": "y"}]}`:                                              `several spellings of the name "a.0.model"`,
+		`{"a.b": 1, "a": {"b": 2}}`:                                                          `several spellings of the name "a.b"`,
+		`{"a": {"model": "` + strings.Repeat("x", 1025) + `"}}`:                              `the field "a.model" of json is longer than 1 KiB`,
+		`{"tags": ["` + strings.Repeat(",", 200) + `", "` + strings.Repeat(",", 200) + `"]}`: `the field "tags" of json is longer than 1 KiB`,
+		`{"n": [1e300, 1e300, 1e300, 1e300]}`:                                                `the field "n" of json is longer than 1 KiB`,
+		`{"a":` + strings.Repeat("[", 5000) + strings.Repeat("]", 5000) + `}`:                "json cannot be read",
 	} {
 		if _, err := read(`{"json": ` + body + `}`); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40s: the error is %v, want %q", body, err, want)
