@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -49,12 +50,26 @@ func TestCallersWithRealTokens(t *testing.T) {
 
 	account, deleted := w.callerToken(w.shop, v1alpha1.CallerAudience)
 	w.delete(account)
+	w.awaitRevocation(deleted)
 	gets("a token of a deleted ServiceAccount", deleted, http.StatusUnauthorized)
 	w.eventually("the enforcer has read the keys", func() error { // then a wrong signature needs no review
 		for n := range 20 { // more than the budget for reviews
 			if got := status(own[:len(own)-10] + fmt.Sprintf("%09dA", n)); got != http.StatusUnauthorized {
 				return fmt.Errorf("status %d", got)
 			}
+		}
+		return nil
+	})
+}
+
+// awaitRevocation waits until the API server rejects a token. Its caches may accept one for a moment after the deletion of
+// its ServiceAccount, and an enforcer would keep that verdict for five minutes.
+func (w *world) awaitRevocation(token string) {
+	w.Helper()
+	w.eventually("the API server rejects the token", func() error {
+		review := &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token, Audiences: []string{v1alpha1.CallerAudience}}}
+		if w.create(review); review.Status.Authenticated {
+			return errors.New("it is still valid")
 		}
 		return nil
 	})
