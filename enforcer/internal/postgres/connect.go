@@ -34,6 +34,8 @@ SELECT current_setting('server_version_num'), current_setting('transaction_read_
 FROM pg_settings JOIN (VALUES
 	('statement_timeout', '30s'),
 	('idle_in_transaction_session_timeout', '30s'),
+	('idle_session_timeout', '0'),
+	('client_encoding', 'UTF8'),
 	('tcp_keepalives_idle', '15'),
 	('tcp_keepalives_interval', '5'),
 	('tcp_keepalives_count', '3'),
@@ -50,9 +52,13 @@ func (s Source) Connect(ctx context.Context) (*pgx.Conn, error) {
 		return nil, err
 	}
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, timeoutOfEachHost(ctx, config))
-	config.DialFunc = (&net.Dialer{KeepAliveConfig: keepAlive}).DialContext
-	config.RuntimeParams["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "sluice")
-	config.ValidateConnect = prepare // after an error, pgx tries the next host
+	dialer, err := takeClientParameters(config.RuntimeParams)
+	if err != nil {
+		return nil, err
+	}
+	config.DialFunc = dialer.DialContext
+	delete(config.RuntimeParams, "client_encoding") // Go's strings are UTF-8, see startSession
+	config.ValidateConnect = prepare                // after an error, pgx tries the next host
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
 		return nil, &connectError{err}
