@@ -2,9 +2,10 @@ package dbsync
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/jackc/pgx/v5"
 
@@ -29,8 +30,8 @@ func (s *session) queueLimits(b *pgx.Batch) {
 	var namespaces, policies, names []string
 	for i := range snapshot.Meters {
 		if m := &snapshot.Meters[i]; m.Variant == 0 && s.engine.RecordRule(m.Limit, 0) != nil {
-			ids, names = append(ids, int64(m.Limit)), append(names, validText(m.Quota.Limit))
-			namespaces, policies = append(namespaces, validText(m.Quota.Namespace)), append(policies, validText(m.Quota.Policy))
+			ids, names = append(ids, int64(m.Limit)), append(names, s.tender.text(m.Quota.Limit))
+			namespaces, policies = append(namespaces, s.tender.text(m.Quota.Namespace)), append(policies, s.tender.text(m.Quota.Policy))
 		}
 	}
 	b.Queue(limitsSQL, ids, namespaces, policies, names)
@@ -38,8 +39,11 @@ func (s *session) queueLimits(b *pgx.Batch) {
 
 const clientsSQL = `
 INSERT INTO sluice.clients AS old (counter, key)
-SELECT counter, ARRAY(SELECT jsonb_array_elements_text(key::jsonb)) FROM unnest($1::uuid[], $2::text[]) AS new (counter, key)
+SELECT counter, key::text[] FROM unnest($1::uuid[], $2::text[]) AS new (counter, key)
 ORDER BY counter ON CONFLICT (counter) DO UPDATE SET written_at = now() WHERE old.written_at < now() - interval '30 minutes'`
+
+// arrayEscapes quotes an element of an array in SQL.
+var arrayEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // writeNames writes one batch of the names of clients.
 func (s *session) writeNames(ctx context.Context) (more bool, _ error) {
@@ -54,10 +58,9 @@ func (s *session) writeNames(ctx context.Context) (more bool, _ error) {
 	for i, name := range batch {
 		parts := make([]string, len(name.Parts))
 		for j, part := range name.Parts {
-			parts[j] = validText(part)
+			parts[j] = `"` + arrayEscapes.Replace(s.tender.text(part)) + `"`
 		}
-		key, _ := json.Marshal(parts) //nolint:errchkjson // strings always have a JSON form
-		counters[i], keys[i] = uuidOf(name.Key), string(key)
+		counters[i], keys[i] = uuidOf(name.Key), "{"+strings.Join(parts, ",")+"}"
 	}
 	return len(batch) > batchRows/4, s.tender.do(ctx, func(ctx context.Context, conn *pgx.Conn) error {
 		_, err := conn.Exec(ctx, clientsSQL, counters, keys)
@@ -65,7 +68,23 @@ func (s *session) writeNames(ctx context.Context) (more bool, _ error) {
 	})
 }
 
-// validText replaces what PostgreSQL does not accept in text.
-func validText(s string) string {
-	return strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", "\uFFFD")
+// text replaces what the database does not accept. One such character would make a whole batch fail, in each session.
+func (c *connection) text(s string) string {
+	s = strings.ReplaceAll(strings.ToValidUTF8(s, "\uFFFD"), "\x00", "\uFFFD")
+	highest := unicode.MaxASCII
+	switch c.conn.PgConn().ParameterStatus("server_encoding") {
+	case "UTF8", "SQL_ASCII": // which stores any bytes
+		return s
+	case "LATIN1":
+		highest = unicode.MaxLatin1
+	}
+	var b strings.Builder
+	for _, r := range s {
+		if r <= highest {
+			b.WriteRune(r)
+		} else {
+			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
+		}
+	}
+	return b.String()
 }
