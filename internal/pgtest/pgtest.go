@@ -155,3 +155,13 @@ func skipIfShort(t testing.TB) {
 		t.Skip("needs PostgreSQL")
 	}
 }
+
+// Program returns the path of a program that comes with the server, such as pg_dump.
+func Program(t testing.TB, name string) string {
+	t.Helper()
+	p, err := findPrograms()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p.path(name)
+}
