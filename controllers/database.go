@@ -35,6 +35,7 @@ type databaseState struct {
 	outage string // since when and why it does not sync; "" if it does, or has only just failed
 	apart  string // as in report.Database
 	pools  string // that share the Global limits, separated by line breaks
+	others string // report.Database.OtherVersions, separated in the same way
 }
 
 func databaseStateOf(s *report.State) databaseState {
@@ -46,7 +47,7 @@ func databaseStateOf(s *report.State) databaseState {
 	starting := s.Now.Sub(s.Started) < startTime
 	state := databaseState{
 		used: true, proven: fresh && (s.Storage.Problem == "" || s.Storage.Lost),
-		apart: shorten(d.Apart, maxApart), pools: strings.Join(d.Pools, "\n"),
+		apart: shorten(d.Apart, maxApart), pools: strings.Join(d.Pools, "\n"), others: strings.Join(d.OtherVersions, "\n"),
 	}
 	switch {
 	case d.Stale():
@@ -93,6 +94,13 @@ func whyApart(enforcers []enforcer) (reason string) {
 	return reason
 }
 
+// addLines adds the lines of a text to a sorted set.
+func addLines(set []string, text string) []string {
+	set = slices.AppendSeq(set, strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' }))
+	slices.Sort(set)
+	return slices.Compact(set)
+}
+
 func usesDatabase(e enforcer) bool { return e.database.used }
 
 // sharedCondition is True if every ready enforcer syncs its Global limits with the other pools. It is nil for a pool
@@ -106,14 +114,14 @@ func (f *poolFacts) sharedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 	if f.unobserved {
 		return meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionGlobalLimitsShared)
 	}
-	var problems, pools []string
+	var problems, pools, others []string
 	for _, e := range f.enforcers {
 		if !e.database.used {
 			problems = append(problems, e.name+" "+cmp.Or(e.problem, withoutDatabase))
 		}
-		pools = slices.AppendSeq(pools, strings.FieldsFuncSeq(e.database.pools, func(r rune) bool { return r == '\n' }))
+		pools, others = addLines(pools, e.database.pools), addLines(others, e.database.others)
 	}
-	problems, pools = append(outages(f.enforcers), problems...), slices.Compact(slices.Sorted(slices.Values(pools)))
+	problems = append(outages(f.enforcers), problems...)
 
 	c := &metav1.Condition{Type: v1alpha1.ConditionGlobalLimitsShared, Status: metav1.ConditionFalse}
 	switch apart := whyApart(f.enforcers); {
@@ -123,6 +131,9 @@ func (f *poolFacts) sharedCondition(pool *v1alpha1.EnforcerPool) *metav1.Conditi
 		c.Reason, c.Message = v1alpha1.ReasonCountedApart, "the pool counts its Global limits apart: "+apart
 	case len(problems) > 0:
 		c.Reason, c.Message = v1alpha1.ReasonNotSynced, "Global limits may miss the usage at other pools: "+enumerate(problems)
+	case len(others) > 0:
+		c.Status, c.Reason = metav1.ConditionTrue, v1alpha1.ReasonVersionsDiffer
+		c.Message = "other pools have other rates for these Global limits, so apply the same policy everywhere: " + enumerate(others)
 	case len(pools) < 2:
 		c.Status, c.Reason, c.Message = metav1.ConditionTrue, v1alpha1.ReasonShared, "no other pool shares Global limits with this one"
 	default:

@@ -52,6 +52,11 @@ func TestTheConditionsOfADatabase(t *testing.T) {
 			report.Storage{Database: &report.Database{Pools: []string{"us", "eu"}}},
 			stored, "True Shared: these pools share their Global limits: eu, us", true,
 		},
+		"two versions": {
+			time.Hour,
+			report.Storage{Database: &report.Database{Pools: []string{"us", "eu"}, OtherVersions: []string{"a/b/c in us"}}},
+			stored, "True VersionsDiffer: other pools have other rates for these Global limits, so apply the same policy everywhere: a/b/c in us", true,
+		},
 		"apart": {
 			time.Hour,
 			report.Storage{Database: &report.Database{Apart: "it has another seed"}},

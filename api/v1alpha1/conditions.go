@@ -87,7 +87,7 @@ const (
 	// Global together with the other pools of its database. It is absent without a
 	// database. Ready does not depend on it, because enforcers count without it.
 	//
-	// Reasons for True: Shared.
+	// Reasons for True: Shared, VersionsDiffer.
 	// Reasons for False: CountedApart, NotSynced, NoEnforcers.
 	ConditionGlobalLimitsShared = "GlobalLimitsShared"
 
@@ -243,6 +243,10 @@ const (
 	// ReasonShared: every ready enforcer syncs its Global limits. The message names
 	// the pools that share them.
 	ReasonShared = "Shared"
+
+	// ReasonVersionsDiffer: the pool shares its Global limits, but another pool has
+	// other rates for one of them. The message names the limits and the pools.
+	ReasonVersionsDiffer = "VersionsDiffer"
 
 	// ReasonCountedApart: the pool stores its counts in the database, but cannot
 	// share them with the other pools. The message has the cause.

@@ -71,7 +71,7 @@ func TestMetrics(t *testing.T) {
 		TLS:              &admin.TLS{Expires: time.Unix(1_800_000_000, 0), Stale: true},
 		FramesDropped:    map[string]uint64{"malformed": 4},
 		FramesPassedOn:   6,
-		Database:         &report.Database{SyncAge: 1.5, Apart: "another seed", RowsWritten: 30, RowsRead: 20, Unwritten: 3},
+		Database:         &report.Database{SyncAge: 1.5, Apart: "another seed", OtherVersions: []string{"a/b/c in us"}, RowsWritten: 30, RowsRead: 20, Unwritten: 3},
 		ExpressionErrors: 9, Peers: 2, Digest: "abc", Version: "v1", Revision: "4f2a",
 	}
 	collector := admin.NewCollector(func() admin.Counts { return counts })
@@ -105,7 +105,7 @@ func TestMetrics(t *testing.T) {
 		"sluice_keys 5", "sluice_keys_max 100", "sluice_keys_evicted_total 1", "sluice_keys_expired_total 2", "sluice_store_bytes 400",
 		`sluice_gossip_frames_total{direction="sent",protocol="udp"} 7`, `sluice_gossip_bytes_total{direction="received",protocol="tcp"} 60`,
 		`sluice_gossip_frames_dropped_total{reason="malformed"} 4`, "sluice_gossip_frames_passed_on_total 6", "sluice_expression_errors_total 9", "sluice_peers 2",
-		"sluice_database_sync_age_seconds 1.5", "sluice_database_counting_apart 1", "sluice_database_unwritten_records_total 3",
+		"sluice_database_sync_age_seconds 1.5", "sluice_database_counting_apart 1", "sluice_database_other_versions 1", "sluice_database_unwritten_records_total 3",
 		`sluice_database_rows_total{direction="written"} 30`, `sluice_database_rows_total{direction="read"} 20`,
 		`sluice_document_info{digest="abc"} 1`, `sluice_build_info{revision="4f2a",version="v1"} 1`,
 		"sluice_tls_certificate_expiration_timestamp_seconds 1.8e+09", "sluice_tls_last_reload_successful 0",

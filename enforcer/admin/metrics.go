@@ -152,6 +152,7 @@ var (
 	syncAge     = desc("database_sync_age_seconds", "Time since the enforcer last synced with PostgreSQL, or since its start if it never has. It is usually below 2. Absent without a database.")
 	rows        = desc("database_rows_total", "Rows of usage records that the enforcer has written to PostgreSQL or read from it, by direction. Absent without a database.", "direction")
 	unwritten   = desc("database_unwritten_records_total", "Usage records that have lost rows which PostgreSQL may lack, because memory was full or an outage too long. The view sluice.usage misses such rows. Absent without a database.")
+	versions    = desc("database_other_versions", "Global limits that have other rates in another pool of the database, counted once for each such pool. Absent without a database.")
 	apart       = desc("database_counting_apart", "1 while the pool syncs with PostgreSQL, but counts its Global limits apart from the other pools. Absent without a database.")
 	journalFail = desc("journal_failed", "1 while the enforcer cannot write its --journal. If it restarts while the API server is down, it has old policies or none. 0 also without --journal.")
 	incomplete  = desc("started_without_counts", "1 if the enforcer answered its first calls without the counts of some peers, because they had not arrived after 3 s. Clients may then have exceeded their limits for a moment. 0 otherwise.")
@@ -168,7 +169,7 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 		limitTokens, policyCalls, overTokens, uncounted, refunds, estimates, limitFull, noRoom, activeKeys, banned, keys, maxKeys, evicted, expired, storeBytes,
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
 		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
-		syncAge, rows, unwritten, apart, queueLength, queueWaits, queueDrops, couldNotWait,
+		syncAge, rows, unwritten, apart, versions, queueLength, queueWaits, queueDrops, couldNotWait,
 	} {
 		ch <- d
 	}

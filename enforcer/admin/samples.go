@@ -103,6 +103,7 @@ func (n *Counts) collectStorage(out samples) {
 		out.counter(rows, float64(d.RowsRead), "read")
 		out.counter(unwritten, float64(d.Unwritten))
 		out.gauge(apart, oneIf(d.Apart != ""))
+		out.gauge(versions, float64(len(d.OtherVersions)))
 	}
 }
 

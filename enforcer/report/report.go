@@ -98,6 +98,9 @@ type Database struct {
 	// Pools are the names of the pools with which this one shares its Global limits, itself included.
 	Pools []string `json:"pools,omitempty"`
 
+	// OtherVersions lists the Global limits that have other rates in one of those pools, as "NAMESPACE/POLICY/LIMIT in POOL".
+	OtherVersions []string `json:"otherVersions,omitempty"`
+
 	// Rows of usage records since the start.
 	RowsWritten uint64 `json:"rowsWritten"`
 	RowsRead    uint64 `json:"rowsRead"`

@@ -78,6 +78,10 @@ func (s *session) sendHeartbeat(ctx context.Context, stopped bool) error {
 		b.Queue(registerSQL, s.Pool, s.Node, s.own, s.Retention)
 		b.Queue("SELECT pg_current_snapshot()::text").QueryRow(func(row pgx.Row) error { return row.Scan(&s.cursor) })
 	}
+	snapshot := s.engine.Snapshot()
+	if snapshot != s.snapshot {
+		s.versions = versionsOf(snapshot)
+	}
 	var owned []byte
 	if s.owned != s.sentOwned {
 		owned, s.sentOwned = s.owned[:], s.owned
@@ -91,8 +95,8 @@ func (s *session) sendHeartbeat(ctx context.Context, stopped bool) error {
 			}
 			return nil
 		})
-	b.Queue(spaceSQL, s.own, s.Pool, s.seed[:], seed.Born, s.globalIDs, limit.Instant(s.expiresAt.Load()).Time())
-	s.queueLimits(b)
+	b.Queue(spaceSQL, s.own, s.Pool, s.seed[:], seed.Born, s.globalsColumn(), limit.Instant(s.expiresAt.Load()).Time())
+	s.queueLimits(b, snapshot)
 	r.queueReads(b, s.seed)
 	if err := s.tender.send(ctx, b); err != nil || stopped {
 		return err
@@ -144,6 +148,7 @@ func (s *session) advance(r *roster, m *engine.Members) {
 	}
 	global := s.others.advance(s.Now(), limit.Instant(s.polledAt.Load()), written)
 	s.setStored(func(st *record.Stored) {
+		s.status.OtherVersions = s.otherVersions(r, pools)
 		if s.status.Pools = nil; len(s.globals) > 0 {
 			s.status.Pools = slices.Sorted(maps.Keys(pools))
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // This file writes the names of limits and clients for the usage view.
@@ -20,8 +21,7 @@ INSERT INTO sluice.limits (id, namespace, policy, name)
 SELECT * FROM unnest($1::bigint[], $2::text[], $3::text[], $4::text[]) ORDER BY 1 ON CONFLICT DO NOTHING`
 
 // queueLimits writes the names of the limits with records, if the policies have changed.
-func (s *session) queueLimits(b *pgx.Batch) {
-	snapshot := s.engine.Snapshot()
+func (s *session) queueLimits(b *pgx.Batch, snapshot *policy.Snapshot) {
 	if snapshot == s.snapshot {
 		return
 	}

@@ -26,13 +26,14 @@ const returnTimeout = 5 * limit.Second
 
 // space is a row of sluice.spaces.
 type space struct {
-	id      int64
-	pool    string
-	seed    gossip.Seed
-	globals []uint64
-	age     time.Duration // since the last write
-	existed time.Duration // since the first write
-	expires time.Time
+	id       int64
+	pool     string
+	seed     gossip.Seed
+	globals  []uint64
+	versions map[uint64]uint64 // of the Global limits; empty for release 0.3
+	age      time.Duration     // since the last write
+	existed  time.Duration     // since the first write
+	expires  time.Time
 }
 
 func (sp *space) hasCounts(now limit.Instant) bool { return sp.expires.After(now.Time()) }
@@ -45,9 +46,7 @@ func (r *roster) readSpaces(rows pgx.Rows) (err error) {
 		var globals []int64
 		err := row.Scan(&sp.id, &sp.pool, &seed, &sp.seed.Born, &globals, &sp.age, &sp.existed, &sp.expires)
 		copy(sp.seed.Value[:], seed)
-		for _, id := range globals {
-			sp.globals = append(sp.globals, uint64(id))
-		}
+		sp.readGlobals(globals)
 		return sp, err
 	})
 	return err

@@ -39,7 +39,8 @@ type session struct {
 	owned, sentOwned *record.Partitions
 	comparison       *comparison // nil: none is running
 	snapshot         *policy.Snapshot
-	heartbeat        int64 // in the database; 0 before the first one
+	versions         map[uint64]limitVersion // of its Global limits
+	heartbeat        int64                   // in the database; 0 before the first one
 
 	writtenUntil, poolWrittenUntil limit.Instant
 	others                         progress

@@ -1,6 +1,7 @@
 package dbsync
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -23,4 +24,31 @@ func TestAPoolWithAnotherVersionResetsNoQuota(t *testing.T) {
 	eu.stop()
 	eu.ahead.Store(int64(limit.Hour))
 	eu.expectUsed(global, "a", 901)
+}
+
+func TestPoolsReportOtherVersions(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	eu, us, shorter, larger := start(t, url, "eu"), start(t, url, "us"), global, perPool
+	await := func(n *node, want ...string) {
+		t.Helper()
+		eventually(t, func() string {
+			d := n.report().Database
+			return unless(len(d.Pools) == 2 && slices.Equal(d.OtherVersions, want), "%s reports %+v, want %q", n.Pool, d, want)
+		})
+	}
+	shorter.Rate.Per, larger.Rate.Requests = "1h", 2*quota
+	us.setLimits(perPool, shorter)
+	await(eu, "shop/global/global in us")
+	await(us, "shop/global/global in eu")
+	us.setLimits(larger, global)
+	await(eu)
+	await(us)
+}
+
+func TestAPoolOfAnEarlierReleaseHasNoVersions(t *testing.T) {
+	var sp space
+	if sp.readGlobals([]int64{7, -8}); !slices.Equal(sp.globals, []uint64{7, 1<<64 - 8}) || len(sp.versions) > 0 {
+		t.Errorf("the space is %+v", sp)
+	}
 }
