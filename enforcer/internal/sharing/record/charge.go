@@ -23,7 +23,8 @@ type Charge struct {
 	Admitted bool
 	Reading  decide.Reading
 
-	taken limit.Amount // for Undo; negative for a refund
+	// For Undo. Both are negative for a refund.
+	taken, onlyBilled limit.Amount
 }
 
 // Incurred reports whether the work is done, so that the cost counts in any case.
@@ -65,8 +66,11 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 	} else if c.Admitted || c.Incurred() {
 		c.taken = n.add(now, sh, r, c.Rule, c.Cost)
 	}
-	if c.taken != c.Cost && c.Cost < 0 && v.nodes > 1 {
-		r.deferRefund(now, c.Rule, c.taken-c.Cost)
+	if c.onlyBilled = 0; c.taken != c.Cost && c.Cost < 0 {
+		c.onlyBilled = c.Cost - c.taken
+		if n.bill(now, sh, r, c.Rule, c.onlyBilled); v.nodes > 1 {
+			r.deferRefund(now, c.Rule, c.taken-c.Cost)
+		}
 	}
 	urgent := withheld > 0 || r.refund != nil
 	if urgent && !v.owns(c.Key) || now.Sub(r.askedAt) > refreshTime && !v.keeps(c.Key) {
@@ -88,6 +92,7 @@ func (n *Node) Peek(now limit.Instant, c *Charge) { c.decide(now, n.Look(now, c.
 func (n *Node) Undo(now limit.Instant, c *Charge) {
 	n.Release(now, c.Hold, 0)
 	n.Revert(now, c.Key, c.Rule, c.taken)
+	n.Bill(now, c.Key, c.Rule, -c.onlyBilled)
 	if c.Cost < 0 {
 		n.with(c.Key, func(_ *shard, r *record) {
 			if r.activity != nil && r.refund != nil {
@@ -95,7 +100,7 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 			}
 		})
 	}
-	c.taken = 0
+	c.taken, c.onlyBilled = 0, 0
 }
 
 // with calls f under the lock of a record, if there is one.
@@ -114,8 +119,8 @@ func (n *Node) Look(now limit.Instant, key limit.Key, rule *Rule) (s decide.Stat
 	return s
 }
 
-// Add charges tokens in any case, or refunds them. A refund is at most what the counter has used. Add returns
-// the state afterwards, and the tokens that it has charged.
+// Add charges tokens in any case, or refunds them. A refund is at most what the counter has used: pass the rest to
+// Bill. Add returns the state afterwards, and the tokens that it has charged.
 func (n *Node) Add(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) (decide.State, limit.Amount) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -185,7 +190,9 @@ func (r *record) deferRefund(now limit.Instant, rule *Rule, tokens limit.Amount)
 // applyRefund refunds at most the tokens that have just arrived from another node.
 func (n *Node) applyRefund(now limit.Instant, sh *shard, r *record, arrived limit.Amount) {
 	if p := r.refund; p != nil && now < p.until && arrived > 0 {
-		p.tokens += n.add(now, sh, n.use(now, sh, r.key, p.rule), p.rule, -min(p.tokens, arrived))
+		tokens := n.add(now, sh, n.use(now, sh, r.key, p.rule), p.rule, -min(p.tokens, arrived))
+		p.tokens += tokens
+		n.bill(now, sh, r, p.rule, -tokens) // Take has billed the whole refund
 	}
 }
 

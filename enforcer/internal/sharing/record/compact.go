@@ -15,7 +15,9 @@ func (rs rows) endsAt(now limit.Instant, own *OwnRules) limit.Instant {
 		end = r.rule.Params.IdleAt(r.state)
 	}
 	for i := range rs {
-		if row := &rs[i]; row.kind == reset || row.kind == receipt || row.refunded > 0 || row.kind == cell && row.details != nil {
+		if row := &rs[i]; row.rule.OnlyBills() {
+			end = max(end, rs.neededUntil(row, false))
+		} else if row.kind == reset || row.kind == receipt || row.refunded > 0 || row.kind == cell && row.details != nil {
 			end = max(end, row.rule.refilledAt(row.at))
 		}
 	}
@@ -28,7 +30,7 @@ func (rs rows) endsAt(now limit.Instant, own *OwnRules) limit.Instant {
 // horizon returns the time before which a checkpoint may replace all rows. It is 0 if no row is that old.
 // Complete means that this node has all rows, apart from the last few seconds.
 func (rs rows) horizon(now limit.Instant, complete bool) (before limit.Instant) {
-	cells := rs[rs.firstCell():]
+	cells := rs[rs.firstCell():].withoutBills()
 	if len(cells) > maxRows {
 		return cells[len(cells)/2].since + 1
 	}
@@ -75,7 +77,7 @@ func (rs *rows) compact(now, before limit.Instant, own *OwnRules) *row {
 	r := rs.read(now, before, own)
 	c := row{kind: checkpoint, rule: r.rule, since: before, at: r.at, time: before, details: &details{state: r.state}}
 	*rs = slices.DeleteFunc(*rs, func(old row) bool {
-		replaced := old.kind != reset && old.since < before || old.kind == checkpoint && old.since == before
+		replaced := old.kind != reset && old.since < before && !old.rule.OnlyBills() || old.kind == checkpoint && old.since == before
 		if replaced {
 			c.time = min(c.time, old.origin())
 		}
@@ -88,5 +90,5 @@ func (rs *rows) compact(now, before limit.Instant, own *OwnRules) *row {
 
 // hasCells reports whether a cell or receipt began in an interval.
 func (rs rows) hasCells(from, before limit.Instant) bool {
-	return slices.ContainsFunc(rs[rs.firstCell():], func(r row) bool { return r.since >= from && r.since < before })
+	return slices.ContainsFunc(rs[rs.firstCell():], func(r row) bool { return r.since >= from && r.since < before && !onlyBills(r) })
 }

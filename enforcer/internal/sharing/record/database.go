@@ -172,16 +172,16 @@ func (n *Node) dropVoided(now limit.Instant, sh *shard) {
 }
 
 // billed reports whether a record has usage that a database bills.
-func (r *record) billed() bool {
-	last := len(r.rows) - 1
-	return last >= 0 && r.rows[last].kind >= cell && r.rows[last].rule.IsLong()
+func (rs rows) billed() bool {
+	last := len(rs) - 1
+	return last >= 0 && rs[last].kind >= cell && rs[last].rule.IsLong()
 }
 
 // storedUntil returns the time by which to judge whether the rows of a record are old enough to go. A checkpoint
 // must wait for the rows of other pools, or it would hide them. And the database must get the rows that a checkpoint replaces.
 func (n *Node) storedUntil(now limit.Instant, r *record) limit.Instant {
 	s := n.stored.Load()
-	if s == nil || !r.billed() || len(r.rows) > maxUnstoredRows {
+	if s == nil || !r.rows.billed() || len(r.rows) > maxUnstoredRows {
 		return now
 	}
 	until := s.Pool
@@ -194,7 +194,7 @@ func (n *Node) storedUntil(now limit.Instant, r *record) limit.Instant {
 // noteUnwritten counts a record that is about to lose rows which the database may lack.
 func (n *Node) noteUnwritten(now limit.Instant, sh *shard, r *record, evicted bool) {
 	s := n.stored.Load()
-	if s == nil || !r.billed() || !n.view.Load().owns(r.key) {
+	if s == nil || !r.rows.billed() || !n.view.Load().owns(r.key) {
 		return
 	}
 	forced := evicted || len(r.rows) > maxUnstoredRows || s.Pool != 0 && now.Sub(s.Pool) > maxOutage

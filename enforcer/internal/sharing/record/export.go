@@ -80,7 +80,7 @@ func (r *row) export(key limit.Key) Row {
 	data := appendRow(append(make([]byte, 0, 64), 1), r, nil)
 	out := Row{
 		RowID: RowID{Key: key, End: r.end, Since: r.since, Writer: r.writer, Hold: r.number},
-		Limit: r.rule.Limit, Long: r.rule.IsLong(), Rank: r.rank(), Data: data, Expires: r.expires(), Tokens: r.net(), Version: r.version,
+		Limit: r.rule.Limit, Long: r.rule.IsLong(), Rank: r.rank(), Data: data, Expires: r.expires(), Tokens: r.billedTokens(), Version: r.version,
 	}
 	if r.kind < cell {
 		h := fnv.New64a()
@@ -107,6 +107,8 @@ func (r *row) rank() []byte {
 	switch {
 	case r.kind < cell:
 		return b
+	case r.kind == cell && r.rule.OnlyBills(): // wins over the copy from a node of release 0.3, which has no tokens
+		return append(binary.BigEndian.AppendUint64(b, uint64(r.at)), 1)
 	case r.kind == cell:
 		return binary.BigEndian.AppendUint64(b, uint64(r.at))
 	case r.version == renewed:
@@ -120,9 +122,12 @@ func (r *row) rank() []byte {
 func (r *row) expires() limit.Instant {
 	p := &r.rule.Params
 	end := max(r.since, r.end, r.rule.refilledAt(r.at))
-	if r.kind == checkpoint {
+	switch tokens := rows(nil).weigh(r); {
+	case r.rule.OnlyBills():
+		end = r.end
+	case r.kind == checkpoint:
 		end = max(end, p.IdleAt(r.state))
-	} else if tokens := rows(nil).weigh(r); tokens > 0 {
+	case tokens > 0:
 		end = max(end, r.rule.refillOf(r.at, tokens))
 	}
 	for _, h := range r.openHolds() {

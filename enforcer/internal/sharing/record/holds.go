@@ -78,8 +78,9 @@ func (n *Node) addHold(now limit.Instant, sh *shard, r *record, rule *Rule, esti
 		c.details = &details{}
 	}
 	c.add(now, 0)
-	c.holds = append(c.holds, hold{c.version, h.Keeps, estimate, h.Deadline})
-	r.cached.state, r.cached.validUntil = rule.Params.Move(r.cached.state, now, estimate), min(r.cached.validUntil, h.Deadline)
+	if c.holds = append(c.holds, hold{c.version, h.Keeps, estimate, h.Deadline}); !rule.OnlyBills() {
+		r.cached.state, r.cached.validUntil = rule.Params.Move(r.cached.state, now, estimate), min(r.cached.validUntil, h.Deadline)
+	}
 	h.Ticket = newTicket(r.key, c, &c.holds[len(c.holds)-1], min(now, c.end-1))
 	n.changed(now, sh, r, c, estimate)
 	n.countHold(sh, rule, 1)
@@ -192,7 +193,8 @@ func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row, tokens l
 		return
 	}
 	c.holds = slices.DeleteFunc(c.holds, func(h hold) bool { return h.number == in.number })
-	c.version, c.charged = c.version+1, min(c.charged.Add(in.charged), c.rule.maxCount())
+	c.version++
+	c.charge(in.charged)
 	n.countHold(sh, c.rule, -1)
 	n.changed(now, sh, r, c, tokens)
 	i, _ := r.rows.find(c)
@@ -217,7 +219,7 @@ func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
 		switch {
 		case c != nil && c.absorbed(t.receipt.number), known != nil && known.version == settled:
 			state = Settled
-		case c == nil && r.rows.inCheckpoint(&t.receipt) && now < deadline: // an open hold would have kept its cell
+		case c == nil && !t.Rule().OnlyBills() && r.rows.inCheckpoint(&t.receipt) && now < deadline: // an open hold would have kept its cell
 			state = Settled
 		case known != nil:
 			deadline = max(deadline, known.time)
@@ -238,7 +240,7 @@ func (n *Node) OwnedHolds(now limit.Instant, onlyOwn bool) (all []Hold) {
 		sh.mu.Lock()
 		for _, r := range sh.holding {
 			for c, h := range r.rows.unsettled {
-				if now < h.deadline && v.owns(r.key) && (c.own || !onlyOwn) && c.since >= r.rows.coveredUntil() {
+				if now < h.deadline && v.owns(r.key) && (c.own || !onlyOwn) && c.since >= r.rows.coveredUntil() && !c.rule.OnlyBills() {
 					all = append(all, Hold{h.deadline, h.keeps, newTicket(r.key, c, &h, c.at)})
 				}
 			}

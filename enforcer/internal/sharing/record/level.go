@@ -87,7 +87,7 @@ func (r *reading) addCells(rs rows, from, before limit.Instant, v *versions) {
 			n++
 		}
 		c := &rs[0]
-		if c.since >= from && c.since < before {
+		if c.since >= from && c.since < before && !c.rule.OnlyBills() {
 			uses = append(uses, use{c, r.tokens(rs[:n])})
 		}
 		if rs = rs[n:]; len(rs) == 0 || oneRate && rs[0].end != c.end {
@@ -98,8 +98,13 @@ func (r *reading) addCells(rs rows, from, before limit.Instant, v *versions) {
 }
 
 func (rs rows) haveOneRate() bool {
-	for i := 1; i < len(rs); i++ {
-		if a, b := rs[0].rule, rs[i].rule; a != b && a.Params != b.Params {
+	var first *Rule
+	for i := range rs {
+		switch rule := rs[i].rule; {
+		case rule == first || rule.OnlyBills():
+		case first == nil:
+			first = rule
+		case first.Params != rule.Params:
 			return false
 		}
 	}

@@ -143,6 +143,11 @@ func (r *row) replaces(old *row) bool {
 // A bucket refills between the requests of a slice. So at is not the time of the last request, but the time at
 // which using all tokens at once gives the same level.
 func (r *row) add(now limit.Instant, tokens limit.Amount) {
+	if r.rule.OnlyBills() {
+		r.version++
+		r.charge(tokens)
+		return
+	}
 	p := &r.rule.Params
 	if p.Algorithm() == decide.Bucket && r.net() > 0 {
 		refill := float64(r.net()) * float64(p.Per()) / float64(p.Requests())
@@ -152,9 +157,15 @@ func (r *row) add(now limit.Instant, tokens limit.Amount) {
 	if tokens < 0 {
 		r.refunded = min(r.refunded.Sub(tokens), r.rule.maxCount())
 	} else {
-		r.charged = min(r.charged.Add(tokens), r.rule.maxCount())
+		r.charge(tokens)
 	}
 	r.at = max(r.at, now)
+}
+
+func (r *row) charge(tokens limit.Amount) {
+	if r.charged = min(r.charged.Add(tokens), r.rule.maxCount()); r.rule.OnlyBills() {
+		r.refunded = r.charged
+	}
 }
 
 // rows is the content of a record, in the order of row.compare.
@@ -210,11 +221,11 @@ func (rs rows) inCheckpoint(r *row) bool {
 	return slices.ContainsFunc(rs[:rs.firstCell()], func(c row) bool { return c.kind == checkpoint && c.time <= r.since && r.since < c.since })
 }
 
-// latestRule returns the rule of the latest row. There must be one.
+// latestRule returns the rule of the latest row, preferably of one that affects the level. There must be a row.
 func (rs rows) latestRule() *Rule {
 	latest := &rs[0]
 	for i := range rs {
-		if max(rs[i].at, rs[i].since) >= max(latest.at, latest.since) {
+		if latest.rule.OnlyBills() || !rs[i].rule.OnlyBills() && max(rs[i].at, rs[i].since) >= max(latest.at, latest.since) {
 			latest = &rs[i]
 		}
 	}
@@ -252,9 +263,11 @@ func (rs *rows) merge(in *row) (tokens limit.Amount, changed bool) {
 	return tokens, true
 }
 
-// weigh returns about how many tokens a row adds to its record.
+// weigh returns about how many tokens a row adds to the level of its record.
 func (rs rows) weigh(r *row) limit.Amount {
 	switch {
+	case r.rule.OnlyBills():
+		return 0
 	case r.kind == checkpoint:
 		return r.rule.Params.Used(r.state, r.at)
 	case r.kind == receipt && r.version == settled:

@@ -1,6 +1,8 @@
 package record
 
 import (
+	"sync/atomic"
+
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -26,11 +28,13 @@ func hasOwnStart(p *decide.Params) bool { return p.StartDay() != 1 || p.Zone() !
 // policies, and after they have changed. A Rule is immutable. Make one with NewRule.
 type Rule struct {
 	Limit   uint64
-	Variant uint16 // only a hint: the position of an override may change
+	Variant uint16 // only a hint: the position of an override may change; see also BillVariant
 	Params  decide.Params
 	Exact   bool
 
 	code string // in a frame; equal rules have equal codes
+
+	bills atomic.Pointer[Rule] // see ForBills; few rules need one
 }
 
 // NewRule returns a Rule.
@@ -70,6 +74,9 @@ func (r *Rule) sliceLength() limit.Span {
 func (r *Rule) sliceEnd(at limit.Instant) limit.Instant {
 	length := maxSlice
 	switch p := &r.Params; {
+	case r.OnlyBills():
+		_, end := r.billingPeriod(at)
+		return min(end, nextMultiple(at, maxSlice))
 	case p.Algorithm() == decide.Bucket:
 		length = r.sliceLength()
 	case p.Algorithm() == decide.Strict && p.Per() < minSteppedPer:

@@ -73,6 +73,7 @@ func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 		case v.keeps(r.key) || owner < 0:
 			n.compact(now, v, sh, r)
 		case stable:
+			n.dropBills(now, r)
 			n.trimCopy(now, sh, r)
 		default:
 			r.checkAt = 0
@@ -112,7 +113,7 @@ func (n *Node) trimCopy(now limit.Instant, sh *shard, r *record) {
 
 // compact replaces the old rows of a record that this node keeps by a checkpoint.
 func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
-	if len(r.rows) == 0 {
+	if n.dropBills(now, r); len(r.rows) == 0 {
 		return
 	}
 	rule, stableFor := r.rows.latestRule(), now.Sub(n.changedAt)
@@ -129,13 +130,18 @@ func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
 	if mayLackRows && len(r.rows) <= maxRows {
 		return
 	}
-	until := n.storedUntil(now, r)
+	until, billed := now, r.rows.withoutBills().billed()
+	if billed {
+		until = n.storedUntil(now, r)
+	}
 	early := complete && stableFor >= stableTime && (until == now || len(r.rows) > crowdedStoredRows)
 	before := r.rows.horizon(until, early)
 	if before == 0 {
 		return
 	}
-	n.noteUnwritten(now, sh, r, false)
+	if billed {
+		n.noteUnwritten(now, sh, r, false)
+	}
 	if c := n.replace(now, r, before); v.owns(r.key) {
 		n.changed(now, sh, r, c, 0)
 	}

@@ -204,14 +204,14 @@ func (n *Node) stateUnder(now limit.Instant, r *record, rule *Rule) decide.State
 	return l.state
 }
 
-// use returns the record for a request. Its cached level has the rule of the request.
+// use returns the record for a request. Its cached level has the rule of the request, unless that only bills.
 func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *record {
 	r := n.open(now, sh, key, rule)
 	sh.activate(r)
 	if r.usedAt = now; r.firstAt == 0 {
 		r.firstAt = now
 	}
-	if r.cached.rule == rule && now < r.cached.validUntil {
+	if r.cached.rule == rule && now < r.cached.validUntil || rule.OnlyBills() {
 		return r
 	}
 	old := n.read(now, r).rule
@@ -228,6 +228,9 @@ func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *rec
 // ownCell returns the cell to which this process adds usage now. It has room for another hold.
 func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row {
 	covered := max(r.rows.coveredUntil(), limit.Instant(n.cellsFrom.Load()))
+	if rule.OnlyBills() {
+		covered = r.rows.resetAt()
+	}
 	for i := len(r.rows) - 1; i >= 0 && r.rows[i].end > now; i-- {
 		if c := &r.rows[i]; c.own && c.since >= covered && c.rule.equal(rule) && c.hasRoom() {
 			return c
@@ -273,7 +276,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 		row.stamp, row.from = sh.stamp+1, from
 		n.keepVoided(sh, r, row, from != database)
 		tokens, isNew := r.rows.merge(row)
-		if from != self && row.kind == cell && row.end > now && (isNew && row.since < r.rows.coveredUntil() || row.since < r.rows.resetAt()) {
+		if from != self && row.kind == cell && row.end > now && (isNew && row.since < r.rows.coveredUntil() && !row.rule.OnlyBills() || row.since < r.rows.resetAt()) {
 			n.correctWriter(sh, r, row, from)
 		}
 		if !isNew {
@@ -290,8 +293,13 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 	}
 	if changed {
 		n.applyRefund(now, sh, r, sum)
-		n.scheduleMerged(now, sh, r, in[len(in)-1].rule, sum, from)
-		n.banAfterMerge(now, sh, r, in)
+		rule := in[len(in)-1].rule
+		if rule.OnlyBills() {
+			rule = in.latestRule()
+		}
+		if n.scheduleMerged(now, sh, r, rule, sum, from); !rule.OnlyBills() {
+			n.banAfterMerge(now, sh, r, in)
+		}
 	}
 	return changed
 }

@@ -1,0 +1,119 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// A bill has more than the level of a counter: the part of a refund that the level cannot take, and the usage under an
+// override that forgets it. Such tokens are in rows that only bill. No level reads them, and no checkpoint replaces them.
+//
+// Flags in the variant of their rule mark these rows. Release 0.3 does not know the flags. So their cells have all
+// tokens twice, as charged and as refunded, which leaves its levels as they are.
+const (
+	// BillVariant is the variant of the rule that Rule.ForBills returns for a limit's own rate.
+	BillVariant = 1 << 14
+
+	refundVariant = 1 << 13 // beside BillVariant
+
+	// maxBills bounds the rows of a record that only bill. Above it, the older half goes.
+	maxBills = maxRows / 2
+)
+
+// ForBills returns the rule for usage that is billed in the periods of r, but does not count against the limit.
+func (r *Rule) ForBills() *Rule {
+	if r.bills.Load() == nil {
+		r.bills.Store(r.withVariant(r.Variant | BillVariant))
+	}
+	return r.bills.Load()
+}
+
+// OnlyBills reports whether the rows of a rule affect no level.
+func (r *Rule) OnlyBills() bool { return r.Variant&BillVariant != 0 }
+
+func (r *Rule) withVariant(variant uint16) *Rule {
+	if variant == r.Variant {
+		return r
+	}
+	return NewRule(r.Limit, variant, r.Params, r.Exact)
+}
+
+// Bill adds tokens to the bill of a counter, or subtracts them. It does nothing for a rule that is not billed.
+func (n *Node) Bill(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
+	if tokens == 0 || !rule.IsLong() {
+		return
+	}
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r := n.open(now, sh, key, rule)
+	sh.activate(r)
+	r.usedAt = now
+	n.bill(now, sh, r, rule, tokens)
+}
+
+// bill is Bill for a record under its lock.
+func (n *Node) bill(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount) {
+	if tokens == 0 || !rule.IsLong() {
+		return
+	}
+	if tokens > 0 {
+		rule = rule.ForBills()
+	} else {
+		rule, tokens = rule.withVariant(rule.Variant|BillVariant|refundVariant), -max(tokens, -rule.maxCount())
+	}
+	c := n.ownCell(now, sh, r, rule)
+	c.add(now, tokens)
+	n.changed(now, sh, r, c, 0)
+}
+
+// billedTokens returns what a row adds to the bill, without its open holds.
+func (r *row) billedTokens() limit.Amount {
+	switch {
+	case !r.rule.OnlyBills():
+		return r.net()
+	case r.rule.Variant&refundVariant != 0:
+		return -r.charged
+	}
+	return r.charged
+}
+
+func onlyBills(r row) bool { return r.rule.OnlyBills() }
+
+// withoutBills returns the rows that affect the level. The result may be rs itself.
+func (rs rows) withoutBills() rows {
+	for i := range rs {
+		if rs[i].rule.OnlyBills() {
+			return slices.DeleteFunc(slices.Clone(rs), onlyBills)
+		}
+	}
+	return rs
+}
+
+// dropBills removes the slices of rows that only bill, once they cannot change and the database has them.
+func (n *Node) dropBills(now limit.Instant, r *record) {
+	if !slices.ContainsFunc(r.rows, onlyBills) {
+		return
+	}
+	until, keptFrom, count := n.storedUntil(now, r), limit.Never, 0
+	for i := range r.rows {
+		if c := &r.rows[i]; c.rule.OnlyBills() {
+			if count++; until < r.rows.neededUntil(c, false) || !r.quiet() && c.stamp > r.delivered {
+				keptFrom = min(keptFrom, c.end)
+			}
+		}
+	}
+	excess := 0
+	if count > maxBills {
+		excess = count / 2
+		n.noteUnwritten(now, n.shardOf(r.key), r, false)
+	}
+	r.rows = slices.DeleteFunc(r.rows, func(c row) bool {
+		if !onlyBills(c) {
+			return false
+		}
+		excess--
+		return excess >= 0 || c.end < keptFrom
+	})
+}
