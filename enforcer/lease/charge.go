@@ -63,6 +63,7 @@ type Charge struct {
 	chargedTo  chargedTo
 	generation uint32       // of the lease, if chargedTo is toLease
 	recorded   limit.Amount // tokens added to the record
+	onlyBilled limit.Amount // the part of a refund that the record could not take
 	taken      limit.Amount // from a ledger or a local share; a refund gives back at most what was used
 }
 
@@ -87,7 +88,7 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	sh := n.shardOf(c.ID.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	c.chargedTo, c.Unavailable, c.recorded = notCharged, false, 0
+	c.chargedTo, c.Unavailable, c.recorded, c.onlyBilled = notCharged, false, 0, 0
 	n.takeLocked(now, sh, c, w)
 	n.record(now, c)
 }
@@ -308,5 +309,8 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	} else if c.chargedTo != notCharged && c.recorded != 0 {
 		n.records.Revert(now, c.ID.Key, c.Rule, c.recorded)
 	}
-	c.chargedTo, c.recorded = notCharged, 0
+	if c.onlyBilled != 0 {
+		n.records.Bill(now, c.ID.Key, c.Rule, -c.onlyBilled)
+	}
+	c.chargedTo, c.recorded, c.onlyBilled = notCharged, 0, 0
 }

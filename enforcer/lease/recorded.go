@@ -133,7 +133,8 @@ func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded
 		n.records.Add(now, l.id.Key, l.rule, used)
 	}
 	if refunded > 0 {
-		n.records.Add(now, l.id.Key, l.rule, -refunded)
+		_, taken := n.records.Add(now, l.id.Key, l.rule, -refunded)
+		n.records.Bill(now, l.id.Key, l.rule, -refunded-taken)
 	}
 	n.readRecord(now, l)
 }
@@ -149,6 +150,8 @@ func (n *Node) record(now limit.Instant, c *Charge) {
 		n.records.Reserve(now, c.ID.Key, c.Rule, c.Cost, c.Hold)
 	case !leased:
 		_, c.recorded = n.records.Add(now, c.ID.Key, c.Rule, c.Cost)
+		c.onlyBilled = c.Cost - c.recorded
+		n.records.Bill(now, c.ID.Key, c.Rule, c.onlyBilled)
 	case c.Cost > 0:
 		c.recorded = c.Cost
 		n.records.AddLeased(now, c.ID.Key, c.Rule, c.Cost, c.Hold)

@@ -1,0 +1,66 @@
+package engine_test
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/sim"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// billed returns what a database would bill from the rows of all nodes.
+func (p *pool) billed() (tokens limit.Amount) {
+	latest := map[record.RowID]record.Row{}
+	for _, e := range p.nodes {
+		for part := range record.Parts {
+			for _, r := range e.Records().Export(nil, part, func(limit.Key) bool { return true }) {
+				if r.PeriodEnd != 0 && bytes.Compare(r.Rank, latest[r.RowID].Rank) > 0 {
+					latest[r.RowID] = r
+				}
+			}
+		}
+	}
+	for _, r := range latest {
+		tokens += r.Tokens
+	}
+	return tokens
+}
+
+func TestARefundAtAnyNodeIsBilledOnce(t *testing.T) {
+	for _, sharing := range []string{"Gossip", "Exact"} {
+		t.Run(sharing, func(t *testing.T) {
+			l, gate := perClient("client", dailyQuota, "24h", 0), total("gate", 1, "1s")
+			l.Algorithm, l.Sharing = policy.FixedWindow, sharing
+			gate.When, gate.Cost = []string{"request.path == '/denied'"}, "2"
+			q := &exactQuota{pool: newPool(t, 1, 3, sim.Link{}, compile(t, l, gate))}
+			for i := range q.nodes {
+				q.setView(i)
+			}
+			q.Run(4 * limit.Second)
+			want := limit.Amount(0)
+			send := func(node int, path string, cost limit.Amount) {
+				req := client("a")
+				req.Cost, req.HTTP = cost, &request.HTTP{Path: path}
+				q.askAndWait(node, req, func(ans *request.Answer, _ limit.Span) {
+					if admitted := ans.Outcome == request.Admitted; admitted != (path == "/") {
+						t.Errorf("%s with a cost of %d gets %v", path, cost, ans.Outcome)
+					} else if admitted {
+						want += cost
+					}
+				})
+				q.Run(20 * limit.Millisecond) // the other nodes do not know the cost yet
+			}
+			for i := range 9 {
+				send(i/3, "/", 10)
+				send(i%3, "/denied", -500)
+				send(i%3, "/", -25)
+				if q.Run(3 * limit.Second); q.billed() != want {
+					t.Fatalf("after a refund at node %d, %d tokens are billed, want %d", i%3, q.billed(), want)
+				}
+			}
+		})
+	}
+}
