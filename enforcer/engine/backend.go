@@ -90,7 +90,9 @@ type result struct {
 	first int32        // the first match with the same counter; only its result has the fields below
 	ref   account.Ref  // meter that counts its usage
 	rule  *record.Rule // nil without a record
+	bill  *record.Rule // see billRule
 
+	billsHold   bool // a settlement replaces what bill gets
 	admits      bool // the limit has room for the request
 	unavailable bool // it does not admit, because it could not be checked
 	incurred    bool // the cost counts even if the request is denied

@@ -1,17 +1,22 @@
 package engine
 
+import "github.com/sluice-dev/sluice/enforcer/limit"
+
 // The usage has tokens by limit, and also counts calls: each request once for each group of limits,
 // see policy.CompiledLimit.Group.
 
 // maxGroups is the number of groups for which a request counts. More are extremely rare.
 const maxGroups = 64
 
-// countUsage adds the decisions that the store has not counted to the usage.
-func (e *Engine) countUsage(s *scratch, admitted bool) {
+// countUsage adds the decisions that the store has not counted to the usage, and to the bills.
+func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		if m.Cost < 0 {
 			e.countRefund(m, r, admitted)
+		}
+		if r.bill != nil {
+			e.bill(now, s, m, r, admitted)
 		}
 		if r.kind.countsTokens() {
 			s.rules.countUncounted(m, r.admits, admitted)

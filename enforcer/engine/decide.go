@@ -105,7 +105,7 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 		s.applyBans()
 		e.beginBans(now, s, allowed)
 	}
-	e.countUsage(s, allowed)
+	e.countUsage(now, s, allowed)
 	if !allowed {
 		e.reread(now, s)
 		e.shortenRetries(now, s)
@@ -164,6 +164,7 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 			s.join(int(r.first), m)
 		} else {
 			r.ref, r.kind, r.rule = e.meter(now, s.rules, m)
+			r.bill = s.rules.billRule(m)
 		}
 		s.results = append(s.results, r)
 	}
@@ -184,7 +185,9 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		case banned, refusedRefund:
 			r.reading.RetryAfter, allowed = cmp.Or(r.banLeft, limit.Forever), allowed && m.Quota.Shadow
 		case unlimited:
-			r.reading.Remaining, r.admits = limit.MaxAmount, true
+			if r.reading.Remaining, r.admits = limit.MaxAmount, true; m.Awaited {
+				r.tokens = 0 // the estimate is only for the bill
+			}
 		default:
 			if r.index = e.backends[r.kind].add(s, i); m.ResponseCost {
 				s.reserveCharge(r)

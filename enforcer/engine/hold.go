@@ -340,6 +340,12 @@ func (e *Engine) correctAllLocked(now limit.Instant) {
 
 // correctLocked charges the difference between the real cost and the reserved one.
 func (e *Engine) correctLocked(now limit.Instant, c hold.Correction) {
+	if onlyBills(c.Part) {
+		if rule := e.rules.Load().billRuleOf(c.Counter.Limit); rule != nil {
+			e.records.Bill(now, c.Counter.Key, rule, c.Tokens)
+		}
+		return
+	}
 	id, ref, ok := e.currentMeterLocked(c.Counter)
 	if !ok {
 		return // the limit is gone

@@ -24,12 +24,12 @@ func (s *scratch) planHolds(now limit.Instant, req *request.Request, r *Reservat
 	plans, shared := make([]holdPlan, len(s.matched)), sharesOneCost(req)
 	for i := range s.matched {
 		first := int(s.results[i].first)
-		if !s.chargesTokens(first) {
+		if !s.chargesTokens(first) && !s.billsUnlimited(first) {
 			continue
 		}
-		p, meter := &plans[first], s.meterOf(&s.matched[first])
+		p, meter := &plans[first], &s.rules.snapshot.Meters[s.matched[first].Meter]
 		switch {
-		case estimates && awaitsResponse(&s.matched[i]):
+		case estimates && s.awaitsResponse(&s.matched[i]):
 			p.replaced, p.response = true, true
 		case s.matched[i].ResponseCost: // the request has decided it
 		case s.reserves() && (shared || !hasDescriptorCost(req, &s.matched[i])):
@@ -38,7 +38,7 @@ func (s *scratch) planHolds(now limit.Instant, req *request.Request, r *Reservat
 	}
 	for i, result := range s.counters {
 		p := &plans[i]
-		if !r.WantsTickets || !p.replaced || result.rule == nil {
+		if result.billsHold = r.WantsTickets && p.replaced && result.bill != nil; !r.WantsTickets || !p.replaced || result.rule == nil {
 			continue
 		}
 		p.inRecord = &record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
@@ -61,8 +61,12 @@ func (s *scratch) chargesTokens(i int) bool {
 // a response cost: there will be no response.
 func (e *Engine) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 	for i, p := range plans {
-		switch m := &s.matched[i]; {
-		case !p.replaced || !s.results[i].admits:
+		m, result := &s.matched[i], &s.results[i]
+		if result.billsHold && result.admits && m.Quota.Shadow && !p.response {
+			e.records.Bill(now, m.Key, result.bill, m.Cost)
+		}
+		switch {
+		case !p.replaced || !result.admits || m.Unlimited:
 		case !p.response:
 			e.records.Release(now, p.inRecord, m.Cost)
 		case p.inRecord != nil:
@@ -93,11 +97,12 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request
 			r.noteResponseHold(s, m, nil)
 		case p.replaced:
 			r.parts = append(r.parts, s.partOf(m))
-		case r.Stage.defers() && (m.Quota.Shadow || !m.ResponseCost && s.meterOf(m).Params.ChargesAlways()): // counts after a denial too
+		case r.Stage.defers() && s.countsAfterDenial(m):
 		case undoable:
 			r.final = append(r.final, s.partOf(m))
 		}
 	}
+	e.noteBills(now, s, r, plans, undoable)
 	for i := range s.slots {
 		if c := &s.slots[i]; s.results[c.match].admits {
 			r.slots = append(r.slots, c.ask.Hold.Hi)
@@ -105,8 +110,16 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request
 	}
 }
 
+// countsAfterDenial reports whether the charge of a match stays if the second reservation of its request is denied.
+func (s *scratch) countsAfterDenial(m *match.Charge) bool {
+	return m.Quota.Shadow || !m.ResponseCost && s.rules.snapshot.Meters[m.Meter].Params.ChargesAlways()
+}
+
 // partOf returns the charge of a match.
 func (s *scratch) partOf(m *match.Charge) hold.Part {
+	if m.Unlimited {
+		return billPartOf(m)
+	}
 	return hold.Part{Counter: idOf(m.Key, s.meterOf(m)), Tokens: m.Cost}
 }
 

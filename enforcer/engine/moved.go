@@ -30,6 +30,9 @@ func (e *Engine) moveHoldsLocked(now limit.Instant, ends func(limit uint64, vari
 // MayHaveMoved reports whether the hold of a ticket may have left its record. Then call AskMovedHold first.
 func (e *Engine) MayHaveMoved(t *record.Ticket) bool {
 	rules, id := e.rules.Load(), t.Rule().Limit
+	if t.Rule().OnlyBills() {
+		return false
+	}
 	if rules.records(id, 0) {
 		return t.ReservedAt() <= rules.holdsMovedAt
 	}

@@ -63,13 +63,13 @@ func TestEachClientIsNamedOnce(t *testing.T) {
 	for _, name := range []string{"a", "b", "a", "free", "barred"} {
 		ask(e, start, client(name))
 	}
-	wantNames(t, e, false, "a", "b")
+	wantNames(t, e, false, "a", "b", "free")
 	ask(e, start, client("a"))
 	ask(e, start, client("c"))
 	wantNames(t, e, false, "c")
-	wantNames(t, e, true, "a", "b", "c")
+	wantNames(t, e, true, "a", "b", "c", "free")
 	for _, n := range takeNames(e, true) {
-		if c, _, _ := e.Look(start, policy.Name{Namespace: "shop", Policy: "web", Limit: "month"}, n.Parts); c.Key != n.Key || c.Limit != n.Limit {
+		if c, _, _ := e.Look(start, policy.Name{Namespace: "shop", Policy: "web", Limit: "month"}, n.Parts); c.Key != n.Key && !c.Unlimited || c.Limit != n.Limit {
 			t.Errorf("%+v is not the name of the counter %v", n, c.Key)
 		}
 	}

@@ -34,7 +34,7 @@ func (e *Engine) Recording() (recording bool, changes uint64) {
 func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Amount, w record.Waiter) *record.Query {
 	q, isNew := e.records.Settle(now, t, cost, w)
 	rule := t.Rule()
-	if e.lease.Refresh(t.Key); !isNew {
+	if e.lease.Refresh(t.Key); !isNew || rule.OnlyBills() {
 		return q
 	}
 	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.rules.Load().records(rule.Limit, 0) {

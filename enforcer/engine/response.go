@@ -58,15 +58,17 @@ func (s *scratch) meterOf(m *match.Charge) *policy.Meter {
 	return &s.rules.snapshot.Meters[m.Meter]
 }
 
-// awaitsResponse reports whether a counter needs the response for the cost of a match.
-func awaitsResponse(m *match.Charge) bool { return m.Awaited && !m.Deny && !m.Unlimited }
+// awaitsResponse reports whether a counter or a bill needs the response for the cost of a match.
+func (s *scratch) awaitsResponse(m *match.Charge) bool {
+	return m.Awaited && !m.Deny && (!m.Unlimited || s.rules.billRule(m) != nil)
+}
 
 // estimateResponseCosts gives each match that awaits the response its estimate, and reports whether there is one.
 //
 // The estimate is at most what the client has left. So one token is enough to be admitted.
 func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request, r *Reservation) (estimates bool) {
 	for i := range s.matched {
-		if m := &s.matched[i]; awaitsResponse(m) {
+		if m := &s.matched[i]; s.awaitsResponse(m) {
 			if estimates, m.Cost = true, e.estimate(s, m, req); m.Cost == 1 {
 				continue
 			}
@@ -95,7 +97,7 @@ func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) lim
 
 // expects reports whether a match reserves the usage that its request states.
 func (s *scratch) expects(m *match.Charge) bool {
-	if s.expected == nil || !awaitsResponse(m) {
+	if s.expected == nil || !s.awaitsResponse(m) {
 		return false
 	}
 	l := s.rules.snapshot.BodyReaders[m.Limit]
@@ -119,7 +121,7 @@ func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req
 // has less, its answer lowers the result for the next attempt.
 func (e *Engine) tokensLeft(now limit.Instant, rules *ruleset, m *match.Charge) limit.Amount {
 	switch meter, kind := &rules.snapshot.Meters[m.Meter], rules.kinds[m.Meter]; {
-	case meter.Fair != nil:
+	case meter.Fair != nil || m.Unlimited:
 		return m.Quota.Burst
 	case kind == exact:
 		c := leaseCharge(m.Key, meter, 0)
@@ -175,10 +177,13 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 // noteResponseHold notes the hold of a match with a response cost. Ticket is nil if the limit has no records.
 func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *record.Ticket) {
 	at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
-	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: s.domain.Limits[at], Descriptor: m.Descriptor, part: s.partOf(m)}
-	if ticket != nil {
+	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.domain.Limits[at], m), Descriptor: m.Descriptor, part: s.partOf(m)}
+	switch {
+	case ticket != nil && ticket.Rule().OnlyBills():
+		h.ID, h.IsTicket, h.part = hold.ID(ticket.ID()), true, billPartOf(m)
+	case ticket != nil:
 		h.ID, h.IsTicket, h.untallied = hold.ID(ticket.ID()), true, s.expects(m)
-	} else {
+	default:
 		h.ID = hold.ID{Hi: r.Hold.Hi + 1 + uint64(len(r.responses)), Lo: r.Hold.Lo}
 	}
 	r.responses = append(r.responses, h)

@@ -30,7 +30,7 @@ func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request
 func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 	rules, key := e.rules.Load(), h.part.Counter.Key
 	l := rules.snapshot.BodyReaders[h.LimitID]
-	if l == nil || l.Shadow() {
+	if l == nil || l.Shadow() || onlyBills(h.part) {
 		return false
 	}
 	m := match.Charge{Key: key, Meter: l.Meter}
@@ -59,6 +59,9 @@ func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
 	if h.Limit.Needs.Usage == "" || h.ReadsRequest() {
 		return nil
 	}
+	if onlyBills(h.part) {
+		return e.rules.Load().billRuleOf(h.LimitID)
+	}
 	return e.RecordRule(h.LimitID, h.part.Counter.Variant)
 }
 
@@ -66,7 +69,7 @@ func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
 // ID of that response. If it returns true, settle the hold with 0.
 func (e *Engine) Defer(now limit.Instant, h *ResponseHold, id string, estimate limit.Amount) bool {
 	rule := e.deferRule(h)
-	if rule == nil || !e.records.Defer(now, h.Key(), rule, nameOf(id), estimate) {
+	if rule == nil || !e.records.Defer(now, h.Key(), rule, h.nameOf(id), estimate) {
 		return false
 	}
 	e.lease.Refresh(h.Key())
@@ -79,7 +82,7 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 	if e.deferRule(h) == nil {
 		return true
 	}
-	t := e.records.Deferred(h.Key(), nameOf(resp.Background))
+	t := e.records.Deferred(h.Key(), h.nameOf(resp.Background))
 	if t == nil {
 		return false
 	}
@@ -89,8 +92,11 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 	return true
 }
 
-func nameOf(id string) uint64 {
-	h := fnv.New64a()
-	h.Write([]byte(id))
-	return h.Sum64()
+// nameOf returns the name of a deferred estimate. The one for a bill may be in the same record as that of the counter.
+func (h *ResponseHold) nameOf(id string) uint64 {
+	hash := fnv.New64a()
+	if hash.Write([]byte(id)); onlyBills(h.part) {
+		return ^hash.Sum64()
+	}
+	return hash.Sum64()
 }

@@ -91,12 +91,15 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 	case st.BodyFollows && l.Reads.JSON:
 		st.Later = append(st.Later, l)
 		return false
-	case l.Needs.Usage == "" || !awaitsResponse(m):
+	case l.Needs.Usage == "" || !s.awaitsResponse(m):
 	case st.Stored && !l.Reads.Response:
-		st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: l, Descriptor: m.Descriptor, part: s.partOf(m)})
+		st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: limitFor(l, m), Descriptor: m.Descriptor, part: s.partOf(m)})
+		if !m.Unlimited && s.rules.billRule(m) != nil {
+			st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: l, Descriptor: m.Descriptor, part: billPartOf(m)})
+		}
 		return false
 	case st.BodyFollows && st.Expected == nil:
-		st.Later, m.Awaited = append(st.Later, l), false
+		st.Later, m.Awaited = append(st.Later, limitFor(l, m)), false
 		return !l.Shadow() && e.tokensLeft(now, s.rules, m) <= 0
 	}
 	return true

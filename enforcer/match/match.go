@@ -25,8 +25,8 @@ type Charge struct {
 	Own   *request.OwnLimit
 
 	// Key identifies the counter. Charges of several descriptors with the same Key count only
-	// once. With Deny or Unlimited there is no counter. Key then identifies the client of a
-	// descriptor, and is zero for the request as a whole.
+	// once. With Deny or Unlimited there is no counter, and Key identifies the client. With Deny,
+	// it is zero for the request as a whole.
 	Key  limit.Key
 	Cost limit.Amount
 
@@ -58,7 +58,7 @@ type Matcher struct {
 	// In a check, it only asks whether tokens are left, and the caller sends the cost in a second check.
 	Reserves bool
 
-	// NoteName is called for each counter of a limit with keyVisibility: Plain, with the ID of the limit and the values of
+	// NoteName is called for each client of a limit with keyVisibility: Plain, with the ID of the limit and the values of
 	// its key. They are valid only during the call. It may be nil.
 	NoteName func(id uint64, key limit.Key, parts []string)
 
@@ -208,7 +208,7 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 			c.apply(&e)
 		}
 	}
-	if (c.Deny || c.Unlimited) && descriptor == AllDescriptors {
+	if c.Deny && descriptor == AllDescriptors {
 		c.Key = limit.Key{}
 	} else {
 		c.Key = m.keys.hash(l.ID, m.parts)
@@ -219,9 +219,9 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	return out
 }
 
-// noteName calls NoteName if the charge has a counter.
+// noteName calls NoteName unless an override denies the client.
 func (m *Matcher) noteName(c *Charge, parts []string) {
-	if m.NoteName != nil && !c.Deny && !c.Unlimited {
+	if m.NoteName != nil && !c.Deny {
 		m.NoteName(c.Limit, c.Key, parts)
 	}
 }

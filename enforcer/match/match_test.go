@@ -129,7 +129,7 @@ func TestChargesOfARequest(t *testing.T) {
 				var got []charge
 				for _, ch := range charges {
 					got = append(got, charge{ch.Quota.Limit, ch.Descriptor, ch.Cost, ch.Deny, ch.Unlimited})
-					if free := ch.Deny || ch.Unlimited; ch.Key.IsZero() != free {
+					if ch.Key.IsZero() != ch.Deny {
 						t.Errorf("limit %s has the key %v", ch.Quota.Limit, ch.Key)
 					}
 				}

@@ -194,7 +194,7 @@ func (c *compiler) override(f *faults, field string, out *CompiledLimit, p *Poli
 	case o.Rate != nil && !o.Unlimited && !o.Deny:
 		e.Meter, e.Quota = c.meter(p, l, variant, rateParams(f, field, l, *o.Rate, o.Burst))
 	case o.Rate == nil && o.InFlight == nil && o.Unlimited != o.Deny:
-		e.Quota = exceptionQuota(p, l, o.Unlimited)
+		e.Meter, e.Quota = out.Meter, exceptionQuota(p, l, o.Unlimited)
 	default:
 		f.add(field, "an override needs exactly one of rate, inFlight, unlimited: true and deny: true")
 	}

@@ -237,7 +237,7 @@ func (l *CompiledLimit) Shadow() bool { return l.Quota.Shadow }
 
 // Exception is the effect of an override on a limit for one client.
 type Exception struct {
-	Meter           int // index in Snapshot.Meters; unused with Unlimited or Deny
+	Meter           int // index in Snapshot.Meters; with Unlimited or Deny, that of the limit's own rate
 	Quota           *request.Quota
 	Unlimited, Deny bool
 }

@@ -185,6 +185,9 @@ func TestAnOverrideAppliesToAResponseCost(t *testing.T) {
 	open(t, f, req).End(used(60))
 	open(t, f, req).End(used(30))
 	expectUsed(t, f, req, 90)
+
+	l.Rate.Per = "1m" // so it is not billed
+	f, req = alone(t, l)
 	var ans request.Answer
 	if req.HTTP.Host = "free"; f.Open(req, &ans) != nil || ans.Outcome != request.Admitted {
 		t.Errorf("an unlimited client has an exchange, or the outcome %v", ans.Outcome)

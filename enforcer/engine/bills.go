@@ -1,0 +1,81 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// The usage of a long limit is billed from its counters. But an unlimited client has none, and the counter of a short
+// override forgets its usage. This file records their usage in rows that only bill, see record.Rule.ForBills.
+
+// billRule returns the rule for such rows, or nil if a match needs none.
+func (rules *ruleset) billRule(m *match.Charge) *record.Rule {
+	if m.Meter == match.OwnMeter || m.Deny {
+		return nil
+	}
+	if rule := rules.recordRules[m.Meter]; rule == nil || !m.Unlimited && (rule.Variant == 0 || rule.IsLong()) {
+		return nil
+	}
+	return rules.billRuleOf(m.Limit)
+}
+
+// billRuleOf returns the rule for such rows of a limit, or nil if its own rate is not billed.
+func (rules *ruleset) billRuleOf(id uint64) *record.Rule {
+	if rule := rules.recordRuleOf[meterID{id, 0}]; rule != nil && rule.IsLong() {
+		return rule.ForBills()
+	}
+	return nil
+}
+
+// bill records the cost of a decided match, unless it becomes a hold. Admitted is the decision on the request.
+func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *result, admitted bool) {
+	incurred := r.incurred || m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)
+	charged := incurred || r.admits && (admitted || m.Quota.Shadow)
+	if refused := m.Cost < 0 && s.refusesRefunds(m); charged && !refused && !r.billsHold {
+		e.records.Bill(now, m.Key, r.bill, m.Cost)
+	}
+}
+
+// billsUnlimited reports whether a match bills the cost of an unlimited client.
+func (s *scratch) billsUnlimited(i int) bool {
+	return s.matched[i].Unlimited && s.matched[i].Cost >= 0 && s.results[i].bill != nil
+}
+
+// noteBills is noteCharges for the bills. A hold gets a ticket of its own, which is settled like that of the counter.
+func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan, undoable bool) {
+	for i, p := range plans {
+		switch m, result := &s.matched[i], &s.results[i]; {
+		case result.bill == nil || !result.admits || m.Cost < 0:
+		case result.billsHold:
+			h := record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
+			e.records.Reserve(now, m.Key, result.bill, m.Cost, &h)
+			if r.tickets = append(r.tickets, *h.Ticket); p.response {
+				r.noteResponseHold(s, m, h.Ticket)
+			}
+		case undoable && (!r.Stage.defers() || !s.countsAfterDenial(m)):
+			r.final = append(r.final, billPartOf(m))
+		}
+	}
+}
+
+// limitFor returns a limit as front ends should see it. They read the bodies of an unlimited client only for its bill,
+// and must not deny it if that fails. So it gets a copy in mode Shadow.
+func limitFor(l *policy.CompiledLimit, m *match.Charge) *policy.CompiledLimit {
+	if !m.Unlimited {
+		return l
+	}
+	shadow, quota := *l, *l.Quota
+	shadow.Quota, quota.Shadow = &quota, true
+	return &shadow
+}
+
+// billPartOf returns the charge of a match on its bill. Such a part never leaves this node.
+func billPartOf(m *match.Charge) hold.Part {
+	return hold.Part{Counter: estimate.ID{Key: m.Key, Limit: m.Limit, Variant: record.BillVariant}, Tokens: m.Cost}
+}
+
+func onlyBills(p hold.Part) bool { return p.Counter.Variant == record.BillVariant }
