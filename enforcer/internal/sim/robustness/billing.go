@@ -5,23 +5,28 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // This file has the law of the usage view, and the clients that it needs. Change it together with
 // docs/guarantees.md.
 
-// adjusting is how a client of a Quota gets tokens back.
+// adjusting is how the bill of a client differs from the level of its counter.
 type adjusting uint8
 
 const (
-	pays    adjusting = iota
-	refunds           // every adjustEvery-th call after its burst refunds refundCost
-	resets            // an operator resets it instead of that call
+	pays        adjusting = iota
+	refunds               // every adjustEvery-th call after its burst refunds refundCost
+	resets                // an operator resets it instead of that call
+	overRefunds           // that call refunds more than the client has used
+	overridden            // an override applies to it, see billedOverrides
 )
 
 const (
-	adjustEvery = 5
-	refundCost  = 2
+	adjustEvery    = 5
+	refundCost     = 2
+	overRefundCost = 3 * adjustEvery
 )
 
 // payers returns the further clients of a limit in the view. The backup lacks the brief one, and no later call makes
@@ -31,9 +36,27 @@ func payers(l Limit) map[string]behaviour {
 	brief := behaviours(l)["small"]
 	brief.begins = warmUp - 1500*time.Millisecond
 	all := map[string]behaviour{"brief": brief}
+	for _, name := range []string{"unlimited", "fast", "upgraded", "downgraded"} {
+		b := behaviours(l)["used-up"]
+		b.honest, b.adjusts = name == "unlimited", overridden
+		all[name] = b
+	}
 	if l.Kind == Quota {
+		all["over-refunded"] = behaviour{honest: true, every: every / 2, adjusts: overRefunds}
 		all["refunded"] = behaviour{honest: true, burst: 8, cost: 5, every: every, adjusts: refunds}
 		all["reset"] = behaviour{honest: true, burst: 8, cost: 5, every: every, adjusts: resets}
+	}
+	return all
+}
+
+// billedOverrides returns the overrides for the payers. In the second version of the policy, another client is unlimited.
+func billedOverrides(l Limit, second bool) []policy.Override {
+	all := []policy.Override{{Key: []string{"unlimited"}, Unlimited: true}, {Key: []string{"downgraded"}, Unlimited: true}}
+	if second {
+		all[1].Key = []string{"upgraded"}
+	}
+	if !l.Global { // which allows no short rate
+		all = append(all, policy.Override{Key: []string{"fast"}, Rate: &policy.Rate{Requests: int64(quota * l.unit()), Per: "1s"}})
 	}
 	return all
 }
@@ -44,6 +67,8 @@ func (r *runner) adjust(c *client, call *Call) {
 	case c.sent <= c.burst || c.sent%adjustEvery != 0:
 	case c.adjusts == refunds:
 		call.Cost = -refundCost
+	case c.adjusts == overRefunds:
+		call.Cost = -overRefundCost
 	case c.adjusts == resets && slices.Contains(r.enforcers, call.Node):
 		call.Op, call.Cost, call.Deadline = Reset, 0, 0
 	}
@@ -119,7 +144,7 @@ func (a *account) bill() (sum span) {
 		}
 		sum = span{sum.low + cost.low, sum.high + cost.high}
 	}
-	sum.low = max(0, sum.low-int(a.total(always, a.uncharged)))
+	sum.low = max(min(0, sum.low), sum.low-int(a.total(always, a.uncharged)))
 	return sum
 }
 

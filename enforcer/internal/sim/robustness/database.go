@@ -72,7 +72,8 @@ func WithDatabaseFaults(s Script) Script {
 }
 
 // WithMixedFaults returns a script with a database instead of volumes. Some of its faults happen during an outage.
-// It also gets a fault of the database, and a restart of all enforcers while the database is reachable.
+// It also gets a fault of the database, a restart of all enforcers while the database is reachable, and a second
+// version of the policy.
 func WithMixedFaults(s Script) Script {
 	s, r := withDatabase(s)
 	for i := range s.Faults {
@@ -84,6 +85,9 @@ func WithMixedFaults(s Script) Script {
 	outage := generateOutage(r, &s, pick(r, KillDatabase, CutDatabase, FreezeDatabase, RestoreDatabase, RestoreDatabase))
 	for _, f := range []Fault{outage, {Kind: Restart, Millis: pick(r, 100, 2000)}} {
 		s.Faults = slices.Insert(s.Faults, r.IntN(len(s.Faults)+1), f)
+	}
+	if !slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind == Policy }) {
+		s.Faults = slices.Insert(s.Faults, r.IntN(len(s.Faults)+1), Fault{Kind: Policy})
 	}
 	return s
 }

@@ -129,6 +129,9 @@ func policyOf(s *Script, factor int, flipped bool) (all []policy.Limit) {
 		if l.Kind == Rate && l.Override != flipped {
 			out.Overrides = []policy.Override{{Key: []string{"idle"}, Rate: &policy.Rate{Requests: size, Per: "1h"}}}
 		}
+		if s.Database && l.IsBilled() {
+			out.Overrides = billedOverrides(l, factor > 1)
+		}
 		if l.Wait {
 			out.Wait = &policy.Wait{UpTo: upTo.String(), Requests: queueLength}
 		}
