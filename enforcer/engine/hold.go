@@ -213,7 +213,9 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		e.dropHolds(now, s, plans)
 		return false, nil
 	}
-	e.noteCharges(now, s, req, r, plans)
+	if e.noteCharges(now, s, req, r, plans); len(r.tickets) > 0 {
+		r.Hold = hold.ID(e.records.MarkOrigin(limit.Key(r.Hold)))
+	}
 	return false, e.checkRoom(now, r)
 }
 

@@ -151,5 +151,9 @@ func ParseHandle(now limit.Instant, e *engine.Engine, text string) (Holds, error
 	if err != nil || !valid || len(b) == 0 {
 		return Holds{}, errForeignHandle
 	}
-	return parseSigned(handle, b)
+	holds, err := parseSigned(handle, b)
+	if e.Records().IsForeign(limit.Key(handle.ID), holds.tickets) {
+		return Holds{}, errForeignHandle
+	}
+	return holds, err
 }

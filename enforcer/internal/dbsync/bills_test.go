@@ -1,6 +1,7 @@
 package dbsync
 
 import (
+	"errors"
 	"math/rand/v2"
 	"testing"
 
@@ -119,4 +120,20 @@ func TestALimitThatRefusesRefundsBillsNone(t *testing.T) {
 		eu.spend(l, client, 10)
 	}
 	awaitBill(t, url, "eu pool fast 10, eu pool gold 10, eu pool plain 10")
+}
+
+func TestOnlyGlobalHoldsSettleAtAnotherPool(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	eu, us := start(t, url, "eu"), start(t, url, "us")
+	handle := eu.reserve(perPool, "a", 100)
+	if err := us.settle(handle, costing(900)); !errors.Is(err, call.ErrHoldUnknown) {
+		t.Errorf("the other pool answers %v", err)
+	}
+	eu.mustSettle(handle, costing(5))
+	us.mustSettle(eu.reserve(global, "a", 100), costing(40))
+
+	unmarked := "0123456789ab" + eu.reserve(perPool, "old", 100)[12:] // as from release 0.3
+	eu.mustSettle(unmarked, costing(7))
+	awaitBill(t, url, "eu pool a 5, eu pool old 7, * global a 40")
 }

@@ -87,7 +87,7 @@ type loss struct {
 // Open looks up the hash seed of the pool. It waits for the database for a few seconds.
 func Open(ctx context.Context, o Options) *Syncer {
 	s := &Syncer{Options: o, started: o.Now()}
-	s.syncedAt, s.stored.Behind = s.started, true
+	s.syncedAt, s.stored = s.started, record.Stored{Name: o.Pool, Behind: true}
 	s.writer, s.tender = connection{source: o.Source}, connection{source: o.Source}
 	s.poller = connection{source: o.Source, settings: "SET enable_seqscan = off"} // a new table has no statistics
 	if err := s.findSeed(ctx); err != nil {

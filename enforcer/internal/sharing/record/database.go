@@ -15,6 +15,9 @@ const database = -2
 
 // Stored says which rows a database has. It is immutable.
 type Stored struct {
+	// Name is that of the pool in the database.
+	Name string
+
 	// Lists makes the node list its changes for TakeChanges. Turn it off while the database is down, and compare
 	// all records afterwards.
 	Lists bool

@@ -1,0 +1,38 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// The pools of a database have the same hash seed, so each accepts the signatures of the others. The ID of a
+// reservation therefore names its pool, where release 0.3 expects random bits:
+//
+//	Hi: originMark (32 bits) | hash of the pool's name (16) | random (16), which select the owner
+const originMark = 0x706f6f6c
+
+// origin returns the highest 48 bits of this pool's IDs, or 0 without a database.
+func (n *Node) origin() uint64 {
+	s := n.stored.Load()
+	if s == nil || s.Name == "" {
+		return 0
+	}
+	return originMark<<16 | ring.Hash(limit.NodeID(s.Name))>>48
+}
+
+// MarkOrigin returns the ID for a reservation with tickets.
+func (n *Node) MarkOrigin(id limit.Key) limit.Key {
+	if origin := n.origin(); origin != 0 {
+		id.Hi = origin<<16 | id.Hi&0xffff
+	}
+	return id
+}
+
+// IsForeign reports whether a reservation is from another pool, and has a limit that the pools do not share.
+func (n *Node) IsForeign(id limit.Key, tickets []Ticket) bool {
+	origin, own := n.origin(), n.own.Load()
+	return origin != 0 && id.Hi>>32 == originMark && id.Hi>>16 != origin &&
+		slices.ContainsFunc(tickets, func(t Ticket) bool { return own == nil || !own.limits[t.Rule().Limit] })
+}
