@@ -137,3 +137,15 @@ func TestOnlyGlobalHoldsSettleAtAnotherPool(t *testing.T) {
 	eu.mustSettle(unmarked, costing(7))
 	awaitBill(t, url, "eu pool a 5, eu pool old 7, * global a 40")
 }
+
+func TestTheFirstSettlementInAnyPoolIsBilled(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	eu, us := start(t, url, "eu"), start(t, url, "us")
+	eventually(t, func() string { return unless(len(eu.report().Database.Pools) == 2, "eu does not see us") })
+	handle := eu.reserve(global, "a", 100)
+	us.mustSettle(handle, costing(40))
+	eu.mustSettle(handle, costing(70))
+	eu.awaitUsed(global, "a", 40)
+	awaitBill(t, url, "* global a 40")
+}

@@ -148,7 +148,7 @@ func (s *session) advance(r *roster, m *engine.Members) {
 	}
 	global := s.others.advance(s.Now(), limit.Instant(s.polledAt.Load()), written)
 	s.setStored(func(st *record.Stored) {
-		s.status.OtherVersions = s.otherVersions(r, pools)
+		s.status.OtherVersions, st.Shared = s.otherVersions(r, pools), len(pools) > 1
 		if s.status.Pools = nil; len(s.globals) > 0 {
 			s.status.Pools = slices.Sorted(maps.Keys(pools))
 		}

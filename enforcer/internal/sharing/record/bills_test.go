@@ -97,3 +97,17 @@ func TestHugeRefundsDoNotFillARecord(t *testing.T) {
 		t.Errorf("the record has %d rows", len(n.rowsOf(key)))
 	}
 }
+
+func TestAGlobalSettlementWaitsForAnEarlierOne(t *testing.T) {
+	eu, us, rule := lone(0), lone(1), monthly(100)
+	eu.SetStored(&Stored{Shared: true, GlobalLimits: map[uint64]bool{rule.Limit: true}})
+	ticket := eu.reserve(start, key, rule, 90, minute, false)
+	us.Settle(start.Add(ms), ticket, 40, nil)
+	eu.Settle(start.Add(2*ms), ticket, 70, nil)
+	eu.Tick(start.Add(sec), &recorder{})
+	eu.learn(start.Add(sec), us.rowsOf(key))
+	eu.sweepAt(start)
+	if rs := eu.rowsOf(key); len(rs) != 1 || eu.billed() != 40 {
+		t.Errorf("%d rows bill %d tokens, want 1 and 40", len(rs), eu.billed())
+	}
+}

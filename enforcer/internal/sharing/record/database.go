@@ -30,6 +30,9 @@ type Stored struct {
 
 	// GlobalLimits are the limits whose records other pools add to.
 	GlobalLimits map[uint64]bool
+
+	// Shared means that another pool with Global limits is running.
+	Shared bool
 }
 
 // SetStored tells a node that it has a database, and what the database has.

@@ -52,7 +52,8 @@ func (n *Node) countHolds(now limit.Instant, v *view, sh *shard) {
 		if crowded && r.index >= 0 && r.room.Deleted() {
 			n.remove(sh, r)
 		}
-		r.holding = n.countHoldsOf(now, sh, r, v.owns(r.key))
+		waits := n.absorbDue(now, sh, r)
+		r.holding = n.countHoldsOf(now, sh, r, v.owns(r.key)) || waits
 		return !r.holding
 	})
 	n.stats.OpenHolds, sh.holds.countedAt = n.stats.OpenHolds+sh.holds.owned, now

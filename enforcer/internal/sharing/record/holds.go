@@ -201,6 +201,36 @@ func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row, tokens l
 	r.rows.dropAbsorbed(i)
 }
 
+// otherPoolsTime is how long a settlement takes at most from another pool to the writer of its hold, without faults.
+const otherPoolsTime = 2 * limit.Second
+
+// awaitsOtherPools reports whether it is too early to absorb a settlement, which makes it final: another pool may have an
+// earlier one. A cell that fills up does not wait, so that a busy client needs no more rows.
+func (n *Node) awaitsOtherPools(now limit.Instant, r *record, in *row) bool {
+	s := n.stored.Load()
+	if s == nil || !s.Shared || !s.GlobalLimits[in.rule.Limit] || now.Sub(in.time) >= otherPoolsTime {
+		return false
+	}
+	c := r.rows.sibling(in, 0)
+	return c != nil && len(c.openHolds()) < maxHolds
+}
+
+// absorbDue absorbs the settlements that have waited for other pools, and reports whether any still wait.
+func (n *Node) absorbDue(now limit.Instant, sh *shard, r *record) (waits bool) {
+	for i := len(r.rows) - 1; i >= 0; i-- { // absorb removes the receipt
+		in := r.rows[i]
+		if in.kind != receipt || in.version != settled || in.writer != n.writer {
+			continue
+		}
+		if n.awaitsOtherPools(now, r, &in) {
+			waits = true
+		} else {
+			n.absorb(now, sh, r, &in, 0)
+		}
+	}
+	return waits
+}
+
 // HoldState is what has happened to a hold.
 type HoldState uint8
 

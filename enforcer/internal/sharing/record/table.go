@@ -287,7 +287,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 		changed, sum, r.cached.rule = true, sum.Add(tokens), nil
 		r.tellAll = r.tellAll || row.kind == reset
 		n.noteChange(sh, r, row)
-		if row.kind == receipt {
+		if row.kind == receipt && !n.awaitsOtherPools(now, r, row) {
 			n.absorb(now, sh, r, row, 0)
 		}
 	}
