@@ -41,7 +41,7 @@ type holder struct {
 	// and those of them that are in the last Ask.
 	unconfirmed, unconfirmedAsked uint64
 
-	expiresAt  limit.Instant // end of the lease
+	expiresAt  limit.Instant // end of the lease; not before the generation began
 	denyUntil  limit.Instant // until then, requests for more tokens are denied without an Ask
 	retryAt    limit.Instant // when the owner expects to have tokens again
 	answeredAt limit.Instant // time of the last Grant
@@ -203,23 +203,33 @@ func (h *holder) reportDue(poolSize limit.Amount) bool {
 
 // registerWith starts a new generation of the lease if the owner has changed. The node keeps
 // the tokens that it holds. A generation also ends before its counts become too large for a
-// frame, and when unanswered standalone tokens no longer count: its counts cannot fall.
+// frame, before the owner may forget it, and when unanswered standalone tokens no longer count: its counts cannot fall.
 func (h *holder) registerWith(now limit.Instant, owner int32, generations *atomic.Uint32) {
 	if s := h.standalone; s != nil && s.reported > s.stillCounting(now) {
 		s.reported, h.generation = s.stillCounting(now), 0
 	}
-	if h.owner == owner && h.generation != 0 && max(h.granted, h.refunded, h.owed) < maxCount/2 {
+	if h.owner == owner && h.generation != 0 && max(h.granted, h.refunded, h.owed) < maxCount/2 && !h.outlivesBalance(now) {
 		return
 	}
 	h.expire(now)
 	held := uint64(h.held())
-	h.owner, h.generation = owner, generations.Add(1)
+	h.owner, h.generation, h.expiresAt = owner, generations.Add(1), max(h.expiresAt, now)
 	h.carried, h.granted, h.settled, h.returned, h.refunded, h.owed = held, held, 0, 0, 0, h.unconfirmed
 	if h.standalone != nil {
 		h.owed += uint64(h.standalone.reported)
 	}
 	h.denyUntil, h.attempts, h.askedAt, h.reported, h.confirmed = 0, 0, 0, 0, 0
 	h.mustAsk = h.mustAsk || held > 0 || len(h.waiters) > 0 || h.unconfirmed > 0
+}
+
+// outlivesBalance reports whether the owner may soon forget this generation. It could then not tell new refunds from
+// those that it has made. A refund that has had no answer for long is given up, so that it cannot count twice.
+func (h *holder) outlivesBalance(now limit.Instant) bool {
+	if h.refunded > 0 && now.Sub(h.expiresAt) > refundPatience {
+		return true
+	}
+	settled := h.askedAt != 0 && h.attempts == 0 && !h.mustAsk && h.standalone == nil
+	return settled && now >= h.expiresAt && now.Sub(h.askedAt) > Term
 }
 
 // reportStandalone adds the standalone usage to the next Ask. The node goes on standalone

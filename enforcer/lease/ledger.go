@@ -1,6 +1,8 @@
 package lease
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -283,14 +285,25 @@ func (l *ledger) rescale(now limit.Instant, p *decide.Params) {
 }
 
 // idle reports whether the ledger can be forgotten: it equals a new one, and was not used for
-// ledgerTTL.
+// its ttl.
 func (l *ledger) idle(now limit.Instant) bool {
 	l.expireLeases(now)
 	state := l.state
 	if l.rule != nil {
 		state = l.lapsed
 	}
-	return l.leased == 0 && l.params.IdleAt(state) <= now && now.Sub(l.usedAt) > ledgerTTL
+	return l.leased == 0 && l.params.IdleAt(state) <= now && now.Sub(l.usedAt) > l.ttl()
+}
+
+// ttl returns how long an unused ledger stays. Its balances must outlast their generations, see holder.outlivesBalance.
+func (l *ledger) ttl() limit.Span {
+	switch {
+	case slices.ContainsFunc(l.balances, func(b balance) bool { return b.refunded > 0 }):
+		return balanceTTL
+	case len(l.balances) > 0:
+		return holderTTL
+	}
+	return ledgerTTL
 }
 
 // excess returns a-b, or 0 if b is larger.

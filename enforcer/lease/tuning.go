@@ -287,6 +287,10 @@ const (
 	// memory. Smaller than holderTTL: refunds are lost, because the owner no longer knows the
 	// earlier count.
 	balanceTTL = 10 * Term
+
+	// refundPatience is how long after the end of its lease a node repeats a refund that has no answer. Near
+	// balanceTTL: the refund may count twice. Smaller: a shorter outage loses it.
+	refundPatience = balanceTTL / 2
 )
 
 // askInterval returns how often a busy node asks the owner of a counter.
