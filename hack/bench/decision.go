@@ -139,13 +139,18 @@ func (s *stage) takeTurns(servers []*server, counting int) error {
 		requests[i] = load.Call(clientsQuota.domain, name)
 	}
 	for _, one := range servers[:counting] {
-		if _, err := s.turn(one, requests); err != nil {
+		if _, err := s.turn(one, requests, loopWarmUp); err != nil {
 			return err
 		}
 	}
+	return s.runRounds(servers, requests, loopWarmUp)
+}
+
+// runRounds gives each server one turn in each round, and keeps the results.
+func (s *stage) runRounds(servers []*server, requests []*rlsv3.RateLimitRequest, warmUp time.Duration) error {
 	for round := range s.opts.rounds {
 		for _, one := range servers {
-			r, err := s.turn(one, requests)
+			r, err := s.turn(one, requests, warmUp)
 			if err != nil {
 				return err
 			}
@@ -197,8 +202,8 @@ func (l *loop) call(caller int) error {
 	}
 }
 
-// turn runs the closed loop on a server, for loopWarmUp and then loopFor.
-func (s *stage) turn(one *server, requests []*rlsv3.RateLimitRequest) (r result, err error) {
+// turn runs the closed loop on a server, for warmUp and then loopFor.
+func (s *stage) turn(one *server, requests []*rlsv3.RateLimitRequest, warmUp time.Duration) (r result, err error) {
 	ctx, end := context.WithCancel(s.Context)
 	defer end()
 	running, ctx := errgroup.WithContext(ctx)
@@ -206,7 +211,7 @@ func (s *stage) turn(one *server, requests []*rlsv3.RateLimitRequest) (r result,
 	for i := range callers {
 		running.Go(func() error { return l.call(i) })
 	}
-	measured := s.measureLoop(l, &r)
+	measured := s.measureLoop(l, warmUp, &r)
 	end()
 	if err := errors.Join(running.Wait(), measured); err != nil {
 		return r, err
@@ -216,9 +221,9 @@ func (s *stage) turn(one *server, requests []*rlsv3.RateLimitRequest) (r result,
 	return r, nil
 }
 
-// measureLoop waits for loopWarmUp, and then measures for loopFor.
-func (s *stage) measureLoop(l *loop, r *result) error {
-	if err := s.wait(loopWarmUp); err != nil {
+// measureLoop waits for warmUp, and then measures for loopFor.
+func (s *stage) measureLoop(l *loop, warmUp time.Duration, r *result) error {
+	if err := s.wait(warmUp); err != nil {
 		return err
 	}
 	sentBefore, err := gossipOf(l.server.pods)

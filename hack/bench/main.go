@@ -57,6 +57,7 @@ type options struct {
 	rounds         int
 	parts          []string
 	release        string
+	quotaClients   []int
 	gubernator     []string
 	gubernatorPIDs []int
 
@@ -64,8 +65,8 @@ type options struct {
 	clients []int
 }
 
-// parts are the parts of the command cost.
-var parts = []string{"speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "release", "hook"}
+// parts are the parts of the command cost. The last one takes longer than all others, and runs only on request.
+var parts = []string{"speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "release", "hook", "quotas"}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -129,7 +130,8 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	set.DurationVar(&opts.measure, "measure", 15*time.Second, "accuracy: length of the measurement; at least 10s")
 	set.IntVar(&opts.tries, "tries", 2, "accuracy: highest number of runs of a scenario whose load the machine fails to offer")
 	set.IntVar(&opts.rounds, "rounds", 4, "cost, database: number of rounds, each with a run of every server")
-	set.StringSliceVar(&opts.parts, "parts", parts, "cost: `parts` to measure")
+	set.StringSliceVar(&opts.parts, "parts", parts[:len(parts)-1], "cost: `parts` to measure; there is also quotas")
+	set.IntSliceVar(&opts.quotaClients, "quota-clients", []int{manyClients, 100_000}, "cost, part quotas: `numbers` of clients")
 	set.StringVar(&opts.release, "release", "2d85226", "cost, part release: `commit` to compare with")
 	set.StringSliceVar(&opts.gubernator, "gubernator", nil, "cost, part exact: gRPC `addresses` of a running gubernator cluster to compare with")
 	set.IntSliceVar(&opts.gubernatorPIDs, "gubernator-pids", nil, "cost, part exact: process `IDs` of gubernator, to measure its CPU")
@@ -169,6 +171,8 @@ func (o *options) validate() error {
 		return fmt.Errorf("--measure %v: use at least %v, the length of the worst window", o.measure, window)
 	case slices.ContainsFunc(o.clients, func(n int) bool { return n < 0 }):
 		return fmt.Errorf("--clients %v: use 0 or more", o.clients)
+	case slices.ContainsFunc(o.quotaClients, func(n int) bool { return n < 1 }):
+		return fmt.Errorf("--quota-clients %v: use 1 or more", o.quotaClients)
 	case o.warmUp < 0:
 		return fmt.Errorf("--warm-up %v: use 0s or more", o.warmUp)
 	case o.rate < 50:
