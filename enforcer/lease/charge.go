@@ -62,6 +62,7 @@ type Charge struct {
 
 	chargedTo  chargedTo
 	generation uint32       // of the lease, if chargedTo is toLease
+	long       bool         // that lease is a long one
 	recorded   limit.Amount // tokens added to the record
 	onlyBilled limit.Amount // the part of a refund that the record could not take
 	taken      limit.Amount // from a ledger or a local share; a refund gives back at most what was used
@@ -88,7 +89,7 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	sh := n.shardOf(c.ID.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	c.chargedTo, c.Unavailable, c.recorded, c.onlyBilled = notCharged, false, 0, 0
+	c.chargedTo, c.Unavailable, c.recorded, c.onlyBilled, c.long = notCharged, false, 0, 0, false
 	n.takeLocked(now, sh, c, w)
 	n.record(now, c)
 }
@@ -99,7 +100,7 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	v := n.view.Load()
 	p := ring.Partition(c.ID.Key)
 	if v.owned.Has(p) && !n.watchdog.Paused(now) && n.knows(now, c.ID.Key, c.Rule) {
-		n.takeFromLedger(now, sh, c)
+		n.takeFromLedger(now, sh, c, w)
 		return
 	}
 	h := n.holder(now, sh, c)
@@ -145,7 +146,7 @@ func (c *Charge) takeFromLease(now limit.Instant, h *holder, w Waiter, d *Decide
 	switch {
 	case c.Outcome == Admitted:
 		d.Leased++
-		c.chargedTo, c.generation = toLease, h.generation
+		c.chargedTo, c.generation, c.long = toLease, h.generation, h.long
 	case c.Outcome == Denied && h.ownerFull:
 		d.Full++
 		c.Unavailable = true
@@ -208,14 +209,16 @@ func (n *Node) lastLeft(now limit.Instant, sh *shard, h *holder) (left limit.Amo
 }
 
 // takeFromLedger decides about a counter that this node owns.
-func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge) {
+func (n *Node) takeFromLedger(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	l := n.ledger(now, sh, c.ID, c.Params, c.Rule)
 	if l == nil {
 		c.denyFull(sh)
 		return
 	}
+	if l.activate(now); l.rule != nil && n.awaitRecall(now, sh, l, c, w) {
+		return
+	}
 	sh.decided.Here++
-	l.activate(now)
 	c.Outcome, c.taken = Denied, takenBy(c.Cost, l.params, l.state, now)
 	switch {
 	case c.isDone():

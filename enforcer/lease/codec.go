@@ -25,6 +25,7 @@ import (
 //	Copy:     kind 1 | key 16 | limit 8 | variant | used, leased | time left in the sub-window;
 //	          unless that is 0, the tokens that expire in it and in the next two
 //	Handover: as Copy
+//	Recall:   kind 1 | key 16 | limit 8 | variant
 //	Claim:    kind 1 | epoch 4 | chunk 2 | count 1, partitions 2 each
 //	Confirm:  kind 1 | epoch 4 | chunk 2
 //
@@ -56,6 +57,8 @@ const (
 	kindConfirm                     // the sender does not decide on the partitions of a Claim
 	kindClaim                       // the sender takes partitions over
 	kindRecordedAsk                 // an Ask, the size of some cells, and the cells; since record.Revision
+	kindLongAsk                     // the same with Ask.wantsLong; since recallRevision
+	kindRecall                      // the owner needs a long lease back; since recallRevision
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -128,10 +131,13 @@ func (r *reader) entry() (e entry) {
 	case kindAsk:
 		e.id = r.id()
 		e.ask = r.ask()
-	case kindRecordedAsk:
+	case kindRecordedAsk, kindLongAsk:
 		e.id = r.id()
 		e.ask = r.ask()
 		e.ask.Recorded, e.rows = true, r.Bytes(int(r.Uvarint(maxAskRows)))
+		e.ask.wantsLong = e.kind == kindLongAsk
+	case kindRecall:
+		e.id = r.id()
 	case kindGrant:
 		e.id.Key = r.Key()
 		e.grant = r.grant()
@@ -242,7 +248,9 @@ func (w *writer) ask(id estimate.ID, a *Ask) {
 func (w *writer) recordedAsk(id estimate.ID, a *Ask, rows []byte) {
 	start := len(w.buf)
 	w.ask(id, a)
-	w.buf[start] = byte(kindRecordedAsk)
+	if w.buf[start] = byte(kindRecordedAsk); a.wantsLong {
+		w.buf[start] = byte(kindLongAsk)
+	}
 	w.uvarints(uint64(len(rows)))
 	w.buf = append(w.buf, rows...)
 }

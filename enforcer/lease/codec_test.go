@@ -31,7 +31,9 @@ func frameOf(acks []uint32, entries ...entry) []byte {
 		switch e := &entries[i]; e.kind {
 		case kindAsk:
 			w.ask(e.id, &e.ask)
-		case kindRecordedAsk:
+		case kindRecall:
+			w.beginNamed(kindRecall, e.id)
+		case kindRecordedAsk, kindLongAsk:
 			w.recordedAsk(e.id, &e.ask, e.rows)
 		case kindGrant:
 			w.grant(e.id.Key, &e.grant)
@@ -61,6 +63,8 @@ func TestTheBytesOnTheWire(t *testing.T) {
 	}{
 		{"only acknowledgements", frameOf([]uint32{1, 2}), head + "02" + "00000001" + "00000002"},
 		{"an Ask", frameOf(nil, entry{kind: kindAsk, id: wireID, ask: wireAsk}), head + "00" + "01" + name + "0102ac020405060807" + "01" + "447a0000" + "61626364"},
+		{"an Ask for a long lease", frameOf(nil, entry{kind: kindLongAsk, id: wireID, ask: Ask{Life: 1, wantsLong: true}, rows: []byte{9}}), head + "00" + "08" + name + "010000000000000000" + "00000000" + "00000000" + "0109"},
+		{"a Recall", frameOf(nil, entry{kind: kindRecall, id: wireID}), head + "00" + "09" + name},
 		{"a Grant", frameOf(nil, entry{kind: kindGrant, id: wireID, grant: wireGrant}), head + "00" + "02" + key + "01ac0209" + "61626364" + "c0843d" + "e807" + "d00f" + "0a" + "b817"},
 		{"a Copy", frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{used: 5, leased: 300}}), head + "00" + "03" + name + "05ac0200"},
 		{"a Copy of a sliding window", frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{9, 300, pastUsage{2 * limit.Millisecond, [subWindows]limit.Amount{1, 2, 3}}}}), head + "00" + "03" + name + "09ac02d00f010203"},
@@ -129,7 +133,7 @@ func TestFramesArriveUnchanged(t *testing.T) {
 		if f.incarnation != 0x0102030405060708 || f.seedTag != 0x21222324 || f.seq != 0x11121314 {
 			t.Fatalf("the header is %x %x %x", f.incarnation, f.seedTag, f.seq)
 		}
-		if diff := cmp.Diff(want, append([]entry{}, f.entries...), cmp.AllowUnexported(entry{}, summary{}, pastUsage{})); diff != "" {
+		if diff := cmp.Diff(want, append([]entry{}, f.entries...), cmp.AllowUnexported(Ask{}, entry{}, summary{}, pastUsage{})); diff != "" {
 			t.Fatalf("entries (-sent +received):\n%s", diff)
 		}
 		if diff := cmp.Diff(acks, append([]uint32{}, f.acks...)); diff != "" {
@@ -162,7 +166,7 @@ func TestMalformedFrames(t *testing.T) {
 		{"another version", "82" + good[2:], "version 130, this is version 129"},
 		{"too many acknowledgements", good[:34] + "21" + good[36:], "33 acknowledgements"},
 		{"a missing byte", good[:len(good)-2], "entry 1"},
-		{"an unknown kind", good[:36] + "08" + good[38:], "entry 1"},
+		{"an unknown kind", good[:36] + "0a" + good[38:], "entry 1"},
 		{"no key", good[:38] + strings.Repeat("00", 16) + good[70:], "entry 1"},
 		{"a Claim without partitions", good[:36] + "06" + "00000001" + "0001" + "00", "entry 1"},
 	} {
@@ -189,7 +193,7 @@ func FuzzFrame(f *testing.F) {
 		if err := again.decode(frameOf(once.acks, once.entries...)); err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(once.entries, again.entries, cmp.AllowUnexported(entry{}, summary{}, pastUsage{})); diff != "" {
+		if diff := cmp.Diff(once.entries, again.entries, cmp.AllowUnexported(Ask{}, entry{}, summary{}, pastUsage{})); diff != "" {
 			t.Fatalf("entries (-first +second):\n%s", diff)
 		}
 	})
@@ -200,6 +204,7 @@ func FuzzReceive(f *testing.F) {
 	f.Add(frameOf([]uint32{1}, entry{kind: kindAsk, id: wireID, ask: wireAsk}, entry{kind: kindGrant, id: wireID, grant: wireGrant}))
 	f.Add(frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{used: 5, leased: 300}}, entry{kind: kindHandover, id: wireID, summary: summary{used: maxCount, leased: maxCount}}))
 	f.Add(frameOf(nil, entry{kind: kindClaim, epoch: 1, partitions: []uint16{1, 2}}, entry{kind: kindConfirm, epoch: 1}))
+	f.Add(frameOf(nil, entry{kind: kindLongAsk, id: wireID, ask: Ask{Life: 1, wantsLong: true}}, entry{kind: kindRecall, id: wireID}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, _ := decide.TokenBucket(10, limit.Second, 20)
 		n, err := New(Options{Name: "a", Life: 1, MaxKeys: 64, Params: func(limit.Instant, uint64, uint16) *decide.Params { return &p }})

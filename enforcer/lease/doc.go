@@ -46,6 +46,7 @@
 //
 //	Ask       node to owner          what the lease was used for, and what is needed
 //	Grant     owner to node          tokens, or how long to deny
+//	Recall    owner to node          "Return your long lease."
 //	Copy      owner to backup        used and leased tokens of one ledger
 //	Handover  old to new owner       the same, for the node that takes over
 //	Claim     new owner to all       "I own these partitions. Do you still decide on them?"

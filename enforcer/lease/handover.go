@@ -63,7 +63,7 @@ func (n *Node) sendLedgers(now limit.Instant, v *view, out Outbox) {
 			l.queued = result != sent
 			return result
 		})
-		sh.busy.Store(len(sh.copies)+len(sh.asks) > 0)
+		sh.busy.Store(sh.hasWork())
 		sh.mu.Unlock()
 	}
 }

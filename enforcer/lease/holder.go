@@ -57,6 +57,7 @@ type holder struct {
 	askedAt   limit.Instant // time of the last Ask
 	attempts  uint8         // Asks since the last Grant
 	long      bool          // the lease is a long one, see long.go
+	wantsLong bool          // see Charge.wantsLong
 	epoch     uint32        // of the view at the last Ask
 	reported  uint64        // settled, as of the last Ask
 	confirmed uint64        // the same for the last Ask with an answer

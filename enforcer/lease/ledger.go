@@ -28,6 +28,8 @@ type ledger struct {
 	lapsedAt limit.Instant
 	ahead    bool // the backup needs copies: a node holds tokens ahead of its requests, or did at the last copy
 
+	recall recallState
+
 	balances []balance
 	leased   limit.Amount // tokens that other nodes hold, not known to be used
 
@@ -221,7 +223,7 @@ func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used
 func (l *ledger) respond(now limit.Instant, b *balance, a *Ask) Grant {
 	sinceLastAsk := now.Sub(b.askedAt)
 	b.demand, b.askedAt, l.usedAt = a.Demand, now, now
-	if b.leased() == 0 { // a long lease is over
+	if b.leased() == 0 || l.rule != nil && a.Granted >= b.granted { // a long lease is over: each Ask after its Grant ends it
 		b.expiresAt = min(b.expiresAt, now.Add(Term))
 	}
 	b.expiresAt = max(b.expiresAt, min(now.Add(Term), l.params.WindowEnd(now)))

@@ -1,6 +1,8 @@
 package lease
 
 import (
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -11,9 +13,16 @@ import (
 //
 // A new owner assumes that all leases of the old one end within Term. That stays true: a node confirms a new owner
 // only after its view has changed, and a long lease is valid only in the view of its Ask.
+//
+// A counter with a record refills too slowly to do without any of its tokens. So its owner can take a long lease
+// back, see recall.go. Package record sends the cells of such a lease, as it does for the owner's own requests. Until
+// the lease ends, its used tokens count twice at the owner: as recorded and as leased.
 
 // longRevision is the first revision of the protocols whose nodes end a long lease with their view, see pool.Member.
 const longRevision = 3
+
+// recallRevision is the first revision with long leases of counters with a record.
+const recallRevision = 7
 
 // longLease is an entry of queues.long.
 type longLease struct {
@@ -23,18 +32,37 @@ type longLease struct {
 }
 
 // longShare returns how many tokens a node may get in a long lease, or 0. Call it before the ledger has seen the Ask.
-func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer) limit.Amount {
+func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer, a *Ask) limit.Amount {
 	p := l.params
 	recurring := l.startedAt < now && (l.leased > 0 || now.Sub(l.usedAt) < holderTTL)
 	switch {
-	case !recurring, to == nil, to.Revision < longRevision, !to.Owns: // a node that leaves could not use the tokens
+	case to == nil, to.Revision < longRevision, !to.Owns: // a node that leaves could not use the tokens
 		return 0
-	case l.rule != nil, p.Algorithm() != decide.Bucket, p.ChargesAlways(), tokens(refillRate(p), maxLongRefill) < float64(p.Burst()):
-		return 0 // only a quick refill makes up for tokens that lie at another node
 	case n.ledgerCount.Load() > n.maxKeys/longRoomFraction:
 		return 0
+	case l.rule != nil:
+		return l.recordedShare(now, v, a)
+	case !recurring, p.Algorithm() != decide.Bucket, p.ChargesAlways(), tokens(refillRate(p), maxLongRefill) < float64(p.Burst()):
+		return 0 // only a quick refill makes up for tokens that lie at another node
 	}
 	return p.Burst() / longFraction / max(1, v.poolSize-1)
+}
+
+// recordedShare is longShare for a counter with a record. A client's first request gets none: it may be the only one.
+func (l *ledger) recordedShare(now limit.Instant, v *view, a *Ask) limit.Amount {
+	cost := max(1, a.Least)
+	calls := l.left(now) / recordedFraction / max(1, v.poolSize-1) / cost
+	if !a.wantsLong || l.recall != notRecalled || calls < minLongCalls || l.params.Used(l.state, now) == 0 {
+		return 0
+	}
+	return min(calls, maxLongCalls) * cost
+}
+
+// wantsLong reports whether a node asks for long leases of the counter of a charge. A settlement may use up a limit at
+// once, so a reservation always needs the owner's latest count.
+func (c *Charge) wantsLong() bool {
+	p := c.Params
+	return c.Rule != nil && c.Hold == nil && !c.Reserve && !p.ChargesAlways() && !p.Slides() && p.Period() > maxLongRefill
 }
 
 // extend turns the grant for a waiting request into a long lease of up to share tokens, if the client is far below its
@@ -42,22 +70,41 @@ func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer) limit.
 func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share limit.Amount) {
 	burst, held := l.params.Burst(), l.heldAfterRequests(b, a)
 	ahead := min(share-held, burst/longFraction-(l.leased-a.Want))
-	busy := tokens(b.demand, prefetchTime(l.params)) >= 1
-	if a.Want == 0 || g.Deny > 0 || busy || ahead < max(1, a.Least) || l.left(now) < burst-burst/farFraction {
+	expected := tokens(b.demand, prefetchTime(l.params))
+	term, suits := longTerm, expected < 1 && l.left(now) >= burst-burst/farFraction
+	if l.rule != nil {
+		term = min(recordedTerm, l.params.WindowEnd(now).Sub(now))
+		suits = expected < float64(a.Least) && term >= longTerm
+	}
+	if !suits || a.Want == 0 || g.Deny > 0 || ahead < max(1, a.Least) {
 		return
 	}
 	b.granted += uint64(ahead)
 	l.leased += ahead
-	l.changed, b.expiresAt = true, now.Add(longTerm)
+	l.changed, l.ahead, b.expiresAt = true, true, now.Add(term)
 	*g = l.newGrant(now, b, a.Stamp, max(1, a.Least))
-	g.Term = longTerm
+	g.Term = term
 }
 
 // acceptsLong reports whether this node has room for another long lease, and whether the lease fits the limit: the
 // owner may still have a higher one. Otherwise the lease lasts for Term.
 func (n *Node) acceptsLong(sh *shard, h *holder, g *Grant) bool {
 	ahead := limit.Amount(excess(g.Granted, h.settled+h.returned)).Sub(h.waitingCost)
-	return ahead <= h.params.Burst()/longFraction && len(sh.long) < maxLongLeases && n.holderCount.Load() <= n.maxKeys/longRoomFraction
+	return ahead <= h.params.Burst()/longFraction && n.hasLongRoom(sh)
+}
+
+func (n *Node) hasLongRoom(sh *shard) bool {
+	return len(sh.long) < maxLongLeases && n.holderCount.Load() <= n.maxKeys/longRoomFraction
+}
+
+// addLong notes when to return the long lease of a holder.
+func (sh *shard) addLong(h *holder) {
+	next := longLease{h.id.Key, h.returnAt(), h.epoch}
+	i := len(sh.long)
+	for i > 0 && sh.long[i-1].epoch == next.epoch && sh.long[i-1].returnAt > next.returnAt {
+		i--
+	}
+	sh.long = slices.Insert(sh.long, i, next)
 }
 
 // endLong returns the rest of a long lease.

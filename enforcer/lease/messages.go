@@ -25,6 +25,8 @@ type Ask struct {
 	Stamp    uint32       // time of sending by the node's clock; the Grant returns it
 
 	Recorded bool // the node writes its usage into the counter's record
+
+	wantsLong bool // the node has room for a long lease of a counter with a record, and returns it after a Recall
 }
 
 // Grant is the owner's answer to an Ask.

@@ -271,8 +271,10 @@ func (n *Node) receiveEntries(now limit.Instant, p *peer, f *frame, out Outbox) 
 	for i := range f.entries {
 		e := &f.entries[i]
 		switch e.kind {
-		case kindAsk, kindRecordedAsk:
+		case kindAsk, kindRecordedAsk, kindLongAsk:
 			n.receiveAsk(now, v, p, e, out)
+		case kindRecall:
+			n.receiveRecall(now, p, e, out)
 		case kindGrant:
 			p.asks.answered(now, timeOf(e.grant.Stamp, now))
 			n.receiveGrant(now, e)

@@ -46,7 +46,7 @@ func (n *Node) sendUrgentAsks(now limit.Instant, v *view, sh *shard, out Outbox)
 	sh.urgent = sh.urgent[:0]
 }
 
-// sendAsks sends the Asks that are due, also repeated ones.
+// sendAsks sends the Asks that are due, also repeated ones, and the Recalls.
 func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 	for i := range n.shards {
 		sh := &n.shards[i]
@@ -67,7 +67,8 @@ func (n *Node) sendAsks(now limit.Instant, v *view, out Outbox) {
 			}
 			return sent
 		})
-		sh.busy.Store(len(sh.asks)+len(sh.copies) > 0)
+		n.sendRecalls(now, v, sh, out)
+		sh.busy.Store(sh.hasWork())
 		sh.mu.Unlock()
 	}
 }
@@ -171,7 +172,8 @@ func (n *Node) mustKeep(now limit.Instant, v *view, id estimate.ID) bool {
 }
 
 // answerAsk applies an Ask to the ledger. Ok is false if there is no answer: this node does not
-// own the counter or does not know the limit yet, or the Ask is outdated.
+// own the counter or does not know the limit yet, the Ask is outdated, or it needs recalled tokens. The
+// sender repeats it.
 func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID, a *Ask) (g Grant, ok bool) {
 	params := n.params(now, id.Limit, id.Variant)
 	if params == nil && n.ledgerRoom.HasDeleted(id.Limit) { // without an answer, the sender would take this node for silent
@@ -191,10 +193,15 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 		n.lastWait = now
 	}
 	l.activate(now)
-	share := n.longShare(now, v, l, v.peers[from])
+	share := n.longShare(now, v, l, v.peers[from], a)
 	b, used, refunded := l.report(now, from, a)
 	if ok = b != nil; ok {
 		n.recordReport(now, l, a, used, refunded)
+		if l.rule != nil && l.runsShort(now, a) && n.recall(now, v, sh, l) {
+			report := *a
+			report.Want, report.Demand = 0, 0
+			a, ok = &report, false
+		}
 		g = l.respond(now, b, a)
 		l.extend(now, b, a, &g, share)
 	}
@@ -222,7 +229,7 @@ func (n *Node) receiveGrant(now limit.Instant, e *entry) {
 	}
 	n.returnForgone(sh, h)
 	if h.long && !wasLong {
-		sh.long = append(sh.long, longLease{e.id.Key, h.returnAt(), h.epoch})
+		sh.addLong(h)
 	}
 	sh.trackActive(h)
 }

@@ -145,10 +145,11 @@ func (n *Node) record(now limit.Instant, c *Charge) {
 		return
 	}
 	leased := c.chargedTo != toLedger && c.chargedTo != toStandalone && (c.Cost < 0 || !n.view.Load().owned.Has(ring.Partition(c.ID.Key)))
+	carried := leased && (c.Cost < 0 || !c.long) // by the next Ask
 	switch {
-	case !leased && c.Hold != nil:
+	case !carried && c.Hold != nil:
 		n.records.Reserve(now, c.ID.Key, c.Rule, c.Cost, c.Hold)
-	case !leased:
+	case !carried:
 		_, c.recorded = n.records.Add(now, c.ID.Key, c.Rule, c.Cost)
 		c.onlyBilled = c.Cost - c.recorded
 		n.records.Bill(now, c.ID.Key, c.Rule, c.onlyBilled)
@@ -161,7 +162,7 @@ func (n *Node) record(now limit.Instant, c *Charge) {
 // hasUnreported reports whether the owner should soon learn of used tokens that it still counts as leased. They are in this
 // node's cell, or they would leave a sliding window late.
 func (h *holder) hasUnreported() bool {
-	return (h.rule != nil || h.params.Slides()) && h.settled > h.reported
+	return !h.long && (h.rule != nil || h.params.Slides()) && h.settled > h.reported
 }
 
 // setHolderRule makes a lease begin or cease to use a record. Tokens that the owner may not have charged become
@@ -188,6 +189,7 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 		n.frameFor(p, out).ask(h.id, &a)
 		return a
 	}
+	a.wantsLong = h.wantsLong && p.Revision >= recallRevision && n.hasLongRoom(n.shardOf(h.id.Key))
 	var fits bool
 	if n.rows, h.stamp, fits = n.records.AppendUndelivered(n.rows[:0], h.id.Key, maxAskRows); !fits {
 		a.Settled, h.reported = min(a.Settled, reported), reported
@@ -240,13 +242,17 @@ func (n *Node) Adopt(now limit.Instant, id estimate.ID, p *decide.Params, s deci
 	}
 }
 
-// Retry decides the requests that wait for the record of a counter. Flush sends the answers.
+// Retry decides the requests that wait for the record of a counter. Flush sends the answers. It also recalls the long
+// leases, because they are from before that record arrived or changed much.
 func (n *Node) Retry(now limit.Instant, keys []limit.Key, out Outbox) {
 	for _, k := range keys {
 		sh := n.shardOf(k)
 		sh.mu.Lock()
 		if h := sh.holders.find(k); h != nil {
 			n.sweepHolder(now, n.view.Load(), sh, h)
+		}
+		if l := sh.ledgers.find(k); l != nil {
+			n.recall(now, n.view.Load(), sh, l)
 		}
 		sh.mu.Unlock()
 	}
@@ -262,8 +268,9 @@ func (n *Node) Refresh(k limit.Key) {
 	defer sh.mu.Unlock()
 	if h := sh.holders.find(k); h != nil {
 		h.denyUntil, h.answeredAt, h.resetAt = 0, 0, 0
-		if h.hasUnreported() {
+		if h.hasUnreported() || h.long && h.rule != nil {
 			h.mustAsk = true
+			n.queueAsk(sh, h)
 			n.queueUrgentAsk(sh, h)
 		}
 	}

@@ -18,7 +18,7 @@ type shard struct {
 	ledgers table[ledger]
 	holders table[holder]
 	queues
-	busy    atomic.Bool // queues.asks or queues.copies has entries
+	busy    atomic.Bool // see hasWork
 	decided Decided
 	evicted uint64
 
@@ -31,8 +31,13 @@ type queues struct {
 	asks   []limit.Key // holders for the next round: their owner does not know the latest counts
 	copies []limit.Key // ledgers for the next round: another node needs the latest version
 	active []limit.Key // holders with tokens or standalone usage, which each sweep visits
-	long   []longLease // the oldest first
+	long   []longLease // by view, and then by the time to return them
+
+	recalls []recall // ledgers whose long leases are needed
 }
+
+// hasWork reports whether the next round has to look at the queues.
+func (q *queues) hasWork() bool { return len(q.asks)+len(q.copies)+len(q.recalls) > 0 }
 
 // shardOf returns the number of the shard for a counter.
 func shardOf(k limit.Key) int { return int(k.Hi >> (64 - shardBits)) }
@@ -138,7 +143,7 @@ func (n *Node) holder(now limit.Instant, sh *shard, c *Charge) *holder {
 		h = sh.holders.add(c.ID.Key, part)
 	}
 	changed := h.long && *h.params != *c.Params
-	h.id, h.params = c.ID, c.Params
+	h.id, h.params, h.wantsLong = c.ID, c.Params, c.wantsLong()
 	n.setHolderRule(now, h, c.Rule)
 	if changed { // the limit may be lower now
 		h.endLong(now)

@@ -68,6 +68,17 @@ const (
 	// node are missing for longer. Smaller: fewer limits get long leases.
 	maxLongRefill = limit.Minute
 
+	// recordedTerm replaces longTerm for a counter with a record. Larger: more clients that have left take room.
+	// Smaller: more requests wait for the owner.
+	recordedTerm = limit.Minute
+
+	// recordedFraction: a node's long lease of such a counter is its equal part of 1/64 of what is left. Larger: fewer
+	// clients get one. Smaller: headers show less than is left, and a crash withholds more.
+	recordedFraction = 64
+
+	// Such a lease has the tokens for minLongCalls to maxLongCalls requests. Fewer save less than the lease costs.
+	minLongCalls, maxLongCalls = 4, 128
+
 	// longRoomFraction: nodes grant and accept long leases while their store is at most 1/4 full, because such
 	// counters cannot be evicted. Larger: fewer clients get them. Smaller: a flood finds less room.
 	longRoomFraction = 4

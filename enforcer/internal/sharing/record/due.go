@@ -160,12 +160,22 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 		}
 		r.told, r.untold = sh.stamp, 0
 	}
+	if ownerNumber == self {
+		n.tellLeases(now, r)
+	}
 	if ownerNumber == self && r.holding {
 		n.queueReceipts(sh, r)
 	}
 	r.sent, r.sentAt, r.unsent, r.asks, r.tellAll, r.resends = sh.stamp, now, 0, false, false, false
 	if r.inFlight == 0 {
 		r.delivered = r.sent
+	}
+}
+
+// tellLeases lists an Exact counter for TakeKnown if the level that its leases are based on has become too wrong.
+func (n *Node) tellLeases(now limit.Instant, r *record) {
+	if r.untold > 0 && len(r.rows) > 0 && r.rows.latestRule().Exact && r.untold >= n.left(now, r)/leasedPart {
+		r.untold, n.queries.known = 0, append(n.queries.known, r.key)
 	}
 }
 

@@ -135,7 +135,7 @@ func (n *Node) Confirmed(now limit.Instant, key limit.Key, rule *Rule, since lim
 	return r.confirmation.Result() == Done
 }
 
-// TakeKnown returns the keys for which to call Known again.
+// TakeKnown returns the keys for which to call Known again, and those of Exact counters that have changed much.
 func (n *Node) TakeKnown() []limit.Key {
 	known := n.queries.known
 	n.queries.known = nil

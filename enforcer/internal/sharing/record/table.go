@@ -17,7 +17,7 @@ type record struct {
 	room      *room.Limit
 	*activity // nil while nothing happens
 
-	// untold is how many tokens have changed since the owner last sent the record to all nodes.
+	// untold is how many tokens have changed since the owner last sent the record to all nodes, or told package lease.
 	untold limit.Amount
 	told   uint64 // stamp of the last row that it sent then
 

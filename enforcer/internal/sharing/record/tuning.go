@@ -74,6 +74,10 @@ const (
 	// frames. Smaller: more tokens above the limit, and less accurate headers.
 	unsentPart, untoldPart = 4, 8
 
+	// Long leases of an Exact counter end when it has changed by 1/leasedPart of the tokens that are left. Larger: more
+	// requests wait for the owner. Smaller: less accurate headers.
+	leasedPart = 16
+
 	// refreshTime is the age at which a node that decides by its copy asks the owner for news. Larger: headers far
 	// from the limit lag more. Smaller: more frames.
 	refreshTime = 3 * limit.Second
