@@ -39,13 +39,17 @@ func (n *Node) sweepShard(now limit.Instant, v *view, sh *shard, whole bool) {
 		return h == nil || !h.active
 	})
 	n.returnLongLeases(now, v, sh)
-	sh.holders.sweep(whole, func(h *holder) { n.sweepHolder(now, v, sh, h) })
-	sh.ledgers.sweep(whole, func(l *ledger) { n.sweepLedger(now, v, sh, l) })
+	slots := sweepSlots
+	if 2*len(sh.long) > sh.holders.len() {
+		slots = longSweepSlots
+	}
+	sh.holders.sweep(whole, slots, func(h *holder) { n.sweepHolder(now, v, sh, h) })
+	sh.ledgers.sweep(whole, slots, func(l *ledger) { n.sweepLedger(now, v, sh, l) })
 }
 
-// sweep calls f for the next values, or for all of them with whole.
-func (t *table[T]) sweep(whole bool, f func(*T)) {
-	slots := sweepSlots + sweepSlotsPerNew*t.added
+// sweep calls f for the values in the next slots, and more if some are new. With whole it calls f for all values.
+func (t *table[T]) sweep(whole bool, slots int, f func(*T)) {
+	slots += sweepSlotsPerNew * t.added
 	t.added = 0
 	if whole {
 		t.swept, slots = 0, t.slots

@@ -289,6 +289,9 @@ const (
 	// for longer.
 	sweepSlots, sweepSlotsPerNew = 8, 2
 
+	// longSweepSlots replaces sweepSlots while most leases are long ones, so that few values can be removed.
+	longSweepSlots = 2
+
 	// ledgerTTL and holderTTL are how long a node remembers an unused ledger or lease in its
 	// initial state. Larger: more memory. Smaller: the estimated demand starts from zero more
 	// often.

@@ -85,6 +85,7 @@ func (n *Node) mustTellAll(now limit.Instant, r *record, rule *Rule) bool {
 
 // markDirty makes the driver look at an active record by some time.
 func (n *Node) markDirty(sh *shard, r *record, at limit.Instant) {
+	sh.refunds = sh.refunds || r.refund != nil
 	if !r.dirty {
 		r.dirty, sh.dirty = true, append(sh.dirty, r)
 	}

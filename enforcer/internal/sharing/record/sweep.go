@@ -12,8 +12,8 @@ type sweeper struct {
 	active, records, holds       int           // the next shards
 }
 
-// sweep visits the shards in turn. It releases the activities of quiet records twice a second, counts the holds
-// once a second, and looks at each record once in sweepTime.
+// sweep visits the shards in turn. It repeats the Asks for refunds twice a second, releases the activities of quiet
+// records, counts the holds once a second, and looks at each record once in sweepTime.
 func (n *Node) sweep(now limit.Instant, v *view) {
 	s := &n.sweeper
 	visit := func(at *limit.Instant, next *int, period limit.Span, f func(limit.Instant, *view, *shard)) {
@@ -30,6 +30,10 @@ func (n *Node) sweep(now limit.Instant, v *view) {
 }
 
 func (n *Node) sweepActive(now limit.Instant, v *view, sh *shard) {
+	if !sh.refunds && now < sh.releaseAt {
+		return
+	}
+	sh.refunds, sh.releaseAt = false, now.Add(releaseInterval)
 	sh.active = slices.DeleteFunc(sh.active, func(r *record) bool {
 		switch p := r.refund; {
 		case p == nil:

@@ -77,6 +77,9 @@ type shard struct {
 	saved   uint64       // stamp up to which AppendChanges has returned the rows
 	dueAt   atomic.Int64 // when to send the dirty records; limit.Never without any
 
+	releaseAt limit.Instant // when the sweep next looks for activities to release
+	refunds   bool          // a record has asked its owner because of a pending refund, so the sweep must repeat that
+
 	// For a database.
 	unexported []*record
 	exported   uint64 // stamp up to which TakeChanges has returned the rows

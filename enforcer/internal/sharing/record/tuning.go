@@ -139,6 +139,10 @@ const (
 	// records again if their owner crashes, so it must be above the time to notice that.
 	activeTime = 5 * limit.Second
 
+	// releaseInterval is the time between two searches for records that are no longer active. Larger: more memory.
+	// Smaller: more CPU, because each search reads all active records.
+	releaseInterval = activeTime / 2
+
 	// stableTime is how long a view must be stable before a node deletes records that it does not keep. By
 	// then their keepers have written them to disk.
 	stableTime = 10 * limit.Second
