@@ -154,7 +154,9 @@ func (e *Enforcer) prepare(ctx context.Context) (err error) {
 	if err = e.mode.openSources(ctx); err != nil {
 		return err
 	}
-	e.storage.attach(e.engine, e.peers.Source != nil)
+	if e.peers.Source != nil {
+		e.storage.expectPeers()
+	}
 	if err = e.listen(ctx); err != nil {
 		return err
 	}

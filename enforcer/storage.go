@@ -16,7 +16,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/guard"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspector"
 	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
-	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -24,9 +23,8 @@ import (
 // storage keeps what clients have used in a folder, a database or both, and brings it back after a restart of the
 // pool. A nil storage does nothing.
 type storage struct {
-	store    *counts.Store
-	recovery *counts.Recovery // set by attach
-	syncer   *dbsync.Syncer   // nil without a database
+	store  *counts.Store
+	syncer *dbsync.Syncer // nil without a database
 }
 
 func openStorage(ctx context.Context, o *Options) *storage {
@@ -80,16 +78,16 @@ func (s *storage) load(ctx context.Context, now limit.Instant, e *engine.Engine)
 	}
 }
 
-// attach connects the storage with the engine.
-func (s *storage) attach(e *engine.Engine, hasPeers bool) {
+// expectPeers tells the storage that the enforcer is not the whole pool.
+func (s *storage) expectPeers() {
 	if s != nil {
-		s.recovery = counts.NewRecovery(counts.RecoveryOptions{Store: s.store, Engine: e, Feed: usage.NewFeed(e, s.store), HasPeers: hasPeers})
+		s.store.ExpectPeers()
 	}
 }
 
 // restore reports whether the engine has the stored counts. Call it until it does.
 func (s *storage) restore(now limit.Instant) bool {
-	return s == nil || (s.syncer == nil || s.syncer.Ready()) && s.recovery.Start(now)
+	return s == nil || (s.syncer == nil || s.syncer.Ready()) && s.store.Start(now)
 }
 
 // run stores new counts until ctx ends.
@@ -102,7 +100,7 @@ func (s *storage) run(ctx context.Context, c *clock.Clock) {
 	if s.syncer != nil {
 		syncing.Go(guard.Func(func() { s.syncer.Run(ctx) }))
 	}
-	s.recovery.Run(ctx, lifecycle.PollInterval, c.Now)
+	s.store.Run(ctx, lifecycle.PollInterval, c.Now)
 }
 
 // stop writes the last counts, and closes the file.
@@ -110,7 +108,7 @@ func (s *storage) stop(now limit.Instant) error {
 	if s == nil {
 		return nil
 	}
-	return s.recovery.Stop(now)
+	return s.store.Stop(now)
 }
 
 // close closes the file of an enforcer that was not run.
@@ -138,5 +136,5 @@ func (s *storage) list(i *inspector.Inspector) iter.Seq[*inspect.Stored] {
 	if s == nil {
 		return nil
 	}
-	return i.Stored(s.store)
+	return i.Stored(s.store.All())
 }

@@ -98,6 +98,7 @@ func (s *Store) startSharing(sh *shard, now limit.Instant, slot uint32, e *entry
 		s.sharing.set(sh.number)
 	}
 	s.countEstimate(e, 1)
+	s.noteLevel(sh, e)
 	return l
 }
 

@@ -123,7 +123,7 @@ func (s *Store) SetMeters(now limit.Instant, meters []Meter) []Ref {
 		id := meterID{meters[i].Limit, meters[i].Variant}
 		params := meters[i].Params
 		row := &next.rows[free]
-		*row = meterRow{id: id, params: &params, perNode: meters[i].Local, cautious: meters[i].Cautious, kept: s.keepsOwn && isKept(&params)}
+		*row = meterRow{id: id, params: &params, perNode: meters[i].Local, cautious: meters[i].Cautious, kept: s.keepsOwn && estimate.IsStored(&params)}
 		row.rule = s.base.rule(row)
 		row.counters, row.estimates = s.counters.Of(id.limit, id.variant), s.estimates.Of(id.limit, id.variant)
 		refs[i], next.refs[id] = Ref(free), Ref(free)

@@ -5,10 +5,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// keptFrom is the shortest time to refill a counter for which its tokens are listed. A restart takes
-// seconds, so faster counters need no record of them.
-const keptFrom = limit.Minute
-
 // Own is a change of the tokens that clients have used of a counter at this node. The usage at other
 // nodes is not in it.
 type Own struct {
@@ -32,14 +28,7 @@ type ownTokens struct {
 	discount     limit.Amount
 	ref          Ref
 	filled       bool
-}
-
-// isKept reports whether changes of a counter are listed.
-func isKept(p *decide.Params) bool {
-	if p.Algorithm() != decide.Bucket {
-		return p.Per() >= keptFrom
-	}
-	return float64(p.Per())*float64(p.Burst()) >= float64(keptFrom)*float64(p.Requests())
+	unused       bool // see noteLevel
 }
 
 // keepOwn lists the tokens of a charge. The lock of the shard must be held.
@@ -70,7 +59,7 @@ func (s *Store) TakeOwn(f func(*Own)) {
 		sh.mu.Unlock()
 		for j := range list {
 			o := &list[j]
-			if int(o.ref) >= len(rows) || rows[o.ref].params == nil {
+			if o.unused || int(o.ref) >= len(rows) || rows[o.ref].params == nil {
 				continue
 			}
 			row := &rows[o.ref]

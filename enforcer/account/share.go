@@ -165,6 +165,7 @@ func (s *Store) Raise(now limit.Instant, key limit.Key, ref Ref, state decide.St
 	} else if p.Level(state, now) < p.Level(e.state, now) {
 		e.state = state
 	}
+	s.noteLevel(sh, e)
 }
 
 // visit calls f for one shared counter.

@@ -57,6 +57,9 @@ type Options struct {
 	// KeepOwn lists the tokens that clients use at this node, for TakeOwn, and holds, for TakeHolds.
 	KeepOwn bool
 
+	// KeepLevels lists the levels of counters without records, for TakeLevels. It needs KeepOwn.
+	KeepLevels bool
+
 	// KeepRecords lists the changes of usage records, see Engine.Records. TakeOwn then omits their counters.
 	KeepRecords bool
 
@@ -166,7 +169,7 @@ func New(o Options) (*Engine, error) {
 	e.rules.Store(&ruleset{seed: o.Seed})
 	e.gossip, err = gossip.New(gossip.Options{
 		Name: o.Node, Seed: gossip.Seed{Value: o.Seed, Born: o.Born}, Incarnation: o.Incarnation, Guest: o.Guest,
-		Counters: counters{e}, MaxHomes: max(minLedgers, store.Stats().MaxKeys/ledgerPart), Room: plan,
+		Counters: counters{e}, MaxHomes: max(minLedgers, store.Stats().MaxKeys/ledgerPart), Room: plan, KeepLevels: o.KeepLevels,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
@@ -178,7 +181,7 @@ func New(o Options) (*Engine, error) {
 	})
 	e.lease, err = lease.New(lease.Options{
 		Name: o.Node, Life: e.gossip.Life(), Params: counters{e}.params, Wake: o.Wake, Hurry: o.Hurry,
-		MaxKeys: exactKeys(store.Stats().MaxKeys), Room: plan, Rule: e.RecordRule, Records: e.records,
+		MaxKeys: exactKeys(store.Stats().MaxKeys), Room: plan, Rule: e.RecordRule, Records: e.records, KeepLevels: o.KeepLevels,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)

@@ -57,12 +57,12 @@ func (e *Engine) CurrentRecordRule(id uint64, variant uint16) *record.Rule {
 	return e.RecordRule(current.Limit, current.Variant)
 }
 
-// PoolSince returns the time of the last change of the pool, for limits with exact sharing. A cost
+// PoolSince returns the time of the last change of the pool. A cost
 // that is on its way to an owner during a change may count twice.
 func (e *Engine) PoolSince() limit.Instant {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.protocols.since
+	return max(e.protocols.since, e.protocols.changedAt)
 }
 
 // ChargeAgain charges tokens that clients used at this node before a restart. The function tokens returns
@@ -72,10 +72,7 @@ func (e *Engine) PoolSince() limit.Instant {
 func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*decide.Params) limit.Amount, onlyLocal bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	id, ref, ok := e.currentMeterLocked(id)
-	if r, sent := rateByID(id.Limit, id.Variant); !ok && sent {
-		ref, ok = e.addCallerMeterLocked(now, r)
-	}
+	id, ref, ok := e.storedMeterLocked(now, id)
 	if !ok || onlyLocal && !e.store.Local(ref) {
 		return
 	}
@@ -94,6 +91,15 @@ func (e *Engine) IsLocal(id estimate.ID) bool {
 	defer e.mu.Unlock()
 	_, ref, ok := e.currentMeterLocked(id)
 	return ok && e.store.Local(ref)
+}
+
+// storedMeterLocked is currentMeterLocked, and also creates the meter of a limit that a caller has sent.
+func (e *Engine) storedMeterLocked(now limit.Instant, id estimate.ID) (estimate.ID, account.Ref, bool) {
+	id, ref, ok := e.currentMeterLocked(id)
+	if r, sent := rateByID(id.Limit, id.Variant); !ok && sent {
+		ref, ok = e.addCallerMeterLocked(now, r)
+	}
+	return id, ref, ok
 }
 
 // currentMeterLocked returns the meter for a counter that was charged under an earlier policy, and the counter's ID

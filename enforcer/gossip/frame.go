@@ -45,6 +45,7 @@ const (
 	flagAck        = 1 << 1 // the frame has ack and mask
 	flagRouted     = 1 << 2 // the frame has from and to
 	flagSilentLink = 1 << 3 // the receiver's direct frames do not reach the sender
+	flagAwaits     = 1 << 4 // in a hello: the sender waits for volumes, see volumes.go
 
 	headerSize    = 3 + 8 + 4 + 4
 	ackSize       = 8
@@ -75,7 +76,8 @@ const (
 	entryKnowsNode = entryRegister
 	entryBackup    = entryHandOver
 
-	windowMark = entryUpdate | entryAge // no entry has these flags
+	entryRaise = entryRegister | entryHandOver | entryFresh // no hand-over is fresh; only for pools of levelRevision
+	windowMark = entryUpdate | entryAge                     // no entry has these flags
 )
 
 type kind uint8
@@ -96,6 +98,7 @@ const (
 type frame struct {
 	kind        kind
 	joined      bool
+	awaits      bool
 	incarnation uint64
 	seq         uint32
 	tag         uint32 // of the seed
@@ -134,12 +137,12 @@ func (f *frame) decode(b []byte) error {
 	flags := b[2]
 	f.kind, f.joined, f.silentLink = kind(b[1]), flags&flagJoined != 0, flags&flagSilentLink != 0
 	f.incarnation, f.seq, f.tag = binary.BigEndian.Uint64(b[3:]), binary.BigEndian.Uint32(b[11:]), binary.BigEndian.Uint32(b[15:])
-	f.entries = f.entries[:0]
+	f.entries, f.awaits = f.entries[:0], flags&flagAwaits != 0
 	body, ok := f.decodeOptions(flags, b[headerSize:])
 	if !ok {
 		return fmt.Errorf("%w: %d bytes", ErrMalformed, len(b))
 	}
-	unknown := flags &^ (flagJoined | flagAck | flagRouted | flagSilentLink)
+	unknown := flags &^ (flagJoined | flagAck | flagRouted | flagSilentLink | flagIf(f.kind == kindHello, flagAwaits))
 	if unknown != 0 || f.incarnation == 0 || f.acks && f.kind != kindCounts {
 		return fmt.Errorf("%w: kind %d with flags %#x", ErrMalformed, f.kind, flags)
 	}
@@ -247,6 +250,9 @@ func (r *reader) window() (w estimate.Window) {
 
 func (r *reader) report(rep *estimate.Report, flags byte) {
 	rep.Fresh, rep.Register, rep.HandOver = flags&entryFresh != 0, flags&entryRegister != 0, flags&entryHandOver != 0
+	if rep.Raise = flags&entryRaise == entryRaise; rep.Raise {
+		rep.Fresh, rep.HandOver = false, false
+	}
 	rep.Used = r.Varint(maxUsed)
 	rep.Level = r.level()
 	rep.Generation = uint16(r.Uvarint(math.MaxUint16))

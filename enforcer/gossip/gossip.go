@@ -98,6 +98,9 @@ type Options struct {
 	// Guest makes this node use the counters of the pool without counting for the majority, so it may stop
 	// at any time. It owns no counters, unless the pool has nodes of revision 0.
 	Guest bool
+
+	// KeepLevels lists the changes of ledgers, for TakeLevels.
+	KeepLevels bool
 }
 
 // Node is one enforcer's side of the protocol. It is not safe for concurrent use: its driver
@@ -109,6 +112,7 @@ type Node struct {
 	seed        Seed
 	zone        string
 	guest       bool
+	keepsLevels bool
 	counters    Counters
 
 	keepsSeed, established, foundRunningPool bool // see seed.go
@@ -116,6 +120,7 @@ type Node struct {
 	// The pool, as of the last SetView.
 	mixed         bool    // it has nodes of revision 0
 	omitsWindows  bool    // it has nodes before windowRevision
+	beforeLevels  bool    // it has nodes before levelRevision
 	peers         []*peer // by number - 1; nil after a peer has gone
 	byAddr        map[string]*peer
 	frameNumbers  pool.FrameNumbers
@@ -141,6 +146,7 @@ type Node struct {
 	backlog    int  // Intervals left until the sweeps have retried all postponed and lost entries
 	routineAt  limit.Instant
 	join       join
+	volumes    volumes
 
 	filling numbers // peers that may have a frame with entries that is not sent yet
 	watched numbers // peers that owe an acknowledgement, or wait for one
@@ -172,7 +178,7 @@ func New(o Options) (*Node, error) {
 		o.Incarnation = binary.BigEndian.Uint64(o.Seed.Value[8:])
 	}
 	return &Node{
-		name: o.Name, hash: ring.Hash(o.Name), incarnation: max(1, o.Incarnation), seed: o.Seed, counters: o.Counters, guest: o.Guest,
+		name: o.Name, hash: ring.Hash(o.Name), incarnation: max(1, o.Incarnation), seed: o.Seed, counters: o.Counters, guest: o.Guest, keepsLevels: o.KeepLevels,
 		byAddr: map[string]*peer{}, ledgers: newLedgers(o.MaxHomes, o.Room.NewTable()), epoch: 1, expected: 1,
 	}, nil
 }
@@ -213,6 +219,7 @@ func (n *Node) nextTick() limit.Span {
 
 // routine is the part of Tick that runs once in each Interval.
 func (n *Node) routine(now limit.Instant, out Outbox) {
+	n.checkVolumes(now, nil)
 	n.greet(now, out)
 	n.watchFrames(now, out)
 	n.probe(now, out)

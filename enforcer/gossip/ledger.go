@@ -13,6 +13,7 @@ type ledger struct {
 	estimate.ID
 	room          *room.Limit
 	dirty         bool    // it is in ledgers.dirty
+	unsaved       bool    // it is in ledgers.unsaved
 	index         int     // in ledgers.list
 	levelFraction float64 // part of the burst left, at the last check
 
@@ -46,6 +47,8 @@ type ledgers struct {
 	list   []*ledger
 	dirty  []*ledger // to check in the next Tick
 	urgent []*ledger // to check before the current call returns
+
+	unsaved []*ledger // for TakeLevels
 
 	nextChecks []limit.Instant // by the sweep, as list
 	next       int             // position of the sweep in list

@@ -50,6 +50,7 @@ func (n *Node) applyToLedger(now limit.Instant, l *ledger, p *decide.Params, r *
 		return
 	}
 	n.ledgers.markDirty(l)
+	n.noteLevel(l, p)
 	if fall >= urgentTokens {
 		n.ledgers.urgent = append(n.ledgers.urgent, l)
 	}

@@ -22,6 +22,8 @@ type peer struct {
 	unansweredSince limit.Instant // first frame with entries since lastHeard; 0: none
 	joined          bool          // before that it owns no counters
 	leaving         bool          // it has sent a leave frame; membership reports that up to 100 ms later
+	awaits          bool          // it waits for volumes
+	awaitsNone      bool          // it has said that it does not
 	reachableAt     limit.Instant // when it entered the view, or became reachable again
 	treatedAs       treatment
 	link            link
@@ -80,6 +82,7 @@ func (n *Node) hello(now limit.Instant, p *peer, out Outbox) {
 	}
 	w := &n.scratch
 	n.begin(w, kindHello)
+	w.buf[2] |= flagIf(n.volumes.awaits() && !n.beforeLevels, flagAwaits)
 	w.buf = append(w.buf, n.seed.Value[:]...)
 	w.buf = binary.BigEndian.AppendUint64(w.buf, uint64(n.seed.Born))
 	w.buf = append(w.buf, n.name...)
@@ -118,6 +121,9 @@ func (n *Node) noteSender(now limit.Instant, p *peer, f *frame, out Outbox) bool
 	if joined := (f.joined || p.joined) && sameSeed; joined != p.joined { // a frame from before the join may be late
 		p.joined, p.greetAt = joined, now // the peer may not know yet that this node has joined
 		n.rebuildRing(now)
+	}
+	if f.kind == kindHello && sameSeed {
+		n.noteAwaits(now, p, f)
 	}
 	return sameSeed
 }

@@ -89,7 +89,9 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 			}
 			return false
 		}
-		n.takeSeed(now, f.seed, f.joined)
+		if n.takeSeed(now, f.seed, f.joined); f.joined && !f.awaits { // the pool is running
+			n.checkVolumes(now, func(v *volumes) { v.enforcers, v.loading = 0, false })
+		}
 	}
 	if f.fromEstablished() {
 		n.Establish(now)

@@ -18,7 +18,7 @@ func (n *Node) PoolView() *pool.View {
 			Name: n.name, Zone: n.zone, Incarnation: n.incarnation, Revision: MaxRevision, Guest: n.guest, Reachable: true,
 			Owns: n.mayOwn() && (!n.leaving || allLeave),
 		},
-		SeedTag: n.seed.tag(), Expected: n.expected, Minority: n.maybeMinority || n.cutOff,
+		SeedTag: n.seed.tag(), Expected: n.expected, Minority: n.maybeMinority || n.cutOff || n.volumes.missing,
 	}
 	for _, p := range n.peers {
 		if p != nil {

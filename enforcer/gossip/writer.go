@@ -97,7 +97,7 @@ func (w *writer) beginEntry(id *estimate.ID, flags byte, rate, demand float64) {
 func (w *writer) report(id *estimate.ID, rep *estimate.Report, now limit.Instant) {
 	flags := flagIf(rep.Fresh, entryFresh) | flagIf(rep.Register, entryRegister) | flagIf(rep.HandOver, entryHandOver) | flagIf(rep.Age > 0, entryAge)
 	w.window(&rep.Window)
-	w.beginEntry(id, flags, rep.Rate, rep.Demand)
+	w.beginEntry(id, flags|flagIf(rep.Raise, entryRaise), rep.Rate, rep.Demand)
 	w.buf = binary.AppendVarint(w.buf, min(max(rep.Used, -maxUsed), maxUsed))
 	w.level(rep.Level)
 	w.buf = binary.AppendUvarint(w.buf, uint64(rep.Generation))

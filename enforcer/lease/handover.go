@@ -183,6 +183,7 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	if l == nil || l.copySource == from.Number && int32(seq-l.copySeq) < 0 {
 		return // the store is full, or a later version has arrived already
 	}
+	n.noteLevel(sh, l)
 	n.adoptUsed(now, l, &e.summary)
 	supersedes := l.pureCopy && l.copySource == from.Number // even with fewer tokens: nodes return them
 	l.copySource, l.copySeq, l.usedAt = from.Number, seq, now

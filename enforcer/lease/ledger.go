@@ -47,6 +47,7 @@ type ledger struct {
 	changed bool          // the backup, or the new owner, needs this version
 	queued  bool          // is in queues.copies
 	sentAt  limit.Instant // when it was last sent
+	unsaved bool          // is in queues.unsaved
 }
 
 // unregistered is the number of a balance without a node. It has the tokens that the previous

@@ -57,6 +57,9 @@ type Options struct {
 	// Hurry makes the driver call Flush now, because a request waits. Otherwise it is like
 	// Wake.
 	Hurry func()
+
+	// KeepLevels lists the changes of ledgers, for TakeLevels.
+	KeepLevels bool
 }
 
 // Node shares counters with the other nodes of a pool. Take, Look, Undo, Forgo, Refresh, Owner and Leased may
@@ -71,6 +74,7 @@ type Node struct {
 	wake        func()
 	hurry       func()
 	maxKeys     int64
+	keepsLevels bool
 
 	ledgerRoom, holderRoom *room.Table
 
@@ -142,7 +146,7 @@ func New(o Options) (*Node, error) {
 		return nil, fmt.Errorf("lease needs a Name, Params, and MaxKeys of at least %d", minKeys)
 	}
 	n := &Node{name: o.Name, incarnation: o.Life, params: o.Params, wake: o.Wake, hurry: o.Hurry, maxKeys: int64(o.MaxKeys), byAddr: map[string]*peer{}}
-	n.rule, n.records = o.Rule, o.Records
+	n.rule, n.records, n.keepsLevels = o.Rule, o.Records, o.KeepLevels
 	n.ledgerRoom, n.holderRoom = o.Room.NewTable(), o.Room.NewTable()
 	for i := range n.shards {
 		n.shards[i].ledgers.total, n.shards[i].holders.total = &n.ledgerCount, &n.holderCount

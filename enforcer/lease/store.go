@@ -33,7 +33,8 @@ type queues struct {
 	active []limit.Key // holders with tokens or standalone usage, which each sweep visits
 	long   []longLease // by view, and then by the time to return them
 
-	recalls []recall // ledgers whose long leases are needed
+	recalls []recall    // ledgers whose long leases are needed
+	unsaved []limit.Key // ledgers for TakeLevels
 }
 
 // hasWork reports whether the next round has to look at the queues.
@@ -177,6 +178,9 @@ func (n *Node) queueAsk(sh *shard, h *holder) {
 
 // queueCopy makes the next round send a changed ledger to the backup, or to the new owner.
 func (n *Node) queueCopy(sh *shard, l *ledger) {
+	if l.changed {
+		n.noteLevel(sh, l)
+	}
 	if l.changed && !l.queued && (l.needsBackup() || !n.view.Load().owned.Has(ring.Partition(l.id.Key))) {
 		l.queued = true
 		sh.copies = append(sh.copies, l.id.Key)

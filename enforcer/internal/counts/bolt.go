@@ -42,6 +42,8 @@ func (d folder) open(name string) (file, error) {
 	return f, err
 }
 
+func (folder) shared([16]byte, func(file, *meta) error) ([]string, error) { return nil, nil }
+
 func (d folder) setAside(name, suffix string) (string, error) { return renameAside(d, name, suffix) }
 
 func (d folder) earlier(name string, keys [16]byte) string { return renamedEarlier(d, name, keys) }
@@ -114,7 +116,11 @@ func isDamage(err error) bool {
 func (f *boltFile) each(bucket string, read func(key, value []byte)) error {
 	return f.try(func() error {
 		return f.db.View(func(tx *bbolt.Tx) error {
-			return tx.Bucket([]byte(bucket)).ForEach(func(key, value []byte) error {
+			b := tx.Bucket([]byte(bucket))
+			if b == nil { // a file of an earlier release that can only be read
+				return nil
+			}
+			return b.ForEach(func(key, value []byte) error {
 				read(key, value)
 				return nil
 			})
@@ -135,7 +141,7 @@ func (f *boltFile) write(b *batch) error {
 }
 
 func (b *batch) writeTo(tx *bbolt.Tx) error {
-	log := tx.Bucket([]byte(logBucket))
+	log := tx.Bucket([]byte(b.in.log))
 	log.FillPercent = 1 // keys only grow
 	err := b.each(func(bucket string, key, value []byte) error {
 		if value == nil {
@@ -150,6 +156,11 @@ func (b *batch) writeTo(tx *bbolt.Tx) error {
 	}
 	for _, k := range old {
 		err = errors.Join(err, log.Delete(k))
+	}
+	for _, name := range []string{plainLog.log, plainLog.parts} {
+		if b.dropsCounts && err == nil {
+			err = tx.DeleteBucket([]byte(name)) // open creates it again
+		}
 	}
 	return err
 }

@@ -1,41 +1,26 @@
 package counts
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
-	"math"
 
-	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// A value in the file is a checksum of 4 bytes, the number of the last write in it, and the counts. All
-// numbers are big-endian.
+// A value in a file is a checksum of 4 bytes, the number of the last write in it, and rows. All numbers are big-endian.
 const (
 	checksumSize = 4
 	headerSize   = checksumSize + 8
-	countSize    = 16 + 8 + 2 + 1 + 8 + 8 + 8 + 4
 )
 
 var errChecksum = fmt.Errorf("%w: a checksum is wrong", errDamaged)
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func newValue(write uint64, counts int) []byte {
-	b := make([]byte, checksumSize, headerSize+counts*countSize)
-	return binary.BigEndian.AppendUint64(b, write)
-}
-
-func appendCount(b []byte, k limit.Key, c *Count) []byte {
-	b = binary.BigEndian.AppendUint64(wire.AppendKey(b, k), c.Limit)
-	b = binary.BigEndian.AppendUint16(b, c.Variant)
-	b = append(b, byte(c.Algorithm))
-	b = binary.BigEndian.AppendUint64(b, uint64(c.At))
-	b = binary.BigEndian.AppendUint64(b, uint64(c.Ends))
-	b = binary.BigEndian.AppendUint64(b, math.Float64bits(c.Tokens))
-	return binary.BigEndian.AppendUint32(b, math.Float32bits(c.Other))
+func newValue(write uint64) []byte {
+	return binary.BigEndian.AppendUint64(make([]byte, checksumSize, headerSize), write)
 }
 
 // seal sets the checksum of a complete value.
@@ -52,17 +37,41 @@ func unseal(b []byte) (number uint64, rest []byte, err error) {
 	return binary.BigEndian.Uint64(b[checksumSize:]), b[headerSize:], nil
 }
 
-// decode calls f for each count of a value without its header.
-func decode(b []byte, f func(limit.Key, Count)) error {
-	if len(b)%countSize != 0 {
-		return errDamaged
+// keyOf returns the key with which b begins.
+func keyOf(b []byte) limit.Key {
+	return limit.Key{Hi: binary.BigEndian.Uint64(b), Lo: binary.BigEndian.Uint64(b[8:])}
+}
+
+// position says which writes a file has.
+type position struct {
+	last  uint64            // number of the last write
+	parts [partCount]uint64 // number of the last write in each part
+	used  bool              // it has any rows, even ended ones
+}
+
+// readLog calls load for the parts of a file, and then for the entries of its log, each without its header. Wanted tells
+// the parts for which the value is not outdated. After errDamaged, load has got all that was readable.
+func readLog(f file, in logBuckets, load func(value []byte, wanted func(part int) bool) error) (at position, err error) {
+	var damage error
+	read := func(value []byte, wanted func(write uint64, part int) bool) uint64 {
+		write, rest, err := unseal(value)
+		if at.used = at.used || len(rest) > 0; err == nil {
+			err = load(rest, func(part int) bool { return wanted(write, part) })
+		}
+		at.last, damage = max(at.last, write), cmp.Or(damage, err)
+		return write
 	}
-	for ; len(b) > 0; b = b[countSize:] {
-		f(limit.Key{Hi: binary.BigEndian.Uint64(b), Lo: binary.BigEndian.Uint64(b[8:])}, Count{
-			Limit: binary.BigEndian.Uint64(b[16:]), Variant: binary.BigEndian.Uint16(b[24:]), Algorithm: decide.Algorithm(b[26]),
-			At: limit.Instant(binary.BigEndian.Uint64(b[27:])), Ends: limit.Instant(binary.BigEndian.Uint64(b[35:])),
-			Tokens: math.Float64frombits(binary.BigEndian.Uint64(b[43:])), Other: math.Float32frombits(binary.BigEndian.Uint32(b[51:])),
-		})
-	}
-	return nil
+	partsErr := f.each(in.parts, func(key, value []byte) {
+		if len(key) != 1 {
+			damage = errDamaged
+			return
+		}
+		at.parts[key[0]] = read(value, func(uint64, int) bool { return true })
+	})
+	logErr := f.each(in.log, func(key, value []byte) {
+		if write := read(value, func(write uint64, part int) bool { return write > at.parts[part] }); len(key) != 8 || binary.BigEndian.Uint64(key) != write {
+			damage = cmp.Or(damage, errDamaged)
+		}
+	})
+	return at, cmp.Or(partsErr, logErr, damage)
 }

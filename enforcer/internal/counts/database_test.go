@@ -16,7 +16,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/pgtest"
 )
 
-// sharedPool returns a pool whose enforcers claim their volumes from one disk, like the pods of a Deployment.
+// sharedPool returns a pool whose enforcers have one disk, like the pods of a Deployment.
 func sharedPool(t *testing.T, url string) (*testPool, *database) {
 	p := newDatabasePool(t, minutely, url)
 	p.limit.Sharing = "Exact"
@@ -28,7 +28,7 @@ func (p *testPool) volumes() int { return p.db.number("SELECT count(*) FROM slui
 // loseConnection ends the session of an enforcer, which does not notice that before its next call.
 func (n *testNode) loseConnection() {
 	pid := n.Store.database.conn.PgConn().PID()
-	for n.pool.db.number("SELECT count(pg_terminate_backend(pid)) FROM pg_locks WHERE pid = $1 AND locktype = 'advisory'", pid) > 0 {
+	for n.pool.db.number("SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE pid = $1", pid) > 0 {
 	}
 }
 
@@ -52,7 +52,7 @@ func TestAProposedSeedAppliesWithoutAStoredOne(t *testing.T) {
 		if got := e.Seed(); got.Value != seed.Value || got.Born <= seed.Born {
 			t.Errorf("the engine has the seed %v, want %v after a restart", got, seed)
 		}
-		s.setSeed(e.Seed(), 0)
+		s.setSeed(e.Seed(), 0, s.loads)
 		s.Write(start)
 		_ = s.Close()
 	}
@@ -78,7 +78,7 @@ func TestAnIdleEnforcerWritesNothing(t *testing.T) {
 	b.spend(1)
 	p.crash(b)
 	a.Store.counts.untidy = 1 // as after nine minutes
-	p.run(spareTime)
+	p.run(silentTime)
 	const versions = "SELECT sum(xmin::text::bigint) FROM (SELECT xmin FROM sluice.volumes UNION ALL SELECT xmin FROM sluice.volume_values) AS rows"
 	before := p.db.number(versions)
 	if p.run(20 * limit.Second); p.db.number(versions) != before {
@@ -86,70 +86,32 @@ func TestAnIdleEnforcerWritesNothing(t *testing.T) {
 	}
 }
 
-func TestAnEnforcerGetsItsVolumeBackAfterAReconnect(t *testing.T) {
+func TestAnEnforcerKeepsItsVolumeAfterAReconnect(t *testing.T) {
 	p, d := sharedPool(t, pgtest.Database(t))
 	n := p.boot("a", d)
 	n.spend(10)
 	n.loseConnection()
 	n.spend(20)
 	p.run(limit.Second)
-	n.wantNoProblem()
+	if n.wantNoProblem(); p.volumes() != 1 {
+		t.Errorf("%d volumes, want 1", p.volumes())
+	}
 	p.crash(n)
 	p.boot("b", d).wantUsed("after a restart", 30)
-	if got := p.volumes(); got != 1 {
-		t.Errorf("%d volumes, want 1", got)
-	}
 }
 
-// The server does not notice that a network has lost the connection.
-func TestAnEnforcerEndsItsOldSession(t *testing.T) {
-	p, d := sharedPool(t, pgtest.Database(t))
-	n := p.boot("a", d)
-	old := n.Store.database.conn
-	defer old.Close(t.Context())
-	n.Store.database.conn = nil
-	n.spend(20)
-	for i := 0; n.Store.Report().Problem != "" && i < 20; i++ { // the old session needs a moment to end
-		p.run(limit.Second)
-	}
-	if _, err := old.Exec(t.Context(), "SELECT"); err == nil {
-		t.Error("the old session still works")
-	}
-	p.crash(n)
-	p.boot("b", d).wantUsed("after a restart", 20)
-}
-
-func TestAVolumeThatAnotherEnforcerHasTakenCountsOnce(t *testing.T) {
-	for name, takerStops := range map[string]bool{"it still runs": false, "it has stopped": true} {
-		t.Run(name, func(t *testing.T) {
-			p, d := sharedPool(t, pgtest.Database(t))
-			a := p.boot("a", d)
-			a.spend(100)
-			a.loseConnection()
-			b := p.launch("b", d, 0)
-			if takerStops {
-				p.crash(b)
-			}
-			p.run(5 * limit.Second)
-			a.spend(20)
-			a.wantNoProblem()
-			p.crash(p.nodes...)
-			p.launch("c", d, 0)
-			p.boot("d", d).wantUsed("after a restart", 120)
-		})
-	}
-}
-
-func TestAWriteWithoutTheClaimChangesNothing(t *testing.T) {
+func TestAnEnforcerLeavesAVolumeThatAnEarlierReleaseHasClaimed(t *testing.T) {
 	p, d := sharedPool(t, pgtest.Database(t))
 	n := p.boot("a", d)
 	n.reserve(limit.Hour)
-	p.db.number("UPDATE sluice.volumes SET claimed_at = now()")
-	const content = "SELECT sum(hashtext(value::text)) FROM sluice.volume_values"
-	before := p.db.number(content)
-	err := n.Store.counts.file.write(&batch{number: 1000, log: []byte{1}, parts: map[int][]byte{1: {1}}, deleteLog: 1000, allHolds: true})
-	if changed := p.db.number(content) != before; err == nil || changed {
-		t.Errorf("the error is %v; the content has changed: %t", err, changed)
+	id := n.database.own.id
+	p.db.number("UPDATE sluice.volumes SET backend = 1, writes = writes + 1")
+	const content = "SELECT sum(hashtext(value::text)) FROM sluice.volume_values WHERE volume = $1"
+	before := p.db.number(content, id)
+	n.settle(20)
+	p.run(3 * limit.Second)
+	if n.wantNoProblem(); p.db.number(content, id) != before || p.volumes() != 2 {
+		t.Errorf("the claimed volume has changed, or there are %d volumes", p.volumes())
 	}
 }
 
@@ -172,24 +134,23 @@ func TestAnOlderBackupIsRepaired(t *testing.T) {
 		d.pool = name
 		a := p.boot("a", d)
 		a.spend(10)
-		a.Store.AddHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(holdID(1), []byte("hold")) })
+		a.addHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(holdID(1), []byte("hold")) })
 		p.run(limit.Second)
 		restore := backUp()
 
-		a.Store.dropHolds()
+		a.addHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(holdID(1), nil) })
 		p.run(limit.Second)
 		p.crash(a)
-		b, c := p.launch("b", d, 0), p.boot("c", d) // the backup has an earlier claim of one volume, and lacks the other
+		b, c := p.launch("b", d, 0), p.boot("c", d) // the backup lacks their volumes
 		b.spend(20)
 		c.spend(40)
 		restore()
 		p.run(5 * limit.Second)
 		b.wantNoProblem()
-		if got := p.storedHolds(d); got > 0 {
-			t.Errorf("%s: an ended hold is stored again", name)
-		}
 		p.crash(b, c)
-		p.launch("d", d, 0)
+		if found := p.launch("d", d, 0).holds.found; len(found) > 0 {
+			t.Errorf("%s: an ended hold is read again", name)
+		}
 		p.boot("e", d).wantUsed(name, 70)
 		p.crash(p.nodes...)
 	}
@@ -205,8 +166,6 @@ func TestADatabaseThatRefusesWritesCatchesUp(t *testing.T) {
 		t.Errorf("the report is %+v", r)
 	}
 	p.db.number("ALTER TABLE sluice.volumes DROP CONSTRAINT refusal")
-	for p.db.number("SELECT count(*) FROM "+volumeLocks+" AS locks") > 0 { // the session of the last try needs a moment to end
-	}
 	p.run(1300 * limit.Millisecond)
 	n.wantNoProblem()
 	p.crash(n)
@@ -244,30 +203,20 @@ func TestAStaleVolumeDoesNotResetARunningPool(t *testing.T) {
 	}
 	running.wantUsed("after the move", 70)
 
-	// More enforcers return than have volumes with the pool's seed.
 	p.crash(p.nodes...)
-	first := p.launch("first", d, 0)
-	if second := p.launch("second", d, 0); first.Store.Seed().Value != want.Value || second.Store.Seed() != (gossip.Seed{}) {
-		t.Errorf("the enforcers have the seeds %v and %v, want %v and none", first.Store.Seed(), second.Store.Seed(), want)
+	if got := p.launch("first", d, 0).Seed(); got.Value != want.Value {
+		t.Errorf("after a restart the enforcer has the seed %v, want %v", got, want)
 	}
 }
 
-// An import with the ID of the enforcer, and not of the volume, would count twice.
-func TestTheCountsOfAVolumeAreImportedOnce(t *testing.T) {
+func TestOldCountsInADatabaseReachTheirRecordOnce(t *testing.T) {
 	p, d := sharedPool(t, pgtest.Database(t))
-	p.limit = local
-	a, b := p.launch("a", d, 0), p.boot("b", d)
-	a.spend(100)
-	b.spend(200)
-	old := p.clone(d)
-	a.setLimit(yearly)
-	b.setLimit(yearly)
 	p.limit = yearly
-	p.run(limit.Second)
-	for i, from := range []disk{d, old} {
-		p.boot([]string{"c", "d"}[i], from)
+	p.oldDisks(d, d)
+	p.boot("a", d)
+	for _, name := range []string{"b", "c"} {
+		p.boot(name, d).wantUsed("after a rollout", 300)
 		p.crash(p.nodes[0])
-		p.boot([]string{"e", "f"}[i], from).wantUsed("after a rollout", 300)
 	}
 }
 
@@ -278,7 +227,7 @@ func TestAFrozenDatabaseBlocksNothing(t *testing.T) {
 	short := timeouts{start: time.Millisecond, reconnect: time.Millisecond, answer: 10 * time.Millisecond}
 	writer, idle := openOn(t, d), openOn(t, d)
 	for _, s := range []*Store{writer, idle} {
-		s.setSeed(seed, 0)
+		agree(s)
 		s.Write(start)
 		s.database.timeouts = short
 	}

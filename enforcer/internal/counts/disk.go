@@ -9,16 +9,34 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// The names of the files contain the versions of their formats.
+// The names of the files contain the versions of their formats. Earlier releases ignore buckets that they do not know.
 const countsFile, recordsFile = "counts-1.db", "counts-2.db"
 
 // The buckets of a file, and the keys in metaBucket. The package comment describes them.
 const (
-	metaBucket, logBucket, partsBucket, holdsBucket = "meta", "log", "parts", "holds"
-	seedKey, originKey                              = "seed", "origin"
+	metaBucket, holdsBucket          = "meta", "holds"
+	seedKey, originKey, enforcersKey = "seed", "origin", "enforcers"
 )
 
-var buckets = []string{metaBucket, logBucket, partsBucket, holdsBucket}
+// logBuckets are the two buckets for one kind of rows.
+type logBuckets struct{ log, parts string }
+
+var (
+	plainLog, levelLog = logBuckets{"log", "parts"}, logBuckets{"level-log", "level-parts"}
+
+	buckets = []string{metaBucket, holdsBucket, plainLog.log, plainLog.parts, levelLog.log, levelLog.parts}
+)
+
+// meta is what a file says about itself.
+type meta struct {
+	seed      gossip.Seed
+	origin    []byte
+	enforcers int // in the pool; 0: unknown
+
+	// These two describe another enforcer's volume.
+	superseded bool // later levels contain its unshared tokens, and the pool has had its holds
+	silent     bool // see silentTime
+}
 
 // errDamaged means that the content of a file is wrong. Opening it again does not help.
 var errDamaged = errors.New("the file is damaged")
@@ -28,6 +46,9 @@ type disk interface {
 	// open opens a file, and creates it if necessary. It returns both a file and an error if the file can
 	// only be read.
 	open(name string) (file, error)
+
+	// shared calls read for the files that other enforcers have written with a hash seed, and returns the places of damaged ones.
+	shared(keys [16]byte, read func(file, *meta) error) (damaged []string, err error)
 
 	// setAside moves a closed file to a place that no other file has.
 	setAside(name, suffix string) (place string, err error)
@@ -77,17 +98,17 @@ type file interface {
 
 // batch is one write.
 type batch struct {
+	meta      // a nil origin leaves the stored one
+	in        logBuckets
 	number    uint64
-	seed      gossip.Seed
-	origin    []byte               // nil in the countsFile of a folder
+	all       bool                 // it begins to write everything again, so it has all holds
 	log       []byte               // nil: nothing has changed
 	parts     map[int][]byte       // rewritten
 	deleteLog uint64               // entries of the log below this number are in the parts
 	holds     map[limit.Key][]byte // a nil value deletes the hold
 
-	// Only a database needs these.
-	allHolds bool          // the file must lose all other holds
-	ends     limit.Instant // no count or hold matters afterwards
+	dropsCounts bool          // the counts of an earlier release have ended
+	ends        limit.Instant // no level or hold matters afterwards
 }
 
 // each calls put for each value of a batch, until it fails. A nil value deletes its key.
@@ -101,11 +122,14 @@ func (b *batch) each(put func(bucket string, key, value []byte) error) (err erro
 	if b.origin != nil {
 		try(metaBucket, []byte(originKey), b.origin)
 	}
+	if b.enforcers > 0 {
+		try(metaBucket, []byte(enforcersKey), binary.AppendUvarint(nil, uint64(b.enforcers)))
+	}
 	if b.log != nil {
-		try(logBucket, logKey(b.number), b.log)
+		try(b.in.log, logKey(b.number), b.log)
 	}
 	for part, value := range b.parts {
-		try(partsBucket, []byte{byte(part)}, value)
+		try(b.in.parts, []byte{byte(part)}, value)
 	}
 	for k, value := range b.holds {
 		try(holdsBucket, holdKey(k), value)

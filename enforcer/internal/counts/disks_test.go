@@ -37,7 +37,7 @@ func newTestDatabase(t *testing.T, url string) *testDatabase {
 	return db
 }
 
-// newDisk returns a pool with a new name. Each Store that is opened with it claims a volume, see openDisk.
+// newDisk returns a pool with a new name. Each Store that is opened with it begins a volume, see openDisk.
 func (db *testDatabase) newDisk() *database {
 	db.pools++
 	return &database{session: session{source: postgres.Source{URL: db.url}, timeouts: patient}, pool: fmt.Sprint("pool-", db.pools)}
@@ -105,6 +105,16 @@ func (p *testPool) newDisk() disk {
 	return &MemoryDisk{}
 }
 
+// poolDisks returns the disks of some enforcers. In a database they are all the same, as for the pods of a Deployment.
+func (p *testPool) poolDisks(n int) (disks []disk) {
+	for i := range n {
+		if disks = append(disks, p.newDisk()); p.db != nil {
+			disks[i] = disks[0]
+		}
+	}
+	return disks
+}
+
 // newRealDisk is newDisk with a folder in place of a MemoryDisk.
 func (p *testPool) newRealDisk() disk {
 	if p.db != nil {
@@ -127,12 +137,13 @@ func (p *testPool) clone(d disk) disk {
 	return clone
 }
 
-// storedHolds returns the number of holds on a result of newDisk.
+// storedHolds returns the number of holds in the latest file on a result of newDisk.
 func (p *testPool) storedHolds(d disk) int {
 	if p.db == nil {
 		return len(d.(*MemoryDisk).files[countsFile].buckets[holdsBucket])
 	}
-	return p.db.number("SELECT count(*) FROM sluice.volume_values JOIN sluice.volumes ON id = volume WHERE pool = $1 AND bucket = $2",
+	return p.db.number("SELECT count(*) FROM sluice.volume_values JOIN sluice.volumes ON id = volume WHERE bucket = $2"+
+		" AND written_at = (SELECT max(written_at) FROM sluice.volumes WHERE pool = $1)",
 		d.(*database).pool, holdsBucket)
 }
 

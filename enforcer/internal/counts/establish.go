@@ -25,19 +25,19 @@ type tenure struct {
 }
 
 // establish protects the seed of a pool that has run for long enough, and has usage.
-func (r *Recovery) establish(now limit.Instant) {
-	t := &r.tenure
+func (s *Store) establish(now limit.Instant) {
+	t := &s.progress.tenure
 	if t.established {
 		return
 	}
-	if t.since == 0 || r.phase != Steady {
+	if t.since == 0 {
 		t.since, t.aloneAt = now, now
 	}
-	if !slices.ContainsFunc(r.Engine.Members().Peers, func(m pool.Member) bool { return m.Owns }) {
+	if !slices.ContainsFunc(s.engine.Members().Peers, func(m pool.Member) bool { return m.Owns }) {
 		t.aloneAt = now
 	}
-	if (now.Sub(t.aloneAt) >= establishTime || now.Sub(t.since) >= establishTimeAlone) && r.Store.Report().Counters > 0 {
+	if (now.Sub(t.aloneAt) >= establishTime || now.Sub(t.since) >= establishTimeAlone) && s.Report().Counters > 0 {
 		t.established = true
-		r.Engine.EstablishSeed(now)
+		s.engine.EstablishSeed(now)
 	}
 }

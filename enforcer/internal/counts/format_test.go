@@ -51,16 +51,16 @@ func TestFilesOfEarlierReleases(t *testing.T) {
 			if want := (gossip.Seed{Value: [16]byte{1, 2, 15: 3}, Born: born}); s.Seed() != want {
 				t.Errorf("the seed is %+v, want %+v", s.Seed(), want)
 			}
-			got := all(s)
+			got := s.old[0].byKey
 			for i := range 3 {
 				for j := range 3 {
 					c := got[limit.Key{Hi: uint64(i) << 60, Lo: uint64(j)}]
 					want := fmt.Sprintf("%d tokens of variant %d of limit %d", 100*i+10*j+1, j, i+7)
-					if text := fmt.Sprintf("%v tokens of variant %d of limit %d", c.Tokens, c.Variant, c.Limit); text != want {
+					if text := fmt.Sprintf("%v tokens of variant %d of limit %d", c.tokens, c.variant, c.limit); text != want {
 						t.Errorf("%s, want %s", text, want)
 					}
-					if at := start.Add(limit.Span(3*i+j) * limit.Second); c.At != at || c.Ends <= at {
-						t.Errorf("the count is of %v and ends at %v, want %v", c.At.Time(), c.Ends.Time(), at.Time())
+					if at := start.Add(limit.Span(3*i+j) * limit.Second); c.at != at || c.ends <= at {
+						t.Errorf("the count is of %v and ends at %v, want %v", c.at.Time(), c.ends.Time(), at.Time())
 					}
 				}
 			}

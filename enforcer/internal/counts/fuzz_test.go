@@ -4,27 +4,22 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// FuzzDecode checks that a value with a right checksum never leads to a panic, and that what it contains is
-// written again as it was.
-func FuzzDecode(f *testing.F) {
-	f.Add([]byte{})
-	f.Add(newValue(1, 0))
-	f.Add(appendCount(newValue(2, 1), limit.Key{Hi: 1, Lo: 2}, &Count{Limit: 3, Variant: 4, Algorithm: 1, Tokens: 5, At: start, Ends: start, Other: 6}))
+// FuzzDecodeCounts checks that no count of an earlier release leads to a panic.
+func FuzzDecodeCounts(f *testing.F) {
+	f.Add(make([]byte, countSize))
 	f.Fuzz(func(t *testing.T, value []byte) {
-		if len(value) < headerSize {
-			return
-		}
-		seal(value)
-		write, counts, _ := unseal(value)
-		again := newValue(write, 0)
-		if decode(counts, func(k limit.Key, c Count) { again = appendCount(again, k, &c) }) != nil {
-			return
-		}
-		if string(seal(again)) != string(value) {
-			t.Errorf("%x is written as %x", value, again)
+		n := 0
+		err := decodeCounts(value, func(_ limit.Key, c count) {
+			n++
+			c.left(must(decide.SlidingWindow(10, limit.Minute)), start)
+			c.left(must(decide.TokenBucket(10, limit.Minute, 10)), start)
+		})
+		if (err == nil) != (n*countSize == len(value)) {
+			t.Errorf("%d counts in %d bytes: %v", n, len(value), err)
 		}
 	})
 }

@@ -2,7 +2,7 @@ package counts
 
 import (
 	"bytes"
-	"encoding/binary"
+	"cmp"
 	"maps"
 	"slices"
 
@@ -22,32 +22,49 @@ type holds struct {
 
 	// changed has the holds that the file lacks, or must lose. The value tells whether the file may have the hold.
 	changed map[limit.Key]bool
+
+	found  []storedHold  // in files, since the last merge
+	seenAt limit.Instant // of the last write with any holds
 }
 
-func newHolds() holds { return holds{map[limit.Key][]byte{}, map[limit.Key]bool{}} }
+func newHolds() holds { return holds{values: map[limit.Key][]byte{}, changed: map[limit.Key]bool{}} }
 
 func holdKey(k limit.Key) []byte { return wire.AppendKey(nil, k) }
 
-func (s countContent) loadHold(key, value []byte) error {
-	if _, _, err := unseal(value); err != nil || len(key) != wire.KeySize {
-		return errChecksum
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	k := limit.Key{Hi: binary.BigEndian.Uint64(key), Lo: binary.BigEndian.Uint64(key[8:])}
-	if _, newer := s.holds.changed[k]; !newer {
-		s.holds.values[k] = slices.Clone(value)
-	}
-	return nil
+type storedHold struct {
+	key   limit.Key
+	value []byte
 }
 
-// AddHolds notes what the engine has listed since the last call.
-func (s *Store) AddHolds(now limit.Instant, take func(limit.Instant, func(hold.ID, []byte))) {
+func readHolds(f file) (found []storedHold, err error) {
+	var damage error
+	err = f.each(holdsBucket, func(key, value []byte) {
+		if _, _, err := unseal(value); err != nil || len(key) != wire.KeySize {
+			damage = errChecksum
+		} else {
+			found = append(found, storedHold{keyOf(key), slices.Clone(value)})
+		}
+	})
+	return found, cmp.Or(err, damage)
+}
+
+// add notes the holds of a file for mergeHolds. Own says that it is the file of this enforcer.
+func (h *holds) add(found []storedHold, own bool) {
+	h.found = append(h.found, found...)
+	for _, f := range found {
+		if _, newer := h.changed[f.key]; own && !newer {
+			h.values[f.key] = f.value
+		}
+	}
+}
+
+// addHolds notes what the engine has listed since the last call.
+func (s *Store) addHolds(now limit.Instant, take func(limit.Instant, func(hold.ID, []byte))) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	take(now, func(id hold.ID, value []byte) {
 		if value != nil {
-			value = seal(append(newValue(uint64(now), 0), value...))
+			value = seal(append(newValue(uint64(now)), value...))
 		}
 		s.holds.set(limit.Key(id), value)
 	})
@@ -67,23 +84,27 @@ func (h *holds) set(k limit.Key, value []byte) {
 	}
 }
 
-// dropHolds deletes the holds of the previous run, because the pool has kept them. This enforcer would
-// miss their end, and revive them after a later restart of the pool.
-func (s *Store) dropHolds() {
+// mergeHolds gives the engine all holds if the pool has lost them. Otherwise it deletes those of the previous run: this
+// enforcer would miss their end, and revive them after a later restart of the pool.
+func (s *Store) mergeHolds(now limit.Instant, lost bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for k := range s.holds.values {
-		s.holds.set(k, nil)
+	h := &s.holds
+	all := h.found
+	for _, k := range slices.SortedFunc(maps.Keys(h.values), record.CompareKeys) {
+		if lost {
+			all = append(all, storedHold{k, h.values[k]})
+		}
 	}
-}
-
-// EachHold calls f for each hold in the order of their IDs, with its time and the value of hold.Node.TakeChanges.
-func (s *Store) EachHold(f func(at limit.Instant, value []byte)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, k := range slices.SortedFunc(maps.Keys(s.holds.values), record.CompareKeys) {
-		if at, value, err := unseal(s.holds.values[k]); err == nil {
-			f(limit.Instant(at), value)
+	h.found = nil
+	for _, stored := range all {
+		at, value, _ := unseal(stored.value) // it was checked
+		if !lost && bytes.Equal(h.values[stored.key], stored.value) {
+			h.set(stored.key, nil)
+		} else if lost {
+			if err := s.engine.RestoreHold(now, value, now.Sub(limit.Instant(at))); err != nil {
+				s.log.Warn("a stored hold is lost", "error", err)
+			}
 		}
 	}
 }

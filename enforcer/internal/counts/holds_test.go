@@ -40,7 +40,7 @@ func (n *testNode) settle(cost limit.Amount) {
 // poolWithOldVolume returns the volumes of a stopped pool, whose clients have used 600 tokens. The enforcer of the
 // first volume was down when their holds were settled.
 func poolWithOldVolume(p *testPool, timeout limit.Span) []disk {
-	disks := []disk{p.newDisk(), p.newDisk(), p.newDisk()}
+	disks := p.poolDisks(3)
 	p.limit.Sharing = "Exact"
 	down, _, n := p.launch("0", disks[0], 0), p.launch("1", disks[1], 0), p.boot("2", disks[2])
 	n.reserve(timeout)
@@ -97,7 +97,7 @@ func TestAStoredHoldIsSettledAndLeavesTheFile(t *testing.T) {
 	})
 }
 
-// An enforcer owns holds as soon as it has joined, and charges its stored counts only when the pool is stable.
+// An enforcer owns holds as soon as it has joined, and merges its stored rows only when the pool is stable.
 func TestASettlementAtAStartingOwnerCountsOnce(t *testing.T) {
 	for delay := limit.Span(0); delay < limit.Second; delay += 100 * limit.Millisecond {
 		p, early, late := newPool(t, minutely), &MemoryDisk{}, &MemoryDisk{}

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -34,17 +33,14 @@ const (
 	retryDelay = 5 * limit.Second
 )
 
-// content is the data of a logFile in memory: the counts, or the records.
+// content is the data of a logFile in memory: the levels, or the records.
 type content interface {
-	// load merges a value of the file, without its header. It takes only the parts that are wanted.
-	load(now limit.Instant, value []byte, wanted func(part int) bool) error
+	// read merges a file. After errDamaged, it has all that was readable.
+	read(now limit.Instant, f file, m *meta) (position, error)
 
-	// loadHold adds a value of holdsBucket.
-	loadHold(key, value []byte) error
-
-	// takeChanges fills in a batch, apart from the parts. It reports whether anything has changed. With all, the
-	// file may lack any earlier change. A batch with the number 0 is not written.
-	takeChanges(now limit.Instant, b *batch, all bool) (changed bool)
+	// takeChanges fills in a batch, apart from the parts. It reports whether anything has changed.
+	// A batch with the number 0 is not written.
+	takeChanges(now limit.Instant, b *batch) (changed bool)
 
 	// stored is called when the file has a batch.
 	stored(*batch)
@@ -54,6 +50,9 @@ type content interface {
 	// current reports whether all that it has returned belongs to the file's hash seed.
 	current() bool
 
+	// writable reports whether the file may be written.
+	writable() bool
+
 	len() int
 }
 
@@ -62,6 +61,7 @@ type content interface {
 type logFile struct {
 	disk    disk
 	name    string
+	in      logBuckets
 	log     *slog.Logger
 	content content
 
@@ -72,12 +72,9 @@ type logFile struct {
 	loaded   bool  // content has what the file had
 
 	// The state of the file.
-	seed       gossip.Seed
-	origin     []byte
-	used       bool              // any counts, even ended ones
-	counters   int               // as of the last write
-	lastWrite  uint64            // its number
-	partWrites [partCount]uint64 // number of the last write in each part
+	meta
+	position
+	counters int // as of the last write
 
 	next    int // part to write next
 	debt    int // bytes of parts that are due
@@ -100,8 +97,11 @@ func (f *logFile) write(now limit.Instant, keys [16]byte) {
 		f.attach(now, keys)
 	}
 	if now < f.retryAt || f.file == nil {
-		f.content.takeChanges(now, &batch{}, false) // or their list would grow
+		f.content.takeChanges(now, &batch{}) // or their list would grow
 		f.missing = partCount
+		return
+	}
+	if !f.content.writable() {
 		return
 	}
 	err := f.writeBatch(now)
@@ -121,9 +121,6 @@ func (f *logFile) write(now limit.Instant, keys [16]byte) {
 func (f *logFile) failWrite(now limit.Instant, err error) {
 	f.missing = partCount
 	f.fail(err)
-	if errors.Is(err, errGivenUp) {
-		_ = f.close() // it is not written again
-	}
 	if errors.Is(err, errDamaged) { // nothing is lost, because the content is in memory
 		if name, ok := f.setAside(damagedSuffix); ok {
 			f.log.Warn("a file with counts is damaged; the enforcer writes a new one", "file", f.name, "moved_to", name)
@@ -142,13 +139,13 @@ func (f *logFile) fail(err error) {
 
 // writeBatch writes the changes, and the parts that are due. It writes nothing if there are neither.
 func (f *logFile) writeBatch(now limit.Instant) error {
-	b := &batch{number: f.lastWrite + 1, seed: f.seed, parts: map[int][]byte{}}
-	changed, counters := f.content.takeChanges(now, b, f.missing == partCount), f.content.len()
+	b := &batch{meta: meta{seed: f.seed}, in: f.in, number: f.last + 1, all: f.missing == partCount, parts: map[int][]byte{}}
+	changed, counters := f.content.takeChanges(now, b), f.content.len()
 	if b.log != nil || counters != f.counters {
 		f.untidy = partCount
 	}
 	tidies := f.untidy > 0 && now >= f.tidyAt
-	if !changed && !tidies && f.missing == 0 && b.seed == f.seed {
+	if !changed && !tidies && f.missing == 0 && b.seed == f.seed && b.enforcers == f.enforcers {
 		return nil
 	}
 	writes := f.addParts(now, b, tidies)
@@ -159,17 +156,17 @@ func (f *logFile) writeBatch(now limit.Instant) error {
 		return err
 	}
 	f.content.stored(b)
-	f.seed, f.counters, f.lastWrite, f.partWrites = b.seed, counters, b.number, writes
+	f.seed, f.enforcers, f.counters, f.last, f.parts = b.seed, b.enforcers, counters, b.number, writes
 	f.used = f.used || counters > 0 || b.log != nil
 	return nil
 }
 
-// addParts adds the parts that are due to a batch. It returns partWrites as of that batch.
+// addParts adds the parts that are due to a batch. It returns position.parts as of that batch.
 func (f *logFile) addParts(now limit.Instant, b *batch, atLeastOne bool) (writes [partCount]uint64) {
-	writes = f.partWrites
+	writes = f.parts
 	f.debt += partsPerLog * len(b.log)
 	for size := 0; (f.debt > 0 || f.missing > 0 || atLeastOne) && len(b.parts) < partCount && size < maxBatch; atLeastOne = false {
-		value := seal(f.content.appendPart(now, newValue(b.number, 0), f.next))
+		value := seal(f.content.appendPart(now, newValue(b.number), f.next))
 		b.parts[f.next], writes[f.next] = value, b.number
 		size += len(value)
 		f.debt = max(f.debt-len(value)-partCost, -len(value)-partCost)

@@ -52,6 +52,8 @@ func (d *MemoryDisk) open(name string) (file, error) {
 	return d.create(name), nil
 }
 
+func (*MemoryDisk) shared([16]byte, func(file, *meta) error) ([]string, error) { return nil, nil }
+
 func (d *MemoryDisk) setAside(name, suffix string) (string, error) {
 	return renameAside(d, name, suffix)
 }
@@ -91,7 +93,11 @@ func (f *memoryFile) write(b *batch) error {
 		return nil
 	})
 	first := string(logKey(b.deleteLog))
-	maps.DeleteFunc(f.buckets[logBucket], func(key string, _ []byte) bool { return key < first })
+	maps.DeleteFunc(f.buckets[b.in.log], func(key string, _ []byte) bool { return key < first })
+	if b.dropsCounts {
+		clear(f.buckets[plainLog.log])
+		clear(f.buckets[plainLog.parts])
+	}
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
@@ -54,7 +55,7 @@ func (f *logFile) open() {
 }
 
 func (f *logFile) openOnce() error {
-	f.seed, f.origin, f.used, f.counters, f.lastWrite, f.partWrites = gossip.Seed{}, nil, false, 0, 0, [partCount]uint64{}
+	f.meta, f.position, f.counters = meta{}, position{}, 0
 	if f.file, f.readOnly = f.disk.open(f.name); f.file == nil {
 		return f.readOnly
 	}
@@ -64,6 +65,9 @@ func (f *logFile) openOnce() error {
 			f.seed = decodeSeed(value)
 		case originKey:
 			f.origin = slices.Clone(value)
+		case enforcersKey:
+			n, _ := binary.Uvarint(value)
+			f.enforcers = int(min(n, math.MaxInt32))
 		}
 	})
 }
@@ -83,12 +87,13 @@ func (f *logFile) attach(now limit.Instant, keys [16]byte) {
 	if f.file == nil {
 		return
 	}
+	if !f.readShared(now, keys) {
+		return
+	}
 	if f.loaded || f.content.len() > 0 {
 		f.missing = partCount
 	}
-	if err := f.read(now); errors.Is(err, errGivenUp) {
-		f.failWrite(now, err)
-	} else if err != nil && f.abandon(err) {
+	if err := f.read(now); err != nil && f.abandon(err) {
 		f.open()
 		f.missing = partCount
 	}
@@ -105,48 +110,51 @@ func (f *logFile) attach(now limit.Instant, keys [16]byte) {
 	}
 }
 
-// read loads the content, unless it already has the file. After an error, it has all that was readable.
-func (f *logFile) read(now limit.Instant) error {
-	var damage error
-	load := func(value []byte, wanted func(write uint64, part int) bool) uint64 {
-		write, rest, err := unseal(value)
-		if f.used = f.used || len(rest) > 0; err == nil && !f.loaded {
-			err = f.content.load(now, rest, func(part int) bool { return wanted(write, part) })
-		}
-		f.lastWrite, damage = max(f.lastWrite, write), cmp.Or(damage, err)
-		return write
+// readShared loads the files of other enforcers, unless the content has them. After an error, it closes the file.
+func (f *logFile) readShared(now limit.Instant, keys [16]byte) (ok bool) {
+	if f.loaded {
+		return true
 	}
-	holdsErr := f.file.each(holdsBucket, func(key, value []byte) {
-		if f.used = true; !f.loaded {
-			damage = cmp.Or(damage, f.content.loadHold(key, value))
-		}
+	damaged, err := f.disk.shared(keys, func(other file, m *meta) error {
+		_, err := f.content.read(now, other, m)
+		return err
 	})
-	partsErr := f.file.each(partsBucket, func(key, value []byte) {
-		if len(key) != 1 {
-			damage = errDamaged
-			return
-		}
-		f.partWrites[key[0]] = load(value, func(uint64, int) bool { return true })
-	})
-	logErr := f.file.each(logBucket, func(key, value []byte) {
-		if write := load(value, func(write uint64, part int) bool { return write > f.partWrites[part] }); len(key) != 8 || binary.BigEndian.Uint64(key) != write {
-			damage = cmp.Or(damage, errDamaged)
-		}
-	})
-	if f.counters, f.next = f.content.len(), slices.Index(f.partWrites[:], slices.Min(f.partWrites[:])); f.used {
+	for _, place := range damaged {
+		f.noteDamage(place, errDamaged)
+	}
+	if err != nil {
+		_ = f.close()
+		f.fail(err)
+	}
+	return err == nil
+}
+
+// read loads the content, unless it already has the file. After an error, it has all that was readable.
+func (f *logFile) read(now limit.Instant) (err error) {
+	if f.loaded {
+		f.position, err = readLog(f.file, f.in, func([]byte, func(int) bool) error { return nil })
+	} else {
+		f.position, err = f.content.read(now, f.file, &f.meta)
+	}
+	f.counters, f.next = f.content.len(), slices.Index(f.parts[:], slices.Min(f.parts[:]))
+	if f.used = f.used || f.counters > 0; f.used {
 		f.untidy = partCount
 	}
-	return cmp.Or(holdsErr, partsErr, logErr, damage)
+	return err
 }
 
 // abandon sets a file aside that could not be read completely, and reports whether it did.
 func (f *logFile) abandon(damage error) bool {
 	name, ok := f.setAside(damagedSuffix)
 	if ok {
-		f.log.Warn("a file with counts is damaged; the enforcer keeps what is readable, and begins a new file", "file", f.name, "moved_to", name, "error", damage)
-		f.losses = append(f.losses, loss{file: name, text: fmt.Sprintf("a file was damaged, and is now %s", name)})
+		f.noteDamage(name, damage)
 	}
 	return ok
+}
+
+func (f *logFile) noteDamage(place string, damage error) {
+	f.log.Warn("a file with counts is damaged; the enforcer keeps what is readable, and begins a new file", "file", f.name, "moved_to", place, "error", damage)
+	f.losses = append(f.losses, loss{file: place, text: fmt.Sprintf("a file was damaged, and is now %s", place)})
 }
 
 // leave begins a new file, because the pool no longer has the hash seed of this one. If an operator has requested

@@ -6,7 +6,6 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -24,24 +23,26 @@ var (
 
 // testPool runs enforcers with one limit in virtual time, on a network without delay.
 type testPool struct {
-	t      *testing.T
-	now    limit.Instant
-	limit  policy.Limit
-	nodes  []*testNode
-	starts uint64
-	frames []func()
-	db     *testDatabase // nil: its disks are not in PostgreSQL
+	t        *testing.T
+	now      limit.Instant
+	limit    policy.Limit
+	nodes    []*testNode
+	starts   uint64
+	revision uint8 // that the nodes see of each other
+	frames   []func()
+	db       *testDatabase // nil: its disks are not in PostgreSQL
 }
 
 type testNode struct {
-	*Recovery
-	pool *testPool
-	name string
-	side int // nodes reach only those of the same side
+	*Store
+	Engine *engine.Engine
+	pool   *testPool
+	name   string
+	side   int // nodes reach only those of the same side
 }
 
 func newPool(t *testing.T, l policy.Limit) *testPool {
-	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l}
+	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l, revision: gossip.MaxRevision}
 }
 
 func (n *testNode) Send(to string, frame []byte) {
@@ -59,7 +60,8 @@ func (p *testPool) launch(name string, d disk, side int) *testNode {
 	p.now = p.now.Add(limit.Millisecond)
 	store := openDisk(d, 100)
 	e := attach(store, engine.Options{Node: limit.NodeID(name), MaxKeys: 1000, Seed: match.Seed{byte(p.starts)}, Born: p.now}, p.starts*0x9e3779b97f4a7c15)
-	n := &testNode{Recovery: NewRecovery(RecoveryOptions{Store: store, Engine: e, Feed: usage.NewFeed(e, store), HasPeers: true}), pool: p, name: name, side: side}
+	n := &testNode{Store: store, Engine: e, pool: p, name: name, side: side}
+	store.ExpectPeers()
 	p.t.Cleanup(func() { _ = store.Close() })
 	n.setLimit(p.limit)
 	p.nodes = append(p.nodes, n)
@@ -71,7 +73,7 @@ func (p *testPool) launch(name string, d disk, side int) *testNode {
 func (p *testPool) boot(name string, d disk) *testNode {
 	p.t.Helper()
 	n := p.launch(name, d, 0)
-	if p.run(5 * limit.Second); n.Phase() == Starting {
+	if p.run(5 * limit.Second); !n.progress.started {
 		p.t.Fatalf("%s is not ready", name)
 	}
 	return n
@@ -100,7 +102,7 @@ func (p *testPool) updateViews() {
 		var v gossip.View
 		for _, o := range p.nodes {
 			if o != n && o.side == n.side {
-				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive, Revision: gossip.MaxRevision})
+				v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(o.name), Address: o.name, State: gossip.Alive, Revision: p.revision})
 			}
 		}
 		n.Engine.SetView(p.now, v)

@@ -14,7 +14,7 @@ import (
 // A part of the records is a part of the file.
 var _ [partCount]struct{} = [record.Parts]struct{}{}
 
-// origin is what recordsFile or a volume says about itself. In the file it is a value with the time of the write as its
+// origin is what a file says about itself. In the file it is a value with the time of the write as its
 // number. Then come id, and each limit of imported with its time, all in 8 bytes.
 type origin struct {
 	writtenAt limit.Instant
@@ -25,7 +25,7 @@ type origin struct {
 }
 
 func (o *origin) encode() []byte {
-	b := binary.BigEndian.AppendUint64(newValue(uint64(o.writtenAt), 0), o.id)
+	b := binary.BigEndian.AppendUint64(newValue(uint64(o.writtenAt)), o.id)
 	for _, id := range slices.Sorted(maps.Keys(o.imported)) {
 		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, id), uint64(o.imported[id]))
 	}
@@ -56,28 +56,28 @@ func (s *Store) takeOrigin(now limit.Instant) (value []byte, changed bool) {
 // recordContent is the content of recordsFile. The engine has the only copy in memory.
 type recordContent struct{ *Store }
 
-func (s recordContent) load(now limit.Instant, value []byte, wanted func(part int) bool) (err error) {
-	switch {
-	case !s.running:
-		err = s.engine.Records().LoadParts(now, value, wanted)
-	case s.current():
-		_, err = s.engine.Records().Restore(now, value)
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", errDamaged, err)
-	}
-	return nil
+func (s recordContent) read(now limit.Instant, f file, _ *meta) (position, error) {
+	return readLog(f, plainLog, func(value []byte, wanted func(part int) bool) (err error) {
+		switch {
+		case !s.running:
+			err = s.engine.Records().LoadParts(now, value, wanted)
+		case s.current():
+			_, err = s.engine.Records().Restore(now, value)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %w", errDamaged, err)
+		}
+		return nil
+	})
 }
 
-func (recordContent) loadHold(_, _ []byte) error { return errDamaged }
-
-func (s recordContent) takeChanges(now limit.Instant, b *batch, _ bool) (changed bool) {
+func (s recordContent) takeChanges(now limit.Instant, b *batch) (changed bool) {
 	seed := s.engine.Seed()
 	s.mu.Lock() // before the rows, so that the batch has all rows of the imports that it names
 	b.origin, changed = s.takeOrigin(now)
 	agreed := s.seed != gossip.Seed{}
 	s.mu.Unlock()
-	if log := s.engine.Records().AppendChanges(newValue(b.number, 0)); len(log) > headerSize {
+	if log := s.engine.Records().AppendChanges(newValue(b.number)); len(log) > headerSize {
 		b.log = seal(log)
 	}
 	if agreed || s.len() > 0 { // else the seed is only this node's proposal
@@ -95,5 +95,7 @@ func (s recordContent) appendPart(_ limit.Instant, b []byte, part int) []byte {
 // current is false from the moment when the engine begins to clear its records. So a batch with a mixture of
 // two seeds, or with emptied parts, is never written.
 func (s recordContent) current() bool { return s.follows() }
+
+func (recordContent) writable() bool { return true }
 
 func (s recordContent) len() int { return s.engine.Records().Len() }

@@ -9,16 +9,16 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Run steps a Recovery in real time until ctx ends. It writes in the background, so that the engine is
+// Run calls Step in real time until ctx ends. It writes in the background, so that the engine is
 // still drained while the disk is slow.
-func (r *Recovery) Run(ctx context.Context, interval time.Duration, now func() limit.Instant) {
+func (s *Store) Run(ctx context.Context, interval time.Duration, now func() limit.Instant) {
 	due := make(chan struct{}, 1)
 	var writer sync.WaitGroup
 	defer writer.Wait()
 	defer close(due)
 	writer.Go(guard.Func(func() {
 		for range due {
-			r.Store.Write(now())
+			s.Write(now())
 		}
 	}))
 	ticker := time.NewTicker(interval)
@@ -29,7 +29,7 @@ func (r *Recovery) Run(ctx context.Context, interval time.Duration, now func() l
 			return
 		case <-ticker.C:
 		}
-		if r.Step(now()) {
+		if s.Step(now()) {
 			select {
 			case due <- struct{}{}:
 			default: // a write is already queued

@@ -12,7 +12,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/enforcer/ring"
@@ -28,6 +27,10 @@ type Store struct {
 	// database is the disk, or nil for other disks. With it, records is never open.
 	database *database
 
+	stepMu   sync.Mutex // guards the next fields; taken before the other locks
+	progress progress
+	hasPeers bool
+
 	diskMu          sync.Mutex // held while the disk is in use, and guards the next fields
 	counts, records logFile
 	keys            [16]byte    // value of the hash seed that both files are for
@@ -37,9 +40,11 @@ type Store struct {
 	mu            sync.Mutex
 	table         *table
 	holds         holds
-	seed          gossip.Seed // with which the counts are charged; zero before the first time
+	old           []oldCounts
+	seed          gossip.Seed // of the pool that has the levels and holds; zero before the first time
+	enforcers     int         // in that pool, see countEnforcers
+	loads, merged uint64      // files that were read, and those of them that the engine has
 	proposal      gossip.Seed // see ProposeSeed
-	spare         *Store      // the content of a spare volume, until the Recovery takes it
 	clears        uint64      // of the engine's records, when the files last followed its seed
 	origin        origin
 	originChanged bool
@@ -68,17 +73,18 @@ func newStore(d disk, maxCounts int, log *slog.Logger) *Store {
 
 func emptyStore(d disk, maxCounts int, log *slog.Logger) *Store {
 	s := &Store{log: log, table: newTable(maxCounts), holds: newHolds()}
-	s.counts = logFile{disk: d, name: countsFile, log: log, content: countContent{s}, retryDelay: retryDelay}
-	s.records = logFile{disk: d, name: recordsFile, log: log, content: recordContent{s}, retryDelay: retryDelay}
+	s.counts = logFile{disk: d, name: countsFile, in: levelLog, log: log, content: levelContent{s}, retryDelay: retryDelay}
+	s.records = logFile{disk: d, name: recordsFile, in: plainLog, log: log, content: recordContent{s}, retryDelay: retryDelay}
 	return s
 }
 
 // load reads countsFile.
 func (s *Store) load() {
 	s.counts.open()
-	s.seed = cmp.Or(s.counts.seed, s.records.seed) // an earlier release changes only the first
-	if s.keys, s.origin = s.seed.Value, decodeOrigin(s.records.origin); s.database != nil {
-		s.useVolumeOrigin()
+	s.seed = cmp.Or(s.seed, s.counts.seed, s.records.seed) // an earlier release changes only countsFile
+	s.keys, s.origin, s.enforcers = s.seed.Value, decodeOrigin(s.records.origin), s.counts.enforcers
+	if s.counts.problem != "" {
+		_ = s.counts.close() // it is tried again
 	}
 	if s.counts.file != nil {
 		s.counts.attach(0, s.keys)
@@ -96,7 +102,7 @@ func (s *Store) ProposeSeed(seed gossip.Seed) {
 // Configure makes an engine list its usage, and propose the stored hash seed, so that the stored counts
 // keep their keys. Random must differ for each start.
 func (s *Store) Configure(o *engine.Options, random uint64) {
-	o.KeepOwn, o.KeepRecords, o.Incarnation = true, true, random
+	o.KeepOwn, o.KeepLevels, o.KeepRecords, o.Incarnation = true, true, true, random
 	if o.NoRecordFile = s.database != nil; o.NoRecordFile {
 		s.database.node = string(o.Node)
 	}
@@ -129,6 +135,12 @@ func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
 	s.updateReport()
 }
 
+// ExpectPeers says that the enforcer is not the whole pool. Call it after Attach, and before the engine has a view.
+func (s *Store) ExpectPeers() {
+	s.hasPeers = true
+	s.engine.AwaitVolumes(s.enforcers)
+}
+
 // attachRecords loads the file of the records, and takes over which counts it has imported.
 func (s *Store) attachRecords(now limit.Instant) {
 	s.records.attach(now, s.keys)
@@ -142,25 +154,24 @@ func (s *Store) hasUsage(now limit.Instant) bool {
 	for range s.engine.Records().All(now) {
 		return true
 	}
-	for _, c := range s.All() {
-		if c.Ends > now {
-			return true
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, old := range s.old {
+		for _, c := range old.byKey {
+			if c.ends > now {
+				return true
+			}
 		}
 	}
-	return false
+	return s.table.ends > now
 }
 
 // follows reports whether the files are those for the engine's keys. Otherwise the next Write changes them.
 func (s *Store) follows() bool {
 	_, clears := s.engine.Keys()
-	return clears == s.generation()
-}
-
-// generation changes whenever the Store begins to use the files of another hash seed.
-func (s *Store) generation() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.clears
+	return clears == s.clears
 }
 
 // follow changes to the files for the engine's keys.
@@ -172,40 +183,18 @@ func (s *Store) follow(now limit.Instant) {
 		s.records.leave(s.keys, requested)
 		s.keys, s.followed, s.counts.loaded, s.records.loaded = seed.Value, seed, false, false
 		s.mu.Lock()
-		s.clearTable()
-		s.holds = newHolds()
+		parts := s.table.room
+		s.table, s.holds, s.old, s.seed, s.loads = newTable(s.table.max), newHolds(), nil, gossip.Seed{}, s.loads+1
+		s.table.useRoom(parts)
 		s.mu.Unlock()
-		s.attachCounts(now)
+		s.counts.attach(now, s.keys)
 		s.mu.Lock()
-		s.seed, s.clears = s.counts.seed, clears
+		s.clears = clears
 		s.mu.Unlock()
 		if s.database == nil {
 			s.attachRecords(now)
 		}
 	}
-}
-
-// clearTable drops all counts. The caller holds mu.
-func (s *Store) clearTable() {
-	parts := s.table.room
-	s.table = newTable(s.table.max)
-	s.table.useRoom(parts)
-}
-
-// attachCounts loads the countsFile of another hash seed into an empty Store.
-func (s *Store) attachCounts(now limit.Instant) {
-	d := s.database
-	if d == nil {
-		s.counts.attach(now, s.keys)
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.origin.imported = map[uint64]limit.Instant{}
-		return
-	}
-	d.mayResume = true
-	s.counts.attach(now, s.keys)
-	d.mayResume = false
-	s.useVolumeOrigin()
 }
 
 // Seed returns the hash seed of the stored counts, or the zero one.
@@ -215,14 +204,15 @@ func (s *Store) Seed() gossip.Seed {
 	return s.seed
 }
 
-// setSeed notes that the pool has the counts under a seed. It returns false if the Store is for other keys by now.
-func (s *Store) setSeed(seed gossip.Seed, generation uint64) bool {
+// setSeed notes that the pool has the counts under a seed. It returns false if the Store has read other files by now.
+func (s *Store) setSeed(seed gossip.Seed, clears, loads uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if generation == s.clears {
-		s.seed = seed
+	current := clears == s.clears && loads == s.loads
+	if current {
+		s.seed, s.merged = seed, loads
 	}
-	return generation == s.clears
+	return current
 }
 
 // Latest returns the time of the last change.
@@ -232,16 +222,10 @@ func (s *Store) Latest() limit.Instant {
 	return max(s.table.latest, s.origin.writtenAt)
 }
 
-// keyedCount is a count and the key of its counter.
-type keyedCount struct {
-	key limit.Key
-	Count
-}
-
-// All returns all counts in the order of their keys, without the records. It copies one part at a time, so the
+// All returns all levels in the order of their keys. It copies one part at a time, so the
 // store stays usable however long the caller takes. Changes in the meantime may be missing.
-func (s *Store) All() iter.Seq2[limit.Key, Count] {
-	return func(yield func(limit.Key, Count) bool) {
+func (s *Store) All() iter.Seq2[limit.Key, record.Level] {
+	return func(yield func(limit.Key, record.Level) bool) {
 		for part := range partCount {
 			counts := s.copyPart(part)
 			for _, k := range slices.SortedFunc(maps.Keys(counts), record.CompareKeys) {
@@ -253,19 +237,10 @@ func (s *Store) All() iter.Seq2[limit.Key, Count] {
 	}
 }
 
-func (s *Store) copyPart(part int) map[limit.Key]Count {
+func (s *Store) copyPart(part int) map[limit.Key]record.Level {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.table.parts[part])
-}
-
-// Consume implements usage.Consumer.
-func (s *Store) Consume(now limit.Instant, changes []usage.Change) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for i := range changes {
-		s.table.add(now, &changes[i])
-	}
 }
 
 // Write writes all changes to the files. It waits for the disk, so the caller must not hold up decisions.
@@ -273,7 +248,12 @@ func (s *Store) Write(now limit.Instant) {
 	s.write(now)
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
-	s.visit(now)
+	if d := s.database; d != nil && !s.closed && s.counts.file != nil && s.counts.problem == "" && s.counts.missing == 0 {
+		if err := d.visit(now); err != nil {
+			s.counts.failWrite(now, err)
+		}
+		s.updateReport()
+	}
 }
 
 // write is Write without a visit. It returns the seed that countsFile has afterwards.
@@ -309,7 +289,7 @@ func (s *Store) Report() *report.Storage {
 	defer s.mu.Unlock()
 	r := s.report
 	for id, counts := range s.table.perLimit {
-		if s.engine == nil || s.engine.RecordRule(id, 0) == nil && s.origin.imported[id] == 0 { // else the records have them
+		if s.engine == nil || s.engine.RecordRule(id, 0) == nil { // else the records have them
 			r.Counters += counts
 		}
 	}

@@ -12,8 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
-	"github.com/sluice-dev/sluice/enforcer/internal/usage"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/pgtest"
 )
@@ -26,6 +25,7 @@ func openOn(t testing.TB, d disk) *Store {
 	s := openDisk(d, 1_000_000)
 	t.Cleanup(func() { _ = s.Close() })
 	attach(s, engine.Options{Node: "a", MaxKeys: 100, Seed: seed.Value, Born: seed.Born}, 1)
+	s.merged = s.loads
 	return s
 }
 
@@ -45,18 +45,23 @@ func key(i int) limit.Key {
 	return limit.Key{Hi: uint64(i+1) * 0x9e3779b97f4a7c15, Lo: uint64(i)}
 }
 
+// agree gives a Store the seed, as a merge does.
+func agree(s *Store) { s.setSeed(seed, 0, s.loads) }
+
 // use adds one token to each of some counters.
 func use(s *Store, now limit.Instant, p *decide.Params, keys ...int) {
+	rule := record.NewRule(7, 1, *p, false)
 	for _, k := range keys {
-		s.Consume(now, []usage.Change{{Counter: estimate.ID{Key: key(k), Limit: 7, Variant: 1}, Params: p, Price: 1, Used: 1}})
+		state := p.Debit(s.table.parts[partOf(key(k))][key(k)].State, now, 1)
+		s.apply(now, []record.LevelChange{{Key: key(k), Level: record.Level{Rule: rule, State: state, At: now}}}, false, false)
 	}
 }
 
-func all(s *Store) map[limit.Key]Count {
-	got := map[limit.Key]Count{}
-	for k, c := range s.All() {
-		c.changed = false
-		got[k] = c
+// all returns the levels in their binary form.
+func all(s *Store) map[limit.Key]string {
+	got := map[limit.Key]string{}
+	for k, l := range s.All() {
+		got[k] = string(record.AppendLevel(nil, k, &l))
 	}
 	return got
 }
@@ -86,7 +91,7 @@ func TestCountsSurviveACrash(t *testing.T) {
 
 func survive(t *testing.T, fatalf func(string, ...any), d disk, steps []crashStep) {
 	p, s := must(decide.CalendarWindow(1000, decide.Year)), openOn(t, d)
-	s.setSeed(seed, 0)
+	agree(s)
 	for i, step := range steps {
 		now := start.Add(limit.Span(i) * limit.Second)
 		use(s, now, p, step.keys...)
@@ -146,7 +151,7 @@ func TestADamagedFile(t *testing.T) {
 	p := must(decide.CalendarWindow(1000, decide.Year))
 	dir := t.TempDir()
 	s := open(t, dir)
-	s.setSeed(seed, 0)
+	agree(s)
 	for i := range 5000 {
 		use(s, start, p, i)
 		if i%500 == 0 {
@@ -182,7 +187,7 @@ func TestADamagedFile(t *testing.T) {
 				rt.Fatalf("a damaged count: %+v, want %+v", c, want[k])
 			}
 		}
-		s.setSeed(seed, 0)
+		agree(s)
 		use(s, start, p, 6000)
 		s.Write(start)
 		s.Write(start.Add(lossTime))
@@ -213,6 +218,8 @@ func TestADiskThatCannotBeWritten(t *testing.T) {
 	if err := os.Remove(dir); err != nil {
 		t.Fatal(err)
 	}
+	s.Write(start.Add(retryDelay)) // reads the file
+	agree(s)
 	s.Write(start.Add(retryDelay))
 	if r := s.Report(); r.Problem != "" {
 		t.Errorf("the problem stays: %s", r.Problem)
@@ -260,7 +267,7 @@ func (readOnlyDisk) rename(_, _ string) error { return os.ErrPermission }
 func TestADiskThatCanOnlyBeRead(t *testing.T) {
 	p, dir := must(decide.CalendarWindow(1000, decide.Year)), t.TempDir()
 	s := open(t, dir)
-	s.setSeed(seed, 0)
+	agree(s)
 	use(s, start, p, 1, 2)
 	s.Write(start)
 	want := all(s)

@@ -5,8 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/room"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
-	"github.com/sluice-dev/sluice/enforcer/internal/usage"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 )
 
 func TestAFullTableStoresTheCountsOfOtherNamespaces(t *testing.T) {
@@ -17,7 +16,7 @@ func TestAFullTableStoresTheCountsOfOtherNamespaces(t *testing.T) {
 	add := func(id uint64, n int) {
 		for range n {
 			next++
-			counts.add(start, &usage.Change{Counter: estimate.ID{Key: key(next), Limit: id}, Params: &p, Price: 1, Used: 1})
+			counts.apply(start, &record.LevelChange{Key: key(next), Level: record.Level{Rule: record.NewRule(id, 0, p, false), At: start, Unshared: 1}})
 		}
 	}
 	plan.SetLimits(map[uint64]string{flood: "a", other: "b"})

@@ -2,7 +2,6 @@ package inspector
 
 import (
 	"encoding/json"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -11,9 +10,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/counts"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
-	"github.com/sluice-dev/sluice/enforcer/internal/usage"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -33,7 +30,7 @@ func TestStoredCountsNameTheirLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	i.Engine.SetPolicy(now, snapshot)
-	store := counts.OpenMemory(&counts.MemoryDisk{}, 100, slog.New(slog.DiscardHandler))
+	var rows []record.LevelChange
 	year, err := decide.CalendarWindow(100, decide.Year)
 	if err != nil {
 		t.Fatal(err)
@@ -41,7 +38,8 @@ func TestStoredCountsNameTheirLimits(t *testing.T) {
 	known := policy.LimitID(&policy.Policy{Namespace: "shop", Name: "web"}, &policy.Limit{Name: "l"})
 	const sentLimit, sentVariant = 100, 1<<15 | uint16(decide.Year)<<1 // 100 per Year, see package engine
 	add := func(at limit.Instant, key, id uint64, variant uint16) {
-		store.Consume(at, []usage.Change{{Counter: estimate.ID{Key: limit.Key{Hi: key << 56, Lo: key}, Limit: id, Variant: variant}, Params: &year, Price: 7, Used: 7}})
+		level := record.Level{Rule: record.NewRule(id, variant, year, false), State: year.Debit(decide.State{}, at, 5), Unshared: 2, At: at}
+		rows = append(rows, record.LevelChange{Key: limit.Key{Hi: key << 56, Lo: key}, Level: level})
 	}
 	add(now, 1, known, 0)
 	add(now, 2, known, 3)
@@ -49,8 +47,13 @@ func TestStoredCountsNameTheirLimits(t *testing.T) {
 	add(now, 4, 0xabc, 0)
 	add(now.Add(-400*limit.Day), 5, known, 0) // has ended
 
+	levels := func(yield func(limit.Key, record.Level) bool) {
+		for _, row := range rows {
+			yield(row.Key, row.Level)
+		}
+	}
 	var got []string
-	for s := range i.Stored(store) {
+	for s := range i.Stored(levels) {
 		if s.Changed != now.Time() || s.Ends != year.WindowEnd(now).Time() {
 			t.Errorf("counter %s changed at %v and ends at %v", s.Counter, s.Changed, s.Ends)
 		}

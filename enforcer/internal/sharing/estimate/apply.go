@@ -86,6 +86,9 @@ func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now 
 	rec.clockAgrees = sameIncarnation && rec.clockAgrees || rep.Window.isRecent(p, now)
 	refunds := rep.Used < rec.Used
 	l.applyUsage(rec, rep, continues)
+	if rep.Raise {
+		l.lowerTo(rep)
+	}
 	if refunds {
 		l.shareRefund(rec)
 	}
@@ -164,8 +167,8 @@ func (l *Ledger) register(rep *Report, rate, demand float64) {
 	if l.former.handedOver {
 		l.uncharged += l.unreported.chargeable(float64(rep.Unreported))
 		l.chargeEarlier(usedAt)
-	} else if state, level := rep.Window.apply(l.params, l.state, rep.Level, l.now); level < l.level() {
-		l.setState(state, level)
+	} else {
+		l.lowerTo(rep)
 	}
 	l.former.unknown += float64(rep.Unreported)
 	l.noteUsage(float64(rep.Unreported), usedAt)
@@ -175,6 +178,13 @@ func (l *Ledger) register(rep *Report, rate, demand float64) {
 		l.unreported.learn(l.rule, rep.OthersRate+rep.Rate, rep.OthersDemand+rep.Demand, rep.Level)
 	default:
 		l.subtractRegistered(rate, demand)
+	}
+}
+
+// lowerTo takes the level of a report if that is lower.
+func (l *Ledger) lowerTo(rep *Report) {
+	if state, level := rep.Window.apply(l.params, l.state, rep.Level, l.now); level < l.level() {
+		l.setState(state, level)
 	}
 }
 

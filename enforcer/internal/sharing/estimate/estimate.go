@@ -60,6 +60,7 @@ type Estimate struct {
 
 	// After the counter moved to another owner, until that owner has answered.
 	registering      bool
+	raising          bool  // it registers because of Counter.Raise
 	unreportedAtMove int64 // tokens that the old owner had not charged
 	usedAtMove       int64 // value of used when the counter moved
 
@@ -318,6 +319,7 @@ func (e *Estimate) Receive(p *decide.Params, r *Rule, s decide.State, now limit.
 	e.decayUnreported(r, now)
 	e.Backup = e.Backup || u.Backup
 	e.registering = e.registering && !u.KnowsNode
+	e.raising = e.raising && e.registering
 	e.predictOthers(r, u, now)
 	e.updatedAt, e.ownerAnswered = now, true
 	if u.Precise {

@@ -43,6 +43,9 @@ type Report struct {
 	// repeated report, or one near the limit, has all tokens that the node has admitted in the window.
 	Window Window
 
+	// Raise is a Register whose Level counts even after a hand-over, if it is lower. See Counter.Raise.
+	Raise bool
+
 	// Copies of Generation, Used and Unreported for users of package share. Enforcers ignore them.
 	Era           uint16
 	Taken, Untold int64
@@ -75,7 +78,7 @@ func (c *Counter) Report(now limit.Instant) Report {
 	if v.registering {
 		rep.Unreported = max(0, v.unreportedAtMove+v.used-v.usedAtMove)
 		rep.Register, rep.OthersRate, rep.OthersDemand = true, Round(v.othersRate), Round(v.othersDemand)
-		rep.Window = windowOf(c.Params, *c.State, now)
+		rep.Window, rep.Raise = windowOf(c.Params, *c.State, now), v.raising
 	}
 	v.markReported(&rep)
 	return rep.withShareFields()
@@ -92,7 +95,7 @@ func (c *Counter) Register(now limit.Instant) Report {
 // keeps the lowest level. So any number of nodes may raise the same counter.
 func (c *Counter) Raise(now limit.Instant, s decide.State) {
 	if c.Settle(now); c.Params.Level(s, now) < c.Params.Level(*c.State, now) {
-		*c.State = s
+		*c.State, c.Estimate.raising = s, true
 		c.Estimate.register(now)
 		c.Estimate.ReportAgain()
 	}

@@ -111,6 +111,15 @@ func (r *Rule) setAllowance() {
 	}
 }
 
+// IsStored reports whether the counters of a limit go to storage. A restart takes seconds, so one that refills within a
+// minute need not.
+func IsStored(p *decide.Params) bool {
+	if p.Algorithm() != decide.Bucket {
+		return p.Per() >= limit.Minute
+	}
+	return float64(p.Per())*float64(p.Burst()) >= float64(limit.Minute)*float64(p.Requests())
+}
+
 // Leaving returns the Rule of a node that is about to stop. It reports every token, because it
 // cannot report them later.
 func (r Rule) Leaving() Rule {

@@ -12,7 +12,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/membership"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
-	"github.com/sluice-dev/sluice/enforcer/internal/usage"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -31,7 +30,7 @@ type node struct {
 	process *process // nil while Down
 	member  *member  // the same
 
-	recovery *counts.Recovery // nil without storage
+	store *counts.Store // nil without storage
 }
 
 func (n *node) name() limit.NodeID {
@@ -45,7 +44,7 @@ const poll = limit.Span(lifecycle.PollInterval)
 
 func (n *node) start(role robustness.Role) {
 	c := n.cluster
-	n.role, n.state, n.recovery = role, robustness.Starting, nil
+	n.role, n.state, n.store = role, robustness.Starting, nil
 	n.starts++
 	o := engine.Options{Node: n.name(), MaxKeys: maxKeys, Born: n.machine.Now(), Guest: role == robustness.Guest}
 	binary.BigEndian.PutUint64(o.Seed[:], c.random.Uint64())
@@ -58,10 +57,11 @@ func (n *node) start(role robustness.Role) {
 	p := newProcess(n, o)
 	n.process = p
 	if store != nil {
+		n.store = store
 		store.Attach(p.now(), p.engine)
-		n.recovery = counts.NewRecovery(counts.RecoveryOptions{Store: store, Engine: p.engine, Feed: usage.NewFeed(p.engine, store), HasPeers: true})
+		store.ExpectPeers()
 		n.machine.Every(poll, poll, func() bool {
-			if n.recovery.Step(p.now()) {
+			if n.store.Step(p.now()) {
 				store.Write(p.now())
 			}
 			return true
@@ -73,7 +73,7 @@ func (n *node) start(role robustness.Role) {
 	began := p.now()
 	n.machine.Every(poll, poll, func() bool {
 		waited := p.now().Sub(began) >= limit.Span(lifecycle.JoinTime)
-		if n.state == robustness.Starting && (p.engine.Joined() || waited) && (n.recovery == nil || n.recovery.Start(p.now())) {
+		if n.state == robustness.Starting && (p.engine.Joined() || waited) && (n.store == nil || n.store.Start(p.now())) {
 			n.setState(robustness.Ready)
 		}
 		return n.state == robustness.Starting
@@ -103,8 +103,8 @@ func (n *node) stop() {
 		}
 		n.member.leave()
 		n.machine.After(farewell, func() {
-			if n.recovery != nil {
-				_ = n.recovery.Stop(p.now()) // a MemoryDisk has no errors
+			if n.store != nil {
+				_ = n.store.Stop(p.now()) // a MemoryDisk has no errors
 			}
 			n.exit()
 		})

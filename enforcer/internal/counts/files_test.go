@@ -252,13 +252,13 @@ func TestEndedRecordsLeaveAQuietFile(t *testing.T) {
 	n.spend(10)
 	p.run(13 * limit.Minute)
 	file := disk.files[recordsFile].buckets
-	for part, value := range file[partsBucket] {
+	for part, value := range file[plainLog.parts] {
 		if len(value) > headerSize {
 			t.Errorf("part %x still has a record", part)
 		}
 	}
-	if len(file[logBucket]) > 0 {
-		t.Errorf("the log has %d entries", len(file[logBucket]))
+	if len(file[plainLog.log]) > 0 {
+		t.Errorf("the log has %d entries", len(file[plainLog.log]))
 	}
 	writes = 0
 	if p.run(limit.Minute); writes > 0 {
@@ -266,7 +266,7 @@ func TestEndedRecordsLeaveAQuietFile(t *testing.T) {
 	}
 }
 
-func TestAReadOnlyVolumeIsChargedOnce(t *testing.T) {
+func TestAReadOnlyVolumeCountsOnce(t *testing.T) {
 	p, disk := newPool(t, minutely), &MemoryDisk{}
 	other := &MemoryDisk{}
 	a, b := p.launch("a", disk, 0), p.boot("b", other)
@@ -286,7 +286,7 @@ func TestHoldsThatThePoolHasKeptLeaveTheFile(t *testing.T) {
 	eachDisk(t, minutely, func(t *testing.T, p *testPool) {
 		disk := p.newDisk()
 		a, _ := p.launch("a", disk, 0), p.boot("b", &MemoryDisk{})
-		a.Store.AddHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(hold.ID{Hi: 1}, []byte("hold")) })
+		a.addHolds(p.now, func(_ limit.Instant, add func(hold.ID, []byte)) { add(hold.ID{Hi: 1}, []byte("hold")) })
 		p.run(limit.Second)
 		p.crash(a)
 		if p.storedHolds(disk) != 1 {

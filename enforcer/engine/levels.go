@@ -1,0 +1,146 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// This file passes the levels of counters without records to the storage, and merges stored ones. It needs Options.KeepLevels.
+
+// levelRevision is the first revision of the protocols whose enforcers store levels.
+const levelRevision = 8
+
+// BesideOwnCounts reports whether the pool has an enforcer that stores only the usage of its own clients. After a restart,
+// it adds that to the counters. A level would contain the same tokens, so use TakeCharges in place of TakeLevels.
+func (e *Engine) BesideOwnCounts() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	older := func(m pool.Member) bool { return m.Reachable && !m.Guest && m.Revision < levelRevision }
+	return e.upgrade.mixed || slices.ContainsFunc(e.protocols.view.Peers, older)
+}
+
+// levelList collects changes.
+type levelList struct {
+	now     limit.Instant
+	rules   map[levelRule]*record.Rule
+	changes []record.LevelChange
+}
+
+type levelRule struct {
+	params *decide.Params
+	meter  meterID
+}
+
+func (l *levelList) add(id estimate.ID, p *decide.Params, exact bool, c record.LevelChange) {
+	k := levelRule{p, meterID{id.Limit, id.Variant}}
+	if l.rules[k] == nil {
+		l.rules[k] = record.NewRule(id.Limit, id.Variant, *p, exact)
+	}
+	c.Key, c.Rule, c.At = id.Key, l.rules[k], l.now
+	l.changes = append(l.changes, c)
+}
+
+// TakeLevels returns the levels that have changed since its last call, or all.
+func (e *Engine) TakeLevels(now limit.Instant, all bool) []record.LevelChange {
+	l := levelList{now: now, rules: map[levelRule]*record.Rule{}}
+	e.store.TakeSamples(now, all, func(s account.Sample) {
+		c := record.LevelChange{Level: record.Level{State: s.State, Unshared: float64(s.Unreported), Local: s.Local}}
+		if s.Known {
+			c.Source = record.Known
+		}
+		l.add(s.ID, s.Params, false, c)
+	})
+	source := record.AtOwner
+	if e.Minority() { // a copy may come from an owner that lacks the stored level
+		source = record.Estimated
+	}
+	e.lease.TakeLevels(now, all, func(id estimate.ID, p *decide.Params, s decide.State) {
+		l.add(id, p, true, record.LevelChange{Level: record.Level{State: s}, Source: source})
+	})
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.gossip.TakeLevels(now, all, func(id estimate.ID, p *decide.Params, s decide.State) {
+		l.add(id, p, false, record.LevelChange{Level: record.Level{State: s}, Source: record.AtOwner})
+	})
+	return l.changes
+}
+
+// TakeCharges returns what clients have used at this node since the last call of either TakeLevels or TakeCharges.
+func (e *Engine) TakeCharges(now limit.Instant) []record.LevelChange {
+	l, rules := levelList{now: now, rules: map[levelRule]*record.Rule{}}, e.rules.Load()
+	e.store.TakeOwn(func(o *account.Own) {
+		ref, _ := e.store.Ref(o.Limit, o.Variant)
+		m, c := rules.byRef[ref], record.LevelChange{Level: record.Level{Unshared: float64(o.Tokens)}, Source: record.Charged, Used: o.Used}
+		if local := m != nil && m.Sharing == policy.Local; local || o.Filled {
+			c = record.LevelChange{Level: record.Level{State: o.Params.Debit(decide.State{}, now, o.Used), Local: local}, Source: record.Known}
+		}
+		l.add(estimate.ID{Key: o.Key, Limit: o.Limit, Variant: o.Variant}, o.Params, m != nil && m.Sharing == policy.Exact, c)
+	})
+	return l.changes
+}
+
+// StoredRule returns the present rule for a counter that was stored under an earlier policy, or nil if its limit is gone.
+func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule *record.Rule, local bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	current, ref, ok := e.storedMeterLocked(now, estimate.ID{Limit: id, Variant: variant})
+	m := e.rules.Load().byRef[ref]
+	if !ok || m != nil && m.InFlight {
+		return nil, false
+	}
+	params, _ := e.store.Rule(ref)
+	return record.NewRule(current.Limit, current.Variant, *params, m != nil && m.Sharing == policy.Exact), e.store.Local(ref)
+}
+
+// MergeLevel gives a counter without a record a stored level, if that is lower. It is safe to repeat, at any node. While
+// the node is in a minority, the owner of an Exact counter does not get it.
+func (e *Engine) MergeLevel(now limit.Instant, key limit.Key, l *record.Level) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	id, ref, ok := e.storedMeterLocked(now, estimate.ID{Key: key, Limit: l.Rule.Limit, Variant: l.Rule.Variant})
+	if !ok || l.Rule.Params.IdleAt(l.State) <= now {
+		return
+	}
+	params, _ := e.store.Rule(ref)
+	state := decide.Rescale(l.State, now, &l.Rule.Params, params)
+	if m := e.rules.Load().byRef[ref]; m != nil && m.Sharing == policy.Exact {
+		e.lease.Raise(now, id, &m.Params, state)
+	} else {
+		e.store.Raise(now, key, ref, state)
+	}
+}
+
+// OwnsLevel reports whether this node is the owner of a counter without a record.
+func (e *Engine) OwnsLevel(key limit.Key, rule *record.Rule) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	v := e.protocols.view
+	owner, _ := v.Ring().Owner(key)
+	if rule.Exact {
+		owner, _ = v.Table().Owner(key)
+	}
+	return owner == pool.Self || len(v.Peers) == 0
+}
+
+// AwaitVolumes tells a node without a view how many enforcers its pool had, see gossip.Node.AwaitVolumes.
+func (e *Engine) AwaitVolumes(enforcers int) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.gossip.AwaitVolumes(enforcers)
+}
+
+// VolumeLoaded ends the part of that wait which is for this node's own volume.
+func (e *Engine) VolumeLoaded(now limit.Instant) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.gossip.VolumeLoaded(now)
+	e.updateViewLocked(now)
+	e.requestTick()
+}

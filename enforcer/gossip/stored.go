@@ -1,0 +1,29 @@
+package gossip
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// noteLevel lists a ledger for TakeLevels.
+func (n *Node) noteLevel(l *ledger, p *decide.Params) {
+	if n.keepsLevels && !l.unsaved && estimate.IsStored(p) {
+		l.unsaved, n.ledgers.unsaved = true, append(n.ledgers.unsaved, l)
+	}
+}
+
+// TakeLevels calls f for the stored counters that this node owns: for all, or for those with a report since its last call.
+// It needs Options.KeepLevels.
+func (n *Node) TakeLevels(now limit.Instant, all bool, f func(estimate.ID, *decide.Params, decide.State)) {
+	ls, listed := &n.ledgers, n.ledgers.unsaved
+	if ls.unsaved = nil; all {
+		listed = ls.list
+	}
+	for _, l := range listed {
+		l.unsaved = false
+		if p, r, ok := n.counters.Rule(now, l.Limit, l.Variant); ok && ls.byKey[l.Key] == l && estimate.IsStored(p) {
+			f(l.ID, p, l.State(p, r, now))
+		}
+	}
+}

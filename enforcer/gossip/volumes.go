@@ -1,0 +1,80 @@
+package gossip
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// After a restart of the whole pool, its enforcers may return one by one. The counts and holds on the missing volumes
+// have no owner yet. So the view for the other protocols says Minority until all are back.
+
+const (
+	// levelRevision is the first Revision whose nodes read flagAwaits and entryRaise. All members need it, because any may relay a frame.
+	levelRevision = 8
+
+	// volumeWait is how long a node waits for missing volumes. Larger: a lost pod leaves exact limits to onUnreachable
+	// for longer. Smaller: slow pods return to a pool that has granted their tokens and slots again.
+	volumeWait = 30 * limit.Second
+)
+
+// volumes is this node's wait for the volumes of its pool.
+type volumes struct {
+	until     limit.Instant // 0 before the first view
+	enforcers int           // that the pool had before its restart; 0: this node does not miss any
+	loading   bool          // the pool lacks this node's own volume
+	missing   bool          // it waits, by its own knowledge or by that of a peer
+}
+
+// awaits reports whether this node tells its peers to wait.
+func (v *volumes) awaits() bool { return v.enforcers > 0 || v.loading }
+
+// AwaitVolumes tells a node without a view how many enforcers with volumes its pool had. Call VolumeLoaded afterwards.
+func (n *Node) AwaitVolumes(enforcers int) {
+	if enforcers > 1 {
+		n.volumes, n.poolView = volumes{enforcers: enforcers, loading: true, missing: true}, nil
+	}
+}
+
+// VolumeLoaded says that the protocols have the content of this node's volume.
+func (n *Node) VolumeLoaded(now limit.Instant) {
+	n.checkVolumes(now, func(v *volumes) { v.loading = false })
+}
+
+// noteAwaits applies the flag of a hello frame with this node's seed. A peer stops waiting only once, so a late frame changes nothing.
+func (n *Node) noteAwaits(now limit.Instant, p *peer, f *frame) {
+	stopped := p.awaits && !f.awaits
+	p.awaitsNone = p.awaitsNone || !f.awaits
+	p.awaits = !p.awaitsNone
+	n.checkVolumes(now, func(v *volumes) {
+		if stopped { // it has seen all enforcers, or has given up
+			v.enforcers = 0
+		}
+	})
+}
+
+// checkVolumes changes the wait, and updates the view and the peers. Change may be nil.
+func (n *Node) checkVolumes(now limit.Instant, change func(*volumes)) {
+	v, before := &n.volumes, n.volumes
+	if change != nil {
+		change(v)
+	}
+	if v.until == 0 && n.join.viewKnown {
+		v.until = now.Add(volumeWait)
+	}
+	if n.otherOwners+1 >= v.enforcers {
+		v.enforcers = 0
+	}
+	peerAwaits := func(p *peer) bool { return p != nil && p.awaits && p.State != Unreachable }
+	if v.until != 0 && now >= v.until {
+		*v = volumes{until: v.until}
+	} else {
+		v.missing = v.awaits() || slices.ContainsFunc(n.peers, peerAwaits)
+	}
+	if v.awaits() != before.awaits() {
+		n.greetAll(now)
+	}
+	if v.missing != before.missing {
+		n.poolView = nil
+	}
+}

@@ -1,0 +1,245 @@
+package counts
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file moves rows between the Store and its engine. It has no clock and no goroutine: a driver calls Start until it
+// returns true, Step every few milliseconds from the beginning, and Stop at the end.
+
+const (
+	// writeInterval is the time between two writes. It leaves the disk 100 ms to have a change within half a
+	// second. Larger: a crash loses more counts. Smaller: more writes.
+	writeInterval = 400 * limit.Millisecond
+
+	// drainInterval is how often the Store takes the engine's changes. Each time, shared counters report to their owners.
+	// Larger: a crash loses more. Smaller: more messages.
+	drainInterval = writeInterval / 4
+
+	// After a restart, the enforcers of a pool find each other within moments. Stored rows wait until the pool has not
+	// changed for stableTime, but at most for maxWait. Larger: enforcers become ready later. Smaller: unshared tokens that
+	// are in transit during a change may count twice.
+	stableTime, maxWait = 500 * limit.Millisecond, 3 * limit.Second
+
+	// settleTime is how long the pool must be unchanged before all its enforcers have added their unshared tokens.
+	settleTime = 3 * limit.Second
+
+	// shrinkTime is how long the pool must have been smaller before the file says so. Larger: a restart just after a
+	// scale-down waits for volumes in vain. Smaller: enforcers that stop one by one do not wait for each other.
+	shrinkTime = 10 * limit.Second
+)
+
+// progress is what the engine has of the stored rows.
+type progress struct {
+	started bool
+	seed    gossip.Seed // of the engine at the last merge
+	loads   uint64      // of the Store at that time
+	imports uint64      // Engine.Recording's changes at the last import; 0: there was none
+
+	waitingSince limit.Instant // for a stable pool; 0: not waiting
+	inMinority   bool          // the merge has reached no owner
+	refunds      []keyedLevel  // rows with a refund that has to follow the tokens of other enforcers
+
+	drainedAt, writtenAt, fullAt limit.Instant // fullAt is when the pool last had Store.enforcers
+	tenure                       tenure
+}
+
+// Start merges the stored rows, unless it must wait for a stable pool. Call it once the engine has its policies and has
+// joined its pool. The enforcer may answer calls when Start has returned true.
+func (s *Store) Start(now limit.Instant) (done bool) {
+	s.stepMu.Lock()
+	defer s.stepMu.Unlock()
+	if !s.progress.started {
+		if !s.follows() {
+			s.write(now)
+		}
+		s.progress.started = s.merge(now)
+	}
+	return s.progress.started
+}
+
+// Step does whatever is due. If it returns true, call Write. A driver may do that in the background, so that a slow
+// disk does not delay the next Step.
+func (s *Store) Step(now limit.Instant) (write bool) {
+	s.stepMu.Lock()
+	defer s.stepMu.Unlock()
+	p := &s.progress
+	if !s.follows() {
+		return true // the engine's changes belong in the next files
+	}
+	if p.started && s.merge(now) {
+		if p.inMinority && !s.engine.Minority() {
+			p.inMinority = false
+			s.eachLevel(now, func(k limit.Key, l *record.Level) { s.engine.MergeLevel(now, k, l) })
+		}
+		s.importRows(now, true)
+		if now.Sub(p.drainedAt) >= drainInterval {
+			s.drain(now)
+			s.countEnforcers(now)
+			s.establish(now)
+		}
+	}
+	if write = now.Sub(p.writtenAt) >= writeInterval; write {
+		p.writtenAt = now
+	}
+	return write
+}
+
+// Stop writes the last changes, and closes the Store.
+func (s *Store) Stop(now limit.Instant) error {
+	s.stepMu.Lock()
+	defer s.stepMu.Unlock()
+	if s.progress.started && s.follows() {
+		s.drain(now)
+	}
+	s.write(now)
+	return s.Close()
+}
+
+// merge gives the engine the stored rows if it has another seed than at the last time, or if the Store has read more.
+// A pool that has the stored seed has kept its counters, and needs only those of Local limits. It returns false
+// while it waits.
+func (s *Store) merge(now limit.Instant) (done bool) {
+	p := &s.progress
+	seed, clears := s.engine.Keys()
+	s.mu.Lock()
+	loads, lost, follows := s.loads, seed != s.seed, clears == s.clears
+	s.mu.Unlock()
+	if p.started && p.seed == seed && p.loads == loads || !follows {
+		return follows
+	}
+	if p.waitingSince == 0 || p.loads != loads { // first, so that the owners get the records while the pool settles
+		if p.loads != loads {
+			s.convertCounts(now, lost)
+		}
+		p.seed, p.loads, p.imports, p.waitingSince = gossip.Seed{}, loads, 0, now
+		s.importRows(now, !lost)
+	}
+	stable := !s.hasPeers || now.Sub(s.engine.PoolSince()) >= stableTime || now.Sub(p.waitingSince) >= maxWait
+	if lost && !stable || !s.setSeed(seed, clears, loads) {
+		return false
+	}
+	// Write first, so that a crash does not add the unshared tokens twice. A file that cannot be written does not tell
+	// whether a running pool has them.
+	adds := s.database != nil || s.write(now) == seed || p.started || !s.engine.FoundRunningPool()
+	s.mergeRows(now, lost, adds)
+	p.seed, p.waitingSince, p.inMinority, p.tenure.since = seed, 0, lost && s.engine.Minority(), 0
+	s.drain(now)
+	s.engine.VolumeLoaded(now)
+	s.log.Info("read the stored counts", "counters", s.Report().Counters, "kept_by_the_pool", !lost)
+	return true
+}
+
+// mergeRows merges the levels and holds, or if the pool has not lost them, only the levels of Local limits.
+func (s *Store) mergeRows(now limit.Instant, lost, addsUnshared bool) {
+	s.progress.refunds = nil
+	ms := s.meters(now)
+	s.eachLevel(now, func(k limit.Key, l *record.Level) {
+		if lost || ms.of(l.Rule.Limit, l.Rule.Variant).local {
+			s.engine.MergeLevel(now, k, l)
+		}
+		if lost && addsUnshared && l.Unshared < 0 {
+			s.progress.refunds = append(s.progress.refunds, keyedLevel{k, *l})
+		} else if lost && addsUnshared {
+			s.addUnshared(now, k, l)
+		}
+	})
+	s.mergeHolds(now, lost)
+}
+
+func (s *Store) addUnshared(now limit.Instant, k limit.Key, l *record.Level) {
+	if tokens := l.UnsharedAt(now); tokens != 0 {
+		id := estimate.ID{Key: k, Limit: l.Rule.Limit, Variant: l.Rule.Variant}
+		s.engine.ChargeAgain(now, id, func(*decide.Params) limit.Amount { return tokens }, false)
+	}
+}
+
+// eachLevel calls f for the rows that have not ended.
+func (s *Store) eachLevel(now limit.Instant, f func(limit.Key, *record.Level)) {
+	for k, l := range s.All() {
+		if l.Ends() > now {
+			f(k, &l)
+		}
+	}
+}
+
+// importRows moves the rows of the limits that have got records since its last call.
+func (s *Store) importRows(now limit.Instant, poolHasThem bool) {
+	if recording, changes := s.engine.Recording(); recording && changes != s.progress.imports {
+		s.drain(now)
+		s.progress.imports = changes
+		s.importCounts(now, poolHasThem)
+		s.importLevels(now, poolHasThem)
+	}
+}
+
+// drain copies the engine's changes to the Store. Beside an earlier release, these are the charges at this enforcer. When
+// the pool has settled without one, levels replace them all.
+func (s *Store) drain(now limit.Instant) {
+	p, e := &s.progress, s.engine
+	if e.Seed() != p.seed {
+		return
+	}
+	p.drainedAt = now
+	settled := !e.Minority() && now.Sub(e.PoolSince()) >= settleTime
+	if settled {
+		for i := range p.refunds {
+			s.addUnshared(now, p.refunds[i].key, &p.refunds[i].Level)
+		}
+		p.refunds = nil
+	}
+	var changes []record.LevelChange
+	older := e.BesideOwnCounts()
+	replaces := !older && settled && s.hasOwnCounts()
+	if older || !settled && s.hasOwnCounts() {
+		changes = e.TakeCharges(now)
+	} else {
+		changes = e.TakeLevels(now, replaces)
+	}
+	if e.Seed() == p.seed { // otherwise the engine has emptied its counters meanwhile
+		s.apply(now, changes, older, replaces)
+		s.addHolds(now, e.TakeHolds)
+	}
+}
+
+func (s *Store) hasOwnCounts() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.table.own
+}
+
+// apply changes the table. Own says that it has the usage at this enforcer from now on, and dropsOwn that this ends.
+func (s *Store) apply(now limit.Instant, changes []record.LevelChange, own, dropsOwn bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.table.own = s.table.own || own; dropsOwn {
+		s.table.dropOwn()
+	}
+	for i := range changes {
+		s.table.apply(now, &changes[i])
+	}
+}
+
+// countEnforcers notes how many enforcers the pool has, so that they wait for each other after a restart.
+func (s *Store) countEnforcers(now limit.Instant) {
+	if s.database != nil { // each enforcer reads all volumes
+		return
+	}
+	members := s.engine.Members()
+	lacks := func(m pool.Member) bool { return m.Guest || !m.Owns || !m.Reachable }
+	n := 1 + len(slices.DeleteFunc(slices.Clone(members.Peers), lacks))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p := &s.progress; n >= s.enforcers || members.Minority || p.fullAt == 0 {
+		p.fullAt, s.enforcers = now, max(n, s.enforcers)
+	} else if now.Sub(p.fullAt) >= shrinkTime {
+		s.enforcers = n
+	}
+}

@@ -1,0 +1,162 @@
+package record
+
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Level is the stored row of a counter without a record. Like a checkpoint, it merges by the lower level. Its binary form is
+//
+//	key (16 bytes), rule as in a row, flags (1), at (8), three words of the state, unshared as a float (8) if the flags say so
+type Level struct {
+	Rule  *Rule // nil: there is no row
+	State decide.State
+	At    limit.Instant // of the last change
+
+	// Unshared are tokens of this enforcer's clients, as of At, that no stored State contains. So they are added to the
+	// level. They are the allowance of Gossip, unless Own is set.
+	Unshared float64
+
+	// Own means that Unshared has all usage at this enforcer. Earlier releases store their counts in that way.
+	Own bool
+
+	Local bool // the limit has sharing Local
+}
+
+// Source says how a LevelChange applies to a stored Level.
+type Source uint8
+
+// The sources.
+const (
+	Estimated Source = iota // a node's view of a shared counter: the lower level wins
+	Known                   // replaces the row
+	AtOwner                 // the owner's level, which replaces State
+	Charged                 // adds Unshared, and has the pool's usage in Used
+)
+
+// LevelChange is news of a counter without a record.
+type LevelChange struct {
+	Level
+	Key    limit.Key
+	Source Source
+	Used   limit.Amount
+}
+
+// Apply changes a row, which may be empty.
+func (l *Level) Apply(c *LevelChange) {
+	l.advance(c.Rule, c.At, float64(c.Used)-c.Unshared)
+	switch l.Local = c.Local; c.Source {
+	case Estimated:
+		l.Lower(&c.Level)
+		l.Unshared, l.Own = c.Unshared, false
+	case Known:
+		*l = c.Level
+	case AtOwner:
+		l.State = c.State
+	case Charged:
+		l.Unshared, l.Own = l.Unshared+c.Unshared, true
+	}
+}
+
+// Lower takes the State of another row if more of it is used.
+func (l *Level) Lower(o *Level) {
+	if l.Rule == nil || o.At > l.At {
+		l.advance(o.Rule, o.At, 0)
+	}
+	mine := level{l.Rule, l.State, l.At}
+	mine.raise(level{o.Rule, o.State, o.At})
+	mine.convert(l.Rule, l.At)
+	l.State = mine.state
+}
+
+// advance gives a row a later time and another rule. Used is as in unsharedAt.
+func (l *Level) advance(rule *Rule, now limit.Instant, used float64) {
+	if now = max(now, l.At); l.Rule != nil {
+		l.Unshared = l.unsharedAt(now, used)
+		if l.Rule.Params != rule.Params {
+			l.State = decide.Rescale(l.State, now, &l.Rule.Params, &rule.Params)
+		}
+	}
+	l.Rule, l.At = rule, now
+}
+
+// UnsharedAt returns how many of the unshared tokens count at a later time.
+func (l *Level) UnsharedAt(now limit.Instant) limit.Amount {
+	p := &l.Rule.Params
+	tokens := limit.Amount(math.Round(l.Unshared))
+	left := p.Used(p.Debit(decide.State{}, l.At, max(tokens, -tokens)), max(now, l.At))
+	if tokens < 0 {
+		return -left
+	}
+	return left
+}
+
+// unsharedAt is UnsharedAt for a client that goes on. Used is what it has used at all enforcers by now, or 0: a bucket
+// refills the tokens of each enforcer in proportion. The tokens of a sliding window are taken to be evenly spread.
+func (l *Level) unsharedAt(now limit.Instant, used float64) float64 {
+	p := &l.Rule.Params
+	periods := float64(now.Sub(l.At)) / float64(p.Per())
+	switch refill := periods * float64(p.Requests()); {
+	case p.Slides():
+		return l.Unshared * max(0, 1-periods)
+	case p.Algorithm() == decide.Bucket && refill > 0:
+		return l.Unshared * max(0, 1-refill/max(used+refill, math.Abs(l.Unshared)))
+	case p.WindowEnd(l.At) <= now:
+		return 0
+	}
+	return l.Unshared
+}
+
+// Ends returns when no token of the row counts any more.
+func (l *Level) Ends() limit.Instant {
+	p := &l.Rule.Params
+	return p.IdleAt(p.Debit(l.State, l.At, limit.Amount(math.Abs(math.Round(l.Unshared)))))
+}
+
+// The flags of a Level.
+const withUnshared, ownFlag, localFlag = 1, 2, 4
+
+// AppendLevel appends the binary form of a row.
+func AppendLevel(b []byte, key limit.Key, l *Level) []byte {
+	flags := flagIf(l.Unshared != 0, withUnshared) | flagIf(l.Own, ownFlag) | flagIf(l.Local, localFlag)
+	b = append(append(wire.AppendKey(b, key), l.Rule.code...), flags)
+	words := l.State.Words()
+	b = appendUvarints(binary.BigEndian.AppendUint64(b, uint64(l.At)), words[:]...)
+	if l.Unshared != 0 {
+		b = binary.BigEndian.AppendUint64(b, math.Float64bits(l.Unshared))
+	}
+	return b
+}
+
+func flagIf(set bool, flag byte) byte {
+	if set {
+		return flag
+	}
+	return 0
+}
+
+// DecodeLevels reverses any number of calls of AppendLevel.
+func DecodeLevels(b []byte, f func(limit.Key, Level)) error {
+	var d decoder
+	for r := wire.NewReader(b); r.Len() > 0; {
+		key, rule, flags := r.Key(), d.rule(&r), r.Byte()
+		l := Level{Rule: rule, At: limit.Instant(r.Uint64()), Own: flags&ownFlag != 0, Local: flags&localFlag != 0}
+		words := [3]uint64{r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64)}
+		if flags&withUnshared != 0 {
+			l.Unshared = math.Float64frombits(r.Uint64())
+		}
+		valid := !r.Failed() && rule != nil && l.At >= 0 && l.At <= maxTime && math.Abs(l.Unshared) <= maxExtendedTokens
+		if valid {
+			l.State, valid = rule.Params.StateOf(words)
+		}
+		if !valid {
+			return ErrMalformed
+		}
+		f(key, l)
+	}
+	return nil
+}

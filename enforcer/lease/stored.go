@@ -1,0 +1,55 @@
+package lease
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// noteLevel lists a ledger for TakeLevels.
+func (n *Node) noteLevel(sh *shard, l *ledger) {
+	if n.keepsLevels && l.rule == nil && !l.unsaved && estimate.IsStored(l.params) {
+		l.unsaved, sh.unsaved = true, append(sh.unsaved, l.id.Key)
+	}
+}
+
+// TakeLevels calls f for the ledgers and copies of stored counters without records: for all, or for those that have changed
+// since its last call. Leased tokens count as used. It needs Options.KeepLevels, and any goroutine may call it.
+func (n *Node) TakeLevels(now limit.Instant, all bool, f func(estimate.ID, *decide.Params, decide.State)) {
+	for i := range n.shards {
+		sh := &n.shards[i]
+		sh.mu.Lock()
+		if all {
+			sh.ledgers.each(0, sh.ledgers.slots, func(l *ledger) { n.noteLevel(sh, l) })
+		}
+		for _, k := range sh.unsaved {
+			if l := sh.ledgers.find(k); l != nil {
+				if l.unsaved = false; l.rule == nil {
+					f(l.id, l.params, l.visibleState(now))
+				}
+			}
+		}
+		sh.unsaved = sh.unsaved[:0]
+		sh.mu.Unlock()
+	}
+}
+
+// Raise gives a counter without a record a stored state if more of it is used, and hands it over to its owner. It is safe
+// to repeat at several nodes. In a minority no owner gets it, so call it again afterwards.
+func (n *Node) Raise(now limit.Instant, id estimate.ID, p *decide.Params, s decide.State) {
+	sh := n.shardOf(id.Key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	l := n.ledger(now, sh, id, p, nil)
+	if l == nil {
+		return
+	}
+	if p.Level(s, now) < p.Level(l.visibleState(now), now) {
+		l.state, l.pureCopy = p.Move(s, now, -l.leased), false
+	}
+	if v, partition := n.view.Load(), ring.Partition(id.Key); !v.minority && n.ownership(v, partition) == foreign {
+		n.startHandover(partition)
+	}
+	n.resend(sh, l)
+}
