@@ -122,7 +122,7 @@ func (n *Node) noteSender(now limit.Instant, p *peer, f *frame, out Outbox) bool
 		p.joined, p.greetAt = joined, now // the peer may not know yet that this node has joined
 		n.rebuildRing(now)
 	}
-	if f.kind == kindHello && sameSeed {
+	if f.kind == kindHello && (sameSeed || n.mayYieldTo(f)) {
 		n.noteAwaits(now, p, f)
 	}
 	return sameSeed

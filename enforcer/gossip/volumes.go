@@ -41,7 +41,12 @@ func (n *Node) VolumeLoaded(now limit.Instant) {
 	n.checkVolumes(now, func(v *volumes) { v.loading = false })
 }
 
-// noteAwaits applies the flag of a hello frame with this node's seed. A peer stops waiting only once, so a late frame changes nothing.
+// mayYieldTo reports whether the sender of a hello has a volume whose seed may replace this node's, once it has joined.
+func (n *Node) mayYieldTo(f *frame) bool {
+	return f.awaits && !n.established && f.seed.Value != n.seed.Value && f.seed.before(n.seed)
+}
+
+// noteAwaits applies the flag of a hello frame. A peer stops waiting only once, so a late frame changes nothing.
 func (n *Node) noteAwaits(now limit.Instant, p *peer, f *frame) {
 	stopped := p.awaits && !f.awaits
 	p.awaitsNone = p.awaitsNone || !f.awaits

@@ -58,7 +58,7 @@ var rows = []row{
 	{[]string{"enforcer/internal/guard"}, "all code that starts goroutines uses it"},
 	{[]string{"enforcer/internal/jsonscan"}, "all readers of bodies split JSON alike"},
 	{[]string{"enforcer/internal/jsonbody", "enforcer/internal/modelusage"}, "ext_proc and the module read bodies alike"},
-	{[]string{"enforcer/internal/call", "enforcer/internal/usage"}, "one way into the engine for calls, and one way out for usage"},
+	{[]string{"enforcer/internal/call"}, "one way into the engine for calls"},
 	{[]string{"internal/accesslog"}, "a logged request has the description that a front end would give it"},
 	{[]string{"enforcer/internal/claims"}, "all front ends read verified tokens alike"},
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
@@ -126,7 +126,7 @@ var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide",
 	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/internal/sharing/pool", "enforcer/internal/sharing/record", "enforcer/ring",
 	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/tally", "enforcer/engine", "internal/canonical",
-	"enforcer/internal/usage", "enforcer/internal/names", "enforcer/internal/room", "enforcer/internal/waiting", "internal/hook",
+	"enforcer/internal/names", "enforcer/internal/room", "enforcer/internal/waiting", "internal/hook",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}

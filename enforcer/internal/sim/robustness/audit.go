@@ -65,13 +65,14 @@ func (r *runner) audit() {
 	type drain struct {
 		client                *client
 		limit, calls, denials int
+		cost                  int // falls to 1 after a denial
 		open                  bool
 	}
 	var drains []*drain
 	for _, c := range r.clients {
 		for _, i := range c.limits {
 			if l := r.Script.Limits[i]; l.isLong() && c.adjusts == pays || l.Kind == Slots || l.hasSlots() && l.Wait && c.honest {
-				drains = append(drains, &drain{client: c, limit: i})
+				drains = append(drains, &drain{client: c, limit: i, cost: max(1, 4*(l.size()/quota-1))})
 			}
 		}
 	}
@@ -81,7 +82,7 @@ func (r *runner) audit() {
 			if d.open {
 				continue
 			}
-			call := &Call{Node: ready[d.calls%len(ready)], Client: d.client.name, Limits: []int{d.limit}, Cost: 1, client: d.client, audit: true}
+			call := &Call{Node: ready[d.calls%len(ready)], Client: d.client.name, Limits: []int{d.limit}, Cost: d.cost, client: d.client, audit: true}
 			if l := r.Script.Limits[d.limit]; l.hasSlots() || l.Kind == Priced || l.Kind == Always { // a check would count in any case
 				call.Op, call.Timeout, call.Priced = Reserve, holdTimeout, l.Kind == Priced
 			}
@@ -89,6 +90,8 @@ func (r *runner) audit() {
 			r.send(call, func() {
 				if d.open, d.denials = false, d.denials+1; call.Outcome == Admitted {
 					d.denials = 0
+				} else {
+					d.cost = 1
 				}
 			})
 		}

@@ -64,6 +64,9 @@ func (e *Event) unstored() Interval {
 	return Interval{e.outage.From, e.To}.widen(stored, unreplicated)
 }
 
+// lastSecond returns the interval whose decisions the storage may lack after a crash.
+func (e *Event) lastSecond() Interval { return Interval{e.From, e.From}.widen(stored, unreplicated) }
+
 // effect returns the time in which the event may affect decisions.
 func (e *Event) effect() Interval { return e.widen(unreplicated, aftermath) }
 

@@ -116,6 +116,9 @@ func behaviours(l Limit) map[string]behaviour {
 		}
 		all[name] = b
 	}
+	if l.Large {
+		all["sudden"] = behaviour{every: 3 * ms, slowUntil: newcomer}
+	}
 	if l.Kind == Priced {
 		maps.Copy(all, quitters())
 	}

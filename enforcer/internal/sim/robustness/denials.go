@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // This file has the law that no client within its limit is refused. Change it together with docs/guarantees.md.
@@ -54,21 +52,12 @@ func (h *History) isFalseDenial(c *Call) bool {
 		return c.Outcome == Unavailable && !c.drained && !h.mayLackOwner(c)
 	case l.hasSlots() && c.Wait > 0 && c.To-c.From >= upTo: // the owner may have returned too late for it
 		return !h.mayLackOwner(c) && !h.mayHaveLeakedAll(c.Limits[0])
-	case l.Pace > 0 && c.client.name != "honest" && l.Algorithm == policy.SlidingWindow && h.replays(l, c):
-		return false
 	case c.client.paced && l.Kind == Rate:
 		return !a.followsBurst(c) && !a.isNearLimit(c)
 	case l.Kind == FairRate:
 		return !a.followsBurst(c)
 	}
 	return true
-}
-
-// replays reports whether the pool has restored a limit from storage within a period before a call. Stored counts do not say
-// when their tokens were used, so a sliding window keeps them for a new period.
-func (h *History) replays(l Limit, c *Call) bool {
-	return l.PerMinute > 0 && h.Script.stores() &&
-		slices.ContainsFunc(h.Events, func(e Event) bool { return e.stopsAll() && e.widen(0, aftermath+l.period()).overlaps(c.Interval) })
 }
 
 // mayLackOwner reports whether an event, or a stall of the machine, may have kept a call from the owner.

@@ -130,7 +130,13 @@ func (r *runner) crash(e *Event, enforcers, guests []int) {
 	if e.Volume != "" {
 		r.cluster.SetVolume(enforcers[0], e.Volume)
 	}
-	r.start(Enforcer, enforcers...)
+	for i, node := range enforcers {
+		if i > 0 && e.Gap > 0 {
+			r.wait(time.Duration(e.Gap) * time.Millisecond)
+		}
+		r.cluster.Start(node, Enforcer)
+	}
+	r.awaitState(Ready, "to be ready", enforcers)
 	r.start(Guest, guests...)
 }
 

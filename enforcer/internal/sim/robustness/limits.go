@@ -14,7 +14,7 @@ type Limit struct {
 	Sharing       string `json:"sharing,omitempty"` // as in a policy
 	Algorithm     string `json:"algorithm,omitempty"`
 	OnUnreachable string `json:"onUnreachable,omitempty"`
-	Large         bool   `json:"large,omitempty"` // a Rate of largeRate tokens, which is enough for long leases
+	Large         bool   `json:"large,omitempty"` // a Rate of largeRate or a Quota of largeQuota tokens, which is enough for long leases
 
 	PerMinute int  `json:"perMinute,omitempty"` // the tokens of a Rate or FairRate, if its period is a minute
 	Pace      int  `json:"pace,omitempty"`      // the percentage of such a rate that some clients use, evenly spaced
@@ -48,7 +48,7 @@ const (
 	perSecond                   = 20
 	largeRate                   = 128
 	lowPerMinute, highPerMinute = 60, 600
-	quota                       = 200
+	quota, largeQuota           = 200, 2400
 	slots                       = 6
 	capacity                    = 60
 )
@@ -71,6 +71,7 @@ func generateLimit(r *rand.Rand) Limit {
 		l.OnUnreachable = pick(r, "", "", "Deny", "LocalShare", "Admit")
 	}
 	l.Large = l.Kind == Rate && l.isExact() && l.Algorithm == policy.TokenBucket && l.OnUnreachable != "LocalShare" // which is also the default
+	l.Large = l.Large || l.Kind == Quota && l.isExact() && l.OnUnreachable != "" && l.Algorithm != policy.SlidingWindow
 	return l
 }
 
@@ -93,6 +94,8 @@ func (l Limit) size() int {
 	switch {
 	case l.PerMinute > 0:
 		return l.PerMinute
+	case l.isLong() && l.Large:
+		return largeQuota
 	case l.isLong():
 		return quota
 	case l.hasSlots():

@@ -34,6 +34,8 @@ func (a *account) unrecordedTime(e *Event) (lost Interval, loses bool) {
 		return Interval{0, e.effect().To}, true
 	case e.missesDatabase():
 		return e.unstored(), true
+	case e.Gap > 0 && e.Volume == EmptyVolume && (!a.Script.Static || !a.isExact()): // it takes itself for a new pool
+		return e.widen(stored, 0), true
 	case !e.crashes():
 		return Interval{}, false
 	case e.losesBoth():
@@ -52,7 +54,7 @@ func (a *account) unseen(e *Event) (tokens float64) {
 		tokens = a.withoutOwner(e, size, 0)
 	}
 	switch {
-	case e.losesBoth() && (!e.stopsAll() || a.Script.Guests > 0 && e.Kind != Restart): // the others decide meanwhile
+	case e.losesBoth() && (!e.stopsAll() || a.Script.Guests > 0 && e.Kind != Restart), e.Gap > 0 && !a.isExact(): // the others decide meanwhile
 		return tokens + a.sum(e.effect(), nil)
 	case e.planned() || e.Kind == KillGuests || e.stopsAll():
 		return tokens
@@ -87,7 +89,7 @@ func (a *account) auditExcess() float64 {
 
 // unsettled returns the estimates that count until their holds expire, because an event has lost their receipts.
 func (a *account) unsettled(e *Event) (tokens float64) {
-	lost := Interval{e.From, e.From}.widen(stored, unreplicated)
+	lost := e.lastSecond()
 	if e.missesDatabase() {
 		lost = e.unstored()
 	}

@@ -59,6 +59,7 @@ type Fault struct {
 
 	Millis int    `json:"millis,omitempty"` // how long it lasts
 	Volume Volume `json:"volume,omitempty"` // of the first enforcer, when it starts again
+	Gap    int    `json:"gap,omitempty"`    // milliseconds between the starts of two enforcers after a Restart
 
 	// Outage is a fault of the database that begins before this one, and ends after it.
 	Outage FaultKind `json:"outage,omitempty"`
@@ -111,7 +112,22 @@ func Generate(seed uint64) Script {
 	s.Limits = append(s.Limits, pricedLimit(seed)...)
 	makeOrdinary(&s)
 	addQueues(&s)
+	addGaps(&s)
 	return s
+}
+
+// addGaps lets the enforcers of some restarts return one by one. It has its own random numbers, so the seed keeps the rest.
+func addGaps(s *Script) {
+	const stream = 0x67617073
+	r := rand.New(rand.NewPCG(s.Seed, stream))
+	if s.Storage && s.Enforcers > 1 && r.IntN(2) == 0 {
+		s.Faults = slices.Insert(s.Faults, r.IntN(len(s.Faults)+1), Fault{Kind: Restart, Node: r.IntN(s.Enforcers), Millis: 100})
+	}
+	for i := range s.Faults {
+		if f := &s.Faults[i]; f.Kind == Restart && s.Storage {
+			f.Gap = pick(r, 0, 700, 2000, 2000, 4000)
+		}
+	}
 }
 
 func generateFault(r *rand.Rand, s *Script) Fault {
@@ -179,6 +195,7 @@ func simplifications(s Script) (all []Script) {
 	}
 	for i, f := range s.Faults {
 		with(f.Outage != "", func(s *Script) { s.Faults = slices.Clone(s.Faults); s.Faults[i].Outage = "" })
+		with(f.Gap > 0, func(s *Script) { s.Faults = slices.Clone(s.Faults); s.Faults[i].Gap = 0 })
 	}
 	with(s.Guests > 0, func(s *Script) { s.Guests = 0 })
 	with(s.Storage, func(s *Script) { s.Storage = false })

@@ -37,7 +37,7 @@ func (h *History) mayBeLost(reserve *Call, by time.Duration) bool {
 		case e.effect().From > by || reserve.From > e.effect().To:
 			return false
 		case e.stopsAll() && h.Script.stores() && e.Volume == "" && !e.missesDatabase():
-			return e.widen(stored, aftermath).overlaps(reserve.Interval)
+			return e.lastSecond().overlaps(reserve.Interval)
 		}
 		return e.losesBoth() || e.crashes() && e.effect().overlaps(reserve.Interval) && slices.Contains(e.Nodes, reserve.Node)
 	})
@@ -107,7 +107,9 @@ func (a *account) leaked() (n float64) {
 		crashed := slices.ContainsFunc(a.Events, func(e Event) bool {
 			return e.crashes() && slices.Contains(e.Nodes, c.Node) && Interval{e.From, e.From}.widen(unreplicated, 0).overlaps(c.Interval)
 		})
-		unstored := slices.ContainsFunc(a.Events, func(e Event) bool { return e.crashes() && e.missesDatabase() && e.unstored().overlaps(c.Interval) })
+		unstored := slices.ContainsFunc(a.Events, func(e Event) bool {
+			return e.crashes() && e.missesDatabase() && e.unstored().overlaps(c.Interval) || e.stopsAll() && a.Script.stores() && e.lastSecond().overlaps(c.Interval)
+		})
 		switch unanswered := c.Op == Reserve && (c.Outcome == NoAnswer || crashed); {
 		case unanswered && c.Wait > 0 && crashed:
 			waiting++

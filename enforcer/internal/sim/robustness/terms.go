@@ -22,7 +22,7 @@ func vary(seed uint64, limits []Limit) {
 		case l.Algorithm == policy.SlidingWindow && (l.Kind == Rate || l.Kind == Quota):
 			l.Strict = r.IntN(2) == 0
 		case l.Kind == Quota && l.Algorithm == policy.FixedWindow, (l.Kind == Always || l.Kind == Budget) && r.IntN(2) == 0:
-			l.Algorithm, l.Zoned, l.Huge = policy.FixedWindow, r.IntN(2) == 0, r.IntN(2) == 0
+			l.Algorithm, l.Zoned, l.Huge = policy.FixedWindow, r.IntN(2) == 0, r.IntN(2) == 0 && !l.Large
 		}
 	}
 }

@@ -68,3 +68,25 @@ func TestFormerFailures(t *testing.T) {
 		})
 	}
 }
+
+func TestEnforcersReturnOneByOne(t *testing.T) {
+	limits := []robustness.Limit{
+		{Kind: robustness.Slots, OnUnreachable: "Deny"},
+		{Kind: robustness.FairSlots},
+		{Kind: robustness.Quota, Sharing: "Exact", Algorithm: policy.FixedWindow, OnUnreachable: "Deny"},
+		{Kind: robustness.Quota, Algorithm: policy.TokenBucket},
+		{Kind: robustness.Rate, Sharing: "Exact", Algorithm: policy.SlidingWindow, OnUnreachable: "Deny", PerMinute: 60, Pace: 80},
+	}
+	for _, static := range []bool{false, true} {
+		for _, volume := range []robustness.Volume{"", robustness.EmptyVolume, robustness.OldVolume} {
+			t.Run(fmt.Sprint("static ", static, ", volume ", volume), func(t *testing.T) {
+				t.Parallel()
+				restart := robustness.Fault{Kind: robustness.Restart, Millis: 100, Gap: 2000, Volume: volume}
+				result := play(t, robustness.Script{Seed: 1, Enforcers: 3, Storage: true, Static: static, Limits: limits, Faults: []robustness.Fault{restart}})
+				if len(result.Violations) > 0 {
+					t.Error(result.History.Describe(result.Violations))
+				}
+			})
+		}
+	}
+}
