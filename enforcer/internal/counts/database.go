@@ -119,7 +119,7 @@ func (d *database) shared(keys [16]byte, read func(file, *meta) error) (damaged 
 		}
 		if errors.Is(err, errDamaged) {
 			damaged = append(damaged, v.place())
-			_, err = d.exec("UPDATE sluice.volumes SET seed = NULL, writes = writes + 1 WHERE id = $1", v.id)
+			err = d.exec("UPDATE sluice.volumes SET seed = NULL, writes = writes + 1 WHERE id = $1", v.id)
 		}
 	}
 	return damaged, err
@@ -156,7 +156,7 @@ func (d *database) visit(now limit.Instant) (err error) {
 	}
 	if err == nil && now >= d.tidyAt {
 		d.tidyAt = now.Add(tidyEvery)
-		_, err = d.exec(tidyVolumes, d.pool, int64(now), d.read, v.id)
+		err = d.exec(tidyVolumes, d.pool, int64(now), d.read, v.id)
 	}
 	return err
 }
@@ -217,7 +217,7 @@ func (v *volume) write(b *batch) error {
 		rows = tag.RowsAffected()
 		return err
 	}
-	if err := d.call(size, func(ctx context.Context, _ func()) error { return d.conn.SendBatch(ctx, statements).Close() }); err != nil {
+	if err := d.send(size, statements); err != nil {
 		return err
 	}
 	if v.writes++; rows == 1 {

@@ -38,7 +38,7 @@ func writeOldCounts(t *testing.T, d disk, seed gossip.Seed, k limit.Key, c count
 		err = errors.Join(f.write(b), f.close())
 	}
 	if db, ok := d.(*database); ok && err == nil {
-		_, err = db.exec("UPDATE sluice.volumes SET backend = 1 WHERE id = $1", db.own.id)
+		err = db.exec("UPDATE sluice.volumes SET backend = 1 WHERE id = $1", db.own.id)
 		db.disconnect()
 	}
 	if err != nil {

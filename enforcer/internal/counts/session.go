@@ -32,9 +32,10 @@ type session struct {
 	source   postgres.Source
 	timeouts timeouts
 
-	conn    *pgx.Conn // nil: not connected
-	dialing *dial     // nil: no attempt is under way
-	failure error     // of the last attempt
+	conn    *pgx.Conn   // nil: not connected
+	dialing *dial       // nil: no attempt is under way
+	failure error       // of the last attempt
+	timer   *time.Timer // of the running batch
 }
 
 // dial is an attempt to connect. Conn and err are set when done is closed.
@@ -82,17 +83,16 @@ func (s *session) startDial(ctx context.Context, patience time.Duration) *dial {
 	return d
 }
 
-// call runs f on the connection, and closes that after an error. F sends about size bytes. If it reads many rows, it
-// calls progress for each.
-func (s *session) call(size int, f func(ctx context.Context, progress func()) error) error {
+// send runs a batch of about size bytes, and closes the connection after an error.
+func (s *session) send(size int, b *pgx.Batch) error {
 	if s.conn == nil {
 		return errNoAnswer
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	timer := time.AfterFunc(s.timeouts.answer+time.Duration(size)*timePerByte, guard.Func(cancel))
-	defer timer.Stop()
-	err := f(ctx, func() { timer.Reset(s.timeouts.answer) })
+	s.timer = time.AfterFunc(s.timeouts.answer+time.Duration(size)*timePerByte, guard.Func(cancel))
+	defer s.timer.Stop()
+	err := postgres.Send(ctx, s.conn, b)
 	if err != nil {
 		err = describe(ctx, err)
 		s.disconnect()
@@ -100,27 +100,21 @@ func (s *session) call(size int, f func(ctx context.Context, progress func()) er
 	return err
 }
 
-// exec is call for one statement. It returns the number of its rows.
-func (s *session) exec(sql string, args ...any) (rows int64, err error) {
-	err = s.call(0, func(ctx context.Context, _ func()) error {
-		tag, err := s.conn.Exec(ctx, sql, args...)
-		rows = tag.RowsAffected()
-		return err
-	})
-	return rows, err
-}
+// exec is send for one statement without a result.
+func (s *session) exec(sql string, args ...any) error { return s.query(sql, args, nil, nil) }
 
-// query is call for one statement. It copies each row to the targets, and then calls f.
+// query is send for one statement. It copies each row to the targets, and then calls f.
 func (s *session) query(sql string, args, targets []any, f func()) error {
-	return s.call(0, func(ctx context.Context, progress func()) error {
-		rows, _ := s.conn.Query(ctx, sql, args...) // the rows return the error
+	b := &pgx.Batch{}
+	b.Queue(sql, args...).Query(func(rows pgx.Rows) error {
 		_, err := pgx.ForEachRow(rows, targets, func() error {
 			f()
-			progress()
+			s.timer.Reset(s.timeouts.answer)
 			return nil
 		})
 		return err
 	})
+	return s.send(0, b)
 }
 
 // describe returns an error whose text is fit for a report.

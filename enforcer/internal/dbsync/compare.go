@@ -125,13 +125,13 @@ func (s *Syncer) readPage(ctx context.Context, f filter, after limit.Key, partit
 	if partitions != nil {
 		bits = partitions[:]
 	}
-	err := s.tender.do(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+	b := &pgx.Batch{}
+	b.Queue(pageSQL, uuidOf(after), pageRows, s.Now().Time(), f.own, f.shared, f.globalIDs, bits).Query(func(rows pgx.Rows) error {
 		var last [16]byte
 		var counter *[16]byte
 		var end, since, writer, hold *int64
 		var v version
 		var data []byte
-		rows, _ := conn.Query(ctx, pageSQL, uuidOf(after), pageRows, s.Now().Time(), f.own, f.shared, f.globalIDs, bits) // rows has the error
 		_, err := pgx.ForEachRow(rows, []any{&last, &counter, &end, &since, &writer, &hold, &v.rank, &v.spaces, &data}, func() error {
 			s.tender.extend()
 			if p.last = keyOf(last); counter == nil {
@@ -146,6 +146,7 @@ func (s *Syncer) readPage(ctx context.Context, f filter, after limit.Key, partit
 		})
 		return err
 	})
+	err := s.tender.send(ctx, b)
 	s.countRows(0, len(p.ends))
 	return p, err
 }

@@ -62,10 +62,7 @@ func (s *session) writeNames(ctx context.Context) (more bool, _ error) {
 		}
 		counters[i], keys[i] = uuidOf(name.Key), "{"+strings.Join(parts, ",")+"}"
 	}
-	return len(batch) > batchRows/4, s.tender.do(ctx, func(ctx context.Context, conn *pgx.Conn) error {
-		_, err := conn.Exec(ctx, clientsSQL, counters, keys)
-		return err
-	})
+	return len(batch) > batchRows/4, s.tender.exec(ctx, clientsSQL, counters, keys)
 }
 
 // text replaces what the database does not accept. One such character would make a whole batch fail, in each session.

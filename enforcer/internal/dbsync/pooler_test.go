@@ -1,25 +1,21 @@
 package dbsync
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/pgtest"
 )
 
-func TestPoolsSyncThroughAPoolerInSessionMode(t *testing.T) {
-	t.Parallel()
-	url := pgtest.Bouncer(t, pgtest.Database(t), "pool_mode = session")
-	eu, us := start(t, url, "eu"), start(t, url, "us")
-	eu.spend(global, "alice", 3)
-	us.awaitUsed(global, "alice", 3)
-	awaitBill(t, url, "* global alice 3")
-}
-
-func TestAPoolerInTransactionModeIsReported(t *testing.T) {
-	t.Parallel()
-	n := prepare(t, pgtest.Bouncer(t, pgtest.Database(t), "pool_mode = transaction"), "eu")
-	if problem := n.report().Database.Problem; !strings.Contains(problem, "set pool_mode = session") {
-		t.Errorf("the problem is %q", problem)
+func TestPoolsSyncThroughAPooler(t *testing.T) {
+	for mode, size := range map[string]string{"session": "20", "transaction": "2"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			direct := pgtest.Database(t)
+			url := pgtest.Bouncer(t, direct, "pool_mode = "+mode, "default_pool_size = "+size, "server_round_robin = 1")
+			eu, us := start(t, url, "eu"), start(t, url, "us")
+			eu.spend(global, "alice", 3)
+			us.awaitUsed(global, "alice", 3)
+			awaitBill(t, direct, "* global alice 3")
+		})
 	}
 }

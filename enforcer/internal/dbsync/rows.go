@@ -112,12 +112,7 @@ func (s *session) writeRows(ctx context.Context, c *connection, rows []record.Ro
 	})
 	rows = slices.CompactFunc(rows, func(a, b record.Row) bool { return a.RowID == b.RowID })
 	for batch := range slices.Chunk(rows, batchRows) {
-		arguments := s.columnsOf(batch)
-		err := c.do(ctx, func(ctx context.Context, conn *pgx.Conn) error {
-			_, err := conn.Exec(ctx, upsertSQL, arguments...)
-			return err
-		})
-		if err != nil {
+		if err := c.exec(ctx, upsertSQL, s.columnsOf(batch)...); err != nil {
 			return err
 		}
 		s.countRows(len(batch), 0)
@@ -209,7 +204,10 @@ WHERE (tx >= pg_snapshot_xmax($1::text::pg_snapshot) OR tx = ANY (ARRAY(SELECT p
 func (s *session) poll(ctx context.Context) (more bool, err error) {
 	began := s.Now()
 	if len(s.globals) > 0 {
-		if err := s.poller.do(ctx, s.readChanges); err != nil {
+		b := &pgx.Batch{}
+		b.Queue("SELECT set_config('enable_seqscan', 'off', true)") // a new table has no statistics
+		b.Queue(pollSQL, s.cursor, s.shared, s.globalIDs, s.Pool, s.Node).Query(s.readChanges)
+		if err := s.poller.send(ctx, b); err != nil {
 			return false, err
 		}
 	}
@@ -218,11 +216,10 @@ func (s *session) poll(ctx context.Context) (more bool, err error) {
 	return false, nil
 }
 
-func (s *session) readChanges(ctx context.Context, conn *pgx.Conn) error {
+func (s *session) readChanges(rows pgx.Rows) error {
 	var snapshot *string
 	var counter *[16]byte
 	var data, pending []byte
-	rows, _ := conn.Query(ctx, pollSQL, s.cursor, s.shared, s.globalIDs, s.Pool, s.Node) // rows has the error
 	tag, err := pgx.ForEachRow(rows, []any{&snapshot, &counter, &data}, func() error {
 		if s.poller.extend(); snapshot != nil {
 			s.cursor = *snapshot // an error ends the session, so no row is skipped

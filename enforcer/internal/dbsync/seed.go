@@ -185,10 +185,8 @@ func (s *session) adopt(seed [16]byte, losesCounts bool, why string) error {
 
 // shareSeed makes the seed of this pool the shared one, unless another pool was first.
 func (s *session) shareSeed(ctx context.Context, old [16]byte) error {
-	return s.tender.do(ctx, func(ctx context.Context, conn *pgx.Conn) error {
-		if _, err := conn.Exec(ctx, "UPDATE sluice.shared_seed SET seed = $1 WHERE seed = $2", s.seed[:], old[:]); err != nil {
-			return fmt.Errorf("sharing the hash seed: %w", err)
-		}
-		return nil
-	})
+	if err := s.tender.exec(ctx, "UPDATE sluice.shared_seed SET seed = $1 WHERE seed = $2", s.seed[:], old[:]); err != nil {
+		return fmt.Errorf("sharing the hash seed: %w", err)
+	}
+	return nil
 }

@@ -56,10 +56,8 @@ func newSession(s *Syncer) *session {
 
 // begin sends the first heartbeat. That sets the cursor, so polls have all that the comparison misses.
 func (s *session) begin(ctx context.Context) error {
-	if s.tender.conn == nil { // names depend on the encoding of the database
-		if err := s.tender.connect(ctx); err != nil {
-			return err
-		}
+	if err := s.tender.connect(ctx); err != nil { // names depend on the encoding of the database
+		return err
 	}
 	s.setStored(func(st *record.Stored) { st.Lists, st.GlobalLimits = true, s.globals })
 	s.followOwners()

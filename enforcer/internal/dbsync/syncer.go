@@ -88,8 +88,7 @@ type loss struct {
 func Open(ctx context.Context, o Options) *Syncer {
 	s := &Syncer{Options: o, started: o.Now()}
 	s.syncedAt, s.stored = s.started, record.Stored{Name: o.Pool, Behind: true}
-	s.writer, s.tender = connection{source: o.Source}, connection{source: o.Source}
-	s.poller = connection{source: o.Source, settings: "SET enable_seqscan = off"} // a new table has no statistics
+	s.writer, s.tender, s.poller = connection{source: o.Source}, connection{source: o.Source}, connection{source: o.Source}
 	if err := s.findSeed(ctx); err != nil {
 		s.startedWithout = true
 		s.fail(err)

@@ -67,8 +67,8 @@ func migrate(ctx context.Context, conn *pgx.Conn, steps []string) error {
 
 // upgrade waits for other enforcers that migrate, and applies the steps that are still missing.
 func upgrade(ctx context.Context, tx pgx.Tx, steps []string) (found schemaVersion, err error) {
-	// The wait for the lock has the session's timeout. A migration of a large table may take longer.
-	if _, err := tx.Exec(ctx, fmt.Sprintf("SELECT pg_advisory_xact_lock(%d); SET LOCAL statement_timeout = 0", int64(migrationLock))); err != nil {
+	// The wait for the lock has the usual timeout. A migration of a large table may take longer.
+	if _, err := tx.Exec(ctx, fmt.Sprintf("%s; SELECT pg_advisory_xact_lock(%d); SET LOCAL statement_timeout = 0", setLocally, int64(migrationLock))); err != nil {
 		return found, err
 	}
 	if err := createVersionTable(ctx, tx); err != nil {

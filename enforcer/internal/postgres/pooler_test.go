@@ -26,50 +26,37 @@ func openBackends(t *testing.T, url string, n int) {
 	}
 }
 
-func TestAPoolerMustBeInSessionMode(t *testing.T) {
-	const refused = "set pool_mode = session"
-	for name, tc := range map[string]struct {
-		settings []string
-		idle     int
-		want     string
-	}{
-		"session":                     {[]string{"pool_mode = session"}, 3, ""},
-		"transaction":                 {[]string{"pool_mode = transaction"}, 0, refused},
-		"transaction, idle backends":  {[]string{"pool_mode = transaction"}, 3, refused},
-		"transaction, round robin":    {[]string{"pool_mode = transaction", "server_round_robin = 1"}, 3, refused},
-		"transaction, always a reset": {[]string{"pool_mode = transaction", "server_reset_query_always = 1"}, 0, refused},
-		"statement":                   {[]string{"pool_mode = statement"}, 0, refused},
+func TestSettingsApplyBehindAnyPooler(t *testing.T) {
+	for name, settings := range map[string][]string{
+		"session":                     {"pool_mode = session"},
+		"session, no reset":           {"pool_mode = session", "server_reset_query ="},
+		"transaction":                 {"pool_mode = transaction"},
+		"transaction, round robin":    {"pool_mode = transaction", "server_round_robin = 1"},
+		"transaction, always a reset": {"pool_mode = transaction", "server_reset_query_always = 1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := Source{URL: pgtest.Bouncer(t, pgtest.Database(t), tc.settings...)}
-			openBackends(t, s.URL, tc.idle)
-			for range 2 { // the second attempt meets what the first has left behind
-				wantProblem(t, tryConnect(t, s), tc.want)
+			url := pgtest.Bouncer(t, pgtest.Database(t), settings...)
+			openBackends(t, url, 3)
+			conn := mustConnect(t, url)
+			for range 4 {
+				var timeout string
+				b := &pgx.Batch{}
+				b.Queue("SELECT current_setting($1)", "statement_timeout").QueryRow(func(row pgx.Row) error { return row.Scan(&timeout) })
+				if err := Send(t.Context(), conn, b); err != nil || timeout != "30s" {
+					t.Fatalf("the timeout is %q, with the error %v", timeout, err)
+				}
+				wantValue(t, conn, "SHOW statement_timeout", "0") // as for the pooler's other clients
 			}
 		})
 	}
 }
 
-func TestEnforcersConnectToAPoolerAtOnce(t *testing.T) {
-	s := Source{URL: pgtest.Bouncer(t, pgtest.Database(t), "pool_mode = session")}
+func TestEnforcersMigrateThroughAPoolerAtOnce(t *testing.T) {
+	s := Source{URL: pgtest.Bouncer(t, pgtest.Database(t), "pool_mode = transaction", "default_pool_size = 2")}
 	var enforcers sync.WaitGroup
 	for range 6 {
 		enforcers.Go(func() { wantProblem(t, tryConnect(t, s), "") })
 	}
 	enforcers.Wait()
-}
-
-func TestThePoolersLastSessionIsUsable(t *testing.T) {
-	t.Parallel()
-	conn := mustConnect(t, pgtest.Bouncer(t, pgtest.Database(t), "pool_mode = session", "default_pool_size = 1"))
-	wantValue(t, conn, "SHOW statement_timeout", "30s")
-}
-
-// The next client would inherit the locks of a crashed enforcer.
-func TestAPoolerMustResetSessions(t *testing.T) {
-	t.Parallel()
-	s := Source{URL: pgtest.Bouncer(t, pgtest.Database(t), "pool_mode = session", "server_reset_query =")}
-	wantProblem(t, tryConnect(t, s), "")
-	wantProblem(t, tryConnect(t, s), "server_reset_query")
 }
