@@ -11,7 +11,7 @@ import (
 )
 
 // TakeOwn calls f for the tokens that clients have used at this node since the last call, see
-// account.Own. It needs Options.KeepOwn.
+// account.Own. It needs Options.KeepOwn. With Options.KeepLevels, use TakeLevels instead.
 func (e *Engine) TakeOwn(f func(*account.Own)) { e.store.TakeOwn(f) }
 
 // Seed returns the hash seed that the pool has agreed on, as far as this node knows.
@@ -86,6 +86,7 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 }
 
 // IsLocal reports whether the counters of a meter are private to this node. The meter may be of an earlier policy.
+// It stays for programs that store counts themselves.
 func (e *Engine) IsLocal(id estimate.ID) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -34,7 +34,8 @@ import (
 // float32. Ages are milliseconds and always take three bytes, because they grow while the entry
 // waits. Flags mark the optional fields. From and to are in relayed frames: the hashes of both
 // names (ring.Hash). A decoder rejects a frame that deviates from this form. So the kinds after page
-// go only to nodes of revision 1 or later, and windows only to pools of windowRevision.
+// go only to nodes of revision 1 or later, windows only to pools of windowRevision, and flagAwaits and
+// entryRaise only to those of levelRevision.
 const (
 	// MaxFrame is the size of the largest frame in bytes.
 	MaxFrame = wire.MaxFrame

@@ -68,6 +68,10 @@ func samples() map[string]struct {
 			})),
 			head("02") + "fe" + lim + key + "ab02" + "c063" + "ac02" + "447a00" + "3f0000" + "ac8200" + "400000" + "408000" + "05",
 		},
+		"a report that raises the level": {
+			gossip.NewCounts(header, report(id, estimate.Report{Level: 2, Register: true, Raise: true})),
+			head("02") + "72" + lim + key + "00" + "8002" + "00" + "000000" + "000000" + "00",
+		},
 		"a short update": {
 			gossip.NewCounts(header, update(id, estimate.Update{Level: -1})),
 			head("02") + "03" + lim + key + "7f" + "00",

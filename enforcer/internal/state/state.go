@@ -114,7 +114,7 @@ func (e *Reporter) Guest() report.Guest {
 }
 
 // minorityProblem describes a minority to operators.
-const minorityProblem = "this enforcer reaches at most half of its pool, so onUnreachable decides for Exact and inFlight limits"
+const minorityProblem = "this enforcer reaches at most half of its pool, or waits for the other volumes after a restart, so onUnreachable decides for Exact and inFlight limits"
 
 // Notice returns the problems that do not affect readiness, or "".
 func (e *Reporter) Notice() string {

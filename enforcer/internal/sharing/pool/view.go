@@ -36,6 +36,7 @@ type View struct {
 	Expected int      // nodes that the pool should have, this one included
 
 	// Minority means that this node may be in a minority partition: it reaches at most half of the enforcers.
+	// It is also set while the pool waits for volumes.
 	Minority bool
 
 	table     *ring.Table
