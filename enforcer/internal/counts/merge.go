@@ -33,7 +33,7 @@ const (
 
 	// shrinkTime is how long the pool must have been smaller before the file says so. Larger: a restart just after a
 	// scale-down waits for volumes in vain. Smaller: enforcers that stop one by one do not wait for each other.
-	shrinkTime = 10 * limit.Second
+	shrinkTime = 3 * limit.Second
 )
 
 // progress is what the engine has of the stored rows.
@@ -80,7 +80,7 @@ func (s *Store) Step(now limit.Instant) (write bool) {
 			s.eachLevel(now, func(k limit.Key, l *record.Level) { s.engine.MergeLevel(now, k, l) })
 		}
 		s.importRows(now, true)
-		if now.Sub(p.drainedAt) >= drainInterval {
+		if now.Sub(p.drainedAt) >= drainInterval || p.inMinority { // the next enforcer's seed may empty the engine
 			s.drain(now)
 			s.countEnforcers(now)
 			s.establish(now)

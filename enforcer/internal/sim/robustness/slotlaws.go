@@ -123,10 +123,10 @@ func (a *account) leaked() (n float64) {
 // checkStarvation checks that a client who obeys Retry-After gets a slot of a busy capacity.
 func (a *account) checkStarvation() string {
 	const maxDenials = 10
-	denials := 0
+	denials, leakedAll := 0, a.Script.stores() && a.mayHaveLeakedAll(a.position)
 	for _, c := range a.calls {
-		disturbs := func(e Event) bool { // the slots of an old volume stay in use until their timeout
-			return !e.planned() && e.effect().overlaps(c.Interval) || e.Volume != "" && e.From < c.To
+		disturbs := func(e Event) bool { // slots whose return a volume lacks stay in use until their timeout
+			return !e.planned() && e.effect().overlaps(c.Interval) || (e.Volume != "" || e.stopsAll() && leakedAll) && e.From < c.To
 		}
 		switch {
 		case c.Client != starving || c.Op != Reserve:
