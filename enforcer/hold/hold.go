@@ -163,7 +163,11 @@ func (n *Node) SetPool(now limit.Instant, name limit.NodeID, p lease.Pool) {
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if v.SeedTag != n.seedTag { // all counters start from zero, so no hold can be corrected
 		n.seedTag = v.SeedTag
+		unsaved := n.unsavedSlots()
 		n.forget()
+		for _, r := range unsaved {
+			n.store(r, self)
+		}
 	}
 	old, oldPeers, oldDigest, wasMinority := n.owners, n.peers, n.digest, n.minority
 	wasApart := n.minority || len(oldPeers) == 0 // other nodes may have decided meanwhile

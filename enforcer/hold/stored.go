@@ -28,6 +28,15 @@ func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 	clear(n.changes)
 }
 
+// unsavedSlots returns the slots that this node has granted alone, and not passed to TakeChanges yet. The storage could not
+// restore them after a change of the seed, which is usual while the enforcers of a pool return.
+func (n *Node) unsavedSlots() []*record {
+	return slices.DeleteFunc(slices.Clone(n.all), func(r *record) bool {
+		_, unsaved := n.changes[r.id]
+		return !unsaved || !r.slot || !r.alone || !r.open()
+	})
+}
+
 // needsStoring reports whether a hold is open, or may still be open in the file of a node that has missed its end.
 // Only a stray hold is remembered for longer than endedTime, see Node.end.
 func (r *record) needsStoring(now limit.Instant) bool {
