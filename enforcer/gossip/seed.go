@@ -89,9 +89,8 @@ func (n *Node) agree(now limit.Instant, p *peer, f *frame, out Outbox) bool {
 			}
 			return false
 		}
-		if n.takeSeed(now, f.seed, f.joined); f.joined && !f.awaits { // the pool is running
-			n.checkVolumes(now, func(v *volumes) { v.enforcers, v.loading = 0, false })
-		}
+		n.takeSeed(now, f.seed, f.joined)
+		n.checkVolumes(now, func(v *volumes) { v.reseed(f.joined && !f.awaits) })
 	}
 	if f.fromEstablished() {
 		n.Establish(now)

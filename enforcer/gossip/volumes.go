@@ -29,6 +29,13 @@ type volumes struct {
 // awaits reports whether this node tells its peers to wait.
 func (v *volumes) awaits() bool { return v.enforcers > 0 || v.loading }
 
+// reseed notes that the node has taken another seed. A running pool needs no volume. Otherwise the node loads its own again.
+func (v *volumes) reseed(running bool) {
+	if v.loading = v.awaits(); running {
+		v.enforcers, v.loading = 0, false
+	}
+}
+
 // AwaitVolumes tells a node without a view how many enforcers with volumes its pool had. Call VolumeLoaded afterwards.
 func (n *Node) AwaitVolumes(enforcers int) {
 	if enforcers > 1 {
