@@ -163,7 +163,7 @@ func (n *Node) SetPool(now limit.Instant, name limit.NodeID, p lease.Pool) {
 func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if v.SeedTag != n.seedTag { // all counters start from zero, so no hold can be corrected
 		n.seedTag = v.SeedTag
-		unsaved := n.unsavedSlots()
+		unsaved := n.unsavedHolds()
 		n.forget()
 		for _, r := range unsaved {
 			n.store(r, self)

@@ -28,12 +28,12 @@ func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 	clear(n.changes)
 }
 
-// unsavedSlots returns the slots that this node has granted alone, and not passed to TakeChanges yet. The storage could not
+// unsavedHolds returns the holds that this node has granted alone, and not passed to TakeChanges yet. The storage could not
 // restore them after a change of the seed, which is usual while the enforcers of a pool return.
-func (n *Node) unsavedSlots() []*record {
+func (n *Node) unsavedHolds() []*record {
 	return slices.DeleteFunc(slices.Clone(n.all), func(r *record) bool {
 		_, unsaved := n.changes[r.id]
-		return !unsaved || !r.slot || !r.alone || !r.open()
+		return !unsaved || !r.alone || !r.open()
 	})
 }
 
