@@ -27,7 +27,7 @@ func (p *testPool) volumes() int { return p.db.number("SELECT count(*) FROM slui
 
 // loseConnection ends the session of an enforcer, which does not notice that before its next call.
 func (n *testNode) loseConnection() {
-	pid := n.Store.database.conn.PgConn().PID()
+	pid := n.database.conn.PgConn().PID()
 	for n.pool.db.number("SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE pid = $1", pid) > 0 {
 	}
 }
@@ -37,7 +37,7 @@ func nowhere(t *testing.T) postgres.Source { return postgres.Source{URLFile: t.T
 
 func (n *testNode) wantNoProblem() {
 	n.pool.t.Helper()
-	if problem := n.Store.Report().Problem; problem != "" {
+	if problem := n.Report().Problem; problem != "" {
 		n.pool.t.Errorf("%s reports: %s", n.name, problem)
 	}
 }
@@ -65,7 +65,7 @@ func TestAStoreWithADatabaseListsNoRecords(t *testing.T) {
 	if changes := n.Engine.Records().AppendChanges(nil); len(changes) > 0 {
 		t.Errorf("%d bytes of changes wait for a file", len(changes))
 	}
-	if got := n.Store.Report().Counters; got != 1 {
+	if got := n.Report().Counters; got != 1 {
 		t.Errorf("%d counters are reported, want the record", got)
 	}
 }
@@ -77,7 +77,7 @@ func TestAnIdleEnforcerWritesNothing(t *testing.T) {
 	a.spend(1)
 	b.spend(1)
 	p.crash(b)
-	a.Store.counts.untidy = 1 // as after nine minutes
+	a.counts.untidy = 1 // as after nine minutes
 	p.run(silentTime)
 	const versions = "SELECT sum(xmin::text::bigint) FROM (SELECT xmin FROM sluice.volumes UNION ALL SELECT xmin FROM sluice.volume_values) AS rows"
 	before := p.db.number(versions)
@@ -162,7 +162,7 @@ func TestADatabaseThatRefusesWritesCatchesUp(t *testing.T) {
 	n.spend(10)
 	p.db.number("ALTER TABLE sluice.volumes ADD CONSTRAINT refusal CHECK (written_at < '2000-01-01') NOT VALID")
 	n.spend(20)
-	if r := n.Store.Report(); r.Problem == "" || r.Lost || strings.Contains(r.Problem, pgtest.Password) {
+	if r := n.Report(); r.Problem == "" || r.Lost || strings.Contains(r.Problem, pgtest.Password) {
 		t.Errorf("the report is %+v", r)
 	}
 	p.db.number("ALTER TABLE sluice.volumes DROP CONSTRAINT refusal")
@@ -179,7 +179,7 @@ func TestADamagedVolumeIsReadOnce(t *testing.T) {
 	p.crash(n)
 	p.db.number("INSERT INTO sluice.volume_values SELECT id, $1, 'key', 'damage' FROM sluice.volumes", holdsBucket)
 	n = p.boot("b", d)
-	if r := n.Store.Report(); !r.Lost || !strings.Contains(r.Problem, "damaged") {
+	if r := n.Report(); !r.Lost || !strings.Contains(r.Problem, "damaged") {
 		t.Errorf("the report is %+v, want a loss", r)
 	}
 	p.crash(n)

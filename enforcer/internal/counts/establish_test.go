@@ -113,7 +113,7 @@ func TestTheSeedOfABackupIsNoLoss(t *testing.T) {
 		p.run(5 * limit.Second)
 		for i, n := range p.nodes {
 			n.wantUsed("after the replacement", 0)
-			if r := n.Store.Report(); r.Lost || r.Problem != "" {
+			if r := n.Report(); r.Lost || r.Problem != "" {
 				t.Errorf("%s reports %+v", n.name, r)
 			}
 			if !p.hasSetAside(disks[i], old) {

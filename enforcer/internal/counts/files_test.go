@@ -56,14 +56,14 @@ func TestAnEmptyVolumeThatStartsFirstErasesNothing(t *testing.T) {
 		b.spend(5)
 		a = p.boot("a", disk)
 		a.wantUsed("after the restart", 600)
-		if problem := a.Store.Report().Problem; problem != "" {
+		if problem := a.Report().Problem; problem != "" {
 			t.Errorf("a reports: %s", problem)
 		}
-		if r := b.Store.Report(); !r.Lost || !strings.Contains(r.Problem, "another hash seed") {
+		if r := b.Report(); !r.Lost || !strings.Contains(r.Problem, "another hash seed") {
 			t.Errorf("b has set 5 tokens aside, and reports %+v", r)
 		}
-		b.Store.Write(p.now.Add(lossTime))
-		if r := b.Store.Report(); r.Lost || r.Problem != "" {
+		b.Write(p.now.Add(lossTime))
+		if r := b.Report(); r.Lost || r.Problem != "" {
 			t.Errorf("an hour later b reports %+v", r)
 		}
 	})
@@ -143,16 +143,16 @@ func TestANewSeedDuringAWriteKeepsTheOldFileWhole(t *testing.T) {
 	a := p.boot("a", disk)
 	a.spend(70)
 	first := a.Engine.Seed()
-	older.side, a.Store.records.missing = 0, partCount
+	older.side, a.records.missing = 0, partCount
 	p.updateViews()
-	a.Store.records.content = interrupted{a.Store.records.content, func() {
+	a.records.content = interrupted{a.records.content, func() {
 		for ; a.Engine.Seed() == first; p.now = p.now.Add(limit.Millisecond) {
 			for older.Engine.Tick(p.now, older); len(p.frames) > 0; p.frames = p.frames[1:] {
 				p.frames[0]()
 			}
 		}
 	}}
-	a.Store.Write(p.now)
+	a.Write(p.now)
 	a.Engine.Decide(p.now, &request.Request{Domain: "web", Cost: 5, HTTP: &request.HTTP{}}, &request.Answer{})
 	p.run(5 * limit.Second)
 	p.crash(a, older)
@@ -175,12 +175,12 @@ func TestAFullDiskCatchesUp(t *testing.T) {
 		refusal = syscall.ENOSPC
 		n.spend(20)
 		n.spend(40)
-		if r := n.Store.Report(); r.Problem == "" || r.Lost {
+		if r := n.Report(); r.Problem == "" || r.Lost {
 			t.Errorf("with a full disk the report is %+v", r)
 		}
 		refusal = nil
-		if p.run(retryDelay); n.Store.Report().Problem != "" {
-			t.Errorf("the problem stays: %s", n.Store.Report().Problem)
+		if p.run(retryDelay); n.Report().Problem != "" {
+			t.Errorf("the problem stays: %s", n.Report().Problem)
 		}
 		p.crash(n)
 		p.boot("a", disk).wantUsed("after a restart", 70)
@@ -199,7 +199,7 @@ func TestDamageAtRunTimeLosesNothing(t *testing.T) {
 			n.spend(20)
 			p.run(retryDelay)
 		}
-		if problem := n.Store.Report().Problem; problem != "" {
+		if problem := n.Report().Problem; problem != "" {
 			t.Errorf("the problem stays: %s", problem)
 		}
 		if !folder(dir).exists(filepath.Base(t.Name())+".damaged") || !folder(dir).exists(filepath.Base(t.Name())+".damaged-2") {
@@ -234,14 +234,14 @@ func TestLostCountsAreReportedUntilTheirFileIsRemoved(t *testing.T) {
 	p.crash(n)
 	zeroPages(t, filepath.Join(dir, recordsFile))
 	n = p.boot("a", folder(dir))
-	if r := n.Store.Report(); !r.Lost || !strings.Contains(r.Problem, recordsFile+".damaged") {
+	if r := n.Report(); !r.Lost || !strings.Contains(r.Problem, recordsFile+".damaged") {
 		t.Errorf("the report is %+v, want a loss", r)
 	}
 	if err := os.Remove(filepath.Join(dir, recordsFile+".damaged")); err != nil {
 		t.Fatal(err)
 	}
-	if p.run(limit.Second); n.Store.Report().Problem != "" {
-		t.Errorf("the problem stays: %s", n.Store.Report().Problem)
+	if p.run(limit.Second); n.Report().Problem != "" {
+		t.Errorf("the problem stays: %s", n.Report().Problem)
 	}
 }
 

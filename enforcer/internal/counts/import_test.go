@@ -71,7 +71,7 @@ func TestCountsAreImportedOnce(t *testing.T) {
 		p.launch(names[0], a, 0)
 		n := p.boot(names[1], b)
 		n.wantUsed("after a restart", 300)
-		if got := n.Store.Report().Counters; got != 1 {
+		if got := n.Report().Counters; got != 1 {
 			t.Errorf("%d counters are stored, want 1", got)
 		}
 		p.crash(p.nodes...)

@@ -117,7 +117,7 @@ func (p *testPool) run(d limit.Span) {
 				n.Start(p.now)
 			}
 			if n.Step(p.now) {
-				n.Store.Write(p.now)
+				n.Write(p.now)
 			}
 		}
 		for ; len(p.frames) > 0; p.frames = p.frames[1:] {
