@@ -198,7 +198,7 @@ func TestAStaleVolumeDoesNotResetARunningPool(t *testing.T) {
 	running := p.boot("running", &MemoryDisk{})
 	running.spend(70)
 	want := running.Engine.Seed()
-	if r := p.boot("first", d).Store.Report(); !r.Lost || !strings.Contains(r.Problem, "another hash seed") {
+	if r := p.boot("first", d).Report(); !r.Lost || !strings.Contains(r.Problem, "another hash seed") {
 		t.Errorf("the enforcer with the stale volume reports %+v", r)
 	}
 	running.wantUsed("after the move", 70)

@@ -91,7 +91,7 @@ func (n *testNode) setLimit(l policy.Limit) {
 
 func (p *testPool) crash(some ...*testNode) {
 	for _, n := range some {
-		_ = n.Store.Close() // releases the locks, and writes nothing
+		_ = n.Close() // releases the files, and writes nothing
 	}
 	p.nodes = slices.DeleteFunc(p.nodes, func(n *testNode) bool { return slices.Contains(some, n) })
 	p.updateViews()
