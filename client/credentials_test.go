@@ -18,8 +18,8 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/certtest"
-	"github.com/sluice-dev/sluice/internal/tokentest"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
 )
 
 func fileWith(t *testing.T, text string) string {

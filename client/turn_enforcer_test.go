@@ -13,7 +13,7 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 const queuePolicy = `apiVersion: sluice.dev/v1alpha1

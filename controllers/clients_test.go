@@ -12,7 +12,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/internal/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
 )
 
 const serverName = "sluice.sluice-system.svc"

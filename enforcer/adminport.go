@@ -7,7 +7,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/internal/access"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/access"
 )
 
 // newAdmin returns the handler of the admin port. No gate limits it, so probes and operators always get an

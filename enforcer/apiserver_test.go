@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/internal/journal"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )

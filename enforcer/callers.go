@@ -5,9 +5,9 @@ import (
 	"crypto/tls"
 	"fmt"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/caller"
-	"github.com/sluice-dev/sluice/enforcer/internal/journal"
-	"github.com/sluice-dev/sluice/enforcer/internal/token"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/caller"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/token"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 )
 
 // validateCallers checks that the enforcer can identify the callers in Callers.

@@ -29,8 +29,8 @@ import (
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/certtest"
-	"github.com/sluice-dev/sluice/internal/tokentest"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
 )
 
 // twoTeams has the domain web of namespace shop, and the domain ledger of namespace bank.

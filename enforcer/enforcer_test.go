@@ -22,7 +22,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/internal/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/loopback"
 )
 
 // patience is the longest wait for a result that normally takes milliseconds.

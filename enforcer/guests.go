@@ -9,8 +9,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/gossipkey"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/internal/guest"
-	"github.com/sluice-dev/sluice/enforcer/internal/source"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/guest"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/internal/console"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/console"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
-	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 

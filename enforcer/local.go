@@ -4,7 +4,7 @@ import (
 	"context"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/enforcer/internal/admission"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/admission"
 )
 
 // Check decides a request of this process, as the gRPC service Limits does. It returns UNAVAILABLE

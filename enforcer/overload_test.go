@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/load"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
 var decidedCalls = regexp.MustCompile(`(?m)^sluice_limit_tokens_total\{.*\} [1-9]`)

@@ -12,13 +12,13 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/apiserver"
-	"github.com/sluice-dev/sluice/enforcer/internal/gate"
-	"github.com/sluice-dev/sluice/enforcer/internal/inspector"
-	"github.com/sluice-dev/sluice/enforcer/internal/journal"
-	"github.com/sluice-dev/sluice/enforcer/internal/loader"
-	"github.com/sluice-dev/sluice/enforcer/internal/seal"
-	"github.com/sluice-dev/sluice/enforcer/internal/source"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/gate"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/inspector"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/apiserver"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/loader"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
 )
 
 // policyMode makes an enforcer enforce RateLimitPolicies.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
-	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
 )
 
 // listedPeers returns the source for a value of --peers: dns:NAME:PORT, or a list of addresses.

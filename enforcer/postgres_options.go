@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/postgres"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 )
 
 const (

@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/dropin"
-	"github.com/sluice-dev/sluice/enforcer/internal/gate"
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
-	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
-	"github.com/sluice-dev/sluice/enforcer/internal/seal"
-	"github.com/sluice-dev/sluice/enforcer/internal/xds"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin/xds"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/gate"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/ratelimit"
 )

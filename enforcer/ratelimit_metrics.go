@@ -11,7 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/statsd"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin/statsd"
 )
 
 // RatelimitMetrics says where an enforcer reports the metrics of envoyproxy/ratelimit. With the zero value, its admin

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
 )
 
 // yearly is a call for a limit of 2 a year in the stored xDS files.

@@ -12,9 +12,9 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/apiserver"
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
-	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/apiserver"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 )
 
 // Run answers calls until ctx ends or a server fails. When ctx ends, it reports that the

@@ -12,7 +12,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/internal/console"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/console"
 )
 
 const twoSlotsWithAQueue = `apiVersion: sluice.dev/v1alpha1

@@ -23,7 +23,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
 )
 
 // serverName is the name in the certificates of these tests.

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/journal"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )

@@ -14,7 +14,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
-	"github.com/sluice-dev/sluice/internal/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/loopback"
 )
 
 // TestTheManagerWaitsForTheCRDs checks what probes see while the CRDs are missing, and that the port

@@ -1,7 +1,7 @@
 package account
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"unsafe"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 )
 
 // EndpointSlices returns a Source that watches the EndpointSlices of a Service. While the API

@@ -6,7 +6,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"

@@ -1,7 +1,7 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/names"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/tally"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/tally"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )

@@ -3,7 +3,7 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"

@@ -1,7 +1,7 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/tally"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/tally"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"

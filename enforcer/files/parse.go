@@ -5,7 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/config/crd"
-	"github.com/sluice-dev/sluice/enforcer/internal/source"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 

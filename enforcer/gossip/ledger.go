@@ -2,8 +2,8 @@ package gossip
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

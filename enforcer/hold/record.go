@@ -4,7 +4,7 @@ import (
 	"container/heap"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )

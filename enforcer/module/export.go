@@ -36,7 +36,7 @@ import (
 	"unsafe"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )

@@ -21,8 +21,8 @@ import (
 	"runtime/cgo"
 	"unsafe"
 
-	core "github.com/sluice-dev/sluice/enforcer/internal/call"
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+	core "github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 )
 
 func heldOf(s *C.stream) *held { return cgo.Handle(s.held).Value().(*held) }

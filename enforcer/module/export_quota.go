@@ -16,7 +16,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 )
 

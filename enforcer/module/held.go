@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	core "github.com/sluice-dev/sluice/enforcer/internal/call"
+	core "github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/internal/version"
 )
 

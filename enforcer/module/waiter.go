@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/internal/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 )
 
 // waiter resumes a request when another enforcer has answered, or when a timeout has passed. Additional

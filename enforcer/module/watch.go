@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	core "github.com/sluice-dev/sluice/enforcer/internal/call"
+	core "github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 

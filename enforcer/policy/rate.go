@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/timezone"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/timezone"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

@@ -4,7 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
-	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
-	"github.com/sluice-dev/sluice/enforcer/internal/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

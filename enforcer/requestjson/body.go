@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/jsonbody"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/jsonbody"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/internal/load"
-	"github.com/sluice-dev/sluice/internal/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
+	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 )
 
 const (

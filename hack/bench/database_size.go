@@ -12,8 +12,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sluice-dev/sluice/internal/load"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // sizeRun is a pool of three enforcers with many clients, and its database.

@@ -17,9 +17,9 @@ import (
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sluice-dev/sluice/internal/envoytest"
 	"github.com/sluice-dev/sluice/internal/hook"
-	"github.com/sluice-dev/sluice/internal/load"
+	"github.com/sluice-dev/sluice/internal/testkit/envoytest"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
 // maxHookRatio is the goal for the CPU of Envoy and enforcer with the hook, relative to the rate limit filter.

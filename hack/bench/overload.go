@@ -15,7 +15,7 @@ import (
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc"
 
-	"github.com/sluice-dev/sluice/internal/load"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
 const (

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/sluice-dev/sluice/internal/load"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // quota is a limit for each client, in its own domain.

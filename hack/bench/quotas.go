@@ -8,8 +8,8 @@ import (
 
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
-	"github.com/sluice-dev/sluice/internal/load"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // quotaWarmUp is long enough for most of manyClients to have called each enforcer.

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"text/tabwriter"
 
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // releaseCost compares the CPU of a decision with that of an earlier release, for short and for long limits.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/load"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
 // scenario is a load on a pool. Its goals depend on the kind and the quota.

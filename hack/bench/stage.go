@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/loopback"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // stage is one run of a command. Only one goroutine uses it.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/lease"
-	"github.com/sluice-dev/sluice/internal/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // growth is the memory that Envoy may take in addition during the second half of the load. Larger:

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 const usage = `Check or measure Envoy with Sluice as a dynamic module, on loopback.

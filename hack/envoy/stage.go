@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/gossipkey"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // stage is one run of a command.

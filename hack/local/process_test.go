@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // newTestStage creates a stage that starts programs from /bin.

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/sluice-dev/sluice/internal/loopback"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // options are the flags of every command.

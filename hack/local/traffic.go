@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // traffic has the requests of one client as an open loop: the client sends at a constant rate

@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/loopback"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // timeout is how long a test waits for something that takes a moment.

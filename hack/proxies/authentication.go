@@ -7,7 +7,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // credentials are those of the user ann, whose password is "secret".

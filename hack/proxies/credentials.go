@@ -14,9 +14,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/internal/certtest"
-	"github.com/sluice-dev/sluice/internal/program"
-	"github.com/sluice-dev/sluice/internal/tokentest"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
 )
 
 // The facts about a pool with protection Restricted.

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/sluice-dev/sluice/internal/envoytest"
 	"github.com/sluice-dev/sluice/internal/hook"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/envoytest"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/test/frontends"
 )
 

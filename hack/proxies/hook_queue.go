@@ -14,9 +14,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/envoytest"
 	"github.com/sluice-dev/sluice/internal/hook"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/envoytest"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/test/frontends"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sluice-dev/sluice/internal/envoytest"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/envoytest"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 const (

@@ -12,8 +12,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/internal/accesslog"
-	"github.com/sluice-dev/sluice/internal/program"
 	"github.com/sluice-dev/sluice/internal/replay"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 //go:embed replay-limits.yaml

@@ -4,7 +4,7 @@ import (
 	"context"
 	"os"
 
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // stage is one run, with the application behind the proxies.

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // checkDelay checks that nginx delays a burst if its address of Sluice declares a wait. It does nothing if nginx is not checked.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/sluice-dev/sluice/internal/program"
-	"github.com/sluice-dev/sluice/internal/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 const usage = `Send the same clients to a backend of 20 workers through Sluice, HAProxy and an ideal queue.

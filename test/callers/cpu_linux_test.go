@@ -27,9 +27,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/sluice-dev/sluice/internal/certtest"
-	"github.com/sluice-dev/sluice/internal/program"
-	"github.com/sluice-dev/sluice/internal/tokentest"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
 )
 
 const policy = `apiVersion: sluice.dev/v1alpha1

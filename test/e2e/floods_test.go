@@ -16,7 +16,7 @@ import (
 
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 
-	"github.com/sluice-dev/sluice/internal/load"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
 var floodScale = flag.Int("flood-scale", 10, "size of the floods of another team; 1 was enough to break a pool without budgets and room")

@@ -17,7 +17,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/sluice-dev/sluice/internal/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
 )
 
 // surprises are things that operators do or overlook. Each case reads the condition, the event or

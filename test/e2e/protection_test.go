@@ -18,7 +18,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // tokenHeader has the token of a ServiceAccount in calls of enforcers.

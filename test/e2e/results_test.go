@@ -12,7 +12,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/load"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
 // stretch is the period in which "worst" and "lowest" figures are measured. It is long enough

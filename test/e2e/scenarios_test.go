@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sluice-dev/sluice/internal/load"
+	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
 // traffic is a load: a number of clients, each sending factor times the requests that its limit

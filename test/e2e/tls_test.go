@@ -19,7 +19,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/internal/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
 )
 
 // This second pool uses TLS, and requires a certificate from proxies.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/internal/certtest"
 	"github.com/sluice-dev/sluice/internal/hook"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
 )
 
 const ready = v1alpha1.ConditionReady

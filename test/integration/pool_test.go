@@ -17,7 +17,7 @@ import (
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/internal/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/loopback"
 )
 
 // TestFromApplyToADeniedRequest applies a policy and checks that real enforcers deny requests.

@@ -18,7 +18,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
-	"github.com/sluice-dev/sluice/internal/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/certtest"
 )
 
 // writeCertificate writes the Secret sluice-tls with the keys that cert-manager uses.

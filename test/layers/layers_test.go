@@ -29,8 +29,8 @@ type row struct {
 
 // rows are the layers, lowest first.
 var rows = []row{
-	{[]string{"internal/certtest", "internal/tokentest", "internal/loopback", "internal/stall", "enforcer/internal/sim/memnet"}, "certificates, tokens, ports, probes and networks for tests do not depend on Sluice"},
-	{[]string{"internal/pgtest"}, "a database for tests does not depend on Sluice"},
+	{[]string{"internal/testkit/certtest", "internal/testkit/tokentest", "internal/testkit/loopback", "internal/testkit/stall", "enforcer/internal/sim/memnet"}, "certificates, tokens, ports, probes and networks for tests do not depend on Sluice"},
+	{[]string{"internal/testkit/pgtest"}, "a database for tests does not depend on Sluice"},
 	{[]string{"internal/textfile"}, "all readers of files accept the same encodings"},
 	{[]string{"internal/plot"}, "the console and the page of a replay draw the same plots"},
 	{[]string{"internal/headers"}, "all front ends and the client have one rule for repeated headers"},
@@ -40,41 +40,41 @@ var rows = []row{
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
 	{[]string{"enforcer/limit", "enforcer/gossipkey"}, "basic types that all other packages use"},
 	{[]string{"enforcer/request", "enforcer/decide"}, "arithmetic does not depend on requests, nor requests on arithmetic"},
-	{[]string{"enforcer/internal/timezone"}, "policies and records find the same zone for a name"},
-	{[]string{"enforcer/internal/room"}, "all tables are divided among namespaces by the same rules"},
+	{[]string{"enforcer/internal/process/timezone"}, "policies and records find the same zone for a name"},
+	{[]string{"enforcer/internal/sharing/room"}, "all tables are divided among namespaces by the same rules"},
 	{[]string{"enforcer/internal/sharing/wire", "enforcer/ring"}, "all protocols read frames and choose owners alike"},
 	{[]string{"enforcer/internal/sharing/pool"}, "all protocols share one view of the pool"},
 	{[]string{"enforcer/internal/sharing/..."}, "the state of a shared counter is arithmetic too"},
-	{[]string{"enforcer/internal/waiting"}, "slots and tokens have the same lines of waiting requests"},
+	{[]string{"enforcer/internal/sharing/waiting"}, "slots and tokens have the same lines of waiting requests"},
 	{[]string{"internal/ratelimit"}, "enforcers and the plugin read the configuration of envoyproxy/ratelimit alike"},
 	{[]string{"internal/canonical"}, "limits read one description of a request, whichever front end received it"},
 	{[]string{"enforcer/expression"}, "expressions read only requests"},
 	{[]string{"enforcer/policy"}, "a document compiles in the manager and in an enforcer"},
-	{[]string{"enforcer/internal/names"}, "the names of clients are text beside the counters, which need only hashes"},
+	{[]string{"enforcer/internal/core/names"}, "the names of clients are text beside the counters, which need only hashes"},
 	{[]string{"enforcer/match", "enforcer/account"}, "selecting the counters of a request is separate from storing them"},
 	{[]string{"enforcer/gossip", "enforcer/lease"}, "sharing uses counters, not requests"},
-	{[]string{"enforcer/hold", "enforcer/internal/tally"}, "holds and tallies see the pool as exact sharing does"},
+	{[]string{"enforcer/hold", "enforcer/internal/sharing/tally"}, "holds and tallies see the pool as exact sharing does"},
 	{[]string{"enforcer/engine"}, "one node, without I/O"},
-	{[]string{"enforcer/internal/guard"}, "all code that starts goroutines uses it"},
-	{[]string{"enforcer/internal/jsonscan"}, "all readers of bodies split JSON alike"},
-	{[]string{"enforcer/internal/jsonbody", "enforcer/internal/modelusage"}, "ext_proc and the module read bodies alike"},
-	{[]string{"enforcer/internal/call"}, "one way into the engine for calls"},
+	{[]string{"enforcer/internal/process/guard"}, "all code that starts goroutines uses it"},
+	{[]string{"enforcer/internal/frontend/jsonscan"}, "all readers of bodies split JSON alike"},
+	{[]string{"enforcer/internal/frontend/jsonbody", "enforcer/internal/frontend/modelusage"}, "ext_proc and the module read bodies alike"},
+	{[]string{"enforcer/internal/frontend/call"}, "one way into the engine for calls"},
 	{[]string{"internal/accesslog"}, "a logged request has the description that a front end would give it"},
-	{[]string{"enforcer/internal/claims"}, "all front ends read verified tokens alike"},
+	{[]string{"enforcer/internal/frontend/claims"}, "all front ends read verified tokens alike"},
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
-	{[]string{"enforcer/internal/follow"}, "watches files for changes"},
-	{[]string{"enforcer/report", "enforcer/discovery", "enforcer/assemble", "enforcer/backup", "enforcer/configmap", "enforcer/quotafields", "enforcer/inspect", "enforcer/jsonhttp", "enforcer/internal/schema", "enforcer/internal/seal", "internal/heap", "internal/logging", "internal/version"}, "packages that several edges use"},
-	{[]string{"enforcer/internal/postgres"}, "stored counts and shared records use one schema"},
+	{[]string{"enforcer/internal/process/follow"}, "watches files for changes"},
+	{[]string{"enforcer/report", "enforcer/discovery", "enforcer/assemble", "enforcer/backup", "enforcer/configmap", "enforcer/quotafields", "enforcer/inspect", "enforcer/jsonhttp", "enforcer/internal/policies/schema", "enforcer/internal/cluster/seal", "internal/heap", "internal/logging", "internal/version"}, "packages that several edges use"},
+	{[]string{"enforcer/internal/storage/postgres"}, "stored counts and shared records use one schema"},
 	{[]string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "enforcer/internal/...", "controllers/..."}, "edges do I/O; no edge imports another"},
-	{[]string{"enforcer/internal/caller"}, "identifies callers for all front ends, with tokens and the gate's connections"},
+	{[]string{"enforcer/internal/frontend/caller"}, "identifies callers for all front ends, with tokens and the gate's connections"},
 	{
 		[]string{
-			"enforcer/internal/access", "enforcer/internal/admission", "enforcer/internal/dropin", "enforcer/internal/extproc", "enforcer/internal/inspector", "enforcer/internal/lifecycle",
-			"enforcer/internal/limitsgrpc", "enforcer/internal/loader", "enforcer/internal/observe",
+			"enforcer/internal/inspection/access", "enforcer/internal/frontend/admission", "enforcer/internal/frontend/dropin", "enforcer/internal/frontend/extproc", "enforcer/internal/inspection/inspector", "enforcer/internal/cluster/lifecycle",
+			"enforcer/internal/frontend/limitsgrpc", "enforcer/internal/policies/loader", "enforcer/internal/inspection/observe",
 		},
 		"parts of an enforcer combine edges; no part imports another",
 	},
-	{[]string{"enforcer/internal/state"}, "describes all parts to operators"},
+	{[]string{"enforcer/internal/inspection/state"}, "describes all parts to operators"},
 	{[]string{"enforcer/internal/sim/..."}, "simulations assemble enforcers from the real parts"},
 	{[]string{"enforcer", "enforcer/files"}, "connects the edges with one engine, or loads policies like it"},
 	{[]string{"enforcer/module"}, "a program: an enforcer inside Envoy"},
@@ -84,7 +84,7 @@ var rows = []row{
 	{[]string{"internal/suggest"}, "describes a log as a replay does"},
 	{[]string{"internal/replay/page"}, "shows the result of a replay in a browser"},
 	{[]string{"plugin"}, "a client of enforcers"},
-	{[]string{"internal/load", "internal/program", "internal/envoytest"}, "load generator, process starter and configuration of Envoy for programs and tests"},
+	{[]string{"internal/testkit/load", "internal/testkit/program", "internal/testkit/envoytest"}, "load generator, process starter and configuration of Envoy for programs and tests"},
 	{[]string{"test/frontends"}, "one table of behaviour, for a test and for the check with a real Envoy"},
 	{[]string{"cmd/...", "hack/...", "test/...", "enforcer/internal/sim/robustness/processes"}, "programs and tests"},
 	{[]string{"enforcer/share"}, "deprecated names are only for other modules"},
@@ -125,8 +125,8 @@ var only = []struct {
 var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide",
 	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/internal/sharing/pool", "enforcer/internal/sharing/record", "enforcer/ring",
-	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/tally", "enforcer/engine", "internal/canonical",
-	"enforcer/internal/names", "enforcer/internal/room", "enforcer/internal/waiting", "internal/hook",
+	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/sharing/tally", "enforcer/engine", "internal/canonical",
+	"enforcer/internal/core/names", "enforcer/internal/sharing/room", "enforcer/internal/sharing/waiting", "internal/hook",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}
@@ -224,7 +224,7 @@ func checkPureFile(t *testing.T, path string) {
 func TestGoroutinesAreGuarded(t *testing.T) {
 	guarded := 0
 	for _, p := range list(t) {
-		if !strings.HasPrefix(p.name(), "enforcer") || strings.HasPrefix(p.name(), "enforcer/internal/sim") || p.name() == "enforcer/internal/guard" {
+		if !strings.HasPrefix(p.name(), "enforcer") || strings.HasPrefix(p.name(), "enforcer/internal/sim") || p.name() == "enforcer/internal/process/guard" {
 			continue
 		}
 		for _, file := range p.GoFiles {

@@ -20,7 +20,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/tokentest"
+	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
 )
 
 var tools = flag.String("tools", "", "the folder that tools/install.sh prints")

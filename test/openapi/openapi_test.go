@@ -8,7 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/tokentest"
+	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
 )
 
 // Real enforcers answer as the description says. Each status, header and field of the description occurs.

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 var million = flag.Bool("million", false, "restart a pool with a million stored counters; needs Linux and 2 GB of memory")

@@ -15,8 +15,8 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/internal/loopback"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 const poolSize = 3

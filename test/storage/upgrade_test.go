@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/internal/program"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // beforeRecords is the last release that has only counts-1.db.

@@ -6,8 +6,8 @@ import (
 	"math"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/timezone"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
-	"github.com/sluice-dev/sluice/enforcer/internal/timezone"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

@@ -3,7 +3,7 @@ package record
 import (
 	"sync/atomic"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 )
 
 // maxCounted is the largest table that Counts examines. Operators and the manager call it every few seconds, and a pass

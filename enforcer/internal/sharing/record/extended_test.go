@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/timezone"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/timezone"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )

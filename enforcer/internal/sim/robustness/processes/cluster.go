@@ -18,8 +18,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/program"
-	"github.com/sluice-dev/sluice/internal/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 const (

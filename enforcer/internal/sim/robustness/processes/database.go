@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
-	"github.com/sluice-dev/sluice/internal/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )

@@ -5,8 +5,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
-	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )

@@ -7,11 +7,11 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/counts"
-	"github.com/sluice-dev/sluice/enforcer/internal/lifecycle"
-	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/counts"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

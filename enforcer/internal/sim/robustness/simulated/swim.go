@@ -3,7 +3,7 @@ package simulated
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

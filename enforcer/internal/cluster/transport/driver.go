@@ -1,0 +1,298 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+)
+
+const (
+	// lastTicks is the number of Ticks after the context has ended. They send what the node has
+	// admitted since its last Tick.
+	lastTicks = 3
+
+	// maxBatch limits the datagrams that the driver reads before it does other work.
+	maxBatch = 1024
+
+	// minSpan is the shortest time between two Ticks, unless a frame or RequestTick causes one.
+	minSpan = gossip.Urgent / 4
+)
+
+// driver is the goroutine that calls the node and reads the UDP socket. It is always in one of
+// these states:
+//
+//	state      what it does                                   next state
+//	working    runs tasks, reads all available datagrams,     batching or listening
+//	           calls Tick or Flush
+//	batching   sleeps, while datagrams collect in the socket  working, after 1 ms
+//	listening  waits for a datagram                           working, after the first one
+//
+// After working, the driver is batching if it has read a datagram in the last millisecond and no
+// request waits for frames. Otherwise it is listening.
+//
+// The driver also returns to working when a Tick is due, and after interrupt. The 1 ms is
+// gossip.Urgent.
+//
+// Batching saves CPU: waking the process costs several times as much as handling a frame. For
+// the same reason the driver lets all runnable goroutines run before it works. Their requests
+// then share the next frames. Other systems than Linux have no batching.
+type driver struct {
+	*Transport
+	linkCtx context.Context // ends the links
+
+	peers      peerTable
+	warnedOpen bool // has logged that there are no keys
+
+	opener *seal.Opener
+	in     []byte // buffer for the datagram that is being read
+	out    []byte // buffer for the datagram that is being sent
+
+	nextTick   time.Time
+	batchUntil time.Time // end of the batching state
+	datagrams  int       // read since the last wait
+	received   bool      // the node received a frame since the last wait
+	timer      *time.Timer
+}
+
+func newDriver(t *Transport, linkCtx context.Context) *driver {
+	return &driver{
+		Transport: t, linkCtx: linkCtx, peers: newPeerTable(), opener: seal.NewOpener(t.opts.Keys),
+		in:  make([]byte, maxPacket+1), // one byte more, to detect longer datagrams
+		out: make([]byte, 0, maxPacket), timer: time.NewTimer(time.Hour),
+	}
+}
+
+// run drives the node until ctx ends or the socket fails.
+func (d *driver) run(ctx context.Context) error {
+	defer context.AfterFunc(ctx, guard.Func(d.interrupt))()
+	defer d.timer.Stop()
+	for ctx.Err() == nil {
+		runtime.Gosched()
+		d.runTasks()
+		err := d.readAvailable()
+		if err == nil {
+			d.tickOrFlush()
+			err = d.wait()
+		}
+		if err != nil {
+			return fmt.Errorf("gossip socket: %w", err)
+		}
+	}
+	d.runTasks()
+	for range lastTicks {
+		d.opts.Node.Tick(d.opts.Now(), d)
+	}
+	return nil
+}
+
+// runTasks applies the latest list of peers and runs the queued tasks.
+func (d *driver) runTasks() {
+	select {
+	case <-d.interrupted:
+	default:
+	}
+	if list := d.newPeers.Swap(nil); list != nil {
+		d.setPeers(*list)
+	}
+	for {
+		select {
+		case task := <-d.tasks:
+			task(d)
+		default:
+			return
+		}
+	}
+}
+
+// readAvailable handles the datagrams that are in the socket, up to maxBatch.
+//
+// The read deadline does not end the batch. A Tick can send more than a peer reads in that time,
+// and unread frames are retransmitted, so the backlog would never drain. The deadline only causes
+// a Flush, so that waiting requests are served during a long batch.
+func (d *driver) readAvailable() error {
+	expired := true
+	for i := 0; i < maxBatch && d.socket.ready(); i++ {
+		// The kernel may discard a damaged datagram only when it is read. Then read would block.
+		if expired {
+			if err := d.socket.SetReadDeadline(time.Now().Add(gossip.Urgent.Duration())); err != nil {
+				return err
+			}
+		}
+		err := d.read()
+		expired = errors.Is(err, os.ErrDeadlineExceeded) // or interrupted
+		if expired {
+			d.flushRequested.Store(false)
+			d.opts.Node.Flush(d.opts.Now(), d)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read waits for one datagram and handles it.
+func (d *driver) read() error {
+	n, from, dropped, err := d.socket.read(d.in)
+	if err != nil {
+		return err
+	}
+	d.datagrams++
+	d.counters.dropped[socketFull].Add(uint64(dropped))
+	d.handle(from, d.in[:n])
+	return nil
+}
+
+// tickOrFlush calls Tick if it is due or requested. It also does so if an idle node has received
+// a frame: the frame may have given it work that its last Tick did not expect. Otherwise it calls
+// Flush if a request may wait for frames.
+func (d *driver) tickOrFlush() {
+	now := time.Now()
+	left := d.nextTick.Sub(now)
+	mayHaveWork := d.received && left > gossip.Interval.Duration()
+	flush := d.flushRequested.Swap(false)
+	if left > 0 && !mayHaveWork && d.tickState.Load() != tickRequested {
+		if flush || d.received {
+			d.opts.Node.Flush(d.opts.Now(), d)
+		}
+		return
+	}
+	// The state must change before Tick. Then RequestTick interrupts the driver for work that
+	// arrives too late for this Tick.
+	d.tickState.Store(tickLater)
+	next := max(d.opts.Node.Tick(d.opts.Now(), d), minSpan)
+	if next <= gossip.Urgent {
+		d.tickState.Store(tickSoon)
+	}
+	d.nextTick = now.Add(next.Duration())
+}
+
+// wait is the batching or the listening state. It may return early.
+func (d *driver) wait() error {
+	now := time.Now()
+	if d.datagrams > 0 {
+		d.batchUntil = now.Add(gossip.Urgent.Duration())
+	}
+	d.datagrams, d.received = 0, false
+	if !now.Before(d.nextTick) {
+		return nil
+	}
+	if canProbe && now.Before(d.batchUntil) && !d.awaited() {
+		d.timer.Reset(min(d.nextTick.Sub(now), d.batchUntil.Sub(now)))
+		select {
+		case <-d.timer.C:
+		case <-d.interrupted:
+		}
+		return nil
+	}
+	if err := d.socket.SetReadDeadline(d.nextTick); err != nil {
+		return err
+	}
+	// This line replaced the deadline of an earlier interrupt, but the channel still has it. A
+	// later interrupt replaces the deadline again.
+	if len(d.interrupted) > 0 {
+		return nil
+	}
+	if err := d.read(); !errors.Is(err, os.ErrDeadlineExceeded) {
+		return err
+	}
+	return nil
+}
+
+// awaited reports whether a request waits for frames.
+func (d *driver) awaited() bool { return d.opts.Awaited != nil && d.opts.Awaited() }
+
+// handle opens a datagram and passes it to the node or to membership.
+func (d *driver) handle(from netip.AddrPort, b []byte) {
+	size := len(b)
+	if size > maxPacket {
+		d.counters.drop(garbled)
+		return
+	}
+	channel, payload, err := d.opener.Open(b)
+	switch {
+	case err != nil:
+		if r, ok := reasonOf(err); ok {
+			d.counters.drop(r)
+		}
+		d.log.warn("datagram dropped", from, err)
+	case channel == seal.Membership:
+		d.channel.enqueuePacket(from, payload, size)
+	default:
+		d.counters.receivedUDP.count(size)
+		d.receive(from, payload)
+	}
+}
+
+// receive passes a frame to the node.
+func (d *driver) receive(from netip.AddrPort, frame []byte) {
+	d.received = true
+	if err := d.opts.Node.Receive(d.opts.Now(), d.peers.nameOf(from), frame, d); err != nil {
+		d.counters.refused.Add(1)
+		d.log.warn("gossip frame rejected", from, err)
+	}
+}
+
+// Send implements gossip.Outbox.
+func (d *driver) Send(to string, frame []byte) {
+	p, err := d.peers.find(to)
+	switch {
+	case err != nil:
+		d.counters.drop(sendFailed)
+		d.log.warn("gossip frame dropped: the peer's address is not ip:port", netip.AddrPort{}, err)
+	case len(frame) <= MaxDatagram:
+		d.out = d.sealer.Seal(d.out[:0], seal.Gossip, frame)
+		if err := d.socket.writeTo(d.out, p.address); err != nil {
+			d.counters.drop(sendFailed)
+			return
+		}
+		d.counters.sentUDP.count(len(d.out))
+	case len(frame) > MaxFrame:
+		d.counters.drop(tooLong)
+	default:
+		if p.link == nil {
+			p.link = newLink(d.Transport, p.address)
+			d.streams.Go(guard.Func(func() { p.link.run(d.linkCtx) }))
+		}
+		if !p.link.enqueue(frame) {
+			d.counters.drop(queueFull)
+		}
+	}
+}
+
+func (d *driver) setPeers(list []string) {
+	if err := d.peers.replace(list); err != nil {
+		d.log.warn("peer ignored: its address is not ip:port", netip.AddrPort{}, err)
+	}
+	if len(list) > 0 && d.opts.Keys == nil && !d.warnedOpen {
+		d.warnedOpen = true
+		d.opts.Log.Warn("gossip is not authenticated: any host that reaches the gossip port can read and change the counts; give every enforcer of the pool the same --gossip-key-file")
+	}
+}
+
+// closeLinks closes the links after they have sent their queues. After flushTime it calls
+// disconnect, which closes them at once.
+func (d *driver) closeLinks(disconnect func()) {
+	defer time.AfterFunc(flushTime, guard.Func(disconnect)).Stop()
+	for _, p := range d.peers.byAddress {
+		if p.link != nil {
+			p.link.end()
+		}
+	}
+	for _, p := range d.peers.byAddress {
+		if p.link != nil {
+			<-p.link.ended
+		}
+	}
+}
+
+// isClosed reports whether an operation failed only because its socket was closed.
+func isClosed(err error) bool { return errors.Is(err, net.ErrClosed) }

@@ -1,0 +1,30 @@
+//go:build !race
+
+package transport_test
+
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
+)
+
+// The race detector itself allocates, so this file is not part of its builds.
+func TestFramesCauseNoAllocation(t *testing.T) {
+	for _, bs := range [][]byte{nil, {1, 2}} {
+		n := &quiet{}
+		tr := open(t, n, keys(ring(t, bs...)))
+		defer tr.Close()
+		d, to, frame := transport.NewDriver(tr), tr.Addr().String(), make([]byte, transport.MaxDatagram)
+		allocs := testing.AllocsPerRun(500, func() {
+			d.Send(to, frame)
+			for n.received = 0; n.received == 0; {
+				if _, err := d.ReadAvailable(); err != nil {
+					t.Fatal(err)
+				}
+			}
+		})
+		if allocs != 0 {
+			t.Errorf("%d keys: %v allocations per frame, want none", len(bs), allocs)
+		}
+	}
+}

@@ -1,0 +1,130 @@
+package call
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/modelusage"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// Describe adds the usage to a response that has ended. Call it once, before Exchange.End.
+func (b *Bodies) Describe(resp *request.Response) {
+	if b == nil || b.Model == nil {
+		return
+	}
+	b.Model.Describe(resp)
+	switch u := &resp.Usage; {
+	case b.awaited, b.ans.Outcome == request.Denied && !b.responded:
+	case b.kind == modelusage.Socket && u.Estimated:
+		b.charge(&request.Response{Status: http.StatusOK, Usage: *u, Aborted: true})
+		*u = request.Usage{Final: true}
+	case b.kind != modelusage.Work && resp.Background != "": // an earlier request has caused the work
+		if u.Seen && u.Final {
+			b.settleDeferred(&request.Response{Status: resp.Status, Usage: *u, Background: resp.Background})
+		}
+		*u, resp.Background = request.Usage{Final: true}, ""
+	case b.kind == modelusage.Stored:
+		*u = request.Usage{Final: true}
+	case u.Estimated && !resp.Aborted && resp.Background == "":
+		b.noteUnread()
+	}
+}
+
+// usageHolds returns the holds of both decisions whose limits read the usage.
+func (b *Bodies) usageHolds() []engine.ResponseHold {
+	all := slices.Clone(b.first.holds.responses)
+	if second := b.first.second; second != nil {
+		all = append(all, second.holds.responses...)
+	}
+	return slices.DeleteFunc(all, func(h engine.ResponseHold) bool { return h.Limit.Needs.Usage == "" })
+}
+
+func (b *Bodies) noteUnread() {
+	if note := b.first.frontend.NoteUnread; note != nil {
+		for _, h := range b.usageHolds() {
+			note(h.LimitID, b.req.HTTP.Path)
+		}
+	}
+}
+
+// charge charges one of the responses on a WebSocket.
+func (b *Bodies) charge(resp *request.Response) {
+	f := b.first.frontend
+	for _, h := range b.usageHolds() {
+		f.Engine.ChargeResponse(f.Runner.now(), &h, b.req, resp)
+	}
+}
+
+// closeSocket denies the rest of a WebSocket. Its client gets no answer, because the response has begun.
+func (b *Bodies) closeSocket() Action {
+	b.deny(request.Verdict{Quota: b.budget, RetryAfter: limit.Second}, nil)
+	return Deny
+}
+
+// socketBudget implements modelusage.Budget.
+type socketBudget struct{ *Bodies }
+
+func (b socketBudget) Charge(u *request.Usage) {
+	if b.charge(&request.Response{Status: http.StatusOK, Usage: *u}); u.Estimated {
+		b.noteUnread()
+	}
+}
+
+func (b socketBudget) UsedUp() bool {
+	f := b.first.frontend
+	return slices.ContainsFunc(b.usageHolds(), func(h engine.ResponseHold) bool { return f.Engine.UsedUp(f.Runner.now(), &h) })
+}
+
+// settleDeferred replaces the estimates of a response in the background by its usage.
+func (b *Bodies) settleDeferred(resp *request.Response) {
+	f := b.first.frontend
+	f.runDetached(&settleDeferred{engine: f.Engine, holds: append(b.usageHolds(), b.final.Stage.Skipped...), resp: resp})
+}
+
+// settleDeferred is the Operation for engine.Engine.SettleDeferred. If it fails, the next read of the response tries again.
+type settleDeferred struct {
+	engine *engine.Engine
+	holds  []engine.ResponseHold
+	resp   *request.Response
+
+	queries []*record.Query
+	watch   stopwatch
+}
+
+// Step implements Operation.
+func (s *settleDeferred) Step(now limit.Instant, w Waiter) (pending bool, err error) {
+	if !s.watch.running {
+		s.watch.start(now)
+		s.settle(now)
+		for i := range s.holds {
+			s.queries = append(s.queries, s.engine.Records().Fetch(now, s.holds[i].Key(), w))
+		}
+	}
+	if pending, err = awaitQueries(s.queries, w, ErrNoAnswer); !pending {
+		s.settle(now)
+	}
+	return pending, err
+}
+
+// settle settles the holds whose estimates this node has.
+func (s *settleDeferred) settle(now limit.Instant) {
+	s.holds = slices.DeleteFunc(s.holds, func(h engine.ResponseHold) bool { return s.engine.SettleDeferred(now, &h, s.resp) })
+}
+
+// Timeout implements Operation.
+func (s *settleDeferred) Timeout(now limit.Instant) limit.Span {
+	return s.watch.remaining(now, updateTimeout)
+}
+
+// Expire implements Operation.
+func (s *settleDeferred) Expire(now limit.Instant) error {
+	_, err := s.Step(now, nil)
+	return err
+}
+
+// Cancel implements Operation. There is nothing to undo.
+func (*settleDeferred) Cancel(limit.Instant) {}

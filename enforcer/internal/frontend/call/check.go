@@ -1,0 +1,145 @@
+package call
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// A request is decided returnTime before its caller's deadline, so that the answer arrives in time.
+// For timeouts below 20 ms, the margin is the timeout / returnDivisor.
+const (
+	returnTime    = 5 * limit.Millisecond
+	returnDivisor = 4
+)
+
+// handOverTimeout is the longest wait of a request while the pool hands over counters. Larger: requests
+// pile up behind an owner that fails just then. Smaller: large hand-overs deny requests.
+const handOverTimeout = limit.Second
+
+// A busy owner answers late, for example while it collects the garbage of a flood. So after an answer that took
+// slowAnswer, requests wait up to busyTimeout for a while. Larger: requests pile up behind an owner that fails
+// just then. Smaller: the load of one namespace denies the requests of others.
+const slowAnswer, busyTimeout = 10 * limit.Millisecond, 400 * limit.Millisecond
+
+// Check is the Operation that decides a request and charges its limits. It never returns an error.
+type Check struct {
+	Engine  *engine.Engine
+	Request *request.Request
+	Answer  *request.Answer
+
+	watch stopwatch
+	turn  waiting.Turn
+}
+
+// Step implements Operation.
+func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
+	pending = c.Engine.DecideInTurn(now, c.Request, c.Answer, c.start(now), w)
+	c.noteAnswer(now, pending)
+	c.endTurn(now, pending)
+	return pending, nil
+}
+
+// start is the beginning of each step. It returns the Turn of a request that may wait, and otherwise nil. The wait leaves
+// a part of the caller's deadline to ask the owners of other limits.
+func (c *Check) start(now limit.Instant) *waiting.Turn {
+	if c.Request.MaxWait > 0 && !c.watch.running {
+		timeout := c.callerTimeout()
+		c.turn.Began, c.turn.MaxWait = now, min(c.Request.MaxWait, timeout-min(lease.Patience, timeout/returnDivisor))
+	}
+	if c.watch.start(now); c.turn.MaxWait <= 0 {
+		return nil
+	}
+	return &c.turn
+}
+
+// endTurn is the end of each step. A decided request still has a place only if its limit has gone.
+func (c *Check) endTurn(now limit.Instant, pending bool) {
+	if !pending && c.turn.MaxWait > 0 {
+		c.Engine.EndTurn(now, &c.turn, waiting.Served)
+		c.Answer.Waited = c.turn.Waited
+	}
+}
+
+// WaitsItsTurn reports whether the request has a place in the queue of a limit.
+func (c *Check) WaitsItsTurn() bool { return c.turn.Waits() }
+
+// remaining returns how much is left of a timeout that begins when the request has had its turn.
+func (c *Check) remaining(now limit.Instant, timeout limit.Span) limit.Span {
+	return c.watch.remaining(now, min(c.turn.Waited+timeout, c.callerTimeout()))
+}
+
+// noteAnswer tells the engine if a request has waited long for an owner that did answer.
+func (c *Check) noteAnswer(now limit.Instant, pending bool) {
+	if !pending && c.watch.remaining(now, c.turn.Waited+slowAnswer) == 0 && !c.Answer.Verdict.Unavailable && !c.Engine.HandingOver(now) {
+		c.Engine.NoteSlowAnswer(now)
+	}
+}
+
+// Timeout implements Operation. A request waits for lease.Patience. While the pool hands over counters,
+// it keeps waiting in steps of that length, up to handOverTimeout, and while owners are busy up to
+// busyTimeout. The time in which it waits its turn comes on top. It never waits beyond its caller's deadline.
+func (c *Check) Timeout(now limit.Instant) limit.Span {
+	if c.turn.Waits() {
+		return max(c.turn.Left(now), c.watch.remaining(now, min(lease.Patience, c.callerTimeout())))
+	}
+	if left := c.remaining(now, lease.Patience); left > 0 {
+		return left
+	}
+	longest := limit.Span(0)
+	switch {
+	case c.watch.remaining(now, c.callerTimeout()) == 0:
+	case c.Engine.HandingOver(now):
+		longest = handOverTimeout
+	case c.Engine.OwnersAreBusy(now):
+		longest = busyTimeout
+	}
+	return min(c.remaining(now, longest), lease.Patience)
+}
+
+// Expire implements Operation.
+func (c *Check) Expire(now limit.Instant) error {
+	c.Engine.DecideInTurn(now, c.Request, c.Answer, c.start(now), c.lastWaiter(now))
+	c.endTurn(now, false)
+	return nil
+}
+
+// Cancel implements Operation. The outcome is request.Abandoned.
+func (c *Check) Cancel(now limit.Instant) {
+	c.leave(now)
+	abandon(c.Request, c.Answer)
+	c.Answer.Waited = c.turn.Waited
+}
+
+// leave frees the place of a request whose caller has left.
+func (c *Check) leave(now limit.Instant) {
+	if c.turn.Waits() {
+		c.Engine.EndTurn(now, &c.turn, waiting.Left)
+	}
+}
+
+// callerTimeout returns the longest wait that the caller's deadline allows.
+func (c *Check) callerTimeout() limit.Span {
+	timeout := c.Request.Patience
+	if timeout <= 0 {
+		return limit.Forever
+	}
+	return timeout - min(returnTime, timeout/returnDivisor)
+}
+
+// lastWaiter tells the engine how to decide without the owner. A request that has waited for all of
+// lease.Patience is denied. If it could not wait that long, the limit's onUnreachable decides.
+func (c *Check) lastWaiter(now limit.Instant) Waiter {
+	if c.callerTimeout() < lease.Patience || c.watch.remaining(now, lease.Patience) > 0 {
+		return lease.GivesUp{}
+	}
+	return nil
+}
+
+// abandon sets the answer to a request whose caller has left.
+func abandon(req *request.Request, ans *request.Answer) {
+	ans.Reset(len(req.Descriptors))
+	ans.Outcome, ans.KnownDomain = request.Abandoned, true
+}

@@ -1,0 +1,281 @@
+package call
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+const (
+	// responseTimeout is how long the hold of a response cost lasts without a renewal. Its estimate stays charged afterwards.
+	// Larger: the holds of a dead enforcer take memory for longer. Smaller: more requests need a renewal.
+	responseTimeout = 3 * limit.Minute
+
+	// slotLease is how long the slots of an Exchange last without a renewal, if their limit allows that long. Larger: the slots
+	// of a crashed enforcer stay in use for longer. Smaller: running requests lose theirs during a shorter outage of the owner.
+	slotLease = 30 * limit.Second
+
+	// renewalsPerTimeout is how often KeepAlive renews within the timeout of a hold. With 3, one renewal can fail.
+	renewalsPerTimeout = 3
+
+	// minRenewalPause bounds the work for a long request with a tiny timeout.
+	minRenewalPause = 30 * time.Millisecond
+)
+
+// Exchange is an admitted request that has slots, reserved tokens or Bodies until its response has ended. Apart from
+// its Bodies, it is safe for concurrent use.
+type Exchange struct {
+	frontend *Frontend
+	req      *request.Request // nil unless it comes from Open
+	holds    Holds
+
+	bodies *Bodies   // nil unless a limit reads a body
+	second *Exchange // the holds of the second decision of bodies, or nil
+	stop   *atomic.Bool
+
+	slotTimeout  limit.Span // the shortest one
+	tokenTimeout limit.Span
+
+	mu       sync.Mutex
+	renewals []*time.Timer
+	ended    bool
+}
+
+// Open decides a request like Decide, for a front end that sees the response. The request also takes slots, and reserves
+// an estimate of each response cost. Its other costs are final.
+//
+// If the request has nothing to end, Open returns nil, and does not allocate memory. Otherwise the Exchange is renewed until
+// End, and req must stay valid until then. So must ans, if the Exchange has Bodies.
+func (f *Frontend) Open(req *request.Request, ans *request.Answer) *Exchange {
+	stage, kind := f.stageOf(req)
+	if stage == nil && !f.Engine.DomainHasSlots(req.Domain) && !f.Engine.HasResponseCosts() {
+		f.Decide(req, ans)
+		return nil
+	}
+	p := pendingPool.Get().(*Pending)
+	defer pendingPool.Put(p)
+	p.op = Reserve{Check: Check{Engine: f.Engine, Request: req, Answer: ans}, Reservation: newExchangeReservation(0), kind: kind}
+	p.op.Reservation.MaxSlotTimeout, p.op.Reservation.Stage = slotLease, stage
+	p.call = Call{Operation: &p.op, Caller: req.Caller}
+	if pending, _ := f.Runner.Start(&p.call); pending { // the answer says what an error means for the request
+		_ = f.Runner.Wait(&p.call)
+	}
+	x := f.exchangeOf(&p.op)
+	if x != nil {
+		x.req = req
+		x.KeepAlive(nil)
+	}
+	return x
+}
+
+// newExchangeReservation is newReservation for a caller that sees the response.
+func newExchangeReservation(timeout time.Duration) engine.Reservation {
+	r := newReservation(timeout)
+	r.AwaitsResponse, r.Timeout = true, cmp.Or(r.Timeout, responseTimeout)
+	return r
+}
+
+// exchangeOf returns the Exchange of a request after its first decision, or nil if it has nothing to end. It records the
+// request, unless a second decision will follow.
+func (f *Frontend) exchangeOf(op *Reserve) *Exchange {
+	x := f.holdsOf(op)
+	if op.Reservation.Stage != nil && op.granted {
+		with := cmp.Or(x, &Exchange{frontend: f})
+		if with.bodies = newBodies(with, op); with.bodies != nil {
+			x = with
+		}
+	}
+	if x == nil || !x.bodies.Awaited() {
+		f.Record(op.Request, op.Answer)
+	} else if x.bodies.refuses() { // its headers are enough to see that
+		return nil
+	}
+	return x
+}
+
+// holdsOf returns an Exchange with the holds of one decision, or nil if it has none.
+func (f *Frontend) holdsOf(op *Reserve) *Exchange {
+	holds := op.Holds()
+	if holds.IsZero() {
+		return nil
+	}
+	if op.Request.UnknownCost {
+		holds.estimated = op.Reservation.Limits()
+	}
+	x := &Exchange{frontend: f, holds: holds, slotTimeout: cmp.Or(op.Reservation.MaxSlotTimeout, limit.Forever), tokenTimeout: op.Reservation.Timeout}
+	for i := range op.Answer.Applied {
+		if q := op.Answer.Applied[i].Quota; q.InFlight {
+			x.slotTimeout = min(x.slotTimeout, q.Per)
+		}
+	}
+	return x
+}
+
+// attach adds the holds of the second decision.
+func (x *Exchange) attach(second *Exchange) {
+	x.second = second
+	second.KeepAlive(x.stop)
+}
+
+// Bodies returns what follows the bodies of the request, or nil if no limit reads one. X may be nil.
+func (x *Exchange) Bodies() *Bodies {
+	if x == nil {
+		return nil
+	}
+	return x.bodies
+}
+
+// Needs returns the parts of the response that End reads. Before a second decision, it returns all that End may read.
+func (x *Exchange) Needs() request.Needs {
+	all := x.holds.Needs()
+	if x.second != nil {
+		all = union(all, x.second.Needs())
+	}
+	if x.bodies == nil {
+		return all
+	}
+	if x.bodies.Model != nil {
+		all = union(all, request.Needs{Headers: true, Usage: policy.Auto})
+	}
+	for i := 0; x.bodies.awaited && i < len(x.bodies.final.Stage.Later); i++ {
+		l := x.bodies.final.Stage.Later[i]
+		all = union(all, request.Needs{Headers: true, Trailers: l.Needs.Trailers, End: l.Quota.InFlight})
+	}
+	return all
+}
+
+func union(a, b request.Needs) request.Needs {
+	return request.Needs{Headers: a.Headers || b.Headers, Trailers: a.Trailers || b.Trailers, Usage: cmp.Or(a.Usage, b.Usage), End: a.End || b.End}
+}
+
+// ReadsRequest reports whether the request must stay valid until End.
+func (x *Exchange) ReadsRequest() bool { return x.bodies != nil || x.holds.ReadsRequest() }
+
+// KeepAlive renews the holds until the Exchange ends, or until stop is set. Stop may be nil.
+func (x *Exchange) KeepAlive(stop *atomic.Bool) {
+	x.stop = stop
+	slots, tokens := x.holds.split() // slots may need many more renewals
+	x.renew(slots, x.slotTimeout, stop)
+	x.renew(tokens, x.tokenTimeout, stop)
+}
+
+func (x *Exchange) renew(holds Holds, timeout limit.Span, stop *atomic.Bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.ended || holds.IsZero() {
+		return
+	}
+	at, pause := len(x.renewals), max(timeout.Duration()/renewalsPerTimeout, minRenewalPause)
+	x.renewals = append(x.renewals, time.AfterFunc(pause, func() {
+		defer guard.Recover()
+		if stop != nil && stop.Load() || !x.scheduleRenewal(at, pause) {
+			return
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), pause)
+		defer cancel()
+		// After an error, the next renewal may still be in time.
+		_ = x.frontend.Runner.Run(ctx, NewRenew(x.frontend.Engine, holds, timeout, random()))
+	}))
+}
+
+// scheduleRenewal sets the next time of one of the renewals. It reports whether the request is still running.
+func (x *Exchange) scheduleRenewal(at int, pause time.Duration) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if !x.ended {
+		x.renewals[at].Reset(pause)
+	}
+	return !x.ended
+}
+
+// stopRenewing reports whether the request was still running.
+func (x *Exchange) stopRenewing() (wasRunning bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, renewal := range x.renewals {
+		renewal.Stop()
+	}
+	wasRunning, x.ended = !x.ended, true
+	return wasRunning
+}
+
+// End returns the slots, and settles each limit with its response cost. With a nil response, the estimates stay charged.
+// End does not wait for other enforcers, and keeps no reference to the response. Only the first call has an effect.
+func (x *Exchange) End(resp *request.Response) { x.EndWithCost(-1, x.req, resp) }
+
+// EndWithCost is End for the Exchange of an Inline. Cost replaces the tokens that other limits have reserved, even if it is 0.
+// A negative cost means that it is unknown, and leaves them charged. The request may be nil unless ReadsRequest.
+func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.Response) {
+	if !x.stopRenewing() {
+		return
+	}
+	f := x.frontend
+	if x.bodies.Awaited() { // the client has left before the end of its body
+		f.Record(x.bodies.req, x.bodies.ans)
+	}
+	if x.second != nil {
+		x.second.EndWithCost(cost, req, resp)
+	}
+	if x.holds.IsZero() {
+		return
+	}
+	op := NewEnd(f.Engine, x.holds, limit.Amount(cost), req, resp, random())
+	if resp != nil && resp.Background != "" {
+		op.deferCosts(f.Runner.now(), x.holds.responses, resp.Background)
+	}
+	if op.mustWait() {
+		f.runDetached(op) // after an error, the estimate stays charged
+	} else {
+		op.Send(f.Runner.now())
+	}
+}
+
+// NewEnd returns the Update for Exchange.EndWithCost, at the node that has made the holds. Random is as for NewSettle.
+func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Request, resp *request.Response, random uint64) *Update {
+	common := hold.KeepEstimate()
+	if cost >= 0 {
+		common = realCost(cost)
+	}
+	if cost > 0 {
+		e.ObserveCost(holds.estimated, common.Cost)
+	}
+	var costs ownCosts
+	if len(holds.responses) > 0 {
+		costs = ownCosts{}
+	}
+	for i := range holds.responses {
+		h := &holds.responses[i]
+		if costs[h.ID] = e.ResponseCost(h, req, resp); costs[h.ID] > 0 && costs[h.ID] != h.Estimate && !h.IsTicket {
+			e.ObserveCost([]uint64{h.LimitID}, costs[h.ID])
+		}
+	}
+	return newUpdate(e, holds, common, costs, random)
+}
+
+// Needs returns the parts of the response that the holds of a reservation read.
+func (h Holds) Needs() request.Needs {
+	all := request.Needs{End: h.slots > 0}
+	for i := range h.responses {
+		all = union(all, h.responses[i].Limit.Needs)
+	}
+	return all
+}
+
+// ReadsRequest reports whether a response cost of a reservation reads the request too.
+func (h Holds) ReadsRequest() bool {
+	for i := range h.responses {
+		if h.responses[i].ReadsRequest() {
+			return true
+		}
+	}
+	return false
+}

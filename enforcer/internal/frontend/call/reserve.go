@@ -1,0 +1,84 @@
+package call
+
+import (
+	"errors"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/modelusage"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// Reserve is the Operation that decides a request, and keeps its charges and slots until they are
+// settled. It waits as long as a Check. Its errors are those of engine.Engine.Reserve; nothing is
+// charged then. Most errors also set the answer to unavailable, see deniesAfter.
+type Reserve struct {
+	Check
+	Reservation engine.Reservation // its Hold must be random
+
+	granted bool
+
+	// For Bodies: the kind of the request, and how long it has waited for its first decision.
+	kind   modelusage.Kind
+	waited limit.Span
+}
+
+// Step implements Operation.
+func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
+	r.Reservation.Turn, r.Reservation.WantsTickets = r.start(now), true
+	r.Reservation.KeepsEstimate = r.Reservation.KeepsEstimate || r.Request.KeepEstimate
+	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)
+	if err != nil && r.deniesAfter(err) {
+		r.Answer.Reset(len(r.Request.Descriptors))
+		r.Answer.Outcome, r.Answer.KnownDomain = request.Denied, true
+		r.Answer.Verdict = request.Verdict{Denied: true, Unavailable: true, RetryAfter: limit.Second}
+	}
+	r.noteAnswer(now, pending || w == nil)
+	r.endTurn(now, pending)
+	r.granted = !pending && err == nil && r.Answer.Outcome != request.Denied
+	return pending, err
+}
+
+// deniesAfter reports whether an error makes the answer unavailable. A front end may ignore the error, and admit a request
+// with too many holds. Its response cost would not count then, and the limits of a route could disable those of its Gateway.
+func (r *Reserve) deniesAfter(err error) bool {
+	return errors.Is(err, engine.ErrTooManyHolds) || r.Request.Attached() || r.Reservation.SlotsOnly && len(r.Reservation.ResponseHolds()) > 0
+}
+
+// Expire implements Operation.
+func (r *Reserve) Expire(now limit.Instant) error {
+	_, err := r.Step(now, r.lastWaiter(now))
+	return err
+}
+
+// Cancel implements Operation. An owner may already have granted a slot or tokens, and only a
+// decision finds them. So Cancel decides a pending request, and returns whatever it got.
+func (r *Reserve) Cancel(now limit.Instant) {
+	if r.leave(now); r.watch.running {
+		_, _ = r.Step(now, nil) // after an error, there is nothing to return
+		// The reservation's own request has the number Hold.Lo|2, so the settlement needs another.
+		newUpdate(r.Engine, r.Holds(), realCost(0), nil, ^r.Reservation.Hold.Lo).Send(now)
+		if r.granted {
+			r.Engine.RefundFinal(now, &r.Reservation)
+		}
+		r.granted = false
+	}
+	r.Check.Cancel(now)
+}
+
+// Handle returns the text by which the caller settles the reservation, or "" if the request was not admitted.
+func (r *Reserve) Handle() string {
+	if !r.granted {
+		return ""
+	}
+	return handleOf(r.Engine, &r.Reservation)
+}
+
+// Holds returns what to settle when the request ends. A denied request has no holds.
+func (r *Reserve) Holds() Holds {
+	granted := &r.Reservation
+	if !r.granted || granted.SlotsOnly && len(granted.Handle().Slots)+len(granted.ResponseHolds()) == 0 {
+		return Holds{}
+	}
+	return holdsOf(granted.Handle(), granted.HasHold(), granted.Tickets(), granted.ResponseHolds())
+}

@@ -1,0 +1,125 @@
+package call
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// bucket returns a limit of 10 requests a second for each client, with a burst of 5 and a queue.
+func bucket(sharing string) policy.Limit {
+	return policy.Limit{
+		Algorithm: policy.TokenBucket, Key: []string{byClient}, Sharing: sharing,
+		Rate: policy.Rate{Requests: 10, Per: "1s"}, Burst: 5, Wait: &policy.Wait{UpTo: "5s"},
+	}
+}
+
+// waits returns how long the admitted requests took, in the order of their answers.
+func (c *crowd) waits() (all []limit.Span) {
+	for _, v := range c.ended {
+		if v.granted {
+			all = append(all, v.took)
+		}
+	}
+	return all
+}
+
+func TestABurstIsDelayedToTheRate(t *testing.T) {
+	long := bucket("Exact") // its hourly override gives it records
+	long.Overrides = []policy.Override{{Key: []string{"idle"}, Rate: &policy.Rate{Requests: 1, Per: "1h"}}}
+	longGossip := long
+	longGossip.Sharing = ""
+	for name, c := range map[string]struct {
+		limits []policy.Limit
+		early  int // requests that may pass before their time
+	}{
+		"Exact":            {[]policy.Limit{bucket("Exact")}, 0},
+		"Gossip":           {[]policy.Limit{bucket("")}, 10},
+		"Exact records":    {[]policy.Limit{long}, 0},
+		"Gossip records":   {[]policy.Limit{longGossip}, 10},
+		"beside a queue":   {[]policy.Limit{bucket("Exact"), capacity(2)}, 0},
+		"beside any slots": {[]policy.Limit{bucket("Exact"), {Algorithm: policy.TokenBucket, InFlight: &policy.InFlight{Requests: 50, Timeout: "1m"}}}, 0},
+	} {
+		pool := waitingCrowd(t, c.limits...)
+		for i := range 40 {
+			pool.send("a", i%3, 10*ms, nil)
+		}
+		pool.Run(6 * limit.Second)
+		waits := pool.waits()
+		if len(waits) != 40 || waits[39] > 4*limit.Second || pool.stats().Waiting != 0 {
+			t.Fatalf("%s: %d of 40 requests are admitted, after %v: %+v", name, len(waits), waits, pool.stats())
+		}
+		for i, took := range waits {
+			if took < limit.Span(i-4-c.early)*100*ms {
+				t.Errorf("%s: request %d is admitted after %v", name, i+1, took)
+			}
+		}
+		if pool.loops("audit", anyNode, 2, limit.Minute); len(c.limits) > 1 {
+			if pool.Run(limit.Second); pool.inUse != 2 {
+				t.Errorf("%s: %d of 2 slots are free afterwards", name, pool.inUse)
+			}
+		}
+	}
+}
+
+// As in nginx, requests pass in their order, and those beyond the delay are denied at once.
+func TestALineForTokensHasAnOrderAndAnEnd(t *testing.T) {
+	c := waitingCrowd(t, bucket("Local"))
+	c.maxWait = 1050 * ms
+	var sent []*visit
+	for range 20 {
+		sent = append(sent, c.send("a", 0, ms, nil))
+	}
+	other := c.send("b", 0, ms, nil)
+	sent[5].leave()
+	c.Run(2 * limit.Second)
+	admitted := slices.DeleteFunc(slices.Clone(c.ended), func(v *visit) bool { return !v.granted || v == other })
+	if want := slices.Concat(sent[:5], sent[6:15]); !slices.Equal(admitted, want) || other.took != 0 {
+		t.Errorf("%d requests are admitted after %v, want 14 in their order", len(admitted), c.waits())
+	}
+	for _, v := range c.denied("a") {
+		if v.took != 0 || v.Answer.Unavailable() || v.Answer.Verdict.RetryAfter <= 0 {
+			t.Errorf("a request got %+v after %v", v.Answer.Verdict, v.took)
+		}
+	}
+	if want := [waiting.Ends]uint64{waiting.Served: 9, waiting.Full: 5, waiting.Left: 1}; c.stats().Ended != want {
+		t.Errorf("the waits ended as %v, want %v", c.stats().Ended, want)
+	}
+}
+
+func TestAFloodLeavesRoomInTheLinesForTokens(t *testing.T) {
+	l := bucket("Local")
+	l.Wait.Requests = 10
+	c := waitingCrowd(t, l)
+	for range 30 {
+		c.send("flood", 0, ms, nil)
+	}
+	for range 8 {
+		c.send("modest", 0, ms, nil)
+	}
+	if c.Run(2 * limit.Second); len(c.denied("modest")) > 0 || len(c.denied("flood")) != 18 {
+		t.Errorf("%d modest requests are denied, and %d of the flood, want 0 and 18", len(c.denied("modest")), len(c.denied("flood")))
+	}
+}
+
+// A request is decided once, however often it looks at its bucket.
+func TestWaitingChargesOtherLimitsOnce(t *testing.T) {
+	for _, sharing := range []string{"Local", "Exact"} {
+		shadow := policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 100, Per: "1m"}, Mode: policy.Shadow}
+		quota := policy.Limit{Algorithm: policy.FixedWindow, Rate: policy.Rate{Requests: 20, Per: "Month"}, Sharing: "Exact"}
+		c := waitingCrowd(t, bucket(sharing), shadow, quota)
+		for range 20 {
+			c.send("a", 0, ms, nil)
+		}
+		c.Run(3 * limit.Second)
+		for id, usage := range c.nodes[0].Report().Usage {
+			if got := fmt.Sprint(usage.Admitted, usage.Limited); got != "20 0" || len(c.waits()) != 20 {
+				t.Errorf("%s: limit %x has admitted and denied %s tokens of %d requests", sharing, id, got, len(c.waits()))
+			}
+		}
+	}
+}

@@ -1,0 +1,232 @@
+package extproc
+
+import (
+	"strconv"
+	"time"
+
+	filterv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_proc/v3"
+	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
+	"google.golang.org/grpc"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/quotafields"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// exchange follows an admitted request until its limits know enough of it and of the response. It keeps no part of a body.
+type exchange struct {
+	server *Server
+	stream grpc.ServerStream
+	w      *scratch
+	open   *call.Exchange // nil if only the RateLimit headers are left to do
+	bodies *call.Bodies   // nil unless a limit reads a body
+
+	quotaHeaders bool // the hook asks for them
+	needs        request.Needs
+	uploading    bool // more of the request's body will arrive
+	response     request.Response
+	ended        bool // the response has reached its end, or is a denial
+}
+
+func (s *Server) newExchange(stream grpc.ServerStream, w *scratch, open *call.Exchange, quotaHeaders bool) *exchange {
+	x := &exchange{server: s, stream: stream, w: w, open: open, bodies: open.Bodies(), quotaHeaders: quotaHeaders}
+	x.uploading = x.bodies != nil && x.bodies.ReadsRequest()
+	x.readNeeds()
+	return x
+}
+
+func (x *exchange) readNeeds() {
+	if x.open != nil {
+		x.needs = x.open.Needs()
+	}
+	x.needs.Headers = x.needs.Headers || x.quotaHeaders && x.w.ans.Outcome == request.Admitted || quotafields.Replaces(&x.w.ans)
+}
+
+// follow answers messages until the limits are settled, the stream ends, or the server stops. If the stream ends
+// without an error, Envoy continues the request on its own.
+func (x *exchange) follow() error {
+	defer x.settle()
+	if err := x.stream.SendMsg(x.admit()); err != nil {
+		return err
+	}
+	messages := receiveAll(x.stream)
+	for !x.ended && (x.uploading || x.needsEnd() || x.needs.Headers && x.response.Headers == nil) {
+		stop := x.server.stopping
+		if x.bodies.KeepsBytes() {
+			stop = nil
+		}
+		select {
+		case <-stop:
+			if x.bodies.Stop() == call.Deny {
+				return x.stream.SendMsg(x.deny())
+			}
+			return nil
+		case m, open := <-messages:
+			if !open {
+				return nil
+			}
+			if err := x.answer(m); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// receiveAll delivers the messages of a stream, and closes the channel at its end. Only the return of the handler
+// can interrupt RecvMsg, so RecvMsg needs a goroutine of its own.
+func receiveAll(stream grpc.ServerStream) <-chan *message {
+	messages := make(chan *message)
+	go func() {
+		defer guard.Recover()
+		defer close(messages)
+		for m := new(message); stream.RecvMsg(m) == nil; m = new(message) {
+			select {
+			case messages <- m:
+			case <-stream.Context().Done():
+				return
+			}
+		}
+	}()
+	return messages
+}
+
+// needsEnd reports whether the limits need more of the response than its headers.
+func (x *exchange) needsEnd() bool { return x.needs.End || x.needs.Trailers || x.needs.Usage != "" }
+
+// admit returns the answer to the request's headers, which asks for the parts that the limits need.
+func (x *exchange) admit() *extprocv3.ProcessingResponse {
+	var changes *extprocv3.CommonResponse
+	if x.needs.Usage != "" {
+		// Compression would hide the usage. Without the header, a server may choose any encoding.
+		headers := setHeaders([]quotafields.Field{{Name: "Accept-Encoding", Value: "identity"}})
+		if x.bodies != nil && x.bodies.Model != nil {
+			headers.RemoveHeaders = x.bodies.Model.RequestHeaders()
+		}
+		changes = &extprocv3.CommonResponse{HeaderMutation: headers}
+	}
+	r := reply(requestHeaders, changes)
+	r.ModeOverride = x.mode(x.needs.Usage != "")
+	return r
+}
+
+// mode returns the parts that Envoy shall send.
+func (x *exchange) mode(responseBody bool) *filterv3.ProcessingMode {
+	sends := func(needed bool) filterv3.ProcessingMode_HeaderSendMode {
+		if needed {
+			return filterv3.ProcessingMode_SEND
+		}
+		return filterv3.ProcessingMode_SKIP
+	}
+	streams := func(needed bool) filterv3.ProcessingMode_BodySendMode {
+		if needed {
+			return filterv3.ProcessingMode_STREAMED
+		}
+		return filterv3.ProcessingMode_NONE
+	}
+	m := &filterv3.ProcessingMode{
+		RequestBodyMode: streams(x.uploading), RequestTrailerMode: sends(x.uploading),
+		ResponseHeaderMode: sends(x.needs.Headers), ResponseBodyMode: streams(responseBody),
+		// Envoy keeps the stream for trailers until the response has ended, even if it has none.
+		ResponseTrailerMode: sends(x.needsEnd()),
+	}
+	if x.uploading && x.bodies.HoldsRequest() {
+		m.RequestBodyMode = filterv3.ProcessingMode_BUFFERED
+	}
+	return m
+}
+
+// answer reads a message, and answers it. After the last message it settles first, so that the client's next request
+// finds the real cost.
+func (x *exchange) answer(m *message) error {
+	r := reply(m.kind, nil)
+	switch m.kind {
+	case requestBody, requestTrailers:
+		if x.uploading {
+			x.uploading = !m.end
+			out, changed, next := x.bodies.Request(m.body, m.end)
+			r = x.unlessDenied(next, replyWithBody(m.kind, out, changed))
+		}
+	case responseHeaders:
+		r = x.readHeaders(m)
+	case responseBody:
+		if x.ended = m.end; x.bodies != nil {
+			out, changed, next := x.bodies.Response(m.body, m.end)
+			r = x.unlessDenied(next, replyWithBody(m.kind, out, changed))
+		}
+	case responseTrailers:
+		x.ended, x.response.Trailers = true, &m.headers
+	case requestHeaders:
+	default:
+		return nil // a later Envoy may send messages that need no answer
+	}
+	if x.ended || !x.needsEnd() && x.response.Headers != nil && !x.bodies.Awaited() {
+		x.settle()
+	}
+	return x.stream.SendMsg(r)
+}
+
+// unlessDenied does what the bodies ask for, and returns r or else the denial.
+func (x *exchange) unlessDenied(next call.Action, r *extprocv3.ProcessingResponse) *extprocv3.ProcessingResponse {
+	if !x.goesOn(next) {
+		return x.deny()
+	}
+	return r
+}
+
+// goesOn makes the second decision if it is due, and reports whether the request is still admitted.
+func (x *exchange) goesOn(next call.Action) bool {
+	if next != call.Decide {
+		return next == call.Forward
+	}
+	began := time.Now()
+	admitted := x.bodies.Decide()
+	x.server.options.Observe(x.w.ans.Outcome.String(), time.Since(began))
+	x.readNeeds()
+	return admitted
+}
+
+// deny ends the request, and returns the message that ends it in Envoy. If the response has begun, Envoy resets it.
+func (x *exchange) deny() *extprocv3.ProcessingResponse {
+	x.ended = false // so it counts as aborted
+	x.settle()
+	x.ended = true
+	return x.server.denial(x.w)
+}
+
+// readHeaders returns the answer to the response's headers, which adds the RateLimit headers.
+func (x *exchange) readHeaders(m *message) *extprocv3.ProcessingResponse {
+	h := &m.headers
+	x.ended, x.response.Headers = m.end, h
+	x.response.Status, _ = strconv.Atoi(h.Get(":status")) // Envoy has checked it
+	changesBody, next := false, call.Forward
+	if x.bodies != nil {
+		changesBody, next = x.bodies.BeginResponse(x.response.Status, h)
+	}
+	if !x.goesOn(next) {
+		return x.deny()
+	}
+	headers := x.w.setQuota(m.headers)
+	if changesBody {
+		headers.RemoveHeaders = append(headers.RemoveHeaders, "content-length")
+	}
+	r := reply(responseHeaders, &extprocv3.CommonResponse{HeaderMutation: headers})
+	if x.needs.Trailers && !quotafields.IsGRPC(h.Get("content-type")) {
+		// This response may have no trailers. Then only its body shows whether it is complete.
+		r.ModeOverride = x.mode(true)
+	}
+	return r
+}
+
+// settle ends the request for its limits. Only the first call has an effect.
+func (x *exchange) settle() {
+	if x.open == nil {
+		return
+	}
+	// Without body and trailers, the end of a response looks like an abort. But then the costs have all that they read.
+	x.response.Aborted = !x.ended && (x.response.Headers == nil || x.needs.Trailers || x.needs.Usage != "")
+	x.bodies.Describe(&x.response)
+	x.open.End(&x.response)
+	x.open = nil
+}

@@ -1,0 +1,187 @@
+// Package extproc answers Envoy's external processing filter (ext_proc). Envoy opens one gRPC stream for each
+// request, and sends its headers. Most streams end with the decision. If a limit has a slot or a cost from the
+// response, the stream lasts as long as the request, and Envoy is asked for the parts that the limits read.
+package extproc
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net/netip"
+	"sync"
+	"time"
+
+	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/caller"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/quotafields"
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/maxwait"
+)
+
+// decisionTimeout is how long a decision may wait for other enforcers. Envoy does not send its message_timeout,
+// which in the hook is 1 s beyond the declared waits, and also covers retries and the gate. Larger: Envoy may give up
+// first, and admit the request unchecked. Smaller: more requests are denied while the pool hands over counters.
+const decisionTimeout = 400 * limit.Millisecond
+
+// Options configure a Server.
+type Options struct {
+	Frontend *call.Frontend
+
+	// Status returns the HTTP status of a denial. The default is quotafields.Status.
+	Status func(*request.Answer) int
+
+	// Callers decides who may use which Gateway and which domain. With nil, all callers may.
+	Callers *caller.Frontend
+
+	// OmitXRateLimit leaves out the X-RateLimit-* headers.
+	OmitXRateLimit bool
+
+	// Observe is called with the outcome and the duration of each decision, without the time that the request has waited
+	// its turn. A wrong hook has the outcome "invalid".
+	Observe func(outcome string, took time.Duration)
+
+	// Report is called for each stream of a wrong hook, with the address of its proxy and the correction.
+	Report func(proxy netip.Addr, correction string)
+}
+
+// Server implements the service ExternalProcessor. Create one with New.
+type Server struct {
+	options Options
+	rules   ruleCache
+	scratch sync.Pool
+
+	stopping chan struct{}
+	stop     func()
+}
+
+// scratch is the working memory of one request. It is reused unless the stream outlasts the decision.
+type scratch struct {
+	first  message
+	req    request.Request
+	ans    request.Answer
+	http   request.HTTP
+	query  canonical.Query
+	tokens tokens
+	fields quotafields.Writer
+}
+
+// New returns a Server.
+func New(o Options) *Server {
+	if o.Status == nil {
+		o.Status = quotafields.Status
+	}
+	s := &Server{options: o, stopping: make(chan struct{})}
+	s.stop = sync.OnceFunc(func() { close(s.stopping) })
+	s.scratch.New = func() any { return &scratch{fields: quotafields.Writer{OmitXRateLimit: o.OmitXRateLimit}} }
+	return s
+}
+
+// Register adds the service to a server from package rls, whose codec it needs.
+func (s *Server) Register(g grpc.ServiceRegistrar) {
+	d := extprocv3.ExternalProcessor_ServiceDesc
+	process := d.Streams[0]
+	process.Handler = func(_ any, stream grpc.ServerStream) error { return s.process(stream) }
+	d.Streams = []grpc.StreamDesc{process}
+	g.RegisterService(&d, nil)
+}
+
+// EndStreams ends the streams that wait for a response, now and in the future. Their requests are charged like
+// aborted ones. The streams end without an error, so Envoy continues the responses in any failure mode. Requests that
+// would escape a limit that way are ended, see call.Bodies.Stop.
+func (s *Server) EndStreams() { s.stop() }
+
+var errNoHeaders = status.Error(codes.InvalidArgument,
+	"processing_mode of the ext_proc filter: set request_header_mode: SEND, and remove observability_mode")
+
+// process answers one stream.
+func (s *Server) process(stream grpc.ServerStream) error {
+	w := s.scratch.Get().(*scratch)
+	h, err := s.receive(stream, w)
+	if err != nil {
+		s.scratch.Put(w)
+		if errors.Is(err, io.EOF) { // the client has left
+			return nil
+		}
+		return err
+	}
+	began := time.Now()
+	open := s.options.Frontend.Open(&w.req, &w.ans)
+	if !open.Bodies().Awaited() {
+		s.options.Observe(w.ans.Outcome.String(), time.Since(began)-w.ans.Waited.Duration())
+	}
+	if open != nil || (h.quotaHeaders || quotafields.Replaces(&w.ans)) && w.ans.Outcome == request.Admitted {
+		return s.newExchange(stream, w, open, h.quotaHeaders).follow()
+	}
+	defer s.scratch.Put(w)
+	switch w.ans.Outcome {
+	case request.Denied:
+		return stream.SendMsg(s.denial(w))
+	case request.Abandoned: // Envoy asks another enforcer, unless the client has left
+		return maxwait.Stopping()
+	default:
+		return stream.SendMsg(admission)
+	}
+}
+
+// denial returns the message for a denied request.
+func (s *Server) denial(w *scratch) *extprocv3.ProcessingResponse {
+	return denial(&w.ans, s.options.Status(&w.ans), w.fields.Borrow(&w.ans), quotafields.IsGRPC(w.first.headers.Get("content-type")))
+}
+
+var admission = reply(requestHeaders, nil)
+
+// receive reads the request of an authorized caller into w.
+func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
+	ctx := stream.Context()
+	h, err := hookOf(ctx)
+	if err != nil {
+		return h, s.invalid(ctx, err)
+	}
+	c := s.options.Callers.GRPC(ctx)
+	if err := c.Identified(); err != nil {
+		return h, err
+	}
+	m := &w.first
+	if err := stream.RecvMsg(m); err != nil {
+		return h, err
+	}
+	if m.kind != requestHeaders || m.observes {
+		return h, s.invalid(ctx, errNoHeaders)
+	}
+	received := m.headers.Received(clientOf(m, h.trustedHops))
+	// A malformed escape is an error. The path then has it as plain text, and limits still apply.
+	w.query, _ = received.Describe(&w.http)
+	w.tokens = tokens{encoded: m.tokens}
+	w.http.Headers, w.http.Query, w.http.JWT, w.http.Route, w.http.JSON = &m.headers, &w.query, &w.tokens, nil, nil
+	wait := limit.Span(h.maxWait)
+	w.req = request.Request{Domain: h.domain, HTTP: &w.http, Cost: 1, MaxWait: wait, Patience: wait + decisionTimeout, Caller: ctx}
+	if w.req.Body = request.BodyFollows; m.end {
+		w.req.Body = request.BodyAbsent
+	}
+	if h.gateway != "" {
+		name := m.routeName[:min(len(m.routeName), maxRouteName)]
+		w.http.Route = s.rules.of(s.options.Frontend.Route(h.gateway, name, w.http.Host, w.http.RawPath), m.rule)
+		w.req.Domain = w.http.Route.Domain()
+	}
+	_, err = c.Domain(w.req.Domain)
+	return h, err
+}
+
+// invalid reports the error of a wrong hook, and returns it.
+func (s *Server) invalid(ctx context.Context, err error) error {
+	s.options.Observe("invalid", 0)
+	var proxy netip.Addr
+	if from, ok := peer.FromContext(ctx); ok {
+		proxy, _ = canonical.Address(from.Addr.String())
+	}
+	s.options.Report(proxy, status.Convert(err).Message())
+	return err
+}

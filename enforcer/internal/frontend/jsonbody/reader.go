@@ -1,0 +1,218 @@
+// Package jsonbody reads the fields that limits name as request.json['…'] from a body that streams by, with bounded
+// memory. It reads JSON objects, and the top-level fields of forms.
+//
+// A limit must never see another value than the application might. So the package refuses a body that parsers
+// disagree about, such as one with a repeated field, instead of guessing which parser the application has.
+package jsonbody
+
+import (
+	"mime"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/jsonscan"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// The largest sizes, in bytes.
+const (
+	MaxBody  = 1 << 30
+	MaxValue = 1 << 10 // of a field that is read
+)
+
+// Field is a field that a limit reads. Dots in its name separate keys and positions, as in messages.0.role.
+type Field struct {
+	Name     string
+	Enforced bool // a problem with a field that only shadow limits read refuses nothing
+}
+
+// Reader reads one body. It is not safe for concurrent use.
+type Reader struct {
+	values       values
+	size, length int64 // written, and declared; a length of -1 is unknown
+	declaresJSON bool
+	begun, ended bool // begun: a byte other than white space has come
+
+	// Many servers ignore the content type, so a body can be both.
+	object *object // nil unless the body begins like JSON
+	form   form    // nil unless the content type declares one
+}
+
+// form parses one of the two encodings of forms.
+type form interface {
+	write(p []byte)
+	end()
+	closed() bool
+}
+
+// New returns a reader of some fields. It keeps no reference to the headers.
+func New(fields []Field, headers request.Lookup) *Reader {
+	r := &Reader{values: newValues(fields), length: -1}
+	if n, err := strconv.ParseInt(request.Find(headers, "content-length"), 10, 64); err == nil {
+		r.length = n
+	}
+	encoding := request.Find(headers, "content-encoding")
+	switch {
+	case r.length == 0:
+		r.ended = true
+	case r.length > MaxBody:
+		r.values.fail(http.StatusRequestEntityTooLarge, tooLarge)
+	case encoding != "" && !strings.EqualFold(encoding, "identity"):
+		r.values.fail(http.StatusUnsupportedMediaType, "The body is compressed. Send it without a Content-Encoding.")
+	default:
+		r.declare(request.Find(headers, "content-type"))
+	}
+	return r
+}
+
+const (
+	tooLarge = "The body is larger than 1 GiB. Send a smaller one."
+	notUTF8  = "The body is not in UTF-8. Send it in UTF-8."
+)
+
+func (r *Reader) declare(contentType string) {
+	if contentType == "" {
+		return
+	}
+	media, params, err := mime.ParseMediaType(contentType)
+	switch {
+	case err != nil, extendedParameter.MatchString(contentType):
+		r.values.fail(http.StatusUnsupportedMediaType, "The Content-Type is malformed. Send one type, such as application/json.")
+	case !isUTF8(params["charset"]):
+		r.values.fail(http.StatusUnsupportedMediaType, notUTF8)
+	case media == "application/x-www-form-urlencoded":
+		r.form = &urlencoded{values: &r.values}
+	case media == "multipart/form-data":
+		// Some servers search the header for the first or the last "boundary=", even within quotes.
+		if params["boundary"] == "" || len(params["boundary"]) > maxBoundary || strings.Count(strings.ToLower(contentType), "boundary=") != 1 {
+			r.values.fail(http.StatusBadRequest, "The Content-Type has no clear boundary. Send one of up to 70 characters.")
+			return
+		}
+		r.form = newParts(&r.values, params["boundary"])
+	default:
+		r.declaresJSON = strings.HasSuffix(media, "/json") || strings.HasSuffix(media, "+json")
+	}
+}
+
+func isUTF8(charset string) bool {
+	switch strings.ToLower(charset) {
+	case "", "utf-8", "utf8", "us-ascii", "ascii":
+		return true
+	}
+	return false
+}
+
+// Write reads the next chunk, and keeps no reference to it.
+func (r *Reader) Write(chunk []byte) {
+	offset := r.size
+	r.size += int64(len(chunk))
+	switch {
+	case len(chunk) == 0, r.values.failed:
+		return
+	case r.size > MaxBody:
+		r.values.fail(http.StatusRequestEntityTooLarge, tooLarge)
+		return
+	case r.ended, r.length > 0 && r.size > r.length:
+		r.values.fail(http.StatusBadRequest, "The body is longer than its Content-Length. Send the right length.")
+		return
+	}
+	text := chunk
+	if !r.begun {
+		text = r.begin(chunk, offset)
+	}
+	if r.object != nil {
+		r.object.write(text)
+	}
+	if r.form != nil {
+		r.form.write(chunk)
+		r.compare()
+	}
+	if r.size == r.length { // the application does not wait for the end of the stream
+		r.End()
+	}
+}
+
+// begin skips white space and a byte-order mark, and finds out from the next byte what the body is. It returns the
+// chunk from that byte on.
+func (r *Reader) begin(p []byte, offset int64) []byte {
+	const mark = "\xef\xbb\xbf"
+	for len(p) > 0 && (jsonscan.IsSpace(p[0]) || offset < int64(len(mark)) && p[0] == mark[offset]) {
+		p, offset = p[1:], offset+1
+	}
+	if len(p) == 0 {
+		return nil
+	}
+	r.begun = true
+	switch c := p[0]; {
+	case c == '{':
+		r.object = &object{values: &r.values}
+	case c == '[':
+		r.values.fail(http.StatusBadRequest, "The body is a JSON array. Send one object in each request.")
+	case c == 0, c >= 0xfe: // UTF-16 or UTF-32, which some parsers detect by themselves
+		r.values.fail(http.StatusUnsupportedMediaType, notUTF8)
+	case r.declaresJSON, c == '/', c == '#': // a comment could hide an object in a form
+		r.values.fail(http.StatusBadRequest, invalidJSON)
+	case r.form == nil:
+		r.values.fail(http.StatusUnsupportedMediaType, "The body is neither JSON nor a form. Send a JSON object.")
+	}
+	return p
+}
+
+// compare refuses a JSON object that has further fields if it is read as a form.
+func (r *Reader) compare() {
+	if r.object == nil || !r.object.closed() {
+		return
+	}
+	for i := range r.values.fields {
+		if f := &r.values.fields[i]; f.value != "" && !f.inJSON {
+			r.values.reject(f, "differs between the body as JSON and as a form. Send the Content-Type application/json.")
+		}
+	}
+}
+
+// End tells the reader that the body has ended.
+func (r *Reader) End() {
+	if r.ended {
+		return
+	}
+	r.ended = true
+	if r.values.failed || !r.begun {
+		return
+	}
+	if r.form != nil {
+		r.form.end()
+		r.compare()
+	}
+	switch {
+	case r.object != nil && !r.object.closed():
+		r.values.fail(http.StatusBadRequest, "The JSON in the body is incomplete. Send a whole object.")
+	case r.object == nil && !r.form.closed():
+		r.values.fail(http.StatusBadRequest, "The form lacks its last boundary. Send the whole form.")
+	}
+}
+
+// Complete reports whether the application could act on what has been written: the JSON object has closed, the last
+// boundary of a form has come, the body has its declared length, or it has ended.
+func (r *Reader) Complete() bool {
+	if r.object != nil {
+		return r.ended || r.object.closed()
+	}
+	return r.ended || r.form != nil && r.form.closed()
+}
+
+// Freeze tells the reader that the limits have decided. A field that appears or changes from now on is refused.
+func (r *Reader) Freeze() { r.values.frozen = true }
+
+// Refusal returns why the request must be refused, or nil. The headers alone can be the reason. It never quotes the client.
+func (r *Reader) Refusal() *request.Refusal { return r.values.refusal }
+
+// Get implements request.Lookup. A field that is missing, or that New was not given, is "".
+func (r *Reader) Get(name string) string {
+	for i := range r.values.fields {
+		if f := &r.values.fields[i]; f.Name == name {
+			return f.value
+		}
+	}
+	return ""
+}

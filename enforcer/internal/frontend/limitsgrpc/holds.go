@@ -1,0 +1,142 @@
+package limitsgrpc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
+	"github.com/sluice-dev/sluice/enforcer/httpcheck"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/quotafields"
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/headers"
+)
+
+// Reserve implements limitsv1.LimitsServer.
+func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
+	from := s.callers.GRPC(ctx)
+	namespace, err := from.Domain(in.GetRequest().GetDomain())
+	if err != nil {
+		return nil, err
+	}
+	timeout, err := timeoutOf(in.GetTimeout())
+	if err != nil {
+		return nil, err
+	}
+	c := s.checks.Get().(*check)
+	defer s.checks.Put(c)
+	if err = c.read(ctx, deadlineOf(ctx, in.GetAnswerWithinUs()), in.GetRequest()); err == nil {
+		err = httpcheck.CheckEstimate(&c.req)
+	}
+	if err != nil {
+		s.observe("invalid", time.Since(c.began))
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+	if c.lookUp(s); c.lacksHeaders() {
+		return &limitsv1.ReserveResponse{Decision: c.withDescription(&limitsv1.Decision{SendAgain: true})}, nil
+	}
+	c.req.UnknownCost, c.req.KeepEstimate = in.GetRequest().Cost == nil, in.GetKeepEstimate()
+	c.req.MaxDuration = limit.Span(in.GetTimeout().AsDuration()) // 0 without a timeout
+	hold, err := s.frontend.Reserve(&c.req, &c.ans, timeout)
+	if err != nil {
+		s.observe("invalid", time.Since(c.began))
+		return nil, status.Error(codes.ResourceExhausted, err.Error())
+	}
+	s.observeDecision(c)
+	if c.ans.Outcome == request.Abandoned {
+		return nil, whyAbandoned(ctx)
+	}
+	if c.ans.RefundRefused {
+		return nil, status.Error(codes.PermissionDenied, quotafields.RefusedRefund(&c.ans))
+	}
+	if c.ans.Conflict != "" {
+		return nil, status.Error(codes.InvalidArgument, headers.ConflictMessage(c.ans.Conflict))
+	}
+	out := &limitsv1.ReserveResponse{Decision: c.decision(), Hold: s.callers.Bind(hold, namespace)}
+	if hold != "" {
+		out.SlotTimeout = c.slotTimeout()
+	}
+	return out, nil
+}
+
+// slotTimeout returns when the first slot of a reservation returns, or nil if it has no slot.
+func (c *check) slotTimeout() *durationpb.Duration {
+	first := limit.Forever
+	for _, v := range c.ans.Applied {
+		if v.Quota.InFlight && !v.Denied && v.Quota.Per > 0 {
+			first = min(first, v.Quota.Per, cmp.Or(c.req.MaxDuration, limit.Forever))
+		}
+	}
+	if first == limit.Forever {
+		return nil
+	}
+	return durationpb.New(first.Duration())
+}
+
+// Settle implements limitsv1.LimitsServer.
+func (s *Service) Settle(ctx context.Context, in *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
+	if in.GetItemized() != nil {
+		return &limitsv1.SettleResponse{}, s.settleItemized(ctx, in)
+	}
+	from := s.callers.GRPC(ctx)
+	if err := from.Hold(in.GetHold()); err != nil {
+		return nil, err
+	}
+	if in.GetKeepEstimate() {
+		return &limitsv1.SettleResponse{}, statusOf(ctx, s.frontend.Release(ctx, in.GetHold()))
+	}
+	if in.GetCost() < 0 {
+		return nil, status.Error(codes.InvalidArgument, "cost is negative: send the real cost; 0 returns the slots, or cancels a hold that has none")
+	}
+	return &limitsv1.SettleResponse{}, statusOf(ctx, s.frontend.Settle(ctx, in.GetHold(), in.GetCost()))
+}
+
+// Renew implements limitsv1.LimitsServer.
+func (s *Service) Renew(ctx context.Context, in *limitsv1.RenewRequest) (*limitsv1.RenewResponse, error) {
+	from := s.callers.GRPC(ctx)
+	if err := from.Hold(in.GetHold()); err != nil {
+		return nil, err
+	}
+	timeout, err := timeoutOf(in.GetTimeout())
+	if err != nil {
+		return nil, err
+	}
+	return &limitsv1.RenewResponse{}, statusOf(ctx, s.frontend.Renew(ctx, in.GetHold(), timeout))
+}
+
+// timeoutOf returns the timeout of a hold.
+func timeoutOf(d *durationpb.Duration) (time.Duration, error) {
+	timeout := httpcheck.DefaultHoldTimeout
+	if d != nil {
+		timeout = d.AsDuration()
+	}
+	if err := httpcheck.CheckHoldTimeout(timeout); err != nil {
+		return 0, status.Error(codes.InvalidArgument, err.Error())
+	}
+	return timeout, nil
+}
+
+// statusOf returns the gRPC status for an error of Settle, Renew or Balance.
+func statusOf(ctx context.Context, err error) error {
+	code := codes.Unavailable
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, call.ErrCallerLeft):
+		return status.FromContextError(ctx.Err()).Err()
+	case errors.Is(err, call.ErrInvalidSettlement):
+		code = codes.InvalidArgument
+	case errors.Is(err, call.ErrHoldUnknown), errors.Is(err, call.ErrUnknownDomain):
+		code = codes.NotFound
+	case errors.Is(err, call.ErrHoldSettled), errors.Is(err, call.ErrHoldExpired):
+		code = codes.FailedPrecondition
+	}
+	return status.Error(code, err.Error())
+}

@@ -1,0 +1,124 @@
+// Package inspector answers operators' questions about policies, counters and stored counts.
+package inspector
+
+import (
+	"errors"
+	"log/slog"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// Inspector implements admin.Inspector for an engine with policies.
+type Inspector struct {
+	Node   string
+	Engine *engine.Engine
+	Runner *call.Runner
+	Now    func() limit.Instant
+	Log    *slog.Logger
+
+	// Unsupplied returns the warnings about recent traffic. It may be nil.
+	Unsupplied func() []report.Unsupplied
+}
+
+// Explain implements admin.Inspector.
+func (i *Inspector) Explain(r *inspect.Request) (*inspect.Explanation, error) {
+	e, err := inspect.Explain(i.Engine.Snapshot(), r)
+	if err != nil {
+		return nil, err
+	}
+	if i.Unsupplied != nil {
+		addWarnings(e, i.Unsupplied())
+	}
+	if recording, _ := i.Engine.Recording(); recording {
+		return e, nil
+	}
+	for n := range e.Limits {
+		f := &e.Limits[n]
+		records := policy.Records{Kept: f.Records, Reason: f.RecordsReason}.BesideOldNode()
+		f.Records, f.RecordsReason = records.Kept, records.Reason
+	}
+	return e, nil
+}
+
+// addWarnings adds those about recent traffic to the limits of an explanation.
+func addWarnings(e *inspect.Explanation, all []report.Unsupplied) {
+	for _, u := range all {
+		for n := range e.Limits {
+			if f := &e.Limits[n]; f.Name == (inspect.Name{Namespace: u.Namespace, Policy: u.Policy, Limit: u.Limit}) {
+				f.Warnings = append(slices.Clip(f.Warnings), u.Message)
+			}
+		}
+	}
+}
+
+// Try implements admin.Inspector.
+func (i *Inspector) Try(r *inspect.Request) (*inspect.Answer, error) {
+	now := i.Now()
+	answer, err := inspect.Try(func(req *request.Request, ans *request.Answer) []limit.NodeID { return i.Engine.Try(now, req, ans) }, r)
+	if err == nil {
+		answer.Node = i.Node
+	}
+	return answer, err
+}
+
+// errChanged means that a limit was removed between two reads. That is rare.
+var errChanged = errors.New("the policies have just changed: try again")
+
+// Look implements admin.Inspector.
+func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
+	if err := c.Check(i.Engine.Snapshot()); err != nil {
+		return nil, err
+	}
+	name := policy.Name(c.Name)
+	account, ok := i.Engine.AccountOf(name, c.Key)
+	if !ok {
+		return nil, errChanged
+	}
+	balance := &call.Balance{Engine: i.Engine, Accounts: []engine.Account{account}}
+	if err := i.Runner.Run(nil, balance); err != nil {
+		return nil, inspect.Unavailable(err.Error())
+	}
+	now := i.Now()
+	charge, reading, ok := i.Engine.Look(now, name, c.Key)
+	if !ok {
+		return nil, errChanged
+	}
+	if b := &balance.Result[0]; b.Quota.InFlight {
+		reading.Remaining = b.Left // this enforcer may have no copy of the slots
+	}
+	out := c.Counter(&charge, reading)
+	out.Balance = inspect.BalanceOf(&balance.Result[0])
+	kept := i.Engine.Kept(now, name, c.Key)
+	out.Node, out.KeptBy, out.Lent = i.Node, string(kept.By), int64(kept.Lent)
+	return out, nil
+}
+
+// Reset implements admin.Inspector.
+func (i *Inspector) Reset(c *inspect.Client) (*inspect.Counter, error) {
+	if err := c.Check(i.Engine.Snapshot()); err != nil {
+		return nil, err
+	}
+	charge, ok := i.Engine.Fill(i.Now(), policy.Name(c.Name), c.Key)
+	switch {
+	case !ok:
+		return nil, errChanged
+	case charge.Deny || charge.Unlimited:
+		return nil, inspect.ErrNoCounter
+	}
+	out, err := i.Look(c)
+	switch {
+	case !errors.As(err, new(inspect.Unavailable)):
+	case charge.Quota.InFlight: // only the owner returns slots
+		err = inspect.Unavailable("the enforcer that owns the slots does not answer: repeat the reset when it is back")
+	default:
+		err = inspect.Unavailable("this enforcer has reset the count, but the enforcers that keep it do not answer: they get the reset when they are back")
+	}
+	return out, err
+}

@@ -1,0 +1,197 @@
+// Package observe records the calls of all front ends for operators: the latest requests, the busiest
+// clients, requests without a policy, the targets with traffic, values that limits lack, and
+// misconfigured proxies.
+package observe
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/sluice-dev/sluice/enforcer/admin"
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/httpcheck"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/recent"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/enforcer/rls"
+)
+
+// Observer records calls. It is safe for concurrent use. Create one with New.
+type Observer struct {
+	Latency *admin.Latency
+	Refused *admin.Refused
+
+	engine    *engine.Engine
+	now       func() limit.Instant
+	log       *slog.Logger
+	calls     *admin.Calls
+	requests  *recent.Requests
+	clients   recent.Clients
+	domains   recent.Warnings[string]
+	proxies   recent.Warnings[proxyProblem]
+	traffic   traffic
+	supplies  supplies
+	keys      mismatches
+	impatient impatience
+	unread    unreadUsage
+
+	unavailable atomic.Int64
+}
+
+// proxyProblem identifies a warning about a proxy.
+type proxyProblem struct {
+	problem httpcheck.Problem
+	proxy   netip.Addr
+}
+
+// New returns an Observer, and registers its metrics.
+func New(e *engine.Engine, now func() limit.Instant, registry prometheus.Registerer, log *slog.Logger) (*Observer, error) {
+	calls, callsErr := admin.NewCalls(registry,
+		string(httpcheck.UntrustedProxy), string(httpcheck.NoPath), string(httpcheck.NoClient), string(httpcheck.HeadersDisagree),
+		string(rls.UnreadableDescriptor))
+	latency, latencyErr := admin.NewLatency(registry)
+	refused, refusedErr := admin.NewRefused(registry)
+	o := &Observer{Latency: latency, Refused: refused, engine: e, now: now, log: log, calls: calls, requests: recent.New(now)}
+	return o, errors.Join(callsErr, latencyErr, refusedErr)
+}
+
+// Recorder returns the function that records the requests of a front end.
+func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Answer) {
+	left, snapshot := o.Refused.Counter(frontend, admin.CallerGone), o.engine.Snapshot
+	unavailable := o.Refused.Counter(frontend, admin.Unavailable)
+	return func(req *request.Request, ans *request.Answer) {
+		if ans.Outcome == request.Abandoned {
+			left.Inc()
+		} else if ans.Unavailable() {
+			unavailable.Inc()
+			o.unavailable.Add(1)
+		}
+		kept := o.requests.Add(frontend, req, ans)
+		o.clients.Add(req, ans, o.now, snapshot)
+		if req.Attached() && request.IsRouteDomain(req.Domain) {
+			o.traffic.add(snapshot(), req.Domain)
+		} else if !ans.KnownDomain {
+			o.unknownDomain(req.Domain, kept)
+		}
+		if kept && ans.KnownDomain {
+			o.noteSupplies(frontend, req, ans)
+		}
+		if len(ans.Applied) > 0 && o.requests.Sample(req.Domain) {
+			o.noteKeys(req)
+		}
+	}
+}
+
+// domainOf returns the domain of a decided request, or nil. The snapshot may lack it by now, and has none in drop-in mode.
+func (o *Observer) domainOf(req *request.Request) *policy.Domain {
+	if s := o.engine.Snapshot(); s != nil {
+		return s.Domain(req.Domain)
+	}
+	return nil
+}
+
+func (o *Observer) noteSupplies(frontend string, req *request.Request, ans *request.Answer) {
+	if domain := o.domainOf(req); domain != nil {
+		o.supplies.add(o.now(), frontend, domain, req, ans)
+	}
+}
+
+func (o *Observer) noteKeys(req *request.Request) {
+	if domain := o.domainOf(req); domain != nil {
+		for _, u := range o.keys.add(o.now(), domain, req) {
+			o.warn(u.String())
+		}
+	}
+}
+
+// Unavailable returns the number of calls so far whose limits could not be checked.
+func (o *Observer) Unavailable() int64 { return o.unavailable.Load() }
+
+// unknownDomain counts a request whose domain has no policy. Warn is set for a sample
+// of them.
+func (o *Observer) unknownDomain(domain string, warn bool) {
+	if o.engine.Snapshot() == nil {
+		return // before the first policies, every domain is unknown
+	}
+	o.calls.UnknownDomain()
+	if warn {
+		domain = strings.Clone(domain)
+		o.warn(o.domains.Add(o.now(), domain, func() string {
+			return fmt.Sprintf("domain %q has no policy, so its requests are not limited: correct the domain in the proxy or in the policy; %s", domain, knownDomains(o.engine.Snapshot()))
+		}))
+	}
+}
+
+// Problem records a mistake in the calls of a proxy, which a front end has found.
+func (o *Observer) Problem(p httpcheck.Problem, proxy netip.Addr) {
+	o.calls.Problem(string(p))
+	o.warn(o.proxies.Add(o.now(), proxyProblem{p, proxy}, func() string {
+		return fmt.Sprintf("proxy %s %s", proxy, correction(p))
+	}))
+}
+
+// warn logs a warning, unless it is empty.
+func (o *Observer) warn(text string) {
+	if text != "" {
+		o.log.Warn("requests may not be limited as intended", "problem", text)
+	}
+}
+
+// correction describes what is wrong with a proxy, the effect, and what to change.
+func correction(p httpcheck.Problem) string {
+	switch p {
+	case httpcheck.UntrustedProxy:
+		return "is not in --trusted-proxies, so its X-Forwarded-* and X-Original-* headers are ignored: add its network there"
+	case httpcheck.NoPath:
+		return `does not report the path, so limits by path see "/": have it send X-Forwarded-Uri or X-Original-Uri`
+	case httpcheck.NoClient:
+		return "does not report the client's address, so all its clients have the proxy's: have it send X-Forwarded-For"
+	case httpcheck.Problem(rls.UnreadableDescriptor):
+		return "sends a descriptor without entries, without a key or with an unknown unit, so no limit applies to it: correct the rate limit actions of its route"
+	case httpcheck.HeadersDisagree:
+		return "sends X-Forwarded-* and X-Original-* headers that describe different requests, so its calls are rejected: select the family that it sets with --auth-headers"
+	}
+	return "has the problem " + string(p)
+}
+
+// knownDomains lists the domains with a policy, or the first ones of many.
+func knownDomains(s *policy.Snapshot) string {
+	const maxListed = 10
+	var all []string
+	for _, p := range s.Document.Policies {
+		all = append(all, p.Domain)
+	}
+	slices.Sort(all)
+	all = slices.Compact(all)
+	switch n := len(all); {
+	case n == 0:
+		return "no policy is in force"
+	case n > maxListed:
+		return fmt.Sprintf("known domains: %s and %d more", strings.Join(all[:maxListed], ", "), n-maxListed)
+	}
+	return "known domains: " + strings.Join(all, ", ")
+}
+
+// Warnings returns the current problems with proxies and their domains.
+func (o *Observer) Warnings() []string {
+	now := o.now()
+	return append(o.domains.Current(now), o.proxies.Current(now)...)
+}
+
+// Requests returns at most n of the latest requests of a domain, or of all domains for "".
+func (o *Observer) Requests(domain string, n int) []inspect.Seen {
+	return o.requests.List(domain, n)
+}
+
+// Busiest returns at most n of the clients with the most requests. It also starts sampling them, so the
+// first answer is empty.
+func (o *Observer) Busiest(n int) []recent.Busy { return o.clients.Busiest(o.now(), n) }

@@ -1,0 +1,83 @@
+package observe
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+// impatience notes the limits with wait that have denied requests at once, because their callers could not wait. It is safe
+// for concurrent use. The zero value is ready.
+type impatience struct {
+	mu     sync.Mutex
+	limits map[uint64]denials // by policy.Meter.Limit; guarded by mu
+}
+
+// denials has the last waiting.Stats.CouldNotWait of a limit, and the time until which its growth counts.
+type denials struct {
+	count uint64
+	until limit.Instant
+}
+
+// NoteQueues looks for callers that cannot wait in the queues of an engine.Report. Unsupplied has them for ten minutes.
+func (o *Observer) NoteQueues(queues map[uint64]waiting.Stats) {
+	for _, u := range waitWarnings(o.engine.Snapshot(), o.impatient.update(o.now(), queues)) {
+		o.warn(u.String())
+	}
+}
+
+// update stores the counts of all queues, and returns the limits whose warning begins.
+func (m *impatience) update(now limit.Instant, queues map[uint64]waiting.Stats) (begun map[uint64]bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	before := m.limits
+	m.limits, begun = map[uint64]denials{}, map[uint64]bool{}
+	for id := range queues {
+		d, count := before[id], queues[id].CouldNotWait
+		if count > d.count {
+			if d.until <= now {
+				begun[id] = true
+			}
+			d.until = now.Add(suppliedFor)
+		}
+		m.limits[id] = denials{count, d.until}
+	}
+	return begun
+}
+
+// current returns the limits with a warning.
+func (m *impatience) current(now limit.Instant) map[uint64]bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := map[uint64]bool{}
+	for id, d := range m.limits {
+		if now < d.until {
+			all[id] = true
+		}
+	}
+	return all
+}
+
+// waitWarnings returns the warning for each of some limits that still has wait.
+func waitWarnings(s *policy.Snapshot, limits map[uint64]bool) (all []report.Unsupplied) {
+	for i := 0; len(limits) > 0 && i < len(s.Meters); i++ {
+		m := &s.Meters[i]
+		if !limits[m.Limit] || m.Variant != 0 || s.Queues[m.Limit].UpTo == 0 {
+			continue
+		}
+		forwardAuth := "?wait= in the address of forward auth; the rate limit protocol never waits"
+		if m.InFlight {
+			forwardAuth = "remove wait; forward auth and the rate limit protocol never wait for a slot"
+		}
+		all = append(all, report.Unsupplied{
+			Namespace: m.Quota.Namespace, Policy: m.Quota.Policy, Limit: m.Quota.Limit, Value: report.MaxWait,
+			Message: fmt.Sprintf("limit %s has wait, but denies requests at once because their callers declare no time to wait: "+
+				"set maxWait of the Gateway in the EnforcerPool, the field wait of /v1/reserve, MaxWait of the Go client, or %s", m.Quota.Limit, forwardAuth),
+		})
+	}
+	return all
+}

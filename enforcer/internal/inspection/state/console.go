@@ -1,0 +1,128 @@
+package state
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/console"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+// sharedClients is the number of the busiest clients that an enforcer reports to the console.
+const sharedClients = 100
+
+// NewConsole returns the console, which shows the figures of the whole pool. It asks guests
+// directly, so each enforcer contributes only its own usage.
+func (e *Reporter) NewConsole() *console.Console {
+	return console.New(console.Options{
+		State:    e.consoleState,
+		Document: e.document,
+		Read:     e.reading,
+		Peers:    func() []console.Peer { return e.consolePeers(e.Engine.Report().Peers) },
+		Clients: func() []console.Client {
+			var out []console.Client
+			plain := plainLimits(e.document())
+			for _, b := range e.Observer.Busiest(sharedClients) {
+				c := console.Client{Client: b.Client, PerSecond: b.PerSecond}
+				if !b.IsCut() {
+					c.Use = e.used(b.Client)
+				}
+				c.Key, c.PlainKey = b.ShownKey(), b.PlainKey(plain[b.Name])
+				out = append(out, c)
+			}
+			return out
+		},
+		Queues: e.consoleQueues,
+		Used:   func(limit inspect.Name) console.Use { return e.used(inspect.Client{Name: limit}) },
+		Send:   func(node string, message []byte) error { return e.Membership.Send(node, message) },
+	})
+}
+
+// consoleQueues returns the queues, with the busiest clients that this enforcer owns or has sampled.
+func (e *Reporter) consoleQueues() []inspect.Queue {
+	if len(e.Observer.Queues()) == 0 {
+		return nil // saves reading the whole sample
+	}
+	shares := e.Observer.Shares()
+	queues := inspect.JoinQueues(shares.Queues, shares.Clients)
+	for i, q := range queues {
+		queues[i].Clients = q.Clients[:min(len(q.Clients), sharedClients)]
+	}
+	return queues
+}
+
+// document returns the policies in force, or nil before the first ones.
+func (e *Reporter) document() *policy.Document {
+	if s := e.Engine.Snapshot(); s != nil {
+		return s.Document
+	}
+	return nil
+}
+
+// plainLimits returns the limits with keyVisibility: Plain. The document may be nil.
+func plainLimits(d *policy.Document) map[inspect.Name]bool {
+	out := map[inspect.Name]bool{}
+	console.EachLimit(d, func(name inspect.Name, _ *policy.Policy, l *policy.Limit) {
+		if l.KeyVisibility == policy.KeyPlain {
+			out[name] = true
+		}
+	})
+	return out
+}
+
+// reading returns the counts of this enforcer, without those of its guests.
+func (e *Reporter) reading() console.Reading {
+	r := e.report()
+	totals := make(map[uint64]console.Totals, len(r.Usage))
+	for id, u := range r.Usage {
+		totals[id] = console.Totals{Admitted: u.Admitted, Limited: u.Limited}
+	}
+	console.EachLimit(e.document(), func(_ inspect.Name, p *policy.Policy, l *policy.Limit) {
+		if l.Mode == policy.Shadow {
+			id := policy.LimitID(p, l)
+			if t, used := totals[id]; used {
+				t.Shadow = true
+				totals[id] = t
+			}
+		}
+	})
+	return console.Reading{Totals: totals, Peers: e.consolePeers(r.Peers)}
+}
+
+// consolePeers describes the other enforcers.
+func (e *Reporter) consolePeers(peers []gossip.Peer) []console.Peer {
+	now, out := e.Now(), []console.Peer{}
+	for _, p := range peers {
+		out = append(out, console.Peer{Node: string(p.Name), Zone: p.Zone, Connected: p.Heard && now.Sub(p.LastHeard) <= recentPeer})
+	}
+	return out
+}
+
+// used returns how much a client has used of a limit. It returns zero if the client has no
+// quota of its own.
+func (e *Reporter) used(c inspect.Client) console.Use {
+	charge, reading, ok := e.Engine.Look(e.Now(), policy.Name(c.Name), c.Key)
+	if !ok || charge.Deny || charge.Unlimited || charge.Quota.FairShare {
+		return console.Use{}
+	}
+	allowed := charge.Quota.Burst
+	return console.Use{Used: float64(max(0, allowed-reading.Remaining)), Allowed: float64(allowed)}
+}
+
+// consoleState returns the state without the guests' usage. Its warnings include the first of those about limits.
+func (e *Reporter) consoleState() report.State {
+	const most = 8
+	r := e.report()
+	s := e.stateOf(r, nil)
+	var all []string
+	if r.Snapshot != nil {
+		all = r.Snapshot.Warnings()
+	}
+	for i := range s.Unsupplied {
+		all = append(all, s.Unsupplied[i].String())
+	}
+	if s.Warnings = append(s.Warnings, all[:min(len(all), most)]...); len(all) > most {
+		s.Warnings = append(s.Warnings, "more limits have a warning: see the status of their policies, or run kubectl sluice explain")
+	}
+	return s
+}

@@ -1,0 +1,68 @@
+package state
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/admin"
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/guest"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+// queueOf describes the queue of a limit. It returns nil for a limit at which no request can wait.
+func queueOf(r *engine.Report, id uint64, l *policy.Limit) *report.Queue {
+	if l.Wait == nil || l.Mode == policy.Shadow {
+		return nil
+	}
+	s := r.Queues[id]
+	return &report.Queue{
+		Waiting: int64(s.Waiting), Served: int64(s.Ended[waiting.Served]), TimedOut: int64(s.Ended[waiting.TimedOut]),
+		Full: int64(s.Ended[waiting.Full]), Left: int64(s.Ended[waiting.Left]), CouldNotWait: int64(s.CouldNotWait),
+	}
+}
+
+// queuesOf returns the metrics of each queue in force, also of one that no request has used. An autoscaler needs the 0.
+func queuesOf(r *engine.Report) (all []admin.Queue) {
+	for i := 0; r.Snapshot != nil && i < len(r.Snapshot.Document.Policies); i++ {
+		p := &r.Snapshot.Document.Policies[i]
+		for j := range p.Limits {
+			l := &p.Limits[j]
+			if l.Wait == nil {
+				continue // saves the hash
+			}
+			id := policy.LimitID(p, l)
+			if q := queueOf(r, id, l); q != nil {
+				s := r.Queues[id]
+				all = append(all, admin.Queue{
+					Namespace: p.Namespace, Policy: p.Name, Limit: l.Name, Queue: *q, Within: cumulative(&s), WaitSeconds: s.WaitTime.Duration().Seconds(),
+				})
+			}
+		}
+	}
+	return all
+}
+
+// cumulative returns the waits as the buckets of a histogram.
+func cumulative(s *waiting.Stats) map[float64]uint64 {
+	buckets, sum := make(map[float64]uint64, len(s.Waits)), uint64(0)
+	for i, n := range s.Waits {
+		sum += n
+		buckets[waiting.Bounds[i].Duration().Seconds()] = sum
+	}
+	return buckets
+}
+
+// addGuestQueues adds the requests that wait at guests, and those that have waited there.
+func addGuestQueues(r *engine.Report, usage map[uint64]guest.LimitUsage, now map[uint64]int64) {
+	if r.Queues == nil {
+		r.Queues = map[uint64]waiting.Stats{}
+	}
+	for id, hosted := range usage {
+		if hosted.Queue != nil || now[id] > 0 {
+			s := r.Queues[id]
+			s.Waiting += int(now[id])
+			hosted.Queue.AddTo(&s)
+			r.Queues[id] = s
+		}
+	}
+}

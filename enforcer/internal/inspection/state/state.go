@@ -1,0 +1,220 @@
+// Package state describes a running enforcer to the manager, to Prometheus and to the console.
+package state
+
+import (
+	"log/slog"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/guest"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/certificate"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/observe"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/apiserver"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+// recentPeer is how recent the last message of a peer must be to count it as connected.
+const recentPeer = 2 * limit.Second
+
+// fullTime is how long a limit counts as full after it has lacked room.
+const fullTime = 10 * limit.Minute
+
+// Reporter collects the state of an enforcer's parts. A nil pointer means that the enforcer lacks that
+// part.
+type Reporter struct {
+	Node, Version, Revision string
+	Protection              string // as in report.State
+	Started                 limit.Instant
+	Now                     func() limit.Instant
+	Log                     *slog.Logger
+
+	Engine    *engine.Engine
+	Transport *transport.Transport
+	Observer  *observe.Observer
+
+	Membership *membership.Membership
+	Host       *guest.Host
+	Store      interface{ Report() *report.Storage }
+	Keys       *seal.File
+	TLS        *certificate.Files
+	APIServer  *apiserver.Connection
+	Cache      *journal.Journal
+
+	Ready      func() error  // returns why the enforcer is not ready
+	Rejected   func() string // returns why the newest limits are not in force, or ""
+	Incomplete func() bool   // reports whether the enforcer started without the counts of some peers
+
+	// Usage replaces the engine's usage if the limits are not policies. It may be nil.
+	Usage func() map[uint64]account.Usage
+
+	minority atomic.Bool // as last logged
+}
+
+// State describes the enforcer. Its usage includes that of its guests. It omits the policies if the
+// caller already knows the current document, whose digest is then in known.
+func (e *Reporter) State(known []string) report.State { return e.stateOf(e.reportWithGuests(), known) }
+
+func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
+	now := e.Now()
+	s := report.State{
+		Node: e.Node, Version: e.Version, Started: e.Started.Time(), Now: now.Time(), MaxVersion: policy.NewestVersion(), Protection: e.Protection,
+		Ready: e.Ready() == nil, Refused: e.Rejected(), APIServer: e.APIServer.Problem(),
+		Minority: r.Minority, Warnings: e.Observer.Warnings(), Peers: []report.Peer{},
+	}
+	if r.Snapshot == nil || !slices.Contains(known, r.Snapshot.Digest) {
+		s.Policies = policiesOf(now, &r)
+	}
+	recording, _ := e.Engine.Recording()
+	s.GossipKeys, s.RecordsOff = e.keyNames(), !recording
+	if e.Host != nil {
+		s.Guests = withVersions(e.Host.Guests(), &r)
+	}
+	e.addObserved(&s)
+	s.Storage = e.storage()
+	if r.Snapshot != nil {
+		s.Document = &report.Document{Digest: r.Snapshot.Digest, Since: r.Since.Time()}
+	}
+	for _, p := range r.Peers {
+		peer := report.Peer{Address: p.Address, Zone: p.Zone}
+		if p.Heard {
+			peer.Node, peer.LastHeard = string(p.Name), new(time.Time)
+			*peer.LastHeard = p.LastHeard.Time()
+		}
+		s.Peers = append(s.Peers, peer)
+	}
+	return s
+}
+
+// storage describes the stored counts, for the state and the metrics. It returns nil if the enforcer stores none.
+func (e *Reporter) storage() *report.Storage {
+	if e.Store == nil {
+		return nil
+	}
+	return e.Store.Report()
+}
+
+// Guest describes the enforcer to its host.
+func (e *Reporter) Guest() report.Guest {
+	g := report.Guest{Node: e.Node, Version: e.Version, MaxVersion: policy.NewestVersion(), Refused: e.Rejected(), GossipKeys: e.keyNames()}
+	if s := e.Engine.Snapshot(); s != nil {
+		g.Document = s.Digest
+	}
+	g.Traffic, g.Unsupplied = someOf(e.Observer.Traffic()), firstOfEachNamespace(e.Observer.Unsupplied())
+	return g
+}
+
+// minorityProblem describes a minority to operators.
+const minorityProblem = "this enforcer reaches at most half of its pool, or waits for the other volumes after a restart, so onUnreachable decides for Exact and inFlight limits"
+
+// Notice returns the problems that do not affect readiness, or "".
+func (e *Reporter) Notice() string {
+	var problems []string
+	if problem := e.APIServer.Problem(); problem != "" {
+		problems = append(problems, "cannot watch the API server: "+problem)
+	}
+	if e.minority.Load() {
+		problems = append(problems, minorityProblem)
+	}
+	return strings.Join(problems, "; ")
+}
+
+// CheckPool logs the start and the end of a minority. Call it when the pool has changed, and when the
+// enforcer becomes ready.
+func (e *Reporter) CheckPool() { e.noteMinority(e.Engine.Minority()) }
+
+// noteMinority ignores an enforcer that is not ready, because each one is alone at its start.
+func (e *Reporter) noteMinority(minority bool) {
+	switch {
+	case e.Ready() != nil, e.minority.Swap(minority) == minority:
+	case minority:
+		e.Log.Warn(minorityProblem)
+	default:
+		e.Log.Info("this enforcer reaches most of its pool again")
+	}
+}
+
+// keyNames returns the fingerprints of the gossip keys.
+func (e *Reporter) keyNames() (all []string) {
+	for _, k := range e.Keys.Ring().Keys() {
+		all = append(all, k.String())
+	}
+	return all
+}
+
+// report returns the state of the engine, with the usage of all limits.
+func (e *Reporter) report() engine.Report {
+	r := e.Engine.Report()
+	e.noteMinority(r.Minority)
+	e.Observer.NoteQueues(r.Queues)
+	if e.Usage != nil {
+		r.Usage = e.Usage()
+	}
+	return r
+}
+
+// policiesOf lists the policies in force, with the usage of each limit.
+func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
+	all := []report.Policy{}
+	if r.Snapshot == nil {
+		return all
+	}
+	for i := range r.Snapshot.Document.Policies {
+		p := &r.Snapshot.Document.Policies[i]
+		entry := report.Policy{
+			Namespace: p.Namespace, Name: p.Name, UID: p.UID, Generation: p.Generation,
+			Digest: report.Digest(r.Snapshot.PolicyDigests[i]), Domain: p.Domain, Targets: p.TargetNames(),
+			Limits: make([]report.Usage, 0, len(p.Limits)),
+		}
+		for j := range p.Limits {
+			id := policy.LimitID(p, &p.Limits[j])
+			u := r.Usage[id]
+			entry.Limits = append(entry.Limits, report.Usage{
+				Name: p.Limits[j].Name, ActiveKeys: u.Active, Apart: p.Limits[j].Sharing == policy.Exact.String() || p.Limits[j].InFlight != nil, Admitted: u.Admitted, Limited: u.Limited,
+				Calls:        &report.Calls{Admitted: u.AdmittedCalls, Limited: u.LimitedCalls},
+				OverAdmitted: thousandths(r.Gossip.Over[id]), Uncounted: int64(r.Uncounted[id]), Capacity: capacityOf(&p.Limits[j]),
+				Shares: sharesOf(r, id, &p.Limits[j]), Full: now.Sub(r.Shortages[id].Last) < fullTime,
+				PlainKeys: p.Limits[j].KeyVisibility == policy.KeyPlain, Queue: queueOf(r, id, &p.Limits[j]),
+			})
+		}
+		all = append(all, entry)
+	}
+	return all
+}
+
+// capacityOf returns the rate of a limit whose clients all share it, in thousandths of
+// a token per second. It returns 0 for other limits.
+func capacityOf(l *policy.Limit) int64 {
+	per, calendar, err := policy.ParsePer(l.Rate.Per)
+	if len(l.Key) > 0 && l.Algorithm != policy.FairShare || err != nil {
+		return 0
+	}
+	if calendar != 0 {
+		per = calendar.Nominal()
+	}
+	return thousandths(float64(l.Rate.Requests) / per.Duration().Seconds())
+}
+
+// thousandths converts tokens, and saturates.
+func thousandths(tokens float64) int64 { return int64(min(1000*tokens, 1<<62)) }
+
+// sharesOf describes a capacity. It returns nil for other limits, and if another enforcer owns it.
+func sharesOf(r *engine.Report, id uint64, l *policy.Limit) *report.Shares {
+	s, owned := r.Shares[id]
+	if !owned {
+		return nil
+	}
+	return &report.Shares{
+		InFlight: l.InFlight != nil, Capacity: s.Total, Used: s.Used,
+		Share: s.Level, Guaranteed: s.Guaranteed, Active: s.Active, HeldBack: s.HeldBack,
+	}
+}

@@ -1,0 +1,266 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/fsnotify/fsnotify"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/assemble"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/schema"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/textfile"
+)
+
+const (
+	// settleTime is how long the files must stay unchanged before they are read. An editor
+	// makes several changes to save one file.
+	settleTime = 50 * time.Millisecond
+
+	// pollInterval is how often the files are checked without a notification. Some file systems
+	// send none.
+	pollInterval = 5 * time.Second
+)
+
+// errClusterBudgets follows the policies above a budget in the error for files that are only inspected.
+var errClusterBudgets = fmt.Errorf("a cluster rejects a policy above a budget; an enforcer with --policies only warns, if all policies together need at most %d MiB", policy.MaxPoolMemory>>20)
+
+// Files reads policies from a file, or from all .yaml, .yml and .json files of a folder,
+// without subfolders. It watches them for changes, and logs which files and objects it skips.
+// Make one with NewFiles.
+//
+// All policies belong to one pool, and spec.poolRef is ignored. If any policy is invalid,
+// nothing changes. A policy above a budget is left out, or keeps its last version: see OverBudget.
+type Files struct {
+	// Protection sets the default of refunds, as in a pool. Set it before the first Load.
+	Protection v1alpha1.Protection
+
+	// Standalone is for files that this process enforces, see assemble.Input. Otherwise the budgets are those of a cluster.
+	// Set it before the first Load.
+	Standalone bool
+
+	path   string
+	pool   string
+	parser parser
+	log    *slog.Logger
+	poll   time.Duration
+
+	// The state at the last Load: the names, sizes and dates of the files before it read them,
+	// the digest of its document, and the text of its error or of OverBudget.
+	last                  []file
+	lastDigest, lastError string
+
+	leftOut []leftOut // by the last Load
+
+	// Of the last Load without an error.
+	document   *policy.Document
+	overBudget error
+	warnings   []string
+}
+
+// NewFiles returns a source of the policies at path. Crd is the CustomResourceDefinition of
+// RateLimitPolicy in YAML, which the policies must match.
+func NewFiles(path, pool string, crd []byte, log *slog.Logger) (*Files, error) {
+	s, err := schema.New(crd)
+	if err != nil {
+		return nil, err
+	}
+	return &Files{path: filepath.Clean(path), pool: pool, parser: parser{schema: s}, log: log, poll: pollInterval}, nil
+}
+
+// Load reads the files. Its error names every file, document and field that is invalid.
+func (f *Files) Load(ctx context.Context) (*policy.Document, error) {
+	f.last = f.signature()
+	before := f.leftOut
+	document, err := f.load(ctx)
+	if !slices.Equal(f.leftOut, before) {
+		for _, l := range f.leftOut {
+			f.log.Info("skipped: not a policy", "at", l.at, "reason", l.reason)
+		}
+	}
+	if err != nil {
+		f.lastDigest, f.lastError = "", err.Error()
+		return nil, err
+	}
+	f.lastDigest, f.lastError = document.Digest(), ""
+	if f.overBudget != nil {
+		f.lastError = f.overBudget.Error()
+	}
+	return document, nil
+}
+
+func (f *Files) load(ctx context.Context) (*policy.Document, error) {
+	files, others, err := f.list()
+	f.leftOut = others
+	if err != nil {
+		return nil, err
+	}
+	f.parser.leftOut = nil
+	defer func() { f.leftOut = append(f.leftOut, f.parser.leftOut...) }()
+	var policies []located
+	var errs []error
+	for _, file := range files {
+		content, err := textfile.ReadFile(file.path)
+		if err == nil {
+			var found []located
+			found, err = f.parser.parse(ctx, file.path, content)
+			policies = append(policies, found...)
+		}
+		errs = append(errs, textfile.Explain(err, content))
+	}
+	if err := errors.Join(append(errs, duplicates(policies)...)...); err != nil {
+		return nil, err
+	}
+	return f.assemble(policies)
+}
+
+// assemble returns one document with all policies, or an error for each invalid one.
+func (f *Files) assemble(policies []located) (*policy.Document, error) {
+	in := assemble.Input{Pool: f.pool, Protection: f.Protection, Standalone: f.Standalone, Previous: f.document}
+	for i := range policies {
+		in.Policies = append(in.Policies, policies[i].RateLimitPolicy)
+	}
+	result := assemble.Document(in)
+	var errs, overBudget []error
+	var warnings []string
+	for i := range policies {
+		outcome := result.Outcomes[nameOf(&policies[i])]
+		if outcome.Warning != "" {
+			warnings = append(warnings, fmt.Sprintf("%s: %s", policies[i].at, outcome.Warning))
+		}
+		if outcome.Accepted() {
+			continue
+		}
+		message, _, _ := strings.Cut(outcome.Message, "; generation ") // files have none
+		if err := fmt.Errorf("%s: %s: %s", policies[i].at, outcome.Reason, message); outcome.Reason == v1alpha1.ReasonBudgetExceeded {
+			overBudget = append(overBudget, err)
+		} else {
+			errs = append(errs, err)
+		}
+	}
+	if len(overBudget) > 0 && !f.Standalone {
+		overBudget = append(overBudget, errClusterBudgets)
+	}
+	if len(errs) > 0 {
+		return nil, errors.Join(append(errs, overBudget...)...)
+	}
+	f.document, f.overBudget, f.warnings = result.Document, errors.Join(overBudget...), warnings
+	return result.Document, nil
+}
+
+// OverBudget returns an error for each policy whose current version is not in the document of the last Load, because it is
+// above a budget. It is nil if there is none.
+func (f *Files) OverBudget() error { return f.overBudget }
+
+// Warnings describes the policies that are in the document of the last Load although they are above a budget.
+func (f *Files) Warnings() []string { return f.warnings }
+
+// LeftOut returns the files and objects that the last Load skipped, with reasons.
+func (f *Files) LeftOut() []string {
+	var out []string
+	for _, l := range f.leftOut {
+		out = append(out, l.String())
+	}
+	return out
+}
+
+// Run calls update for every change of the files since the last Load, until ctx ends. Calls do
+// not overlap.
+func (f *Files) Run(ctx context.Context, update func(Update)) {
+	changed, stop := f.watch()
+	defer stop()
+	settled := time.NewTimer(settleTime)
+	poll := time.NewTicker(f.poll)
+	defer poll.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-changed:
+			settled.Reset(settleTime)
+		case <-settled.C:
+			f.check(ctx, update)
+		case <-poll.C:
+			f.check(ctx, update)
+		}
+	}
+}
+
+// check reads the files if they look different, and reports the result if it is new.
+func (f *Files) check(ctx context.Context, update func(Update)) {
+	if slices.Equal(f.signature(), f.last) {
+		return
+	}
+	digestBefore, errorBefore := f.lastDigest, f.lastError
+	document, err := f.Load(ctx)
+	switch {
+	case ctx.Err() != nil:
+	case err != nil && f.lastError != errorBefore:
+		update(Update{Err: err})
+	case err == nil && (f.lastDigest != digestBefore || f.lastError != errorBefore):
+		update(Update{Document: document, OverBudget: f.overBudget, Warnings: f.warnings})
+	}
+}
+
+// watch returns a channel that receives after every change, and a function that stops watching.
+// It watches the folder even for a single file, because editors and the kubelet replace files
+// instead of writing to them.
+func (f *Files) watch() (changed <-chan struct{}, stop func()) {
+	folder := f.path
+	if info, err := os.Stat(f.path); err == nil && !info.IsDir() {
+		folder = filepath.Dir(f.path)
+	}
+	watcher, err := fsnotify.NewWatcher()
+	if err == nil {
+		err = watcher.Add(folder)
+		if err != nil {
+			_ = watcher.Close()
+		}
+	}
+	if err != nil {
+		f.log.Warn("cannot watch the files for changes; checking them regularly instead", "folder", folder, "every", f.poll, "error", err)
+		return nil, func() {}
+	}
+	signal, done := make(chan struct{}, 1), make(chan struct{})
+	go func() {
+		defer guard.Recover()
+		defer close(done)
+		for ok := true; ok; {
+			// An error means that events were lost, so the files may have changed.
+			select {
+			case _, ok = <-watcher.Events:
+			case _, ok = <-watcher.Errors:
+			}
+			select {
+			case signal <- struct{}{}:
+			default:
+			}
+		}
+	}()
+	return signal, func() { _ = watcher.Close(); <-done }
+}
+
+// duplicates returns an error for each policy that is defined twice. It would be random which
+// one applies.
+func duplicates(policies []located) []error {
+	sorted := slices.SortedStableFunc(slices.Values(policies), func(a, b located) int {
+		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name))
+	})
+	var errs []error
+	for i := 1; i < len(sorted); i++ {
+		if nameOf(&sorted[i]) == nameOf(&sorted[i-1]) {
+			errs = append(errs, fmt.Errorf("%s: this policy is also in %s: keep one of them", sorted[i].at, sorted[i-1].at))
+		}
+	}
+	return errs
+}

@@ -1,0 +1,169 @@
+package source
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/json"
+	yamlreader "k8s.io/apimachinery/pkg/util/yaml"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/schema"
+)
+
+// located is a policy and its origin: "FILE, document N".
+type located struct {
+	v1alpha1.RateLimitPolicy
+	at string
+}
+
+// parser reads RateLimitPolicies from YAML and JSON.
+type parser struct {
+	schema  *schema.Schema
+	leftOut []leftOut // objects of other kinds
+}
+
+// parse returns the policies in one file, with defaults filled in. Its error lists everything
+// that is wrong.
+func (p *parser) parse(ctx context.Context, file string, content []byte) ([]located, error) {
+	var policies []located
+	var errs []error
+	reader := yamlreader.NewYAMLReader(bufio.NewReader(bytes.NewReader(content)))
+	for n := 1; ; n++ {
+		at := fmt.Sprintf("%s, document %d", file, n)
+		document, err := reader.Read()
+		if errors.Is(err, io.EOF) {
+			return policies, errors.Join(errs...)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", at, err)
+		}
+		found, err := p.document(ctx, at, document)
+		policies = append(policies, found...)
+		errs = append(errs, err)
+	}
+}
+
+// document reads one YAML document. It may consist of comments only.
+func (p *parser) document(ctx context.Context, at string, text []byte) ([]located, error) {
+	asJSON, err := toJSON(text)
+	if err != nil {
+		return nil, errors.Join(prefix(at, err), prefix(at, correctSyntax(text)))
+	}
+	if string(asJSON) == "null" {
+		return nil, nil
+	}
+	var object map[string]any
+	if err := json.Unmarshal(asJSON, &object); err != nil {
+		return nil, fmt.Errorf("%s: this is not a Kubernetes object: %w", at, err)
+	}
+	found, err := p.object(ctx, at, object)
+	if err != nil && strings.Contains(err.Error(), "must be of type") {
+		err = errors.Join(err, prefix(at, correctValues(text)))
+	}
+	if len(found) > 0 || err != nil { // other objects are skipped
+		if wrong := checkNumbers(text); wrong != nil {
+			return nil, errors.Join(err, prefix(at, wrong))
+		}
+	}
+	return found, err
+}
+
+func (p *parser) object(ctx context.Context, at string, object map[string]any) ([]located, error) {
+	apiVersion, _ := object["apiVersion"].(string)
+	kind, _ := object["kind"].(string)
+	group, _, _ := strings.Cut(apiVersion, "/")
+	switch {
+	case apiVersion == "" || kind == "":
+		return nil, fmt.Errorf("%s: this is not a Kubernetes object: add an apiVersion and a kind", at)
+	case kind == "List" || kind == p.schema.Kind+"List":
+		return p.list(ctx, at, object)
+	case group == v1alpha1.GroupVersion.Group && kind != "EnforcerPool", p.resembles(group, kind):
+		return p.policy(ctx, at, object)
+	}
+	p.leftOut = append(p.leftOut, leftOut{at, "its kind is " + kind + " of " + apiVersion})
+	return nil, nil
+}
+
+// otherProduct is the API group of Kuadrant, which also has a kind RateLimitPolicy.
+const otherProduct = "kuadrant.io"
+
+// resembles reports whether an object is probably a policy with a typing error in its group or
+// kind. Skipping it would drop its limits unnoticed.
+func (p *parser) resembles(group, kind string) bool {
+	kind = strings.TrimSuffix(strings.ToLower(kind), "list")
+	if plural, ok := strings.CutSuffix(kind, "ies"); ok {
+		kind = plural + "y"
+	}
+	return kind == strings.ToLower(p.schema.Kind) && group != otherProduct
+}
+
+// list reads the items of a List, as `kubectl get -o yaml` prints it.
+func (p *parser) list(ctx context.Context, at string, object map[string]any) ([]located, error) {
+	items, ok := object["items"].([]any)
+	if !ok {
+		return nil, fmt.Errorf("%s: items: set a list of objects", at)
+	}
+	var policies []located
+	var errs []error
+	for i, item := range items {
+		at := fmt.Sprintf("%s, items[%d]", at, i)
+		object, ok := item.(map[string]any)
+		if !ok {
+			errs = append(errs, fmt.Errorf("%s: this is not an object", at))
+			continue
+		}
+		found, err := p.object(ctx, at, object)
+		policies = append(policies, found...)
+		errs = append(errs, err)
+	}
+	return policies, errors.Join(errs...)
+}
+
+// policy validates a RateLimitPolicy as the API server does for a new object.
+func (p *parser) policy(ctx context.Context, at string, object map[string]any) ([]located, error) {
+	if meta, ok := object["metadata"].(map[string]any); ok {
+		if namespace, ok := meta["namespace"]; !ok || namespace == "" {
+			meta["namespace"] = "default"
+		}
+		at = fmt.Sprintf("%s (%v/%v)", at, meta["namespace"], meta["name"])
+	}
+	if err := p.schema.Check(ctx, object); err != nil {
+		return nil, prefix(at, err)
+	}
+	policy := located{at: at}
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(object, &policy.RateLimitPolicy); err != nil {
+		return nil, fmt.Errorf("%s: %w", at, err)
+	}
+	if policy.Generation == 0 {
+		policy.Generation = 1 // as for a new object
+	}
+	return []located{policy}, nil
+}
+
+// prefix adds the position to an error, or to each of several joined errors.
+func prefix(at string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		var errs []error
+		for _, e := range joined.Unwrap() {
+			errs = append(errs, fmt.Errorf("%s: %w", at, e))
+		}
+		return errors.Join(errs...)
+	}
+	return fmt.Errorf("%s: %w", at, err)
+}
+
+// nameOf returns the namespace and name of a policy.
+func nameOf(l *located) types.NamespacedName {
+	return types.NamespacedName{Namespace: l.Namespace, Name: l.Name}
+}

@@ -1,0 +1,51 @@
+package dbsync
+
+import (
+	"context"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
+)
+
+// cleanupTimeout bounds one step of the cleanup, and is also the pause after an error.
+const cleanupTimeout = time.Minute
+
+// cleanUp keeps the tables small until ctx ends. A step may take seconds, so it has a connection of its own. Only the
+// owner of the first partition opens one.
+func (s *Syncer) cleanUp(ctx context.Context) {
+	c := connection{source: s.Source}
+	defer c.close()
+	for delay := postgres.MaintainInterval; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(delay):
+		}
+		delay = postgres.MaintainInterval
+		if owner, _ := s.engine.Members().Table.At(0); owner != pool.Self || !s.inSync() {
+			c.close()
+		} else if err := s.cleanUpOnce(ctx, &c); err != nil && ctx.Err() == nil {
+			s.Log.Warn("cannot clean up the database", "error", postgres.Describe(err))
+			c.close()
+			delay = cleanupTimeout
+		}
+	}
+}
+
+func (s *Syncer) cleanUpOnce(ctx context.Context, c *connection) error {
+	if c.conn == nil {
+		if err := c.connect(ctx); err != nil {
+			return err
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
+	defer cancel()
+	return postgres.Maintain(ctx, c.conn, s.Now().Time())
+}
+
+func (s *Syncer) inSync() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.stored.Behind
+}

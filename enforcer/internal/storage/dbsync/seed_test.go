@@ -1,0 +1,121 @@
+package dbsync
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+)
+
+// running returns a node whose pool had its own seed before it got a database.
+func running(t *testing.T, url, pool string, change ...func(*Options)) *node {
+	t.Helper()
+	n := prepare(t, url, pool, change...)
+	n.newEngine(gossip.Seed{})
+	return n
+}
+
+func TestAPoolWithCountsJoinsOnlyOnRequest(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	eu := start(t, url, "eu")
+	eu.spend(global, "alice", 30)
+	eu.stop()
+
+	us := running(t, url, "us")
+	us.spend(global, "alice", 12)
+	us.run()
+	isApart := func() string {
+		return unless(strings.Contains(us.report().Database.Apart, "resetToJoin"), "us reports %+v", us.report().Database)
+	}
+	eventually(t, isApart)
+	us.awaitSync()
+	us.stop()
+	us = start(t, url, "us")
+	eventually(t, isApart)
+	us.expectUsed(global, "alice", 12)
+	us.stop()
+
+	us = start(t, url, "us", func(o *Options) { o.ResetToJoin = true })
+	us.awaitUsed(global, "alice", 30)
+	us.awaitSync()
+	if r := us.report(); !r.Lost || !strings.Contains(r.Problem, "has reset its counts") || r.Database.Apart != "" {
+		t.Errorf("after the reset, us reports %+v and %+v", r, r.Database)
+	}
+	awaitBill(t, url, "* global alice 12, * global alice 30")
+}
+
+func TestAPoolWithoutCountsJoinsByItself(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	eu := start(t, url, "eu")
+	eu.spend(global, "alice", 30)
+	us := running(t, url, "us").run()
+	eventually(t, func() string { return unless(us.engine.Seed().Value == eu.engine.Seed().Value, "us keeps its seed") })
+	us.awaitUsed(global, "alice", 30)
+	if r := us.report(); r.Problem != "" {
+		t.Errorf("us reports %q", r.Problem)
+	}
+}
+
+func TestTheOnlyPoolWithCountsKeepsThem(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	eu, us := start(t, url, "eu"), running(t, url, "us")
+	us.spend(global, "alice", 12)
+	us.run()
+	eventually(t, func() string {
+		return unless(us.engine.Seed().Value == eu.engine.Seed().Value, "the pools keep their seeds")
+	})
+	eu.awaitUsed(global, "alice", 12)
+	us.expectUsed(global, "alice", 12)
+}
+
+func TestAPoolThatStartsInAnOutageReturnsToItsCounts(t *testing.T) {
+	t.Parallel()
+	server := pgtest.Start(t)
+	n := start(t, server.URL(), "eu")
+	n.spend(perPool, "alice", 30)
+	n.stop()
+	server.Kill()
+	n = prepare(t, server.URL(), "eu")
+	n.ahead.Add(int64(limit.Minute * 2)) // a rollout during the outage replaces the enforcer that has made up the seed
+	n.started = n.now()
+	n.syncedAt = n.started
+	n.run()
+	if !n.Ready() {
+		t.Error("the enforcer waits for a database that is down")
+	}
+	n.spend(perPool, "alice", 2)
+	server.Restart()
+	n.awaitUsed(perPool, "alice", 30)
+	if n.awaitSync(); !n.report().Lost {
+		t.Errorf("the pool reports %+v", n.report())
+	}
+	awaitBill(t, server.URL(), "eu pool alice 2, eu pool alice 30")
+}
+
+func TestARunningPoolKeepsItsCountsBesideOlderOnes(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	n := start(t, url, "eu")
+	n.spend(perPool, "alice", 30)
+	n.stop()
+	n = running(t, url, "eu")
+	n.spend(perPool, "alice", 2)
+	if n.run().awaitSync(); !n.report().Lost {
+		t.Errorf("the pool reports %+v", n.report())
+	}
+	n.stop()
+	prepare(t, url, "eu").expectUsed(perPool, "alice", 2)
+}
+
+func TestTheSharedSeedStaysWithAPoolWithoutRecords(t *testing.T) {
+	t.Parallel()
+	url, hasCounts := pgtest.Database(t), func(o *Options) { o.Counters = func() int { return 1 } }
+	start(t, url, "eu", hasCounts)
+	us := running(t, url, "us", hasCounts).run()
+	eventually(t, func() string { return unless(us.report().Database.Apart != "", "us has replaced the seed of eu") })
+}

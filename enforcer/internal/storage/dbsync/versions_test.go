@@ -1,0 +1,54 @@
+package dbsync
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+)
+
+func TestAPoolWithAnotherVersionResetsNoQuota(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	eu, us, shorter := start(t, url, "eu"), prepare(t, url, "us"), global
+	shorter.Rate.Per = "1h"
+	us.setLimits(shorter)
+	us.run().awaitSync()
+
+	eu.spend(global, "a", 900)
+	eventually(t, func() string { return unless(us.engine.Records().Len() > 0, "the usage does not arrive") })
+	us.spend(shorter, "a", 1)
+	us.awaitSync()
+	eu.awaitSync()
+	eu.stop()
+	eu.ahead.Store(int64(limit.Hour))
+	eu.expectUsed(global, "a", 901)
+}
+
+func TestPoolsReportOtherVersions(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	eu, us, shorter, larger := start(t, url, "eu"), start(t, url, "us"), global, perPool
+	await := func(n *node, want ...string) {
+		t.Helper()
+		eventually(t, func() string {
+			d := n.report().Database
+			return unless(len(d.Pools) == 2 && slices.Equal(d.OtherVersions, want), "%s reports %+v, want %q", n.Pool, d, want)
+		})
+	}
+	shorter.Rate.Per, larger.Rate.Requests = "1h", 2*quota
+	us.setLimits(perPool, shorter)
+	await(eu, "shop/global/global in us")
+	await(us, "shop/global/global in eu")
+	us.setLimits(larger, global)
+	await(eu)
+	await(us)
+}
+
+func TestAPoolOfAnEarlierReleaseHasNoVersions(t *testing.T) {
+	var sp space
+	if sp.readGlobals([]int64{7, -8}); !slices.Equal(sp.globals, []uint64{7, 1<<64 - 8}) || len(sp.versions) > 0 {
+		t.Errorf("the space is %+v", sp)
+	}
+}

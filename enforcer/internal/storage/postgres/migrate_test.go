@@ -1,0 +1,100 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+)
+
+// connectBare connects without a migration.
+func connectBare(t *testing.T, text string, tracer pgx.QueryTracer) *pgx.Conn {
+	t.Helper()
+	config, err := pgx.ParseConfig(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config.Tracer = tracer
+	conn, err := pgx.ConnectConfig(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close(context.Background()) })
+	return conn
+}
+
+func mustExec(t *testing.T, conn *pgx.Conn, sql string) {
+	t.Helper()
+	if _, err := conn.Exec(t.Context(), sql); err != nil {
+		t.Fatal(err)
+	}
+}
+
+type queryCounter int
+
+func (*queryCounter) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+func (c *queryCounter) TraceQueryStart(ctx context.Context, _ *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
+	*c++
+	return ctx
+}
+
+func TestMigrationsHaveNoGap(t *testing.T) {
+	if files, err := migrationFiles.ReadDir("migrations"); err != nil || len(files) != len(migrations()) {
+		t.Errorf("%d files make %d versions (%v): name them 1.sql, 2.sql, and so on", len(files), len(migrations()), err)
+	}
+}
+
+func TestManyEnforcersMigrateAtOnce(t *testing.T) {
+	database := pgtest.Database(t)
+	var conns []*pgx.Conn
+	for range 8 {
+		conns = append(conns, connectBare(t, database+"&default_transaction_isolation=serializable", nil))
+	}
+	var all sync.WaitGroup
+	for _, conn := range conns {
+		all.Go(func() { wantProblem(t, migrate(t.Context(), conn, migrations()), "") })
+	}
+	all.Wait()
+	wantValue(t, conns[0], "SELECT version FROM sluice.schema_version", fmt.Sprint(len(migrations())))
+
+	var queries queryCounter
+	wantProblem(t, migrate(t.Context(), connectBare(t, database, &queries), migrations()), "")
+	if queries != 1 {
+		t.Errorf("a current schema takes %d queries, want 1", queries)
+	}
+}
+
+func TestReleasesShareASchema(t *testing.T) {
+	database := pgtest.Database(t)
+	conn := mustConnect(t, database)
+	next := slices.Concat(migrations(), []string{"CREATE TABLE sluice.later () -- without a semicolon"})
+
+	wantProblem(t, migrate(t.Context(), conn, slices.Concat(next, []string{"SELECT 1/0"})), "division by zero")
+	wantValue(t, conn, "SELECT to_regclass('sluice.later') IS NULL", "t")
+
+	wantProblem(t, migrate(t.Context(), conn, next), "")
+	wantProblem(t, tryConnect(t, Source{URL: database}), "")
+	wantValue(t, conn, "SELECT version FROM sluice.schema_version", fmt.Sprint(len(next)))
+
+	breaking := slices.Concat(next, []string{fmt.Sprint("UPDATE sluice.schema_version SET oldest = ", len(next))})
+	wantProblem(t, migrate(t.Context(), conn, breaking), "")
+	wantProblem(t, migrate(t.Context(), conn, next), "")
+	wantProblem(t, tryConnect(t, Source{URL: database}), "a later release of Sluice has changed the schema")
+}
+
+func TestARoleWithoutCreate(t *testing.T) {
+	u := urlOf(t, pgtest.Database(t))
+	owner := connectBare(t, u.String(), nil)
+	role := "role_of_" + u.Path[1:]
+	mustExec(t, owner, "CREATE ROLE "+role+" LOGIN PASSWORD 'p'")
+	u.User = url.UserPassword(role, "p")
+	wantProblem(t, tryConnect(t, Source{URL: u.String()}), "run CREATE SCHEMA sluice")
+	mustExec(t, owner, "CREATE SCHEMA sluice AUTHORIZATION "+role)
+	wantValue(t, mustConnect(t, u.String()), "SELECT count(*) FROM sluice.records", "0")
+}
