@@ -14,7 +14,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/admission"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/caller"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/certificate"
@@ -76,8 +75,8 @@ func (e *Enforcer) newLimits(callers *caller.Frontend) *limitsgrpc.Service {
 	return service
 }
 
-func (e *Enforcer) admission(frontend string) *admission.Filter {
-	return admission.New(&e.opened, e.observer.Refused, frontend)
+func (e *Enforcer) admission(frontend string) *gate.Filter {
+	return gate.NewFilter(&e.opened, e.observer.Refused, frontend)
 }
 
 // newRLS creates the gRPC server behind a gate. A non-nil service answers Envoy in place of the policies.
@@ -87,7 +86,7 @@ func (e *Enforcer) newRLS(calls *gate.Gate, service rlsv3.RateLimitServiceServer
 		Authorizer:    e.callers.Frontend("rls"),
 		Observe:       e.observer.Latency.Observer("rls"),
 		Report:        func(p rls.Problem, proxy netip.Addr) { e.observer.Problem(httpcheck.Problem(p), proxy) },
-		ServerOptions: []grpc.ServerOption{grpc.InTapHandle(admission.Tap(e.admission("rls"), e.admission("extproc")))},
+		ServerOptions: []grpc.ServerOption{grpc.InTapHandle(gate.Tap(e.admission("rls"), e.admission("extproc")))},
 	}
 	if e.listeners.rls != nil {
 		e.listeners.rls = calls.Listen(e.listeners.rls)

@@ -1,7 +1,4 @@
-// Package admission refuses calls while an enforcer can't decide them well: all calls until it is
-// ready for the first time, and calls that waited too long under overload. A refused call is neither
-// decoded nor charged, and the proxy can try another enforcer.
-package admission
+package gate
 
 import (
 	"context"
@@ -20,18 +17,18 @@ import (
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer/admin"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/gate"
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 )
 
-// Filter guards one front end. Create one with New.
+// Filter refuses the calls of one front end until the enforcer is ready for the first time, and those that have waited too
+// long. A refused call is neither decoded nor charged, and the proxy can try another enforcer.
 type Filter struct {
 	opened             *atomic.Bool
 	starting, overload prometheus.Counter
 }
 
-// New returns the Filter of a front end. It refuses all calls until opened is true.
-func New(opened *atomic.Bool, refused *admin.Refused, frontend string) *Filter {
+// NewFilter returns the Filter of a front end. It refuses all calls until opened is true.
+func NewFilter(opened *atomic.Bool, refused *admin.Refused, frontend string) *Filter {
 	return &Filter{opened, refused.Counter(frontend, admin.Starting), refused.Counter(frontend, admin.Overload)}
 }
 
@@ -48,7 +45,7 @@ func (f *Filter) refusal(local net.Addr) error {
 	case !f.opened.Load():
 		f.starting.Inc()
 		return ErrStarting
-	case gate.Late(local):
+	case Late(local):
 		f.overload.Inc()
 		return errOverload
 	}
@@ -74,7 +71,7 @@ func Tap(calls, extProc *Filter) tap.ServerInHandle {
 			limitsv1.Balances_Balance_FullMethodName:
 			return ctx, calls.refusal(p.LocalAddr)
 		case extprocv3.ExternalProcessor_Process_FullMethodName:
-			gate.SetPatience(p.LocalAddr, extProcPatience)
+			SetPatience(p.LocalAddr, extProcPatience)
 			return ctx, extProc.refusal(p.LocalAddr)
 		}
 		return ctx, nil
