@@ -40,6 +40,7 @@ linters:
             - "**/enforcer/policy/**"
             - "**/enforcer/decide/**"
             - "**/enforcer/internal/sharing/**"
+            - "**/enforcer/internal/core/**"
             - "**/enforcer/ring/**"
             - "**/enforcer/match/**"
             - "**/enforcer/account/**"
@@ -97,9 +98,9 @@ linters:
   exclusions:
     rules:
       # Only the core must not read the clock. Programs may print.
-      - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|ring|match|account|gossip|lease|engine)/
+      - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|internal/core|ring|match|account|gossip|lease|engine)/
         linters: [gochecknoglobals]
-      - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|ring|match|account|gossip|lease|engine)/
+      - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|internal/core|ring|match|account|gossip|lease|engine)/
         text: time is an argument
         linters: [forbidigo]
       - path: ^(cmd|hack|test)/

@@ -20,8 +20,8 @@ import (
 
 const module = "github.com/sluice-dev/sluice/"
 
-// row is one layer. A package may import only packages of lower rows. A path that ends in
-// "/..." matches a package and every package below it.
+// row is one layer. A package may import only packages of lower rows. A path that ends in "/..." is a group: it matches
+// a package and all below it, and these may import each other.
 type row struct {
 	packages []string
 	reason   string
@@ -29,62 +29,50 @@ type row struct {
 
 // rows are the layers, lowest first.
 var rows = []row{
-	{[]string{"internal/testkit/certtest", "internal/testkit/tokentest", "internal/testkit/loopback", "internal/testkit/stall", "enforcer/internal/sim/memnet"}, "certificates, tokens, ports, probes and networks for tests do not depend on Sluice"},
-	{[]string{"internal/testkit/pgtest"}, "a database for tests does not depend on Sluice"},
-	{[]string{"internal/textfile"}, "all readers of files accept the same encodings"},
-	{[]string{"internal/plot"}, "the console and the page of a replay draw the same plots"},
-	{[]string{"internal/headers"}, "all front ends and the client have one rule for repeated headers"},
-	{[]string{"internal/maxwait"}, "all front ends and the client have one rule for the time that a caller can wait"},
-	{[]string{"internal/hook"}, "a hook has nothing of a policy, so it needs no type of Sluice"},
+	{[]string{"internal/textfile", "internal/plot", "internal/headers", "internal/maxwait", "internal/hook"}, "rules that several programs share need no type of Sluice"},
 	{[]string{"api/v1alpha1", "api/limits/v1", "config/crd"}, "clients of the API must not need the dependencies of the operator"},
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
+
+	// The core.
 	{[]string{"enforcer/limit", "enforcer/gossipkey"}, "basic types that all other packages use"},
-	{[]string{"enforcer/request", "enforcer/decide"}, "arithmetic does not depend on requests, nor requests on arithmetic"},
+	{[]string{"enforcer/request", "enforcer/decide", "enforcer/ring"}, "requests, arithmetic and owners do not depend on each other"},
 	{[]string{"enforcer/internal/process/timezone"}, "policies and records find the same zone for a name"},
-	{[]string{"enforcer/internal/sharing/room"}, "all tables are divided among namespaces by the same rules"},
-	{[]string{"enforcer/internal/sharing/wire", "enforcer/ring"}, "all protocols read frames and choose owners alike"},
-	{[]string{"enforcer/internal/sharing/pool"}, "all protocols share one view of the pool"},
-	{[]string{"enforcer/internal/sharing/..."}, "the state of a shared counter is arithmetic too"},
-	{[]string{"enforcer/internal/sharing/waiting"}, "slots and tokens have the same lines of waiting requests"},
-	{[]string{"internal/ratelimit"}, "enforcers and the plugin read the configuration of envoyproxy/ratelimit alike"},
-	{[]string{"internal/canonical"}, "limits read one description of a request, whichever front end received it"},
+	{[]string{"enforcer/internal/sharing/...", "internal/ratelimit", "internal/canonical"}, "sharing uses counters, not requests or policies"},
 	{[]string{"enforcer/expression"}, "expressions read only requests"},
 	{[]string{"enforcer/policy"}, "a document compiles in the manager and in an enforcer"},
-	{[]string{"enforcer/internal/core/names"}, "the names of clients are text beside the counters, which need only hashes"},
 	{[]string{"enforcer/match", "enforcer/account"}, "selecting the counters of a request is separate from storing them"},
-	{[]string{"enforcer/gossip", "enforcer/lease"}, "sharing uses counters, not requests"},
+	{[]string{"enforcer/gossip", "enforcer/lease"}, "the two protocols for counters do not know each other"},
 	{[]string{"enforcer/hold", "enforcer/internal/sharing/tally"}, "holds and tallies see the pool as exact sharing does"},
+	{[]string{"enforcer/internal/core/..."}, "the parts of the engine do not know it"},
 	{[]string{"enforcer/engine"}, "one node, without I/O"},
-	{[]string{"enforcer/internal/process/guard"}, "all code that starts goroutines uses it"},
+
+	// The edges of an enforcer.
+	{[]string{"enforcer/internal/process/...", "internal/heap", "internal/logging", "internal/version"}, "what every running program needs"},
 	{[]string{"enforcer/internal/frontend/jsonscan"}, "all readers of bodies split JSON alike"},
-	{[]string{"enforcer/internal/frontend/jsonbody", "enforcer/internal/frontend/modelusage"}, "ext_proc and the module read bodies alike"},
-	{[]string{"enforcer/internal/frontend/call"}, "one way into the engine for calls"},
-	{[]string{"internal/accesslog"}, "a logged request has the description that a front end would give it"},
-	{[]string{"enforcer/internal/frontend/claims"}, "all front ends read verified tokens alike"},
+	{[]string{"enforcer/internal/frontend/jsonbody", "enforcer/internal/frontend/claims", "internal/accesslog"}, "readers of requests need no server"},
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
-	{[]string{"enforcer/internal/process/follow"}, "watches files for changes"},
-	{[]string{"enforcer/report", "enforcer/discovery", "enforcer/assemble", "enforcer/backup", "enforcer/configmap", "enforcer/quotafields", "enforcer/inspect", "enforcer/jsonhttp", "enforcer/internal/policies/schema", "enforcer/internal/cluster/seal", "internal/heap", "internal/logging", "internal/version"}, "packages that several edges use"},
-	{[]string{"enforcer/internal/storage/postgres"}, "stored counts and shared records use one schema"},
-	{[]string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "enforcer/internal/...", "controllers/..."}, "edges do I/O; no edge imports another"},
-	{[]string{"enforcer/internal/frontend/caller"}, "identifies callers for all front ends, with tokens and the gate's connections"},
 	{
 		[]string{
-			"enforcer/internal/inspection/access", "enforcer/internal/frontend/admission", "enforcer/internal/frontend/dropin", "enforcer/internal/frontend/extproc", "enforcer/internal/inspection/inspector", "enforcer/internal/cluster/lifecycle",
-			"enforcer/internal/frontend/limitsgrpc", "enforcer/internal/policies/loader", "enforcer/internal/inspection/observe",
+			"enforcer/report", "enforcer/discovery", "enforcer/assemble", "enforcer/backup", "enforcer/configmap",
+			"enforcer/quotafields", "enforcer/inspect", "enforcer/jsonhttp",
 		},
-		"parts of an enforcer combine edges; no part imports another",
+		"formats that enforcers share with other programs",
 	},
-	{[]string{"enforcer/internal/inspection/state"}, "describes all parts to operators"},
+	{[]string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "controllers/..."}, "servers and controllers do not import each other"},
+	{[]string{"enforcer/internal/frontend/...", "enforcer/internal/policies/...", "enforcer/internal/storage/..."}, "calls, policies and stored counts meet only in the engine"},
+	{[]string{"enforcer/internal/cluster/..."}, "a node remembers its peers beside its policies"},
+	{[]string{"enforcer/internal/inspection/..."}, "describes all other groups to operators"},
 	{[]string{"enforcer/internal/sim/..."}, "simulations assemble enforcers from the real parts"},
 	{[]string{"enforcer", "enforcer/files"}, "connects the edges with one engine, or loads policies like it"},
 	{[]string{"enforcer/module"}, "a program: an enforcer inside Envoy"},
+
+	// The plugin, tools and tests.
 	{[]string{"internal/nginxconf"}, "the syntax of nginx does not depend on limits"},
-	{[]string{"internal/importer"}, "translates the limits of other products into policies"},
-	{[]string{"internal/replay"}, "runs an access log through one engine"},
+	{[]string{"internal/importer", "internal/replay"}, "translating limits does not depend on running a log through them"},
 	{[]string{"internal/suggest"}, "describes a log as a replay does"},
 	{[]string{"internal/replay/page"}, "shows the result of a replay in a browser"},
 	{[]string{"plugin"}, "a client of enforcers"},
-	{[]string{"internal/testkit/load", "internal/testkit/program", "internal/testkit/envoytest"}, "load generator, process starter and configuration of Envoy for programs and tests"},
+	{[]string{"internal/testkit/..."}, "the product does not import the support for tests"},
 	{[]string{"test/frontends"}, "one table of behaviour, for a test and for the check with a real Envoy"},
 	{[]string{"cmd/...", "hack/...", "test/...", "enforcer/internal/sim/robustness/processes"}, "programs and tests"},
 	{[]string{"enforcer/share"}, "deprecated names are only for other modules"},
@@ -123,10 +111,9 @@ var only = []struct {
 // pure packages are functions of their arguments. So a simulation can run a thousand nodes in
 // one process with virtual time, and a seed determines the result.
 var pure = []string{
-	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide",
-	"enforcer/internal/sharing/estimate", "enforcer/internal/sharing/fair", "enforcer/internal/sharing/pool", "enforcer/internal/sharing/record", "enforcer/ring",
-	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/sharing/tally", "enforcer/engine", "internal/canonical",
-	"enforcer/internal/core/names", "enforcer/internal/sharing/room", "enforcer/internal/sharing/waiting", "internal/hook",
+	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide", "enforcer/ring", "enforcer/internal/sharing/...",
+	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/core/...", "enforcer/engine",
+	"internal/canonical", "internal/hook",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}
@@ -144,16 +131,17 @@ type pkg struct {
 func (p pkg) name() string { return strings.TrimPrefix(p.ImportPath, module) }
 
 func TestPackagesImportOnlyFromLowerRows(t *testing.T) {
+	programs, _ := rowOf("cmd") // which are no groups
 	for _, p := range list(t) {
-		from := rowOf(p.name())
+		from, group := rowOf(p.name())
 		if from < 0 {
 			t.Errorf("%s is in no row: add it to rows in this test, with a reason", p.name())
 			continue
 		}
 		for _, imported := range ours(p) {
-			to := rowOf(imported)
+			to, itsGroup := rowOf(imported)
 			switch {
-			case to < 0 || to < from || sameTree(p.name(), imported):
+			case to < 0 || to < from || group == itsGroup && from < programs || sameTree(p.name(), imported):
 			case to == from:
 				t.Errorf("%s imports %s of its own row: %s", p.name(), imported, rows[from].reason)
 			default:
@@ -181,19 +169,20 @@ func TestNarrowImports(t *testing.T) {
 
 func TestTheCoreIsPure(t *testing.T) {
 	packages := list(t)
-	for _, name := range pure {
-		i := slices.IndexFunc(packages, func(p pkg) bool { return p.name() == name })
-		if i < 0 {
-			t.Errorf("%s is listed as pure but does not exist: delete it", name)
-			continue
+	for _, pattern := range pure {
+		selected := slices.DeleteFunc(slices.Clone(packages), func(p pkg) bool { return !matches(pattern, p.name()) })
+		if len(selected) == 0 {
+			t.Errorf("%s is listed as pure but does not exist: delete it", pattern)
 		}
-		for _, imported := range packages[i].Imports {
-			if slices.ContainsFunc(impureImports, func(pattern string) bool { return matches(pattern, imported) }) {
-				t.Errorf("%s imports %s: the core does no I/O and takes time and randomness as arguments", name, imported)
+		for _, p := range selected {
+			for _, imported := range p.Imports {
+				if slices.ContainsFunc(impureImports, func(pattern string) bool { return matches(pattern, imported) }) {
+					t.Errorf("%s imports %s: the core does no I/O and takes time and randomness as arguments", p.name(), imported)
+				}
 			}
-		}
-		for _, file := range packages[i].GoFiles {
-			checkPureFile(t, filepath.Join(packages[i].Dir, file))
+			for _, file := range p.GoFiles {
+				checkPureFile(t, filepath.Join(p.Dir, file))
+			}
 		}
 	}
 }
@@ -318,17 +307,17 @@ func ours(p pkg) []string {
 	return names
 }
 
-// rowOf returns the row with the most specific pattern for a package, or -1.
-func rowOf(name string) int {
+// rowOf returns the most specific pattern for a package, and its row or -1.
+func rowOf(name string) (found int, best string) {
 	found, longest := -1, 0
 	for i, r := range rows {
 		for _, pattern := range r.packages {
 			if n := len(strings.TrimSuffix(pattern, "/...")); matches(pattern, name) && n > longest {
-				found, longest = i, n
+				found, best, longest = i, pattern, n
 			}
 		}
 	}
-	return found
+	return found, best
 }
 
 func matches(pattern, name string) bool {
