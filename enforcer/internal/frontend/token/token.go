@@ -2,7 +2,7 @@
 //
 // The cluster's public keys verify a token's signature, which needs no API server. A TokenReview then
 // checks that its ServiceAccount and its pod still exist. So a forged token costs the API server nothing,
-// and a real one works while the API server is down. Decision 35 has the reasons.
+// and a real one works while the API server is down. Decision 36 has the reasons.
 package token
 
 import (
