@@ -124,7 +124,7 @@ func TestNginxNamesWhatItCannotKeep(t *testing.T) {
 	const byAddress = "z: 1/1m+1 [source.address]"
 	for _, c := range []struct{ definitions, key, policies, note string }{
 		{"", "$http_x_forwarded_for", byAddress, "to do: nginx: zone z has the client's address instead of X-Forwarded-For"},
-		{"", "$cookie_Id", "z: 1/1m+1 [request.cookies['Id']]", "nginx ignored the case"},
+		{"", "$cookie_Id", "z: 1/1m+1 [request.cookies['Id']]", ""},
 		{"index a; location / { try_files $uri /; }", "$remote_addr", byAddress, "index or try_files can make nginx ask twice"},
 		{`access_by_lua_block { require "resty.limit.req" }`, "$remote_addr", byAddress, "access_by_lua_block has a limit in Lua"},
 		{"include sso.conf;", "$remote_addr", byAddress, "include sso.conf was not found"},

@@ -245,9 +245,7 @@ func (k *keyReader) ofRequest(written string, compared bool) (_ part, ok bool) {
 	case family == "arg" && rest != "":
 		return part{value: expression("request.query.anyCase(%s)", quote(rest)), optional: true}, true
 	case family == "cookie" && rest != "":
-		cookie := written[len("cookie_"):]
-		k.remark(toDo, "reads the cookie %q, and nginx ignored the case of that name: spell it in the policy as your application does", cookie)
-		return part{value: expression("request.cookies[%s]", quote(cookie)), optional: true}, true
+		return part{value: expression("request.cookies[%s]", quote(written[len("cookie_"):])), optional: true}, true
 	}
 	return part{}, false
 }
