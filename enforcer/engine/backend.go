@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -34,37 +35,7 @@ type backend interface {
 	adjust(now limit.Instant, c counter, tokens limit.Amount, why cause)
 
 	// owner returns the only node that knows the count of a match, or "" if all nodes estimate it.
-	owner(rules *ruleset, m *match.Charge) limit.NodeID
-}
-
-// kind is the position of a backend in Engine.backends, or a decision that needs no counter.
-type kind uint8
-
-const (
-	inFlight      kind = iota // package hold
-	exact                     // package lease
-	recorded                  // package record, for long limits with sharing Gossip
-	inStore                   // package account, for sharing Gossip and Local, and for FairShare
-	banned                    // denied without a counter
-	unlimited                 // admitted without a counter
-	refusedRefund             // denied, because its limit refuses the negative cost
-
-	backendCount = inStore + 1
-)
-
-func (k kind) countsTokens() bool { return k == exact || k == recorded || k == inStore }
-
-// kindOf returns the backend of a meter.
-func (rules *ruleset) kindOf(m *policy.Meter) kind {
-	switch {
-	case m.InFlight:
-		return inFlight
-	case m.Sharing == policy.Exact:
-		return exact
-	case rules.recordRule(m) != nil:
-		return recorded
-	}
-	return inStore
+	owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID
 }
 
 // outcome is the decision of a backend about all its enforced limits.
@@ -85,12 +56,12 @@ func outcomeOf(admits bool) outcome {
 
 // result is the decision on one match. Answers, holds and the usage read it.
 type result struct {
-	kind  kind
+	kind  ruleset.Kind
 	index int32        // in the list of its backend
 	first int32        // the first match with the same counter; only its result has the fields below
 	ref   account.Ref  // meter that counts its usage
 	rule  *record.Rule // nil without a record
-	bill  *record.Rule // see billRule
+	bill  *record.Rule // see BillRule
 
 	billsHold   bool // a settlement replaces what bill gets
 	admits      bool // the limit has room for the request
@@ -120,17 +91,12 @@ const (
 
 // adjustLocked changes the counter of a meter in the store.
 func (e *Engine) adjustLocked(now limit.Instant, id estimate.ID, ref account.Ref, tokens limit.Amount, why cause) {
-	rules := e.rules.Load()
-	c, k := counter{ID: id, ref: ref, meter: rules.byRef[ref]}, inStore
+	rules := e.meters.Rules()
+	c, k := counter{ID: id, ref: ref, meter: rules.ByRef[ref]}, ruleset.InStore
 	if c.meter != nil {
-		k, c.rule = rules.kindOf(c.meter), rules.recordRule(c.meter)
+		k, c.rule = rules.KindOf(c.meter), rules.RuleOf(c.meter.Limit, c.meter.Variant)
 	} else if c.rule = e.RecordRule(id.Limit, id.Variant); c.rule != nil {
-		k = recorded
+		k = ruleset.Recorded
 	}
 	e.backends[k].adjust(now, c, tokens, why)
-}
-
-// idOf returns the ID of a client's counter.
-func idOf(key limit.Key, m *policy.Meter) estimate.ID {
-	return estimate.ID{Key: key, Limit: m.Limit, Variant: m.Variant}
 }

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -23,7 +25,7 @@ func (x *exactCharge) incurred() bool { return x.Cost > 0 && !x.Reserve && x.Par
 
 // leaseCharge returns the charge of a counter.
 func leaseCharge(key limit.Key, meter *policy.Meter, cost limit.Amount) lease.Charge {
-	return lease.Charge{ID: idOf(key, meter), Params: &meter.Params, OnUnreachable: onUnreachable(meter.OnUnreachable), Cost: cost}
+	return lease.Charge{ID: meters.IDOf(key, meter), Params: &meter.Params, OnUnreachable: onUnreachable(meter.OnUnreachable), Cost: cost}
 }
 
 func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
@@ -38,8 +40,8 @@ func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
 
 func (exactBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
-	x := exactCharge{Charge: leaseCharge(m.Key, &s.rules.snapshot.Meters[m.Meter], m.Cost), match: i, shadow: m.Quota.Shadow}
-	x.Reserve, x.Rule = s.reserves(), s.rules.recordRules[m.Meter]
+	x := exactCharge{Charge: leaseCharge(m.Key, &s.rules.Snapshot.Meters[m.Meter], m.Cost), match: i, shadow: m.Quota.Shadow}
+	x.Reserve, x.Rule = s.reserves(), s.rules.RecordRules[m.Meter]
 	s.exact = append(s.exact, x)
 	return int32(len(s.exact) - 1)
 }
@@ -152,4 +154,6 @@ func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, 
 	}
 }
 
-func (b exactBackend) owner(_ *ruleset, m *match.Charge) limit.NodeID { return b.lease.Owner(m.Key) }
+func (b exactBackend) owner(_ *ruleset.Rules, m *match.Charge) limit.NodeID {
+	return b.lease.Owner(m.Key)
+}

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -20,7 +21,7 @@ type fairBackend struct {
 }
 
 func (b fairBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
-	if s.rules.capacities == nil {
+	if s.rules.Capacities == nil {
 		return b.storeBackend.take(now, s, allowed, w)
 	}
 	defer s.releaseClaims()
@@ -36,7 +37,7 @@ func (b fairBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 			p.capacity.Bypass(now, &p.room, tokens)
 		}
 		if tokens != 0 {
-			b.store.Charge(now, []account.Charge{s.rules.totalCharge(p.meter, tokens)})
+			b.store.Charge(now, []account.Charge{totalCharge(s.rules, p.meter, tokens)})
 		}
 		if fee > 0 {
 			charge := []account.Charge{p.feeCharge(fee)}
@@ -99,7 +100,7 @@ func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (block
 }
 
 // checkRoom finds the price of a charge, and looks at both buckets.
-func (b fairBackend) checkRoom(now limit.Instant, rules *ruleset, p *pricedCharge) {
+func (b fairBackend) checkRoom(now limit.Instant, rules *ruleset.Rules, p *pricedCharge) {
 	p.setPrice()
 	c := p.charge
 	bucket := []account.Charge{{Key: c.Key, Meter: c.Meter, Cost: p.price, Work: c.Work}}
@@ -108,7 +109,7 @@ func (b fairBackend) checkRoom(now limit.Instant, rules *ruleset, p *pricedCharg
 		p.claimed = c.Cost
 	}
 	others := p.capacity.Claim(p.claimed)
-	total := []account.Charge{rules.totalCharge(p.meter, 0)}
+	total := []account.Charge{totalCharge(rules, p.meter, 0)}
 	b.store.Ask(now, total)
 
 	full := bucket[0].Reading.ResetAfter
@@ -122,8 +123,8 @@ func (b fairBackend) checkRoom(now limit.Instant, rules *ruleset, p *pricedCharg
 // adjust implements backend. Stored counts are prices already, and the total bucket has its own. A reset
 // refills only the bucket of the client.
 func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
-	rules := b.engine.rules.Load()
-	capacity := rules.capacities[c.Limit]
+	rules := b.engine.meters.Rules()
+	capacity := rules.Capacities[c.Limit]
 	if capacity == nil || why != settled {
 		b.storeBackend.adjust(now, c, tokens, why)
 		return
@@ -132,44 +133,13 @@ func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, w
 	charge[0].SetPrice(capacity.Price(c.Variant, tokens))
 	b.store.Charge(now, charge)
 	if c.meter != nil {
-		b.store.Charge(now, []account.Charge{rules.totalCharge(c.meter, tokens)})
+		b.store.Charge(now, []account.Charge{totalCharge(rules, c.meter, tokens)})
 	}
 	capacity.Count(fair.Decision{Client: c.Key, Variant: c.Variant, Tokens: tokens, Left: charge[0].Reading.Remaining})
 }
 
 // totalCharge returns a charge to the total bucket of a capacity.
-func (rules *ruleset) totalCharge(clients *policy.Meter, tokens limit.Amount) account.Charge {
-	id := rules.snapshot.Meters[clients.TotalMeter].Limit
-	return account.Charge{Key: limit.Key{Hi: id, Lo: id}, Meter: rules.refs[clients.TotalMeter], Cost: tokens, Work: account.Done}
-}
-
-// setCapacitiesLocked passes the limits with algorithm FairShare to their protocols. It returns those
-// with a rate, or nil without any.
-func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capacity {
-	rates, slots := map[uint64]*fair.Rule{}, map[uint64]*fair.Rule{}
-	for i := range s.Meters {
-		switch m := &s.Meters[i]; {
-		case m.Fair == nil:
-		case m.InFlight:
-			slots[m.Limit] = m.Fair
-		default:
-			rates[m.Limit] = m.Fair
-		}
-	}
-	e.holds.SetCapacities(slots)
-	capacities := e.fair.SetRules(rates)
-	if len(capacities) == 0 {
-		return nil
-	}
-	return capacities
-}
-
-// prices yields the price of a token for each meter of a rate that clients share.
-func (rules *ruleset) prices(yield func(account.Ref, float64) bool) {
-	for i := range rules.snapshot.Meters {
-		m := &rules.snapshot.Meters[i]
-		if m.Fair != nil && !m.InFlight && !yield(rules.refs[i], rules.capacities[m.Limit].TokenPrice(m.Variant)) {
-			return
-		}
-	}
+func totalCharge(rules *ruleset.Rules, clients *policy.Meter, tokens limit.Amount) account.Charge {
+	id := rules.Snapshot.Meters[clients.TotalMeter].Limit
+	return account.Charge{Key: limit.Key{Hi: id, Lo: id}, Meter: rules.Refs[clients.TotalMeter], Cost: tokens, Work: account.Done}
 }

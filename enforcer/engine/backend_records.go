@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -20,7 +21,7 @@ type recordedCharge struct {
 func (recordBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
 	c := record.Charge{Key: m.Key, Rule: s.results[i].rule, Cost: m.Cost, Reserve: s.reserves()}
-	c.Cautious = m.Meter != match.OwnMeter && s.rules.meters[m.Meter].Cautious
+	c.Cautious = m.Meter != match.OwnMeter && s.rules.Meters[m.Meter].Cautious
 	s.recorded = append(s.recorded, recordedCharge{c, i, m.Quota.Shadow})
 	return int32(len(s.recorded) - 1)
 }
@@ -82,4 +83,4 @@ func (b recordBackend) adjust(now limit.Instant, c counter, tokens limit.Amount,
 	}
 }
 
-func (recordBackend) owner(*ruleset, *match.Charge) limit.NodeID { return "" }
+func (recordBackend) owner(*ruleset.Rules, *match.Charge) limit.NodeID { return "" }

@@ -6,6 +6,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -33,7 +35,7 @@ type slotCharge struct {
 // identifies it. Others only ask whether a slot is free.
 func (slotBackend) add(s *scratch, i int) int32 {
 	m := &s.matched[i]
-	meter := &s.rules.snapshot.Meters[m.Meter]
+	meter := &s.rules.Snapshot.Meters[m.Meter]
 	a, tokens := countAsk(m.Key, meter), limit.Amount(1)
 	switch {
 	case s.hold != hold.ID{}:
@@ -53,7 +55,7 @@ func (slotBackend) add(s *scratch, i int) int32 {
 func countAsk(client limit.Key, meter *policy.Meter) hold.Ask {
 	a := hold.Ask{
 		Op: hold.Count, Hold: hold.Slot(client, 0), Most: meter.Params.Burst(), Timeout: meter.Params.Per(),
-		Parts: []hold.Part{{Counter: idOf(client, meter)}},
+		Parts: []hold.Part{{Counter: meters.IDOf(client, meter)}},
 	}
 	if meter.Fair != nil {
 		a.Hold = hold.Slot(hold.Capacity(meter.Limit), client.Lo)
@@ -80,10 +82,8 @@ func (b slotBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	if len(s.slots) == 0 {
 		return admitted
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	defer b.sendHoldsLocked()
-	b.protocols.start(now, hold.Version)
+	b.holds.Open(now)
+	defer b.holds.Close()
 	var awaited *slotCharge
 	if allowed && s.turn != nil {
 		if awaited = b.awaitLocked(now, s, w); awaited != nil && awaited.result == hold.Waiting {
@@ -120,7 +120,7 @@ func (b slotBackend) awaitLocked(now limit.Instant, s *scratch, w lease.Waiter) 
 		return nil
 	}
 	c := &s.slots[at]
-	if b.protocols.view.Minority && b.onUnreachable(c) != policy.Deny {
+	if b.protocols.View.Minority && b.onUnreachable(c) != policy.Deny {
 		w = nil // no owner would ever call it
 	}
 	switch c.result = b.askLocked(now, c, holdWaiter(w)); c.result {
@@ -139,7 +139,7 @@ func (b slotBackend) awaitLocked(now limit.Instant, s *scratch, w lease.Waiter) 
 func (b slotBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	defer b.sendHoldsLocked()
+	defer b.holds.SendLocked()
 	for _, c := range s.slots {
 		if c.shadow {
 			continue
@@ -157,7 +157,7 @@ func (b slotBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits
 
 // onUnreachable returns what a limit does without the owner.
 func (b slotBackend) onUnreachable(c *slotCharge) policy.OnUnreachable {
-	if b.failOpen && c.meter.OnUnreachableUnset && b.protocols.view.Minority {
+	if b.failOpen && c.meter.OnUnreachableUnset && b.protocols.View.Minority {
 		return policy.Admit
 	}
 	return c.meter.OnUnreachable
@@ -204,7 +204,7 @@ func (b slotBackend) undo(now limit.Instant, s *scratch) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.undoLocked(now, s)
-	b.sendHoldsLocked()
+	b.holds.SendLocked()
 }
 
 func (b slotBackend) undoLocked(now limit.Instant, s *scratch) {
@@ -241,6 +241,6 @@ func (b slotBackend) adjust(now limit.Instant, c counter, _ limit.Amount, why ca
 	}
 }
 
-func (b slotBackend) owner(rules *ruleset, m *match.Charge) limit.NodeID {
-	return b.lease.Owner(limit.Key(countAsk(m.Key, &rules.snapshot.Meters[m.Meter]).Hold))
+func (b slotBackend) owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
+	return b.lease.Owner(limit.Key(countAsk(m.Key, &rules.Snapshot.Meters[m.Meter]).Hold))
 }

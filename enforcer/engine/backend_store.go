@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -62,7 +63,7 @@ func (b storeBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, 
 	}
 }
 
-func (storeBackend) owner(*ruleset, *match.Charge) limit.NodeID { return "" }
+func (storeBackend) owner(*ruleset.Rules, *match.Charge) limit.NodeID { return "" }
 
 // addCharge appends the charge of a match. It leaves the results of an earlier request in the other
 // fields: the store overwrites them.
@@ -81,7 +82,7 @@ func (s *scratch) addCharge(m *match.Charge, ref account.Ref) {
 // limits get a cost of 0, except those with charge: Always for a cost that is already incurred.
 func (s *scratch) prepareCharges(allowed bool) {
 	for i, r := range s.counters {
-		if allowed || r.kind != inStore {
+		if allowed || r.kind != ruleset.InStore {
 			continue
 		}
 		if m := &s.matched[i]; !m.Quota.Shadow && s.isRevocable(m, &s.charges[r.index]) {
@@ -93,7 +94,7 @@ func (s *scratch) prepareCharges(allowed bool) {
 // readCharges copies the decisions of the store to the results.
 func (s *scratch) readCharges() {
 	for _, r := range s.counters {
-		if r.kind == inStore {
+		if r.kind == ruleset.InStore {
 			c := &s.charges[r.index]
 			r.admits, r.reading = c.Admitted, c.Reading
 		}
@@ -104,16 +105,16 @@ func (s *scratch) readCharges() {
 // For other requests it does nothing, and returns false.
 func (e *Engine) decideOne(now limit.Instant, s *scratch, ans *request.Answer) (decided bool) {
 	m := &s.matched[0]
-	if len(s.matched) > 1 || m.Meter == match.OwnMeter || m.Deny || m.Unlimited || m.Cost <= 0 || m.Quota.Shadow || !s.rules.plain[m.Meter] {
+	if len(s.matched) > 1 || m.Meter == match.OwnMeter || m.Deny || m.Unlimited || m.Cost <= 0 || m.Quota.Shadow || !s.rules.Plain[m.Meter] {
 		return false
 	}
 	s.charges = s.charges[:0]
-	s.addCharge(m, s.rules.refs[m.Meter])
+	s.addCharge(m, s.rules.Refs[m.Meter])
 	c := &s.charges[0]
 	ans.Outcome = request.Admitted
 	if !e.store.Charge(now, s.charges) {
 		ans.Outcome = request.Denied
-		s.rules.countUncounted(m, false, false)
+		s.rules.Uncounted.Count(m, false, false)
 	}
 	setVerdict(&s.applied(ans)[0], m.Quota, &c.Reading, c.Admitted)
 	setVerdict(&ans.Verdict, m.Quota, &c.Reading, c.Admitted)
@@ -135,10 +136,10 @@ func (e *Engine) decideInStore(now limit.Instant, s *scratch, ans *request.Answe
 		switch {
 		case m.Deny || m.Unlimited || m.Descriptor > 0 && s.firsts.of(s.matched, i) < i:
 		case m.Meter == match.OwnMeter:
-			ref, plain = e.callerMeter(now, &m.Own.Quota)
-			plain = plain && m.Cost >= 0 && e.callerRule(rules, &m.Own.Quota) == nil
+			ref, plain = e.meters.CallerMeter(now, &m.Own.Quota)
+			plain = plain && m.Cost >= 0 && e.meters.CallerRule(rules, &m.Own.Quota) == nil
 		default:
-			ref, plain = rules.refs[m.Meter], rules.plain[m.Meter] && m.Cost > 0
+			ref, plain = rules.Refs[m.Meter], rules.Plain[m.Meter] && m.Cost > 0
 		}
 		if !plain {
 			return false
@@ -154,7 +155,7 @@ func (e *Engine) decideInStore(now limit.Instant, s *scratch, ans *request.Answe
 		}
 		setVerdict(&applied[i], m.Quota, &c.Reading, c.Admitted)
 		if !allowed || !c.Admitted {
-			rules.countUncounted(m, c.Admitted, allowed)
+			rules.Uncounted.Count(m, c.Admitted, allowed)
 		}
 	}
 	s.summarize(allowed, ans)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -14,7 +15,7 @@ import (
 
 // Account is one client of one limit, under the policies that were in force when it was found.
 type Account struct {
-	rules  *ruleset
+	rules  *ruleset.Rules
 	charge match.Charge
 
 	count   hold.Ask     // of FetchSlots; zero before its first call
@@ -27,13 +28,13 @@ func (a *Account) Record() (limit.Key, *record.Rule) {
 	if a.charge.Deny || a.charge.Unlimited {
 		return limit.Key{}, nil
 	}
-	return a.charge.Key, a.rules.recordRules[a.charge.Meter]
+	return a.charge.Key, a.rules.RecordRules[a.charge.Meter]
 }
 
 // AccountOf returns the account of a client. Its arguments and its second result are those of Look.
 func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
-	rules := e.rules.Load()
-	c, ok := rules.client(name, key)
+	rules := e.meters.Rules()
+	c, ok := rules.Client(name, key)
 	return Account{rules: rules, charge: c}, ok
 }
 
@@ -41,11 +42,11 @@ func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
 // returns false if the domain has no policy.
 func (e *Engine) Accounts(req *request.Request) (all []Account, knownDomain bool) {
 	s := newScratch()
-	domain := s.domainOf(e.rules.Load(), req)
+	domain := s.domainOf(e.meters.Rules(), req)
 	if domain == nil {
 		return nil, false
 	}
-	matched, _ := s.matcher.Match(domain, s.rules.seed, req, nil)
+	matched, _ := s.matcher.Match(domain, s.rules.Seed, req, nil)
 	seen := map[limit.Key]bool{}
 	for _, c := range slices.DeleteFunc(matched, func(c match.Charge) bool { return c.Own != nil }) {
 		if c.Deny || c.Unlimited || !seen[c.Key] {
@@ -65,12 +66,10 @@ func (e *Engine) FetchSlots(now limit.Instant, a *Account, w lease.Waiter) hold.
 		return hold.Done
 	}
 	if a.count.Op == 0 {
-		a.count = readAsk(now, c.Key, &a.rules.snapshot.Meters[c.Meter])
+		a.count = readAsk(now, c.Key, &a.rules.Snapshot.Meters[c.Meter])
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	defer e.sendHoldsLocked()
-	e.protocols.start(now, hold.Version)
+	e.holds.Open(now)
+	defer e.holds.Close()
 	result := e.holds.Do(now, a.count, holdWaiter(w))
 	switch result {
 	case hold.Waiting:
@@ -96,14 +95,14 @@ func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
 	case rule != nil:
 		of = e.records.Balance(now, key, rule)
 	case a.counted:
-		of.Remaining = max(0, a.rules.snapshot.Meters[c.Meter].Params.Burst()-a.inUse)
+		of.Remaining = max(0, a.rules.Snapshot.Meters[c.Meter].Params.Burst()-a.inUse)
 	default:
 		of.Reading, b.Approximate = e.read(now, a.rules, *c), true
 	}
 	if rule == nil && !c.Quota.FairShare {
 		of.Used = max(0, c.Quota.Burst-of.Remaining)
 	}
-	if ban := a.rules.bans[c.Limit]; ban != nil {
+	if ban := a.rules.Bans[c.Limit]; ban != nil {
 		if left := e.records.Banned(now, c.Key, ban); left > 0 {
 			of.Remaining, of.ResetAfter = 0, max(of.ResetAfter, left)
 		}

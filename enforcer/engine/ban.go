@@ -2,28 +2,15 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
-	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // This file denies the clients that have used up a limit with a ban. Package record keeps the bans.
-
-// bansOf returns the bans of the limits that have one, or nil.
-func bansOf(s *policy.Snapshot) (bans record.Bans) {
-	for i := range s.Meters {
-		if m := &s.Meters[i]; m.Ban > 0 && m.Variant == 0 {
-			if bans == nil {
-				bans = record.Bans{}
-			}
-			bans[m.Limit] = record.NewBan(m.Limit, m.Ban)
-		}
-	}
-	return bans
-}
 
 // addBanShortages counts bans without room as a shortage of their limits.
 func addBanShortages(all map[uint64]room.Shortage, bans record.Bans) {
@@ -39,15 +26,15 @@ func addBanShortages(all map[uint64]room.Shortage, bans record.Bans) {
 // checkBan notes whether the client of a counter is banned, and reports that. A ban refuses no refund, and a cost that is
 // already incurred still counts.
 func (e *Engine) checkBan(now limit.Instant, s *scratch, m *match.Charge, r *result) bool {
-	ban := s.rules.bans[m.Limit]
-	if ban == nil || !r.kind.countsTokens() || m.Cost < 0 {
+	ban := s.rules.Bans[m.Limit]
+	if ban == nil || !r.kind.CountsTokens() || m.Cost < 0 {
 		return false
 	}
 	if r.banLeft = e.records.Banned(now, m.Key, ban); r.banLeft == 0 {
 		return false
 	}
 	if incurred := m.Cost > 0 && !s.reserves() && !m.ResponseCost && e.paramsOf(r).ChargesAlways(); !incurred {
-		r.kind, r.rule = banned, nil
+		r.kind, r.rule = ruleset.Banned, nil
 	}
 	return true
 }
@@ -56,8 +43,8 @@ func (e *Engine) checkBan(now limit.Instant, s *scratch, m *match.Charge, r *res
 func (e *Engine) beginBans(now limit.Instant, s *scratch, allowed bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		ban := s.rules.bans[m.Limit]
-		if ban == nil || !r.kind.countsTokens() || r.banLeft > 0 || r.unavailable || m.Cost < 0 {
+		ban := s.rules.Bans[m.Limit]
+		if ban == nil || !r.kind.CountsTokens() || r.banLeft > 0 || r.unavailable || m.Cost < 0 {
 			continue
 		}
 		switch charged := r.incurred || r.admits && (allowed || m.Quota.Shadow); {
@@ -70,7 +57,7 @@ func (e *Engine) beginBans(now limit.Instant, s *scratch, allowed bool) {
 		case charged, r.admits, r.reading.RetryAfter == limit.Forever: // a cost above the burst uses nothing up
 		case r.rule.Params.ChargesAlways(): // its cost is an estimate
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
-		case r.kind == exact && s.exact[r.index].Hold == nil && provesUsedUp(now, &r.rule.Params, r, m.Cost): // other holds may have the tokens of a reservation
+		case r.kind == ruleset.Exact && s.exact[r.index].Hold == nil && provesUsedUp(now, &r.rule.Params, r, m.Cost): // other holds may have the tokens of a reservation
 			r.banLeft = e.records.BanDenied(now, m.Key, ban)
 		default:
 			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, max(1, m.Cost))
@@ -83,9 +70,9 @@ func (e *Engine) beginBans(now limit.Instant, s *scratch, allowed bool) {
 // A counter without a record does not know its holds, so a denial counts even if they have caused it.
 func (e *Engine) looksUsedUp(now limit.Instant, s *scratch, m *match.Charge, r *result, charged bool) bool {
 	if charged {
-		return r.reading.Remaining == 0 && r.kind == inStore && !s.reserves() && !m.ResponseCost
+		return r.reading.Remaining == 0 && r.kind == ruleset.InStore && !s.reserves() && !m.ResponseCost
 	}
-	return !r.admits && r.reading.RetryAfter != limit.Forever && (r.kind != exact || provesUsedUp(now, e.paramsOf(r), r, m.Cost))
+	return !r.admits && r.reading.RetryAfter != limit.Forever && (r.kind != ruleset.Exact || provesUsedUp(now, e.paramsOf(r), r, m.Cost))
 }
 
 // paramsOf returns the rate of a result that counts tokens.

@@ -12,25 +12,6 @@ import (
 // The usage of a long limit is billed from its counters. But an unlimited client has none, and the counter of a short
 // override forgets its usage. This file records their usage in rows that only bill, see record.Rule.ForBills.
 
-// billRule returns the rule for such rows, or nil if a match needs none.
-func (rules *ruleset) billRule(m *match.Charge) *record.Rule {
-	if m.Meter == match.OwnMeter || m.Deny {
-		return nil
-	}
-	if rule := rules.recordRules[m.Meter]; rule == nil || !m.Unlimited && (rule.Variant == 0 || rule.IsLong()) {
-		return nil
-	}
-	return rules.billRuleOf(m.Limit)
-}
-
-// billRuleOf returns the rule for such rows of a limit, or nil if its own rate is not billed.
-func (rules *ruleset) billRuleOf(id uint64) *record.Rule {
-	if rule := rules.recordRuleOf[meterID{id, 0}]; rule != nil && rule.IsLong() {
-		return rule.ForBills()
-	}
-	return nil
-}
-
 // bill records the cost of a decided match, unless it becomes a hold. Admitted is the decision on the request.
 func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *result, admitted bool) {
 	incurred := r.incurred || m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)

@@ -1,6 +1,9 @@
 package engine
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import (
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
 
 // The usage has tokens by limit, and also counts calls: each request once for each group of limits,
 // see policy.CompiledLimit.Group.
@@ -18,10 +21,10 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 		if r.bill != nil {
 			e.bill(now, s, m, r, admitted)
 		}
-		if r.kind.countsTokens() {
-			s.rules.countUncounted(m, r.admits, admitted)
+		if r.kind.CountsTokens() {
+			s.rules.Uncounted.Count(m, r.admits, admitted)
 		}
-		if r.kind == inStore || r.ref == noRef || r.unavailable && !r.incurred || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
+		if r.kind == ruleset.InStore || r.ref == noRef || r.unavailable && !r.incurred || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
 			continue
 		}
 		takes, tokens := r.admits || r.incurred, r.tokens
@@ -29,7 +32,7 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 			tokens = 1 // see ResponseHold.untallied
 		}
 		e.store.TallyCall(r.ref, takes, tokens, m.Group != 0)
-		if r.kind.countsTokens() && takes {
+		if r.kind.CountsTokens() && takes {
 			e.keepOwn(m.Key, r.ref, r.rule, r.tokens, m.Quota.Burst-r.reading.Remaining, settled)
 		}
 	}
@@ -82,7 +85,7 @@ func (s *scratch) countCallsOnce() {
 func (s *scratch) countElsewhere(admitted bool, counted uint64) uint64 {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if r.kind == inStore || r.unavailable || (r.admits || r.incurred) != admitted {
+		if r.kind == ruleset.InStore || r.unavailable || (r.admits || r.incurred) != admitted {
 			continue
 		}
 		bit := bitOf(s.numberOf(m.Group))

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -19,7 +20,6 @@ type costs struct {
 
 	estimates     map[Estimates]uint64 // guarded by mu, like mean
 	fromResponses atomic.Bool          // see Engine.HasResponseCosts
-	index         atomic.Pointer[LimitIndex]
 }
 
 // setLimits notes whether a limit has a response cost, and forgets the limits that are not in a snapshot.
@@ -28,7 +28,6 @@ func (c *costs) setLimits(s *policy.Snapshot) {
 	for i := range s.Meters {
 		exists[s.Meters[i].Limit] = true
 	}
-	c.index.Store(nil)
 	c.fromResponses.Store(slices.ContainsFunc(s.Meters, func(m policy.Meter) bool { return m.ResponseCost }))
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -100,9 +99,9 @@ func (c *costs) of(id uint64) limit.Amount {
 
 // expect sets the cost of a request that does not know it. The average is that of all clients, so it may exceed
 // the quota of this one.
-func (c *costs) expect(rules *ruleset, req *request.Request, matched []match.Charge) {
+func (c *costs) expect(rules *ruleset.Rules, req *request.Request, matched []match.Charge) {
 	for i := range matched {
-		if m := &matched[i]; m.Meter != match.OwnMeter && !rules.snapshot.Meters[m.Meter].OwnCost && !hasDescriptorCost(req, m) {
+		if m := &matched[i]; m.Meter != match.OwnMeter && !rules.Snapshot.Meters[m.Meter].OwnCost && !hasDescriptorCost(req, m) {
 			m.Cost = min(c.of(m.Limit), max(1, m.Quota.Burst))
 		}
 	}

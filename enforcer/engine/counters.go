@@ -4,6 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/callerrate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -52,14 +53,14 @@ func (c counters) Leave() { c.store.Leave() }
 // Reset implements gossip.Counters. Concurrent requests may still charge keys of the old seed.
 // Their counters expire like any other.
 func (c counters) Reset(limit.Instant) {
-	next := *c.rules.Load()
-	if next.seed != c.gossip.Seed().Value { // otherwise the keys stay the same
+	next := *c.meters.Rules()
+	if next.Seed != c.gossip.Seed().Value { // otherwise the keys stay the same
 		c.records.Clear()
 		c.names.Clear()
 		c.clears++
 	}
-	next.seed = c.gossip.Seed().Value
-	c.rules.Store(&next)
+	next.Seed = c.gossip.Seed().Value
+	c.meters.PublishLocked(&next)
 	c.store.Reset()
 }
 
@@ -67,7 +68,7 @@ func (c counters) Reset(limit.Instant) {
 // of a limit that the peer's caller sent. It returns false if this node does not share the
 // counter, because the policies of two nodes may differ for a moment.
 func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref, bool) {
-	if now < c.upgrade.quietUntil {
+	if now < c.upgrade.QuietUntil {
 		if rule := c.RecordRule(id, variant); rule != nil && !rule.Exact {
 			return 0, false
 		}
@@ -75,8 +76,8 @@ func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref
 	if ref, ok := c.store.Ref(id, variant); ok {
 		return ref, !c.store.Local(ref)
 	}
-	if r, ok := rateByID(id, variant); ok {
-		return c.addCallerMeterLocked(now, r)
+	if r, ok := callerrate.ByID(id, variant); ok {
+		return c.meters.AddCallerMeterLocked(now, r)
 	}
 	return 0, false
 }

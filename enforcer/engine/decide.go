@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -35,7 +36,7 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 		s, kept = e.scratchFor(ans)
 	}
 	if e.match(req, ans, s) && !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) {
-		if s.rules.queues {
+		if s.rules.Queues {
 			s.turn = turn
 			waits = e.decideAll(now, s, ans, w)
 			s.turn = nil
@@ -51,7 +52,7 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 
 // match finds the limits of a request, and reports whether there are any.
 func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bool {
-	domain := s.domainOf(e.rules.Load(), req)
+	domain := s.domainOf(e.meters.Rules(), req)
 	if domain == nil {
 		return false
 	}
@@ -61,7 +62,7 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 	}
 	failed := 0
 	s.matcher.NoteName = e.noteName
-	s.matched, failed = s.matcher.Match(domain, s.rules.seed, req, s.matched[:0])
+	s.matched, failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])
 	if failed > 0 {
 		e.failed.Add(uint64(failed))
 	}
@@ -95,13 +96,13 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 			}
 		}
 	}
-	if s.rules.queues {
+	if s.rules.Queues {
 		if !allowed && s.mayWaitAgain && e.waitsAgain(now, s, w) {
 			return true
 		}
 		e.endTurn(now, s)
 	}
-	if s.rules.bans != nil {
+	if s.rules.Bans != nil {
 		s.applyBans()
 		e.beginBans(now, s, allowed)
 	}
@@ -119,7 +120,7 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answer) (owners []limit.NodeID) {
 	ans.Reset(len(req.Descriptors))
 	s := newScratch()
-	domain := s.domainOf(e.rules.Load(), req)
+	domain := s.domainOf(e.meters.Rules(), req)
 	if domain == nil {
 		return nil
 	}
@@ -127,7 +128,7 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 	if refuseConflict(domain, req, ans) {
 		return nil
 	}
-	if s.matched, _ = s.matcher.Match(domain, s.rules.seed, req, s.matched); len(s.matched) > 0 {
+	if s.matched, _ = s.matcher.Match(domain, s.rules.Seed, req, s.matched); len(s.matched) > 0 {
 		allowed := e.peek(now, s)
 		if !allowed {
 			e.reread(now, s)
@@ -164,7 +165,7 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 			s.join(int(r.first), m)
 		} else {
 			r.ref, r.kind, r.rule = e.meter(now, s.rules, m)
-			r.bill = s.rules.billRule(m)
+			r.bill = s.rules.BillRule(m)
 		}
 		s.results = append(s.results, r)
 	}
@@ -172,19 +173,19 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		r.tokens = m.Cost
-		if m.Cost < 0 && r.kind.countsTokens() && s.refusesRefunds(m) {
-			r.kind, r.ref, r.tokens, m.Group = refusedRefund, noRef, 0, 0
+		if m.Cost < 0 && r.kind.CountsTokens() && s.refusesRefunds(m) {
+			r.kind, r.ref, r.tokens, m.Group = ruleset.RefusedRefund, noRef, 0, 0
 		}
-		if s.rules.bans != nil && e.checkBan(now, s, m, r) {
+		if s.rules.Bans != nil && e.checkBan(now, s, m, r) {
 			allowed = allowed && m.Quota.Shadow
 		}
 		if s.refusedFor > 0 && i == s.refused {
-			r.kind, r.rule, r.banLeft = banned, nil, s.refusedFor
+			r.kind, r.rule, r.banLeft = ruleset.Banned, nil, s.refusedFor
 		}
 		switch r.kind {
-		case banned, refusedRefund:
+		case ruleset.Banned, ruleset.RefusedRefund:
 			r.reading.RetryAfter, allowed = cmp.Or(r.banLeft, limit.Forever), allowed && m.Quota.Shadow
-		case unlimited:
+		case ruleset.Unlimited:
 			if r.reading.Remaining, r.admits = limit.MaxAmount, true; m.Awaited {
 				r.tokens = 0 // the estimate is only for the bill
 			}
@@ -198,22 +199,22 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 }
 
 // meter returns how a match is decided, the meter that counts its usage, and the rule for its record.
-func (e *Engine) meter(now limit.Instant, rules *ruleset, m *match.Charge) (account.Ref, kind, *record.Rule) {
+func (e *Engine) meter(now limit.Instant, rules *ruleset.Rules, m *match.Charge) (account.Ref, ruleset.Kind, *record.Rule) {
 	switch {
 	case m.Deny:
-		return e.limitRef(m), banned, nil
+		return e.limitRef(m), ruleset.Banned, nil
 	case m.Unlimited:
-		return e.limitRef(m), unlimited, nil
+		return e.limitRef(m), ruleset.Unlimited, nil
 	case m.Meter != match.OwnMeter:
-		return rules.refs[m.Meter], rules.kinds[m.Meter], rules.recordRules[m.Meter]
+		return rules.Refs[m.Meter], rules.Kinds[m.Meter], rules.RecordRules[m.Meter]
 	}
-	if ref, ok := e.callerMeter(now, &m.Own.Quota); ok {
-		if rule := e.callerRule(rules, &m.Own.Quota); rule != nil {
-			return ref, recorded, rule
+	if ref, ok := e.meters.CallerMeter(now, &m.Own.Quota); ok {
+		if rule := e.meters.CallerRule(rules, &m.Own.Quota); rule != nil {
+			return ref, ruleset.Recorded, rule
 		}
-		return ref, inStore, nil
+		return ref, ruleset.InStore, nil
 	}
-	return noRef, banned, nil
+	return noRef, ruleset.Banned, nil
 }
 
 // noRef is the meter of a match whose usage is not counted.

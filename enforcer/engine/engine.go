@@ -12,7 +12,12 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/upgrade"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
@@ -21,7 +26,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
-	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 const (
@@ -94,9 +98,9 @@ type Engine struct {
 	failOpen, savesRecords bool
 	store                  *account.Store
 	room                   *room.Plan
-	rules                  atomic.Pointer[ruleset]
-	backends               [backendCount]backend
-	callers                callerMeters
+	meters                 *meters.Table
+	index                  ruleset.IndexCache
+	backends               [ruleset.Backends]backend
 	scratches              sync.Pool     // of *scratch, see scratchFor
 	failed                 atomic.Uint64 // expressions that failed on a request
 	refusedHolds           atomic.Uint64 // see HoldStats
@@ -114,47 +118,22 @@ type Engine struct {
 	expireAt limit.Instant  // guarded by mu
 	carrier  gossip.Carrier // see carry; guarded by mu
 
-	uncounted map[uint64]*uncounted // by limit; guarded by mu
-	clears    uint64                // see Keys; guarded by mu
-	joined    bool                  // guarded by mu
+	losses limitstats.Losses // guarded by mu
+	clears uint64            // see Keys; guarded by mu
+	joined bool              // guarded by mu
 
 	// The protocols beside gossip, see protocols.go. All are guarded by mu.
-	protocols protocols
+	protocols driver.Protocols
 	lease     *lease.Node // Take, Undo and Look do not need mu
-	holds     *hold.Node
+	holds     *driver.Holds
 	fair      *fair.Node
 	tallies   *tally.Node
 	records   *record.Node // most methods do not need mu
-	upgrade   upgrade
+	upgrade   upgrade.Progress
 
 	costs                     costs
-	refunds                   refundCounts
+	refunds                   limitstats.RefundCounts
 	requestTick, requestFlush func() // Options.Wake and Options.Hurry; never nil
-}
-
-// ruleset is what Decide reads at once: the policies, their meters in the store, and the seed of
-// the key hashes.
-type ruleset struct {
-	snapshot  *policy.Snapshot // nil until the first SetPolicy
-	refs      []account.Ref    // by position in snapshot.Meters
-	meters    []account.Meter  // of the snapshot, in the form for the store
-	kinds     []kind           // by position in snapshot.Meters
-	plain     []bool           // the same: the store decides alone, see decideInStore
-	byRef     map[account.Ref]*policy.Meter
-	mayWait   bool         // some limit needs the owner of its counters
-	queues    bool         // some limit lets requests wait their turn
-	slots     bool         // some limit is on requests in flight
-	uncounted []*uncounted // by position in snapshot.Meters, see uncountedOf
-	seed      match.Seed
-	since     limit.Instant
-
-	recording    bool           // long limits have records; false beside an earlier release
-	recordRules  []*record.Rule // by position in snapshot.Meters; nil for a meter without records
-	recordRuleOf map[meterID]*record.Rule
-	bans         record.Bans   // nil without any
-	holdsMovedAt limit.Instant // when a limit last lost its records, see moveHoldsLocked
-
-	capacities map[uint64]*fair.Capacity // the rates that clients share, by limit; nil without any
 }
 
 // New returns an Engine without policies and peers.
@@ -166,7 +145,7 @@ func New(o Options) (*Engine, error) {
 	}
 	e := &Engine{store: store, room: plan, turns: waiting.NewTable(plan), failOpen: o.FailOpen, savesRecords: o.KeepRecords}
 	e.scratches.New = func() any { return newScratch() }
-	e.rules.Store(&ruleset{seed: o.Seed})
+	e.meters = meters.New(store, o.Seed, &e.mu, &e.protocols)
 	e.gossip, err = gossip.New(gossip.Options{
 		Name: o.Node, Seed: gossip.Seed{Value: o.Seed, Born: o.Born}, Incarnation: o.Incarnation, Guest: o.Guest,
 		Counters: counters{e}, MaxHomes: max(minLedgers, store.Stats().MaxKeys/ledgerPart), Room: plan, KeepLevels: o.KeepLevels,
@@ -186,16 +165,17 @@ func New(o Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e.holds = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), Room: plan, KeepChanges: o.KeepOwn})
+	e.holds = &driver.Holds{Mutex: &e.mu, Protocols: &e.protocols, RequestTick: e.requestTick, RequestFlush: e.requestFlush}
+	e.holds.Node = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), Room: plan, KeepChanges: o.KeepOwn})
 	e.fair = fair.NewNode(e.gossip.Life())
 	e.tallies = tally.New(store.Stats().MaxKeys)
 	if e.names = names.New(store.Stats().MaxKeys, plan); o.KeepNames {
 		e.noteName = e.names.Note
 	}
-	e.backends = [...]backend{inFlight: slotBackend{e}, exact: exactBackend{e}, recorded: recordBackend{e}, inStore: fairBackend{storeBackend{store}, e}}
+	e.backends = [...]backend{ruleset.InFlight: slotBackend{e}, ruleset.Exact: exactBackend{e}, ruleset.Recorded: recordBackend{e}, ruleset.InStore: fairBackend{storeBackend{store}, e}}
 	e.registerProtocols()
 	if o.Tallies {
-		e.protocols.start(o.Born, tally.Version)
+		e.protocols.Start(o.Born, tally.Version)
 	}
 	return e, nil
 }
@@ -211,73 +191,26 @@ func orNothing(f func()) func() {
 // exactKeys returns the maximum number of counters with exact sharing.
 func exactKeys(all int) int { return min(all, max(minExact, all/exactPart)) }
 
-// SetPolicy replaces the policies. Each request is decided by one snapshot. Unchanged limits keep
-// their counters. If a rate changes, its counters are rescaled: the tokens that a client has used
-// stay used.
-func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	rules := &ruleset{
-		snapshot: snapshot, byRef: map[account.Ref]*policy.Meter{}, seed: e.gossip.Seed().Value, since: now,
-		uncounted: e.uncountedOf(snapshot), capacities: e.setCapacitiesLocked(snapshot), bans: bansOf(snapshot),
-	}
-	e.startedAt.CompareAndSwap(0, int64(now))
-	namespaces := map[uint64]string{}
-	for i := range snapshot.Meters {
-		m := &snapshot.Meters[i]
-		namespaces[m.Limit] = m.Quota.Namespace
-		rules.mayWait, rules.slots = rules.mayWait || m.InFlight || m.Sharing == policy.Exact, rules.slots || m.InFlight
-		rules.meters = append(rules.meters, account.Meter{
-			Limit: m.Limit, Variant: m.Variant, Params: m.Params, Local: m.Sharing == policy.Local, Cautious: m.Cautious,
-		})
-	}
-	for id, ban := range rules.bans {
-		namespaces[ban.Limit] = namespaces[id]
-	}
-	e.room.SetLimits(namespaces)
-	rules.queues = e.setQueuesLocked(now, snapshot)
-	e.records.SetBans(rules.bans)
-	e.records.SetOwnRules(globalRules(snapshot))
-	rules.refs = e.setMetersLocked(now, rules.meters)
-	for i, ref := range rules.refs {
-		rules.byRef[ref] = &snapshot.Meters[i]
-	}
-	e.setRulesLocked(now, rules)
-	e.refunds.keepOnly(snapshot)
-	e.gossip.Start(now)
-	e.updateViewLocked(now)
-	e.startProtocolsLocked(now, e.rules.Load())
-}
-
-// SetView replaces the view of the pool: the other nodes, their addresses, and which of them are
-// reachable.
-func (e *Engine) SetView(now limit.Instant, v gossip.View) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.gossip.SetView(now, v)
-	e.updateViewLocked(now)
-}
-
 // Room returns the plan by which namespaces and limits share the tables of this node.
 func (e *Engine) Room() *room.Plan { return e.room }
 
 // MayWait reports whether a limit needs the owner of its counters or has a queue, so that DecideInTurn may return
 // true.
 func (e *Engine) MayWait() bool {
-	rules := e.rules.Load()
-	return rules.mayWait || rules.queues
+	rules := e.meters.Rules()
+	return rules.MayWait || rules.Queues
 }
 
 // HasSlots reports whether a policy limits requests in flight. Then a caller that sees the end of a
 // request should take its slots with Reserve.
-func (e *Engine) HasSlots() bool { return e.rules.Load().slots }
+func (e *Engine) HasSlots() bool { return e.meters.Rules().Slots }
 
 // DomainHasSlots is HasSlots for the policies of one domain.
 func (e *Engine) DomainHasSlots(name string) bool {
-	rules := e.rules.Load()
-	if !rules.slots {
+	rules := e.meters.Rules()
+	if !rules.Slots {
 		return false
 	}
-	domain := rules.snapshot.Domain(name)
+	domain := rules.Snapshot.Domain(name)
 	return domain != nil && domain.HasSlots()
 }

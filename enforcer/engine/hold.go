@@ -13,7 +13,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -165,10 +164,8 @@ func (e *Engine) holdStatsLocked(records *record.Stats) HoldStats {
 
 // keepReservation gives a hold to its owner. Without an answer, this node keeps it until the owner has it.
 func (e *Engine) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	defer e.sendHoldsLocked()
-	e.protocols.start(now, hold.Version)
+	e.holds.Open(now)
+	defer e.holds.Close()
 	if !e.holds.Unreachable(now, a.Hold) {
 		if result := e.holds.Do(now, a, w); result != hold.NoAnswer {
 			return result
@@ -291,7 +288,7 @@ func (e *Engine) undoReservation(now limit.Instant, parts []hold.Part, h hold.Ha
 	for _, p := range parts {
 		e.correctLocked(now, hold.Correction{Part: hold.Part{Counter: p.Counter, Tokens: -p.Tokens}, Since: now})
 	}
-	e.sendHoldsLocked()
+	e.holds.SendLocked()
 }
 
 // RefundFinal refunds the charges of a granted reservation that no settlement changes. Call it once, if the
@@ -304,30 +301,12 @@ func (e *Engine) RefundFinal(now limit.Instant, r *Reservation) {
 func (e *Engine) AskHold(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.protocols.start(now, hold.Version)
-	a.Cost = e.rules.Load().boundCost(a.Cost)
+	e.protocols.Start(now, hold.Version)
+	a.Cost = e.meters.Rules().BoundCost(a.Cost)
 	result := e.holds.Do(now, a, w)
 	e.correctAllLocked(now)
-	e.sendHoldsLocked()
+	e.holds.SendLocked()
 	return result
-}
-
-// boundCost returns the nearest cost that the owner of a hold accepts. Nodes of earlier releases drop a frame with a cost
-// above decide.MaxRequests. A limit with a higher quota shows that the pool has none of them.
-func (rules *ruleset) boundCost(cost limit.Amount) limit.Amount {
-	if cost > decide.MaxRequests && rules.snapshot != nil &&
-		slices.ContainsFunc(rules.snapshot.Meters, func(m policy.Meter) bool { return m.Quota.Burst > decide.MaxRequests }) {
-		return min(cost, decide.MaxFixedRequests)
-	}
-	return min(max(0, cost), decide.MaxRequests) // a settlement returns at most what was reserved
-}
-
-// sendHoldsLocked makes the driver send messages about holds.
-func (e *Engine) sendHoldsLocked() {
-	e.requestFlush()
-	if e.holds.NeedsTick() {
-		e.requestTick()
-	}
 }
 
 // correctAllLocked corrects the counters of holds that have ended.
@@ -343,12 +322,12 @@ func (e *Engine) correctAllLocked(now limit.Instant) {
 // correctLocked charges the difference between the real cost and the reserved one.
 func (e *Engine) correctLocked(now limit.Instant, c hold.Correction) {
 	if onlyBills(c.Part) {
-		if rule := e.rules.Load().billRuleOf(c.Counter.Limit); rule != nil {
+		if rule := e.meters.Rules().BillRuleOf(c.Counter.Limit); rule != nil {
 			e.records.Bill(now, c.Counter.Key, rule, c.Tokens)
 		}
 		return
 	}
-	id, ref, ok := e.currentMeterLocked(c.Counter)
+	id, ref, ok := e.meters.CurrentMeterLocked(c.Counter)
 	if !ok {
 		return // the limit is gone
 	}
@@ -363,9 +342,9 @@ func (e *Engine) correctLocked(now limit.Instant, c hold.Correction) {
 // tokenParamsLocked returns the rate of a meter in tokens. The clients of a FairShare rate count prices, so for them it
 // returns the rate of the capacity.
 func (e *Engine) tokenParamsLocked(ref account.Ref) *decide.Params {
-	rules := e.rules.Load()
-	if m := rules.byRef[ref]; m != nil && m.Fair != nil && !m.InFlight {
-		ref = rules.refs[m.TotalMeter]
+	rules := e.meters.Rules()
+	if m := rules.ByRef[ref]; m != nil && m.Fair != nil && !m.InFlight {
+		ref = rules.Refs[m.TotalMeter]
 	}
 	params, _ := e.store.Rule(ref)
 	return params

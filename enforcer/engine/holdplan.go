@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -27,7 +29,7 @@ func (s *scratch) planHolds(now limit.Instant, req *request.Request, r *Reservat
 		if !s.chargesTokens(first) && !s.billsUnlimited(first) {
 			continue
 		}
-		p, meter := &plans[first], &s.rules.snapshot.Meters[s.matched[first].Meter]
+		p, meter := &plans[first], &s.rules.Snapshot.Meters[s.matched[first].Meter]
 		switch {
 		case estimates && s.awaitsResponse(&s.matched[i]):
 			p.replaced, p.response = true, true
@@ -42,7 +44,7 @@ func (s *scratch) planHolds(now limit.Instant, req *request.Request, r *Reservat
 			continue
 		}
 		p.inRecord = &record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
-		if result.kind == exact {
+		if result.kind == ruleset.Exact {
 			s.exact[result.index].Hold = p.inRecord
 		} else {
 			s.recorded[result.index].Hold = p.inRecord
@@ -54,7 +56,7 @@ func (s *scratch) planHolds(now limit.Instant, req *request.Request, r *Reservat
 // chargesTokens reports whether a match charges tokens to the counter of a limit in the snapshot.
 func (s *scratch) chargesTokens(i int) bool {
 	m := &s.matched[i]
-	return m.Cost >= 0 && m.Meter != match.OwnMeter && s.results[i].kind.countsTokens()
+	return m.Cost >= 0 && m.Meter != match.OwnMeter && s.results[i].kind.CountsTokens()
 }
 
 // dropHolds ends the holds of a denied request. Only shadow limits still have some. Their tokens stay charged, except for
@@ -112,7 +114,7 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request
 
 // countsAfterDenial reports whether the charge of a match stays if the second reservation of its request is denied.
 func (s *scratch) countsAfterDenial(m *match.Charge) bool {
-	return m.Quota.Shadow || !m.ResponseCost && s.rules.snapshot.Meters[m.Meter].Params.ChargesAlways()
+	return m.Quota.Shadow || !m.ResponseCost && s.rules.Snapshot.Meters[m.Meter].Params.ChargesAlways()
 }
 
 // partOf returns the charge of a match.
@@ -120,7 +122,7 @@ func (s *scratch) partOf(m *match.Charge) hold.Part {
 	if m.Unlimited {
 		return billPartOf(m)
 	}
-	return hold.Part{Counter: idOf(m.Key, s.meterOf(m)), Tokens: m.Cost}
+	return hold.Part{Counter: meters.IDOf(m.Key, s.meterOf(m)), Tokens: m.Cost}
 }
 
 // takesSlots reports whether a limit on requests in flight applies.

@@ -23,7 +23,7 @@ func (e *Engine) BesideOwnCounts() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	older := func(m pool.Member) bool { return m.Reachable && !m.Guest && m.Revision < levelRevision }
-	return e.upgrade.mixed || slices.ContainsFunc(e.protocols.view.Peers, older)
+	return e.upgrade.Mixed || slices.ContainsFunc(e.protocols.View.Peers, older)
 }
 
 // levelList collects changes.
@@ -34,12 +34,13 @@ type levelList struct {
 }
 
 type levelRule struct {
-	params *decide.Params
-	meter  meterID
+	params  *decide.Params
+	limit   uint64
+	variant uint16
 }
 
 func (l *levelList) add(id estimate.ID, p *decide.Params, exact bool, c record.LevelChange) {
-	k := levelRule{p, meterID{id.Limit, id.Variant}}
+	k := levelRule{p, id.Limit, id.Variant}
 	if l.rules[k] == nil {
 		l.rules[k] = record.NewRule(id.Limit, id.Variant, *p, exact)
 	}
@@ -74,10 +75,10 @@ func (e *Engine) TakeLevels(now limit.Instant, all bool) []record.LevelChange {
 
 // TakeCharges returns what clients have used at this node since the last call of either TakeLevels or TakeCharges.
 func (e *Engine) TakeCharges(now limit.Instant) []record.LevelChange {
-	l, rules := levelList{now: now, rules: map[levelRule]*record.Rule{}}, e.rules.Load()
+	l, rules := levelList{now: now, rules: map[levelRule]*record.Rule{}}, e.meters.Rules()
 	e.store.TakeOwn(func(o *account.Own) {
 		ref, _ := e.store.Ref(o.Limit, o.Variant)
-		m, c := rules.byRef[ref], record.LevelChange{Level: record.Level{Unshared: float64(o.Tokens)}, Source: record.Charged, Used: o.Used}
+		m, c := rules.ByRef[ref], record.LevelChange{Level: record.Level{Unshared: float64(o.Tokens)}, Source: record.Charged, Used: o.Used}
 		if local := m != nil && m.Sharing == policy.Local; local || o.Filled {
 			c = record.LevelChange{Level: record.Level{State: o.Params.Debit(decide.State{}, now, o.Used), Local: local}, Source: record.Known}
 		}
@@ -90,8 +91,8 @@ func (e *Engine) TakeCharges(now limit.Instant) []record.LevelChange {
 func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule *record.Rule, local bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	current, ref, ok := e.storedMeterLocked(now, estimate.ID{Limit: id, Variant: variant})
-	m := e.rules.Load().byRef[ref]
+	current, ref, ok := e.meters.StoredMeterLocked(now, estimate.ID{Limit: id, Variant: variant})
+	m := e.meters.Rules().ByRef[ref]
 	if !ok || m != nil && m.InFlight {
 		return nil, false
 	}
@@ -104,13 +105,13 @@ func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule 
 func (e *Engine) MergeLevel(now limit.Instant, key limit.Key, l *record.Level) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	id, ref, ok := e.storedMeterLocked(now, estimate.ID{Key: key, Limit: l.Rule.Limit, Variant: l.Rule.Variant})
+	id, ref, ok := e.meters.StoredMeterLocked(now, estimate.ID{Key: key, Limit: l.Rule.Limit, Variant: l.Rule.Variant})
 	if !ok || l.Rule.Params.IdleAt(l.State) <= now {
 		return
 	}
 	params, _ := e.store.Rule(ref)
 	state := decide.Rescale(l.State, now, &l.Rule.Params, params)
-	if m := e.rules.Load().byRef[ref]; m != nil && m.Sharing == policy.Exact {
+	if m := e.meters.Rules().ByRef[ref]; m != nil && m.Sharing == policy.Exact {
 		e.lease.Raise(now, id, &m.Params, state)
 	} else {
 		e.store.Raise(now, key, ref, state)
@@ -121,7 +122,7 @@ func (e *Engine) MergeLevel(now limit.Instant, key limit.Key, l *record.Level) {
 func (e *Engine) OwnsLevel(key limit.Key, rule *record.Rule) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	v := e.protocols.view
+	v := e.protocols.View
 	owner, _ := v.Ring().Owner(key)
 	if rule.Exact {
 		owner, _ = v.Table().Owner(key)

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -9,32 +10,14 @@ import (
 // When a limit loses its records, their open holds move to package hold. A receipt would no longer reach the counter,
 // and only the owner of a hold can tell a first settlement from a repeated one.
 
-// moveHoldsLocked moves the holds whose estimates endRecordingLocked has charged.
-func (e *Engine) moveHoldsLocked(now limit.Instant, ends func(limit uint64, variant uint16) bool) {
-	for _, h := range e.records.OwnedHolds(now, !e.gossip.Joined()) {
-		rule := h.Ticket.Rule()
-		id, _, ok := e.successorLocked(now, h.Ticket.Key, rule)
-		if !ok || !ends(rule.Limit, rule.Variant) {
-			continue
-		}
-		ask := hold.Ask{Op: hold.Reserve, Hold: hold.ID(h.Ticket.ID()), Timeout: h.Deadline.Sub(now), Parts: []hold.Part{{Counter: id, Tokens: h.Ticket.Estimate()}}}
-		if h.Keeps {
-			ask.Parts = append(ask.Parts, hold.StaysCharged())
-		}
-		e.protocols.start(now, hold.Version)
-		e.holds.GrantAlone(now, ask) // without room, the estimate stays charged
-		e.sendHoldsLocked()
-	}
-}
-
 // MayHaveMoved reports whether the hold of a ticket may have left its record. Then call AskMovedHold first.
 func (e *Engine) MayHaveMoved(t *record.Ticket) bool {
-	rules, id := e.rules.Load(), t.Rule().Limit
+	rules, id := e.meters.Rules(), t.Rule().Limit
 	if t.Rule().OnlyBills() {
 		return false
 	}
-	if rules.records(id, 0) {
-		return t.ReservedAt() <= rules.holdsMovedAt
+	if rules.Records(id, 0) {
+		return t.ReservedAt() <= rules.HoldsMovedAt
 	}
 	_, exists := e.store.Ref(id, 0)
 	return exists
@@ -61,12 +44,21 @@ func (e *Engine) AskMovedHold(now limit.Instant, t *record.Ticket, a hold.Ask, w
 	if result = e.AskHold(now, movedAsk(t, &a), w); result != hold.Unknown {
 		return result, false
 	}
-	rules := e.rules.Load()
-	if rules.records(t.Rule().Limit, 0) {
+	rules := e.meters.Rules()
+	if rules.Records(t.Rule().Limit, 0) {
 		return result, true
 	}
-	if now.Sub(rules.holdsMovedAt) < handOverTime { // the owner of the record may not have moved it yet
+	if now.Sub(rules.HoldsMovedAt) < handOverTime { // the owner of the record may not have moved it yet
 		return hold.NoAnswer, false
 	}
 	return result, now < t.Deadline() // it was settled before the move, or this node has an outdated policy
 }
+
+// LimitIndex finds the limits of one snapshot for settlements. It is immutable.
+type LimitIndex = ruleset.Index
+
+// IndexedLimit is a limit in a LimitIndex.
+type IndexedLimit = ruleset.IndexedLimit
+
+// LimitIndex returns the index of the policies in force. It is built when a settlement first needs it.
+func (e *Engine) LimitIndex() *LimitIndex { return e.index.Of(e.meters.Rules()) }

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -30,12 +31,12 @@ func (s *scratch) findPriced() {
 	s.priced = s.priced[:0]
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if r.kind != inStore || m.Meter == match.OwnMeter {
+		if r.kind != ruleset.InStore || m.Meter == match.OwnMeter {
 			continue
 		}
-		if meter := &s.rules.snapshot.Meters[m.Meter]; meter.Fair != nil {
+		if meter := &s.rules.Snapshot.Meters[m.Meter]; meter.Fair != nil {
 			s.priced = append(s.priced, pricedCharge{
-				charge: &s.charges[r.index], result: r, meter: meter, capacity: s.rules.capacities[m.Limit],
+				charge: &s.charges[r.index], result: r, meter: meter, capacity: s.rules.Capacities[m.Limit],
 				always: meter.Params.ChargesAlways() && s.charges[r.index].Work != account.Reserved,
 			})
 		}

@@ -1,11 +1,12 @@
 package engine
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -14,125 +15,33 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// protocol is one entry in the list of protocols.
-type protocol struct {
-	pool.Protocol
-	version byte // first byte of its frames
-
-	// onDemand starts it with its first frame. Other protocols need a policy, and ignore frames until then.
-	onDemand bool
-	running  bool
-}
-
-// protocols are all protocols beside gossip, which provides their view of the pool. A protocol costs nothing
-// until it is started.
-type protocols struct {
-	all       []protocol
-	started   []pool.Protocol // in the order of all
-	view      *pool.View
-	since     limit.Instant // last time at which a protocol got a view
-	changedAt limit.Instant // last change of the owners, or arrival of an enforcer
-
-	malformed, strange uint64 // dropped frames
-}
-
 // registerProtocols lists the protocols. Released versions never change their meaning. Records come before leases,
 // which read them.
 func (e *Engine) registerProtocols() {
-	e.protocols = protocols{view: e.gossip.PoolView(), all: []protocol{
-		{version: record.Version, Protocol: recordProtocol{e.records, e}, onDemand: true},
-		{version: lease.Version, Protocol: leaseProtocol{e.lease}},
-		{version: hold.Version, Protocol: holdProtocol{e.holds, e}, onDemand: true},
-		{version: fair.Version, Protocol: &fairProtocol{Node: e.fair, engine: e}},
-		{version: tally.Version, Protocol: tallyProtocol{e.tallies, e}},
-	}}
+	e.protocols.Register(e.gossip.PoolView(),
+		driver.Protocol{Version: record.Version, Protocol: recordProtocol{e.records, e}, OnDemand: true},
+		driver.Protocol{Version: lease.Version, Protocol: leaseProtocol{e.lease}},
+		driver.Protocol{Version: hold.Version, Protocol: holdProtocol{e.holds.Node, e}, OnDemand: true},
+		driver.Protocol{Version: fair.Version, Protocol: &fairProtocol{Node: e.fair, engine: e}},
+		driver.Protocol{Version: tally.Version, Protocol: tallyProtocol{e.tallies, e}},
+	)
 }
 
 // startProtocolsLocked starts the protocols that some policies need. They never stop: peers may still have
 // the earlier policies.
-func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset) {
-	if len(rules.recordRuleOf) > 0 || rules.bans != nil {
-		e.protocols.start(now, record.Version)
+func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
+	if rules.NeedsRecords() {
+		e.protocols.Start(now, record.Version)
 	}
-	if rules.mayWait {
-		e.protocols.start(now, lease.Version)
+	if rules.MayWait {
+		e.protocols.Start(now, lease.Version)
 	}
-	if rules.slots {
-		e.protocols.start(now, hold.Version)
+	if rules.Slots {
+		e.protocols.Start(now, hold.Version)
 	}
-	if rules.capacities != nil {
-		e.protocols.start(now, fair.Version)
+	if rules.Capacities != nil {
+		e.protocols.Start(now, fair.Version)
 	}
-}
-
-// find returns the protocol whose frames begin with a byte. It returns nil for gossip and unknown versions.
-func (ps *protocols) find(version byte) *protocol {
-	for i := range ps.all {
-		if ps.all[i].version == version {
-			return &ps.all[i]
-		}
-	}
-	return nil
-}
-
-// of returns the protocol of a frame, as find does.
-func (ps *protocols) of(frame []byte) *protocol {
-	if len(frame) == 0 {
-		return nil
-	}
-	return ps.find(frame[0])
-}
-
-func (ps *protocols) running(version byte) bool { return ps.find(version).running }
-
-// start starts a protocol, unless it is running.
-func (ps *protocols) start(now limit.Instant, version byte) {
-	p := ps.find(version)
-	if p.running {
-		return
-	}
-	p.running, ps.started, ps.since = true, nil, now
-	p.SetView(now, ps.view)
-	for _, p := range ps.all {
-		if p.running {
-			ps.started = append(ps.started, p.Protocol)
-		}
-	}
-}
-
-// setView passes a view to the running protocols, unless they have it.
-func (ps *protocols) setView(now limit.Instant, v *pool.View) {
-	if v == ps.view {
-		return
-	}
-	if v.Minority != ps.view.Minority || v.Digest() != ps.view.Digest() || v.ReachesMoreThan(ps.view) {
-		ps.changedAt = now
-	}
-	v.Inherit(ps.view)
-	ps.view = v
-	for _, p := range ps.started {
-		p.SetView(now, v)
-		ps.since = now
-	}
-}
-
-// receive passes a frame to its protocol, and counts dropped ones.
-func (ps *protocols) receive(now limit.Instant, p *protocol, from string, frame []byte, out pool.Outbox) error {
-	if p.onDemand {
-		ps.start(now, p.version)
-	}
-	if !p.running {
-		return nil // the sender has received the policy earlier
-	}
-	err := p.Receive(now, from, frame, out)
-	switch {
-	case errors.Is(err, pool.ErrStranger):
-		ps.strange++
-		return nil
-	case err != nil:
-		ps.malformed++
-	}
-	return err
 }
 
 // Tick does the periodic work: it sends reports and updates, and removes idle counters. It
@@ -142,7 +51,7 @@ func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	defer e.mu.Unlock()
 	next = min(e.gossip.Tick(now, out), e.turns.Tick(now))
 	e.updateViewLocked(now)
-	for _, p := range e.protocols.started {
+	for _, p := range e.protocols.Started {
 		next = min(next, p.Tick(now, e.carry(now, out)))
 	}
 	if now >= e.expireAt {
@@ -158,22 +67,22 @@ func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossip.Outbox) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	p := e.protocols.of(frame)
+	p := e.protocols.Of(frame)
 	if p == nil {
 		err := e.gossip.Receive(now, from, frame, out)
 		e.updateViewLocked(now)
 		if from, frame = e.gossip.Tunneled(); frame == nil {
 			return err
 		}
-		if p = e.protocols.of(frame); p == nil {
+		if p = e.protocols.Of(frame); p == nil {
 			return nil // of a later release
 		}
 	}
 	e.gossip.Heard(now, from)
-	if p.version == record.Version {
-		e.followPeerLocked(now)
+	if p.Version == record.Version && e.upgrade.FollowPeer(now, e.meters.Rules().Bans != nil) {
+		e.setMixedLocked(now, false)
 	}
-	return e.protocols.receive(now, p, from, frame, e.carry(now, out))
+	return e.protocols.Receive(now, p, from, frame, e.carry(now, out))
 }
 
 // carry returns the Outbox for the protocols, which finds a way around broken links.
@@ -186,7 +95,7 @@ func (e *Engine) carry(now limit.Instant, out gossip.Outbox) pool.Outbox {
 func (e *Engine) Minority() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.protocols.view.Minority
+	return e.protocols.View.Minority
 }
 
 // handOverTime is how long after a change of the pool owners may answer late. Larger: requests wait longer
@@ -198,7 +107,7 @@ const handOverTime = 3 * limit.Second
 func (e *Engine) HandingOver(now limit.Instant) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return !e.protocols.view.Minority && now.Sub(e.protocols.changedAt) < handOverTime
+	return !e.protocols.View.Minority && now.Sub(e.protocols.ChangedAt) < handOverTime
 }
 
 // busyTime is how long owners count as busy after a slow answer. It must be above the time between two garbage collections
@@ -216,7 +125,7 @@ func (e *Engine) OwnersAreBusy(now limit.Instant) bool { return int64(now) < e.b
 func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, p := range e.protocols.started {
+	for _, p := range e.protocols.Started {
 		p.Flush(now, e.carry(now, out))
 	}
 }
@@ -226,7 +135,7 @@ func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {
 func (e *Engine) Prompt(now limit.Instant) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return p.HasWaiters(now) })
+	return slices.ContainsFunc(e.protocols.Started, func(p pool.Protocol) bool { return p.HasWaiters(now) })
 }
 
 // Joined reports whether the node has policies and the counts of its peers, or has waited long
@@ -234,7 +143,7 @@ func (e *Engine) Prompt(now limit.Instant) bool {
 func (e *Engine) Joined() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.joined = e.joined || e.gossip.Joined() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Joined })
+	e.joined = e.joined || e.gossip.Joined() && !slices.ContainsFunc(e.protocols.Started, func(p pool.Protocol) bool { return !p.Status().Joined })
 	return e.joined
 }
 
@@ -242,5 +151,5 @@ func (e *Engine) Joined() bool {
 func (e *Engine) Left() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.gossip.Left() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Drained })
+	return e.gossip.Left() && !slices.ContainsFunc(e.protocols.Started, func(p pool.Protocol) bool { return !p.Status().Drained })
 }

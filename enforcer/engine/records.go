@@ -5,29 +5,23 @@ import (
 	"crypto/sha256"
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/core/callerrate"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Records returns the usage records of this node. Call only the methods that are safe for concurrent use.
 func (e *Engine) Records() *record.Node { return e.records }
-
-// RecordRule returns the rule for the records of a limit's variant. It returns nil if there is no such variant, or
-// if the limit has no records now.
-func (e *Engine) RecordRule(id uint64, variant uint16) *record.Rule {
-	rules := e.rules.Load()
-	if r, sent := rateByID(id, variant); sent && rules.records(id, variant) {
-		return e.callers.rule(r)
-	}
-	return rules.recordRuleOf[meterID{id, variant}]
-}
 
 // Recording reports whether long limits have records. They have none while a node of an earlier release is in
 // the pool. Changes grows whenever a limit begins to have records.
 func (e *Engine) Recording() (recording bool, changes uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return !e.upgrade.mixed, e.upgrade.changes
+	return !e.upgrade.Mixed, e.upgrade.Changes
 }
 
 // SettleTicket replaces a hold by its real cost, see record.Node.Settle. Check MayHaveMoved first.
@@ -37,7 +31,7 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 	if e.lease.Refresh(t.Key); !isNew || rule.OnlyBills() {
 		return q
 	}
-	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.rules.Load().records(rule.Limit, 0) {
+	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.meters.Rules().Records(rule.Limit, 0) {
 		e.store.TallyCall(ref, true, cost-t.Estimate(), false)
 		if cost > 0 && cost != t.Estimate() { // an estimate that stays says nothing about real costs
 			e.costs.observe(rule.Limit, cost)
@@ -51,7 +45,7 @@ const signatureSize = 12
 
 // Sign appends a signature that all nodes of the pool can verify, for as long as it has the same hash seed.
 func (e *Engine) Sign(b []byte) []byte {
-	seed := e.rules.Load().seed
+	seed := e.meters.Rules().Seed
 	mac := hmac.New(sha256.New, seed[:])
 	mac.Write(b)
 	return mac.Sum(b)[:len(b)+signatureSize]
@@ -64,4 +58,62 @@ func (e *Engine) Verify(signed []byte) (b []byte, ok bool) {
 	}
 	b = slices.Clip(signed[:len(signed)-signatureSize])
 	return b, hmac.Equal(e.Sign(b), signed)
+}
+
+// RecordRule returns the rule for the records of a limit's variant. It returns nil if there is no such variant, or
+// if the limit has no records now.
+func (e *Engine) RecordRule(id uint64, variant uint16) *record.Rule {
+	return e.meters.RecordRule(id, variant)
+}
+
+// RateNamed returns the quota of a limit that a caller sent, by the identity of its meter. It returns false
+// if the identity is not that of such a limit.
+func RateNamed(id uint64, variant uint16) (request.Quota, bool) {
+	r, ok := callerrate.ByID(id, variant)
+	if !ok {
+		return request.Quota{}, false
+	}
+	m, err := r.Meter()
+	p := &m.Params
+	return request.Quota{Requests: p.Requests(), Burst: p.Burst(), Per: p.Per(), Calendar: p.Calendar().String()}, err == nil
+}
+
+// MergeStoredRecords merges rows that a database has under a hash seed, see record.Node.MergeStored. It has the errors
+// of RestoreRecords.
+func (e *Engine) MergeStoredRecords(now limit.Instant, seed match.Seed, rows []byte) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err := e.acceptRecordsLocked(now, seed); err != nil {
+		return err
+	}
+	return e.records.MergeStored(now, rows)
+}
+
+// GlobalLimits returns the IDs of the limits with scope Global, and those of their bans.
+func (e *Engine) GlobalLimits() map[uint64]bool {
+	ids, rules := map[uint64]bool{}, e.meters.Rules()
+	if rules.Snapshot == nil {
+		return ids
+	}
+	for i := range rules.Snapshot.Meters {
+		if m := &rules.Snapshot.Meters[i]; m.Global {
+			if ids[m.Limit] = true; m.Ban > 0 {
+				ids[record.BanID(m.Limit)] = true
+			}
+		}
+	}
+	return ids
+}
+
+// Name has the Key of a counter, the ID of its Limit, and the Parts of the limit's key for that client. A part may have
+// any bytes. If it had more than 255, it is cut and ends in "…".
+type Name = names.Name
+
+// Names returns the names of the clients of limits with keyVisibility: Plain. A database and the host of a guest take
+// them from there. It returns nil without Options.KeepNames.
+func (e *Engine) Names() *names.Table {
+	if e.noteName == nil {
+		return nil
+	}
+	return e.names
 }

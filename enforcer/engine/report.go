@@ -62,18 +62,18 @@ type Report struct {
 }
 
 // Snapshot returns the current policies, or nil before the first SetPolicy.
-func (e *Engine) Snapshot() *policy.Snapshot { return e.rules.Load().snapshot }
+func (e *Engine) Snapshot() *policy.Snapshot { return e.meters.Rules().Snapshot }
 
 // Report returns the state of the engine. It takes every lock of the store for a moment, one
 // after another.
 func (e *Engine) Report() Report {
-	rules := e.rules.Load()
+	rules := e.meters.Rules()
 	r := Report{
-		Snapshot: rules.snapshot, Since: rules.since,
-		Usage: map[uint64]account.Usage{}, Uncounted: map[uint64]uint64{}, Store: e.store.Stats(), Failed: e.failed.Load(),
-		Refunds: e.refunds.all(), Shortages: e.room.Shortages(), Queues: e.turns.Stats(),
+		Snapshot: rules.Snapshot, Since: rules.Since,
+		Usage: map[uint64]account.Usage{}, Store: e.store.Stats(), Failed: e.failed.Load(),
+		Refunds: map[uint64]Refunds{}, Shortages: e.room.Shortages(), Queues: e.turns.Stats(),
 	}
-	addBanShortages(r.Shortages, rules.bans)
+	addBanShortages(r.Shortages, rules.Bans)
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })
 	e.lease.Active(func(id uint64) {
 		u := r.Usage[id]
@@ -81,13 +81,13 @@ func (e *Engine) Report() Report {
 		r.Usage[id] = u
 	})
 	counts := e.records.Counts()
-	r.Banned = make(map[uint64]int, len(rules.bans))
-	for id, ban := range rules.bans {
+	r.Banned = make(map[uint64]int, len(rules.Bans))
+	for id, ban := range rules.Bans {
 		r.Banned[id] = counts[ban.Limit].Owned
 	}
 	for id, records := range counts {
 		u := r.Usage[id]
-		switch rule := rules.recordRuleOf[meterID{id, 0}]; {
+		switch rule := rules.RuleOf(id, 0); {
 		case rule == nil:
 			continue
 		case rule.Exact:
@@ -104,18 +104,17 @@ func (e *Engine) Report() Report {
 		u.Active += int64(counters)
 		r.Usage[id] = u
 	}
-	for id, u := range e.uncounted {
-		if n := u.tokens.Load(); n > 0 {
-			r.Uncounted[id] = n
-		}
+	for id, n := range e.refunds.All() {
+		r.Refunds[id] = Refunds(n)
 	}
+	r.Uncounted = e.losses.Tokens()
 	r.Shares = map[uint64]fair.Status{}
 	addShares := func(id uint64, s fair.Status) { r.Shares[id] = s }
 	e.fair.Statuses(addShares)
 	e.holds.Statuses(addShares)
 	r.Lease = e.lease.Stats()
 	r.Store.Evicted += r.Lease.Evicted
-	if e.protocols.running(tally.Version) {
+	if e.protocols.Running(tally.Version) {
 		r.Store.Keys, r.Store.Evicted, r.Lease.Late = e.tallies.Stats()
 	}
 	r.Gossip, r.Joined, r.Peers = e.gossip.Stats(), e.gossip.Joined(), e.gossip.Peers(nil)
@@ -125,10 +124,10 @@ func (e *Engine) Report() Report {
 	for id, tokens := range r.Records.Over {
 		r.Gossip.Over[id] += tokens
 	}
-	r.Minority = e.protocols.view.Minority
-	r.Gossip.Malformed += e.protocols.malformed - r.Lease.Malformed
-	r.Gossip.Strange += e.protocols.strange - r.Lease.Strange
-	for id := range rules.capacities {
+	r.Minority = e.protocols.View.Minority
+	r.Gossip.Malformed += e.protocols.Malformed - r.Lease.Malformed
+	r.Gossip.Strange += e.protocols.Strange - r.Lease.Strange
+	for id := range rules.Capacities {
 		delete(r.Gossip.Over, id) // prices, not tokens
 	}
 	return r

@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 )
@@ -18,16 +19,16 @@ func (e *Engine) reread(now limit.Instant, s *scratch) {
 			continue
 		}
 		switch r.kind {
-		case inFlight:
+		case ruleset.InFlight:
 			r.reading.Remaining = e.freeSlots(&s.slots[r.index])
-		case exact:
+		case ruleset.Exact:
 			e.rereadExact(now, &s.exact[r.index], &r.reading)
-		case recorded:
+		case ruleset.Recorded:
 			c := s.recorded[r.index].Charge
 			c.Cost = 0
 			e.records.Peek(now, &c)
 			r.reading = c.Reading
-		case inStore:
+		case ruleset.InStore:
 			if c := &s.charges[r.index]; c.Cost != 0 && s.isRevocable(m, c) {
 				r.reading = e.readStore(now, c)
 				s.describePriced(m, r)
@@ -55,12 +56,12 @@ func (e *Engine) rereadExact(now limit.Instant, x *exactCharge, reading *decide.
 
 // isRevocable reports whether a denied request leaves a counter of the store as it was.
 func (s *scratch) isRevocable(m *match.Charge, c *account.Charge) bool {
-	return m.Meter == match.OwnMeter || c.Work == account.Reserved || !s.rules.meters[m.Meter].Params.ChargesAlways()
+	return m.Meter == match.OwnMeter || c.Work == account.Reserved || !s.rules.Meters[m.Meter].Params.ChargesAlways()
 }
 
 // describePriced converts a new reading to tokens, if its limit is a FairShare.
 func (s *scratch) describePriced(m *match.Charge, r *result) {
-	if m.Meter == match.OwnMeter || s.rules.snapshot.Meters[m.Meter].Fair == nil {
+	if m.Meter == match.OwnMeter || s.rules.Snapshot.Meters[m.Meter].Fair == nil {
 		return
 	}
 	for i := range s.priced {

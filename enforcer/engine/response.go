@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -55,12 +56,12 @@ func (s *scratch) meterOf(m *match.Charge) *policy.Meter {
 	if m.Meter == match.OwnMeter || m.Deny || m.Unlimited {
 		return nil
 	}
-	return &s.rules.snapshot.Meters[m.Meter]
+	return &s.rules.Snapshot.Meters[m.Meter]
 }
 
 // awaitsResponse reports whether a counter or a bill needs the response for the cost of a match.
 func (s *scratch) awaitsResponse(m *match.Charge) bool {
-	return m.Awaited && !m.Deny && (!m.Unlimited || s.rules.billRule(m) != nil)
+	return m.Awaited && !m.Deny && (!m.Unlimited || s.rules.BillRule(m) != nil)
 }
 
 // estimateResponseCosts gives each match that awaits the response its estimate, and reports whether there is one.
@@ -73,7 +74,7 @@ func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *reque
 				continue
 			}
 			left := max(1, e.tokensLeft(now, s.rules, m))
-			if left < m.Cost && s.expects(m) && s.rules.kinds[m.Meter] == exact {
+			if left < m.Cost && s.expects(m) && s.rules.Kinds[m.Meter] == ruleset.Exact {
 				left = r.Stage.lastTokens(m.Key, &s.meterOf(m).Params, left)
 			}
 			m.Cost = min(m.Cost, left)
@@ -87,7 +88,7 @@ func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) lim
 	if !s.expects(m) {
 		return e.costs.of(m.Limit)
 	}
-	h := ResponseHold{Limit: s.rules.snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
+	h := ResponseHold{Limit: s.rules.Snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
 	cost, err := h.evaluate(req, &request.Response{Status: statusOK, Usage: *s.expected})
 	if err != nil { // it may need a header of the response
 		cost = limit.Amount(s.expected.Total())
@@ -100,7 +101,7 @@ func (s *scratch) expects(m *match.Charge) bool {
 	if s.expected == nil || !s.awaitsResponse(m) {
 		return false
 	}
-	l := s.rules.snapshot.BodyReaders[m.Limit]
+	l := s.rules.Snapshot.BodyReaders[m.Limit]
 	return l != nil && l.Needs.Usage != ""
 }
 
@@ -119,21 +120,21 @@ func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req
 
 // tokensLeft returns what the client of a match has left, as far as this node knows. If the owner of an Exact counter
 // has less, its answer lowers the result for the next attempt.
-func (e *Engine) tokensLeft(now limit.Instant, rules *ruleset, m *match.Charge) limit.Amount {
-	switch meter, kind := &rules.snapshot.Meters[m.Meter], rules.kinds[m.Meter]; {
+func (e *Engine) tokensLeft(now limit.Instant, rules *ruleset.Rules, m *match.Charge) limit.Amount {
+	switch meter, kind := &rules.Snapshot.Meters[m.Meter], rules.Kinds[m.Meter]; {
 	case meter.Fair != nil || m.Unlimited:
 		return m.Quota.Burst
-	case kind == exact:
+	case kind == ruleset.Exact:
 		c := leaseCharge(m.Key, meter, 0)
-		c.Rule = rules.recordRules[m.Meter]
+		c.Rule = rules.RecordRules[m.Meter]
 		e.lease.Look(now, &c)
 		return c.Reading.Remaining
-	case kind == recorded:
-		c := record.Charge{Key: m.Key, Rule: rules.recordRules[m.Meter]}
+	case kind == ruleset.Recorded:
+		c := record.Charge{Key: m.Key, Rule: rules.RecordRules[m.Meter]}
 		e.records.Peek(now, &c)
 		return c.Reading.Remaining
 	}
-	c := []account.Charge{{Key: m.Key, Meter: rules.refs[m.Meter]}}
+	c := []account.Charge{{Key: m.Key, Meter: rules.Refs[m.Meter]}}
 	e.store.Ask(now, c)
 	return c[0].Reading.Remaining
 }
@@ -141,11 +142,11 @@ func (e *Engine) tokensLeft(now limit.Instant, rules *ruleset, m *match.Charge) 
 // reserveCharge makes a counter take its charge only if the request is admitted, even with charge: Always.
 func (s *scratch) reserveCharge(r *result) {
 	switch r.kind {
-	case exact:
+	case ruleset.Exact:
 		s.exact[r.index].Reserve = true
-	case recorded:
+	case ruleset.Recorded:
 		s.recorded[r.index].Reserve = true
-	case inStore:
+	case ruleset.InStore:
 		s.charges[r.index].Work = account.Reserved
 	}
 }
@@ -164,11 +165,11 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 		if m.Awaited {
 			needed = 1
 		}
-		if b.Used.Add(needed) > m.Quota.Burst || b.Held == 0 && r.kind != exact {
+		if b.Used.Add(needed) > m.Quota.Burst || b.Held == 0 && r.kind != ruleset.Exact {
 			continue
 		}
 		r.reading.RetryAfter = retryWhileHeld
-		if r.kind == exact { // this node may lack rows, so it asks the owner for them
+		if r.kind == ruleset.Exact { // this node may lack rows, so it asks the owner for them
 			e.records.Take(now, &record.Charge{Key: m.Key, Rule: r.rule})
 		}
 	}

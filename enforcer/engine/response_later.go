@@ -28,23 +28,23 @@ func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request
 // UsedUp reports whether the client of a hold has used its whole quota, as far as this node knows. Open holds do not
 // count if the limit has records.
 func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
-	rules, key := e.rules.Load(), h.part.Counter.Key
-	l := rules.snapshot.BodyReaders[h.LimitID]
+	rules, key := e.meters.Rules(), h.part.Counter.Key
+	l := rules.Snapshot.BodyReaders[h.LimitID]
 	if l == nil || l.Shadow() || onlyBills(h.part) {
 		return false
 	}
 	m := match.Charge{Key: key, Meter: l.Meter}
-	for i := l.Meter; i < len(rules.snapshot.Meters) && rules.snapshot.Meters[i].Limit == l.ID; i++ {
-		if rules.snapshot.Meters[i].Variant == h.part.Counter.Variant {
+	for i := l.Meter; i < len(rules.Snapshot.Meters) && rules.Snapshot.Meters[i].Limit == l.ID; i++ {
+		if rules.Snapshot.Meters[i].Variant == h.part.Counter.Variant {
 			m.Meter = i
 		}
 	}
-	rule := rules.recordRules[m.Meter]
-	if m.Quota = rules.snapshot.Meters[m.Meter].Quota; rule == nil {
+	rule := rules.RecordRules[m.Meter]
+	if m.Quota = rules.Snapshot.Meters[m.Meter].Quota; rule == nil {
 		return e.read(now, rules, m).Remaining == 0
 	}
 	e.records.Take(now, &record.Charge{Key: key, Rule: rule}) // asks the owner for the rows of other nodes
-	if ban := rules.bans[l.ID]; ban != nil && e.records.Banned(now, key, ban) > 0 {
+	if ban := rules.Bans[l.ID]; ban != nil && e.records.Banned(now, key, ban) > 0 {
 		return true
 	}
 	return e.records.Balance(now, key, rule).Used >= m.Quota.Burst
@@ -60,7 +60,7 @@ func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
 		return nil
 	}
 	if onlyBills(h.part) {
-		return e.rules.Load().billRuleOf(h.LimitID)
+		return e.meters.Rules().BillRuleOf(h.LimitID)
 	}
 	return e.RecordRule(h.LimitID, h.part.Counter.Variant)
 }

@@ -31,7 +31,7 @@ type Members struct {
 func (e *Engine) Members() Members {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	v := e.protocols.view
+	v := e.protocols.View
 	return Members{Self: v.Self, Peers: v.Peers, Expected: v.Expected, Minority: v.Minority, Table: v.Table(), MovingRecords: e.records.HandingOver()}
 }
 
@@ -40,7 +40,7 @@ func (e *Engine) Members() Members {
 func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.upgrade.mixed {
+	if e.upgrade.Mixed {
 		return ErrMixedPool
 	}
 	e.gossip.AdoptSeed(now, seed)
@@ -63,11 +63,11 @@ func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, rows []byte)
 // acceptRecordsLocked prepares for rows from outside the pool, unless it cannot use them.
 func (e *Engine) acceptRecordsLocked(now limit.Instant, seed match.Seed) error {
 	switch {
-	case e.upgrade.mixed:
+	case e.upgrade.Mixed:
 		return ErrMixedPool
 	case seed != e.gossip.Seed().Value:
 		return ErrOtherSeed
 	}
-	e.protocols.start(now, record.Version)
+	e.protocols.Start(now, record.Version)
 	return nil
 }

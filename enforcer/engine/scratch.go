@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -15,7 +16,7 @@ import (
 // write to the same cache line.
 type scratch struct {
 	// The policies of the request, and its domain. The next request probably has the same ones.
-	rules  *ruleset
+	rules  *ruleset.Rules
 	domain *policy.Domain
 
 	matcher match.Matcher
@@ -97,14 +98,14 @@ func (e *Engine) scratchFor(ans *request.Answer) (s *scratch, kept bool) {
 
 // domainOf selects the policies of a request. It returns the limits of a domain, or nil if no policy has
 // this domain. The domain of a route is only for front ends that know routes.
-func (s *scratch) domainOf(rules *ruleset, req *request.Request) *policy.Domain {
+func (s *scratch) domainOf(rules *ruleset.Rules, req *request.Request) *policy.Domain {
 	if s.rules == rules && s.domain != nil && s.domain.Name == req.Domain && !s.domain.Attached() {
 		return s.domain
 	}
-	if rules.snapshot == nil {
+	if rules.Snapshot == nil {
 		return nil
 	}
-	s.rules, s.domain = rules, rules.snapshot.Domain(req.Domain)
+	s.rules, s.domain = rules, rules.Snapshot.Domain(req.Domain)
 	if s.domain != nil && s.domain.Attached() && !req.Attached() {
 		s.domain = nil
 	}

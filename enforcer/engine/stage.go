@@ -38,7 +38,7 @@ type Stage struct {
 
 // ReadsBodies reports whether a limit of a domain needs the body of a request. Then a caller that sees it should use a Stage.
 func (e *Engine) ReadsBodies(domain string) bool {
-	s := e.rules.Load().snapshot
+	s := e.meters.Rules().Snapshot
 	if s == nil || s.BodyReaders == nil {
 		return false
 	}
@@ -85,7 +85,7 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 // first one only asks whether a token is left, so that a client without any neither waits nor sends its body. To ask for
 // every request would lease single tokens to all nodes, and each of those could admit a request beyond the budget.
 func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
-	l := s.rules.snapshot.BodyReaders[m.Limit]
+	l := s.rules.Snapshot.BodyReaders[m.Limit]
 	switch {
 	case l == nil:
 	case st.BodyFollows && l.Reads.JSON:
@@ -94,7 +94,7 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 	case l.Needs.Usage == "" || !s.awaitsResponse(m):
 	case st.Stored && !l.Reads.Response:
 		st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: limitFor(l, m), Descriptor: m.Descriptor, part: s.partOf(m)})
-		if !m.Unlimited && s.rules.billRule(m) != nil {
+		if !m.Unlimited && s.rules.BillRule(m) != nil {
 			st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: l, Descriptor: m.Descriptor, part: billPartOf(m)})
 		}
 		return false
@@ -135,10 +135,10 @@ func (st *Stage) lastTokens(key limit.Key, p *decide.Params, left limit.Amount) 
 func (e *Engine) endSecond(st *Stage, s *scratch, ans *request.Answer) {
 	open := slices.Clone(st.counted)
 	for i := range s.matched {
-		l := s.rules.snapshot.BodyReaders[s.matched[i].Limit]
+		l := s.rules.Snapshot.BodyReaders[s.matched[i].Limit]
 		if v := &ans.Applied[i]; l != nil && v.Denied && !v.Unavailable && slices.Contains(open, l.Group) {
 			open = slices.DeleteFunc(open, func(group int32) bool { return group == l.Group })
-			e.store.TallyCall(s.rules.refs[l.Meter], false, 0, true)
+			e.store.TallyCall(s.rules.Refs[l.Meter], false, 0, true)
 		}
 	}
 	ans.KnownDomain, ans.Applied = true, slices.Insert(ans.Applied, 0, st.earlier...)

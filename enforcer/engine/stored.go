@@ -53,7 +53,7 @@ func (e *Engine) FoundRunningPool() bool {
 func (e *Engine) CurrentRecordRule(id uint64, variant uint16) *record.Rule {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	current, _, _ := e.currentMeterLocked(estimate.ID{Limit: id, Variant: variant})
+	current, _, _ := e.meters.CurrentMeterLocked(estimate.ID{Limit: id, Variant: variant})
 	return e.RecordRule(current.Limit, current.Variant)
 }
 
@@ -62,7 +62,7 @@ func (e *Engine) CurrentRecordRule(id uint64, variant uint16) *record.Rule {
 func (e *Engine) PoolSince() limit.Instant {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return max(e.protocols.since, e.protocols.changedAt)
+	return max(e.protocols.Since, e.protocols.ChangedAt)
 }
 
 // ChargeAgain charges tokens that clients used at this node before a restart. The function tokens returns
@@ -72,11 +72,11 @@ func (e *Engine) PoolSince() limit.Instant {
 func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*decide.Params) limit.Amount, onlyLocal bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	id, ref, ok := e.storedMeterLocked(now, id)
+	id, ref, ok := e.meters.StoredMeterLocked(now, id)
 	if !ok || onlyLocal && !e.store.Local(ref) {
 		return
 	}
-	if e.savesRecords && e.rules.Load().records(id.Limit, id.Variant) {
+	if e.savesRecords && e.meters.Rules().Records(id.Limit, id.Variant) {
 		return
 	}
 	params, _ := e.store.Rule(ref)
@@ -90,45 +90,8 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 func (e *Engine) IsLocal(id estimate.ID) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	_, ref, ok := e.currentMeterLocked(id)
+	_, ref, ok := e.meters.CurrentMeterLocked(id)
 	return ok && e.store.Local(ref)
-}
-
-// storedMeterLocked is currentMeterLocked, and also creates the meter of a limit that a caller has sent.
-func (e *Engine) storedMeterLocked(now limit.Instant, id estimate.ID) (estimate.ID, account.Ref, bool) {
-	id, ref, ok := e.currentMeterLocked(id)
-	if r, sent := rateByID(id.Limit, id.Variant); !ok && sent {
-		ref, ok = e.addCallerMeterLocked(now, r)
-	}
-	return id, ref, ok
-}
-
-// currentMeterLocked returns the meter for a counter that was charged under an earlier policy, and the counter's ID
-// with that meter. It returns false if the limit is gone.
-//
-// A variant is the position of an override, so it may be gone although the client's override is not. The key is a
-// hash, and does not tell which override applies. The meter with the longest period then keeps the tokens. The
-// client's next request converts them to its own rate.
-func (e *Engine) currentMeterLocked(id estimate.ID) (_ estimate.ID, ref account.Ref, ok bool) {
-	if ref, ok = e.store.Ref(id.Limit, id.Variant); ok {
-		return id, ref, true
-	}
-	rules := e.rules.Load()
-	if ref, ok = e.store.Ref(id.Limit, 0); !ok || rules.byRef[ref] == nil {
-		return id, 0, false
-	}
-	best := rules.byRef[ref]
-	for i := range rules.snapshot.Meters {
-		if m := &rules.snapshot.Meters[i]; m.Limit == id.Limit && keepsMore(&m.Params, &best.Params) {
-			best, ref = m, rules.refs[i]
-		}
-	}
-	return idOf(id.Key, best), ref, true
-}
-
-// keepsMore reports whether a has a longer period than b, or the same one with a larger burst.
-func keepsMore(a, b *decide.Params) bool {
-	return a.Per() > b.Per() || a.Per() == b.Per() && a.Burst() > b.Burst()
 }
 
 // keepOwn lists a change of a counter that is not in the store, unless its record is stored instead. Used is as in
@@ -149,9 +112,7 @@ func (e *Engine) TakeHolds(now limit.Instant, f func(id hold.ID, value []byte)) 
 
 // RestoreHold adds a hold after a restart of the whole pool, see hold.Node.Restore.
 func (e *Engine) RestoreHold(now limit.Instant, value []byte, age limit.Span) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.protocols.start(now, hold.Version)
-	defer e.sendHoldsLocked()
+	e.holds.Open(now)
+	defer e.holds.Close()
 	return e.holds.Restore(now, value, age)
 }

@@ -5,33 +5,15 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
-	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // This file lets a request wait its turn at the limits with the field wait. It first waits until its token buckets admit it,
 // and then for the slot of one limit. It holds nothing meanwhile, so no two requests can block each other.
-
-// setQueuesLocked passes the limits with a queue to the parts that keep it, and reports whether there are any.
-func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) bool {
-	slots := map[uint64]hold.QueueRule{}
-	for i := range s.Meters {
-		m := &s.Meters[i]
-		if !m.Waits || !m.InFlight {
-			continue
-		}
-		if m.Variant == 0 {
-			slots[m.Limit] = hold.QueueRule{Rule: s.Queues[m.Limit], Most: map[uint16]limit.Amount{}}
-		}
-		slots[m.Limit].Most[m.Variant] = m.Params.Burst()
-	}
-	e.turns.SetRules(s.Queues)
-	e.holds.SetQueues(now, slots)
-	return len(s.Queues) > 0
-}
 
 // EndTurn ends the wait of a request that will not be decided again.
 func (e *Engine) EndTurn(now limit.Instant, t *waiting.Turn, end waiting.End) {
@@ -52,12 +34,12 @@ func (e *Engine) SlotClients(now limit.Instant, limitID uint64, most int) []wait
 
 // hasQueue reports whether a match has a counter with a queue.
 func (s *scratch) hasQueue(m *match.Charge, r *result) bool {
-	return m.Meter != match.OwnMeter && r.kind < backendCount && s.meterOf(m).Waits
+	return m.Meter != match.OwnMeter && r.kind < ruleset.Backends && s.meterOf(m).Waits
 }
 
 // waitsFor reports whether a request may wait at the limit of a match.
 func (s *scratch) waitsFor(m *match.Charge, r *result) bool {
-	if r.kind == inFlight {
+	if r.kind == ruleset.InFlight {
 		return s.hasQueue(m, r) && s.hold != hold.ID{} // only a request that takes a slot can wait for one
 	}
 	return s.hasQueue(m, r) && m.Cost > 0
@@ -65,14 +47,14 @@ func (s *scratch) waitsFor(m *match.Charge, r *result) bool {
 
 // waitsForTokens is waitsFor for a token bucket.
 func (s *scratch) waitsForTokens(i int) bool {
-	return s.results[i].kind != inFlight && s.waitsFor(&s.matched[i], &s.results[i])
+	return s.results[i].kind != ruleset.InFlight && s.waitsFor(&s.matched[i], &s.results[i])
 }
 
 // gatherInTurn is gather for a request that may have to wait. If waits is true, it cannot be decided yet. Otherwise
 // it may still wait for a slot, in the backend.
 func (e *Engine) gatherInTurn(now limit.Instant, s *scratch, w lease.Waiter) (allowed, waits bool) {
 	s.mayWaitAgain = false
-	if allowed = e.gather(now, s); !allowed || !s.rules.queues || s.turn == nil {
+	if allowed = e.gather(now, s); !allowed || !s.rules.Queues || s.turn == nil {
 		return allowed, false
 	}
 	if holdWaiter(w) != nil && !s.turn.Refused {
@@ -99,7 +81,7 @@ func (e *Engine) lineUp(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	tokens, slot := false, false
 	for i, r := range s.counters {
 		tokens = tokens || s.waitsForTokens(i)
-		slot = slot || r.kind == inFlight && s.waitsFor(&s.matched[i], r) && s.turn.SlotLimit == 0
+		slot = slot || r.kind == ruleset.InFlight && s.waitsFor(&s.matched[i], r) && s.turn.SlotLimit == 0
 	}
 	if !tokens && !slot {
 		return admitted
@@ -122,10 +104,10 @@ func (e *Engine) checkRates(now limit.Instant, s *scratch, w lease.Waiter) outco
 	if (exactBackend{e}).probe(now, s, w) {
 		return pending
 	}
-	e.backends[recorded].peek(now, s, true)
-	e.backends[inStore].peek(now, s, true)
+	e.backends[ruleset.Recorded].peek(now, s, true)
+	e.backends[ruleset.InStore].peek(now, s, true)
 	for i, r := range s.counters {
-		if m := &s.matched[i]; r.kind.countsTokens() && !r.admits && !m.Quota.Shadow && (r.unavailable || !s.waitsFor(m, r)) {
+		if m := &s.matched[i]; r.kind.CountsTokens() && !r.admits && !m.Quota.Shadow && (r.unavailable || !s.waitsFor(m, r)) {
 			return denied
 		}
 	}
@@ -156,7 +138,7 @@ func (e *Engine) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waite
 // returnSlots gives up the slots that earlier attempts of a request may have got, and its place in their queue.
 func (e *Engine) returnSlots(now limit.Instant, s *scratch) {
 	if s.waited {
-		e.backends[inFlight].undo(now, s)
+		e.backends[ruleset.InFlight].undo(now, s)
 	}
 	e.turns.EndSlot(now, s.turn, waiting.Served)
 	s.turn.SlotLimit, s.slotsReturned = 0, true
@@ -167,7 +149,7 @@ func (e *Engine) returnSlots(now limit.Instant, s *scratch) {
 func (e *Engine) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool {
 	for i, r := range s.counters {
 		m := &s.matched[i]
-		if m.Quota.Shadow || r.kind.countsTokens() && e.paramsOf(r).ChargesAlways() || !r.admits && (r.unavailable || !s.waitsForTokens(i)) {
+		if m.Quota.Shadow || r.kind.CountsTokens() && e.paramsOf(r).ChargesAlways() || !r.admits && (r.unavailable || !s.waitsForTokens(i)) {
 			return false
 		}
 	}
@@ -222,7 +204,7 @@ func (e *Engine) followAwaited(now limit.Instant, s *scratch, r *Reservation) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		e.holds.Cancel(now, hold.Ask{Op: hold.Take, Hold: before, Number: askNumber(hold.Take, before)}, hold.Done, askNumber(hold.Settle, before))
-		e.sendHoldsLocked()
+		e.holds.SendLocked()
 	}
 }
 
@@ -236,7 +218,7 @@ func (e *Engine) endTurn(now limit.Instant, s *scratch) {
 		}
 		if s.turn == nil || !s.waitsFor(m, r) {
 			e.turns.NoteCouldNotWait(s.meterOf(m).Limit)
-		} else if r.kind != inFlight {
+		} else if r.kind != ruleset.InFlight {
 			end = waiting.TimedOut
 		}
 	}

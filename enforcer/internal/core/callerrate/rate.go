@@ -1,4 +1,5 @@
-package engine
+// Package callerrate names the rate of a limit that a caller sends with its request, so that all nodes count it alike.
+package callerrate
 
 import (
 	"math"
@@ -10,10 +11,10 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// rate is the rate of a limit that a caller sent: a fixed window. The identity of its meter
+// Rate is the rate of a limit that a caller sent: a fixed window. The identity of its meter
 // contains the whole rate. So a node that receives a report on such a counter can create the
 // meter, without ever having seen the request.
-type rate struct {
+type Rate struct {
 	requests limit.Amount // 1 to math.MaxUint32
 	millis   uint64       // length of the window; 0 for a calendar period
 	calendar decide.Calendar
@@ -31,10 +32,10 @@ const (
 	callerFlag   = room.CallerFlag
 )
 
-// rateOf returns the rate of a quota. It limits the values to what an identity can hold, and
+// Of returns the rate of a quota. It limits the values to what an identity can hold, and
 // rounds up to whole milliseconds. It returns false if the quota admits no request.
-func rateOf(q *request.Quota) (rate, bool) {
-	r := rate{requests: min(q.Requests, math.MaxUint32)}
+func Of(q *request.Quota) (Rate, bool) {
+	r := Rate{requests: min(q.Requests, math.MaxUint32)}
 	for c := decide.Day; q.Calendar != "" && c <= decide.Year; c++ {
 		if c.String() == q.Calendar {
 			r.calendar = c
@@ -47,44 +48,32 @@ func rateOf(q *request.Quota) (rate, bool) {
 	return r, q.Requests >= 1
 }
 
-// rateByID returns the rate of a meter. It returns false if the identity is not that of a rate.
-func rateByID(id uint64, variant uint16) (rate, bool) {
-	r := rate{
+// ByID returns the rate of a meter. It returns false if the identity is not that of a rate.
+func ByID(id uint64, variant uint16) (Rate, bool) {
+	r := Rate{
 		requests: limit.Amount(id&requestsMask | uint64(variant>>4&3)<<requestBits),
 		millis:   id>>requestBits | uint64(variant&1)<<(64-requestBits),
 		calendar: decide.Calendar(variant >> 1 & 7),
 	}
-	named, rest := r.id()
+	named, rest := r.ID()
 	return r, variant&callerFlag != 0 && named == id && rest == variant && r.requests > 0
 }
 
-// isLong reports whether the rate needs records, see record.Covers.
-func (r rate) isLong() bool {
+// IsLong reports whether the rate needs records, see record.Covers.
+func (r Rate) IsLong() bool {
 	return r.calendar != 0 || r.millis > uint64(limit.Minute/limit.Millisecond) || r.requests > decide.MaxRequests
 }
 
-// id returns the identity of the rate's meter.
-func (r rate) id() (id uint64, variant uint16) {
+// ID returns the identity of the rate's meter.
+func (r Rate) ID() (id uint64, variant uint16) {
 	return uint64(r.requests)&requestsMask | r.millis<<requestBits,
 		callerFlag | uint16(r.requests>>requestBits)<<4 | uint16(r.calendar)<<1 | uint16(r.millis>>(64-requestBits))&1
 }
 
-// RateNamed returns the quota of a limit that a caller sent, by the identity of its meter. It returns false
-// if the identity is not that of such a limit.
-func RateNamed(id uint64, variant uint16) (request.Quota, bool) {
-	r, ok := rateByID(id, variant)
-	if !ok {
-		return request.Quota{}, false
-	}
-	m, err := r.meter()
-	p := &m.Params
-	return request.Quota{Requests: p.Requests(), Burst: p.Burst(), Per: p.Per(), Calendar: p.Calendar().String()}, err == nil
-}
-
-// meter returns the meter that counts by the rate.
-func (r rate) meter() (account.Meter, error) {
+// Meter returns the meter that counts by the rate.
+func (r Rate) Meter() (account.Meter, error) {
 	m := account.Meter{}
-	m.Limit, m.Variant = r.id()
+	m.Limit, m.Variant = r.ID()
 	var err error
 	if r.calendar != 0 {
 		m.Params, err = decide.CalendarWindow(r.requests, r.calendar)

@@ -1,10 +1,12 @@
-package engine
+package meters
 
 import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/callerrate"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -23,26 +25,26 @@ const (
 // its first use. A full list is cleared. Meters that are still in use are then created again,
 // with the same counters.
 type callerMeters struct {
-	meters    []account.Meter // guarded by Engine.mu
-	startedAt limit.Instant   // when the first meter was added; guarded by Engine.mu
+	meters    []account.Meter // guarded by Table.mu
+	startedAt limit.Instant   // when the first meter was added; guarded by Table.mu
 
 	mu    sync.RWMutex
-	refs  map[rate]account.Ref
-	rules map[rate]*record.Rule // of the long rates
+	refs  map[callerrate.Rate]account.Ref
+	rules map[callerrate.Rate]*record.Rule // of the long rates
 }
 
-func (o *callerMeters) get(r rate) (account.Ref, bool) {
+func (o *callerMeters) get(r callerrate.Rate) (account.Ref, bool) {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
 	ref, ok := o.refs[r]
 	return ref, ok
 }
 
-func (o *callerMeters) set(r rate, ref account.Ref) {
+func (o *callerMeters) set(r callerrate.Rate, ref account.Ref) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.refs == nil {
-		o.refs = map[rate]account.Ref{}
+		o.refs = map[callerrate.Rate]account.Ref{}
 	}
 	o.refs[r] = ref
 }
@@ -54,59 +56,59 @@ func (o *callerMeters) clear() {
 }
 
 // rule returns the rule for the records of a long rate.
-func (o *callerMeters) rule(r rate) *record.Rule {
+func (o *callerMeters) rule(r callerrate.Rate) *record.Rule {
 	o.mu.RLock()
 	rule := o.rules[r]
 	o.mu.RUnlock()
 	if rule != nil {
 		return rule
 	}
-	m, err := r.meter()
+	m, err := r.Meter()
 	if err != nil {
 		return nil
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.rules == nil || len(o.rules) >= maxCallerMeters {
-		o.rules = map[rate]*record.Rule{}
+		o.rules = map[callerrate.Rate]*record.Rule{}
 	}
 	o.rules[r] = record.NewRule(m.Limit, m.Variant, m.Params, false)
 	return o.rules[r]
 }
 
-// callerRule returns the rule for the records of a limit that a caller sent, or nil if it has none.
-func (e *Engine) callerRule(rules *ruleset, q *request.Quota) *record.Rule {
-	if q.Per <= limit.Minute && q.Calendar == "" && q.Requests <= decide.MaxRequests || !rules.recording { // the common case needs no rate
+// CallerRule returns the rule for the records of a limit that a caller sent, or nil if it has none.
+func (t *Table) CallerRule(rules *ruleset.Rules, q *request.Quota) *record.Rule {
+	if q.Per <= limit.Minute && q.Calendar == "" && q.Requests <= decide.MaxRequests || !rules.Recording { // the common case needs no rate
 		return nil
 	}
-	if r, ok := rateOf(q); ok && r.isLong() {
-		return e.callers.rule(r)
+	if r, ok := callerrate.Of(q); ok && r.IsLong() {
+		return t.callers.rule(r)
 	}
 	return nil
 }
 
-// callerMeter returns the meter of a limit that a caller sent. It returns false if the limit admits
+// CallerMeter returns the meter of a limit that a caller sent. It returns false if the limit admits
 // no request, or if there are too many different limits.
-func (e *Engine) callerMeter(now limit.Instant, q *request.Quota) (account.Ref, bool) {
-	r, ok := rateOf(q)
+func (t *Table) CallerMeter(now limit.Instant, q *request.Quota) (account.Ref, bool) {
+	r, ok := callerrate.Of(q)
 	if !ok {
 		return 0, false
 	}
-	if ref, ok := e.callers.get(r); ok {
+	if ref, ok := t.callers.get(r); ok {
 		return ref, true
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.addCallerMeterLocked(now, r)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.AddCallerMeterLocked(now, r)
 }
 
-// addCallerMeterLocked returns the meter of a rate, and creates it if necessary.
-func (e *Engine) addCallerMeterLocked(now limit.Instant, r rate) (account.Ref, bool) {
-	o := &e.callers
+// AddCallerMeterLocked returns the meter of a rate, and creates it if necessary.
+func (t *Table) AddCallerMeterLocked(now limit.Instant, r callerrate.Rate) (account.Ref, bool) {
+	o := &t.callers
 	if ref, ok := o.get(r); ok {
 		return ref, true
 	}
-	m, err := r.meter()
+	m, err := r.Meter()
 	if err != nil {
 		return 0, false
 	}
@@ -121,20 +123,13 @@ func (e *Engine) addCallerMeterLocked(now limit.Instant, r rate) (account.Ref, b
 		o.startedAt = now
 	}
 	o.meters = append(o.meters, m)
-	if r.isLong() {
-		e.protocols.start(now, record.Version)
+	if r.IsLong() {
+		t.protocols.Start(now, record.Version)
 	}
-	e.setMetersLocked(now, e.rules.Load().meters)
-	ref, ok := e.store.Ref(m.Limit, m.Variant)
+	t.SetMetersLocked(now, t.Rules().Meters)
+	ref, ok := t.store.Ref(m.Limit, m.Variant)
 	if ok {
 		o.set(r, ref)
 	}
 	return ref, ok
-}
-
-// setMetersLocked gives the store the meters of the policies and those of callers. It returns the
-// Refs of the former.
-func (e *Engine) setMetersLocked(now limit.Instant, policies []account.Meter) []account.Ref {
-	all := append(policies[:len(policies):len(policies)], e.callers.meters...)
-	return e.store.SetMeters(now, all)[:len(policies)]
 }

@@ -1,0 +1,139 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/change"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// SetPolicy replaces the policies. Each request is decided by one snapshot. Unchanged limits keep
+// their counters. If a rate changes, its counters are rescaled: the tokens that a client has used
+// stay used.
+func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	rules := ruleset.New(now, snapshot, e.gossip.Seed().Value)
+	rules.Uncounted, rules.Capacities = e.losses.SetLimits(snapshot), e.setCapacitiesLocked(snapshot)
+	e.startedAt.CompareAndSwap(0, int64(now))
+	e.room.SetLimits(rules.Namespaces())
+	e.setQueuesLocked(now, snapshot)
+	e.records.SetBans(rules.Bans)
+	e.records.SetOwnRules(rules.GlobalRules())
+	rules.SetRefs(e.meters.SetMetersLocked(now, rules.Meters))
+	e.setRulesLocked(now, rules)
+	e.refunds.KeepOnly(snapshot)
+	e.gossip.Start(now)
+	e.updateViewLocked(now)
+	e.startProtocolsLocked(now, e.meters.Rules())
+}
+
+// setRulesLocked chooses the backend of each meter, and puts the rules in force.
+func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
+	old := e.meters.Rules()
+	rules.ChooseBackends(!e.upgrade.Mixed)
+	e.index.Clear()
+	e.costs.setLimits(rules.Snapshot)
+	e.setNamedLimitsLocked(now, rules)
+	node := change.Node{Meters: e.meters, Store: e.store, Records: e.records, Gossip: e.gossip, Lease: e.lease, Holds: e.holds, Upgrade: &e.upgrade}
+	node.Apply(now, rules)
+	if e.upgrade.Mixed && (old.Bans == nil) != (rules.Bans == nil) {
+		e.protocols.ShowView(now, record.Version, e.gossip.PoolView())
+	}
+}
+
+// setCapacitiesLocked passes the limits with algorithm FairShare to their protocols. It returns those
+// with a rate, or nil without any.
+func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capacity {
+	rates, slots := map[uint64]*fair.Rule{}, map[uint64]*fair.Rule{}
+	for i := range s.Meters {
+		switch m := &s.Meters[i]; {
+		case m.Fair == nil:
+		case m.InFlight:
+			slots[m.Limit] = m.Fair
+		default:
+			rates[m.Limit] = m.Fair
+		}
+	}
+	e.holds.SetCapacities(slots)
+	capacities := e.fair.SetRules(rates)
+	if len(capacities) == 0 {
+		return nil
+	}
+	return capacities
+}
+
+// setQueuesLocked passes the limits with a queue to the parts that keep it.
+func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
+	slots := map[uint64]hold.QueueRule{}
+	for i := range s.Meters {
+		m := &s.Meters[i]
+		if !m.Waits || !m.InFlight {
+			continue
+		}
+		if m.Variant == 0 {
+			slots[m.Limit] = hold.QueueRule{Rule: s.Queues[m.Limit], Most: map[uint16]limit.Amount{}}
+		}
+		slots[m.Limit].Most[m.Variant] = m.Params.Burst()
+	}
+	e.turns.SetRules(s.Queues)
+	e.holds.SetQueues(now, slots)
+}
+
+// setNamedLimitsLocked tells the table of names which limits have keyVisibility: Plain.
+func (e *Engine) setNamedLimitsLocked(now limit.Instant, rules *ruleset.Rules) {
+	if e.noteName == nil {
+		return
+	}
+	hasRecords := map[uint64]bool{}
+	for i := range rules.Snapshot.Meters {
+		if m := &rules.Snapshot.Meters[i]; m.PlainKey {
+			hasRecords[m.Limit] = rules.Records(m.Limit, 0)
+		}
+	}
+	e.names.SetTime(now)
+	e.names.SetLimits(hasRecords)
+}
+
+// SetView replaces the view of the pool: the other nodes, their addresses, and which of them are
+// reachable.
+func (e *Engine) SetView(now limit.Instant, v gossip.View) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.gossip.SetView(now, v)
+	e.updateViewLocked(now)
+}
+
+// updateViewLocked passes the present view to the protocols.
+func (e *Engine) updateViewLocked(now limit.Instant) {
+	v := e.gossip.PoolView()
+	if v != e.protocols.View {
+		e.upgrade.See(now, v)
+	}
+	if mixed := e.upgrade.StaysMixed(now); mixed != e.upgrade.Mixed {
+		e.setMixedLocked(now, mixed)
+	}
+	if near, changed := e.upgrade.Prepare(now); changed && near {
+		e.store.ReportAll(record.Covers)
+		e.gossip.ReportUsage()
+	} else if changed {
+		e.store.ReportAll(nil)
+	}
+	if e.protocols.SetView(now, v); e.records.Len() > 0 { // such as imported ones, which no policy needs
+		e.protocols.Start(now, record.Version)
+	}
+}
+
+// setMixedLocked ends or begins the records of all limits, see package upgrade.
+func (e *Engine) setMixedLocked(now limit.Instant, mixed bool) {
+	e.upgrade.Mixed = mixed
+	if rules := *e.meters.Rules(); rules.Snapshot != nil {
+		e.setRulesLocked(now, &rules)
+		e.startProtocolsLocked(now, &rules)
+	}
+	e.protocols.ShowView(now, record.Version, e.gossip.PoolView())
+}

@@ -1,0 +1,66 @@
+// Package change puts new rules in force, and moves the counters of the limits that get or lose their records. That happens
+// with a new policy, and when a node of an earlier release joins or leaves the pool.
+package change
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// step is one action of a change.
+type step string
+
+const (
+	noteMove       step = "note the time at which holds move"
+	moveToStore    step = "move records to the store"
+	startAdopting  step = "let leases adopt records"
+	publish        step = "put the rules in force"
+	moveToRecords  step = "move counters to records"
+	ignoreLate     step = "ignore late gossip"
+	updateLeases   step = "tell leases the new rules"
+	moveToLeases   step = "move records to leases"
+	moveHolds      step = "move holds out of records"
+	finishAdopting step = "stop adopting"
+)
+
+// selection says whether a change affects the counters of a meter.
+type selection func(limit uint64, variant uint16) bool
+
+// gained selects the meters that have records only under the second rules.
+func gained(from, to *ruleset.Rules) selection {
+	return func(id uint64, variant uint16) bool { return to.Records(id, variant) && !from.Records(id, variant) }
+}
+
+// plan returns the steps that replace the old rules by the next ones. Requests are decided meanwhile, so their order matters.
+func plan(old, next *ruleset.Rules) (steps []step) {
+	anyGained := func(from, to *ruleset.Rules) bool { // a deleted limit has no counters to move
+		gains := gained(from, to)
+		return to.Recording && !from.Recording || slices.ContainsFunc(next.Snapshot.Meters, func(m policy.Meter) bool { return gains(m.Limit, 0) })
+	}
+	begins, ends := anyGained(old, next), anyGained(next, old)
+	// With the same meters, the store can get its counters first. Then no request finds a full one.
+	storeFirst := old.Snapshot == next.Snapshot
+	for _, s := range []struct {
+		step   step
+		needed bool
+	}{
+		{noteMove, ends},
+		{moveToStore, ends && storeFirst},
+		{startAdopting, ends},
+		{publish, true},
+		{moveToRecords, begins},
+		{ignoreLate, begins && old.Snapshot != nil}, // after a start, such messages come from a rollback, and must count
+		{moveToStore, ends && !storeFirst},
+		{updateLeases, ends},
+		{moveToLeases, ends && next.MayWait},
+		{moveHolds, ends},
+		{finishAdopting, ends},
+	} {
+		if s.needed {
+			steps = append(steps, s.step)
+		}
+	}
+	return steps
+}

@@ -1,0 +1,37 @@
+package driver
+
+import (
+	"sync"
+
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Holds lets requests use the protocol of holds, which is not safe for concurrent use.
+type Holds struct {
+	*hold.Node
+	*sync.Mutex // the lock of the engine
+
+	Protocols                 *Protocols
+	RequestTick, RequestFlush func()
+}
+
+// Open takes the lock, and starts the protocol.
+func (h *Holds) Open(now limit.Instant) {
+	h.Lock()
+	h.Protocols.Start(now, hold.Version)
+}
+
+// Close has the messages about holds sent, and releases the lock.
+func (h *Holds) Close() {
+	defer h.Unlock()
+	h.SendLocked()
+}
+
+// SendLocked has the messages about holds sent.
+func (h *Holds) SendLocked() {
+	h.RequestFlush()
+	if h.NeedsTick() {
+		h.RequestTick()
+	}
+}

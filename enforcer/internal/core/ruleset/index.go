@@ -1,0 +1,75 @@
+package ruleset
+
+import (
+	"sync/atomic"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// policyDelay is how long a node may lack a policy that another node has. Larger: the settlements of a deleted limit
+// are refused for longer. Smaller: a slow node leaves an estimate charged, and not the real cost.
+const policyDelay = 5 * limit.Second
+
+// IndexedLimit is a limit in an Index.
+type IndexedLimit struct {
+	*policy.CompiledLimit
+	Name, Domain     string // the name is POLICY/LIMIT
+	Local, HasRecord bool
+}
+
+// Index finds the limits of one snapshot for settlements. It is immutable.
+type Index struct {
+	rules  *Rules
+	byID   map[uint64]*IndexedLimit
+	byName map[string][]*IndexedLimit // policies of two namespaces may have the same name
+}
+
+// IndexCache builds an Index when a settlement first needs it. It is safe for concurrent use.
+type IndexCache struct{ last atomic.Pointer[Index] }
+
+// Clear frees the memory of earlier policies.
+func (c *IndexCache) Clear() { c.last.Store(nil) }
+
+// Of returns the index of some rules.
+func (c *IndexCache) Of(rules *Rules) *Index {
+	if x := c.last.Load(); x != nil && x.rules == rules {
+		return x
+	}
+	x := &Index{rules: rules, byID: map[uint64]*IndexedLimit{}, byName: map[string][]*IndexedLimit{}}
+	if rules.Snapshot == nil {
+		return x
+	}
+	indexed := map[string]bool{}
+	for i := range rules.Snapshot.Document.Policies {
+		name := rules.Snapshot.Document.Policies[i].Domain
+		if domain := rules.Snapshot.Domain(name); domain != nil && !indexed[name] {
+			indexed[name] = true
+			x.add(domain)
+		}
+	}
+	c.last.Store(x)
+	return x
+}
+
+func (x *Index) add(domain *policy.Domain) {
+	for _, compiled := range domain.Limits {
+		l := &IndexedLimit{
+			CompiledLimit: compiled, Name: compiled.Quota.Policy + "/" + compiled.Quota.Limit, Domain: domain.Name,
+			Local: x.rules.Snapshot.Meters[compiled.Meter].Sharing == policy.Local, HasRecord: x.rules.Records(compiled.ID, 0),
+		}
+		x.byID[l.ID], x.byName[l.Name] = l, append(x.byName[l.Name], l)
+	}
+}
+
+// ByID returns a limit, or nil.
+func (x *Index) ByID(id uint64) *IndexedLimit { return x.byID[id] }
+
+// ByName returns the limits with a name, of all namespaces.
+func (x *Index) ByName(name string) []*IndexedLimit { return x.byName[name] }
+
+// MayLag reports whether a ticket may come from a policy that this node is about to get.
+func (x *Index) MayLag(now limit.Instant, t *record.Ticket) bool {
+	return t.ReservedAt() > x.rules.Since && now.Sub(t.ReservedAt()) < policyDelay
+}
