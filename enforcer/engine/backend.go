@@ -2,7 +2,6 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -16,7 +15,7 @@ import (
 // request charges all its limits or none. Each backend has its own list of charges in the scratch, and
 // writes a result for each of them.
 type backend interface {
-	// add appends the charge of s.matched[i] to the backend's list, and returns its position.
+	// add appends the charge of s.Matched[i] to the backend's list, and returns its position.
 	add(s *scratch, i int) int32
 
 	// take charges the request. If allowed is false, another limit has denied it: then only shadow limits
@@ -52,24 +51,6 @@ func outcomeOf(admits bool) outcome {
 		return admitted
 	}
 	return denied
-}
-
-// result is the decision on one match. Answers, holds and the usage read it.
-type result struct {
-	kind  ruleset.Kind
-	index int32        // in the list of its backend
-	first int32        // the first match with the same counter; only its result has the fields below
-	ref   account.Ref  // meter that counts its usage
-	rule  *record.Rule // nil without a record
-	bill  *record.Rule // see BillRule
-
-	billsHold   bool // a settlement replaces what bill gets
-	admits      bool // the limit has room for the request
-	unavailable bool // it does not admit, because it could not be checked
-	incurred    bool // the cost counts even if the request is denied
-	tokens      limit.Amount
-	reading     decide.Reading
-	banLeft     limit.Span // how much longer the client is banned
 }
 
 // counter identifies a counter for backend.adjust.

@@ -39,9 +39,9 @@ func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
 }
 
 func (exactBackend) add(s *scratch, i int) int32 {
-	m := &s.matched[i]
-	x := exactCharge{Charge: leaseCharge(m.Key, &s.rules.Snapshot.Meters[m.Meter], m.Cost), match: i, shadow: m.Quota.Shadow}
-	x.Reserve, x.Rule = s.reserves(), s.rules.RecordRules[m.Meter]
+	m := &s.Matched[i]
+	x := exactCharge{Charge: leaseCharge(m.Key, &s.Rules.Snapshot.Meters[m.Meter], m.Cost), match: i, shadow: m.Quota.Shadow}
+	x.Reserve, x.Rule = s.ReservesFor(m), s.Rules.RecordRules[m.Meter]
 	s.exact = append(s.exact, x)
 	return int32(len(s.exact) - 1)
 }
@@ -50,7 +50,7 @@ func (b exactBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.
 	admits, waits := allowed, false
 	for i := range s.exact {
 		x := &s.exact[i]
-		if x.incurred() {
+		if x.Hold = s.Results[x.match].Hold; x.incurred() {
 			continue
 		}
 		cost, waiter := x.Cost, w
@@ -82,9 +82,9 @@ func (b exactBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.
 
 // write writes the result of the charge.
 func (x *exactCharge) write(s *scratch) {
-	r := &s.results[x.match]
-	r.admits, r.incurred, r.reading = x.Outcome == lease.Admitted, x.incurred(), x.Reading
-	r.unavailable = x.Unavailable && !r.admits || x.Outcome == lease.Pending // another limit has denied first
+	r := &s.Results[x.match]
+	r.Admits, r.Incurred, r.Reading = x.Outcome == lease.Admitted, x.incurred(), x.Reading
+	r.Unavailable = x.Unavailable && !r.Admits || x.Outcome == lease.Pending // another limit has denied first
 }
 
 func (b exactBackend) undo(now limit.Instant, s *scratch) {

@@ -21,7 +21,7 @@ type fairBackend struct {
 }
 
 func (b fairBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
-	if s.rules.Capacities == nil {
+	if s.Rules.Capacities == nil {
 		return b.storeBackend.take(now, s, allowed, w)
 	}
 	defer s.releaseClaims()
@@ -32,22 +32,22 @@ func (b fairBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	for i := range s.priced {
 		p := &s.priced[i]
 		tokens, fee := p.outcome(admits && allowed, othersAdmit)
-		d := fair.Decision{Client: p.charge.Key, Variant: p.meter.Variant, Tokens: tokens, Denied: !p.result.admits}
+		d := fair.Decision{Client: p.charge.Key, Variant: p.meter.Variant, Tokens: tokens, Denied: !p.result.Admits}
 		if p.room.Take(tokens) {
 			p.capacity.Bypass(now, &p.room, tokens)
 		}
 		if tokens != 0 {
-			b.store.Charge(now, []account.Charge{totalCharge(s.rules, p.meter, tokens)})
+			b.store.Charge(now, []account.Charge{totalCharge(s.Rules, p.meter, tokens)})
 		}
 		if fee > 0 {
 			charge := []account.Charge{p.feeCharge(fee)}
 			b.store.Charge(now, charge)
-			p.result.reading = charge[0].Reading
+			p.result.Reading = charge[0].Reading
 			if p.noRoom {
 				d.Tokens, d.Unserved = p.charge.Tokens(), true
 			}
 		}
-		d.Left = p.result.reading.Remaining
+		d.Left = p.result.Reading.Remaining
 		p.capacity.Count(d)
 		p.describe()
 	}
@@ -66,7 +66,7 @@ func (b fairBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
 		if fee > 0 {
 			charge := []account.Charge{p.feeCharge(fee)}
 			b.store.Ask(now, charge)
-			p.result.reading = charge[0].Reading
+			p.result.Reading = charge[0].Reading
 		}
 		p.describe()
 	}
@@ -80,7 +80,7 @@ func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (block
 	s.findPriced()
 	for i := range s.priced {
 		if p := &s.priced[i]; p.always {
-			b.checkRoom(now, s.rules, p)
+			b.checkRoom(now, s.Rules, p)
 			blocked = blocked || p.noRoom && !p.charge.Shadow
 		}
 	}
@@ -88,7 +88,7 @@ func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (block
 	for i := range s.priced {
 		p := &s.priced[i]
 		if !p.always {
-			b.checkRoom(now, s.rules, p)
+			b.checkRoom(now, s.Rules, p)
 		}
 		if p.noRoom && !p.always {
 			p.charge.SetPrice(fair.BucketSize + 1)

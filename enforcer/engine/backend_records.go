@@ -19,9 +19,9 @@ type recordedCharge struct {
 }
 
 func (recordBackend) add(s *scratch, i int) int32 {
-	m := &s.matched[i]
-	c := record.Charge{Key: m.Key, Rule: s.results[i].rule, Cost: m.Cost, Reserve: s.reserves()}
-	c.Cautious = m.Meter != match.OwnMeter && s.rules.Meters[m.Meter].Cautious
+	m := &s.Matched[i]
+	c := record.Charge{Key: m.Key, Rule: s.Results[i].Rule, Cost: m.Cost, Reserve: s.ReservesFor(m)}
+	c.Cautious = m.Meter != match.OwnMeter && s.Rules.Meters[m.Meter].Cautious
 	s.recorded = append(s.recorded, recordedCharge{c, i, m.Quota.Shadow})
 	return int32(len(s.recorded) - 1)
 }
@@ -47,9 +47,10 @@ func (s *scratch) decideRecorded(now limit.Instant, allowed bool, decide func(li
 		if !allowed && !c.shadow && !c.Incurred() {
 			c.Cost = 0
 		}
+		r := &s.Results[c.match]
+		c.Hold = r.Hold
 		decide(now, &c.Charge)
-		r := &s.results[c.match]
-		r.admits, r.incurred, r.reading = c.Admitted, c.Incurred(), c.Reading
+		r.Admits, r.Incurred, r.Reading = c.Admitted, c.Incurred(), c.Reading
 		s.recordDenies = s.recordDenies || !c.Admitted && !c.shadow
 	}
 }

@@ -34,18 +34,18 @@ type slotCharge struct {
 // add implements backend. A request takes a slot only if it can return it: it reserves, or the limit
 // identifies it. Others only ask whether a slot is free.
 func (slotBackend) add(s *scratch, i int) int32 {
-	m := &s.matched[i]
-	meter := &s.rules.Snapshot.Meters[m.Meter]
+	m := &s.Matched[i]
+	meter := &s.Rules.Snapshot.Meters[m.Meter]
 	a, tokens := countAsk(m.Key, meter), limit.Amount(1)
 	switch {
-	case s.hold != hold.ID{}:
-		a.Op, a.Hold.Lo, a.Timeout = hold.Take, s.hold.Lo, min(cmp.Or(s.slotTimeout, a.Timeout), s.maxDuration)
+	case s.Hold != hold.ID{}:
+		a.Op, a.Hold.Lo, a.Timeout = hold.Take, s.Hold.Lo, min(cmp.Or(s.SlotTimeout, a.Timeout), s.MaxDuration)
 	case m.Slot != 0 && m.Cost > 0:
 		a.Op, a.Hold.Lo = hold.Take, a.Hold.Lo^m.Slot
 	case m.Slot != 0 && m.Cost < 0:
 		a.Op, a.Hold.Lo, tokens = hold.Settle, a.Hold.Lo^m.Slot, 0
 	}
-	a.Number, s.results[i].tokens = askNumber(a.Op, a.Hold), tokens
+	a.Number, s.Results[i].Tokens = askNumber(a.Op, a.Hold), tokens
 	s.slots = append(s.slots, slotCharge{ask: a, meter: meter, match: i, shadow: m.Quota.Shadow})
 	return int32(len(s.slots) - 1)
 }
@@ -85,7 +85,7 @@ func (b slotBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 	b.holds.Open(now)
 	defer b.holds.Close()
 	var awaited *slotCharge
-	if allowed && s.turn != nil {
+	if allowed && s.Turn != nil {
 		if awaited = b.awaitLocked(now, s, w); awaited != nil && awaited.result == hold.Waiting {
 			return pending
 		}
@@ -126,11 +126,11 @@ func (b slotBackend) awaitLocked(now limit.Instant, s *scratch, w lease.Waiter) 
 	switch c.result = b.askLocked(now, c, holdWaiter(w)); c.result {
 	case hold.Waiting:
 	case hold.Done:
-		b.turns.EndSlot(now, s.turn, waiting.Served)
+		b.turns.EndSlot(now, s.Turn, waiting.Served)
 	case hold.Queued, hold.NoAnswer:
-		b.turns.EndSlot(now, s.turn, waiting.TimedOut)
+		b.turns.EndSlot(now, s.Turn, waiting.TimedOut)
 	default:
-		b.turns.EndSlot(now, s.turn, waiting.Full)
+		b.turns.EndSlot(now, s.Turn, waiting.Full)
 	}
 	return c
 }
@@ -144,13 +144,13 @@ func (b slotBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits
 		if c.shadow {
 			continue
 		}
-		c.ask = countAsk(s.matched[c.match].Key, c.meter)
+		c.ask = countAsk(s.Matched[c.match].Key, c.meter)
 		c.ask.Number = askNumber(hold.Count, c.ask.Hold)
 		result := hold.NoAnswer
 		if !b.holds.Unreachable(now, c.ask.Hold) {
 			result = b.holds.Do(now, c.ask, w)
 		}
-		s.results[c.match].admits, waits = result != hold.Full, waits || result == hold.Waiting
+		s.Results[c.match].Admits, waits = result != hold.Full, waits || result == hold.Waiting
 	}
 	return waits
 }
@@ -189,11 +189,11 @@ func holdWaiter(w lease.Waiter) hold.Waiter {
 
 // write writes the result of the charge. Free is also true if the request has returned its slot.
 func (c *slotCharge) write(s *scratch, free bool, inUse limit.Amount) {
-	r := &s.results[c.match]
-	r.admits, r.reading = free, decide.Reading{Remaining: max(0, c.ask.Most-inUse)}
+	r := &s.Results[c.match]
+	r.Admits, r.Reading = free, decide.Reading{Remaining: max(0, c.ask.Most-inUse)}
 	if !free {
-		r.reading = decide.Reading{RetryAfter: retryWhenFull}
-		r.unavailable = c.result == hold.NoAnswer || c.result == hold.Full && inUse < c.ask.Most // or the owner has no memory
+		r.Reading = decide.Reading{RetryAfter: retryWhenFull}
+		r.Unavailable = c.result == hold.NoAnswer || c.result == hold.Full && inUse < c.ask.Most // or the owner has no memory
 	}
 }
 
@@ -210,7 +210,7 @@ func (b slotBackend) undo(now limit.Instant, s *scratch) {
 func (b slotBackend) undoLocked(now limit.Instant, s *scratch) {
 	for i := range s.slots {
 		if c := &s.slots[i]; c.ask.Op == hold.Take { // also of a shadow limit: a denied request is not in flight
-			if s.waited && c.result != hold.Full && c.result != hold.PushedOut { // an earlier attempt may have got the slot
+			if s.Waited && c.result != hold.Full && c.result != hold.PushedOut { // an earlier attempt may have got the slot
 				c.result = hold.Done
 			}
 			b.holds.Cancel(now, c.ask, c.result, askNumber(hold.Settle, c.ask.Hold))

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -14,7 +15,10 @@ import (
 type storeBackend struct{ store *account.Store }
 
 func (storeBackend) add(s *scratch, i int) int32 {
-	s.addCharge(&s.matched[i], s.results[i].ref)
+	s.addCharge(&s.Matched[i], s.Results[i].Ref)
+	if s.ReservesFor(&s.Matched[i]) {
+		s.charges[len(s.charges)-1].Work = account.Reserved
+	}
 	return int32(len(s.charges) - 1)
 }
 
@@ -74,29 +78,29 @@ func (s *scratch) addCharge(m *match.Charge, ref account.Ref) {
 		s.charges = s.charges[:len(s.charges)+1]
 	}
 	c := &s.charges[len(s.charges)-1]
-	c.Key, c.Meter, c.Shadow, c.Work, c.Group = m.Key, ref, m.Quota.Shadow, s.work, s.numberOf(m.Group)
+	c.Key, c.Meter, c.Shadow, c.Work, c.Group = m.Key, ref, m.Quota.Shadow, s.Work, s.NumberOf(m.Group)
 	c.SetCost(m.Cost)
 }
 
 // prepareCharges adapts the charges to the decisions of the other backends. If one has denied, enforced
 // limits get a cost of 0, except those with charge: Always for a cost that is already incurred.
 func (s *scratch) prepareCharges(allowed bool) {
-	for i, r := range s.counters {
-		if allowed || r.kind != ruleset.InStore {
+	for i, r := range s.Counters {
+		if allowed || r.Kind != ruleset.InStore {
 			continue
 		}
-		if m := &s.matched[i]; !m.Quota.Shadow && s.isRevocable(m, &s.charges[r.index]) {
-			s.charges[r.index].Cost = 0
+		if m := &s.Matched[i]; !m.Quota.Shadow && s.isRevocable(m, &s.charges[r.Index]) {
+			s.charges[r.Index].Cost = 0
 		}
 	}
 }
 
 // readCharges copies the decisions of the store to the results.
 func (s *scratch) readCharges() {
-	for _, r := range s.counters {
-		if r.kind == ruleset.InStore {
-			c := &s.charges[r.index]
-			r.admits, r.reading = c.Admitted, c.Reading
+	for _, r := range s.Counters {
+		if r.Kind == ruleset.InStore {
+			c := &s.charges[r.Index]
+			r.Admits, r.Reading = c.Admitted, c.Reading
 		}
 	}
 }
@@ -104,23 +108,23 @@ func (s *scratch) readCharges() {
 // decideOne is the fast path of decide for the most common request, which has one enforced limit in the store.
 // For other requests it does nothing, and returns false.
 func (e *Engine) decideOne(now limit.Instant, s *scratch, ans *request.Answer) (decided bool) {
-	m := &s.matched[0]
-	if len(s.matched) > 1 || m.Meter == match.OwnMeter || m.Deny || m.Unlimited || m.Cost <= 0 || m.Quota.Shadow || !s.rules.Plain[m.Meter] {
+	m := &s.Matched[0]
+	if len(s.Matched) > 1 || m.Meter == match.OwnMeter || m.Deny || m.Unlimited || m.Cost <= 0 || m.Quota.Shadow || !s.Rules.Plain[m.Meter] {
 		return false
 	}
 	s.charges = s.charges[:0]
-	s.addCharge(m, s.rules.Refs[m.Meter])
+	s.addCharge(m, s.Rules.Refs[m.Meter])
 	c := &s.charges[0]
 	ans.Outcome = request.Admitted
 	if !e.store.Charge(now, s.charges) {
 		ans.Outcome = request.Denied
-		s.rules.Uncounted.Count(m, false, false)
+		s.Rules.Uncounted.Count(m, false, false)
 	}
-	setVerdict(&s.applied(ans)[0], m.Quota, &c.Reading, c.Admitted)
-	setVerdict(&ans.Verdict, m.Quota, &c.Reading, c.Admitted)
+	decision.SetVerdict(&s.Applied(ans)[0], m.Quota, &c.Reading, c.Admitted)
+	decision.SetVerdict(&ans.Verdict, m.Quota, &c.Reading, c.Admitted)
 	for d := range ans.Descriptors {
 		if m.Descriptor == d || m.Descriptor == match.AllDescriptors {
-			setVerdict(&ans.Descriptors[d], m.Quota, &c.Reading, c.Admitted)
+			decision.SetVerdict(&ans.Descriptors[d], m.Quota, &c.Reading, c.Admitted)
 		}
 	}
 	return true
@@ -129,12 +133,13 @@ func (e *Engine) decideOne(now limit.Instant, s *scratch, ans *request.Answer) (
 // decideInStore is the fast path of decide for a request whose matches are all different counters in the
 // store. For other requests it does nothing, and returns false.
 func (e *Engine) decideInStore(now limit.Instant, s *scratch, ans *request.Answer) (decided bool) {
-	rules := s.rules
-	s.charges, s.groups, s.firsts.indexed = s.charges[:0], s.groups[:0], 0
-	for i := range s.matched {
-		m, ref, plain := &s.matched[i], account.Ref(0), false
+	rules := s.Rules
+	s.charges = s.charges[:0]
+	s.Reset()
+	for i := range s.Matched {
+		m, ref, plain := &s.Matched[i], account.Ref(0), false
 		switch {
-		case m.Deny || m.Unlimited || m.Descriptor > 0 && s.firsts.of(s.matched, i) < i:
+		case m.Deny || m.Unlimited || m.Descriptor > 0 && s.FirstOf(i) < i:
 		case m.Meter == match.OwnMeter:
 			ref, plain = e.meters.CallerMeter(now, &m.Own.Quota)
 			plain = plain && m.Cost >= 0 && e.meters.CallerRule(rules, &m.Own.Quota) == nil
@@ -147,17 +152,17 @@ func (e *Engine) decideInStore(now limit.Instant, s *scratch, ans *request.Answe
 		s.addCharge(m, ref)
 	}
 	allowed := e.store.Charge(now, s.charges)
-	applied := s.applied(ans)
+	applied := s.Applied(ans)
 	for i := range applied {
-		c, m := &s.charges[i], &s.matched[i]
+		c, m := &s.charges[i], &s.Matched[i]
 		if !allowed && c.Admitted && !c.Shadow {
 			c.Reading = e.readStore(now, c)
 		}
-		setVerdict(&applied[i], m.Quota, &c.Reading, c.Admitted)
+		decision.SetVerdict(&applied[i], m.Quota, &c.Reading, c.Admitted)
 		if !allowed || !c.Admitted {
 			rules.Uncounted.Count(m, c.Admitted, allowed)
 		}
 	}
-	s.summarize(allowed, ans)
+	s.Summarize(allowed, ans)
 	return true
 }

@@ -42,16 +42,16 @@ func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
 // returns false if the domain has no policy.
 func (e *Engine) Accounts(req *request.Request) (all []Account, knownDomain bool) {
 	s := newScratch()
-	domain := s.domainOf(e.meters.Rules(), req)
+	domain := s.DomainOf(e.meters.Rules(), req)
 	if domain == nil {
 		return nil, false
 	}
-	matched, _ := s.matcher.Match(domain, s.rules.Seed, req, nil)
+	matched, _ := s.matcher.Match(domain, s.Rules.Seed, req, nil)
 	seen := map[limit.Key]bool{}
 	for _, c := range slices.DeleteFunc(matched, func(c match.Charge) bool { return c.Own != nil }) {
 		if c.Deny || c.Unlimited || !seen[c.Key] {
 			c.Cost, c.Slot = 0, 0
-			all, seen[c.Key] = append(all, Account{rules: s.rules, charge: c}), true
+			all, seen[c.Key] = append(all, Account{rules: s.Rules, charge: c}), true
 		}
 	}
 	return all, true

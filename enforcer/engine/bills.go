@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -13,31 +14,31 @@ import (
 // override forgets its usage. This file records their usage in rows that only bill, see record.Rule.ForBills.
 
 // bill records the cost of a decided match, unless it becomes a hold. Admitted is the decision on the request.
-func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *result, admitted bool) {
-	incurred := r.incurred || m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)
-	charged := incurred || r.admits && (admitted || m.Quota.Shadow)
-	if refused := m.Cost < 0 && s.refusesRefunds(m); charged && !refused && !r.billsHold {
-		e.records.Bill(now, m.Key, r.bill, m.Cost)
+func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *decision.Result, admitted bool) {
+	incurred := r.Incurred || m.Unlimited && m.Cost > 0 && !s.Reserves() && s.CountsAfterDenial(m)
+	charged := incurred || r.Admits && (admitted || m.Quota.Shadow)
+	if refused := m.Cost < 0 && s.RefusesRefunds(m); charged && !refused && !r.BillsHold {
+		e.records.Bill(now, m.Key, r.Bill, m.Cost)
 	}
 }
 
 // billsUnlimited reports whether a match bills the cost of an unlimited client.
 func (s *scratch) billsUnlimited(i int) bool {
-	return s.matched[i].Unlimited && s.matched[i].Cost >= 0 && s.results[i].bill != nil
+	return s.Matched[i].Unlimited && s.Matched[i].Cost >= 0 && s.Results[i].Bill != nil
 }
 
 // noteBills is noteCharges for the bills. A hold gets a ticket of its own, which is settled like that of the counter.
 func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan, undoable bool) {
 	for i, p := range plans {
-		switch m, result := &s.matched[i], &s.results[i]; {
-		case result.bill == nil || !result.admits || m.Cost < 0:
-		case result.billsHold:
+		switch m, result := &s.Matched[i], &s.Results[i]; {
+		case result.Bill == nil || !result.Admits || m.Cost < 0:
+		case result.BillsHold:
 			h := record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
-			e.records.Reserve(now, m.Key, result.bill, m.Cost, &h)
+			e.records.Reserve(now, m.Key, result.Bill, m.Cost, &h)
 			if r.tickets = append(r.tickets, *h.Ticket); p.response {
 				r.noteResponseHold(s, m, h.Ticket)
 			}
-		case undoable && (!r.Stage.defers() || !s.countsAfterDenial(m)):
+		case undoable && (!r.Stage.defers() || !s.CountsAfterDenial(m)):
 			r.final = append(r.final, billPartOf(m))
 		}
 	}

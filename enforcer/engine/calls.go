@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -8,62 +9,38 @@ import (
 // The usage has tokens by limit, and also counts calls: each request once for each group of limits,
 // see policy.CompiledLimit.Group.
 
-// maxGroups is the number of groups for which a request counts. More are extremely rare.
-const maxGroups = 64
-
 // countUsage adds the decisions that the store has not counted to the usage, and to the bills.
 func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
-	for i, r := range s.counters {
-		m := &s.matched[i]
+	for i, r := range s.Counters {
+		m := &s.Matched[i]
 		if m.Cost < 0 {
 			e.countRefund(m, r, admitted)
 		}
-		if r.bill != nil {
+		if r.Bill != nil {
 			e.bill(now, s, m, r, admitted)
 		}
-		if r.kind.CountsTokens() {
-			s.rules.Uncounted.Count(m, r.admits, admitted)
+		if r.Kind.CountsTokens() {
+			s.Rules.Uncounted.Count(m, r.Admits, admitted)
 		}
-		if r.kind == ruleset.InStore || r.ref == noRef || r.unavailable && !r.incurred || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
+		if r.Kind == ruleset.InStore || r.Ref == decision.NoRef || r.Unavailable && !r.Incurred || r.Admits && !admitted && !m.Quota.Shadow && !r.Incurred {
 			continue
 		}
-		takes, tokens := r.admits || r.incurred, r.tokens
-		if s.expected != nil && r.rule != nil && s.expects(m) {
+		takes, tokens := r.Admits || r.Incurred, r.Tokens
+		if s.expected != nil && r.Rule != nil && s.expects(m) {
 			tokens = 1 // see ResponseHold.untallied
 		}
-		e.store.TallyCall(r.ref, takes, tokens, m.Group != 0)
-		if r.kind.CountsTokens() && takes {
-			e.keepOwn(m.Key, r.ref, r.rule, r.tokens, m.Quota.Burst-r.reading.Remaining, settled)
+		e.store.TallyCall(r.Ref, takes, tokens, m.Group != 0)
+		if r.Kind.CountsTokens() && takes {
+			e.keepOwn(m.Key, r.Ref, r.Rule, r.Tokens, m.Quota.Burst-r.Reading.Remaining, settled)
 		}
 	}
-}
-
-// numberOf returns the number of a group in this request, for account.Charge.Group. It returns 0 for
-// group 0.
-func (s *scratch) numberOf(group int32) uint8 {
-	if group == 0 {
-		return 0
-	}
-	if len(s.matched) == 1 {
-		return 1
-	}
-	for i, known := range s.groups {
-		if known == group {
-			return uint8(i + 1)
-		}
-	}
-	if len(s.groups) == maxGroups {
-		return 0
-	}
-	s.groups = append(s.groups, group)
-	return uint8(len(s.groups))
 }
 
 // countCallsOnce selects the decision that counts the call for each group, if the store does not
 // make all decisions: the first that denied, or else a charge in the store, or else the first that
 // admitted. The store selects one of its own charges.
 func (s *scratch) countCallsOnce() {
-	if len(s.charges) == len(s.matched) {
+	if len(s.charges) == len(s.Matched) {
 		return
 	}
 	counted := s.countElsewhere(false, 0)
@@ -83,16 +60,16 @@ func (s *scratch) countCallsOnce() {
 // denied as given. It clears the group of the others. Counted has the bits of groups that have
 // counted the call. The result includes the new ones.
 func (s *scratch) countElsewhere(admitted bool, counted uint64) uint64 {
-	for i, r := range s.counters {
-		m := &s.matched[i]
-		if r.kind == ruleset.InStore || r.unavailable || (r.admits || r.incurred) != admitted {
+	for i, r := range s.Counters {
+		m := &s.Matched[i]
+		if r.Kind == ruleset.InStore || r.Unavailable || (r.Admits || r.Incurred) != admitted {
 			continue
 		}
-		bit := bitOf(s.numberOf(m.Group))
+		bit := bitOf(s.NumberOf(m.Group))
 		switch {
 		case bit&^counted == 0:
 			m.Group = 0
-		case !admitted || r.tokens > 0:
+		case !admitted || r.Tokens > 0:
 			counted |= bit
 		}
 	}

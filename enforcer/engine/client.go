@@ -26,9 +26,9 @@ func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.
 func (e *Engine) read(now limit.Instant, rules *ruleset.Rules, c match.Charge) decide.Reading {
 	s := newScratch()
 	c.Descriptor = match.AllDescriptors
-	s.rules, s.matched = rules, append(s.matched, c)
+	s.Rules, s.Matched = rules, append(s.Matched, c)
 	e.peek(now, s)
-	reading := s.results[0].reading
+	reading := s.Results[0].Reading
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if owned, ok := e.gossip.Reading(now, c.Key); ok && owned.Remaining < reading.Remaining && rules.Snapshot.Meters[c.Meter].Fair == nil {

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
@@ -36,10 +38,10 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 		s, kept = e.scratchFor(ans)
 	}
 	if e.match(req, ans, s) && !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) {
-		if s.rules.Queues {
-			s.turn = turn
+		if s.Rules.Queues {
+			s.Turn = turn
 			waits = e.decideAll(now, s, ans, w)
-			s.turn = nil
+			s.Turn = nil
 		} else { // saves two calls
 			waits = e.decide(now, s, e.gather(now, s), ans, w)
 		}
@@ -52,7 +54,7 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 
 // match finds the limits of a request, and reports whether there are any.
 func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bool {
-	domain := s.domainOf(e.meters.Rules(), req)
+	domain := s.DomainOf(e.meters.Rules(), req)
 	if domain == nil {
 		return false
 	}
@@ -62,17 +64,17 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 	}
 	failed := 0
 	s.matcher.NoteName = e.noteName
-	s.matched, failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])
+	s.Matched, failed = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched[:0])
 	if failed > 0 {
 		e.failed.Add(uint64(failed))
 	}
 	if req.Counted != nil {
-		s.matched = slices.DeleteFunc(s.matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
+		s.Matched = slices.DeleteFunc(s.Matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
 	}
 	if req.UnknownCost {
-		e.costs.expect(s.rules, req, s.matched)
+		e.costs.expect(s.Rules, req, s.Matched)
 	}
-	return len(s.matched) > 0
+	return len(s.Matched) > 0
 }
 
 // decideAll decides a request that keeps nothing, and to which any limits may apply.
@@ -96,22 +98,22 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 			}
 		}
 	}
-	if s.rules.Queues {
+	if s.Rules.Queues {
 		if !allowed && s.mayWaitAgain && e.waitsAgain(now, s, w) {
 			return true
 		}
 		e.endTurn(now, s)
 	}
-	if s.rules.Bans != nil {
-		s.applyBans()
-		e.beginBans(now, s, allowed)
+	if s.Rules.Bans != nil {
+		ban.Apply(&s.State)
+		e.bans.Begin(now, &s.State, allowed)
 	}
 	e.countUsage(now, s, allowed)
 	if !allowed {
 		e.reread(now, s)
 		e.shortenRetries(now, s)
 	}
-	s.answer(allowed, ans)
+	s.Answer(allowed, ans)
 	return false
 }
 
@@ -120,7 +122,7 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answer) (owners []limit.NodeID) {
 	ans.Reset(len(req.Descriptors))
 	s := newScratch()
-	domain := s.domainOf(e.meters.Rules(), req)
+	domain := s.DomainOf(e.meters.Rules(), req)
 	if domain == nil {
 		return nil
 	}
@@ -128,15 +130,15 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 	if refuseConflict(domain, req, ans) {
 		return nil
 	}
-	if s.matched, _ = s.matcher.Match(domain, s.rules.Seed, req, s.matched); len(s.matched) > 0 {
+	if s.Matched, _ = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched); len(s.Matched) > 0 {
 		allowed := e.peek(now, s)
 		if !allowed {
 			e.reread(now, s)
 		}
-		s.answer(allowed, ans)
+		s.Answer(allowed, ans)
 	}
-	for i := range s.matched {
-		owners = append(owners, e.owner(s.rules, &s.matched[i]))
+	for i := range s.Matched {
+		owners = append(owners, e.owner(s.Rules, &s.Matched[i]))
 	}
 	return owners
 }
@@ -147,52 +149,50 @@ func (e *Engine) peek(now limit.Instant, s *scratch) bool {
 	for _, b := range e.backends {
 		allowed = b.peek(now, s, allowed) && allowed
 	}
-	s.applyBans()
+	ban.Apply(&s.State)
 	return allowed
 }
 
 // gather gives each match to its backend. It returns false if an enforced limit denies the client without
 // a counter.
 func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
-	s.charges, s.exact, s.slots, s.results, s.groups = s.charges[:0], s.exact[:0], s.slots[:0], s.results[:0], s.groups[:0]
-	s.recorded, s.firsts.indexed = s.recorded[:0], 0
-	for i := range s.matched {
-		m, r := &s.matched[i], result{first: int32(i)}
+	s.charges, s.exact, s.slots, s.recorded = s.charges[:0], s.exact[:0], s.slots[:0], s.recorded[:0]
+	s.Reset()
+	for i := range s.Matched {
+		m, r := &s.Matched[i], decision.Result{First: int32(i)}
 		if m.Descriptor > 0 {
-			r.first = int32(s.firsts.of(s.matched, i))
+			r.First = int32(s.FirstOf(i))
 		}
-		if int(r.first) < i {
-			s.join(int(r.first), m)
+		if int(r.First) < i {
+			s.Join(int(r.First), m)
 		} else {
-			r.ref, r.kind, r.rule = e.meter(now, s.rules, m)
-			r.bill = s.rules.BillRule(m)
+			r.Ref, r.Kind, r.Rule = e.meter(now, s.Rules, m)
+			r.Bill = s.Rules.BillRule(m)
 		}
-		s.results = append(s.results, r)
+		s.Results = append(s.Results, r)
 	}
 	allowed = true
-	for i, r := range s.counters {
-		m := &s.matched[i]
-		r.tokens = m.Cost
-		if m.Cost < 0 && r.kind.CountsTokens() && s.refusesRefunds(m) {
-			r.kind, r.ref, r.tokens, m.Group = ruleset.RefusedRefund, noRef, 0, 0
+	for i, r := range s.Counters {
+		m := &s.Matched[i]
+		r.Tokens = m.Cost
+		if m.Cost < 0 && r.Kind.CountsTokens() && s.RefusesRefunds(m) {
+			r.Kind, r.Ref, r.Tokens, m.Group = ruleset.RefusedRefund, decision.NoRef, 0, 0
 		}
-		if s.rules.Bans != nil && e.checkBan(now, s, m, r) {
+		if s.Rules.Bans != nil && e.bans.Check(now, &s.State, m, r) {
 			allowed = allowed && m.Quota.Shadow
 		}
 		if s.refusedFor > 0 && i == s.refused {
-			r.kind, r.rule, r.banLeft = ruleset.Banned, nil, s.refusedFor
+			r.Kind, r.Rule, r.BanLeft = ruleset.Banned, nil, s.refusedFor
 		}
-		switch r.kind {
+		switch r.Kind {
 		case ruleset.Banned, ruleset.RefusedRefund:
-			r.reading.RetryAfter, allowed = cmp.Or(r.banLeft, limit.Forever), allowed && m.Quota.Shadow
+			r.Reading.RetryAfter, allowed = cmp.Or(r.BanLeft, limit.Forever), allowed && m.Quota.Shadow
 		case ruleset.Unlimited:
-			if r.reading.Remaining, r.admits = limit.MaxAmount, true; m.Awaited {
-				r.tokens = 0 // the estimate is only for the bill
+			if r.Reading.Remaining, r.Admits = limit.MaxAmount, true; m.Awaited {
+				r.Tokens = 0 // the estimate is only for the bill
 			}
 		default:
-			if r.index = e.backends[r.kind].add(s, i); m.ResponseCost {
-				s.reserveCharge(r)
-			}
+			r.Index = e.backends[r.Kind].add(s, i)
 		}
 	}
 	return allowed
@@ -214,16 +214,13 @@ func (e *Engine) meter(now limit.Instant, rules *ruleset.Rules, m *match.Charge)
 		}
 		return ref, ruleset.InStore, nil
 	}
-	return noRef, ruleset.Banned, nil
+	return decision.NoRef, ruleset.Banned, nil
 }
-
-// noRef is the meter of a match whose usage is not counted.
-const noRef = ^account.Ref(0)
 
 // limitRef returns the meter of the limit to which an override without a rate belongs.
 func (e *Engine) limitRef(m *match.Charge) account.Ref {
 	if ref, ok := e.store.Ref(m.Limit, 0); ok && m.Own == nil {
 		return ref
 	}
-	return noRef
+	return decision.NoRef
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
@@ -107,6 +108,7 @@ type Engine struct {
 	busyUntil              atomic.Int64  // an Instant, see OwnersAreBusy
 	startedAt              atomic.Int64  // the Instant of the first SetPolicy
 
+	bans     ban.Keeper
 	turns    *waiting.Table
 	names    *names.Table
 	noteName func(uint64, limit.Key, []string) // adds to names; nil without Options.KeepNames
@@ -167,6 +169,7 @@ func New(o Options) (*Engine, error) {
 	}
 	e.holds = &driver.Holds{Mutex: &e.mu, Protocols: &e.protocols, RequestTick: e.requestTick, RequestFlush: e.requestFlush}
 	e.holds.Node = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), Room: plan, KeepChanges: o.KeepOwn})
+	e.bans = ban.Keeper{Records: e.records, Store: store}
 	e.fair = fair.NewNode(e.gossip.Life())
 	e.tallies = tally.New(store.Stats().MaxKeys)
 	if e.names = names.New(store.Stats().MaxKeys, plan); o.KeepNames {

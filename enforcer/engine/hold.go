@@ -192,7 +192,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	if e.match(req, ans, s) && (r.Stage == nil || e.selectMatches(now, s, r.Stage)) {
 		plans, waits = e.decideMatches(now, s, req, ans, r, w)
 	} else {
-		s.matched, s.slots = s.matched[:0], s.slots[:0] // they may be from an earlier request
+		s.Matched, s.slots = s.Matched[:0], s.slots[:0] // they may be from an earlier request
 	}
 	if r.Turn != nil {
 		e.followAwaited(now, s, r)
@@ -218,18 +218,18 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 
 // beginReservation makes a scratch decide a reservation. Call endReservation before it decides another request.
 func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
-	s.hold, s.slotTimeout, s.waited, s.turn, s.slotsReturned = r.Hold, r.SlotTimeout, r.waited, r.Turn, false
-	s.maxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
+	s.Hold, s.SlotTimeout, s.Waited, s.Turn, s.slotsReturned = r.Hold, r.SlotTimeout, r.waited, r.Turn, false
+	s.MaxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
 	if r.Stage != nil {
 		s.expected = r.Stage.Expected
 	}
 	if !r.SlotsOnly {
-		s.work, s.matcher.Reserves = account.Reserved, true
+		s.Work, s.matcher.Reserves = account.Reserved, true
 	}
 }
 
 func (s *scratch) endReservation() {
-	s.hold, s.waited, s.work, s.matcher.Reserves, s.turn, s.expected = hold.ID{}, false, 0, false, nil, nil
+	s.Hold, s.Waited, s.Work, s.matcher.Reserves, s.Turn, s.expected = hold.ID{}, false, 0, false, nil, nil
 }
 
 // decideMatches is decideHold for a request to which limits apply.

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -14,7 +15,7 @@ import (
 // pricedCharge is a charge to the bucket of a client that shares a rate, see package fair.
 type pricedCharge struct {
 	charge   *account.Charge
-	result   *result
+	result   *decision.Result
 	meter    *policy.Meter
 	capacity *fair.Capacity
 	always   bool // the bucket takes the price even if the request is denied
@@ -29,15 +30,15 @@ type pricedCharge struct {
 // findPriced lists the charges of clients that share a rate.
 func (s *scratch) findPriced() {
 	s.priced = s.priced[:0]
-	for i, r := range s.counters {
-		m := &s.matched[i]
-		if r.kind != ruleset.InStore || m.Meter == match.OwnMeter {
+	for i, r := range s.Counters {
+		m := &s.Matched[i]
+		if r.Kind != ruleset.InStore || m.Meter == match.OwnMeter {
 			continue
 		}
-		if meter := &s.rules.Snapshot.Meters[m.Meter]; meter.Fair != nil {
+		if meter := &s.Rules.Snapshot.Meters[m.Meter]; meter.Fair != nil {
 			s.priced = append(s.priced, pricedCharge{
-				charge: &s.charges[r.index], result: r, meter: meter, capacity: s.rules.Capacities[m.Limit],
-				always: meter.Params.ChargesAlways() && s.charges[r.index].Work != account.Reserved,
+				charge: &s.charges[r.Index], result: r, meter: meter, capacity: s.Rules.Capacities[m.Limit],
+				always: meter.Params.ChargesAlways() && s.charges[r.Index].Work != account.Reserved,
 			})
 		}
 	}
@@ -96,7 +97,7 @@ func (p *pricedCharge) needs() float64 {
 // bucket, and the fee that its client pays although the request is denied. Admitted is the decision on the
 // request, and othersAdmit whether only total buckets deny it.
 func (p *pricedCharge) outcome(admitted, othersAdmit bool) (tokens, fee limit.Amount) {
-	p.result.admits = p.result.admits && !p.noRoom
+	p.result.Admits = p.result.Admits && !p.noRoom
 	switch c := p.charge; {
 	case p.always, c.Admitted && (admitted || c.Shadow):
 		return c.Tokens(), 0
@@ -118,13 +119,13 @@ func (p *pricedCharge) feeCharge(fee limit.Amount) account.Charge {
 // describe converts the reading of the client's bucket to tokens, and restricts it to the room in the total
 // bucket.
 func (p *pricedCharge) describe() {
-	r, room := &p.result.reading, &p.room
+	r, room := &p.result.Reading, &p.room
 	room.SetBucket(r.ResetAfter)
 	r.Remaining = min(p.capacity.Tokens(p.meter.Variant, r.Remaining), room.Remaining())
 	switch {
-	case p.result.admits && r.Remaining == 0:
+	case p.result.Admits && r.Remaining == 0:
 		r.RetryAfter = room.RetryAfter(r.RetryAfter, 1)
-	case p.result.admits:
+	case p.result.Admits:
 	case !p.always && p.charge.Tokens() > p.meter.Quota.Burst: // RetryAfter is Forever
 	default:
 		r.RetryAfter = room.RetryAfter(max(limit.Millisecond, p.bucketWait()), p.needs())
@@ -133,7 +134,7 @@ func (p *pricedCharge) describe() {
 
 // bucketWait returns the time until the client's bucket admits a denied request.
 func (p *pricedCharge) bucketWait() limit.Span {
-	r := &p.result.reading
+	r := &p.result.Reading
 	if p.always || !p.lost && !p.noRoom {
 		return r.RetryAfter
 	}

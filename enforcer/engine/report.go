@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
@@ -73,7 +74,7 @@ func (e *Engine) Report() Report {
 		Usage: map[uint64]account.Usage{}, Store: e.store.Stats(), Failed: e.failed.Load(),
 		Refunds: map[uint64]Refunds{}, Shortages: e.room.Shortages(), Queues: e.turns.Stats(),
 	}
-	addBanShortages(r.Shortages, rules.Bans)
+	ban.AddShortages(r.Shortages, rules.Bans)
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })
 	e.lease.Active(func(id uint64) {
 		u := r.Usage[id]
@@ -82,8 +83,8 @@ func (e *Engine) Report() Report {
 	})
 	counts := e.records.Counts()
 	r.Banned = make(map[uint64]int, len(rules.Bans))
-	for id, ban := range rules.Bans {
-		r.Banned[id] = counts[ban.Limit].Owned
+	for id, b := range rules.Bans {
+		r.Banned[id] = counts[b.Limit].Owned
 	}
 	for id, records := range counts {
 		u := r.Usage[id]

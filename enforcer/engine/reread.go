@@ -3,6 +3,7 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -13,24 +14,24 @@ import (
 
 // reread corrects the results of a denied request.
 func (e *Engine) reread(now limit.Instant, s *scratch) {
-	for i, r := range s.counters {
-		m := &s.matched[i]
-		if !r.admits || r.incurred || m.Quota.Shadow {
+	for i, r := range s.Counters {
+		m := &s.Matched[i]
+		if !r.Admits || r.Incurred || m.Quota.Shadow {
 			continue
 		}
-		switch r.kind {
+		switch r.Kind {
 		case ruleset.InFlight:
-			r.reading.Remaining = e.freeSlots(&s.slots[r.index])
+			r.Reading.Remaining = e.freeSlots(&s.slots[r.Index])
 		case ruleset.Exact:
-			e.rereadExact(now, &s.exact[r.index], &r.reading)
+			e.rereadExact(now, &s.exact[r.Index], &r.Reading)
 		case ruleset.Recorded:
-			c := s.recorded[r.index].Charge
+			c := s.recorded[r.Index].Charge
 			c.Cost = 0
 			e.records.Peek(now, &c)
-			r.reading = c.Reading
+			r.Reading = c.Reading
 		case ruleset.InStore:
-			if c := &s.charges[r.index]; c.Cost != 0 && s.isRevocable(m, c) {
-				r.reading = e.readStore(now, c)
+			if c := &s.charges[r.Index]; c.Cost != 0 && s.isRevocable(m, c) {
+				r.Reading = e.readStore(now, c)
 				s.describePriced(m, r)
 			}
 		}
@@ -56,12 +57,12 @@ func (e *Engine) rereadExact(now limit.Instant, x *exactCharge, reading *decide.
 
 // isRevocable reports whether a denied request leaves a counter of the store as it was.
 func (s *scratch) isRevocable(m *match.Charge, c *account.Charge) bool {
-	return m.Meter == match.OwnMeter || c.Work == account.Reserved || !s.rules.Meters[m.Meter].Params.ChargesAlways()
+	return m.Meter == match.OwnMeter || c.Work == account.Reserved || !s.Rules.Meters[m.Meter].Params.ChargesAlways()
 }
 
 // describePriced converts a new reading to tokens, if its limit is a FairShare.
-func (s *scratch) describePriced(m *match.Charge, r *result) {
-	if m.Meter == match.OwnMeter || s.rules.Snapshot.Meters[m.Meter].Fair == nil {
+func (s *scratch) describePriced(m *match.Charge, r *decision.Result) {
+	if m.Meter == match.OwnMeter || s.Rules.Snapshot.Meters[m.Meter].Fair == nil {
 		return
 	}
 	for i := range s.priced {

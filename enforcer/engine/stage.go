@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -66,13 +67,13 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 	if !st.second {
 		st.Later, st.Skipped, st.counted = nil, nil, nil // of an earlier attempt
 	}
-	kept := s.matched[:0]
-	for i := range s.matched {
-		if m := &s.matched[i]; st.second && st.inSecond(m) || !st.second && e.inFirst(now, s, st, m) {
+	kept := s.Matched[:0]
+	for i := range s.Matched {
+		if m := &s.Matched[i]; st.second && st.inSecond(m) || !st.second && e.inFirst(now, s, st, m) {
 			kept = append(kept, *m)
 		}
 	}
-	s.matched = kept
+	s.Matched = kept
 	for i := 0; st.defers() && i < len(kept); i++ {
 		if kept[i].Cost > 0 {
 			st.counted = append(st.counted, kept[i].Group)
@@ -85,7 +86,7 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 // first one only asks whether a token is left, so that a client without any neither waits nor sends its body. To ask for
 // every request would lease single tokens to all nodes, and each of those could admit a request beyond the budget.
 func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
-	l := s.rules.Snapshot.BodyReaders[m.Limit]
+	l := s.Rules.Snapshot.BodyReaders[m.Limit]
 	switch {
 	case l == nil:
 	case st.BodyFollows && l.Reads.JSON:
@@ -94,13 +95,13 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 	case l.Needs.Usage == "" || !s.awaitsResponse(m):
 	case st.Stored && !l.Reads.Response:
 		st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: limitFor(l, m), Descriptor: m.Descriptor, part: s.partOf(m)})
-		if !m.Unlimited && s.rules.BillRule(m) != nil {
+		if !m.Unlimited && s.Rules.BillRule(m) != nil {
 			st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: l, Descriptor: m.Descriptor, part: billPartOf(m)})
 		}
 		return false
 	case st.BodyFollows && st.Expected == nil:
 		st.Later, m.Awaited = append(st.Later, limitFor(l, m)), false
-		return !l.Shadow() && e.tokensLeft(now, s.rules, m) <= 0
+		return !l.Shadow() && e.tokensLeft(now, s.Rules, m) <= 0
 	}
 	return true
 }
@@ -134,18 +135,18 @@ func (st *Stage) lastTokens(key limit.Key, p *decide.Params, left limit.Amount) 
 // groups whose call the first one has counted.
 func (e *Engine) endSecond(st *Stage, s *scratch, ans *request.Answer) {
 	open := slices.Clone(st.counted)
-	for i := range s.matched {
-		l := s.rules.Snapshot.BodyReaders[s.matched[i].Limit]
+	for i := range s.Matched {
+		l := s.Rules.Snapshot.BodyReaders[s.Matched[i].Limit]
 		if v := &ans.Applied[i]; l != nil && v.Denied && !v.Unavailable && slices.Contains(open, l.Group) {
 			open = slices.DeleteFunc(open, func(group int32) bool { return group == l.Group })
-			e.store.TallyCall(s.rules.Refs[l.Meter], false, 0, true)
+			e.store.TallyCall(s.Rules.Refs[l.Meter], false, 0, true)
 		}
 	}
 	ans.KnownDomain, ans.Applied = true, slices.Insert(ans.Applied, 0, st.earlier...)
 	for i := 0; ans.Outcome != request.Denied && i < len(st.earlier); i++ {
 		if v := &st.earlier[i]; !v.Quota.Shadow {
 			ans.Outcome = request.Admitted
-			updateStrictest(&ans.Verdict, v)
+			decision.UpdateStrictest(&ans.Verdict, v)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -33,44 +34,44 @@ func (e *Engine) SlotClients(now limit.Instant, limitID uint64, most int) []wait
 }
 
 // hasQueue reports whether a match has a counter with a queue.
-func (s *scratch) hasQueue(m *match.Charge, r *result) bool {
-	return m.Meter != match.OwnMeter && r.kind < ruleset.Backends && s.meterOf(m).Waits
+func (s *scratch) hasQueue(m *match.Charge, r *decision.Result) bool {
+	return m.Meter != match.OwnMeter && r.Kind < ruleset.Backends && s.MeterOf(m).Waits
 }
 
 // waitsFor reports whether a request may wait at the limit of a match.
-func (s *scratch) waitsFor(m *match.Charge, r *result) bool {
-	if r.kind == ruleset.InFlight {
-		return s.hasQueue(m, r) && s.hold != hold.ID{} // only a request that takes a slot can wait for one
+func (s *scratch) waitsFor(m *match.Charge, r *decision.Result) bool {
+	if r.Kind == ruleset.InFlight {
+		return s.hasQueue(m, r) && s.Hold != hold.ID{} // only a request that takes a slot can wait for one
 	}
 	return s.hasQueue(m, r) && m.Cost > 0
 }
 
 // waitsForTokens is waitsFor for a token bucket.
 func (s *scratch) waitsForTokens(i int) bool {
-	return s.results[i].kind != ruleset.InFlight && s.waitsFor(&s.matched[i], &s.results[i])
+	return s.Results[i].Kind != ruleset.InFlight && s.waitsFor(&s.Matched[i], &s.Results[i])
 }
 
 // gatherInTurn is gather for a request that may have to wait. If waits is true, it cannot be decided yet. Otherwise
 // it may still wait for a slot, in the backend.
 func (e *Engine) gatherInTurn(now limit.Instant, s *scratch, w lease.Waiter) (allowed, waits bool) {
 	s.mayWaitAgain = false
-	if allowed = e.gather(now, s); !allowed || !s.rules.Queues || s.turn == nil {
+	if allowed = e.gather(now, s); !allowed || !s.Rules.Queues || s.Turn == nil {
 		return allowed, false
 	}
-	if holdWaiter(w) != nil && !s.turn.Refused {
+	if holdWaiter(w) != nil && !s.Turn.Refused {
 		switch e.lineUp(now, s, w) {
 		case pending:
 			return false, true
 		case denied:
-			s.turn.Refused = true
+			s.Turn.Refused = true
 		}
 	}
 	if s.refusedFor > 0 {
 		allowed, s.refusedFor = e.gather(now, s), 0
 	}
 	for i := range s.slots {
-		if c := &s.slots[i]; c.meter.Limit == s.turn.SlotLimit && s.turn.WaitsForSlot() {
-			c.ask.Wait = max(1, s.turn.Left(now))
+		if c := &s.slots[i]; c.meter.Limit == s.Turn.SlotLimit && s.Turn.WaitsForSlot() {
+			c.ask.Wait = max(1, s.Turn.Left(now))
 		}
 	}
 	return allowed, false
@@ -79,15 +80,15 @@ func (e *Engine) gatherInTurn(now limit.Instant, s *scratch, w lease.Waiter) (al
 // lineUp finds the place of a request. The outcome is denied if waiting cannot help it.
 func (e *Engine) lineUp(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	tokens, slot := false, false
-	for i, r := range s.counters {
+	for i, r := range s.Counters {
 		tokens = tokens || s.waitsForTokens(i)
-		slot = slot || r.kind == ruleset.InFlight && s.waitsFor(&s.matched[i], r) && s.turn.SlotLimit == 0
+		slot = slot || r.Kind == ruleset.InFlight && s.waitsFor(&s.Matched[i], r) && s.Turn.SlotLimit == 0
 	}
 	if !tokens && !slot {
 		return admitted
 	}
 	next := e.checkRates(now, s, w)
-	for i := range s.counters {
+	for i := range s.Counters {
 		if next == admitted && s.waitsForTokens(i) {
 			next = e.awaitTokens(now, s, i, w)
 		}
@@ -106,8 +107,8 @@ func (e *Engine) checkRates(now limit.Instant, s *scratch, w lease.Waiter) outco
 	}
 	e.backends[ruleset.Recorded].peek(now, s, true)
 	e.backends[ruleset.InStore].peek(now, s, true)
-	for i, r := range s.counters {
-		if m := &s.matched[i]; r.kind.CountsTokens() && !r.admits && !m.Quota.Shadow && (r.unavailable || !s.waitsFor(m, r)) {
+	for i, r := range s.Counters {
+		if m := &s.Matched[i]; r.Kind.CountsTokens() && !r.Admits && !m.Quota.Shadow && (r.Unavailable || !s.waitsFor(m, r)) {
 			return denied
 		}
 	}
@@ -117,16 +118,16 @@ func (e *Engine) checkRates(now limit.Instant, s *scratch, w lease.Waiter) outco
 // awaitTokens puts a request into the line of a bucket that denies it, or has a line. It needs the result of the match. If
 // the request cannot wait there, it must not take the tokens that others are waiting for.
 func (e *Engine) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waiter) outcome {
-	m, r := &s.matched[i], &s.results[i]
-	meter := s.meterOf(m)
-	b := waiting.Bucket{Limit: meter.Limit, Counter: m.Key, Admits: r.admits, Retry: r.reading.RetryAfter}
+	m, r := &s.Matched[i], &s.Results[i]
+	meter := s.MeterOf(m)
+	b := waiting.Bucket{Limit: meter.Limit, Counter: m.Key, Admits: r.Admits, Retry: r.Reading.RetryAfter}
 	b.Refill = 1 + limit.Span(min(float64(meter.Params.Per())*float64(m.Cost)/float64(meter.Params.Requests()), float64(limit.Hour)))
-	switch waits, refused := e.turns.AwaitTokens(now, s.turn, &b, w); {
+	switch waits, refused := e.turns.AwaitTokens(now, s.Turn, &b, w); {
 	case waits:
 		e.requestTick()
 		e.returnSlots(now, s)
 		return pending
-	case refused && r.admits:
+	case refused && r.Admits:
 		s.refused, s.refusedFor = i, b.Refill
 		return denied
 	case refused:
@@ -137,25 +138,25 @@ func (e *Engine) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waite
 
 // returnSlots gives up the slots that earlier attempts of a request may have got, and its place in their queue.
 func (e *Engine) returnSlots(now limit.Instant, s *scratch) {
-	if s.waited {
+	if s.Waited {
 		e.backends[ruleset.InFlight].undo(now, s)
 	}
-	e.turns.EndSlot(now, s.turn, waiting.Served)
-	s.turn.SlotLimit, s.slotsReturned = 0, true
+	e.turns.EndSlot(now, s.Turn, waiting.Served)
+	s.Turn.SlotLimit, s.slotsReturned = 0, true
 }
 
 // waitsAgain reports whether a denied request goes back to waiting, because another one has taken its tokens after checkRates.
 // It does not if the decision has charged a limit in spite of the denial, because the next one would do so again.
 func (e *Engine) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool {
-	for i, r := range s.counters {
-		m := &s.matched[i]
-		if m.Quota.Shadow || r.kind.CountsTokens() && e.paramsOf(r).ChargesAlways() || !r.admits && (r.unavailable || !s.waitsForTokens(i)) {
+	for i, r := range s.Counters {
+		m := &s.Matched[i]
+		if m.Quota.Shadow || e.chargesAlways(r) || !r.Admits && (r.Unavailable || !s.waitsForTokens(i)) {
 			return false
 		}
 	}
-	for i, r := range s.counters {
-		if !r.admits {
-			s.waited = false // the denial has returned the slots
+	for i, r := range s.Counters {
+		if !r.Admits {
+			s.Waited = false // the denial has returned the slots
 			return e.awaitTokens(now, s, i, w) == pending
 		}
 	}
@@ -172,7 +173,7 @@ func (e *Engine) chooseSlot(now limit.Instant, s *scratch, w lease.Waiter) outco
 	best := -1
 	for i := range s.slots {
 		c, rank := &s.slots[i], 0
-		full := len(s.slots) > 1 && !s.results[c.match].admits
+		full := len(s.slots) > 1 && !s.Results[c.match].Admits
 		if full {
 			rank += 2
 		}
@@ -186,7 +187,7 @@ func (e *Engine) chooseSlot(now limit.Instant, s *scratch, w lease.Waiter) outco
 			chosen, best = c, rank
 		}
 	}
-	e.turns.AwaitSlot(now, s.turn, chosen.meter.Limit)
+	e.turns.AwaitSlot(now, s.Turn, chosen.meter.Limit)
 	return admitted
 }
 
@@ -211,18 +212,26 @@ func (e *Engine) followAwaited(now limit.Instant, s *scratch, r *Reservation) {
 // endTurn counts how the wait of a decided request has ended, or that it could not wait.
 func (e *Engine) endTurn(now limit.Instant, s *scratch) {
 	end := waiting.Served
-	for i, r := range s.counters {
-		m := &s.matched[i]
-		if r.admits || r.unavailable && s.turn == nil || !s.hasQueue(m, r) {
+	for i, r := range s.Counters {
+		m := &s.Matched[i]
+		if r.Admits || r.Unavailable && s.Turn == nil || !s.hasQueue(m, r) {
 			continue
 		}
-		if s.turn == nil || !s.waitsFor(m, r) {
-			e.turns.NoteCouldNotWait(s.meterOf(m).Limit)
-		} else if r.kind != ruleset.InFlight {
+		if s.Turn == nil || !s.waitsFor(m, r) {
+			e.turns.NoteCouldNotWait(s.MeterOf(m).Limit)
+		} else if r.Kind != ruleset.InFlight {
 			end = waiting.TimedOut
 		}
 	}
-	if s.turn != nil {
-		e.EndTurn(now, s.turn, end)
+	if s.Turn != nil {
+		e.EndTurn(now, s.Turn, end)
 	}
+}
+
+func (e *Engine) chargesAlways(r *decision.Result) bool {
+	if !r.Kind.CountsTokens() {
+		return false
+	}
+	params, _ := e.store.Rule(r.Ref)
+	return params.ChargesAlways()
 }

@@ -1,4 +1,4 @@
-package engine
+package decision
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -17,8 +17,10 @@ type firsts struct {
 // maxCompared is the highest number of matches for which a search is faster than a map.
 const maxCompared = 32
 
-// of returns the position of the first match with the same key as match i, which may be i. For
-// each request, set indexed to 0 first, and then call of in ascending order.
+// FirstOf returns the position of the first match with the same key as match i, which may be i. For
+// each request, call Reset first, and then FirstOf in ascending order.
+func (s *State) FirstOf(i int) int { return s.firsts.of(s.Matched, i) }
+
 func (f *firsts) of(matched []match.Charge, i int) int {
 	key := matched[i].Key
 	if len(matched) <= maxCompared {
@@ -44,9 +46,9 @@ func (f *firsts) of(matched []match.Charge, i int) int {
 	return first
 }
 
-// join makes a match share the charge of the first match on the same counter.
-func (s *scratch) join(first int, m *match.Charge) {
-	f := &s.matched[first]
+// Join makes a match share the charge of the first match on the same counter.
+func (s *State) Join(first int, m *match.Charge) {
+	f := &s.Matched[first]
 	f.Cost, m.Cost = jointCost(f.Cost, m.Cost), 0
 }
 
