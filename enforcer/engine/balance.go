@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -66,11 +68,11 @@ func (e *Engine) FetchSlots(now limit.Instant, a *Account, w lease.Waiter) hold.
 		return hold.Done
 	}
 	if a.count.Op == 0 {
-		a.count = readAsk(now, c.Key, &a.rules.Snapshot.Meters[c.Meter])
+		a.count = backend.ReadAsk(now, c.Key, &a.rules.Snapshot.Meters[c.Meter])
 	}
 	e.holds.Open(now)
 	defer e.holds.Close()
-	result := e.holds.Do(now, a.count, holdWaiter(w))
+	result := e.holds.Do(now, a.count, driver.Waiter(w))
 	switch result {
 	case hold.Waiting:
 	case hold.NoAnswer:

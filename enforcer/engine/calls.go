@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -31,50 +32,7 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 		}
 		e.store.TallyCall(r.Ref, takes, tokens, m.Group != 0)
 		if r.Kind.CountsTokens() && takes {
-			e.keepOwn(m.Key, r.Ref, r.Rule, r.Tokens, m.Quota.Burst-r.Reading.Remaining, settled)
+			e.backends.KeepOwn(m.Key, r.Ref, r.Rule, r.Tokens, m.Quota.Burst-r.Reading.Remaining, backend.Settled)
 		}
 	}
 }
-
-// countCallsOnce selects the decision that counts the call for each group, if the store does not
-// make all decisions: the first that denied, or else a charge in the store, or else the first that
-// admitted. The store selects one of its own charges.
-func (s *scratch) countCallsOnce() {
-	if len(s.charges) == len(s.Matched) {
-		return
-	}
-	counted := s.countElsewhere(false, 0)
-	byStore := uint64(0)
-	for i := range s.charges {
-		c := &s.charges[i]
-		if bitOf(c.Group)&counted != 0 {
-			c.Group = 0
-		} else if c.Cost > 0 {
-			byStore |= bitOf(c.Group)
-		}
-	}
-	s.countElsewhere(true, counted|byStore)
-}
-
-// countElsewhere selects among the decisions that the store does not make, and that admitted or
-// denied as given. It clears the group of the others. Counted has the bits of groups that have
-// counted the call. The result includes the new ones.
-func (s *scratch) countElsewhere(admitted bool, counted uint64) uint64 {
-	for i, r := range s.Counters {
-		m := &s.Matched[i]
-		if r.Kind == ruleset.InStore || r.Unavailable || (r.Admits || r.Incurred) != admitted {
-			continue
-		}
-		bit := bitOf(s.NumberOf(m.Group))
-		switch {
-		case bit&^counted == 0:
-			m.Group = 0
-		case !admitted || r.Tokens > 0:
-			counted |= bit
-		}
-	}
-	return counted
-}
-
-// bitOf returns the bit of a group's number, or 0 for number 0.
-func bitOf(number uint8) uint64 { return 1 << (number - 1) }

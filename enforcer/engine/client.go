@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -49,20 +50,12 @@ type Keeping struct {
 func (e *Engine) Kept(now limit.Instant, name policy.Name, key []string) (k Keeping) {
 	rules := e.meters.Rules()
 	if c, ok := rules.Client(name, key); ok {
-		k.By = e.owner(rules, &c)
+		k.By = e.backends.Owner(rules, &c)
 		if k.By != "" {
 			k.Lent = e.lease.Leased(now, c.Key)
 		}
 	}
 	return k
-}
-
-// owner returns the owner of a match's counter, as in Keeping.By.
-func (e *Engine) owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
-	if m.Deny || m.Unlimited || m.Meter == match.OwnMeter {
-		return ""
-	}
-	return e.backends[rules.Kinds[m.Meter]].owner(rules, m)
 }
 
 // Fill refills the counter of a client, see account.Store.Fill. Its results are those of Look. In
@@ -73,7 +66,7 @@ func (e *Engine) Fill(now limit.Instant, name policy.Name, key []string) (match.
 	rules := e.meters.Rules()
 	c, ok := rules.Client(name, key)
 	if ok && !c.Deny && !c.Unlimited {
-		e.adjustLocked(now, meters.IDOf(c.Key, &rules.Snapshot.Meters[c.Meter]), rules.Refs[c.Meter], 0, reset)
+		e.backends.AdjustLocked(now, meters.IDOf(c.Key, &rules.Snapshot.Meters[c.Meter]), rules.Refs[c.Meter], 0, backend.Reset)
 		if ban := rules.Bans[c.Limit]; ban != nil {
 			e.records.LiftBan(now, c.Key, ban)
 		}

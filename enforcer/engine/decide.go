@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
@@ -37,7 +39,7 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 	if !kept {
 		s, kept = e.scratchFor(ans)
 	}
-	if e.match(req, ans, s) && !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) {
+	if e.match(req, ans, s) && !e.backends.DecideOne(now, &s.Scratch, ans) && !e.backends.DecideInStore(now, &s.Scratch, ans) {
 		if s.Rules.Queues {
 			s.Turn = turn
 			waits = e.decideAll(now, s, ans, w)
@@ -83,26 +85,19 @@ func (e *Engine) decideAll(now limit.Instant, s *scratch, ans *request.Answer, w
 	return waits || e.decide(now, s, allowed, ans, w)
 }
 
-// decide asks the backends, and fills in ans. If an enforced limit denies, no enforced limit is charged.
-// Shadow limits are charged in any case, and so are limits with charge: Always. If another node must
-// decide first, decide returns waits. Allowed is the result of gather.
+// decide asks the backends, and fills in ans. If another node must decide first, it returns waits.
+// Allowed is the result of gather.
 func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *request.Answer, w lease.Waiter) (waits bool) {
-	for k, b := range e.backends {
-		switch outcome := b.take(now, s, allowed, w); {
-		case outcome == pending:
-			return true
-		case outcome == denied && allowed:
-			allowed = false
-			for _, earlier := range slices.Backward(e.backends[:k]) {
-				earlier.undo(now, s)
-			}
-		}
+	outcome := e.backends.Take(now, &s.Scratch, allowed, w)
+	if outcome == backend.Pending {
+		return true
 	}
+	allowed = outcome == backend.Admitted
 	if s.Rules.Queues {
-		if !allowed && s.mayWaitAgain && e.waitsAgain(now, s, w) {
+		if !allowed && e.lines.WaitsAgain(now, &s.Scratch, w) {
 			return true
 		}
-		e.endTurn(now, s)
+		e.lines.End(now, &s.Scratch)
 	}
 	if s.Rules.Bans != nil {
 		ban.Apply(&s.State)
@@ -110,7 +105,7 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 	}
 	e.countUsage(now, s, allowed)
 	if !allowed {
-		e.reread(now, s)
+		e.backends.Reread(now, &s.Scratch)
 		e.shortenRetries(now, s)
 	}
 	s.Answer(allowed, ans)
@@ -133,22 +128,19 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 	if s.Matched, _ = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched); len(s.Matched) > 0 {
 		allowed := e.peek(now, s)
 		if !allowed {
-			e.reread(now, s)
+			e.backends.Reread(now, &s.Scratch)
 		}
 		s.Answer(allowed, ans)
 	}
 	for i := range s.Matched {
-		owners = append(owners, e.owner(s.Rules, &s.Matched[i]))
+		owners = append(owners, e.backends.Owner(s.Rules, &s.Matched[i]))
 	}
 	return owners
 }
 
 // peek writes the results of the matches without charging, and reports whether the request would be admitted.
 func (e *Engine) peek(now limit.Instant, s *scratch) bool {
-	allowed := e.gather(now, s)
-	for _, b := range e.backends {
-		allowed = b.peek(now, s, allowed) && allowed
-	}
+	allowed := e.backends.Peek(now, &s.Scratch, e.gather(now, s))
 	ban.Apply(&s.State)
 	return allowed
 }
@@ -156,7 +148,6 @@ func (e *Engine) peek(now limit.Instant, s *scratch) bool {
 // gather gives each match to its backend. It returns false if an enforced limit denies the client without
 // a counter.
 func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
-	s.charges, s.exact, s.slots, s.recorded = s.charges[:0], s.exact[:0], s.slots[:0], s.recorded[:0]
 	s.Reset()
 	for i := range s.Matched {
 		m, r := &s.Matched[i], decision.Result{First: int32(i)}
@@ -181,8 +172,8 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		if s.Rules.Bans != nil && e.bans.Check(now, &s.State, m, r) {
 			allowed = allowed && m.Quota.Shadow
 		}
-		if s.refusedFor > 0 && i == s.refused {
-			r.Kind, r.Rule, r.BanLeft = ruleset.Banned, nil, s.refusedFor
+		if s.RefusedFor > 0 && i == s.Refused {
+			r.Kind, r.Rule, r.BanLeft = ruleset.Banned, nil, s.RefusedFor
 		}
 		switch r.Kind {
 		case ruleset.Banned, ruleset.RefusedRefund:
@@ -192,7 +183,7 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 				r.Tokens = 0 // the estimate is only for the bill
 			}
 		default:
-			r.Index = e.backends[r.Kind].add(s, i)
+			e.backends.Add(&s.Scratch, i)
 		}
 	}
 	return allowed
@@ -223,4 +214,31 @@ func (e *Engine) limitRef(m *match.Charge) account.Ref {
 		return ref
 	}
 	return decision.NoRef
+}
+
+// gatherInTurn is gather for a request that may have to wait. If waits is true, it cannot be decided yet. Otherwise
+// it may still wait for a slot, in the backend.
+func (e *Engine) gatherInTurn(now limit.Instant, s *scratch, w lease.Waiter) (allowed, waits bool) {
+	s.MayWaitAgain = false
+	if allowed = e.gather(now, s); !allowed || !s.Rules.Queues || s.Turn == nil {
+		return allowed, false
+	}
+	if driver.Waiter(w) != nil && !s.Turn.Refused {
+		switch e.lines.LineUp(now, &s.Scratch, w) {
+		case backend.Pending:
+			return false, true
+		case backend.Denied:
+			s.Turn.Refused = true
+		}
+	}
+	if s.RefusedFor > 0 {
+		allowed, s.RefusedFor = e.gather(now, s), 0
+	}
+	s.AwaitSlot(now)
+	return allowed, false
+}
+
+// EndTurn ends the wait of a request that will not be decided again.
+func (e *Engine) EndTurn(now limit.Instant, t *waiting.Turn, end waiting.End) {
+	e.lines.Leave(now, t, end)
 }

@@ -12,12 +12,14 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/turn"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/upgrade"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -96,20 +98,20 @@ type Options struct {
 // Engine is one node. It is safe for concurrent use. Front ends call Decide, and drivers call the
 // methods that take the time or an Outbox. Create one with New.
 type Engine struct {
-	failOpen, savesRecords bool
-	store                  *account.Store
-	room                   *room.Plan
-	meters                 *meters.Table
-	index                  ruleset.IndexCache
-	backends               [ruleset.Backends]backend
-	scratches              sync.Pool     // of *scratch, see scratchFor
-	failed                 atomic.Uint64 // expressions that failed on a request
-	refusedHolds           atomic.Uint64 // see HoldStats
-	busyUntil              atomic.Int64  // an Instant, see OwnersAreBusy
-	startedAt              atomic.Int64  // the Instant of the first SetPolicy
+	savesRecords bool
+	store        *account.Store
+	room         *room.Plan
+	meters       *meters.Table
+	index        ruleset.IndexCache
+	backends     *backend.Set
+	scratches    sync.Pool     // of *scratch, see scratchFor
+	failed       atomic.Uint64 // expressions that failed on a request
+	refusedHolds atomic.Uint64 // see HoldStats
+	busyUntil    atomic.Int64  // an Instant, see OwnersAreBusy
+	startedAt    atomic.Int64  // the Instant of the first SetPolicy
 
 	bans     ban.Keeper
-	turns    *waiting.Table
+	lines    turn.Lines
 	names    *names.Table
 	noteName func(uint64, limit.Key, []string) // adds to names; nil without Options.KeepNames
 
@@ -145,7 +147,7 @@ func New(o Options) (*Engine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e := &Engine{store: store, room: plan, turns: waiting.NewTable(plan), failOpen: o.FailOpen, savesRecords: o.KeepRecords}
+	e := &Engine{store: store, room: plan, savesRecords: o.KeepRecords}
 	e.scratches.New = func() any { return newScratch() }
 	e.meters = meters.New(store, o.Seed, &e.mu, &e.protocols)
 	e.gossip, err = gossip.New(gossip.Options{
@@ -175,7 +177,11 @@ func New(o Options) (*Engine, error) {
 	if e.names = names.New(store.Stats().MaxKeys, plan); o.KeepNames {
 		e.noteName = e.names.Note
 	}
-	e.backends = [...]backend{ruleset.InFlight: slotBackend{e}, ruleset.Exact: exactBackend{e}, ruleset.Recorded: recordBackend{e}, ruleset.InStore: fairBackend{storeBackend{store}, e}}
+	turns := waiting.NewTable(plan)
+	e.backends = backend.New(backend.Parts{
+		Meters: e.meters, Store: store, Lease: e.lease, Records: e.records, Holds: e.holds, Turns: turns, FailOpen: o.FailOpen, SavesRecords: o.KeepRecords,
+	})
+	e.lines = turn.Lines{Table: turns, Backends: e.backends, Store: store, RequestTick: e.requestTick}
 	e.registerProtocols()
 	if o.Tallies {
 		e.protocols.Start(o.Born, tally.Version)

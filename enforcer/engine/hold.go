@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -58,7 +58,7 @@ type Reservation struct {
 	limit   uint64      // a hold without parts takes the room of this limit; 0 in an unknown domain
 	waited  bool        // an attempt to decide it was pending
 
-	awaited hold.ID // the slot that it waits or has waited for, see followAwaited
+	awaited hold.ID // the slot that it waits or has waited for, see backend.Set.FollowAwaited
 
 	responses []ResponseHold
 	kept      int // the first responses, which their owners have
@@ -87,9 +87,9 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 			return waits, err
 		}
 	}
-	result := e.keepResponseHolds(now, r, holdWaiter(w))
+	result := e.keepResponseHolds(now, r, driver.Waiter(w))
 	if result == hold.Done && r.HasHold() {
-		result = e.keepReservation(now, r.ask(), holdWaiter(w))
+		result = e.keepReservation(now, r.ask(), driver.Waiter(w))
 	}
 	if result == hold.Full {
 		return false, e.refuseHold(now, r)
@@ -116,7 +116,7 @@ func (e *Engine) keepResponseHolds(now limit.Instant, r *Reservation, w hold.Wai
 		if h.IsTicket {
 			continue
 		}
-		ask := hold.Ask{Op: hold.Reserve, Hold: h.ID, Number: askNumber(hold.Reserve, h.ID), Timeout: r.Timeout, Parts: []hold.Part{h.part, hold.StaysCharged()}}
+		ask := hold.Ask{Op: hold.Reserve, Hold: h.ID, Number: driver.AskNumber(hold.Reserve, h.ID), Timeout: r.Timeout, Parts: []hold.Part{h.part, hold.StaysCharged()}}
 		if result := e.keepReservation(now, ask, w); result == hold.Waiting || result == hold.Full {
 			return result
 		}
@@ -141,7 +141,7 @@ func (e *Engine) undoAll(now limit.Instant, r *Reservation) {
 		switch h := &r.responses[i]; {
 		case h.IsTicket:
 		case i < r.kept:
-			e.AskHold(now, hold.Ask{Op: hold.Settle, Hold: h.ID, Number: askNumber(hold.Settle, h.ID)}, nil)
+			e.AskHold(now, hold.Ask{Op: hold.Settle, Hold: h.ID, Number: driver.AskNumber(hold.Settle, h.ID)}, nil)
 		default:
 			parts = append(parts, h.part)
 		}
@@ -192,14 +192,15 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	if e.match(req, ans, s) && (r.Stage == nil || e.selectMatches(now, s, r.Stage)) {
 		plans, waits = e.decideMatches(now, s, req, ans, r, w)
 	} else {
-		s.Matched, s.slots = s.Matched[:0], s.slots[:0] // they may be from an earlier request
+		s.Matched = s.Matched[:0] // they and their charges may be from an earlier request
+		s.Reset()
 	}
 	if r.Turn != nil {
-		e.followAwaited(now, s, r)
+		r.awaited = e.backends.FollowAwaited(now, &s.Scratch, r.awaited)
 	}
 	if waits {
-		if r.waited = !s.slotsReturned; s.slotsReturned {
-			r.Hold.Lo = askNumber(hold.Take, r.Hold)
+		if r.waited = !s.SlotsReturned; s.SlotsReturned {
+			r.Hold.Lo = driver.AskNumber(hold.Take, r.Hold)
 		}
 		return true, nil
 	}
@@ -218,7 +219,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 
 // beginReservation makes a scratch decide a reservation. Call endReservation before it decides another request.
 func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
-	s.Hold, s.SlotTimeout, s.Waited, s.Turn, s.slotsReturned = r.Hold, r.SlotTimeout, r.waited, r.Turn, false
+	s.Hold, s.SlotTimeout, s.Waited, s.Turn, s.SlotsReturned = r.Hold, r.SlotTimeout, r.waited, r.Turn, false
 	s.MaxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
 	if r.Stage != nil {
 		s.expected = r.Stage.Expected
@@ -237,8 +238,8 @@ func (e *Engine) decideMatches(now limit.Instant, s *scratch, req *request.Reque
 	ans.AwaitsResponse = !r.SlotsOnly || r.AwaitsResponse
 	estimates := ans.AwaitsResponse && e.estimateResponseCosts(now, s, req, r)
 	if r.SlotsOnly && !estimates && !s.takesSlots() && !r.Stage.defers() {
-		s.slots = s.slots[:0]
-		return nil, !e.decideOne(now, s, ans) && !e.decideInStore(now, s, ans) && e.decideAll(now, s, ans, w)
+		s.Reset()
+		return nil, !e.backends.DecideOne(now, &s.Scratch, ans) && !e.backends.DecideInStore(now, &s.Scratch, ans) && e.decideAll(now, s, ans, w)
 	}
 	allowed, waits := e.gatherInTurn(now, s, w)
 	if waits {
@@ -283,10 +284,10 @@ func (e *Engine) undoReservation(now limit.Instant, parts []hold.Part, h hold.Ha
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, id := range h.IDs()[1:] {
-		e.holds.Do(now, hold.Ask{Op: hold.Settle, Hold: id, Number: askNumber(hold.Settle, id)}, nil)
+		e.holds.Do(now, hold.Ask{Op: hold.Settle, Hold: id, Number: driver.AskNumber(hold.Settle, id)}, nil)
 	}
 	for _, p := range parts {
-		e.correctLocked(now, hold.Correction{Part: hold.Part{Counter: p.Counter, Tokens: -p.Tokens}, Since: now})
+		e.backends.CorrectLocked(now, hold.Correction{Part: hold.Part{Counter: p.Counter, Tokens: -p.Tokens}, Since: now})
 	}
 	e.holds.SendLocked()
 }
@@ -315,37 +316,6 @@ func (e *Engine) correctAllLocked(now limit.Instant) {
 		if c.Cost > 0 {
 			e.costs.observe(c.Counter.Limit, c.Cost)
 		}
-		e.correctLocked(now, c)
+		e.backends.CorrectLocked(now, c)
 	}
-}
-
-// correctLocked charges the difference between the real cost and the reserved one.
-func (e *Engine) correctLocked(now limit.Instant, c hold.Correction) {
-	if onlyBills(c.Part) {
-		if rule := e.meters.Rules().BillRuleOf(c.Counter.Limit); rule != nil {
-			e.records.Bill(now, c.Counter.Key, rule, c.Tokens)
-		}
-		return
-	}
-	id, ref, ok := e.meters.CurrentMeterLocked(c.Counter)
-	if !ok {
-		return // the limit is gone
-	}
-	if c.Tokens < 0 {
-		c.Tokens = -e.tokenParamsLocked(ref).Refundable(-c.Tokens, c.Since, now)
-	}
-	if c.Tokens != 0 {
-		e.adjustLocked(now, id, ref, c.Tokens, settled)
-	}
-}
-
-// tokenParamsLocked returns the rate of a meter in tokens. The clients of a FairShare rate count prices, so for them it
-// returns the rate of the capacity.
-func (e *Engine) tokenParamsLocked(ref account.Ref) *decide.Params {
-	rules := e.meters.Rules()
-	if m := rules.ByRef[ref]; m != nil && m.Fair != nil && !m.InFlight {
-		ref = rules.Refs[m.TotalMeter]
-	}
-	params, _ := e.store.Rule(ref)
-	return params
 }

@@ -98,11 +98,7 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request
 		}
 	}
 	e.noteBills(now, s, r, plans, undoable)
-	for i := range s.slots {
-		if c := &s.slots[i]; s.Results[c.match].Admits {
-			r.slots = append(r.slots, c.ask.Hold.Hi)
-		}
-	}
+	r.slots = s.AppendSlots(r.slots)
 }
 
 // partOf returns the charge of a match.

@@ -49,7 +49,7 @@ func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
 func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	next = min(e.gossip.Tick(now, out), e.turns.Tick(now))
+	next = min(e.gossip.Tick(now, out), e.lines.Table.Tick(now))
 	e.updateViewLocked(now)
 	for _, p := range e.protocols.Started {
 		next = min(next, p.Tick(now, e.carry(now, out)))

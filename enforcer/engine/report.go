@@ -1,6 +1,9 @@
 package engine
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
@@ -72,7 +75,7 @@ func (e *Engine) Report() Report {
 	r := Report{
 		Snapshot: rules.Snapshot, Since: rules.Since,
 		Usage: map[uint64]account.Usage{}, Store: e.store.Stats(), Failed: e.failed.Load(),
-		Refunds: map[uint64]Refunds{}, Shortages: e.room.Shortages(), Queues: e.turns.Stats(),
+		Refunds: map[uint64]Refunds{}, Shortages: e.room.Shortages(), Queues: e.lines.Table.Stats(),
 	}
 	ban.AddShortages(r.Shortages, rules.Bans)
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })
@@ -132,4 +135,15 @@ func (e *Engine) Report() Report {
 		delete(r.Gossip.Over, id) // prices, not tokens
 	}
 	return r
+}
+
+// SlotClients describes the busiest clients of a limit on requests in flight, as far as this node owns their slots.
+func (e *Engine) SlotClients(now limit.Instant, limitID uint64, most int) []waiting.Client {
+	e.mu.Lock()
+	all := e.holds.Clients(now, limitID)
+	e.mu.Unlock()
+	slices.SortFunc(all, func(a, b waiting.Client) int {
+		return cmp.Or(cmp.Compare(b.InUse+b.Waiting, a.InUse+a.Waiting), cmp.Compare(a.Key.Hi, b.Key.Hi))
+	})
+	return all[:min(most, len(all))]
 }

@@ -3,7 +3,6 @@ package engine
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -65,7 +64,7 @@ func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *reque
 			if estimates, m.Cost = true, e.estimate(s, m, req); m.Cost == 1 {
 				continue
 			}
-			left := max(1, e.tokensLeft(now, s.Rules, m))
+			left := max(1, e.backends.TokensLeft(now, s.Rules, m))
 			if left < m.Cost && s.expects(m) && s.Rules.Kinds[m.Meter] == ruleset.Exact {
 				left = r.Stage.lastTokens(m.Key, &s.MeterOf(m).Params, left)
 			}
@@ -108,27 +107,6 @@ func (e *Engine) reserveRest(now limit.Instant, s *scratch, m *match.Charge, req
 		e.lease.Refresh(m.Key)
 		m.Cost = t.Estimate()
 	}
-}
-
-// tokensLeft returns what the client of a match has left, as far as this node knows. If the owner of an Exact counter
-// has less, its answer lowers the result for the next attempt.
-func (e *Engine) tokensLeft(now limit.Instant, rules *ruleset.Rules, m *match.Charge) limit.Amount {
-	switch meter, kind := &rules.Snapshot.Meters[m.Meter], rules.Kinds[m.Meter]; {
-	case meter.Fair != nil || m.Unlimited:
-		return m.Quota.Burst
-	case kind == ruleset.Exact:
-		c := leaseCharge(m.Key, meter, 0)
-		c.Rule = rules.RecordRules[m.Meter]
-		e.lease.Look(now, &c)
-		return c.Reading.Remaining
-	case kind == ruleset.Recorded:
-		c := record.Charge{Key: m.Key, Rule: rules.RecordRules[m.Meter]}
-		e.records.Peek(now, &c)
-		return c.Reading.Remaining
-	}
-	c := []account.Charge{{Key: m.Key, Meter: rules.Refs[m.Meter]}}
-	e.store.Ask(now, c)
-	return c[0].Reading.Remaining
 }
 
 // retryWhileHeld is when a client should try again if open holds have its last tokens. Their requests may cost less.

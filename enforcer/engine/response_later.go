@@ -21,7 +21,7 @@ func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.correctLocked(now, hold.Correction{Part: part})
+	e.backends.CorrectLocked(now, hold.Correction{Part: part})
 	e.requestFlush()
 }
 

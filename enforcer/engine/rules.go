@@ -80,7 +80,7 @@ func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
 		}
 		slots[m.Limit].Most[m.Variant] = m.Params.Burst()
 	}
-	e.turns.SetRules(s.Queues)
+	e.lines.Table.SetRules(s.Queues)
 	e.holds.SetQueues(now, slots)
 }
 

@@ -1,9 +1,7 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
-	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -12,29 +10,13 @@ import (
 // an Answer again finds it without a lock.
 type scratch struct {
 	matcher match.Matcher
-	decision.State
-
-	charges      []account.Charge
-	exact        []exactCharge
-	recorded     []recordedCharge
-	recordDenies bool // one of them denies the request
-	slots        []slotCharge
-	priced       []pricedCharge
-	room         [decision.TypicalLimits]account.Charge
-
-	// See turn.go.
-	mayWaitAgain  bool       // for tokens
-	slotsReturned bool       // so the next attempt needs other IDs for them
-	refused       int        // the match whose line has no place for the request
-	refusedFor    limit.Span // until it may have one; 0: there is no such match
-
+	backend.Scratch
 	expected *request.Usage // see Stage.Expected
 }
 
 func newScratch() *scratch {
 	s := &scratch{}
 	s.Init()
-	s.charges = s.room[:0]
 	return s
 }
 

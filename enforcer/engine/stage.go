@@ -101,7 +101,7 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 		return false
 	case st.BodyFollows && st.Expected == nil:
 		st.Later, m.Awaited = append(st.Later, limitFor(l, m)), false
-		return !l.Shadow() && e.tokensLeft(now, s.Rules, m) <= 0
+		return !l.Shadow() && e.backends.TokensLeft(now, s.Rules, m) <= 0
 	}
 	return true
 }

@@ -5,6 +5,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -81,7 +82,7 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 	}
 	params, _ := e.store.Rule(ref)
 	if cost := tokens(params); cost != 0 {
-		e.adjustLocked(now, id, ref, cost, restored)
+		e.backends.AdjustLocked(now, id, ref, cost, backend.Restored)
 	}
 }
 
@@ -92,14 +93,6 @@ func (e *Engine) IsLocal(id estimate.ID) bool {
 	defer e.mu.Unlock()
 	_, ref, ok := e.meters.CurrentMeterLocked(id)
 	return ok && e.store.Local(ref)
-}
-
-// keepOwn lists a change of a counter that is not in the store, unless its record is stored instead. Used is as in
-// account.Own.
-func (e *Engine) keepOwn(key limit.Key, ref account.Ref, rule *record.Rule, tokens, used limit.Amount, why cause) {
-	if rule == nil || !e.savesRecords {
-		e.store.KeepOwn(key, ref, tokens, used, why == reset)
-	}
 }
 
 // TakeHolds calls f for the holds that have changed since its last call, see hold.Node.TakeChanges. It needs

@@ -45,7 +45,12 @@ type State struct {
 	MaxDuration limit.Span // of the request; limit.Forever if unknown
 	Waited      bool       // an earlier attempt was pending
 
-	Turn *waiting.Turn // nil unless the request may wait
+	// See package turn.
+	Turn          *waiting.Turn // nil unless the request may wait
+	MayWaitAgain  bool          // for tokens
+	SlotsReturned bool          // so the next attempt needs other IDs for them
+	Refused       int           // the match whose line has no place for the request
+	RefusedFor    limit.Span    // until it may have one; 0: there is no such match
 }
 
 // TypicalLimits is the number of limits for which a decision does not allocate memory.

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -34,4 +35,18 @@ func (h *Holds) SendLocked() {
 	if h.NeedsTick() {
 		h.RequestTick()
 	}
+}
+
+// AskNumber returns the number of an Ask. A repeated request has the same one, at each node.
+func AskNumber(op hold.Op, id hold.ID) uint64 {
+	x := (id.Hi ^ id.Lo<<1 ^ uint64(op)<<56) * 0x9e3779b97f4a7c15
+	return (x ^ x>>32) | 2
+}
+
+// Waiter returns nil for a caller that cannot wait any longer.
+func Waiter(w lease.Waiter) hold.Waiter {
+	if _, givesUp := w.(lease.GivesUp); givesUp || w == nil {
+		return nil
+	}
+	return w
 }

@@ -1,4 +1,4 @@
-package engine
+package backend
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
@@ -20,20 +21,20 @@ import (
 const retryWhenFull = limit.Second
 
 // slotBackend decides limits on requests in flight, see package hold.
-type slotBackend struct{ *Engine }
+type slotBackend struct{ *Set }
 
 // slotCharge is what a request needs from a limit on requests in flight.
 type slotCharge struct {
 	ask    hold.Ask
 	meter  *policy.Meter
 	result hold.Result
-	match  int // in scratch.matched
+	match  int // in Scratch.Matched
 	shadow bool
 }
 
 // add implements backend. A request takes a slot only if it can return it: it reserves, or the limit
 // identifies it. Others only ask whether a slot is free.
-func (slotBackend) add(s *scratch, i int) int32 {
+func (slotBackend) add(s *Scratch, i int) int32 {
 	m := &s.Matched[i]
 	meter := &s.Rules.Snapshot.Meters[m.Meter]
 	a, tokens := countAsk(m.Key, meter), limit.Amount(1)
@@ -45,7 +46,7 @@ func (slotBackend) add(s *scratch, i int) int32 {
 	case m.Slot != 0 && m.Cost < 0:
 		a.Op, a.Hold.Lo, tokens = hold.Settle, a.Hold.Lo^m.Slot, 0
 	}
-	a.Number, s.Results[i].Tokens = askNumber(a.Op, a.Hold), tokens
+	a.Number, s.Results[i].Tokens = driver.AskNumber(a.Op, a.Hold), tokens
 	s.slots = append(s.slots, slotCharge{ask: a, meter: meter, match: i, shadow: m.Quota.Shadow})
 	return int32(len(s.slots) - 1)
 }
@@ -63,49 +64,43 @@ func countAsk(client limit.Key, meter *policy.Meter) hold.Ask {
 	return a
 }
 
-// readAsk returns the Ask that only reads how many slots a client has in use. Its number depends on the time, so it
+// ReadAsk returns the Ask that only reads how many slots a client has in use. Its number depends on the time, so it
 // does not get the remembered answer to an earlier Ask.
-func readAsk(now limit.Instant, client limit.Key, meter *policy.Meter) hold.Ask {
+func ReadAsk(now limit.Instant, client limit.Key, meter *policy.Meter) hold.Ask {
 	a := countAsk(client, meter)
-	a.Most, a.Number = 0, askNumber(a.Op, hold.ID{Hi: a.Hold.Hi + uint64(now), Lo: a.Hold.Lo})
+	a.Most, a.Number = 0, driver.AskNumber(a.Op, hold.ID{Hi: a.Hold.Hi + uint64(now), Lo: a.Hold.Lo})
 	return a
 }
 
-// askNumber returns the number of an Ask. A repeated request has the same one, at each node.
-func askNumber(op hold.Op, id hold.ID) uint64 {
-	x := (id.Hi ^ id.Lo<<1 ^ uint64(op)<<56) * 0x9e3779b97f4a7c15
-	return (x ^ x>>32) | 2
-}
-
 // take implements backend. A pending request keeps the slots that it has: its next attempt repeats the same Asks.
-func (b slotBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
+func (b slotBackend) take(now limit.Instant, s *Scratch, so standing, w lease.Waiter) Outcome {
 	if len(s.slots) == 0 {
-		return admitted
+		return Admitted
 	}
-	b.holds.Open(now)
-	defer b.holds.Close()
+	b.Holds.Open(now)
+	defer b.Holds.Close()
 	var awaited *slotCharge
-	if allowed && s.Turn != nil {
+	if so.allowed && s.Turn != nil {
 		if awaited = b.awaitLocked(now, s, w); awaited != nil && awaited.result == hold.Waiting {
-			return pending
+			return Pending
 		}
 	}
-	admits, waits := allowed, false
-	allowed = allowed && (awaited == nil || awaited.result == hold.Done)
+	admits, waits := so.allowed, false
+	allowed := so.allowed && (awaited == nil || awaited.result == hold.Done)
 	for i := range s.slots {
 		c, free := &s.slots[i], true
 		switch {
 		case c == awaited:
 			free = c.result == hold.Done
 		case allowed || c.shadow: // otherwise another limit denies, so this one is not asked
-			c.result = b.askLocked(now, c, holdWaiter(w))
+			c.result = b.askLocked(now, c, driver.Waiter(w))
 			waits, free = waits || c.result == hold.Waiting, c.result == hold.Done || c.ask.Op == hold.Settle
 		}
-		c.write(s, free, b.holds.InUse(c.ask))
+		c.write(s, free, b.Holds.InUse(c.ask))
 		admits = admits && (free || c.shadow)
 	}
 	if waits {
-		return pending
+		return Pending
 	}
 	if !admits {
 		b.undoLocked(now, s)
@@ -114,41 +109,40 @@ func (b slotBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.W
 }
 
 // awaitLocked asks for the slot that a request waits for, if there is one. It has to come before all others.
-func (b slotBackend) awaitLocked(now limit.Instant, s *scratch, w lease.Waiter) *slotCharge {
+func (b slotBackend) awaitLocked(now limit.Instant, s *Scratch, w lease.Waiter) *slotCharge {
 	at := slices.IndexFunc(s.slots, func(c slotCharge) bool { return c.ask.Wait > 0 })
 	if at < 0 {
 		return nil
 	}
 	c := &s.slots[at]
-	if b.protocols.View.Minority && b.onUnreachable(c) != policy.Deny {
+	if b.Holds.Protocols.View.Minority && b.onUnreachable(c) != policy.Deny {
 		w = nil // no owner would ever call it
 	}
-	switch c.result = b.askLocked(now, c, holdWaiter(w)); c.result {
+	switch c.result = b.askLocked(now, c, driver.Waiter(w)); c.result {
 	case hold.Waiting:
 	case hold.Done:
-		b.turns.EndSlot(now, s.Turn, waiting.Served)
+		b.Turns.EndSlot(now, s.Turn, waiting.Served)
 	case hold.Queued, hold.NoAnswer:
-		b.turns.EndSlot(now, s.Turn, waiting.TimedOut)
+		b.Turns.EndSlot(now, s.Turn, waiting.TimedOut)
 	default:
-		b.turns.EndSlot(now, s.Turn, waiting.Full)
+		b.Turns.EndSlot(now, s.Turn, waiting.Full)
 	}
 	return c
 }
 
-// probe is peek for the enforced limits, but asks their owners. While it has to wait for them, it returns true.
-func (b slotBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	defer b.holds.SendLocked()
+// ProbeSlots is Peek for the enforced limits on requests in flight, but asks their owners. While it has to wait for them, it returns true.
+func (b *Set) ProbeSlots(now limit.Instant, s *Scratch, w lease.Waiter) (waits bool) {
+	b.Holds.Lock()
+	defer b.Holds.Close()
 	for _, c := range s.slots {
 		if c.shadow {
 			continue
 		}
 		c.ask = countAsk(s.Matched[c.match].Key, c.meter)
-		c.ask.Number = askNumber(hold.Count, c.ask.Hold)
+		c.ask.Number = driver.AskNumber(hold.Count, c.ask.Hold)
 		result := hold.NoAnswer
-		if !b.holds.Unreachable(now, c.ask.Hold) {
-			result = b.holds.Do(now, c.ask, w)
+		if !b.Holds.Unreachable(now, c.ask.Hold) {
+			result = b.Holds.Do(now, c.ask, w)
 		}
 		s.Results[c.match].Admits, waits = result != hold.Full, waits || result == hold.Waiting
 	}
@@ -157,7 +151,7 @@ func (b slotBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits
 
 // onUnreachable returns what a limit does without the owner.
 func (b slotBackend) onUnreachable(c *slotCharge) policy.OnUnreachable {
-	if b.failOpen && c.meter.OnUnreachableUnset && b.protocols.View.Minority {
+	if b.FailOpen && c.meter.OnUnreachableUnset && b.Holds.Protocols.View.Minority {
 		return policy.Admit
 	}
 	return c.meter.OnUnreachable
@@ -167,28 +161,20 @@ func (b slotBackend) onUnreachable(c *slotCharge) policy.OnUnreachable {
 func (b slotBackend) askLocked(now limit.Instant, c *slotCharge, w hold.Waiter) hold.Result {
 	mode := b.onUnreachable(c)
 	if mode == policy.Deny || c.ask.Op == hold.Settle {
-		return b.holds.Do(now, c.ask, w)
+		return b.Holds.Do(now, c.ask, w)
 	}
-	if b.holds.Unreachable(now, c.ask.Hold) && (mode == policy.Admit || b.holds.HasShare(c.ask)) && b.holds.GrantAlone(now, c.ask) {
+	if b.Holds.Unreachable(now, c.ask.Hold) && (mode == policy.Admit || b.Holds.HasShare(c.ask)) && b.Holds.GrantAlone(now, c.ask) {
 		return hold.Done
 	}
-	result := b.holds.Do(now, c.ask, w)
-	if result == hold.NoAnswer && mode == policy.Admit && b.holds.GrantAlone(now, c.ask) {
+	result := b.Holds.Do(now, c.ask, w)
+	if result == hold.NoAnswer && mode == policy.Admit && b.Holds.GrantAlone(now, c.ask) {
 		return hold.Done
 	}
 	return result
 }
 
-// holdWaiter returns nil for a caller that cannot wait any longer.
-func holdWaiter(w lease.Waiter) hold.Waiter {
-	if _, givesUp := w.(lease.GivesUp); givesUp || w == nil {
-		return nil
-	}
-	return w
-}
-
 // write writes the result of the charge. Free is also true if the request has returned its slot.
-func (c *slotCharge) write(s *scratch, free bool, inUse limit.Amount) {
+func (c *slotCharge) write(s *Scratch, free bool, inUse limit.Amount) {
 	r := &s.Results[c.match]
 	r.Admits, r.Reading = free, decide.Reading{Remaining: max(0, c.ask.Most-inUse)}
 	if !free {
@@ -197,50 +183,88 @@ func (c *slotCharge) write(s *scratch, free bool, inUse limit.Amount) {
 	}
 }
 
-func (b slotBackend) undo(now limit.Instant, s *scratch) {
+func (b slotBackend) undo(now limit.Instant, s *Scratch) {
 	if len(s.slots) == 0 {
 		return
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	b.Holds.Lock()
+	defer b.Holds.Close()
 	b.undoLocked(now, s)
-	b.holds.SendLocked()
 }
 
-func (b slotBackend) undoLocked(now limit.Instant, s *scratch) {
+func (b slotBackend) undoLocked(now limit.Instant, s *Scratch) {
 	for i := range s.slots {
 		if c := &s.slots[i]; c.ask.Op == hold.Take { // also of a shadow limit: a denied request is not in flight
 			if s.Waited && c.result != hold.Full && c.result != hold.PushedOut { // an earlier attempt may have got the slot
 				c.result = hold.Done
 			}
-			b.holds.Cancel(now, c.ask, c.result, askNumber(hold.Settle, c.ask.Hold))
+			b.Holds.Cancel(now, c.ask, c.result, driver.AskNumber(hold.Settle, c.ask.Hold))
 		}
 	}
 }
 
-func (b slotBackend) peek(_ limit.Instant, s *scratch, _ bool) bool {
+func (b slotBackend) peek(_ limit.Instant, s *Scratch, _ standing) Outcome {
 	if len(s.slots) == 0 {
-		return true
+		return Admitted
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	b.Holds.Lock()
+	defer b.Holds.Unlock()
 	admits := true
 	for i := range s.slots {
 		c := &s.slots[i]
-		inUse := b.holds.InUse(c.ask)
+		inUse := b.Holds.InUse(c.ask)
 		c.write(s, inUse < c.ask.Most, inUse)
 		admits = admits && (inUse < c.ask.Most || c.shadow)
 	}
-	return admits
+	return outcomeOf(admits)
 }
 
-// adjust implements backend. Slots have no tokens, so only a reset has an effect. Engine.mu must be held.
-func (b slotBackend) adjust(now limit.Instant, c counter, _ limit.Amount, why cause) {
-	if why == reset {
-		b.holds.ReturnSlots(now, c.Key)
+// adjust implements backend. Slots have no tokens, so only a reset has an effect. The lock of the engine must be held.
+func (b slotBackend) adjust(now limit.Instant, c counter, _ limit.Amount, why Cause) {
+	if why == Reset {
+		b.Holds.ReturnSlots(now, c.Key)
 	}
 }
 
 func (b slotBackend) owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
-	return b.lease.Owner(limit.Key(countAsk(m.Key, &rules.Snapshot.Meters[m.Meter]).Hold))
+	return b.Lease.Owner(limit.Key(countAsk(m.Key, &rules.Snapshot.Meters[m.Meter]).Hold))
+}
+
+// ReturnSlots gives up the slots that earlier attempts of a request may have got.
+func (b *Set) ReturnSlots(now limit.Instant, s *Scratch) { slotBackend{b}.undo(now, s) }
+
+// AwaitSlot lets a request wait in the owner's queue, at the limit that its Turn names.
+func (s *Scratch) AwaitSlot(now limit.Instant) {
+	for i := range s.slots {
+		if c := &s.slots[i]; c.meter.Limit == s.Turn.SlotLimit && s.Turn.WaitsForSlot() {
+			c.ask.Wait = max(1, s.Turn.Left(now))
+		}
+	}
+}
+
+// FollowAwaited returns the slot that a reservation waits or has waited for. Before is its result in the last attempt. If a
+// new policy has freed the request from that limit, it gives up the slot, which the owner would grant in any case.
+func (b *Set) FollowAwaited(now limit.Instant, s *Scratch, before hold.ID) (awaited hold.ID) {
+	for i := range s.slots {
+		if a := &s.slots[i].ask; a.Hold == before || a.Wait > 0 {
+			awaited = a.Hold
+		}
+	}
+	if before != awaited && before != (hold.ID{}) {
+		b.Holds.Lock()
+		defer b.Holds.Close()
+		take := hold.Ask{Op: hold.Take, Hold: before, Number: driver.AskNumber(hold.Take, before)}
+		b.Holds.Cancel(now, take, hold.Done, driver.AskNumber(hold.Settle, before))
+	}
+	return awaited
+}
+
+// AppendSlots appends the slots that an admitted request has taken, as in hold.Handle.
+func (s *Scratch) AppendSlots(to []uint64) []uint64 {
+	for i := range s.slots {
+		if c := &s.slots[i]; s.Results[c.match].Admits {
+			to = append(to, c.ask.Hold.Hi)
+		}
+	}
+	return to
 }

@@ -1,4 +1,4 @@
-package engine
+package backend
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
@@ -10,12 +10,12 @@ import (
 )
 
 // exactBackend decides limits with sharing Exact, see package lease.
-type exactBackend struct{ *Engine }
+type exactBackend struct{ *Set }
 
 // exactCharge is the charge of a counter with exact sharing.
 type exactCharge struct {
 	lease.Charge
-	match  int // in scratch.matched
+	match  int // in Scratch.Matched
 	shadow bool
 	exempt bool // its cost was 0, because another limit denies
 }
@@ -38,7 +38,7 @@ func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
 	return lease.LocalShare
 }
 
-func (exactBackend) add(s *scratch, i int) int32 {
+func (exactBackend) add(s *Scratch, i int) int32 {
 	m := &s.Matched[i]
 	x := exactCharge{Charge: leaseCharge(m.Key, &s.Rules.Snapshot.Meters[m.Meter], m.Cost), match: i, shadow: m.Quota.Shadow}
 	x.Reserve, x.Rule = s.ReservesFor(m), s.Rules.RecordRules[m.Meter]
@@ -46,8 +46,8 @@ func (exactBackend) add(s *scratch, i int) int32 {
 	return int32(len(s.exact) - 1)
 }
 
-func (b exactBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
-	admits, waits := allowed, false
+func (b exactBackend) take(now limit.Instant, s *Scratch, so standing, w lease.Waiter) Outcome {
+	admits, waits := so.allowed, false
 	for i := range s.exact {
 		x := &s.exact[i]
 		if x.Hold = s.Results[x.match].Hold; x.incurred() {
@@ -57,19 +57,19 @@ func (b exactBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.
 		if x.exempt = !admits && !x.shadow; x.exempt {
 			x.Cost, waiter = 0, nil
 		}
-		b.lease.Take(now, &x.Charge, waiter)
+		b.Lease.Take(now, &x.Charge, waiter)
 		x.Cost = cost
 		waits = waits || x.Outcome == lease.Pending
 		admits = admits && (x.shadow || x.Outcome != lease.Denied)
 	}
 	if waits && admits {
 		b.refund(now, s, true)
-		return pending
+		return Pending
 	}
 	for i := range s.exact {
 		x := &s.exact[i]
 		if x.incurred() {
-			b.lease.Take(now, &x.Charge, nil)
+			b.Lease.Take(now, &x.Charge, nil)
 			admits = admits && (x.shadow || x.Outcome == lease.Admitted)
 		}
 		x.write(s)
@@ -81,45 +81,46 @@ func (b exactBackend) take(now limit.Instant, s *scratch, allowed bool, w lease.
 }
 
 // write writes the result of the charge.
-func (x *exactCharge) write(s *scratch) {
+func (x *exactCharge) write(s *Scratch) {
 	r := &s.Results[x.match]
 	r.Admits, r.Incurred, r.Reading = x.Outcome == lease.Admitted, x.incurred(), x.Reading
 	r.Unavailable = x.Unavailable && !r.Admits || x.Outcome == lease.Pending // another limit has denied first
 }
 
-func (b exactBackend) undo(now limit.Instant, s *scratch) {
+func (b exactBackend) undo(now limit.Instant, s *Scratch) {
 	b.refund(now, s, false)
 	for i := range s.exact {
 		if x := &s.exact[i]; x.Outcome != lease.Denied && x.Cost > 0 && !x.incurred() {
-			b.lease.Forgo(&x.Charge)
+			b.Lease.Forgo(&x.Charge)
 		}
 	}
 }
 
 // refund refunds the admitted charges of the enforced limits, and with shadow also those of the others.
-func (b exactBackend) refund(now limit.Instant, s *scratch, shadow bool) {
+func (b exactBackend) refund(now limit.Instant, s *Scratch, shadow bool) {
 	for i := range s.exact {
 		if x := &s.exact[i]; x.Outcome == lease.Admitted && !x.exempt && !x.incurred() && (shadow || !x.shadow) {
-			b.lease.Undo(now, &x.Charge)
+			b.Lease.Undo(now, &x.Charge)
 		}
 	}
 }
 
-func (b exactBackend) peek(now limit.Instant, s *scratch, allowed bool) bool {
+func (b exactBackend) peek(now limit.Instant, s *Scratch, so standing) Outcome {
+	allowed := so.allowed
 	for i := range s.exact {
 		x := &s.exact[i]
 		if !allowed && !x.shadow && !x.incurred() { // take would exempt it too
 			x.Cost = 0
 		}
-		b.lease.Look(now, &x.Charge)
+		b.Lease.Look(now, &x.Charge)
 		x.write(s)
 		allowed = allowed && (x.shadow || x.Outcome == lease.Admitted)
 	}
-	return allowed
+	return outcomeOf(allowed)
 }
 
 // probe is peek for the enforced limits, but asks their owners if it has to. It then returns true, and w is woken later.
-func (b exactBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+func (b exactBackend) probe(now limit.Instant, s *Scratch, w lease.Waiter) (waits bool) {
 	for _, x := range s.exact {
 		if x.incurred() || x.Cost < 0 {
 			x.Cost = 0
@@ -127,33 +128,33 @@ func (b exactBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (wait
 		if x.shadow {
 			continue
 		}
-		b.lease.Take(now, &x.Charge, w)
+		b.Lease.Take(now, &x.Charge, w)
 		if x.write(s); x.Outcome == lease.Admitted {
-			b.lease.Undo(now, &x.Charge)
+			b.Lease.Undo(now, &x.Charge)
 		}
 		waits = waits || x.Outcome == lease.Pending
 	}
 	return waits
 }
 
-func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
+func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why Cause) {
 	charge := leaseCharge(c.Key, c.meter, tokens)
 	charge.Done, charge.Rule = true, c.rule
 	switch {
-	case why == reset && c.rule != nil:
-		b.records.Reset(now, c.Key, c.rule)
-		b.lease.Refresh(c.Key)
-	case why == reset:
+	case why == Reset && c.rule != nil:
+		b.Records.Reset(now, c.Key, c.rule)
+		b.Lease.Refresh(c.Key)
+	case why == Reset:
 		charge.Cost = -limit.MaxAmount // also repays an overdraft, and tokens that a lower limit has set aside
-		b.lease.Take(now, &charge, nil)
+		b.Lease.Take(now, &charge, nil)
 	default:
-		b.lease.Take(now, &charge, nil)
+		b.Lease.Take(now, &charge, nil)
 	}
-	if why != restored {
-		b.keepOwn(c.Key, c.ref, c.rule, tokens, c.meter.Params.Burst()-charge.Reading.Remaining, why)
+	if why != Restored {
+		b.KeepOwn(c.Key, c.ref, c.rule, tokens, c.meter.Params.Burst()-charge.Reading.Remaining, why)
 	}
 }
 
 func (b exactBackend) owner(_ *ruleset.Rules, m *match.Charge) limit.NodeID {
-	return b.lease.Owner(m.Key)
+	return b.Lease.Owner(m.Key)
 }

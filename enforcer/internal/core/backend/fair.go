@@ -1,0 +1,175 @@
+package backend
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// fairBackend wraps the store for rates with algorithm FairShare. It charges the two buckets as package fair says.
+type fairBackend struct{ storeBackend }
+
+// pricedCharge is a charge to the bucket of a client that shares a rate.
+type pricedCharge struct {
+	fair.Charge
+	bucket *account.Charge
+	result *decision.Result
+	meter  *policy.Meter
+}
+
+func (b fairBackend) take(now limit.Instant, s *Scratch, so standing, w lease.Waiter) Outcome {
+	if s.Rules.Capacities == nil {
+		return b.storeBackend.take(now, s, so, w)
+	}
+	defer s.releaseClaims()
+	blocked := b.prepare(now, s, so.allowed)
+	s.countCallsOnce()
+	admits := b.charge(now, s, so) && !blocked
+	othersAdmit := so.allowed && !so.vetoed && s.onlyTotalsDeny()
+	for i := range s.priced {
+		p := &s.priced[i]
+		tokens, fee := p.Take(now, p.verdict(admits && so.allowed, othersAdmit))
+		if tokens != 0 {
+			b.Store.Charge(now, []account.Charge{totalCharge(s.Rules, p.meter, tokens)})
+		}
+		if fee > 0 {
+			charge := []account.Charge{p.feeCharge(fee)}
+			b.Store.Charge(now, charge)
+			p.result.Reading = charge[0].Reading
+		}
+		p.Count(tokens, fee, p.result.Reading.Remaining, p.result.Admits)
+		p.Describe(&p.result.Reading, p.result.Admits)
+	}
+	return outcomeOf(admits)
+}
+
+func (b fairBackend) peek(now limit.Instant, s *Scratch, so standing) Outcome {
+	defer s.releaseClaims()
+	blocked := b.prepare(now, s, so.allowed)
+	admits := b.ask(now, s, so) && !blocked
+	othersAdmit := so.allowed && !so.vetoed && s.onlyTotalsDeny()
+	for i := range s.priced {
+		p := &s.priced[i]
+		if fee := p.Peek(p.verdict(admits && so.allowed, othersAdmit)); fee > 0 {
+			charge := []account.Charge{p.feeCharge(fee)}
+			b.Store.Ask(now, charge)
+			p.result.Reading = charge[0].Reading
+		}
+		p.Describe(&p.result.Reading, p.result.Admits)
+	}
+	return outcomeOf(admits)
+}
+
+// prepare replaces the costs of clients that share a rate by their prices, and makes the store deny those
+// for which the total bucket has no room. The store cannot deny a limit with charge: Always in this way, so
+// for such a limit prepare exempts the others, and returns blocked.
+func (b fairBackend) prepare(now limit.Instant, s *Scratch, allowed bool) (blocked bool) {
+	s.findPriced()
+	for i := range s.priced {
+		if p := &s.priced[i]; p.Always {
+			b.checkRoom(now, s.Rules, p)
+			blocked = blocked || p.NoRoom() && !p.Shadow
+		}
+	}
+	s.prepareCharges(allowed && !blocked)
+	for i := range s.priced {
+		p := &s.priced[i]
+		if !p.Always {
+			b.checkRoom(now, s.Rules, p)
+		}
+		p.bucket.SetPrice(p.Price())
+	}
+	return blocked
+}
+
+// checkRoom finds the price of a charge, and looks at both buckets.
+func (b fairBackend) checkRoom(now limit.Instant, rules *ruleset.Rules, p *pricedCharge) {
+	c := p.bucket
+	bucket := []account.Charge{{Key: c.Key, Meter: c.Meter, Cost: p.Quote(c.Cost, c.Tokens()), Work: c.Work}}
+	p.Claim(b.Store.Ask(now, bucket))
+	total := []account.Charge{totalCharge(rules, p.meter, 0)}
+	b.Store.Ask(now, total)
+	p.FindRoom(now, bucket[0].Reading.ResetAfter, total[0].Reading.ResetAfter)
+}
+
+// findPriced lists the charges of clients that share a rate.
+func (s *Scratch) findPriced() {
+	s.priced = s.priced[:0]
+	for i, r := range s.Counters {
+		m := &s.Matched[i]
+		if r.Kind != ruleset.InStore || m.Meter == match.OwnMeter {
+			continue
+		}
+		if meter, c := &s.Rules.Snapshot.Meters[m.Meter], &s.charges[r.Index]; meter.Fair != nil {
+			s.priced = append(s.priced, pricedCharge{bucket: c, result: r, meter: meter, Charge: fair.Charge{
+				Capacity: s.Rules.Capacities[m.Limit], Client: c.Key, Variant: meter.Variant, Burst: meter.Quota.Burst,
+				Always: meter.Params.ChargesAlways() && c.Work != account.Reserved, Shadow: c.Shadow,
+			}})
+		}
+	}
+}
+
+// verdict completes the decision of the store, which does not know the total bucket.
+func (p *pricedCharge) verdict(admitted, othersAdmit bool) fair.Verdict {
+	p.result.Admits = p.result.Admits && !p.NoRoom()
+	return fair.Verdict{BucketAdmits: p.bucket.Admitted, Admitted: admitted, OthersAdmit: othersAdmit}
+}
+
+func (s *Scratch) releaseClaims() {
+	for i := range s.priced {
+		s.priced[i].Release()
+	}
+}
+
+// onlyTotalsDeny reports whether the store has denied no enforced charge, except for lack of room in a total
+// bucket.
+func (s *Scratch) onlyTotalsDeny() bool {
+	denials := 0
+	for i := range s.charges {
+		if c := &s.charges[i]; !c.Admitted && !c.Shadow {
+			denials++
+		}
+	}
+	for i := range s.priced {
+		if p := &s.priced[i]; p.NoRoom() && !p.bucket.Admitted && !p.bucket.Shadow {
+			denials--
+		}
+	}
+	return denials == 0
+}
+
+// feeCharge returns a charge to the client's bucket that does not count as usage.
+func (p *pricedCharge) feeCharge(fee limit.Amount) account.Charge {
+	c := account.Charge{Key: p.bucket.Key, Meter: p.bucket.Meter, Work: account.Reserved}
+	c.SetPrice(fee)
+	return c
+}
+
+// adjust implements backend. Stored counts are prices already, and the total bucket has its own. A reset
+// refills only the bucket of the client.
+func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why Cause) {
+	rules := b.Meters.Rules()
+	capacity := rules.Capacities[c.Limit]
+	if capacity == nil || why != Settled {
+		b.storeBackend.adjust(now, c, tokens, why)
+		return
+	}
+	charge := []account.Charge{{Key: c.Key, Meter: c.ref, Cost: tokens, Work: account.Done}}
+	charge[0].SetPrice(capacity.Price(c.Variant, tokens))
+	b.Store.Charge(now, charge)
+	if c.meter != nil {
+		b.Store.Charge(now, []account.Charge{totalCharge(rules, c.meter, tokens)})
+	}
+	capacity.Count(fair.Decision{Client: c.Key, Variant: c.Variant, Tokens: tokens, Left: charge[0].Reading.Remaining})
+}
+
+// totalCharge returns a charge to the total bucket of a capacity.
+func totalCharge(rules *ruleset.Rules, clients *policy.Meter, tokens limit.Amount) account.Charge {
+	id := rules.Snapshot.Meters[clients.TotalMeter].Limit
+	return account.Charge{Key: limit.Key{Hi: id, Lo: id}, Meter: rules.Refs[clients.TotalMeter], Cost: tokens, Work: account.Done}
+}
