@@ -2,12 +2,16 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/balance"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // Look returns how a client of a limit is counted, and the reading of its counter. It changes
@@ -72,4 +76,39 @@ func (e *Engine) Fill(now limit.Instant, name policy.Name, key []string) (match.
 		}
 	}
 	return c, ok
+}
+
+// Account is one client of one limit, under the policies that were in force when it was found.
+type Account = balance.Account
+
+// AccountOf returns the account of a client. Its arguments and its second result are those of Look.
+func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
+	rules := e.meters.Rules()
+	c, ok := rules.Client(name, key)
+	return balance.Of(rules, c), ok
+}
+
+// Accounts returns the accounts that a request would charge, each once. It omits limits that the caller sends. It
+// returns false if the domain has no policy.
+func (e *Engine) Accounts(req *request.Request) (all []Account, knownDomain bool) {
+	s := newScratch()
+	domain := s.DomainOf(e.meters.Rules(), req)
+	if domain == nil {
+		return nil, false
+	}
+	matched, _ := s.matcher.Match(domain, s.Rules.Seed, req, nil)
+	return balance.OfMatches(s.Rules, matched), true
+}
+
+// FetchSlots asks the owner how many slots an account has in use. The result is Done, also for an account without
+// slots, or NoAnswer, or Waiting. In the last case, w is woken when FetchSlots should be called again. With a nil w the
+// caller gives up.
+func (e *Engine) FetchSlots(now limit.Instant, a *Account, w lease.Waiter) hold.Result {
+	return e.balances.FetchSlots(now, a, w)
+}
+
+// Balance returns the balance of an account, and changes nothing. Call FetchSlots first. If the account has a record,
+// fetch that too: see record.Node.Fetch.
+func (e *Engine) Balance(now limit.Instant, a *Account) request.Balance {
+	return e.balances.Read(now, a)
 }

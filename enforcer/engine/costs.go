@@ -1,39 +1,12 @@
 package engine
 
 import (
-	"maps"
-	"slices"
-	"sync"
-	"sync/atomic"
-
+	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
-	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
-
-// costs has the average cost of the recent holds of each limit.
-type costs struct {
-	mu   sync.Mutex
-	mean map[uint64]float64
-
-	estimates     map[Estimates]uint64 // guarded by mu, like mean
-	fromResponses atomic.Bool          // see Engine.HasResponseCosts
-}
-
-// setLimits notes whether a limit has a response cost, and forgets the limits that are not in a snapshot.
-func (c *costs) setLimits(s *policy.Snapshot) {
-	exists := map[uint64]bool{}
-	for i := range s.Meters {
-		exists[s.Meters[i].Limit] = true
-	}
-	c.fromResponses.Store(slices.ContainsFunc(s.Meters, func(m policy.Meter) bool { return m.ResponseCost }))
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	maps.DeleteFunc(c.mean, func(id uint64, _ float64) bool { return !exists[id] })
-	maps.DeleteFunc(c.estimates, func(e Estimates, _ uint64) bool { return !exists[e.Limit] })
-}
 
 // Estimates identifies the response costs of a limit that were at least their estimate for one reason.
 type Estimates struct {
@@ -43,35 +16,11 @@ type Estimates struct {
 
 // EstimatedCosts counts the response costs that this node has settled without knowing them.
 func (e *Engine) EstimatedCosts() map[Estimates]uint64 {
-	e.costs.mu.Lock()
-	defer e.costs.mu.Unlock()
-	return maps.Clone(e.costs.estimates)
-}
-
-func (c *costs) countEstimate(id uint64, reason EstimateReason) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.estimates == nil {
-		c.estimates = map[Estimates]uint64{}
+	all := map[Estimates]uint64{}
+	for of, n := range e.costs.Estimates() {
+		all[Estimates{of.Limit, EstimateReason(of.Reason)}] = n
 	}
-	c.estimates[Estimates{id, reason}]++
-}
-
-// costMemory is the number of holds in an average. Larger: it follows changes more slowly. Smaller:
-// it varies more.
-const costMemory = 32
-
-func (c *costs) observe(id uint64, cost limit.Amount) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.mean == nil {
-		c.mean = map[uint64]float64{}
-	}
-	mean, known := c.mean[id]
-	if !known {
-		mean = float64(cost)
-	}
-	c.mean[id] = mean + (float64(cost)-mean)/costMemory
+	return all
 }
 
 // Limits returns the IDs of the limits whose tokens are in the hold, without those of the tickets.
@@ -86,23 +35,48 @@ func (r *Reservation) Limits() (ids []uint64) {
 // a guest owns none.
 func (e *Engine) ObserveCost(limits []uint64, cost limit.Amount) {
 	for _, id := range limits {
-		e.costs.observe(id, cost)
+		e.costs.Observe(id, cost)
 	}
-}
-
-// of returns the average of a limit, at least 1.
-func (c *costs) of(id uint64) limit.Amount {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return max(1, limit.Amount(c.mean[id]+.5))
 }
 
 // expect sets the cost of a request that does not know it. The average is that of all clients, so it may exceed
 // the quota of this one.
-func (c *costs) expect(rules *ruleset.Rules, req *request.Request, matched []match.Charge) {
+func (e *Engine) expect(rules *ruleset.Rules, req *request.Request, matched []match.Charge) {
 	for i := range matched {
 		if m := &matched[i]; m.Meter != match.OwnMeter && !rules.Snapshot.Meters[m.Meter].OwnCost && !hasDescriptorCost(req, m) {
-			m.Cost = min(c.of(m.Limit), max(1, m.Quota.Burst))
+			m.Cost = min(e.costs.Of(m.Limit), max(1, m.Quota.Burst))
 		}
 	}
+}
+
+// EstimateReason says why a response cost is an estimate.
+type EstimateReason uint8
+
+// The reasons.
+const (
+	// Aborted means that the response has ended before the part that the cost reads.
+	Aborted = EstimateReason(costs.Aborted)
+	// Incomplete means that the response lacks the final usage, or that the caller has not sent what the cost reads.
+	Incomplete = EstimateReason(costs.Incomplete)
+	// Failed means that the expression has failed.
+	Failed = EstimateReason(costs.Failed)
+)
+
+// String returns the reason as it appears in metrics.
+func (r EstimateReason) String() string {
+	return [...]string{Aborted: "aborted", Incomplete: "incomplete", Failed: "failed"}[r]
+}
+
+// ResponseCost returns the cost with which to settle a hold. The response is nil if it is unknown. The request may be nil
+// unless h.ReadsRequest. If the real cost is unknown, the result is at least the reserved estimate, so that aborting is
+// never free. A front end that has seen both bodies has a better estimate, which may be lower.
+func (e *Engine) ResponseCost(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
+	cost := e.costs.Settle(h.formula(), h.Estimate, req, resp)
+	if !h.untallied {
+		return cost
+	}
+	if ref, ok := e.store.Ref(h.LimitID, 0); ok { // the settlement tallies what is above the estimate
+		e.store.TallyCall(ref, true, min(cost, h.Estimate)-1, false)
+	}
+	return cost
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -74,7 +75,7 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 		s.Matched = slices.DeleteFunc(s.Matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
 	}
 	if req.UnknownCost {
-		e.costs.expect(s.Rules, req, s.Matched)
+		e.expect(s.Rules, req, s.Matched)
 	}
 	return len(s.Matched) > 0
 }
@@ -241,4 +242,24 @@ func (e *Engine) gatherInTurn(now limit.Instant, s *scratch, w lease.Waiter) (al
 // EndTurn ends the wait of a request that will not be decided again.
 func (e *Engine) EndTurn(now limit.Instant, t *waiting.Turn, end waiting.End) {
 	e.lines.Leave(now, t, end)
+}
+
+// refuseConflict denies a request with different values for a header that an enforced limit of its domain reads.
+// It reports whether it did. Conditions are ignored, because they may depend on that header.
+func refuseConflict(domain *policy.Domain, req *request.Request, ans *request.Answer) bool {
+	if req.HTTP == nil {
+		return false
+	}
+	headers, ok := req.HTTP.Headers.(request.Repeater)
+	if !ok {
+		return false
+	}
+	for _, name := range headers.Conflicts() {
+		if l := domain.HeaderReader(name); l != nil && name != "" {
+			ans.Outcome, ans.Conflict = request.Denied, name
+			ans.Verdict = request.Verdict{Quota: l.Quota, Denied: true, RetryAfter: limit.Forever}
+			return true
+		}
+	}
+	return false
 }

@@ -13,7 +13,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/balance"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
@@ -110,6 +112,7 @@ type Engine struct {
 	busyUntil    atomic.Int64  // an Instant, see OwnersAreBusy
 	startedAt    atomic.Int64  // the Instant of the first SetPolicy
 
+	balances balance.Reader
 	bans     ban.Keeper
 	lines    turn.Lines
 	names    *names.Table
@@ -135,7 +138,7 @@ type Engine struct {
 	records   *record.Node // most methods do not need mu
 	upgrade   upgrade.Progress
 
-	costs                     costs
+	costs                     costs.Averages
 	refunds                   limitstats.RefundCounts
 	requestTick, requestFlush func() // Options.Wake and Options.Hurry; never nil
 }
@@ -172,6 +175,7 @@ func New(o Options) (*Engine, error) {
 	e.holds = &driver.Holds{Mutex: &e.mu, Protocols: &e.protocols, RequestTick: e.requestTick, RequestFlush: e.requestFlush}
 	e.holds.Node = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), Room: plan, KeepChanges: o.KeepOwn})
 	e.bans = ban.Keeper{Records: e.records, Store: store}
+	e.balances = balance.Reader{Records: e.records, Holds: e.holds, Estimate: e.read}
 	e.fair = fair.NewNode(e.gossip.Life())
 	e.tallies = tally.New(store.Stats().MaxKeys)
 	if e.names = names.New(store.Stats().MaxKeys, plan); o.KeepNames {

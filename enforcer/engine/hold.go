@@ -314,7 +314,7 @@ func (e *Engine) AskHold(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Resu
 func (e *Engine) correctAllLocked(now limit.Instant) {
 	for _, c := range e.holds.TakeCorrections() {
 		if c.Cost > 0 {
-			e.costs.observe(c.Counter.Limit, c.Cost)
+			e.costs.Observe(c.Counter.Limit, c.Cost)
 		}
 		e.backends.CorrectLocked(now, c)
 	}

@@ -1,16 +1,16 @@
 package engine
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
-	"slices"
+	"errors"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/core/callerrate"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
 // Records returns the usage records of this node. Call only the methods that are safe for concurrent use.
@@ -34,30 +34,10 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.meters.Rules().Records(rule.Limit, 0) {
 		e.store.TallyCall(ref, true, cost-t.Estimate(), false)
 		if cost > 0 && cost != t.Estimate() { // an estimate that stays says nothing about real costs
-			e.costs.observe(rule.Limit, cost)
+			e.costs.Observe(rule.Limit, cost)
 		}
 	}
 	return q
-}
-
-// signatureSize is the number of bytes of a signature.
-const signatureSize = 12
-
-// Sign appends a signature that all nodes of the pool can verify, for as long as it has the same hash seed.
-func (e *Engine) Sign(b []byte) []byte {
-	seed := e.meters.Rules().Seed
-	mac := hmac.New(sha256.New, seed[:])
-	mac.Write(b)
-	return mac.Sum(b)[:len(b)+signatureSize]
-}
-
-// Verify reverses Sign. It returns false if the signature is wrong.
-func (e *Engine) Verify(signed []byte) (b []byte, ok bool) {
-	if len(signed) < signatureSize {
-		return nil, false
-	}
-	b = slices.Clip(signed[:len(signed)-signatureSize])
-	return b, hmac.Equal(e.Sign(b), signed)
 }
 
 // RecordRule returns the rule for the records of a limit's variant. It returns nil if there is no such variant, or
@@ -116,4 +96,66 @@ func (e *Engine) Names() *names.Table {
 		return nil
 	}
 	return e.names
+}
+
+// The reasons why a pool takes no records from a backup.
+var (
+	ErrMixedPool = errors.New("the pool has enforcers or guests of an earlier release, so it keeps no usage records: finish the upgrade first")
+	ErrOtherSeed = errors.New("the pool hashes its keys with another seed than the backup: restore it again")
+)
+
+// Members is the pool as one node sees it.
+type Members struct {
+	Self     pool.Member
+	Peers    []pool.Member // do not change them
+	Expected int           // nodes that the pool should have, with guests
+	Minority bool
+	Table    *ring.Table
+
+	MovingRecords bool // see record.Node.HandingOver
+}
+
+// Members returns the present view of the pool.
+func (e *Engine) Members() Members {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	v := e.protocols.View
+	return Members{Self: v.Self, Peers: v.Peers, Expected: v.Expected, Minority: v.Minority, Table: v.Table(), MovingRecords: e.records.HandingOver()}
+}
+
+// AdoptSeed makes the pool use the hash seed of a backup, see gossip.Node.AdoptSeed. If the seed is new, all nodes
+// delete their counters, records and holds.
+func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) error {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.upgrade.Mixed {
+		return ErrMixedPool
+	}
+	e.gossip.AdoptSeed(now, seed)
+	e.updateViewLocked(now)
+	e.requestTick()
+	return nil
+}
+
+// RestoreRecords merges rows from a backup with a hash seed, see record.Node.Restore. The pool keeps them even if
+// their policies come later.
+func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, rows []byte) (changed int, err error) {
+	e.mu.Lock() // the seed must not change meanwhile
+	defer e.mu.Unlock()
+	if err := e.acceptRecordsLocked(now, seed); err != nil {
+		return 0, err
+	}
+	return e.records.Restore(now, rows)
+}
+
+// acceptRecordsLocked prepares for rows from outside the pool, unless it cannot use them.
+func (e *Engine) acceptRecordsLocked(now limit.Instant, seed match.Seed) error {
+	switch {
+	case e.upgrade.Mixed:
+		return ErrMixedPool
+	case seed != e.gossip.Seed().Value:
+		return ErrOtherSeed
+	}
+	e.protocols.Start(now, record.Version)
+	return nil
 }

@@ -65,6 +65,9 @@ type Report struct {
 	Failed uint64
 }
 
+// Refunds counts the requests with a negative cost for one limit.
+type Refunds struct{ Granted, Refused uint64 }
+
 // Snapshot returns the current policies, or nil before the first SetPolicy.
 func (e *Engine) Snapshot() *policy.Snapshot { return e.meters.Rules().Snapshot }
 

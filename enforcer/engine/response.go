@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -38,17 +39,18 @@ type ResponseHold struct {
 	untallied bool
 }
 
-// ReadsRequest reports whether the cost reads the request too.
-func (h *ResponseHold) ReadsRequest() bool {
-	reads := h.Limit.ResponseCost.Reads()
-	return reads.HTTP || reads.Descriptor
+func (h *ResponseHold) formula() costs.Formula {
+	return costs.Formula{Limit: h.Limit, Descriptor: h.Descriptor}
 }
+
+// ReadsRequest reports whether the cost reads the request too.
+func (h *ResponseHold) ReadsRequest() bool { return h.formula().ReadsRequest() }
 
 // ResponseHolds returns the holds of the limits with a response cost.
 func (r *Reservation) ResponseHolds() []ResponseHold { return r.responses }
 
 // HasResponseCosts reports whether a limit has a response cost. Then a caller that sees the response should use Reserve.
-func (e *Engine) HasResponseCosts() bool { return e.costs.fromResponses.Load() }
+func (e *Engine) HasResponseCosts() bool { return e.costs.FromResponses() }
 
 // awaitsResponse reports whether a counter or a bill needs the response for the cost of a match.
 func (s *scratch) awaitsResponse(m *match.Charge) bool {
@@ -77,14 +79,10 @@ func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *reque
 // estimate returns the cost of the expected usage, or else the average of the limit. It is at least 1.
 func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) limit.Amount {
 	if !s.expects(m) {
-		return e.costs.of(m.Limit)
+		return e.costs.Of(m.Limit)
 	}
-	h := ResponseHold{Limit: s.Rules.Snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
-	cost, err := h.evaluate(req, &request.Response{Status: statusOK, Usage: *s.expected})
-	if err != nil { // it may need a header of the response
-		cost = limit.Amount(s.expected.Total())
-	}
-	return max(1, min(cost, m.Quota.Burst))
+	f := costs.Formula{Limit: s.Rules.Snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
+	return max(1, min(f.Expected(req, s.expected), m.Quota.Burst))
 }
 
 // expects reports whether a match reserves the usage that its request states.

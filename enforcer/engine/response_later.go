@@ -4,6 +4,7 @@ import (
 	"hash/fnv"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -15,7 +16,7 @@ import (
 
 // ChargeResponse charges the cost of one more response to the counter of a hold, which stays open.
 func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request.Request, resp *request.Response) {
-	part := hold.Part{Counter: h.part.Counter, Tokens: e.costOrEstimate(h, req, resp)}
+	part := hold.Part{Counter: h.part.Counter, Tokens: e.costs.Settle(h.formula(), h.Estimate, req, resp)}
 	if h.IsTicket {
 		e.records.Fetch(now, h.Key(), nil) // for the next call of UsedUp
 	}
@@ -86,7 +87,7 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 	if t == nil {
 		return false
 	}
-	if cost, reason := h.cost(nil, resp); reason == costIsKnown && !t.Lapsed(now) {
+	if cost, reason := h.formula().Of(nil, resp); reason == costs.Known && !t.Lapsed(now) {
 		e.SettleTicket(now, t, cost, nil)
 	}
 	return true

@@ -37,7 +37,7 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
 	old := e.meters.Rules()
 	rules.ChooseBackends(!e.upgrade.Mixed)
 	e.index.Clear()
-	e.costs.setLimits(rules.Snapshot)
+	e.costs.SetLimits(rules.Snapshot)
 	e.setNamedLimitsLocked(now, rules)
 	node := change.Node{Meters: e.meters, Store: e.store, Records: e.records, Gossip: e.gossip, Lease: e.lease, Holds: e.holds, Upgrade: &e.upgrade}
 	node.Apply(now, rules)

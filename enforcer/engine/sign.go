@@ -1,10 +1,33 @@
 package engine
 
 import (
+	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/binary"
+	"slices"
 
 	"github.com/dchest/siphash"
 )
+
+// signatureSize is the number of bytes of a signature.
+const signatureSize = 12
+
+// Sign appends a signature that all nodes of the pool can verify, for as long as it has the same hash seed.
+func (e *Engine) Sign(b []byte) []byte {
+	seed := e.meters.Rules().Seed
+	mac := hmac.New(sha256.New, seed[:])
+	mac.Write(b)
+	return mac.Sum(b)[:len(b)+signatureSize]
+}
+
+// Verify reverses Sign. It returns false if the signature is wrong.
+func (e *Engine) Verify(signed []byte) (b []byte, ok bool) {
+	if len(signed) < signatureSize {
+		return nil, false
+	}
+	b = slices.Clip(signed[:len(signed)-signatureSize])
+	return b, hmac.Equal(e.Sign(b), signed)
+}
 
 // Tag returns a keyed hash of some bytes. All enforcers of a pool compute the same one, and callers cannot.
 // It is cheaper than Sign, whose format earlier releases depend on.
