@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -241,12 +240,12 @@ func (x *Exchange) EndWithCost(cost int64, req *request.Request, resp *request.R
 
 // NewEnd returns the Update for Exchange.EndWithCost, at the node that has made the holds. Random is as for NewSettle.
 func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Request, resp *request.Response, random uint64) *Update {
-	common := hold.KeepEstimate()
+	common := keepEstimate
 	if cost >= 0 {
 		common = realCost(cost)
 	}
 	if cost > 0 {
-		e.ObserveCost(holds.estimated, common.Cost)
+		e.ObserveCost(holds.estimated, common)
 	}
 	var costs ownCosts
 	if len(holds.responses) > 0 {
@@ -258,7 +257,7 @@ func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Reque
 			e.ObserveCost([]uint64{h.LimitID}, costs[h.ID])
 		}
 	}
-	return newUpdate(e, holds, common, costs, random)
+	return newSettle(e, holds, common, costs, random)
 }
 
 // Needs returns the parts of the response that the holds of a reservation read.

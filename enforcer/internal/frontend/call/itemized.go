@@ -35,6 +35,15 @@ func (f *Frontend) SettleItemized(ctx context.Context, handle string, s *request
 	return f.Runner.Run(ctx, op)
 }
 
+// Release is Settle with the estimate as the real cost. A caller that has left the estimate to the limits does not know it.
+func (f *Frontend) Release(ctx context.Context, handle string) error {
+	holds, err := ParseHandle(f.Runner.now(), f.Engine, handle)
+	if err != nil {
+		return err
+	}
+	return f.Runner.Run(ctx, newSettle(f.Engine, holds, keepEstimate, nil, random()))
+}
+
 // ResponseLimits returns the limits with a response cost for which a handle has a hold.
 func (f *Frontend) ResponseLimits(handle string) (limits []*policy.CompiledLimit) {
 	holds, _ := ParseHandle(f.Runner.now(), f.Engine, handle) // an invalid handle has no holds
@@ -78,11 +87,11 @@ func NewItemized(now limit.Instant, e *engine.Engine, handle string, s *request.
 	if err := it.addResponseCosts(e); err != nil {
 		return nil, fmt.Errorf("%w; %w", err, ErrInvalidSettlement)
 	}
-	common := hold.KeepEstimate()
+	common := keepEstimate
 	if s.Cost != nil {
 		common = holds.callerCost(*s.Cost)
 	}
-	return newUpdate(e, holds, common, it.costs, random), nil
+	return newSettle(e, holds, common, it.costs, random), nil
 }
 
 // lags reports whether this node may be about to get the response cost of a hold.

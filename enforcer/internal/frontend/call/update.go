@@ -1,7 +1,9 @@
 package call
 
 import (
+	"cmp"
 	"errors"
+	"iter"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
@@ -34,86 +36,122 @@ func (expiredHold) Unwrap() error   { return ErrHoldExpired }
 // Update is the Operation that settles or renews the holds of one request. Create one with NewSettle or NewRenew.
 type Update struct {
 	engine *engine.Engine
-	holds  Holds
 	watch  stopwatch
+	terms
 
-	template hold.Ask
-	costs    ownCosts
-	requests []hold.Ask
-	results  []hold.Result // by position in requests
-	attempt  int           // for the first request, see ask
+	list   []reservation // those at their owners come first
+	noHold bool          // see Holds
 
-	moved    []movedTicket // still waiting for an answer; those that have not moved return to holds.tickets
-	movedErr error
-	unseen   []movedTicket // also in holds.tickets, see engine.Engine.MayHaveMovedUnseen
+	queries  []*record.Query // one for each reservation in a record
+	renewing bool            // these reservations are open, and the queries have their new deadline
+	attempt  int             // for the first reservation, see askOwner
+}
 
-	queries  []*record.Query // by position in holds.tickets
-	renewing bool            // the tickets are open, and the queries have their new deadline
+// terms say what an Update does.
+type terms struct {
+	op      hold.Op
+	timeout limit.Span   // of a renewal
+	cost    limit.Amount // of a settlement: a result of realCost, or keepEstimate
+	costs   ownCosts
 }
 
 // ownCosts has the costs of the holds that a settlement does not give its common cost. A ticket has its ID as the key.
 type ownCosts map[hold.ID]limit.Amount
 
-// movedTicket is a ticket for engine.Engine.AskMovedHold.
-type movedTicket struct {
-	record.Ticket
-	ask hold.Ask
+// keepEstimate is the cost that leaves the reserved tokens charged.
+const keepEstimate limit.Amount = -1
+
+// reservation is one hold, slot or ticket of an Update.
+type reservation struct {
+	place  place
+	ticket *record.Ticket // nil at an owner
+	ask    hold.Ask       // zero if it was in its record from the start
+	result hold.Result    // of the ask
 }
+
+// place is where a reservation is kept. The hold of a ticket moves to an owner when its limit loses its records.
+type place uint8
+
+const (
+	atOwner        place = iota // in package hold
+	inRecord                    // in package record
+	mayBeUnseen                 // treated as in its record, but the owner is told too
+	mayHaveMoved                // the owner has to say first whether it has the hold
+	answeredAsHold              // the owner has not sent it back to its record
+)
 
 // NewSettle returns the Update for a caller's settlement. A cost of 0 is how callers return a slot, so it cancels only
 // a hold without one. Random identifies the call, so that it takes effect only once.
 func NewSettle(e *engine.Engine, holds Holds, cost limit.Amount, random uint64) *Update {
-	return newUpdate(e, holds, holds.callerCost(cost), nil, random)
+	return newSettle(e, holds, holds.callerCost(cost), nil, random)
 }
 
-// callerCost returns the request for the cost that a caller has sent.
-func (h Holds) callerCost(cost limit.Amount) hold.Ask {
+func newSettle(e *engine.Engine, holds Holds, cost limit.Amount, costs ownCosts, random uint64) *Update {
+	return newUpdate(e, holds, terms{op: hold.Settle, cost: cost, costs: costs}, random)
+}
+
+// callerCost returns what the cost that a caller has sent means.
+func (h Holds) callerCost(cost limit.Amount) limit.Amount {
 	if cost == 0 && h.slots > 0 {
-		return hold.KeepEstimate()
+		return keepEstimate
 	}
 	return realCost(cost)
 }
 
-// realCost returns the request that replaces the reserved tokens by a cost. With 0 it refunds all of them.
-func realCost(cost limit.Amount) hold.Ask {
-	return hold.Ask{Op: hold.Settle, Cost: min(max(0, cost), decide.MaxFixedRequests)}
-}
+// realCost returns the nearest cost that can replace the reserved tokens. A cost of 0 refunds all of them.
+func realCost(cost limit.Amount) limit.Amount { return min(max(0, cost), decide.MaxFixedRequests) }
 
 // NewRenew returns an Update that makes holds last for a timeout from now. Random is as for NewSettle.
 func NewRenew(e *engine.Engine, holds Holds, timeout limit.Span, random uint64) *Update {
-	return newUpdate(e, holds, hold.Ask{Op: hold.Renew, Timeout: timeout}, nil, random)
+	return newUpdate(e, holds, terms{op: hold.Renew, timeout: timeout}, random)
 }
 
-func newUpdate(e *engine.Engine, holds Holds, template hold.Ask, costs ownCosts, random uint64) *Update {
-	u := &Update{engine: e, holds: holds, template: template, costs: costs}
+func newUpdate(e *engine.Engine, holds Holds, t terms, random uint64) *Update {
+	u := &Update{engine: e, terms: t, noHold: holds.noHold, list: make([]reservation, 0, len(holds.ids)+len(holds.tickets))}
 	next := func(id hold.ID) hold.Ask {
-		ask := u.askFor(id)
-		ask.Number = (random + uint64(len(u.requests)+len(u.moved)+len(u.unseen))<<2) | 2 // each needs its own, and 0 and 1 are reserved
+		ask := hold.Ask{Op: t.op, Timeout: t.timeout, Cost: t.costOf(id)}
+		if ask.Cost == keepEstimate {
+			ask = hold.KeepEstimate()
+		}
+		ask.Hold, ask.Number = id, random|2 // each needs its own, and 0 and 1 are reserved
+		random += 4
 		return ask
 	}
 	for _, id := range holds.ids {
-		u.requests, u.results = append(u.requests, next(id)), append(u.results, hold.Waiting)
+		u.list = append(u.list, reservation{place: atOwner, ask: next(id)})
 	}
-	u.holds.tickets = slices.DeleteFunc(slices.Clone(holds.tickets), func(t record.Ticket) bool {
-		moved := e.MayHaveMoved(&t)
-		if moved {
-			u.moved = append(u.moved, movedTicket{t, next(hold.ID(t.ID()))})
-		} else if e.MayHaveMovedUnseen(&t) {
-			u.unseen = append(u.unseen, movedTicket{t, next(hold.ID(t.ID()))})
+	for _, ticket := range holds.tickets {
+		r := reservation{place: inRecord, ticket: &ticket}
+		if e.MayHaveMoved(r.ticket) {
+			r.place, r.ask = mayHaveMoved, next(hold.ID(ticket.ID()))
+		} else if e.MayHaveMovedUnseen(r.ticket) {
+			r.place, r.ask = mayBeUnseen, next(hold.ID(ticket.ID()))
 		}
-		return moved
-	})
+		u.list = append(u.list, r)
+	}
 	return u
 }
 
-// askFor returns what the update does to one hold.
-func (u *Update) askFor(id hold.ID) hold.Ask {
-	ask := u.template
-	if cost, ok := u.costs[id]; ok {
-		ask = realCost(cost)
+func (t *terms) costOf(id hold.ID) limit.Amount {
+	if cost, ok := t.costs[id]; ok {
+		return realCost(cost)
 	}
-	ask.Hold = id
-	return ask
+	return t.cost
+}
+
+// at yields the reservations at a place.
+func (u *Update) at(p place) iter.Seq2[int, *reservation] {
+	return func(yield func(int, *reservation) bool) {
+		for i := range u.list {
+			if u.list[i].place == p && !yield(i, &u.list[i]) {
+				return
+			}
+		}
+	}
+}
+
+func (u *Update) has(p place) bool {
+	return slices.ContainsFunc(u.list, func(r reservation) bool { return r.place == p })
 }
 
 // deferCosts charges the costs of some holds as the estimates of a response in the background, where that is possible.
@@ -128,40 +166,69 @@ func (u *Update) deferCosts(now limit.Instant, holds []engine.ResponseHold, id s
 // Step implements Operation.
 func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	u.watch.start(now)
-	for ; len(u.unseen) > 0; u.unseen = u.unseen[1:] {
-		u.engine.NotifyMovedHold(now, &u.unseen[0].Ticket, u.unseen[0].ask)
-	}
-	if pending = u.stepMoved(now, w); !pending {
+	if pending = u.locate(now, w); !pending {
 		pending, err = u.stepTickets(now, w)
 	}
-	for i := range u.requests {
-		if u.results[i] == hold.Waiting {
-			u.results[i] = u.ask(now, i, w)
-			pending = pending || u.results[i] == hold.Waiting
+	for i, r := range u.at(atOwner) {
+		if r.result == hold.Waiting {
+			r.result = u.askOwner(now, r.ask, i == 0 && !u.noHold, w)
+			pending = pending || r.result == hold.Waiting
 		}
 	}
 	if pending {
 		return true, nil
 	}
-	// A slot may have ended early, and a ticket counts even after its deadline. The update takes effect then.
-	holdsDecide := len(u.holds.tickets) == 0 || u.template.Op == hold.Renew
-	if err == nil && (holdsDecide || errors.Is(u.movedErr, ErrNoAnswer)) {
-		err = u.movedErr
-	}
-	firstDecides := holdsDecide && !u.holds.noHold
-	for i := 0; err == nil && i < len(u.requests); i++ {
-		if i == 0 && firstDecides || u.results[i] == hold.NoAnswer {
-			err = errorOf(u.requests[i].Op, u.results[i])
-		}
-	}
-	return false, err
+	return false, cmp.Or(err, u.errorOfOwners())
 }
 
-// ask performs one of the requests. The owner may lack a reservation that another node has granted without it. So a
+// locate finds out which tickets are still in their records.
+func (u *Update) locate(now limit.Instant, w Waiter) (pending bool) {
+	for _, r := range u.at(mayBeUnseen) {
+		u.engine.NotifyMovedHold(now, r.ticket, r.ask)
+		r.place = inRecord
+	}
+	var answered []reservation // they go to the end, so the first answer decides the error
+	u.list = slices.DeleteFunc(u.list, func(r reservation) bool {
+		if r.place != mayHaveMoved {
+			return false
+		}
+		result, stayed := u.engine.AskMovedHold(now, r.ticket, r.ask, w)
+		if r.place, r.result = answeredAsHold, result; stayed {
+			r.place = inRecord
+		}
+		if result != hold.Waiting {
+			answered = append(answered, r)
+		}
+		return result != hold.Waiting
+	})
+	u.list = append(u.list, answered...)
+	return u.mustWait()
+}
+
+// errorOfOwners returns the error that the answers of the owners amount to. A slot may have ended early, and a ticket counts
+// even after its deadline. The update takes effect then, so only a missing answer is an error.
+func (u *Update) errorOfOwners() (err error) {
+	holdsDecide := !u.has(inRecord) || u.op == hold.Renew
+	for _, r := range u.at(answeredAsHold) {
+		if err == nil || r.result == hold.NoAnswer {
+			err = errorOf(u.op, r.result)
+		}
+	}
+	if !holdsDecide && !errors.Is(err, ErrNoAnswer) {
+		err = nil
+	}
+	for i, r := range u.at(atOwner) {
+		if i == 0 && holdsDecide && !u.noHold || r.result == hold.NoAnswer {
+			err = cmp.Or(err, errorOf(u.op, r.result))
+		}
+	}
+	return err
+}
+
+// askOwner performs an Ask. The owner may lack the hold of tokens if another node has granted it alone. So a
 // settlement that gets Unknown has the owner search, by a renewal that changes nothing, and is repeated if the hold arrives.
-func (u *Update) ask(now limit.Instant, i int, w Waiter) hold.Result {
-	r := u.requests[i]
-	if i > 0 || u.holds.noHold || r.Op != hold.Settle {
+func (u *Update) askOwner(now limit.Instant, r hold.Ask, hasTokens bool, w Waiter) hold.Result {
+	if !hasTokens || r.Op != hold.Settle {
 		return u.engine.AskHold(now, r, w)
 	}
 	attempts := [...]hold.Ask{r, {Op: hold.Renew, Hold: r.Hold, Number: r.Number ^ 1<<63}, r}
@@ -177,22 +244,6 @@ func (u *Update) ask(now limit.Instant, i int, w Waiter) hold.Result {
 	}
 }
 
-// stepMoved is Step for the tickets whose limits have lost their records.
-func (u *Update) stepMoved(now limit.Instant, w Waiter) (pending bool) {
-	u.moved = slices.DeleteFunc(u.moved, func(t movedTicket) bool {
-		switch result, inRecord := u.engine.AskMovedHold(now, &t.Ticket, t.ask, w); {
-		case result == hold.Waiting:
-			return false
-		case inRecord:
-			u.holds.tickets = append(u.holds.tickets, t.Ticket)
-		case u.movedErr == nil || result == hold.NoAnswer:
-			u.movedErr = errorOf(t.ask.Op, result)
-		}
-		return true
-	})
-	return len(u.moved) > 0
-}
-
 // stepTickets is Step for the holds in records. A renewal first gets the records, to see that the holds are open.
 func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err error) {
 	if u.queries == nil {
@@ -203,12 +254,12 @@ func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err err
 	if pending, err := awaitQueries(u.queries, w, ErrNoAnswer); pending || err != nil {
 		return pending, err
 	}
-	if u.template.Op != hold.Renew || u.renewing {
+	if u.op != hold.Renew || u.renewing {
 		return false, nil
 	}
 	records := u.engine.Records()
-	for i := range u.holds.tickets {
-		switch records.StateOf(now, &u.holds.tickets[i]) {
+	for _, r := range u.at(inRecord) {
+		switch records.StateOf(now, r.ticket) {
 		case record.Settled:
 			return false, ErrHoldSettled
 		case record.Expired:
@@ -216,10 +267,10 @@ func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err err
 		case record.Open:
 		}
 	}
-	for i := range u.holds.tickets {
-		u.queries[i] = records.Renew(now, &u.holds.tickets[i], now.Add(u.template.Timeout), w)
+	u.queries, u.renewing = u.queries[:0], true
+	for _, r := range u.at(inRecord) {
+		u.queries = append(u.queries, records.Renew(now, r.ticket, now.Add(u.timeout), w))
 	}
-	u.renewing = true
 	return u.stepTickets(now, w)
 }
 
@@ -237,19 +288,18 @@ func awaitQueries(queries []*record.Query, w Waiter, noAnswer error) (pending bo
 }
 
 func (u *Update) startTickets(now limit.Instant, w Waiter) error {
-	for i := range u.holds.tickets {
-		t := &u.holds.tickets[i]
-		ask := u.askFor(hold.ID(t.ID()))
-		if ask.Timeout > 0 { // see hold.KeepEstimate
-			ask.Cost = t.Estimate()
+	for _, r := range u.at(inRecord) {
+		t, cost := r.ticket, u.costOf(hold.ID(r.ticket.ID()))
+		if cost == keepEstimate {
+			cost = t.Estimate()
 		}
 		switch {
 		case t.Lapsed(now):
 			return errTicketLapsed
-		case u.template.Op == hold.Renew:
+		case u.op == hold.Renew:
 			u.queries = append(u.queries, u.engine.Records().Fetch(now, t.Key, w))
 		default:
-			u.queries = append(u.queries, u.engine.SettleTicket(now, t, ask.Cost, w))
+			u.queries = append(u.queries, u.engine.SettleTicket(now, t, cost, w))
 		}
 	}
 	return nil
@@ -268,7 +318,7 @@ func (u *Update) Expire(now limit.Instant) error {
 func (u *Update) Send(now limit.Instant) { _ = u.Expire(now) }
 
 // mustWait reports whether Send could lose a cost: an owner has to say first whether a hold has left its record.
-func (u *Update) mustWait() bool { return len(u.moved) > 0 }
+func (u *Update) mustWait() bool { return u.has(mayHaveMoved) }
 
 // Cancel implements Operation. The update is still sent, because the cost is real even if the
 // caller has left.
