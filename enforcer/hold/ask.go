@@ -15,7 +15,7 @@ const (
 	Settle                // end a hold with its real cost; 0 cancels it or returns a slot
 	Renew                 // let a hold end after Timeout from now, but not earlier than before
 	Take                  // take a slot if fewer than Most are in use
-	Count                 // report whether fewer than Most are in use; see also onlyReads
+	Count                 // report whether fewer than Most are in use
 )
 
 // Ask is a question about one hold to its owner. The Number identifies it: the same Ask has an
@@ -23,11 +23,11 @@ const (
 type Ask struct {
 	Op      Op
 	Hold    ID
-	Number  uint64 // above 1; random, or derived from what the caller does
-	Cost    limit.Amount
-	Timeout limit.Span
-	Most    limit.Amount
-	Parts   []Part // at most MaxParts
+	Number  uint64       // above 1; random, or derived from what the caller does
+	Cost    limit.Amount // of a Settle
+	Timeout limit.Span   // of a Reserve, Renew or Take
+	Most    limit.Amount // slots, for a Take or Count; with 0 none can be free, so the Ask only learns InUse
+	Parts   []Part       // at most MaxParts
 
 	// Wait is how long a Take may wait in the queue of its limit, see SetQueues. The ID of such a slot must be random.
 	Wait limit.Span
@@ -36,28 +36,21 @@ type Ask struct {
 	// asker can tell each other's late messages from new ones.
 	round uint32
 	age   limit.Span
+
+	keepsEstimate, leavesNoTrace bool // see KeepEstimate and WithoutMemory
 }
 
 // KeepEstimate returns a Settle that ends a hold, and leaves its reserved tokens charged. Set its Hold and Number.
-//
-// The Timeout marks it, because a Settle has no other use for that field. An owner of an earlier release ignores
-// the mark and charges Cost, which is right for a limit that counts requests.
-func KeepEstimate() Ask { return Ask{Op: Settle, Cost: 1, Timeout: limit.Millisecond} }
+// An owner of an earlier release charges Cost instead, which is right for a limit that counts requests.
+func KeepEstimate() Ask { return Ask{Op: Settle, Cost: 1, keepsEstimate: true} }
 
-// WithoutMemory returns a copy of an Ask that leaves no trace at an owner without the hold. So the owner still accepts the hold
-// if it arrives later. Most marks it, because a Settle or Renew has no other use for that field.
+// WithoutMemory returns a copy of a Settle or Renew that leaves no trace at an owner without the hold. So the owner still accepts
+// the hold if it arrives later.
 func (a *Ask) WithoutMemory() Ask {
 	marked := *a
-	marked.Most = 1
+	marked.leavesNoTrace = true
 	return marked
 }
-
-// keepsEstimate reports whether a Settle comes from KeepEstimate.
-func (a *Ask) keepsEstimate() bool { return a.Timeout > 0 }
-
-// onlyReads reports whether an Ask is a Count that wants only InUse, and no slot. A Most of 0 marks it. It is no demand
-// for a share of a Capacity, except at an owner of an earlier release.
-func (a *Ask) onlyReads() bool { return a.Op == Count && a.Most == 0 }
 
 // Result is the answer to an Ask.
 type Result uint8

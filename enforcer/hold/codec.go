@@ -31,6 +31,9 @@ import (
 //
 // Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens.
 //
+// A Settle has no timeout, so one above 0 stands for KeepEstimate. A Settle or Renew has no most, so one above 0 stands for
+// WithoutMemory. Earlier releases ignore both marks.
+//
 // Fields without a size are varints, and times are in milliseconds. A node rejects the whole frame
 // if any part of it does not have this form. So Claim and Confirm go only to nodes of revision 1 or later,
 // and the last four entries and the result PushedOut only to those of waitRevision.
@@ -127,6 +130,12 @@ func (r *reader) entry() (e entry) {
 		e.id, e.revision = ID(r.Key()), r.revision()
 	case kindAsk, kindWait:
 		e.ask = Ask{Hold: ID(r.Key()), Number: r.Uint64(), Op: Op(r.Byte()), Cost: r.cost(), Timeout: r.span(), Most: r.cost(), Parts: r.parts()}
+		if e.ask.Op == Settle {
+			e.ask.keepsEstimate, e.ask.Timeout = e.ask.Timeout > 0, 0
+		}
+		if e.ask.Op == Settle || e.ask.Op == Renew {
+			e.ask.leavesNoTrace, e.ask.Most = e.ask.Most > 0, 0
+		}
 		r.Require(e.ask.Number > expired && e.ask.Op >= Reserve && e.ask.Op <= Count)
 		if e.kind == kindWait { // the asker ends the wait, so the owner only needs to know that there is one
 			e.ask.Wait, e.ask.round, e.ask.age = limit.Forever, r.revision(), r.span()
@@ -159,11 +168,7 @@ func appendPut(b []byte, now limit.Instant, r *record) []byte {
 	b = wire.AppendKey(append(b, byte(kindPut)), limit.Key(r.id))
 	b = binary.AppendUvarint(b, uint64(r.revision))
 	b = binary.BigEndian.AppendUint64(b, r.endedBy)
-	slot := byte(0)
-	if r.slot {
-		slot = 1
-	}
-	b = append(b, slot)
+	b = append(b, byte(bit(r.slot)))
 	b = binary.AppendUvarint(b, millis(r.endsAt.Sub(now)))
 	return appendParts(b, r.parts)
 }
@@ -184,15 +189,21 @@ func appendAck(b []byte, id ID, revision uint32) []byte {
 }
 
 func appendAsk(b []byte, a *Ask, waits bool) []byte {
-	k := kindAsk
+	k, timeout, most := kindAsk, millis(a.Timeout), uint64(a.Most)
+	if a.Op == Settle {
+		timeout = bit(a.keepsEstimate)
+	}
+	if a.Op == Settle || a.Op == Renew {
+		most = bit(a.leavesNoTrace)
+	}
 	if waits {
 		k = kindWait
 	}
 	b = wire.AppendKey(append(b, byte(k)), limit.Key(a.Hold))
 	b = binary.BigEndian.AppendUint64(b, a.Number)
 	b = binary.AppendUvarint(append(b, byte(a.Op)), uint64(a.Cost))
-	b = binary.AppendUvarint(b, millis(a.Timeout))
-	if b = appendParts(binary.AppendUvarint(b, uint64(a.Most)), a.Parts); waits {
+	b = binary.AppendUvarint(b, timeout)
+	if b = appendParts(binary.AppendUvarint(b, most), a.Parts); waits {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(a.round)), millis(a.age))
 	}
 	return b
@@ -218,6 +229,13 @@ func appendClaim(b []byte, epoch uint32, digest uint64) []byte {
 
 func appendConfirm(b []byte, epoch uint32) []byte {
 	return binary.BigEndian.AppendUint32(append(b, byte(kindConfirm)), epoch)
+}
+
+func bit(set bool) uint64 {
+	if set {
+		return 1
+	}
+	return 0
 }
 
 // millis returns a span in milliseconds, rounded up.

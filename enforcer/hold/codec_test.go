@@ -2,6 +2,7 @@ package hold
 
 import (
 	"encoding/hex"
+	"reflect"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
@@ -27,7 +28,7 @@ func TestTheBytesOnTheWire(t *testing.T) {
 		"header":    {newHeader(0x0102030405060708, 0x21222324), "82" + "0102030405060708" + "21222324"},
 		"a Put":     {appendPut(nil, now, &put), "01" + hold + "02" + "0102030405060708" + "01" + "ac02" + "01" + counter + "f403"},
 		"an Ack":    {appendAck(nil, id, 300), "02" + hold + "ac02"},
-		"an Ask":    {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Settle, Cost: 500, Timeout: limit.Second, Most: 3, Parts: parts}, false), "03" + hold + "0000000000000009" + "02" + "f403" + "e807" + "03" + "01" + counter + "f403"},
+		"an Ask":    {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Cost: 500, Timeout: limit.Second, Most: 3, Parts: parts}, false), "03" + hold + "0000000000000009" + "04" + "f403" + "e807" + "03" + "01" + counter + "f403"},
 		"a Wait":    {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Most: 3, round: 2, age: limit.Second}, true), "07" + hold + "0000000000000009" + "04" + "00" + "00" + "03" + "00" + "02" + "e807"},
 		"a Queued":  {appendQueued(nil, 9, 300, 7), "08" + "0000000000000009" + "ac02" + "00000007"},
 		"a Turn":    {appendTurn(nil, 9, 300), "09" + "0000000000000009" + "ac02"},
@@ -37,6 +38,26 @@ func TestTheBytesOnTheWire(t *testing.T) {
 	} {
 		if got := hex.EncodeToString(c.got); got != c.want {
 			t.Errorf("%s: encoded as\n%s, want\n%s", name, got, c.want)
+		}
+	}
+}
+
+func TestTheMarksOfAnAskOnTheWire(t *testing.T) {
+	keep, renew := KeepEstimate(), Ask{Op: Renew, Timeout: limit.Second}
+	for want, a := range map[string]Ask{ // operation | cost | timeout | most | parts
+		"02" + "07" + "00" + "00" + "00":   {Op: Settle, Cost: 7},
+		"02" + "01" + "01" + "00" + "00":   keep,
+		"02" + "01" + "01" + "01" + "00":   keep.WithoutMemory(),
+		"03" + "00" + "e807" + "00" + "00": renew,
+		"03" + "00" + "e807" + "01" + "00": renew.WithoutMemory(),
+	} {
+		a.Hold, a.Number = ID{Hi: 1, Lo: 2}, 9
+		b := appendAsk(nil, &a, false)
+		if got := hex.EncodeToString(b[1+16+8:]); got != want {
+			t.Errorf("%+v is encoded as %s, want %s", a, got, want)
+		}
+		if f, err := decode(append(newHeader(1, 1), b...)); err != nil || !reflect.DeepEqual(f.entries[0].ask, a) {
+			t.Errorf("%+v is decoded as %+v, %v", a, f, err)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 		return n.takeSlot(now, a, from)
 	case r == nil && !n.decides(now, a.Hold):
 		return Waiting // another node may have the hold
-	case a.Op == Renew && a.Most == 0 && (r == nil || r.endedBy == unknown):
+	case a.Op == Renew && !a.leavesNoTrace && (r == nil || r.endedBy == unknown):
 		return n.search(now, a)
 	case r == nil:
 		n.endInAdvance(now, a, from)
@@ -67,7 +67,7 @@ func (r *record) resultAfterEnd(a *Ask) Result {
 func (n *Node) endInAdvance(now limit.Instant, a *Ask, from int32) {
 	switch {
 	case a.Op != Settle:
-	case a.Most == 0: // see WithoutMemory
+	case !a.leavesNoTrace:
 		n.store(&record{id: a.Hold, slot: true, revision: 2, endedBy: unknown, endedAt: now, endsAt: now.Add(endedTime)}, self)
 		n.forgetEnded(now)
 	case from != self:
@@ -106,7 +106,7 @@ func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
 		return Waiting
 	case a.Op == Take && a.Wait > 0 && !late && n.queueOf(a) != nil:
 		return n.takeInTurn(now, n.queueOf(a), a, from)
-	case a.onlyReads(), !n.admits(*a):
+	case a.Op == Count && a.Most == 0, !n.admits(*a): // asking for no slot is no demand for a share
 		return Full
 	case a.Op == Count:
 		return Done

@@ -155,7 +155,7 @@ func (n *Node) remove(r *record) {
 
 // settle ends a hold as a Settle says.
 func (n *Node) settle(now limit.Instant, r *record, a *Ask) {
-	if a.keepsEstimate() && !r.slot {
+	if a.keepsEstimate && !r.slot {
 		r.parts = nil // nothing to correct
 	}
 	n.end(now, r, a.Cost, a.Number)

@@ -22,7 +22,7 @@ func TestTheOwnedHoldsAreCountedThroughAllChanges(t *testing.T) {
 		case 0:
 			n.SetView(now, viewOfTwo("a", "b", random.IntN(4) > 0 || step > 2900))
 		case 1, 2, 3, 4:
-			n.Do(now, Ask{Op: Settle, Hold: id, Number: a.Number, Timeout: limit.Span(step%2) * limit.Millisecond}, nil)
+			n.Do(now, Ask{Op: Settle, Hold: id, Number: a.Number, keepsEstimate: step%2 == 1}, nil)
 		default:
 			n.GrantAlone(now, a)
 		}
