@@ -4,18 +4,12 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
-	"k8s.io/apimachinery/pkg/util/wait"
-	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/kubernetes"
-	"k8s.io/client-go/tools/cache"
 
 	"github.com/sluice-dev/sluice/enforcer/configmap"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/kubewatch"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -39,51 +33,12 @@ func NewConfigMaps(client kubernetes.Interface, namespace, pool string, log *slo
 // Run calls update for every change until ctx ends. Calls do not overlap. While the API server
 // is unavailable nothing changes. The watch resumes within seconds after it returns.
 func (c *ConfigMaps) Run(ctx context.Context, update func(Update)) {
-	store := &notifyingStore{Store: cache.NewStore(cache.MetaNamespaceKeyFunc), changed: make(chan struct{}, 1)}
-	reflector := cache.NewReflectorWithOptions(c.listWatch(), &corev1.ConfigMap{}, store, cache.ReflectorOptions{
-		Name:    "document of " + c.namespace + "/" + c.pool,
-		Backoff: &wait.Backoff{Duration: 200 * time.Millisecond, Factor: 2, Steps: 5, Cap: 4 * time.Second, Jitter: 0.5},
-	})
-	stopped := make(chan struct{})
-	go func() {
-		defer guard.Recover()
-		defer close(stopped)
-		reflector.RunWithContext(ctx)
-	}()
-	defer func() { <-stopped }()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-store.changed:
-			c.check(store, update)
-		}
-	}
+	kubewatch.Run(ctx, "document of "+c.namespace+"/"+c.pool, c.client, c.client.CoreV1().ConfigMaps(c.namespace), configmap.Selector(c.pool).String(),
+		func(all []corev1.ConfigMap) { c.check(all, update) })
 }
 
-func (c *ConfigMaps) listWatch() cache.ListerWatcher {
-	selector := configmap.Selector(c.pool).String()
-	configMaps := c.client.CoreV1().ConfigMaps(c.namespace)
-	return cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
-		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
-			o.LabelSelector = selector
-			return configMaps.List(ctx, o)
-		},
-		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			o.LabelSelector = selector
-			return configMaps.Watch(ctx, o)
-		},
-	}, c.client)
-}
-
-// check reports the document in the store if it is new.
-func (c *ConfigMaps) check(store cache.Store, update func(Update)) {
-	var all []corev1.ConfigMap
-	for _, o := range store.List() {
-		if m, ok := o.(*corev1.ConfigMap); ok {
-			all = append(all, *m)
-		}
-	}
+// check reports the document in some ConfigMaps if it is new.
+func (c *ConfigMaps) check(all []corev1.ConfigMap, update func(Update)) {
 	index, chunks := configmap.Find(c.pool, all)
 	if index == nil && !c.seen {
 		c.log.Info("the pool has no document yet; waiting for the manager to publish one", "namespace", c.namespace, "pool", c.pool)
@@ -119,25 +74,4 @@ func (c *ConfigMaps) document(index *corev1.ConfigMap, chunks []corev1.ConfigMap
 		return nil, "", fmt.Errorf("configmap %s/%s: %w", c.namespace, index.Name, err)
 	}
 	return document, digest, nil
-}
-
-// notifyingStore is filled by the reflector. It puts a token into changed after every change.
-type notifyingStore struct {
-	cache.Store
-	changed chan struct{}
-}
-
-func (s *notifyingStore) Add(obj any) error    { return s.notify(s.Store.Add(obj)) }
-func (s *notifyingStore) Update(obj any) error { return s.notify(s.Store.Update(obj)) }
-func (s *notifyingStore) Delete(obj any) error { return s.notify(s.Store.Delete(obj)) }
-func (s *notifyingStore) Replace(all []any, version string) error {
-	return s.notify(s.Store.Replace(all, version))
-}
-
-func (s *notifyingStore) notify(err error) error {
-	select {
-	case s.changed <- struct{}{}:
-	default:
-	}
-	return err
 }
