@@ -62,8 +62,7 @@ func (n *Node) unavailableTo(a *Ask) int {
 // belong to the shares of others.
 func (n *Node) unavailable(id ID, parts []Part) int {
 	if c, ok := clientOf(id, parts); ok && n.capacities[c.Limit] != nil {
-		rule := n.capacities[c.Limit]
-		return int(rule.Total) - n.sharesOf(c.Limit).Free(rule, c.Key, c.Variant)
+		return n.sharesOf(c.Limit).Unavailable(n.capacities[c.Limit], c.Key, c.Variant)
 	}
 	return n.slots[id.Hi].inUse
 }

@@ -260,7 +260,7 @@ func (n *Node) withQueue(limitID uint64, s fair.Status) fair.Status {
 	s.HeldBack, s.Level = 0, s.Guaranteed
 	for key, line := range q.lines.All {
 		s.HeldBack++
-		s.Level = max(s.Level, float64(n.sharesOf(limitID).InUse(key))/n.capacities[limitID].Class(line.Newest.Value.client().Variant).Weight)
+		s.Level = max(s.Level, n.sharesOf(limitID).LevelOf(n.capacities[limitID], key, line.Newest.Value.client().Variant))
 	}
 	s.Active = max(s.Active, s.HeldBack)
 	return s

@@ -45,9 +45,6 @@ func (r *Rule) Class(variant uint16) Class {
 	return r.Classes[variant]
 }
 
-// InUse returns the slots of a client.
-func (s *Slots) InUse(key limit.Key) int { return int(s.clients[key].inUse) }
-
 // Share returns what a client may use at a water level.
 func (r *Rule) Share(variant uint16, level float64) float64 {
 	c := r.Class(variant)

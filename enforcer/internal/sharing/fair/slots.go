@@ -168,6 +168,19 @@ func (s *Slots) Free(r *Rule, key limit.Key, variant uint16) int {
 	return max(0, min(int(allowed-c.inUse), available))
 }
 
+// InUse returns the slots of a client.
+func (s *Slots) InUse(key limit.Key) int { return int(s.clients[key].inUse) }
+
+// Unavailable returns the slots that a client cannot take: those in use, and those that belong to the shares of others.
+func (s *Slots) Unavailable(r *Rule, key limit.Key, variant uint16) int {
+	return int(r.Total) - s.Free(r, key, variant)
+}
+
+// LevelOf returns the water level at which the slots of a client are its share.
+func (s *Slots) LevelOf(r *Rule, key limit.Key, variant uint16) float64 {
+	return float64(s.InUse(key)) / r.Class(variant).Weight
+}
+
 // burstLimit returns the most slots that a free client may have. The water level does not restrain such a
 // client, so without this limit it could borrow the slots that are kept for the other free clients.
 func (s *Slots) burstLimit(r *Rule, c *slotClient, variant uint16) int32 {
