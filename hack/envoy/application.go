@@ -1,17 +1,18 @@
 package main
 
 import (
-	"net"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/sluice-dev/sluice/test/frontends"
 )
 
 // application answers behind the Envoys.
 type application struct {
 	address  string
-	server   http.Server
+	close    func()
 	inFlight atomic.Int32
 	highest  atomic.Int32 // requests in flight
 }
@@ -19,20 +20,11 @@ type application struct {
 // costOfChat is the cost in the field X-Cost of a response.
 const costOfChat = "300"
 
-func startApplication() (*application, error) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
-	a := &application{address: listener.Addr().String()}
-	a.server = http.Server{Handler: http.HandlerFunc(a.serve), ReadHeaderTimeout: time.Minute, Protocols: new(http.Protocols)}
-	a.server.Protocols.SetHTTP1(true)
-	a.server.Protocols.SetUnencryptedHTTP2(true)
-	go func() { _ = a.server.Serve(listener) }() // until close
-	return a, nil
+func startApplication() (a *application, err error) {
+	a = &application{}
+	a.address, a.close, err = frontends.Serve(http.HandlerFunc(a.serve))
+	return a, err
 }
-
-func (a *application) close() { _ = a.server.Close() }
 
 func (a *application) serve(w http.ResponseWriter, r *http.Request) {
 	for name, values := range r.URL.Query() { // the client chooses fields of the response

@@ -141,11 +141,6 @@ func (rules *Rules) RuleOf(id uint64, variant uint16) *record.Rule {
 	return rules.recordRuleOf[meterID{id, variant}]
 }
 
-// IsExact reports whether a meter of the store has sharing Exact.
-func (rules *Rules) IsExact(ref account.Ref) bool {
-	return rules.ByRef[ref] != nil && rules.ByRef[ref].Sharing == policy.Exact
-}
-
 // Records reports whether the limit of a meter has records. The limit may be one that callers send.
 func (rules *Rules) Records(id uint64, variant uint16) bool {
 	if r, sent := callerrate.ByID(id, variant); sent {

@@ -24,7 +24,6 @@ const (
 	Version = 133
 
 	numberOffset = 1 + 8 + 4
-	headerSize   = numberOffset + 4
 )
 
 type entryKind uint8

@@ -16,11 +16,6 @@ import (
 
 // This file connects the simulation to the engine.
 
-// agreement is the largest difference between the levels of two nodes after a time without
-// requests, as a part of the burst. It is above 0 because nodes do not report usage within their
-// allowance.
-const agreement = .03
-
 // Engine returns the project's engine with approximate sharing.
 func Engine(s *Scenario) (System, error) { return newEngines(s, policy.Gossip) }
 

@@ -13,6 +13,24 @@ import (
 
 const ms = limit.Millisecond
 
+// agreement is the largest difference between the levels of two nodes after a time without
+// requests, as a part of the burst. It is above 0 because nodes do not report usage within their
+// allowance.
+const agreement = .03
+
+// Levels returns the number of tokens that each node would still admit. It is -1 for a node that is
+// down.
+func (p *Pool) Levels(key int) []limit.Amount {
+	levels := make([]limit.Amount, len(p.members))
+	for i, m := range p.members {
+		levels[i] = -1
+		if m.limiter != nil {
+			levels[i] = m.limiter.Remaining(m.node.Now(), key)
+		}
+	}
+	return levels
+}
+
 // chaos returns a scenario with all kinds of failures. Frames are lost, repeated, delayed and
 // reordered, clocks are wrong, and there are 12 random faults.
 func chaos(seed uint64) Scenario {

@@ -57,22 +57,17 @@ func (p *Pool) delay() limit.Span {
 }
 
 // announce announces a planned change to all other nodes. Each learns of it at a different time.
-func (p *Pool) announce(c change) {
-	for _, m := range p.members {
-		if m != c.of && m.limiter != nil {
-			m.node.After(p.delay(), func() {
-				m.apply(c)
-				m.updateView()
-			})
-		}
-	}
-}
+func (p *Pool) announce(c change) { p.tellOthers(c, p.delay) }
 
 // detect makes all other nodes notice an unplanned change, after d or a little later.
 func (p *Pool) detect(d limit.Span, c change) {
+	p.tellOthers(c, func() limit.Span { return p.detectionTime(d) })
+}
+
+func (p *Pool) tellOthers(c change, delay func() limit.Span) {
 	for _, m := range p.members {
 		if m != c.of && m.limiter != nil {
-			m.node.After(p.detectionTime(d), func() {
+			m.node.After(delay(), func() {
 				m.apply(c)
 				m.updateView()
 			})

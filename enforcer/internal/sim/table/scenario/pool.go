@@ -282,19 +282,6 @@ func (p *Pool) decided(m *member, key int, arrival limit.Instant, admitted bool)
 	}
 }
 
-// Levels returns the number of tokens that each node would still admit. It is -1 for a node that is
-// down.
-func (p *Pool) Levels(key int) []limit.Amount {
-	levels := make([]limit.Amount, len(p.members))
-	for i, m := range p.members {
-		levels[i] = -1
-		if m.limiter != nil {
-			levels[i] = m.limiter.Remaining(m.node.Now(), key)
-		}
-	}
-	return levels
-}
-
 // link returns the function for World.Link.
 func (n *Network) link(p *Pool) func(from, to string) sim.Link {
 	near := sim.Link{Loss: n.Loss, Repeat: n.Repeat, Min: n.Min, Max: n.Max}
