@@ -71,7 +71,7 @@ func (r EstimateReason) String() string {
 // unless h.ReadsRequest. If the real cost is unknown, the result is at least the reserved estimate, so that aborting is
 // never free. A front end that has seen both bodies has a better estimate, which may be lower.
 func (e *Engine) ResponseCost(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
-	cost := e.costs.Settle(h.formula(), h.Estimate, req, resp)
+	cost := e.costs.Settle(h.LimitID, h.formula(), h.Estimate, req, resp)
 	if !h.untallied {
 		return cost
 	}

@@ -118,8 +118,8 @@ type Engine struct {
 	names    *names.Table
 	noteName func(uint64, limit.Key, []string) // adds to names; nil without Options.KeepNames
 
-	// mu serializes the calls of drivers. Decide needs it only for a limit that a caller sends
-	// for the first time.
+	// mu serializes the calls of drivers. Decide needs it only for slots, and for a limit that a caller
+	// sends for the first time.
 	mu       sync.Mutex
 	gossip   *gossip.Node   // guarded by mu
 	expireAt limit.Instant  // guarded by mu

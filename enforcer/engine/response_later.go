@@ -16,7 +16,7 @@ import (
 
 // ChargeResponse charges the cost of one more response to the counter of a hold, which stays open.
 func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request.Request, resp *request.Response) {
-	part := hold.Part{Counter: h.part.Counter, Tokens: e.costs.Settle(h.formula(), h.Estimate, req, resp)}
+	part := hold.Part{Counter: h.part.Counter, Tokens: e.costs.Settle(h.LimitID, h.formula(), h.Estimate, req, resp)}
 	if h.IsTicket {
 		e.records.Fetch(now, h.Key(), nil) // for the next call of UsedUp
 	}

@@ -44,7 +44,7 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 }
 
 // A refund is a negative cost in a request. Settlements, expired holds, resets and the rollback of a denied
-// request return tokens too, but through backend.adjust and backend.undo, so no limit refuses them.
+// request return tokens too, but the backends do that by themselves, so no limit refuses them.
 
 // countRefund counts the decision on a match with a negative cost. Admitted is the decision on the request.
 func (e *Engine) countRefund(m *match.Charge, r *decision.Result, admitted bool) {
@@ -57,7 +57,7 @@ func (e *Engine) countRefund(m *match.Charge, r *decision.Result, admitted bool)
 }
 
 // The usage of a long limit is billed from its counters. But an unlimited client has none, and the counter of a short
-// override forgets its usage. This file records their usage in rows that only bill, see record.Rule.ForBills.
+// override forgets its usage. Their usage is recorded in rows that only bill, see record.Rule.ForBills.
 
 // bill records the cost of a decided match, unless it becomes a hold. Admitted is the decision on the request.
 func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *decision.Result, admitted bool) {

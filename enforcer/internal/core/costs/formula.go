@@ -48,12 +48,12 @@ func (f Formula) Expected(req *request.Request, usage *request.Usage) limit.Amou
 
 // Settle returns the cost of a response. If that is unknown, it returns at least the reserved tokens, or the estimate of a
 // front end that has seen both bodies.
-func (c *Averages) Settle(f Formula, reserved limit.Amount, req *request.Request, resp *request.Response) limit.Amount {
+func (c *Averages) Settle(limitID uint64, f Formula, reserved limit.Amount, req *request.Request, resp *request.Response) limit.Amount {
 	cost, reason := f.Of(req, resp)
 	if reason == Known {
 		return cost
 	}
-	c.countEstimate(f.Limit.ID, reason)
+	c.countEstimate(limitID, reason)
 	if resp != nil && resp.Usage.Estimated && f.Limit.Needs.Usage != "" && (req != nil || !f.ReadsRequest()) {
 		served := *resp
 		if served.Status == 0 || served.Aborted && served.Status >= minErrorStatus { // the status is unknown, or that of the proxy

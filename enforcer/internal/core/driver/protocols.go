@@ -50,7 +50,7 @@ func (ps *Protocols) find(version byte) *Protocol {
 	return nil
 }
 
-// Of returns the protocol of a frame, as find does.
+// Of returns the protocol of a frame, or nil for gossip and unknown versions.
 func (ps *Protocols) Of(frame []byte) *Protocol {
 	if len(frame) == 0 {
 		return nil

@@ -23,9 +23,11 @@ import (
 type Table struct {
 	rules     atomic.Pointer[ruleset.Rules]
 	store     *account.Store
-	callers   callerMeters
 	mu        *sync.Mutex // the lock of the engine
 	protocols *driver.Protocols
+
+	_       [64]byte // each request reads rules, and some write to the lock of callers
+	callers callerMeters
 }
 
 // New returns a Table without policies.

@@ -18,7 +18,7 @@ import (
 // Rules is what a decision reads at once: the policies, their meters in the store, and the seed of
 // the key hashes. It must not change once it is in force.
 type Rules struct {
-	Snapshot  *policy.Snapshot // nil until the first SetPolicy
+	Snapshot  *policy.Snapshot // nil until the node has policies
 	Refs      []account.Ref    // by position in Snapshot.Meters
 	Meters    []account.Meter  // of the snapshot, in the form for the store
 	Kinds     []Kind           // by position in Snapshot.Meters
@@ -59,7 +59,7 @@ const (
 	Unlimited                 // admitted without a counter
 	RefusedRefund             // denied, because its limit refuses the negative cost
 
-	Backends = InStore + 1
+	Backends = InStore + 1 // their number
 )
 
 // CountsTokens reports whether a counter of tokens decides.
@@ -182,7 +182,7 @@ func (rules *Rules) BillRule(m *match.Charge) *record.Rule {
 	return rules.BillRuleOf(m.Limit)
 }
 
-// BillRuleOf returns the rule for such rows of a limit, or nil if its own rate is not billed.
+// BillRuleOf returns the rule for the rows that only bill a limit, or nil if its own rate is not billed.
 func (rules *Rules) BillRuleOf(id uint64) *record.Rule {
 	if rule := rules.RuleOf(id, 0); rule != nil && rule.IsLong() {
 		return rule.ForBills()
