@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/callerrate"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -120,7 +121,8 @@ func TestIdentityOfARate(t *testing.T) {
 			Per:      limit.Span(rapid.Int64Range(1, int64(decide.MaxPer)).Draw(t, "per")),
 			Calendar: rapid.SampledFrom([]string{"", "Day", "Week", "Month", "Year"}).Draw(t, "calendar"),
 		}
-		id, variant, ok := engine.NameOfRate(&q)
+		rate, ok := callerrate.Of(&q)
+		id, variant := rate.ID()
 		if !ok {
 			t.Fatal("the rate was rejected")
 		}
