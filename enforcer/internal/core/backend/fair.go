@@ -106,6 +106,7 @@ func (s *Scratch) findPriced() {
 			continue
 		}
 		if meter, c := &s.Rules.Snapshot.Meters[m.Meter], &s.charges[r.Index]; meter.Fair != nil {
+			c.SetCost(c.Tokens()) // a request that may wait has been priced before
 			s.priced = append(s.priced, pricedCharge{bucket: c, result: r, meter: meter, Charge: fair.Charge{
 				Capacity: s.Rules.Capacities[m.Limit], Client: c.Key, Variant: meter.Variant, Burst: meter.Quota.Burst,
 				Always: meter.Params.ChargesAlways() && c.Work != account.Reserved, Shadow: c.Shadow,

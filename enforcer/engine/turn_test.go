@@ -1,0 +1,26 @@
+package engine_test
+
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+type idleWaiter struct{}
+
+func (idleWaiter) Wake() {}
+
+func TestARequestThatMayWaitIsPricedOnce(t *testing.T) {
+	queue := perClient("queue", 1000, "1s", 0)
+	queue.Wait = &policy.Wait{UpTo: "5s", Requests: 10}
+	for _, turn := range []*waiting.Turn{nil, {Began: start, MaxWait: limit.Second}} {
+		e, req := newEngine(t, compile(t, sharedRate(100), queue)), client("a")
+		var ans request.Answer
+		if req.Cost = 5; e.DecideInTurn(start, req, &ans, turn, idleWaiter{}) || ans.Outcome != request.Admitted {
+			t.Errorf("with the turn %v, the request waits or gets %v", turn, ans.Outcome)
+		}
+	}
+}
