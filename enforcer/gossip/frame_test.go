@@ -141,6 +141,9 @@ func entries(t *rapid.T) []gossip.Entry {
 			Fresh: rapid.Bool().Draw(t, "fresh"), HandOver: rapid.Bool().Draw(t, "hand over"),
 		}
 		r.Register = rapid.Bool().Draw(t, "register")
+		if r.Fresh && r.HandOver && r.Register { // no hand-over is fresh, so these flags stand for Raise
+			r.Fresh, r.HandOver, r.Raise = false, false, true
+		}
 		if r.Register {
 			r.OthersRate, r.OthersDemand = rate("others' rate"), rate("others' demand")
 			r.Unreported = rapid.Int64Range(0, 1<<53).Draw(t, "unreported")
