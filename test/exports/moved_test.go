@@ -58,7 +58,10 @@ func (ms moves) releasedNames(text string) string {
 
 var typeChange = regexp.MustCompile(`^\./([^.]+)\..*: changed from (.*) to (.*)$`)
 
-// explains reports whether a message of apidiff is only about the new location of moved types.
+// internalFolders matches the folders between internal and a package. Other modules cannot name such a package.
+var internalFolders = regexp.MustCompile(`/internal/(\w+/)+`)
+
+// explains reports whether a message of apidiff is only about the new location of moved types, or of internal packages.
 func (ms moves) explains(message string) bool {
 	parts := typeChange.FindStringSubmatch(message)
 	if parts == nil {
@@ -67,6 +70,9 @@ func (ms moves) explains(message string) bool {
 	// Apidiff omits the path of the package that the message is about.
 	relative := strings.NewReplacer(module+"/"+parts[1]+".", "").Replace
 	from, to := parts[2], relative(ms.releasedNames(parts[3]))
+	if ungrouped := internalFolders.ReplaceAllString(to, "/internal/"); to != from && ungrouped == internalFolders.ReplaceAllString(from, "/internal/") {
+		return true
+	}
 	for _, m := range ms {
 		if from == to && strings.Contains(from, relative(m.released.String())) {
 			return true
