@@ -103,6 +103,9 @@ linters:
       - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|internal/core|ring|match|account|gossip|lease|engine)/
         text: time is an argument
         linters: [forbidigo]
+      - path: ^enforcer/internal/sharing/waiting/
+        text: ^Bounds is a global variable # a constant table
+        linters: [gochecknoglobals]
       - path: ^(cmd|hack|test)/
         text: libraries do not print
         linters: [forbidigo]

@@ -24,8 +24,6 @@ const (
 )
 
 // Bounds are the upper bounds of Stats.Waits. No wait is longer than the last one by more than a timer's delay.
-//
-//nolint:gochecknoglobals // a constant table
 var Bounds = [...]limit.Span{
 	10 * limit.Millisecond, 25 * limit.Millisecond, 50 * limit.Millisecond, 100 * limit.Millisecond, 250 * limit.Millisecond,
 	500 * limit.Millisecond, limit.Second, 2500 * limit.Millisecond, 5 * limit.Second, 10 * limit.Second, 30 * limit.Second, limit.Minute,
