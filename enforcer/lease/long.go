@@ -74,7 +74,7 @@ func (l *ledger) extend(now limit.Instant, b *balance, a *Ask, g *Grant, share l
 	term, suits := longTerm, expected < 1 && l.left(now) >= burst-burst/farFraction
 	if l.rule != nil {
 		term = min(recordedTerm, l.params.WindowEnd(now).Sub(now))
-		suits = expected < float64(a.Least) && term >= longTerm
+		suits = b.demand < maxLongRate*float64(max(1, a.Least)) && term >= longTerm
 	}
 	if !suits || a.Want == 0 || g.Deny > 0 || ahead < max(1, a.Least) {
 		return

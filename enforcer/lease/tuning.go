@@ -79,6 +79,10 @@ const (
 	// Such a lease has the tokens for minLongCalls to maxLongCalls requests. Fewer save less than the lease costs.
 	minLongCalls, maxLongCalls = 4, 128
 
+	// maxLongRate is the highest number of requests per second at a node that gets such a lease. If the limit loses its
+	// records, the unreported tokens of the lease count twice. Larger: more of them. Smaller: more requests wait.
+	maxLongRate = 3
+
 	// longRoomFraction: nodes grant and accept long leases while their store is at most 1/4 full, because such
 	// counters cannot be evicted. Larger: fewer clients get them. Smaller: a flood finds less room.
 	longRoomFraction = 4
