@@ -224,7 +224,7 @@ func (h *holder) registerWith(now limit.Instant, owner int32, generations *atomi
 }
 
 // outlivesBalance reports whether the owner may soon forget this generation. It could then not tell new refunds from
-// those that it has made. A refund that has had no answer for long is given up, so that it cannot count twice.
+// repeated ones. The node drops a refund that stays unanswered, so that it cannot count twice.
 func (h *holder) outlivesBalance(now limit.Instant) bool {
 	if h.refunded > 0 && now.Sub(h.expiresAt) > refundPatience {
 		return true

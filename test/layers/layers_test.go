@@ -47,7 +47,7 @@ var rows = []row{
 	{[]string{"enforcer/engine"}, "one node, without I/O"},
 
 	// The edges of an enforcer.
-	{[]string{"enforcer/internal/process/...", "internal/heap", "internal/logging", "internal/version"}, "what every running program needs"},
+	{[]string{"enforcer/internal/process/...", "internal/heap", "internal/logging", "internal/version"}, "the clock, files and panics concern every edge"},
 	{[]string{"enforcer/internal/frontend/jsonscan"}, "all readers of bodies split JSON alike"},
 	{[]string{"enforcer/internal/frontend/jsonbody", "enforcer/internal/frontend/claims", "internal/accesslog"}, "readers of requests need no server"},
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},

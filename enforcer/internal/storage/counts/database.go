@@ -135,7 +135,7 @@ func (*database) rename(_, _ string) error { return nil }
 // exists does not ask the database, so a loss is reported for lossTime.
 func (*database) exists(string) bool { return true }
 
-// tidyVolumes deletes the volumes that nobody has written for a while, if they have ended or if the volume $4 has their levels.
+// tidyVolumes deletes the volumes that no enforcer has written for a while, if they have ended or if the volume $4 has their levels.
 // Of another pool it deletes all or none, because that pool could otherwise return to an older seed.
 const tidyVolumes = `DELETE FROM sluice.volumes
 WHERE pool = $1 AND id <> $4 AND written_at < now() - interval '10 minutes' AND (ends < $2 OR id = ANY($3) AND (backend = 0 OR spare_since IS NOT NULL))

@@ -62,7 +62,7 @@ func (ms meters) of(id uint64, variant uint16) meter {
 	return m
 }
 
-// convertCounts turns the counts of earlier releases into rows, whose tokens are all unshared. Those of the Store's own
+// convertCounts turns the counts of earlier releases into rows, whose tokens are all unshared. The counts in the Store's own
 // file stay for importCounts, and for a rollback, until they have ended. From a database, the Store has the unshared
 // tokens of all enforcers. Their sum is a part of the level, if the pool has lost them.
 func (s *Store) convertCounts(now limit.Instant, lost bool) {

@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// count is the row that releases 0.2 and 0.3 store for a counter without a record: what clients have used at one
+// count is the row that releases 0.2 and 0.3 store for a counter without a record: the usage at one
 // enforcer. This release only reads it.
 type count struct {
 	limit     uint64

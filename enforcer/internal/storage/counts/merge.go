@@ -31,8 +31,8 @@ const (
 	// settleTime is how long the pool must be unchanged before all its enforcers have added their unshared tokens.
 	settleTime = 3 * limit.Second
 
-	// shrinkTime is how long the pool must have been smaller before the file says so. Larger: a restart just after a
-	// scale-down waits for volumes in vain. Smaller: enforcers that stop one by one do not wait for each other.
+	// shrinkTime is how long the pool must have been smaller before the file records its new size. Larger: a restart just after a
+	// scale-down waits for volumes that will not return. Smaller: enforcers that stop one by one do not wait for each other.
 	shrinkTime = 3 * limit.Second
 )
 

@@ -157,7 +157,7 @@ func (t *table) set(k limit.Key, l record.Level) {
 	t.latest, t.ends, t.own = max(t.latest, l.At), max(t.ends, l.Ends()), t.own || l.Own
 }
 
-// removeEnded removes the rows of a part that have no tokens left. One that has just changed stays until the log has it.
+// removeEnded removes the rows of a part that have no tokens left. A row that has just changed stays until the log has it.
 func (t *table) removeEnded(part int, now limit.Instant) {
 	for k, l := range t.parts[part] {
 		if _, changed := t.changed[k]; !changed && l.Ends() <= now {
