@@ -168,6 +168,25 @@ func TestOnlyLimitsWithPlainKeysHaveNames(t *testing.T) {
 }
 
 // The owner of the slots knows no keys, and the enforcers that see the requests know no slots.
+// Only the owner of a capacity knows how many slots are in use, and all requests may go to other enforcers.
+func TestAnOwnerWithoutRequestsReportsItsSlots(t *testing.T) {
+	name := inspect.Name{Namespace: "shop", Policy: "web", Limit: "capacity"}
+	owned := report.Usage{Name: name.Limit, Shares: &report.Shares{InFlight: true, Capacity: 4, Used: 3}}
+	p := &pool{consoles: map[string]*console.Console{"a": console.New(console.Options{
+		State: func() report.State {
+			return report.State{Node: "a", Policies: []report.Policy{{Namespace: name.Namespace, Name: name.Policy, Limits: []report.Usage{owned}}}}
+		},
+		Read:     func() console.Reading { return console.Reading{} },
+		Document: func() *policy.Document { return document },
+		Peers:    func() []console.Peer { return nil },
+		Clients:  func() []console.Client { return nil },
+		Queues:   func() []inspect.Queue { return []inspect.Queue{{Name: name}} },
+	})}}
+	if got, want := p.figures(t, "a").Limits[1].Fullest, (console.Use{Used: 3, Allowed: 4}); got != want {
+		t.Errorf("the capacity has %+v, want %+v", got, want)
+	}
+}
+
 func TestQueuesJoinSlotsAndKeys(t *testing.T) {
 	name := client("trial", "", 0, 0).Name
 	queue := func(clients ...inspect.Share) console.Share {

@@ -158,7 +158,7 @@ func (m *meter) measure(now *report.State) (usages []Usage, measured bool) {
 		elapsed = now.Now.Sub(base.Now).Seconds()
 	}
 	each(now, func(name inspect.Name, u report.Usage) {
-		if u.Admitted == 0 && u.Limited == 0 {
+		if u.Admitted == 0 && u.Limited == 0 && u.Shares == nil { // the owner of a capacity may get no requests itself
 			return
 		}
 		out := Usage{Name: name, AdmittedTotal: u.Admitted, LimitedTotal: u.Limited}
