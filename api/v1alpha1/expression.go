@@ -10,6 +10,8 @@ package v1alpha1
 // jwt has only the claims of a token that the proxy has verified. In a key, all
 // callers without the claim share one counter.
 //
+// row['column'] reads the row that spec.table selects. A missing row or column is
+// an empty string. sha256(text) is the hash of a text, in hexadecimal.
 // Only a cost can read response.status, response.headers['x'],
 // response.trailers['x'], and the tokens of a language model: usage.input,
 // usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model.

@@ -9,8 +9,8 @@ package v1alpha1
 // +kubebuilder:validation:XValidation:rule="!has(self.rate) || !(self.rate.per in ['Day', 'Week', 'Month', 'Year']) || self.algorithm == 'FixedWindow'",message="a rate per Day, Week, Month or Year needs algorithm FixedWindow: use it, or a duration such as 24h",fieldPath=".rate.per"
 // +kubebuilder:validation:XValidation:rule="!has(self.firstBurst) || !has(self.sharing) || self.sharing == 'Gossip'",message="firstBurst belongs to sharing Gossip: remove it, or use Gossip"
 // +kubebuilder:validation:XValidation:rule="!has(self.onUnreachable) || has(self.inFlight) || has(self.sharing) && self.sharing == 'Exact'",message="onUnreachable belongs to sharing Exact and to inFlight: set sharing: Exact, or remove onUnreachable"
-// +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.key)",message="overrides pick clients by their key: add key expressions, or remove overrides"
-// +kubebuilder:validation:XValidation:rule="!has(self.overrides) || !has(self.key) || self.overrides.all(o, size(o.key) == size(self.key))",message="the key of each override needs one pattern for each key expression of the limit: use '*' for a part that does not matter"
+// +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.key) || self.overrides.all(o, !has(o.key))",message="overrides pick clients by their key: add key expressions, or remove overrides"
+// +kubebuilder:validation:XValidation:rule="!has(self.overrides) || !has(self.key) || self.overrides.all(o, !has(o.key) || size(o.key) == size(self.key))",message="the key of each override needs one pattern for each key expression of the limit: use '*' for a part that does not matter"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || self.algorithm == 'TokenBucket' || self.overrides.all(o, !has(o.burst))",message="burst belongs to algorithm TokenBucket: remove it from the overrides, or use TokenBucket"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || self.algorithm == 'FixedWindow' || self.overrides.all(o, !has(o.rate) || !(o.rate.per in ['Day', 'Week', 'Month', 'Year']))",message="an override with a rate per Day, Week, Month or Year needs algorithm FixedWindow: use it, or a duration such as 24h"
 // +kubebuilder:validation:XValidation:rule="self.algorithm != 'FairShare' || has(self.key)",message="algorithm FairShare divides a capacity among clients: add a key that identifies them"
@@ -29,6 +29,8 @@ package v1alpha1
 // +kubebuilder:validation:XValidation:rule="!has(self.wait) || !has(self.ban)",message="a client that has used up its rate either waits or is banned: remove wait or ban",fieldPath=".wait"
 // +kubebuilder:validation:XValidation:rule="!has(self.wait) || !has(self.charge) || self.charge != 'Always'",message="charge Always counts work that is already done, so waiting cannot slow it down: remove wait or charge",fieldPath=".wait"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.wait) && self.algorithm == 'FairShare' || self.overrides.all(o, !has(o.priority))",message="a priority orders the clients that wait for a shared slot: give the limit algorithm FairShare, inFlight and wait, or remove priority"
+// +kubebuilder:validation:XValidation:rule="self.algorithm == 'FixedWindow' || (!has(self.rate) || !has(self.rate.from)) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate) || !has(o.rate.from)))",message="rate.from needs algorithm FixedWindow: use it, or select a rate with overrides[].when"
+// +kubebuilder:validation:XValidation:rule="!has(self.notifyAt) || self.algorithm == 'FixedWindow'",message="notifyAt needs the periods of algorithm FixedWindow: use it, or remove notifyAt",fieldPath=".notifyAt"
 type Limit struct {
 	// Name of the limit, unique within the policy. Answers, metrics and status
 	// show it. If you rename a limit, its counters start anew.
@@ -284,8 +286,21 @@ type Limit struct {
 	// +optional
 	OnDeny *OnDeny `json:"onDeny,omitempty"`
 
+	// NotifyAt lists percentages of a client's quota, such as [80, 100]. When its
+	// usage in a period reaches one, a row appears in the view sluice.crossings.
+	// It needs algorithm FixedWindow, a period of more than a minute, sharing
+	// Gossip or Exact, and a pool with spec.storage.postgres.
+	//
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=8
+	// +kubebuilder:validation:items:Minimum=1
+	// +kubebuilder:validation:items:Maximum=100
+	NotifyAt []int32 `json:"notifyAt,omitempty"`
+
 	// Overrides are exceptions for some clients. The first override whose key
-	// matches the client applies. All other clients have the limit's own rate.
+	// and when match applies. All other clients have the limit's own rate.
 	//
 	// +optional
 	// +listType=atomic

@@ -5,17 +5,30 @@ package v1alpha1
 //
 // +kubebuilder:validation:XValidation:rule="(has(self.rate) || has(self.weight) || has(self.minimum) || has(self.priority) ? 1 : 0) + (has(self.inFlight) ? 1 : 0) + (has(self.unlimited) && self.unlimited ? 1 : 0) + (has(self.deny) && self.deny ? 1 : 0) == 1",message="an override needs exactly one of rate, inFlight, unlimited: true and deny: true; with algorithm FairShare, weight, minimum and priority replace rate"
 // +kubebuilder:validation:XValidation:rule="!has(self.burst) || has(self.rate)",message="the burst of an override goes with its rate: add rate, or remove burst"
+// +kubebuilder:validation:XValidation:rule="has(self.key) || has(self.when)",message="an override selects clients by key or when: add one of them"
 type Override struct {
+	// When selects requests, for example those of a plan. It is a list of boolean
+	// expressions that must all be true. A client keeps its usage if another
+	// override begins to apply. If an expression fails, the override applies only
+	// if it is stricter than the limit itself.
+	//
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=16
+	When []Expression `json:"when,omitempty"`
+
 	// Key selects clients, with one pattern for each key expression of the limit.
 	// '*' matches any value, and 'abc*' every value that begins with abc. A
 	// network such as 10.0.0.0/8 or 2001:db8::/32 matches every address and every
-	// smaller network in it. Other text matches only itself.
+	// smaller network in it. Other text matches only itself. An override needs key
+	// or when. With both, both must match.
 	//
-	// +required
+	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=4
-	Key []KeyPattern `json:"key"`
+	Key []KeyPattern `json:"key,omitempty"`
 
 	// Rate replaces the limit's rate for these clients. Each client has its own
 	// counter.

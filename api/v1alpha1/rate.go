@@ -4,6 +4,7 @@ package v1alpha1
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.timeZone) || self.per in ['Day', 'Week', 'Month', 'Year']",message="timeZone belongs to a rate per Day, Week, Month or Year: remove it, or use one of them"
 // +kubebuilder:validation:XValidation:rule="!has(self.startDay) || self.per == 'Month' || self.per == 'Week' && self.startDay <= 7",message="startDay is a day from 1 to 31 with per: Month, or from 1 (Monday) to 7 with per: Week: change it, or remove it"
+// +kubebuilder:validation:XValidation:rule="!has(self.from) || !has(self.from.startDay) || self.per in ['Week', 'Month']",message="from.startDay belongs to a rate per Week or Month: remove it, or use one of them"
 type Rate struct {
 	// Requests is the number of tokens. With the default cost, each request takes
 	// one. It can be up to 10^15 with algorithm FixedWindow, and otherwise up to
@@ -47,4 +48,31 @@ type Rate struct {
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=31
 	StartDay int32 `json:"startDay,omitempty"`
+
+	// From computes the number and the start day for each client. It needs
+	// algorithm FixedWindow, a period of more than a minute, and sharing Gossip or
+	// Exact. If a client's number or day changes, its usage still counts.
+	//
+	// +optional
+	From RateFrom `json:"from,omitzero"`
+}
+
+// RateFrom has integer expressions that replace fields of a rate.
+//
+// +kubebuilder:validation:MinProperties=1
+type RateFrom struct {
+	// Requests replaces rate.requests, as in "int(row['quota'])". With 0, the
+	// client is denied. It can read period.start, the date on which the client's
+	// period began, such as 2026-12-15. If it fails, or is not from 0 to 10^15,
+	// rate.requests applies.
+	//
+	// +optional
+	Requests Expression `json:"requests,omitempty"`
+
+	// StartDay replaces rate.startDay, as in "int(row['billingDay'])". If it fails
+	// or is no valid day, rate.startDay applies, and the client gets at most
+	// rate.requests.
+	//
+	// +optional
+	StartDay Expression `json:"startDay,omitempty"`
 }

@@ -109,6 +109,16 @@ type RateLimitPolicySpec struct {
 	// +optional
 	Usage *UsageSource `json:"usage,omitempty"`
 
+	// Table gives expressions a row of your own data, such as the plan of a
+	// customer. The rows are in the PostgreSQL database of the pool, which must
+	// list the policy's namespace in spec.tables.
+	//
+	// While an enforcer lacks the table, it cannot check the limits that read it.
+	// A limit with onUnreachable Deny then denies with 503, and the others admit.
+	//
+	// +optional
+	Table *TableRef `json:"table,omitempty"`
+
 	// Limits of the domain. A request must be admitted by every limit that
 	// applies to it. Their order has no effect on that.
 	//

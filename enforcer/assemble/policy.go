@@ -46,6 +46,9 @@ func (s settings) policy(p *v1alpha1.RateLimitPolicy) *policy.Policy {
 	if p.Spec.Usage != nil {
 		out.Usage = string(p.Spec.Usage.Format)
 	}
+	if t := p.Spec.Table; t != nil {
+		out.Table = &policy.Table{Name: t.Name, Key: string(t.Key)}
+	}
 	for i := range p.Spec.Limits {
 		out.Limits[i] = limitOf(&p.Spec.Limits[i], &s.defaults)
 		if s.protection.RefundsOf(&p.Spec.Limits[i]) == v1alpha1.RefundsDeny {
@@ -68,7 +71,7 @@ var mayReadResponse = regexp.MustCompile(`^(?:[^'"]|'[^']*'|"[^"]*")*\b(?:respon
 func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 	out := policy.Limit{
 		Name: l.Name, When: texts(l.When), Key: texts(l.Key),
-		Algorithm: string(l.Algorithm), Rate: rateOf(l.Rate), Strict: l.Strict, Ban: l.Ban,
+		Algorithm: string(l.Algorithm), Rate: rateOf(l.Rate), Strict: l.Strict, Ban: l.Ban, NotifyAt: slices.Clone(l.NotifyAt),
 		Mode: string(defaults.ModeOf(l)), OnUnreachable: string(defaults.OnUnreachableOf(l)), FirstBurst: string(defaults.FirstBurstOf(l)),
 	}
 	if f := l.InFlight; f != nil { // the pool's defaults for sharing do not apply
@@ -118,7 +121,7 @@ func limitOf(l *v1alpha1.Limit, defaults *v1alpha1.LimitDefaults) policy.Limit {
 }
 
 func overrideOf(o *v1alpha1.Override) policy.Override {
-	out := policy.Override{Key: texts(o.Key), Unlimited: o.Unlimited, Deny: o.Deny, Priority: string(o.Priority)}
+	out := policy.Override{When: texts(o.When), Key: texts(o.Key), Unlimited: o.Unlimited, Deny: o.Deny, Priority: string(o.Priority)}
 	out.Networks = slices.ContainsFunc(out.Key, policy.IsNetwork)
 	if o.Rate != nil {
 		rate := rateOf(*o.Rate)
@@ -140,7 +143,8 @@ func overrideOf(o *v1alpha1.Override) policy.Override {
 }
 
 func rateOf(r v1alpha1.Rate) policy.Rate {
-	return policy.Rate{Requests: r.Requests, Per: r.Per, TimeZone: r.TimeZone, StartDay: r.StartDay}
+	from := policy.RateFrom{Requests: string(r.From.Requests), StartDay: string(r.From.StartDay)}
+	return policy.Rate{Requests: r.Requests, Per: r.Per, TimeZone: r.TimeZone, StartDay: r.StartDay, From: from}
 }
 
 func texts[T ~string](in []T) []string {

@@ -23,7 +23,7 @@ const (
 
 // withAside returns s with other tokens set aside.
 func (p *Params) withAside(s State, tokens uint64, expiry limit.Instant) State {
-	if p.isFixed() {
+	if p.IsFixed() {
 		tokens = min(tokens, 1<<(asideBits+64-windowBits)-1)
 		s.first = tokens>>asideBits<<windowBits | s.first&windowMask
 	} else {
@@ -46,7 +46,7 @@ func (p *Params) asideAt(s State, now limit.Instant) uint64 {
 	switch {
 	case p.Slides() || now >= asideExpiry(s.third):
 		return 0
-	case p.isFixed():
+	case p.IsFixed():
 		return s.first>>windowBits<<asideBits | s.third&maxAside
 	}
 	return s.third & maxAside

@@ -47,8 +47,8 @@ func (c Calendar) Nominal() limit.Span {
 	return 0
 }
 
-// lastStartDay returns the highest day on which the period can begin.
-func (c Calendar) lastStartDay() int {
+// LastStartDay returns the highest day on which the period can begin.
+func (c Calendar) LastStartDay() int {
 	switch c {
 	case Week:
 		return 7

@@ -126,7 +126,7 @@ func CalendarWindow(requests limit.Amount, c Calendar) (Params, error) {
 // StartingOn returns a calendar window whose periods begin at midnight in a zone, on a day of the week (1 is Monday)
 // or of the month. In a month that lacks the day, the period begins on the last day. Days and years need day 1.
 func (p Params) StartingOn(day int, zone *Zone) (Params, error) {
-	switch last := p.calendar.lastStartDay(); {
+	switch last := p.calendar.LastStartDay(); {
 	case p.algorithm != CalendarFixed:
 		return Params{}, errors.New("timeZone and startDay belong to a rate per Day, Week, Month or Year: remove them, or use one of these")
 	case day != 1 && last == 1:
@@ -136,6 +136,20 @@ func (p Params) StartingOn(day int, zone *Zone) (Params, error) {
 	}
 	p.daysLate, p.zone = uint8(day-1), zone
 	return p, nil
+}
+
+// With returns a fixed window with another number of tokens and another start day. It ignores a value that is not valid for p,
+// and returns other algorithms as they are.
+func (p Params) With(requests limit.Amount, startDay int) Params {
+	if p.IsFixed() && requests >= 1 && requests <= MaxFixedRequests {
+		if p.requests, p.burst = uint64(requests), uint64(requests); !p.ChargesAlways() {
+			p.highest = p.burst
+		}
+	}
+	if startDay >= 1 && startDay <= p.calendar.LastStartDay() {
+		p.daysLate = uint8(startDay - 1)
+	}
+	return p
 }
 
 // Part returns a token bucket with 1/n of the rate and of the burst, and at least one token.
@@ -207,5 +221,5 @@ func (p *Params) Zone() *Zone { return p.zone }
 // Slides reports whether the algorithm is Sliding or Strict.
 func (p *Params) Slides() bool { return p.algorithm == Sliding || p.algorithm == Strict }
 
-// isFixed reports whether the algorithm is Fixed or CalendarFixed.
-func (p *Params) isFixed() bool { return p.algorithm == Fixed || p.algorithm == CalendarFixed }
+// IsFixed reports whether the algorithm is Fixed or CalendarFixed.
+func (p *Params) IsFixed() bool { return p.algorithm == Fixed || p.algorithm == CalendarFixed }

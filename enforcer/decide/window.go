@@ -37,7 +37,7 @@ func (p *Params) windowAt(now limit.Instant) int64 {
 	now = max(0, now)
 	if p.algorithm == CalendarFixed {
 		if p.zone != nil {
-			now = p.zone.local(now)
+			now = p.zone.Local(now)
 		}
 		return p.calendar.number(now, int(p.daysLate))
 	}
@@ -62,7 +62,7 @@ func (p *Params) windowStart(number int64) limit.Instant {
 // WindowEnd returns the end of the fixed or calendar window that contains now. It returns
 // limit.Never for other algorithms.
 func (p *Params) WindowEnd(now limit.Instant) limit.Instant {
-	if !p.isFixed() {
+	if !p.IsFixed() {
 		return limit.Never
 	}
 	return p.windowStart(later(p.windowAt(now), 1))
@@ -71,7 +71,7 @@ func (p *Params) WindowEnd(now limit.Instant) limit.Instant {
 // WindowStart returns the beginning of the fixed or calendar window that contains now. It returns 0 for other
 // algorithms.
 func (p *Params) WindowStart(now limit.Instant) limit.Instant {
-	if !p.isFixed() {
+	if !p.IsFixed() {
 		return 0
 	}
 	return p.windowStart(p.windowAt(now))

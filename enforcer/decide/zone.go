@@ -85,9 +85,12 @@ func (z *Zone) find(now limit.Instant) int {
 	return i
 }
 
-// local returns the latest time that the clocks of the zone have shown by now, as if it were a time of UTC. It
+// Local returns the latest time that the clocks of the zone have shown by now, as if it were a time of UTC. It
 // stands still while they repeat an hour, so a day never begins twice.
-func (z *Zone) local(now limit.Instant) limit.Instant {
+func (z *Zone) Local(now limit.Instant) limit.Instant {
+	if z == nil {
+		return now
+	}
 	o := &z.offsets[z.find(now)]
 	return max(o.shown, now.Add(o.offset))
 }

@@ -20,7 +20,8 @@ import (
 // number of values.
 func (e *Engine) Look(now limit.Instant, name policy.Name, key []string) (match.Charge, decide.Reading, bool) {
 	rules := e.meters.Rules()
-	c, ok := rules.Client(name, key)
+	a, ok := balance.Of(rules, name, key)
+	c := e.balances.Charge(now, &a)
 	if !ok || c.Deny || c.Unlimited {
 		return c, decide.Reading{}, ok
 	}
@@ -68,7 +69,8 @@ func (e *Engine) Fill(now limit.Instant, name policy.Name, key []string) (match.
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	rules := e.meters.Rules()
-	c, ok := rules.Client(name, key)
+	a, ok := balance.Of(rules, name, key)
+	c := e.balances.Charge(now, &a)
 	if ok && !c.Deny && !c.Unlimited {
 		e.backends.AdjustLocked(now, meters.IDOf(c.Key, &rules.Snapshot.Meters[c.Meter]), rules.Refs[c.Meter], 0, backend.Reset)
 		if ban := rules.Bans[c.Limit]; ban != nil {
@@ -83,15 +85,19 @@ type Account = balance.Account
 
 // AccountOf returns the account of a client. Its arguments and its second result are those of Look.
 func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
-	rules := e.meters.Rules()
-	c, ok := rules.Client(name, key)
-	return balance.Of(rules, c), ok
+	return balance.Of(e.meters.Rules(), name, key)
 }
 
 // Accounts returns the accounts that a request would charge, each once. It omits limits that the caller sends. It
 // returns false if the domain has no policy.
 func (e *Engine) Accounts(req *request.Request) (all []Account, knownDomain bool) {
+	return e.AccountsAt(0, req)
+}
+
+// AccountsAt is Accounts for a time, which expressions that read period.start need.
+func (e *Engine) AccountsAt(now limit.Instant, req *request.Request) (all []Account, knownDomain bool) {
 	s := newScratch()
+	s.matcher.Now = now
 	domain := s.DomainOf(e.meters.Rules(), req)
 	if domain == nil {
 		return nil, false

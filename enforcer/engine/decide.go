@@ -19,6 +19,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
+// retryWithoutTable is when a client should try again if a table is missing.
+const retryWithoutTable = limit.Second
+
 // Decide decides a request, charges its limits, and fills in ans. It does not allocate memory if
 // ans was used before for as many limits and descriptors. If another node must decide first, Decide
 // sends it a question, and denies the request.
@@ -40,7 +43,7 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 	if !kept {
 		s, kept = e.scratchFor(ans)
 	}
-	if e.match(req, ans, s) && !e.backends.DecideOne(now, &s.Scratch, ans) && !e.backends.DecideInStore(now, &s.Scratch, ans) {
+	if e.match(now, req, ans, s) && !e.backends.DecideOne(now, &s.Scratch, ans) && !e.backends.DecideInStore(now, &s.Scratch, ans) {
 		if s.Rules.Queues {
 			s.Turn = turn
 			waits = e.decideAll(now, s, ans, w)
@@ -56,7 +59,7 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 }
 
 // match finds the limits of a request, and reports whether there are any.
-func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bool {
+func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Answer, s *scratch) bool {
 	domain := s.DomainOf(e.meters.Rules(), req)
 	if domain == nil {
 		return false
@@ -66,10 +69,12 @@ func (e *Engine) match(req *request.Request, ans *request.Answer, s *scratch) bo
 		return false
 	}
 	failed := 0
-	s.matcher.NoteName = e.noteName
+	s.matcher.NoteName, s.matcher.Now = e.noteName, now
 	s.Matched, failed = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched[:0])
 	if failed > 0 {
 		e.failed.Add(uint64(failed))
+		e.withoutTable.Add(uint64(s.matcher.WithoutTable))
+		s.matcher.WithoutTable = 0
 	}
 	if req.Counted != nil {
 		s.Matched = slices.DeleteFunc(s.Matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
@@ -126,6 +131,7 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 	if refuseConflict(domain, req, ans) {
 		return nil
 	}
+	s.matcher.Now = now
 	if s.Matched, _ = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched); len(s.Matched) > 0 {
 		allowed := e.peek(now, s)
 		if !allowed {
@@ -179,6 +185,9 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		switch r.Kind {
 		case ruleset.Banned, ruleset.RefusedRefund:
 			r.Reading.RetryAfter, allowed = cmp.Or(r.BanLeft, limit.Forever), allowed && m.Quota.Shadow
+			if m.Unavailable {
+				r.Unavailable, r.Reading.RetryAfter = true, retryWithoutTable
+			}
 		case ruleset.Unlimited:
 			if r.Reading.Remaining, r.Admits = limit.MaxAmount, true; m.Awaited {
 				r.Tokens = 0 // the estimate is only for the bill
@@ -198,7 +207,7 @@ func (e *Engine) meter(now limit.Instant, rules *ruleset.Rules, m *match.Charge)
 	case m.Unlimited:
 		return e.limitRef(m), ruleset.Unlimited, nil
 	case m.Meter != match.OwnMeter:
-		return rules.Refs[m.Meter], rules.Kinds[m.Meter], rules.RecordRules[m.Meter]
+		return rules.Refs[m.Meter], rules.Kinds[m.Meter], rules.RuleFor(m)
 	}
 	if ref, ok := e.meters.CallerMeter(now, &m.Own.Quota); ok {
 		if rule := e.meters.CallerRule(rules, &m.Own.Quota); rule != nil {

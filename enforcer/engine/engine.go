@@ -108,6 +108,7 @@ type Engine struct {
 	backends     *backend.Set
 	scratches    sync.Pool     // of *scratch, see scratchFor
 	failed       atomic.Uint64 // expressions that failed on a request
+	withoutTable atomic.Uint64 // see Report.WithoutTable
 	refusedHolds atomic.Uint64 // see HoldStats
 	busyUntil    atomic.Int64  // an Instant, see OwnersAreBusy
 	startedAt    atomic.Int64  // the Instant of the first SetPolicy

@@ -189,7 +189,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	defer s.endReservation()
 	s.beginReservation(req, r)
 	var plans []holdPlan
-	if e.match(req, ans, s) && (r.Stage == nil || e.selectMatches(now, s, r.Stage)) {
+	if e.match(now, req, ans, s) && (r.Stage == nil || e.selectMatches(now, s, r.Stage)) {
 		plans, waits = e.decideMatches(now, s, req, ans, r, w)
 	} else {
 		s.Matched = s.Matched[:0] // they and their charges may be from an earlier request

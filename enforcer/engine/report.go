@@ -63,6 +63,9 @@ type Report struct {
 	// Failed is the number of errors of expressions during requests. In each case, the limit was
 	// applied.
 	Failed uint64
+
+	// WithoutTable counts the limits that requests could not be checked against, because a table was missing.
+	WithoutTable uint64
 }
 
 // Refunds counts the requests with a negative cost for one limit.
@@ -77,7 +80,7 @@ func (e *Engine) Report() Report {
 	rules := e.meters.Rules()
 	r := Report{
 		Snapshot: rules.Snapshot, Since: rules.Since,
-		Usage: map[uint64]account.Usage{}, Store: e.store.Stats(), Failed: e.failed.Load(),
+		Usage: map[uint64]account.Usage{}, Store: e.store.Stats(), Failed: e.failed.Load(), WithoutTable: e.withoutTable.Load(),
 		Refunds: map[uint64]Refunds{}, Shortages: e.room.Shortages(), Queues: e.lines.Table.Stats(),
 	}
 	ban.AddShortages(r.Shortages, rules.Bans)

@@ -68,7 +68,7 @@ func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *reque
 			}
 			left := max(1, e.backends.TokensLeft(now, s.Rules, m))
 			if left < m.Cost && s.expects(m) && s.Rules.Kinds[m.Meter] == ruleset.Exact {
-				left = r.Stage.lastTokens(m.Key, &s.MeterOf(m).Params, left)
+				left = r.Stage.lastTokens(m.Key, s.Rules.ParamsFor(m), left)
 			}
 			m.Cost = min(m.Cost, left)
 		}

@@ -40,7 +40,7 @@ func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 			m.Meter = i
 		}
 	}
-	rule := rules.RecordRules[m.Meter]
+	rule := e.records.LastKnown(now, key, rules.RecordRules[m.Meter])
 	if m.Quota = rules.Snapshot.Meters[m.Meter].Quota; rule == nil {
 		return e.read(now, rules, m).Remaining == 0
 	}
@@ -48,7 +48,7 @@ func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 	if ban := rules.Bans[l.ID]; ban != nil && e.records.Banned(now, key, ban) > 0 {
 		return true
 	}
-	return e.records.Balance(now, key, rule).Used >= m.Quota.Burst
+	return e.records.Balance(now, key, rule).Used >= rule.Params.Burst()
 }
 
 // Key returns the key of the hold's counter.
@@ -69,7 +69,7 @@ func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
 // Defer charges an estimate for a response in the background, outside of the hold, so that any node can find it by the
 // ID of that response. If it returns true, settle the hold with 0.
 func (e *Engine) Defer(now limit.Instant, h *ResponseHold, id string, estimate limit.Amount) bool {
-	rule := e.deferRule(h)
+	rule := e.records.LastKnown(now, h.Key(), e.deferRule(h))
 	if rule == nil || !e.records.Defer(now, h.Key(), rule, h.nameOf(id), estimate) {
 		return false
 	}

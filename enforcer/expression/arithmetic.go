@@ -3,15 +3,20 @@ package expression
 import (
 	"errors"
 	"math"
+	"strconv"
 
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
+	"github.com/google/cel-go/common/overloads"
 )
 
 // ErrOverflow is the error of an expression with a number that does not fit into 64 bits. It has the text of CEL's error.
 var ErrOverflow = errors.New("integer overflow")
 
-var errDivisionByZero = errors.New("division by zero")
+var (
+	errDivisionByZero = errors.New("division by zero")
+	errNoNumber       = errors.New("type conversion error from 'string' to 'int'") // as in CEL
+)
 
 // nativeArithmetic compiles a whole cost, such as a sum of tokens times prices. Conditions have no native arithmetic,
 // because && and || would have to absorb its errors.
@@ -24,6 +29,8 @@ func nativeArithmetic(e ast.Expr) func(*Input) int64 {
 	switch call.FunctionName() {
 	case operators.Conditional:
 		return nativeChoice(call.Args(), nativeArithmetic)
+	case overloads.TypeConvertInt:
+		return nativeParse(call.Args()[0])
 	case operators.Add:
 		operator = add
 	case operators.Subtract:
@@ -43,6 +50,25 @@ func nativeArithmetic(e ast.Expr) func(*Input) int64 {
 		n, err := operator(a(in), b(in))
 		if err != nil {
 			in.fail(err)
+		}
+		return n
+	}
+}
+
+// nativeParse compiles int(text).
+func nativeParse(arg ast.Expr) func(*Input) int64 {
+	text := nativeString(arg)
+	if text == nil {
+		return nil
+	}
+	return func(in *Input) int64 {
+		s := text(in)
+		if !in.spendOn(len(s)) {
+			return 0
+		}
+		n, err := strconv.ParseInt(s, 10, 64)
+		if err != nil {
+			in.fail(errNoNumber)
 		}
 		return n
 	}

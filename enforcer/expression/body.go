@@ -1,6 +1,7 @@
 package expression
 
 import (
+	"errors"
 	"strconv"
 
 	"github.com/google/cel-go/cel"
@@ -28,6 +29,17 @@ func holdWithoutBody(c *compiled[bool]) {
 		}
 		return holds, err
 	}
+}
+
+var errNoBody = errors.New("the body of the request is unknown")
+
+// EvalWithBody is Eval, but fails if the condition reads a field of an unknown body.
+func (b *Bool) EvalWithBody(in *Input) (bool, error) {
+	holds, err := b.Eval(in)
+	if b.reads.JSON && in.noBody {
+		return false, errNoBody
+	}
+	return holds, err
 }
 
 // declareNesting makes request.json['a']['b'][0] mean request.json['a.b.0'].

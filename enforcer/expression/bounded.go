@@ -19,7 +19,7 @@ import (
 const named = "contains endsWith matches startsWith size " +
 	"charAt indexOf lastIndexOf lowerAscii reverse split substring trim upperAscii " +
 	"bool double int string uint " +
-	networkFunction + " " + inNetworkFunction + " " + valuesFunction + " " + keysFunction + " " + anyCaseFunction
+	networkFunction + " " + inNetworkFunction + " " + valuesFunction + " " + keysFunction + " " + anyCaseFunction + " " + sha256Function
 
 // checkBounded rejects expressions that the interpreter would stop too late.
 func checkBounded(tree *ast.AST) error {

@@ -61,7 +61,7 @@ func CostOf(p Place) Cost {
 	switch p {
 	case Query:
 		return Cost{Fixed: querySteps, Queries: 1}
-	case Claim:
+	case Claim, Row:
 		return Cost{Fixed: claimSteps}
 	case DescriptorEntry:
 		return Cost{Fixed: lookupSteps, Entries: 1}

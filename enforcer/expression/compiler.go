@@ -29,6 +29,9 @@ type Compiler struct {
 	// Issuer selects the token that the next expressions read as jwt, see request.Claims.
 	Issuer string
 
+	// Table has the row that the next expressions read. With nil, they cannot read one.
+	Table *Table
+
 	env *cel.Env // nil until the first expression
 }
 
@@ -86,7 +89,11 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 		e.cel, err = interpret[T](c.env, tree)
 	}
 	if reads.JWT {
-		e.selectToken(c.Issuer)
+		issuer := c.Issuer
+		e.before(func(in *Input) { in.issuer = issuer })
+	}
+	if reads.Row {
+		e.selectTable(c.Table)
 	}
 	if c.DryRun {
 		e.native, e.cel = nil, nil
@@ -94,18 +101,18 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 	return e, root, err
 }
 
-// selectToken makes the expression read the claims of one issuer.
-func (c *compiled[T]) selectToken(issuer string) {
+// before makes the expression prepare its input first.
+func (c *compiled[T]) before(prepare func(*Input)) {
 	native, interpreted := c.native, c.cel
 	if native != nil {
 		c.native = func(in *Input) T {
-			in.issuer = issuer
+			prepare(in)
 			return native(in)
 		}
 		return
 	}
 	c.cel = func(in *Input) (T, error) {
-		in.issuer = issuer
+		prepare(in)
 		return interpreted(in)
 	}
 }
@@ -140,6 +147,9 @@ func (c *Compiler) check(source string, want *cel.Type) (*cel.Ast, Reads, error)
 	if err != nil {
 		return nil, Reads{}, err
 	}
+	if reads.Row && c.Table == nil {
+		return nil, Reads{}, errorAll(checked, "only the limits of a policy with spec.table can read row: add spec.table, or read something else")
+	}
 	cost, err := c.env.EstimateCost(tree, sizes{})
 	if err == nil && cost.Min > MaxCost {
 		err = errorAll(checked, "this costs at least %d units of work: simplify it to %d or fewer", cost.Min, MaxCost)
@@ -148,7 +158,7 @@ func (c *Compiler) check(source string, want *cel.Type) (*cel.Ast, Reads, error)
 }
 
 // dashedName matches a name that needs brackets, as in request.headers.x-api-key.
-var dashedName = regexp.MustCompile(`\b((?:request|response)\.(?:headers|trailers|query|cookies|json)|descriptor|jwt)\.(\w+(?:-\w+)+)`)
+var dashedName = regexp.MustCompile(`\b((?:request|response)\.(?:headers|trailers|query|cookies|json)|descriptor|jwt|row)\.(\w+(?:-\w+)+)`)
 
 // firstIssue returns the first error that CEL found in the source.
 func firstIssue(source string, issues *cel.Issues) *Error {

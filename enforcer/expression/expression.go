@@ -26,6 +26,12 @@ type Input struct {
 	// Response is nil until the request has ended. Only a cost can read it.
 	Response *request.Response
 
+	// PeriodStart is the value of period.start, or "" if it is unknown.
+	PeriodStart string
+
+	table *Table // of the last expression that read a row
+	found foundRow
+
 	failure  error   // why the value of the current evaluation is wrong, or nil
 	tooEarly bool    // an expression has read the response before its arrival
 	noBody   bool    // an expression has read a field of an unknown body
@@ -65,6 +71,9 @@ type Reads struct {
 
 	// JSON: it reads request.json. Without the body a field is "", and a condition that reads one is true.
 	JSON bool
+
+	// Row and Period: it reads row, or period.start. With Row, the other fields include what the key of the table reads.
+	Row, Period bool
 }
 
 // AfterResponse reports whether the value is known only after the request has ended.
@@ -81,6 +90,8 @@ func (r Reads) Union(o Reads) Reads {
 		Response:   r.Response || o.Response,
 		Usage:      r.Usage || o.Usage,
 		JSON:       r.JSON || o.JSON,
+		Row:        r.Row || o.Row,
+		Period:     r.Period || o.Period,
 	}
 }
 

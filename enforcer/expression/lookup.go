@@ -1,12 +1,16 @@
 package expression
 
 import (
+	"errors"
+
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/types"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
+
+var errNoPeriod = errors.New("period.start is unknown here")
 
 // Lookup is a value that can be read from an Input directly. It is comparable.
 type Lookup struct {
@@ -26,10 +30,17 @@ func (l Lookup) Get(in *Input) string {
 		value, _ := in.Descriptor.Get(l.Name)
 		return value
 	}
-	if l.From.inResponse() {
+	switch {
+	case l.From.inResponse():
 		return l.ofResponse(in)
-	}
-	if in.HTTP == nil {
+	case l.From == Row:
+		return in.column(l.Name)
+	case l.From == PeriodStart:
+		if in.PeriodStart == "" {
+			in.fail(errNoPeriod)
+		}
+		return in.PeriodStart
+	case in.HTTP == nil:
 		return ""
 	}
 	switch l.From {
@@ -118,6 +129,8 @@ func (l Lookup) reader() func(*Input) string {
 			}
 			return in.HTTP.Path
 		}
+	case Row:
+		return func(in *Input) string { return in.column(l.Name) }
 	case Claim:
 		return func(in *Input) string {
 			if text := l.in(in).Get(in); in.spendOn(len(text)) { // the text of a list is built for each read

@@ -35,6 +35,8 @@ func nativeString(e ast.Expr) func(*Input) string {
 		return nativeMap(call.Target(), lowerASCII)
 	case "upperAscii":
 		return nativeMap(call.Target(), upperASCII)
+	case sha256Function:
+		return nativeMap(args[0], hashOf)
 	case networkFunction:
 		return nativeNetwork(call)
 	case anyCaseFunction:

@@ -39,14 +39,16 @@ const (
 	UsageTotal       // usage.total
 	UsageModel       // usage.model
 
-	JSON // request.json['x']
+	JSON        // request.json['x']
+	Row         // row['x']
+	PeriodStart // period.start
 
-	lastPlace = JSON
+	lastPlace = PeriodStart
 )
 
 // variables lists the variables for error messages.
 const variables = "request.method, request.path, request.rawPath, request.host, request.headers['x'], request.query['x'], " +
-	"request.cookies['x'], request.json['x'], source.address, jwt['x'], route.name, route.namespace, route.rule and descriptor['x'], " +
+	"request.cookies['x'], request.json['x'], source.address, jwt['x'], row['x'], route.name, route.namespace, route.rule and descriptor['x'], " +
 	"and a cost also sees response.status, response.headers['x'], response.trailers['x'], " +
 	"usage.input, usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model"
 
@@ -56,7 +58,7 @@ const variables = "request.method, request.path, request.rawPath, request.host, 
 var variableNames = [...]string{
 	Method: "request.method", Path: "request.path", RawPath: "request.rawPath", Host: "request.host",
 	Header: "request.headers", Query: "request.query", Cookie: "request.cookies", JSON: "request.json",
-	SourceAddress: "source.address", DescriptorEntry: "descriptor", Claim: "jwt",
+	SourceAddress: "source.address", DescriptorEntry: "descriptor", Claim: "jwt", Row: "row", PeriodStart: "period.start",
 	RouteName: "route.name", RouteNamespace: "route.namespace", RouteRule: "route.rule",
 	ResponseStatus: "response.status", ResponseHeader: "response.headers", ResponseTrailer: "response.trailers",
 	UsageInput: "usage.input", UsageCachedInput: "usage.cachedInput", UsageCacheWrite: "usage.cacheWrite",
@@ -68,7 +70,7 @@ func placeOf(variable string) Place { return Place(max(0, slices.Index(variableN
 
 // named reports whether the values of a place have names.
 func (p Place) named() bool {
-	return p == Query || p == DescriptorEntry || p == Cookie || p == Claim || p == JSON || p.hasHeaders()
+	return p == Query || p == DescriptorEntry || p == Cookie || p == Claim || p == JSON || p == Row || p.hasHeaders()
 }
 
 func (p Place) hasHeaders() bool { return p == Header || p == ResponseHeader || p == ResponseTrailer }
@@ -94,10 +96,10 @@ func declareVariables() (all []cel.EnvOption) {
 }
 
 // placeIn returns the place that an identifier of a checked expression reads, or 0. The variable of a macro may be
-// called jwt too, as in list.exists(jwt, …), but it is never a map.
+// called jwt or row too, as in list.exists(jwt, …), but it is never a map.
 func placeIn(tree *ast.AST, identifier ast.Expr) Place {
 	p := placeOf(identifier.AsIdent())
-	if p == Claim && tree.GetType(identifier.ID()).Kind() != types.MapKind {
+	if (p == Claim || p == Row) && tree.GetType(identifier.ID()).Kind() != types.MapKind {
 		return 0
 	}
 	return p

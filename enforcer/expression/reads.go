@@ -19,6 +19,9 @@ func readsOf(tree *ast.AST, isCost bool) (Reads, error) {
 			return Reads{}, errorAt(tree, e, "%s is known only after the request, so only a cost can read it: "+
 				"write a cost such as \"response.status == 401 ? 1 : 0\" or \"usage.output\"", e.AsIdent())
 		}
+		if place == PeriodStart && !isCost {
+			return Reads{}, errorAt(tree, e, "only rate.from.requests can read period.start: move the comparison there")
+		}
 		reads.add(place)
 		if !place.named() {
 			continue
@@ -44,6 +47,10 @@ func (r *Reads) add(p Place) {
 		r.HTTP, r.JWT = true, true
 	case JSON:
 		r.HTTP, r.JSON = true, true
+	case Row:
+		r.Row = true
+	case PeriodStart:
+		r.Period = true
 	case RouteName, RouteNamespace, RouteRule:
 		r.HTTP, r.Route = true, true
 	case ResponseStatus, ResponseHeader, ResponseTrailer:

@@ -59,7 +59,7 @@ func requirementsOf(e ast.Expr) []Requirement {
 
 func require(e ast.Expr, prefix bool, values ...string) []Requirement {
 	lookup, ok := lookupOf(e)
-	if !ok || lookup.From == Cookie || lookup.From == JSON { // with an ambiguous cookie or an unknown body, the limit applies
+	if !ok || lookup.From == Cookie || lookup.From == JSON || lookup.From == Row { // these can fail, and then the limit applies
 		return nil
 	}
 	return []Requirement{{lookup, sortedSet(values), prefix}}

@@ -33,6 +33,9 @@ type Size struct {
 
 	// JSON means that the expression reads request.json, which came with version 11.
 	JSON bool
+
+	// SHA256 means that the expression calls sha256(), which came with version 12.
+	SHA256 bool
 }
 
 // Bytes of compiled expressions. TestMemoryIsNotUnderestimated compares them with the heap.
@@ -95,6 +98,9 @@ func (s *Size) addCall(call ast.CallExpr) {
 	case inNetworkFunction:
 		s.InNetwork = true
 		s.Cost.Fixed += textSteps
+	case sha256Function:
+		s.SHA256 = true
+		s.Cost.Fixed += 3 * textSteps
 	case keysFunction, anyCaseFunction:
 		s.NewVariables = true
 		s.Cost.Fixed += textSteps

@@ -21,6 +21,7 @@ import (
 //
 //	Ask:      kind 1 | key 16 | limit 8 | variant | generation, carried, granted, settled, returned,
 //	          refunded, owed, want, least | demand 4 | stamp 4
+//	Terms:    kind 1 | number | start day 1; an Ask follows
 //	Grant:    kind 1 | key 16 | generation, granted, gone | stamp 4 | term, deny, retry | left | reset
 //	Copy:     kind 1 | key 16 | limit 8 | variant | used, leased | time left in the sub-window;
 //	          unless that is 0, the tokens that expire in it and in the next two
@@ -39,6 +40,7 @@ const (
 	seqOffset    = 1 + 8 + 4 // of the number of the frame
 	headerSize   = seqOffset + 4 + 1
 	maxEntrySize = 1 + wire.KeySize + 8 + 3 + 9*binary.MaxVarintLen64 + 8
+	maxTermsSize = 1 + binary.MaxVarintLen64 + 1
 	maxAcks      = 32
 	maxClaimed   = 48      // partitions of a Claim, which is then no larger than maxEntrySize
 	maxCount     = 1 << 53 // tokens; larger numbers are not exact in a float64
@@ -59,6 +61,7 @@ const (
 	kindRecordedAsk                 // an Ask, the size of some cells, and the cells; since record.Revision
 	kindLongAsk                     // the same with Ask.wantsLong; since recallRevision
 	kindRecall                      // the owner needs a long lease back; since recallRevision
+	kindTerms                       // the number and the start day for the next entry, an Ask; since termsRevision
 )
 
 // ErrMalformed means that a frame does not belong to this version of the protocol.
@@ -126,7 +129,12 @@ func (r *reader) id() estimate.ID {
 }
 
 func (r *reader) entry() (e entry) {
-	e.kind = kind(r.Byte())
+	var requests limit.Amount
+	var startDay uint8
+	if e.kind = kind(r.Byte()); e.kind == kindTerms {
+		requests, startDay, e.kind = r.amount(), r.Byte(), kind(r.Byte())
+		r.Require(requests > 0 && (e.kind == kindRecordedAsk || e.kind == kindLongAsk))
+	}
 	switch e.kind {
 	case kindAsk:
 		e.id = r.id()
@@ -135,7 +143,7 @@ func (r *reader) entry() (e entry) {
 		e.id = r.id()
 		e.ask = r.ask()
 		e.ask.Recorded, e.rows = true, r.Bytes(int(r.Uvarint(maxAskRows)))
-		e.ask.wantsLong = e.kind == kindLongAsk
+		e.ask.wantsLong, e.ask.requests, e.ask.startDay = e.kind == kindLongAsk, requests, startDay
 	case kindRecall:
 		e.id = r.id()
 	case kindGrant:
@@ -246,6 +254,9 @@ func (w *writer) ask(id estimate.ID, a *Ask) {
 }
 
 func (w *writer) recordedAsk(id estimate.ID, a *Ask, rows []byte) {
+	if a.requests > 0 {
+		w.buf = append(binary.AppendUvarint(append(w.buf, byte(kindTerms)), amount(a.requests)), a.startDay)
+	}
 	start := len(w.buf)
 	w.ask(id, a)
 	if w.buf[start] = byte(kindRecordedAsk); a.wantsLong {

@@ -170,7 +170,7 @@ func (n *Node) incompleteHandovers(v *view) map[int32]bool {
 
 // receiveLedger stores a ledger from its owner (Copy), or from its previous owner (Handover).
 func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32, e *entry) {
-	params := n.params(now, e.id.Limit, e.id.Variant)
+	params, rule := n.rateOf(now, e.id, nil)
 	partition := ring.Partition(e.id.Key)
 	state := n.ownership(v, partition)
 	if params == nil || e.kind == kindCopy && state == owned {
@@ -179,7 +179,7 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 	sh := n.shardOf(e.id.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	l := n.ledger(now, sh, e.id, params, n.ruleOf(e.id))
+	l := n.ledger(now, sh, e.id, params, rule)
 	if l == nil || l.copySource == from.Number && int32(seq-l.copySeq) < 0 {
 		return // the store is full, or a later version has arrived already
 	}

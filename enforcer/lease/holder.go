@@ -48,6 +48,9 @@ type holder struct {
 	left       limit.Amount  // tokens at the owner, according to the last Grant
 	resetAt    limit.Instant // when the counter will be in its initial state
 
+	// Requests of one client may have different bursts, by its plan. These are those of the last Ask, and of the last one with a Grant.
+	askedBurst, answeredBurst limit.Amount
+
 	waiters     []Waiter
 	waitingCost limit.Amount // of all waiters
 	leastCost   limit.Amount // of the cheapest one; it stays when they are woken
@@ -108,6 +111,8 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 		h.refunded += refund(cost)
 		h.mustAsk = true
 		return Admitted
+	case h.held() > 0 && h.aboveOwnBurst() > 0 && h.leftInAll() < max(1, cost):
+		return Denied
 	case h.held() >= max(1, cost):
 		h.settled += uint64(cost)
 		if cost == 0 && (h.params.ChargesAlways() || h.demand.rate(now) == 0) { // the owner granted the token only for this answer
@@ -115,10 +120,18 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 			h.mustAsk = true
 		}
 		return Admitted
-	case cost > h.params.Burst() || now < h.denyUntil && !h.mayGetLess(cost):
+	case cost > h.params.Burst() || now < h.denyUntil && !h.mayGetLess(cost) && (h.ownerFull || h.aboveOwnBurst() >= 0):
 		return Denied
 	}
 	return Pending
+}
+
+// aboveOwnBurst returns by how much the burst of the last Grant exceeds that of the current request.
+func (h *holder) aboveOwnBurst() limit.Amount { return h.answeredBurst - h.params.Burst() }
+
+// leftInAll returns the tokens at this node and at the owner that the current request may use, as of the last Grant.
+func (h *holder) leftInAll() limit.Amount {
+	return max(0, h.left.Add(h.held())-max(0, h.aboveOwnBurst()))
 }
 
 // refund returns the number of tokens that a negative cost refunds, at most
@@ -254,7 +267,7 @@ func (h *holder) newAsk(now limit.Instant) Ask {
 		h.returned += uint64(h.held())
 	}
 	h.askedAt, h.mustAsk, h.reported, h.unconfirmedAsked = now, false, h.settled, h.unconfirmed
-	h.attempts = min(h.attempts+1, maxAttempts)
+	h.attempts, h.askedBurst = min(h.attempts+1, maxAttempts), h.params.Burst()
 	return Ask{
 		Life: h.generation, Carried: h.carried, Granted: h.granted, Settled: h.settled, Returned: h.returned,
 		Refunded: h.refunded, Owed: h.owed, Want: max(0, h.waitingCost-h.held()), Least: max(0, min(h.leastCost, h.waitingCost)-h.held()),
@@ -301,7 +314,7 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 		h.denyUntil = max(askedAt.Add(g.Deny), now.Add(minDenial))
 	}
 	h.retryAt = now.Add(g.Retry)
-	h.answeredAt, h.left, h.resetAt = now, g.Left, now.Add(g.Reset)
+	h.answeredAt, h.left, h.resetAt, h.answeredBurst = now, g.Left, now.Add(g.Reset), h.askedBurst
 	h.wake()
 }
 
@@ -317,10 +330,12 @@ func (h *holder) receiveFull(now limit.Instant, g *Grant) {
 
 // reading returns what a client learns about the counter.
 func (h *holder) reading(now limit.Instant, denied bool, cost limit.Amount) decide.Reading {
-	r := decide.Reading{Remaining: min(h.left.Add(h.held()), h.params.Burst()), ResetAfter: max(0, h.resetAt.Sub(now))}
+	r := decide.Reading{Remaining: min(h.leftInAll(), h.params.Burst()), ResetAfter: max(0, h.resetAt.Sub(now))}
 	switch {
 	case denied && cost > h.params.Burst():
 		r.Remaining, r.RetryAfter = h.held(), limit.Forever
+	case denied && h.held() > r.Remaining: // the lease is for a higher burst
+		r.RetryAfter = max(minDenial, h.params.NextAfter(now, r.ResetAfter))
 	case denied:
 		r.Remaining, r.RetryAfter = h.held(), max(minDenial, h.retryAt.Sub(now))
 	case r.Remaining == 0:

@@ -27,6 +27,10 @@ type Ask struct {
 	Recorded bool // the node writes its usage into the counter's record
 
 	wantsLong bool // the node has room for a long lease of a counter with a record, and returns it after a Recall
+
+	// The number and the start day of a client of rate.from, which the owner cannot find by the key. Both are 0 for other limits.
+	requests limit.Amount
+	startDay uint8
 }
 
 // Grant is the owner's answer to an Ask.

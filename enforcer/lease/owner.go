@@ -175,7 +175,7 @@ func (n *Node) mustKeep(now limit.Instant, v *view, id estimate.ID) bool {
 // own the counter or does not know the limit yet, the Ask is outdated, or it needs recalled tokens. The
 // sender repeats it.
 func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID, a *Ask) (g Grant, ok bool) {
-	params := n.params(now, id.Limit, id.Variant)
+	params, rule := n.rateOf(now, id, a)
 	if params == nil && n.ledgerRoom.HasDeleted(id.Limit) { // without an answer, the sender would take this node for silent
 		return fullGrant(a, 0), true
 	}
@@ -185,7 +185,7 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	l := n.ledger(now, sh, id, params, n.ruleOf(id))
+	l := n.ledger(now, sh, id, params, rule)
 	if l == nil {
 		return fullGrant(a, params.Burst()), true
 	}

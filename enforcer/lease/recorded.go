@@ -30,6 +30,25 @@ func (n *Node) ruleOf(id estimate.ID) *record.Rule {
 	return n.rule(id.Limit, id.Variant)
 }
 
+// termsRevision is the first revision of the protocols whose Asks carry the number of a client.
+const termsRevision = 9
+
+// rateOf returns the rate of a counter that another node has sent a message about, or nil if this node does not know its limit.
+// The message is an Ask, or else nil. A client with its own number has the one of the request that waits, or else the last known one.
+func (n *Node) rateOf(now limit.Instant, id estimate.ID, a *Ask) (*decide.Params, *record.Rule) {
+	params, rule := n.params(now, id.Limit, id.Variant), n.ruleOf(id)
+	if params == nil || rule == nil || !rule.PerClient {
+		return params, rule
+	}
+	if a != nil && a.requests > 0 {
+		rule = rule.With(a.requests, int(a.startDay))
+	}
+	if a == nil || a.requests == 0 || a.Want == 0 && a.Demand == 0 {
+		rule = n.records.LastKnown(now, id.Key, rule)
+	}
+	return &rule.Params, rule
+}
+
 // knows reports whether the owner may decide on a counter: it has no record, or this node has all of it.
 func (n *Node) knows(now limit.Instant, key limit.Key, rule *record.Rule) bool {
 	return rule == nil || n.records.Known(now, key, rule)
@@ -190,11 +209,15 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 		return a
 	}
 	a.wantsLong = h.wantsLong && p.Revision >= recallRevision && n.hasLongRoom(n.shardOf(h.id.Key))
+	terms := 0 // bytes
+	if h.rule.PerClient && p.Revision >= termsRevision {
+		a.requests, a.startDay, terms = h.rule.Params.Requests(), uint8(h.rule.Params.StartDay()), maxTermsSize
+	}
 	var fits bool
-	if n.rows, h.stamp, fits = n.records.AppendUndelivered(n.rows[:0], h.id.Key, maxAskRows); !fits {
+	if n.rows, h.stamp, fits = n.records.AppendUndelivered(n.rows[:0], h.id.Key, maxAskRows-terms); !fits {
 		a.Settled, h.reported = min(a.Settled, reported), reported
 	}
-	if p.frame.entries > 0 && len(p.frame.buf)+len(n.rows)+2+maxEntrySize > wire.MaxPayload {
+	if p.frame.entries > 0 && len(p.frame.buf)+len(n.rows)+2+maxEntrySize+terms > wire.MaxPayload {
 		n.send(p, out)
 	}
 	n.frameFor(p, out).recordedAsk(h.id, &a, n.rows)
@@ -221,7 +244,7 @@ func (n *Node) UpdateRules(now limit.Instant) {
 			}
 		})
 		sh.holders.each(0, sh.holders.slots, func(h *holder) {
-			if n.setHolderRule(now, h, n.ruleOf(h.id)); h.mustAsk {
+			if n.setHolderRule(now, h, n.ruleOf(h.id).Like(h.rule)); h.mustAsk {
 				n.queueAsk(sh, h)
 			}
 		})

@@ -113,8 +113,8 @@ func (m *Matcher) applyFailed(l *policy.CompiledLimit, cost limit.Amount, descri
 	if l.ResponseCost != nil {
 		c.Cost, c.ResponseCost, c.Awaited = 0, true, true
 	}
-	if e, ok := l.Override(parts); ok && !full {
-		c.apply(&e)
+	if at, _ := l.Select(parts, nil, nil); at >= 0 && !full {
+		c.apply(l.Exception(at))
 	}
 	c.Key = m.keys.compute(l.ID, parts)
 	if l.PlainKey {

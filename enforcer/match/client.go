@@ -1,6 +1,9 @@
 package match
 
-import "github.com/sluice-dev/sluice/enforcer/policy"
+import (
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
 
 // ForClient returns the charge of a limit for one client, given by the values of the limit's
 // key. Its cost is 0. It does not check whether the limit applies.
@@ -14,4 +17,23 @@ func ForClient(l *policy.CompiledLimit, seed Seed, parts []string) Charge {
 		c.Key = h.compute(l.ID, parts)
 	}
 	return c
+}
+
+// LastKnown changes the result of ForClient to the rate that the client last had, if that depends on its requests. Latest is the
+// rule of the last row in its record, or nil.
+func LastKnown(l *policy.CompiledLimit, c *Charge, latest *record.Rule) {
+	if latest == nil || !l.DependsOnRequest() || c.Deny || c.Unlimited {
+		return
+	}
+	from := l.From
+	if e := l.ExceptionOf(latest.Variant); e != nil {
+		c.apply(e)
+		from = e.From
+	} else if c.Meter != l.Meter { // the policy has given the client an override since
+		return
+	}
+	if from != nil {
+		p := &from.Rule.Like(latest).Params
+		c.setTerms(from.Terms(p.Requests(), p.StartDay()))
+	}
 }

@@ -38,6 +38,15 @@ type Finding struct {
 	// Override is the index of the override that matched, or -1. Patterns is its key.
 	Override int
 	Patterns []string
+
+	// OverrideWhen has the conditions of that override.
+	OverrideWhen []string
+
+	// Failures are those of the conditions of overrides, and of rate.from.
+	Failures []policy.Failure
+
+	// WithoutTable means that the limit cannot be checked, because its table is missing.
+	WithoutTable bool
 }
 
 // Value is the value of an expression for a request. If the expression failed, Err has the
@@ -61,8 +70,11 @@ const (
 // they have one Finding in which the descriptor is missing. Explain skips descriptors with
 // their own limit, and those after maxFindings. It has the budget of a call, but it also evaluates limits that
 // a call skips, so it can use up that budget earlier.
-func Explain(domain *policy.Domain, req *request.Request) []Finding {
-	var m Matcher
+func Explain(domain *policy.Domain, req *request.Request) []Finding { return ExplainAt(0, domain, req) }
+
+// ExplainAt is Explain for a time, which expressions that read period.start need.
+func ExplainAt(now limit.Instant, domain *policy.Domain, req *request.Request) []Finding {
+	m := Matcher{Now: now}
 	m.init()
 	var out []Finding
 	each := func(perDescriptor bool, cost limit.Amount, descriptor int) {
@@ -104,8 +116,9 @@ func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor
 	}
 	spent := m.spent
 	m.budget, m.spent = before, 0 // apply counts the same work again
+	m.override, m.failures, m.WithoutTable = -1, nil, 0
 	charges := m.apply(l, cost, descriptor, nil)
-	if m.spent = spent; len(charges) == 0 {
+	if m.spent, f.WithoutTable = spent, m.WithoutTable > 0; len(charges) == 0 {
 		return f
 	}
 	f.Charge, f.Key = &charges[0], m.keyOf(l)
@@ -115,8 +128,15 @@ func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor
 		m.spent += int64(len(value) / keyBytesPerStep)
 		f.Slot = &Value[string]{l.Slot.Source(), strings.Clone(value), err}
 	}
-	f.Override, f.Patterns = l.OverrideAt(m.parts)
+	f.Failures = m.failures
+	f.setOverride(m.override)
 	return f
+}
+
+func (f *Finding) setOverride(at int) {
+	if f.Override = at; at >= 0 {
+		f.Patterns, f.OverrideWhen = f.Limit.Selectors(at)
+	}
 }
 
 // explainFailed completes the Finding of a limit that the call cannot afford.
@@ -129,7 +149,8 @@ func (m *Matcher) explainFailed(f Finding, cost limit.Amount) Finding {
 	}
 	f.Charge = &m.applyFailed(f.Limit, cost, f.Descriptor, nil)[0]
 	f.Charge.Key = limit.Key{}
-	f.Override, f.Patterns = f.Limit.OverrideAt(make([]string, len(f.Key)))
+	at, _ := f.Limit.Select(make([]string, len(f.Key)), nil, nil)
+	f.setOverride(at)
 	return f
 }
 
@@ -144,8 +165,11 @@ func (m *Matcher) keyOf(l *policy.CompiledLimit) (parts []Value[string]) {
 
 // Applied returns Findings for the first limits that apply to a request, with only Limit, Descriptor, Key and Charge. Unlike
 // Explain it skips the limits that a call skips, so it can run for requests of clients.
-func Applied(domain *policy.Domain, req *request.Request) (out []Finding) {
-	var m Matcher
+func Applied(domain *policy.Domain, req *request.Request) []Finding { return AppliedAt(0, domain, req) }
+
+// AppliedAt is Applied for a time, as in ExplainAt.
+func AppliedAt(now limit.Instant, domain *policy.Domain, req *request.Request) (out []Finding) {
+	m := Matcher{Now: now}
 	charges, _ := m.Match(domain, Seed{}, req, nil)
 	m.in.HTTP, m.budget, m.spent = req.HTTP, expression.Budget{}, 0
 	for i := range charges[:min(len(charges), maxApplied)] {

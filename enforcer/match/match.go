@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -24,6 +25,9 @@ type Charge struct {
 	Meter int
 	Own   *request.OwnLimit
 
+	// Rule replaces the rule of the meter, if the client has its own number or start day.
+	Rule *record.Rule
+
 	// Key identifies the counter. Charges of several descriptors with the same Key count only
 	// once. With Deny or Unlimited there is no counter, and Key identifies the client. With Deny,
 	// it is zero for the request as a whole.
@@ -38,6 +42,9 @@ type Charge struct {
 
 	// Deny and Unlimited are overrides, and need no counter. Limit is the ID of their limit.
 	Deny, Unlimited bool
+
+	// Unavailable is set together with Deny if the limit could not be checked, because its table is missing.
+	Unavailable bool
 
 	// ResponseCost means that the limit's response cost applies, so the work is still to come. Awaited means that the request
 	// alone does not decide it. Cost is then 0.
@@ -62,11 +69,21 @@ type Matcher struct {
 	// its key. They are valid only during the call. It may be nil.
 	NoteName func(id uint64, key limit.Key, parts []string)
 
+	// Now is the time of the requests, for period.start.
+	Now limit.Instant
+
+	// WithoutTable counts the limits that could not be checked, because their table is missing. Each is a failed expression too.
+	WithoutTable int
+
 	in        expression.Input
 	positions []int
 	parts     []string
 	keys      hasher
 	failed    int
+
+	// Results of the last call of selectRate.
+	override int
+	failures []policy.Failure
 
 	// The two halves of the call's budget, see budget.go.
 	budget expression.Budget
@@ -106,6 +123,7 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 	m.keys.begin(seed)
 	in := &m.in
 	in.HTTP, in.Descriptor = req.HTTP, nil
+	in.ForgetRow()
 	if domain.PerRequestCost.Fixed <= unchecked || m.affords(&domain.PerRequestCost, out) {
 		for _, at := range domain.PerRequest(in, &m.positions) {
 			out = m.apply(domain.Limits[at], req.Cost, AllDescriptors, out)
@@ -196,17 +214,19 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	}
 	// Set each field on its own: a composite literal would be built elsewhere and copied.
 	out, c := next(out)
-	c.Quota, c.Meter, c.Own = l.Quota, l.Meter, nil
+	c.Quota, c.Meter, c.Own, c.Rule = l.Quota, l.Meter, nil, nil
 	c.Cost, c.Descriptor, c.Limit, c.Group = cost, descriptor, l.ID, l.Group
-	c.Deny, c.Unlimited, c.Slot, c.ResponseCost, c.Awaited = false, false, 0, responseCost, awaited
+	c.Deny, c.Unlimited, c.Unavailable, c.Slot, c.ResponseCost, c.Awaited = false, false, false, 0, responseCost, awaited
 	if l.Slot != nil {
 		c.Slot = m.slotOf(l)
 		m.returnsSlot = m.returnsSlot || c.Slot != 0 && cost < 0
 	}
-	if l.HasOverrides() {
-		if e, ok := l.Override(m.parts); ok {
-			c.apply(&e)
+	if l.Table != nil && in.Lacks(l.Table.Table) {
+		if !m.withoutTable(l, c) {
+			return out[:len(out)-1]
 		}
+	} else if l.HasOverrides() || l.From != nil {
+		m.selectRate(l, c)
 	}
 	if c.Deny && descriptor == AllDescriptors {
 		c.Key = limit.Key{}

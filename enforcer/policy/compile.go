@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // Bounds of a policy, as in the CRD. Compile checks them again, because a document may come
@@ -27,12 +28,20 @@ func Compile(d *Document) (*Snapshot, error) { return new(Compiler).Compile(d) }
 // Compiler compiles documents one after another. It reuses the expressions that the last
 // document had too, which makes it faster. The zero value is ready. It is not safe for
 // concurrent use.
-type Compiler struct{ expressions expressions }
+type Compiler struct {
+	// Tables has the rows that the snapshots read. If it is nil, the first call of Compile makes a Set.
+	Tables *table.Set
+
+	expressions expressions
+}
 
 // Compile compiles a document, like the function Compile.
 func (r *Compiler) Compile(d *Document) (*Snapshot, error) {
 	digests := d.Digests()
-	s := &Snapshot{Digest: digests.Document, Document: d, PolicyDigests: digests.Policies, domains: map[string]*Domain{}}
+	if r.Tables == nil {
+		r.Tables = new(table.Set)
+	}
+	s := &Snapshot{Digest: digests.Document, Document: d, PolicyDigests: digests.Policies, Tables: r.Tables, domains: map[string]*Domain{}}
 	r.expressions.begin()
 	c := compiler{snapshot: s, expressions: &r.expressions}
 	var all []error
@@ -103,6 +112,7 @@ func (c *compiler) add(p *Policy) error {
 		domain = &Domain{Name: p.Domain}
 		c.snapshot.domains[p.Domain] = domain
 	}
+	c.selectTable(f, p)
 	limits := make([]*CompiledLimit, 0, len(p.Limits))
 	for i := range p.Limits {
 		l, field := &p.Limits[i], fmt.Sprintf("spec.limits[%d]", i)
@@ -144,7 +154,12 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	if l.Algorithm == FairShare {
 		c.divide(f, field, l, out.Meter)
 	}
+	countingReadsRow := out.Reads.Row
+	out.From = c.compileFrom(f, field, out, l, l.Rate.From, out.Meter)
+	out.dependsOnRequest = out.From != nil
 	c.overrides(f, field, out, p, l)
+	c.noteTable(out, p, l, countingReadsRow)
+	c.addThresholds(f, field, out, l)
 	c.markResponseCost(out)
 	markQuotas(out, compileOnDeny(f, field, l.OnDeny))
 	if out.ReadsBody() {
@@ -164,11 +179,12 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 	}
 	for i := range l.Overrides {
 		o, at := &l.Overrides[i], fmt.Sprintf("%s.overrides[%d]", field, i)
-		if len(o.Key) != len(l.Key) || len(o.Key) == 0 {
+		if selectsAll := len(o.Key) == 0 && len(o.When) > 0; !selectsAll && (len(o.Key) != len(l.Key) || len(o.Key) == 0) {
 			f.add(at+".key", "%d patterns for a key of %d parts: use one for each, '*' for a part that does not matter", len(o.Key), len(l.Key))
 		}
 		if e := c.override(f, at, out, p, l, i); len(o.Key) <= MaxKey {
-			out.overrides.add(o, e)
+			out.overrides.add(o, e, c.compilePlan(f, at, out, o, &e))
+			out.dependsOnRequest = out.dependsOnRequest || len(o.When) > 0 || e.From != nil
 		}
 	}
 }
@@ -193,6 +209,7 @@ func (c *compiler) override(f *faults, field string, out *CompiledLimit, p *Poli
 		e.Meter, e.Quota = c.meter(p, l, variant, slotParams(f, field+".inFlight", o.InFlight.Requests, timeout))
 	case o.Rate != nil && !o.Unlimited && !o.Deny:
 		e.Meter, e.Quota = c.meter(p, l, variant, rateParams(f, field, l, *o.Rate, o.Burst))
+		e.From = c.compileFrom(f, field, out, l, o.Rate.From, e.Meter)
 	case o.Rate == nil && o.InFlight == nil && o.Unlimited != o.Deny:
 		e.Meter, e.Quota = out.Meter, exceptionQuota(p, l, o.Unlimited)
 	default:

@@ -15,7 +15,6 @@ const (
 )
 
 func (c *compiler) compileExpressions(f *faults, field string, out *CompiledLimit, p *Policy, l *Limit) {
-	c.expressions.compiler.Issuer = p.Issuer
 	if len(l.When) > MaxWhen {
 		f.add(field+".when", "%d expressions: use at most %d, or join some with &&", len(l.When), MaxWhen)
 	}
@@ -47,6 +46,9 @@ func (c *compiler) compileExpressions(f *faults, field string, out *CompiledLimi
 		if e.Reads().JSON {
 			f.add(field+".inFlight.slot", "a proxy that sends the body also returns the slot by itself: remove slot")
 		}
+		if e.Reads().Row {
+			f.add(field+".inFlight.slot", "a row may change before the slot is returned: read a value of the request instead")
+		}
 		out.Slot = e // not in Reads: the limit applies to requests without it too
 	}
 	if l.Cost != "" {
@@ -62,6 +64,9 @@ func (c *compiler) compileCost(f *faults, field string, out *CompiledLimit, p *P
 	}
 	reads := e.Reads()
 	out.Reads = out.Reads.Union(reads)
+	if reads.Period {
+		f.add(field+".cost", "only rate.from.requests can read period.start: move the comparison there")
+	}
 	if !reads.AfterResponse() {
 		out.Cost = e
 		return

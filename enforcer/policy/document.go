@@ -29,7 +29,8 @@ import (
 // Version 8 added Limit.Scope and Limit.KeyVisibility. No document has version 9: an enforcer reports it to
 // say that it knows inNetwork() and what HookVersion lists. Version 10 added Limit.Wait and Override.Priority.
 // Version 11 added Limit.OnDeny and the format Auto. Its readers also know request.json.
-func NewestVersion() int { return 11 }
+// Version 12 added Policy.Table, Override.When, Rate.From, Limit.NotifyAt and sha256().
+func NewestVersion() int { return 12 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
 const MaxVersion = 8
@@ -67,6 +68,13 @@ type Policy struct {
 
 	Issuer string `json:"issuer,omitempty"` // of the token that jwt[…] reads; empty: any
 	Usage  string `json:"usage,omitempty"`  // Auto, OpenAI or Anthropic; empty: no response body is read
+	Table  *Table `json:"table,omitempty"`
+}
+
+// Table selects the row that row[…] reads.
+type Table struct {
+	Name string `json:"name"` // in the namespace of the policy
+	Key  string `json:"key"`  // an expression
 }
 
 // Target is a Gateway, a route or a rule of a route, in the namespace of its policy.
@@ -122,6 +130,9 @@ type Limit struct {
 
 	OnDeny *OnDeny `json:"onDeny,omitempty"`
 
+	// NotifyAt has percentages of a client's quota.
+	NotifyAt []int32 `json:"notifyAt,omitempty"`
+
 	Overrides []Override `json:"overrides,omitempty"`
 }
 
@@ -133,6 +144,14 @@ type Rate struct {
 	// TimeZone and StartDay say when a calendar period begins. The defaults are UTC and 1.
 	TimeZone string `json:"timeZone,omitempty"`
 	StartDay int32  `json:"startDay,omitempty"`
+
+	From RateFrom `json:"from,omitzero"`
+}
+
+// RateFrom has expressions that replace the fields of a Rate for each client. Either may be empty.
+type RateFrom struct {
+	Requests string `json:"requests,omitempty"`
+	StartDay string `json:"startDay,omitempty"`
 }
 
 // InFlight is a number of requests in flight.
@@ -154,7 +173,8 @@ type InFlightOverride struct {
 // Override is an exception to a limit. It has exactly one of Rate, InFlight, Unlimited, Deny and a
 // share.
 type Override struct {
-	Key       []string `json:"key"`
+	When      []string `json:"when,omitempty"`
+	Key       []string `json:"key,omitempty"` // empty: all clients; it then needs When
 	Rate      *Rate    `json:"rate,omitempty"`
 	Burst     int64    `json:"burst,omitempty"`
 	Unlimited bool     `json:"unlimited,omitempty"`

@@ -86,6 +86,8 @@ func checkShare(o *Override, left int64) error {
 		return fmt.Errorf("weight is %d: use 1 to %d", o.Weight, maxWeight)
 	case o.Minimum < 0 || o.Minimum > left:
 		return fmt.Errorf("minimum is %d, but only %d of the capacity is left for it: lower the minimums, or raise the capacity", o.Minimum, left)
+	case o.Minimum > 0 && len(o.Key) == 0:
+		return errors.New("a condition matches any number of clients, so their minimums could exceed the capacity: add the key of one client, or use weight")
 	case o.Minimum > 0 && slices.ContainsFunc(o.Key, isPattern):
 		return errors.New("a pattern matches any number of clients, so their minimums could exceed the capacity: name one client, or use weight")
 	}

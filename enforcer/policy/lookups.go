@@ -47,20 +47,11 @@ func (d *Domain) collectLookups() {
 	d.lookups, d.enforcedLookups = slices.Clone(expression.NewLookups(all)), slices.Clone(expression.NewLookups(enforced))
 }
 
-// Lookups returns the values of a request that the conditions, key, cost and slot of the limit can read.
+// Lookups returns the values of a request that the expressions of the limit can read.
 func (l *CompiledLimit) Lookups() expression.Lookups {
-	all := l.KeyLookups()
-	for _, when := range l.When {
-		all = append(all, when.Lookups()...)
-	}
-	if l.Cost != nil {
-		all = append(all, l.Cost.Lookups()...)
-	}
-	if l.ResponseCost != nil {
-		all = append(all, l.ResponseCost.Lookups()...)
-	}
-	if l.Slot != nil {
-		all = append(all, l.Slot.Lookups()...)
+	var all []expression.Lookup
+	for _, e := range l.expressions() {
+		all = append(all, e.Lookups()...)
 	}
 	return expression.NewLookups(all)
 }

@@ -1,9 +1,11 @@
 package policy
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // expressions compiles the expressions of one document after another. It reuses those that the
@@ -13,6 +15,8 @@ type expressions struct {
 	bools    memo[*expression.Bool]
 	strings  memo[*expression.String]
 	ints     memo[*expression.Int]
+	tables   map[expression.Table]*expression.Table // of the current document
+	earlier  map[expression.Table]*expression.Table
 }
 
 // begin starts the next document. It drops expressions that the last document did not use.
@@ -20,6 +24,17 @@ func (e *expressions) begin() {
 	e.bools.rotate()
 	e.strings.rotate()
 	e.ints.rotate()
+	e.earlier, e.tables = e.tables, nil
+}
+
+// useTable makes the next expressions read a table. Equal tables have the same address, so that their expressions are reused.
+func (e *expressions) useTable(key *expression.String, rows *table.Current) {
+	t := expression.Table{Key: key, Rows: rows}
+	if e.tables == nil {
+		e.tables = map[expression.Table]*expression.Table{}
+	}
+	e.tables[t] = cmp.Or(e.tables[t], e.earlier[t], &t)
+	e.compiler.Table = e.tables[t]
 }
 
 func (e *expressions) bool(source string) (*expression.Bool, error) {
@@ -35,14 +50,21 @@ func (e *expressions) int(source string) (*expression.Int, error) {
 }
 
 // memoKey identifies a compiled expression.
-type memoKey struct{ source, issuer string }
+type memoKey struct {
+	source, issuer string
+	table          *expression.Table
+}
 
-// keyOf has the issuer only if it can matter, so that policies of different issuers share their other expressions.
+// keyOf has the issuer and the table only if they can matter, so that policies share their other expressions.
 func (e *expressions) keyOf(source string) memoKey {
+	key := memoKey{source: source}
 	if strings.Contains(source, "jwt") {
-		return memoKey{source, e.compiler.Issuer}
+		key.issuer = e.compiler.Issuer
 	}
-	return memoKey{source: source}
+	if strings.Contains(source, "row") {
+		key.table = e.compiler.Table
+	}
+	return key
 }
 
 // memo caches compiled expressions, for the current document and the one before.

@@ -51,10 +51,13 @@ func mistakesIn(at string, out *CompiledLimit, p *Policy, l *Limit) (all []strin
 	if out.Reads.Descriptor && len(p.Targets) > 0 {
 		add("", "the limit reads descriptor, which no Gateway sends, so it never applies to the targets: read request.* or source.address")
 	}
-	if cost, err := strconv.ParseInt(l.Cost, 10, 64); err == nil && cost > int64(out.Quota.Burst) && l.Charge != Always && len(l.Overrides) == 0 {
+	if cost, err := strconv.ParseInt(l.Cost, 10, 64); err == nil && cost > int64(out.Quota.Burst) && l.Charge != Always && len(l.Overrides) == 0 && out.From == nil {
 		add(".cost", "a request costs %d tokens, and a client never has more than %d, so all are denied: raise rate.requests or burst", cost, out.Quota.Burst)
 	}
 	out.overrides.checkReach(add)
+	if out.Table != nil && len(out.Table.Key.Lookups()) == 0 && out.Table.Key.Mistake() != nil {
+		add("", "spec.table.key: %v", out.Table.Key.Mistake())
+	}
 	return all
 }
 
@@ -83,6 +86,7 @@ func (o *overrides) checkReach(add warner) {
 		if at := slices.IndexFunc(o.all[i].parts, pattern.isBadNetwork); at >= 0 {
 			add(field, "%q is no network, so it matches only its own text: write an address and its bits, such as 10.0.0.0/8", o.all[i].parts[at].text)
 		}
+		checkConditions(o.all[i].conditions(), func(when, format string, args ...any) { add(field+when, format, args...) })
 		if first := slices.IndexFunc(o.all[:i], func(earlier override) bool { return earlier.covers(&o.all[i]) }); first >= 0 {
 			add(field, "it never applies, because overrides[%d] matches all its clients, and the first match wins: move it before that one", first)
 		}
@@ -101,6 +105,12 @@ func (p pattern) isBadNetwork() bool {
 
 // covers reports whether an override matches all clients of another one.
 func (o *override) covers(other *override) bool {
+	if o.plan != nil {
+		return false
+	}
+	if len(other.parts) == 0 {
+		return !slices.ContainsFunc(o.parts, func(p pattern) bool { return !p.prefix || p.text != "" })
+	}
 	return slices.EqualFunc(o.parts, other.parts, func(p, q pattern) bool {
 		switch {
 		case p.network != nil:

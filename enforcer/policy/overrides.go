@@ -14,6 +14,7 @@ type overrides struct {
 	exact    map[string]int // position of the first override with these parts, by joinParts
 	patterns []int          // positions of the overrides with a '*', and without a network
 	networks []int          // positions of the overrides with a network
+	plans    []int          // positions of the overrides with conditions, which are in no other list
 	all      []override
 
 	addressParts [MaxKey]bool // parts of the key that some override compares with a network
@@ -22,6 +23,7 @@ type overrides struct {
 type override struct {
 	parts     []pattern
 	exception Exception
+	plan      *plan // nil without conditions
 }
 
 // pattern matches one part of a key. The pattern '*' is an empty prefix.
@@ -56,9 +58,9 @@ func (p pattern) match(s string) bool {
 }
 
 // add appends an override. It has at most MaxKey patterns.
-func (o *overrides) add(source *Override, e Exception) {
+func (o *overrides) add(source *Override, e Exception, plan *plan) {
 	at := len(o.all)
-	next := override{exception: e}
+	next := override{exception: e, plan: plan}
 	star, network := false, false
 	for i, p := range source.Key {
 		parsed := parsePattern(p, source.Networks)
@@ -70,6 +72,9 @@ func (o *overrides) add(source *Override, e Exception) {
 	}
 	o.all = append(o.all, next)
 	switch {
+	case plan != nil:
+		o.plans = append(o.plans, at)
+		return
 	case network:
 		o.networks = append(o.networks, at)
 		return
@@ -94,7 +99,7 @@ func (o *overrides) find(parts []string) (Exception, bool) {
 	return o.all[at].exception, true
 }
 
-// at returns the position of the first override that matches, or -1.
+// at returns the position of the first override without conditions that matches, or -1.
 func (o *overrides) at(parts []string) int {
 	if len(o.all) == 0 {
 		return -1

@@ -39,10 +39,12 @@ const (
 	limitBytes    = 704
 	overrideBytes = 320
 	meterBytes    = 872
-	onDenyBytes   = 128 // without its message
-	partBytes     = 96  // an expression of a limit, a pattern of an override, or an entry that a limit reads
-	requireBytes  = 448 // the maps of an index for one look-up
-	valueBytes    = 96  // a value in these maps
+	fromBytes     = 3072 // with the dates of all start days
+	tableBytes    = 256  // for each limit that reads a row
+	onDenyBytes   = 128  // without its message
+	partBytes     = 96   // an expression of a limit, a pattern of an override, or an entry that a limit reads
+	requireBytes  = 448  // the maps of an index for one look-up
+	valueBytes    = 96   // a value in these maps
 
 	targetBytes = 896 // a target with a domain of its own
 	memberBytes = 32  // a limit in the domain of a target
@@ -73,7 +75,7 @@ type Size struct {
 	EveryCall, SomeCalls int64
 
 	// These are true if they are for an expression, see expression.Size.
-	Extended, NewVariables, InNetwork, JSON bool
+	Extended, NewVariables, InNetwork, JSON, SHA256 bool
 
 	// Warnings has the first of the limits' Warnings, and counts the others.
 	Warnings string
@@ -92,6 +94,11 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 		return Size{}, err
 	}
 	s := Size{Memory: policyBytes + meterBytes*int64(len(c.snapshot.Meters)) + targetBytes*int64(len(p.Targets))}
+	for i := range c.snapshot.Meters {
+		if c.snapshot.Meters[i].From != nil {
+			s.Memory += fromBytes
+		}
+	}
 	counted, selected := map[any]bool{}, map[string]int64{}
 	var warnings []string
 	for i, l := range c.snapshot.domains[p.Domain].Limits {
@@ -122,8 +129,11 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 	if l.Quota.OnDeny != nil {
 		s.Memory += onDenyBytes
 	}
+	if l.Table != nil {
+		s.Memory += tableBytes + l.Table.Key.Size().Memory
+	}
 	s.Rates++
-	for _, at := range slices.Concat(l.overrides.patterns, l.overrides.networks) {
+	for _, at := range slices.Concat(l.overrides.patterns, l.overrides.networks, l.overrides.plans) {
 		if e := l.overrides.all[at].exception; !e.Deny && !e.Unlimited {
 			s.Rates++
 		}
@@ -148,7 +158,7 @@ func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost
 			s.Largest, s.LargestField = size.Memory, fmt.Sprintf("spec.limits[%d].%s", index, field)
 		}
 		s.Extended, s.NewVariables, s.InNetwork = s.Extended || size.Extended, s.NewVariables || size.NewVariables, s.InNetwork || size.InNetwork
-		s.JSON = s.JSON || size.JSON
+		s.JSON, s.SHA256 = s.JSON || size.JSON, s.SHA256 || size.SHA256
 		cost += size.Typical
 	}
 	return cost + l.Work.Fixed
@@ -177,6 +187,7 @@ func (r *Route) Memory() int64 {
 type sized interface {
 	Size() expression.Size
 	Mistake() *expression.Error
+	Lookups() expression.Lookups
 }
 
 // field is the place of an expression in a limit. Index is -1 if the field is not a list.
@@ -206,8 +217,32 @@ func (l *CompiledLimit) expressions() iter.Seq2[field, sized] {
 			more = yield(field{"cost", -1}, cost)
 		}
 		if more && l.Slot != nil {
-			yield(field{"inFlight.slot", -1}, l.Slot)
+			more = yield(field{"inFlight.slot", -1}, l.Slot)
 		}
+		if more && l.dependsOnRequest {
+			l.rateExpressions(yield)
+		}
+	}
+}
+
+// rateExpressions yields the expressions that select the rate of a client.
+func (l *CompiledLimit) rateExpressions(yield func(field, sized) bool) {
+	more := true
+	yieldFrom := func(prefix string, from *From) {
+		if from != nil && from.Requests != nil {
+			more = more && yield(field{prefix + "rate.from.requests", -1}, from.Requests)
+		}
+		if from != nil && from.StartDay != nil {
+			more = more && yield(field{prefix + "rate.from.startDay", -1}, from.StartDay)
+		}
+	}
+	yieldFrom("", l.From)
+	for at := range l.overrides.all {
+		o, prefix := &l.overrides.all[at], fmt.Sprintf("overrides[%d].", at)
+		for i, e := range o.conditions() {
+			more = more && yield(field{prefix + "when", i}, e)
+		}
+		yieldFrom(prefix, o.exception.From)
 	}
 }
 
@@ -215,7 +250,7 @@ func (l *CompiledLimit) expressions() iter.Seq2[field, sized] {
 func (l *CompiledLimit) work() expression.Cost {
 	const limitSteps, patternSteps = 16, 2
 	c := expression.Cost{
-		Fixed:   limitSteps + patternSteps*int64(len(l.overrides.patterns)+len(l.overrides.networks)),
+		Fixed:   limitSteps + patternSteps*int64(len(l.overrides.patterns)+len(l.overrides.networks)+len(l.overrides.plans)),
 		Entries: int32(len(l.Reads.Entries)),
 	}
 	for _, e := range l.expressions() {

@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // Snapshot is a compiled Document. It is immutable, and safe for concurrent use.
@@ -26,6 +27,13 @@ type Snapshot struct {
 	// BodyReaders has the limits that read the body of a request, by Meter.Limit.
 	BodyReaders map[uint64]*CompiledLimit
 
+	// Thresholds has the sorted NotifyAt of the limits that have one, by Meter.Limit.
+	Thresholds map[uint64][]int32
+
+	// Tables has the rows that expressions read. They change, unlike the rest of a Snapshot.
+	Tables *table.Set
+
+	recent   *recentTerms // nil without a From
 	domains  map[string]*Domain
 	attached attachments
 	warned   []*CompiledLimit // those with Warnings
@@ -119,6 +127,9 @@ type Meter struct {
 	// together. It is 0 for other limits.
 	TotalMeter int
 
+	// From is nil unless each client has its own number or start day.
+	From *From
+
 	// Quota describes the rate to clients.
 	Quota *request.Quota
 }
@@ -198,6 +209,12 @@ type CompiledLimit struct {
 	// PlainKey means that the values of Key are no secret (keyVisibility: Plain).
 	PlainKey bool
 
+	dependsOnRequest bool
+
+	// From is that of its own rate, or nil. Table is nil unless an expression reads a row.
+	From  *From
+	Table *TableUse
+
 	// Slot identifies a request in flight. It is nil for limits without it. A request may lack what
 	// it reads.
 	Slot *expression.String
@@ -211,7 +228,7 @@ type CompiledLimit struct {
 	ResponseCost *expression.Int
 	Needs        request.Needs
 
-	// Reads is what all its expressions read, except Slot.
+	// Reads is what all its expressions read, except Slot. See also addRateReads.
 	Reads expression.Reads
 
 	// Work is what it costs to check a request against the limit, apart from what an expression.Budget counts.
@@ -240,12 +257,13 @@ type Exception struct {
 	Meter           int // index in Snapshot.Meters; with Unlimited or Deny, that of the limit's own rate
 	Quota           *request.Quota
 	Unlimited, Deny bool
+	From            *From
 }
 
 // HasOverrides reports whether the limit has any.
 func (l *CompiledLimit) HasOverrides() bool { return len(l.overrides.all) > 0 }
 
-// Override returns the first override whose patterns match the key parts.
+// Override returns the first override without conditions whose patterns match the key parts.
 func (l *CompiledLimit) Override(parts []string) (Exception, bool) {
 	if len(l.overrides.all) == 0 {
 		return Exception{}, false
@@ -253,15 +271,13 @@ func (l *CompiledLimit) Override(parts []string) (Exception, bool) {
 	return l.overrides.find(parts)
 }
 
-// OverrideAt returns the index and the patterns of the first override that matches, or -1.
+// OverrideAt returns the index and the patterns of that override, or -1.
 func (l *CompiledLimit) OverrideAt(parts []string) (at int, patterns []string) {
 	at = l.overrides.at(parts)
 	if at < 0 {
 		return at, nil
 	}
-	for _, p := range l.overrides.all[at].parts {
-		patterns = append(patterns, p.String())
-	}
+	patterns, _ = l.Selectors(at)
 	return at, patterns
 }
 

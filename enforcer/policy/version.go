@@ -12,6 +12,11 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{plansVersion, "overrides[].when", func(l *Limit) bool {
+			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return len(o.When) > 0 })
+		}},
+		{plansVersion, "rate.from", anyRate(func(r *Rate) bool { return r.From != RateFrom{} })},
+		{plansVersion, "notifyAt", func(l *Limit) bool { return len(l.NotifyAt) > 0 }},
 		{modelsVersion, "onDeny", func(l *Limit) bool { return l.OnDeny != nil }},
 		{10, "wait", func(l *Limit) bool { return l.Wait != nil }},
 		{8, "scope: Global", func(l *Limit) bool { return l.Scope == ScopeGlobal }},
@@ -52,6 +57,9 @@ const inNetworkVersion = 9
 // modelsVersion is the same for those of Size.JSON, and for the format Auto.
 const modelsVersion = 11
 
+// plansVersion is the same for those of Size.SHA256.
+const plansVersion = 12
+
 // HookVersion is the lowest version whose readers know Route.Matches, trusted hops of a Gateway, and routes of Traefik with several Gateways.
 const HookVersion = 9
 
@@ -59,6 +67,8 @@ const HookVersion = 9
 func (p *Policy) newestFeature() feature {
 	newest := feature{version: 1}
 	switch {
+	case p.Table != nil:
+		newest = feature{version: plansVersion, name: "spec.table"}
 	case p.Usage == Auto:
 		newest = feature{version: modelsVersion, name: "spec.usage.format: Auto"}
 	case len(p.Targets) > 0:
@@ -82,6 +92,9 @@ func (p *Policy) newestFeature() feature {
 // is that of the policy.
 func (p *Policy) Needs(size Size) (version int, part string) {
 	f := p.newestFeature()
+	if size.SHA256 && f.version < plansVersion {
+		return plansVersion, "sha256()"
+	}
 	if size.JSON && f.version < modelsVersion {
 		return modelsVersion, "request.json"
 	}

@@ -29,7 +29,7 @@ type row struct {
 
 // rows are the layers, lowest first.
 var rows = []row{
-	{[]string{"internal/textfile", "internal/plot", "internal/headers", "internal/maxwait", "internal/hook"}, "rules that several programs share need no type of Sluice"},
+	{[]string{"internal/textfile", "internal/plot", "internal/headers", "internal/maxwait", "internal/hook", "internal/table"}, "rules that several programs share need no type of Sluice"},
 	{[]string{"api/v1alpha1", "api/limits/v1", "config/crd"}, "clients of the API must not need the dependencies of the operator"},
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
 
@@ -113,7 +113,7 @@ var only = []struct {
 var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide", "enforcer/ring", "enforcer/internal/sharing/...",
 	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/core/...", "enforcer/engine",
-	"internal/canonical", "internal/hook",
+	"internal/canonical", "internal/hook", "internal/table",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}

@@ -302,6 +302,8 @@ spec:
                           jwt has only the claims of a token that the proxy has verified. In a key, all
                           callers without the claim share one counter.
 
+                          row['column'] reads the row that spec.table selects. A missing row or column is
+                          an empty string. sha256(text) is the hash of a text, in hexadecimal.
                           Only a cost can read response.status, response.headers['x'],
                           response.trailers['x'], and the tokens of a language model: usage.input,
                           usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model.
@@ -374,6 +376,21 @@ spec:
                       - message: a limit's name is made of lower case letters, digits
                           and '-', and begins and ends with a letter or digit
                         rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                    notifyAt:
+                      description: |-
+                        NotifyAt lists percentages of a client's quota, such as [80, 100]. When its
+                        usage in a period reaches one, a row appears in the view sluice.crossings.
+                        It needs algorithm FixedWindow, a period of more than a minute, sharing
+                        Gossip or Exact, and a pool with spec.storage.postgres.
+                      items:
+                        format: int32
+                        maximum: 100
+                        minimum: 1
+                        type: integer
+                      maxItems: 8
+                      minItems: 1
+                      type: array
+                      x-kubernetes-list-type: set
                     onDeny:
                       description: |-
                         OnDeny sets the status, the message and the format of a denial over HTTP,
@@ -443,7 +460,7 @@ spec:
                     overrides:
                       description: |-
                         Overrides are exceptions for some clients. The first override whose key
-                        matches the client applies. All other clients have the limit's own rate.
+                        and when match applies. All other clients have the limit's own rate.
                       items:
                         description: |-
                           Override is an exception to a limit: another rate, number of slots or share,
@@ -480,7 +497,8 @@ spec:
                               Key selects clients, with one pattern for each key expression of the limit.
                               '*' matches any value, and 'abc*' every value that begins with abc. A
                               network such as 10.0.0.0/8 or 2001:db8::/32 matches every address and every
-                              smaller network in it. Other text matches only itself.
+                              smaller network in it. Other text matches only itself. An override needs key
+                              or when. With both, both must match.
                             items:
                               description: KeyPattern matches one part of a key.
                               maxLength: 128
@@ -521,6 +539,31 @@ spec:
                               Rate replaces the limit's rate for these clients. Each client has its own
                               counter.
                             properties:
+                              from:
+                                description: |-
+                                  From computes the number and the start day for each client. It needs
+                                  algorithm FixedWindow, a period of more than a minute, and sharing Gossip or
+                                  Exact. If a client's number or day changes, its usage still counts.
+                                minProperties: 1
+                                properties:
+                                  requests:
+                                    description: |-
+                                      Requests replaces rate.requests, as in "int(row['quota'])". With 0, the
+                                      client is denied. It can read period.start, the date on which the client's
+                                      period began, such as 2026-12-15. If it fails, or is not from 0 to 10^15,
+                                      rate.requests applies.
+                                    maxLength: 1024
+                                    minLength: 1
+                                    type: string
+                                  startDay:
+                                    description: |-
+                                      StartDay replaces rate.startDay, as in "int(row['billingDay'])". If it fails
+                                      or is no valid day, rate.startDay applies, and the client gets at most
+                                      rate.requests.
+                                    maxLength: 1024
+                                    minLength: 1
+                                    type: string
+                                type: object
                               per:
                                 description: |-
                                   Per is the period. It is a duration from 1ms to 8784h, such as 1s, 250ms or
@@ -583,6 +626,10 @@ spec:
                                 or remove it'
                               rule: '!has(self.startDay) || self.per == ''Month''
                                 || self.per == ''Week'' && self.startDay <= 7'
+                            - message: 'from.startDay belongs to a rate per Week or
+                                Month: remove it, or use one of them'
+                              rule: '!has(self.from) || !has(self.from.startDay) ||
+                                self.per in [''Week'', ''Month'']'
                           unlimited:
                             description: Unlimited admits all requests of these clients.
                             type: boolean
@@ -594,8 +641,62 @@ spec:
                             maximum: 1000000
                             minimum: 1
                             type: integer
-                        required:
-                        - key
+                          when:
+                            description: |-
+                              When selects requests, for example those of a plan. It is a list of boolean
+                              expressions that must all be true. A client keeps its usage if another
+                              override begins to apply. If an expression fails, the override applies only
+                              if it is stricter than the limit itself.
+                            items:
+                              description: |-
+                                Expression is a CEL expression over a request. It can read request.method,
+                                request.path, request.rawPath, request.host, request.query['x'],
+                                request.headers['x'] (with names in lower case), request.cookies['x'],
+                                source.address, jwt['claim'], route.name, route.namespace, route.rule and, with
+                                the Envoy rate limit protocol, descriptor['x']. A missing header, query
+                                parameter, cookie, claim or route is an empty string.
+
+                                jwt has only the claims of a token that the proxy has verified. In a key, all
+                                callers without the claim share one counter.
+
+                                row['column'] reads the row that spec.table selects. A missing row or column is
+                                an empty string. sha256(text) is the hash of a text, in hexadecimal.
+                                Only a cost can read response.status, response.headers['x'],
+                                response.trailers['x'], and the tokens of a language model: usage.input,
+                                usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model.
+
+                                request.query.anyCase('x') reads the parameter x whatever the case of its name.
+
+                                request.path is the path as servers resolve it: '/a//b/../%63' is '/a/c'.
+                                request.rawPath is the path as the client sent it.
+
+                                source.address.network(64) is the /64 network of an IPv6 client, and the
+                                address of an IPv4 client. Use it as a key, because an IPv6 client can change
+                                its address within its network. descriptor['remote_address'].network(64) does
+                                the same.
+
+                                source.address.inNetwork('10.0.0.0/8') tests whether an address is in a network,
+                                or in one of a list.
+
+                                descriptor['x'] is the first entry named x. descriptor.values('x') lists
+                                all of them. descriptor.keys() lists the names of all entries, in order.
+
+                                A limit does not apply if one of its expressions reads a descriptor entry that
+                                is missing. A limit that reads request, source, jwt or route does not apply to
+                                a call that has only descriptors.
+
+                                If an expression does not compile or has the wrong type, the policy is
+                                Accepted=False with the reason Invalid, and the message has the position. If an
+                                expression fails for a request, the limit still applies: a condition counts as
+                                true, a part of a key as empty, and a cost as 1. A cost from the response keeps
+                                its estimate instead. A cost that overflows is higher than any quota.
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                            maxItems: 16
+                            minItems: 1
+                            type: array
+                            x-kubernetes-list-type: atomic
                         type: object
                         x-kubernetes-validations:
                         - message: 'an override needs exactly one of rate, inFlight,
@@ -608,6 +709,9 @@ spec:
                         - message: 'the burst of an override goes with its rate: add
                             rate, or remove burst'
                           rule: '!has(self.burst) || has(self.rate)'
+                        - message: 'an override selects clients by key or when: add
+                            one of them'
+                          rule: has(self.key) || has(self.when)
                       maxItems: 256
                       minItems: 1
                       type: array
@@ -617,6 +721,31 @@ spec:
                         Rate is how much a client may use per period. A limit has either a rate or
                         inFlight.
                       properties:
+                        from:
+                          description: |-
+                            From computes the number and the start day for each client. It needs
+                            algorithm FixedWindow, a period of more than a minute, and sharing Gossip or
+                            Exact. If a client's number or day changes, its usage still counts.
+                          minProperties: 1
+                          properties:
+                            requests:
+                              description: |-
+                                Requests replaces rate.requests, as in "int(row['quota'])". With 0, the
+                                client is denied. It can read period.start, the date on which the client's
+                                period began, such as 2026-12-15. If it fails, or is not from 0 to 10^15,
+                                rate.requests applies.
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                            startDay:
+                              description: |-
+                                StartDay replaces rate.startDay, as in "int(row['billingDay'])". If it fails
+                                or is no valid day, rate.startDay applies, and the client gets at most
+                                rate.requests.
+                              maxLength: 1024
+                              minLength: 1
+                              type: string
+                          type: object
                         per:
                           description: |-
                             Per is the period. It is a duration from 1ms to 8784h, such as 1s, 250ms or
@@ -678,6 +807,10 @@ spec:
                           it'
                         rule: '!has(self.startDay) || self.per == ''Month'' || self.per
                           == ''Week'' && self.startDay <= 7'
+                      - message: 'from.startDay belongs to a rate per Week or Month:
+                          remove it, or use one of them'
+                        rule: '!has(self.from) || !has(self.from.startDay) || self.per
+                          in [''Week'', ''Month'']'
                     refunds:
                       description: |-
                         Refunds is Allow or Deny. The default is Allow, or Deny in a pool with
@@ -805,6 +938,8 @@ spec:
                           jwt has only the claims of a token that the proxy has verified. In a key, all
                           callers without the claim share one counter.
 
+                          row['column'] reads the row that spec.table selects. A missing row or column is
+                          an empty string. sha256(text) is the hash of a text, in hexadecimal.
                           Only a cost can read response.status, response.headers['x'],
                           response.trailers['x'], and the tokens of a language model: usage.input,
                           usage.cachedInput, usage.cacheWrite, usage.output, usage.total and usage.model.
@@ -877,12 +1012,13 @@ spec:
                       && self.sharing == ''Exact'''
                   - message: 'overrides pick clients by their key: add key expressions,
                       or remove overrides'
-                    rule: '!has(self.overrides) || has(self.key)'
+                    rule: '!has(self.overrides) || has(self.key) || self.overrides.all(o,
+                      !has(o.key))'
                   - message: 'the key of each override needs one pattern for each
                       key expression of the limit: use ''*'' for a part that does
                       not matter'
                     rule: '!has(self.overrides) || !has(self.key) || self.overrides.all(o,
-                      size(o.key) == size(self.key))'
+                      !has(o.key) || size(o.key) == size(self.key))'
                   - message: 'burst belongs to algorithm TokenBucket: remove it from
                       the overrides, or use TokenBucket'
                     rule: '!has(self.overrides) || self.algorithm == ''TokenBucket''
@@ -969,6 +1105,15 @@ spec:
                       or remove priority'
                     rule: '!has(self.overrides) || has(self.wait) && self.algorithm
                       == ''FairShare'' || self.overrides.all(o, !has(o.priority))'
+                  - message: 'rate.from needs algorithm FixedWindow: use it, or select
+                      a rate with overrides[].when'
+                    rule: self.algorithm == 'FixedWindow' || (!has(self.rate) || !has(self.rate.from))
+                      && (!has(self.overrides) || self.overrides.all(o, !has(o.rate)
+                      || !has(o.rate.from)))
+                  - fieldPath: .notifyAt
+                    message: 'notifyAt needs the periods of algorithm FixedWindow:
+                      use it, or remove notifyAt'
+                    rule: '!has(self.notifyAt) || self.algorithm == ''FixedWindow'''
                 maxItems: 64
                 minItems: 1
                 type: array
@@ -989,6 +1134,37 @@ spec:
                     maxLength: 63
                     minLength: 1
                     type: string
+                type: object
+              table:
+                description: |-
+                  Table gives expressions a row of your own data, such as the plan of a
+                  customer. The rows are in the PostgreSQL database of the pool, which must
+                  list the policy's namespace in spec.tables.
+
+                  While an enforcer lacks the table, it cannot check the limits that read it.
+                  A limit with onUnreachable Deny then denies with 503, and the others admit.
+                properties:
+                  key:
+                    description: |-
+                      Key is a string expression: the key of the request's row, such as
+                      "jwt['sub']" or "sha256(request.headers['x-api-key'])". If no row has that
+                      key, all columns are empty strings.
+                    maxLength: 1024
+                    minLength: 1
+                    type: string
+                  name:
+                    description: Name of the table. It belongs to the namespace of
+                      the policy.
+                    maxLength: 63
+                    minLength: 1
+                    type: string
+                    x-kubernetes-validations:
+                    - message: a table's name is made of lower case letters, digits,
+                        '-' and '_', and begins and ends with a letter or digit
+                      rule: self.matches('^[a-z0-9]([-a-z0-9_]*[a-z0-9])?$')
+                required:
+                - key
+                - name
                 type: object
               targetRefs:
                 description: |-

@@ -34,7 +34,7 @@ func (b *Set) AdjustLocked(now limit.Instant, id estimate.ID, ref account.Ref, t
 	rules := b.Meters.Rules()
 	c, k := counter{ID: id, ref: ref, meter: rules.ByRef[ref]}, ruleset.InStore
 	if c.meter != nil {
-		k, c.rule = rules.KindOf(c.meter), rules.RuleOf(c.meter.Limit, c.meter.Variant)
+		k, c.rule = rules.KindOf(c.meter), b.Records.LastKnown(now, id.Key, rules.RuleOf(c.meter.Limit, c.meter.Variant))
 	} else if c.rule = b.Meters.RecordRule(id.Limit, id.Variant); c.rule != nil {
 		k = ruleset.Recorded
 	}
@@ -54,7 +54,7 @@ func (b *Set) CorrectLocked(now limit.Instant, c hold.Correction) {
 		return // the limit is gone
 	}
 	if c.Tokens < 0 {
-		c.Tokens = -b.tokenParamsLocked(ref).Refundable(-c.Tokens, c.Since, now)
+		c.Tokens = -b.tokenParamsLocked(now, id, ref).Refundable(-c.Tokens, c.Since, now)
 	}
 	if c.Tokens != 0 {
 		b.AdjustLocked(now, id, ref, c.Tokens, Settled)
@@ -63,8 +63,11 @@ func (b *Set) CorrectLocked(now limit.Instant, c hold.Correction) {
 
 // tokenParamsLocked returns the rate of a meter in tokens. The clients of a FairShare rate count prices, so for them it
 // returns the rate of the capacity.
-func (b *Set) tokenParamsLocked(ref account.Ref) *decide.Params {
+func (b *Set) tokenParamsLocked(now limit.Instant, id estimate.ID, ref account.Ref) *decide.Params {
 	rules := b.Meters.Rules()
+	if rule := b.Records.LastKnown(now, id.Key, rules.RuleOf(id.Limit, id.Variant)); rule != nil {
+		return &rule.Params
+	}
 	if m := rules.ByRef[ref]; m != nil && m.Fair != nil && !m.InFlight {
 		ref = rules.Refs[m.TotalMeter]
 	}

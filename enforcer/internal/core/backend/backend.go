@@ -180,12 +180,11 @@ func (b *Set) TokensLeft(now limit.Instant, rules *ruleset.Rules, m *match.Charg
 	case meter.Fair != nil || m.Unlimited:
 		return m.Quota.Burst
 	case kind == ruleset.Exact:
-		c := leaseCharge(m.Key, meter, 0)
-		c.Rule = rules.RecordRules[m.Meter]
+		c := leaseCharge(m.Key, meter, rules.RuleFor(m), 0)
 		b.Lease.Look(now, &c)
 		return c.Reading.Remaining
 	case kind == ruleset.Recorded:
-		c := record.Charge{Key: m.Key, Rule: rules.RecordRules[m.Meter]}
+		c := record.Charge{Key: m.Key, Rule: rules.RuleFor(m)}
 		b.Records.Peek(now, &c)
 		return c.Reading.Remaining
 	}

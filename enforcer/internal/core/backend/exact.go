@@ -3,6 +3,7 @@ package backend
 import (
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -23,9 +24,13 @@ type exactCharge struct {
 // incurred reports whether the cost is already incurred. It counts in any case, and cannot be undone.
 func (x *exactCharge) incurred() bool { return x.Cost > 0 && !x.Reserve && x.Params.ChargesAlways() }
 
-// leaseCharge returns the charge of a counter.
-func leaseCharge(key limit.Key, meter *policy.Meter, cost limit.Amount) lease.Charge {
-	return lease.Charge{ID: meters.IDOf(key, meter), Params: &meter.Params, OnUnreachable: onUnreachable(meter.OnUnreachable), Cost: cost}
+// leaseCharge returns the charge of a counter. The rule is nil without a record.
+func leaseCharge(key limit.Key, meter *policy.Meter, rule *record.Rule, cost limit.Amount) lease.Charge {
+	params := &meter.Params
+	if rule != nil {
+		params = &rule.Params // the client may have its own number
+	}
+	return lease.Charge{ID: meters.IDOf(key, meter), Params: params, Rule: rule, OnUnreachable: onUnreachable(meter.OnUnreachable), Cost: cost}
 }
 
 func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
@@ -40,8 +45,8 @@ func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
 
 func (exactBackend) add(s *Scratch, i int) int32 {
 	m := &s.Matched[i]
-	x := exactCharge{Charge: leaseCharge(m.Key, &s.Rules.Snapshot.Meters[m.Meter], m.Cost), match: i, shadow: m.Quota.Shadow}
-	x.Reserve, x.Rule = s.ReservesFor(m), s.Rules.RecordRules[m.Meter]
+	x := exactCharge{Charge: leaseCharge(m.Key, &s.Rules.Snapshot.Meters[m.Meter], s.Results[i].Rule, m.Cost), match: i, shadow: m.Quota.Shadow}
+	x.Reserve = s.ReservesFor(m)
 	s.exact = append(s.exact, x)
 	return int32(len(s.exact) - 1)
 }
@@ -138,8 +143,8 @@ func (b exactBackend) probe(now limit.Instant, s *Scratch, w lease.Waiter) (wait
 }
 
 func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why Cause) {
-	charge := leaseCharge(c.Key, c.meter, tokens)
-	charge.Done, charge.Rule = true, c.rule
+	charge := leaseCharge(c.Key, c.meter, c.rule, tokens)
+	charge.Done = true
 	switch {
 	case why == Reset && c.rule != nil:
 		b.Records.Reset(now, c.Key, c.rule)
@@ -151,7 +156,7 @@ func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, 
 		b.Lease.Take(now, &charge, nil)
 	}
 	if why != Restored {
-		b.KeepOwn(c.Key, c.ref, c.rule, tokens, c.meter.Params.Burst()-charge.Reading.Remaining, why)
+		b.KeepOwn(c.Key, c.ref, c.rule, tokens, charge.Params.Burst()-charge.Reading.Remaining, why)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -18,6 +19,7 @@ import (
 type Account struct {
 	rules  *ruleset.Rules
 	charge match.Charge
+	byKey  *policy.CompiledLimit // nil if a request has selected the rate
 
 	count   hold.Ask     // of Reader.FetchSlots; zero before its first call
 	counted bool         // the owner has answered
@@ -29,11 +31,25 @@ func (a *Account) Record() (limit.Key, *record.Rule) {
 	if a.charge.Deny || a.charge.Unlimited {
 		return limit.Key{}, nil
 	}
-	return a.charge.Key, a.rules.RecordRules[a.charge.Meter]
+	return a.charge.Key, a.rules.RuleFor(&a.charge)
 }
 
-// Of returns the account of a match. Its cost must be 0.
-func Of(rules *ruleset.Rules, c match.Charge) Account { return Account{rules: rules, charge: c} }
+// Of returns the account of a client of a limit. It returns false if there is no such limit.
+func Of(rules *ruleset.Rules, name policy.Name, key []string) (Account, bool) {
+	c, ok := rules.Client(name, key)
+	if !ok {
+		return Account{rules: rules}, false
+	}
+	return Account{rules: rules, charge: c, byKey: rules.Snapshot.Limit(name)}, true
+}
+
+// Charge returns how the client is counted. Without a request, that is by the rate that it last had, as far as this node knows.
+func (r *Reader) Charge(now limit.Instant, a *Account) match.Charge {
+	if a.byKey != nil && a.byKey.DependsOnRequest() {
+		match.LastKnown(a.byKey, &a.charge, r.Records.LatestRule(now, a.charge.Key))
+	}
+	return a.charge
+}
 
 // OfMatches returns the accounts of the matches of a request, each once. It omits limits that the caller sends.
 func OfMatches(rules *ruleset.Rules, matched []match.Charge) (all []Account) {
@@ -41,7 +57,7 @@ func OfMatches(rules *ruleset.Rules, matched []match.Charge) (all []Account) {
 	for _, c := range matched {
 		if c.Own == nil && (c.Deny || c.Unlimited || !seen[c.Key]) {
 			c.Cost, c.Slot = 0, 0
-			all, seen[c.Key] = append(all, Of(rules, c)), true
+			all, seen[c.Key] = append(all, Account{rules: rules, charge: c}), true
 		}
 	}
 	return all
@@ -80,7 +96,7 @@ func (r *Reader) FetchSlots(now limit.Instant, a *Account, w lease.Waiter) hold.
 
 // Read returns the balance of an account, and changes nothing. Fetch its slots and its record first.
 func (r *Reader) Read(now limit.Instant, a *Account) request.Balance {
-	c := &a.charge
+	c := r.Charge(now, a)
 	b := request.Balance{Quota: c.Quota, Descriptor: c.Descriptor, Deny: c.Deny, Unlimited: c.Unlimited}
 	if c.Deny || c.Unlimited {
 		return b
@@ -93,7 +109,7 @@ func (r *Reader) Read(now limit.Instant, a *Account) request.Balance {
 	case a.counted:
 		of.Remaining = max(0, a.rules.Snapshot.Meters[c.Meter].Params.Burst()-a.inUse)
 	default:
-		of.Reading, b.Approximate = r.Estimate(now, a.rules, *c), true
+		of.Reading, b.Approximate = r.Estimate(now, a.rules, c), true
 	}
 	if rule == nil && !c.Quota.FairShare {
 		of.Used = max(0, c.Quota.Burst-of.Remaining)

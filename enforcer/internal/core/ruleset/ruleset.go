@@ -113,12 +113,35 @@ func (rules *Rules) ChooseBackends(recording bool) {
 	for i := range meters {
 		m := &meters[i]
 		if records[m.Limit].Kept && recording {
-			rules.RecordRules[i] = record.NewRule(m.Limit, m.Variant, m.Params, m.Sharing == policy.Exact)
+			rules.RecordRules[i] = newRule(m)
 			rules.recordRuleOf[meterID{m.Limit, m.Variant}] = rules.RecordRules[i]
 		}
 		k := rules.KindOf(m)
 		rules.Kinds, rules.Plain = append(rules.Kinds, k), append(rules.Plain, k == InStore && m.Fair == nil && rules.Bans[m.Limit] == nil && !m.Waits)
 	}
+}
+
+func newRule(m *policy.Meter) *record.Rule {
+	if m.From != nil {
+		return m.From.Rule
+	}
+	return record.NewRule(m.Limit, m.Variant, m.Params, m.Sharing == policy.Exact)
+}
+
+// RuleFor returns the rule for the record of a match with a meter, or nil if it has no record.
+func (rules *Rules) RuleFor(m *match.Charge) *record.Rule {
+	if m.Rule != nil && rules.Recording {
+		return m.Rule
+	}
+	return rules.RecordRules[m.Meter]
+}
+
+// ParamsFor returns the rate of a match with a meter.
+func (rules *Rules) ParamsFor(m *match.Charge) *decide.Params {
+	if rule := rules.RuleFor(m); rule != nil {
+		return &rule.Params
+	}
+	return &rules.Snapshot.Meters[m.Meter].Params
 }
 
 // Namespaces returns the namespace of each limit and ban.
@@ -195,7 +218,7 @@ func (rules *Rules) GlobalRules() *record.OwnRules {
 	var global []*record.Rule
 	for i := range rules.Snapshot.Meters {
 		if m := &rules.Snapshot.Meters[i]; m.Global {
-			global = append(global, record.NewRule(m.Limit, m.Variant, m.Params, m.Sharing == policy.Exact))
+			global = append(global, newRule(m))
 		}
 	}
 	return record.NewOwnRules(global)

@@ -152,6 +152,10 @@ func (r *reading) addUses(uses []use, v *versions) {
 		tokens := v.prepare(&r.level, uses[i:])
 		if p := &r.rule.Params; p.Algorithm() == decide.Sliding && u.at < r.at { // a checkpoint is newer, and must not delay them
 			r.state = p.DebitAll(r.state, r.at, p.Debit(decide.State{}, u.at, tokens))
+		} else if wide := widest(uses[:i+1]); wide != nil && r.rule == u.rule {
+			r.convert(wide, u.at)
+			r.state = wide.Params.Debit(r.state, u.at, tokens)
+			r.convert(u.rule, u.at)
 		} else {
 			r.state, r.at = p.Debit(r.state, u.at, tokens), max(r.at, u.at)
 		}

@@ -32,6 +32,9 @@ type Rule struct {
 	Params  decide.Params
 	Exact   bool
 
+	// PerClient marks the rules of a rate with rate.from, see perclient.go. Rules from rows never have it.
+	PerClient bool
+
 	code string // in a frame; equal rules have equal codes
 
 	bills atomic.Pointer[Rule] // see ForBills; few rules need one

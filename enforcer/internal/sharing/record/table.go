@@ -214,7 +214,7 @@ func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *rec
 	if r.usedAt = now; r.firstAt == 0 {
 		r.firstAt = now
 	}
-	if r.cached.rule == rule && now < r.cached.validUntil || rule.OnlyBills() {
+	if rule.equal(r.cached.rule) && now < r.cached.validUntil || rule.OnlyBills() {
 		return r
 	}
 	old := n.read(now, r).rule
@@ -239,6 +239,7 @@ func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row
 			return c
 		}
 	}
+	rule = r.rows.shared(rule)
 	sh.since = max(now, covered, sh.since+1, imported+1)
 	c := row{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: n.writer, at: now, own: true}
 	i, _ := r.rows.find(&c)
@@ -276,7 +277,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 	sum := limit.Amount(0)
 	for i := range in {
 		row := &in[i]
-		row.stamp, row.from = sh.stamp+1, from
+		row.stamp, row.from, row.rule = sh.stamp+1, from, r.rows.shared(row.rule)
 		n.keepVoided(sh, r, row, from != database)
 		tokens, isNew := r.rows.merge(row)
 		if from != self && row.kind == cell && row.end > now && (isNew && row.since < r.rows.coveredUntil() && !row.rule.OnlyBills() || row.since < r.rows.resetAt()) {

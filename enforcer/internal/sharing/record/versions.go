@@ -15,6 +15,8 @@ type OwnRules struct {
 	limits  map[uint64]bool
 	codes   map[string]bool
 	refills map[refill]bool
+
+	perClient map[refill]bool // without their start days; each number and day is a rule of this pool
 }
 
 // refill describes when the tokens of a limit return. Rules with the same refill differ only in their quota.
@@ -42,12 +44,23 @@ func NewOwnRules(rules []*Rule) *OwnRules {
 	if len(rules) == 0 {
 		return nil
 	}
-	o := &OwnRules{limits: map[uint64]bool{}, codes: map[string]bool{}, refills: map[refill]bool{}}
+	o := &OwnRules{limits: map[uint64]bool{}, codes: map[string]bool{}, refills: map[refill]bool{}, perClient: map[refill]bool{}}
 	for _, r := range rules {
 		o.limits[r.Limit], o.codes[r.code], o.refills[r.refill()] = true, true, true
+		if r.PerClient {
+			o.perClient[r.refill().anyDay()] = true
+		}
 	}
 	return o
 }
+
+func (f refill) anyDay() refill {
+	f.startDay = 0
+	return f
+}
+
+// has reports whether this pool may give a client a rule.
+func (o *OwnRules) has(r *Rule) bool { return o.codes[r.code] || o.perClient[r.refill().anyDay()] }
 
 // SetOwnRules says which version of the Global limits this pool has.
 func (n *Node) SetOwnRules(o *OwnRules) { n.own.Store(o) }
@@ -55,11 +68,11 @@ func (n *Node) SetOwnRules(o *OwnRules) { n.own.Store(o) }
 // keeps reports whether a level keeps its current rule, which may be nil, at a row with another one. A higher quota
 // with the same refill returns no tokens, so the level follows it.
 func (o *OwnRules) keeps(current, next *Rule) bool {
-	if current == nil || current.Params == next.Params || o.codes[next.code] {
+	if current == nil || current.Params == next.Params || o.has(next) {
 		return false
 	}
 	f := current.refill()
-	return o.refills[f] && (next.refill() != f || next.Params.Burst() < current.Params.Burst())
+	return (o.refills[f] || o.perClient[f.anyDay()]) && (next.refill() != f || next.Params.Burst() < current.Params.Burst())
 }
 
 // versions is the state of reading a record of a Global limit with several rates. It is nil for all other records.
@@ -105,7 +118,7 @@ func (v *versions) prepare(l *level, uses []use) limit.Amount {
 // ordered by their last request, so that cell may be among the later ones.
 func (v *versions) beginOwnCell(l *level, u use, later []use) {
 	for _, own := range later {
-		if own.since < u.at && v.codes[own.rule.code] && v.keeps(own.rule, u.rule) {
+		if own.since < u.at && v.has(own.rule) && v.keeps(own.rule, u.rule) {
 			l.convert(own.rule, own.since)
 			return
 		}

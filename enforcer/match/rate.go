@@ -1,0 +1,40 @@
+package match
+
+import "github.com/sluice-dev/sluice/enforcer/policy"
+
+// selectRate gives a charge the rate of its client: that of an override, and the numbers of rate.from.
+func (m *Matcher) selectRate(l *policy.CompiledLimit, c *Charge) {
+	from := l.From
+	if m.override, m.failures = l.Select(m.parts, &m.in, m.failures[:0]); m.override >= 0 {
+		e := l.Exception(m.override)
+		c.apply(e)
+		from = e.From
+	}
+	if from != nil {
+		var terms *policy.Terms
+		terms, m.failures = from.For(m.Now, &m.in, m.failures)
+		c.setTerms(terms)
+	}
+	m.failed += len(m.failures)
+}
+
+func (c *Charge) setTerms(t *policy.Terms) { c.Quota, c.Rule, c.Deny = &t.Quota, t.Rule, t.Rule == nil }
+
+// withoutTable completes the charge of a limit whose table is missing, and reports whether to keep it. Paying clients must
+// not look like unknown ones, so no row decides: the limit is unavailable, or it admits. It bills a client that it can identify.
+func (m *Matcher) withoutTable(l *policy.CompiledLimit, c *Charge) (keep bool) {
+	m.WithoutTable++
+	m.failed++
+	e, matches := l.Override(m.parts)
+	switch {
+	case matches && e.Deny && !l.Table.ForCounting:
+		c.apply(&e)
+	case l.Table.Denies:
+		c.Deny, c.Unavailable = true, true
+	case l.Table.ForCounting:
+		return false
+	default:
+		c.Quota, c.Unlimited = l.Table.Unlimited, true
+	}
+	return true
+}

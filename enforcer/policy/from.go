@@ -1,0 +1,201 @@
+package policy
+
+import (
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// A million clients cannot each have a meter. They need none: each row of a record has its own rule. So a request is decided
+// by the number that it brings, against the usage under all earlier numbers.
+
+// From is a compiled Rate.From.
+type From struct {
+	Requests, StartDay *expression.Int // either may be nil
+
+	// Rule has the rate as the policy states it, which applies if an expression fails.
+	Rule *record.Rule
+
+	quota   *request.Quota
+	recent  *recentTerms
+	periods *[maxStartDay]atomic.Pointer[period] // by start day; nil unless Requests reads period.start
+}
+
+const maxStartDay = 31
+
+// Terms are the rate of one client. They are immutable.
+type Terms struct {
+	Quota request.Quota
+	Rule  *record.Rule // nil if the number is 0
+
+	from     *From
+	requests limit.Amount
+	startDay int
+}
+
+// recentTerms saves allocations for the numbers that many clients share. All limits of a snapshot share it.
+type recentTerms [1024]atomic.Pointer[Terms]
+
+// period is the current period of the clients with one start day.
+type period struct {
+	start, end limit.Instant
+	date       string // of the start, in the limit's time zone
+}
+
+// Failure is an expression that has no valid value for a request.
+type Failure struct {
+	Source string
+	Err    error
+}
+
+// For returns the terms of a request, and appends its failures. Now is 0 if the time is unknown.
+//
+// A value that is missing must not favour the client. So without a valid day, the client gets at most the stated number.
+func (f *From) For(now limit.Instant, in *expression.Input, failures []Failure) (*Terms, []Failure) {
+	stated, most := &f.Rule.Params, decide.MaxFixedRequests
+	requests, day := stated.Requests(), stated.StartDay()
+	if f.StartDay != nil {
+		n, err := f.StartDay.Eval(in)
+		if last := int64(stated.Calendar().LastStartDay()); err == nil && (n < 1 || n > last) {
+			err = fmt.Errorf("the start day is %d: use 1 to %d", n, last)
+		}
+		if err != nil {
+			most, failures = requests, append(failures, Failure{f.StartDay.Source(), err})
+		} else {
+			day = int(n)
+		}
+	}
+	if f.Requests != nil {
+		in.PeriodStart = f.periodStart(now, day)
+		n, err := f.Requests.Eval(in)
+		if err == nil && (n < 0 || n > int64(decide.MaxFixedRequests)) {
+			err = fmt.Errorf("the number is %d: use 0 to %d", n, decide.MaxFixedRequests)
+		}
+		if err != nil {
+			failures = append(failures, Failure{f.Requests.Source(), err})
+		} else {
+			requests = min(limit.Amount(n), most)
+		}
+	}
+	return f.Terms(requests, day), failures
+}
+
+// Terms returns the terms with a number and a start day, which must be valid.
+func (f *From) Terms(requests limit.Amount, startDay int) *Terms {
+	const spread = 0x9e3779b97f4a7c15 // Fibonacci hashing
+	hash := (f.Rule.Limit + uint64(f.Rule.Variant) + uint64(requests)*(maxStartDay+1) + uint64(startDay)) * spread
+	slot := &f.recent[hash>>32%uint64(len(f.recent))]
+	if t := slot.Load(); t != nil && t.from == f && t.requests == requests && t.startDay == startDay {
+		return t
+	}
+	t := &Terms{Quota: *f.quota, from: f, requests: requests, startDay: startDay}
+	if t.Quota.Requests, t.Quota.Burst = requests, requests; requests > 0 {
+		t.Rule = f.Rule.With(requests, startDay)
+	} else {
+		t.Quota.Per, t.Quota.Calendar = 0, "" // as for an override with deny
+	}
+	slot.Store(t)
+	return t
+}
+
+// periodStart returns the value of period.start, or "" if it is unknown or not needed.
+func (f *From) periodStart(now limit.Instant, startDay int) string {
+	if f.periods == nil || now == 0 {
+		return ""
+	}
+	known := &f.periods[startDay-1]
+	if p := known.Load(); p != nil && p.start <= now && now < p.end {
+		return p.date
+	}
+	params := f.Rule.Params.With(1, startDay)
+	p := &period{start: params.WindowStart(now), end: params.WindowEnd(now)}
+	p.date = time.Unix(0, int64(params.Zone().Local(p.start))).UTC().Format(time.DateOnly)
+	known.Store(p)
+	return p.date
+}
+
+// compileFrom compiles the From of the rate of a meter. It returns nil if the rate has none.
+func (c *compiler) compileFrom(f *faults, field string, out *CompiledLimit, l *Limit, source RateFrom, meter int) *From {
+	m := &c.snapshot.Meters[meter]
+	if source == (RateFrom{}) || m.Params == (decide.Params{}) {
+		return nil
+	}
+	field += ".rate.from"
+	checkPeriods(f, field, l, &m.Params)
+	if c.snapshot.recent == nil {
+		c.snapshot.recent = new(recentTerms)
+	}
+	from := &From{Rule: record.NewRule(m.Limit, m.Variant, m.Params, m.Sharing == Exact), quota: m.Quota, recent: c.snapshot.recent}
+	from.Rule.PerClient = true
+	from.Requests = c.compileNumber(f, field+".requests", out, source.Requests)
+	from.StartDay = c.compileNumber(f, field+".startDay", out, source.StartDay)
+	switch {
+	case from.StartDay == nil:
+	case m.Params.Calendar().LastStartDay() == 1:
+		f.add(field+".startDay", "startDay belongs to a rate per Week or Month: remove it, or use one of them")
+	case from.StartDay.Reads().Period:
+		f.add(field+".startDay", "period.start depends on the start day: read it only in rate.from.requests")
+	}
+	if from.Requests != nil && from.Requests.Reads().Period {
+		from.periods = new([maxStartDay]atomic.Pointer[period])
+	}
+	m.From = from
+	return from
+}
+
+// compileNumber compiles an expression of a From. It returns nil if the source is empty or invalid.
+func (c *compiler) compileNumber(f *faults, field string, out *CompiledLimit, source string) *expression.Int {
+	if source == "" {
+		return nil
+	}
+	e, err := c.expressions.int(source)
+	if err != nil {
+		f.addErr(field, err)
+		return nil
+	}
+	if e.Reads().AfterResponse() {
+		f.add(field, "the rate must be known before the request: read response.* and usage.* only in a cost")
+	}
+	out.addRateReads(f, field, e.Reads())
+	return e
+}
+
+// checkPeriods reports a rate that is not counted in records, period by period. Field is the one that needs that.
+func checkPeriods(f *faults, field string, l *Limit, params *decide.Params) {
+	switch {
+	case l.Algorithm != FixedWindow || l.InFlight != nil:
+		f.add(field, "this field needs a rate with algorithm FixedWindow: use it, or remove the field")
+	case l.Sharing == Local.String():
+		f.add(field, "with sharing Local no enforcer knows a client's whole usage: use Gossip or Exact")
+	case params.Period() <= limit.Minute:
+		f.add(field, "this field needs a period of more than a minute: use a longer rate.per, or remove the field")
+	}
+}
+
+// MaxThresholds is the highest length of Limit.NotifyAt.
+const MaxThresholds = 8
+
+// addThresholds checks the NotifyAt of the limit that was compiled last, and adds it to the snapshot.
+func (c *compiler) addThresholds(f *faults, field string, out *CompiledLimit, l *Limit) {
+	params := &c.snapshot.Meters[out.Meter].Params
+	if len(l.NotifyAt) == 0 || *params == (decide.Params{}) {
+		return
+	}
+	field += ".notifyAt"
+	checkPeriods(f, field, l, params)
+	sorted := slices.Compact(slices.Sorted(slices.Values(l.NotifyAt)))
+	if len(sorted) > MaxThresholds || sorted[0] < 1 || sorted[len(sorted)-1] > 100 {
+		f.add(field, "%v: use at most %d percentages from 1 to 100", l.NotifyAt, MaxThresholds)
+	}
+	if c.snapshot.Thresholds == nil {
+		c.snapshot.Thresholds = map[uint64][]int32{}
+	}
+	c.snapshot.Thresholds[out.ID] = sorted
+}

@@ -1,0 +1,73 @@
+package policy
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/table"
+)
+
+// TableUse says how a limit depends on the table of its policy.
+type TableUse struct {
+	*expression.Table
+
+	// ForCounting means that the conditions, the key or the cost read the row. Otherwise only the rate depends on it.
+	ForCounting bool
+
+	// Denies means that the limit denies while the table is missing. Otherwise it admits, with the quota Unlimited.
+	Denies    bool
+	Unlimited *request.Quota
+}
+
+// TableName returns the name of the policy's table, or false if it has none.
+func (p *Policy) TableName() (table.Name, bool) {
+	if p.Table == nil {
+		return table.Name{}, false
+	}
+	return table.Name{Namespace: p.Namespace, Name: p.Table.Name}, true
+}
+
+// TableNames returns the tables of all policies, sorted and each once.
+func (d *Document) TableNames() (names []table.Name) {
+	for i := range d.Policies {
+		if name, ok := d.Policies[i].TableName(); ok {
+			names = append(names, name)
+		}
+	}
+	slices.SortFunc(names, table.Name.Compare)
+	return slices.Compact(names)
+}
+
+// selectTable makes the next expressions read the table of a policy.
+func (c *compiler) selectTable(f *faults, p *Policy) {
+	c.expressions.compiler.Issuer, c.expressions.compiler.Table = p.Issuer, nil
+	name, ok := p.TableName()
+	if !ok {
+		return
+	}
+	if name.Name == "" {
+		f.add("spec.table.name", "a table needs a name")
+	}
+	key, err := c.expressions.string(p.Table.Key)
+	if err != nil {
+		f.addErr("spec.table.key", err)
+		key, _ = c.expressions.string("''") // so that the limits report only their own errors
+	}
+	if key.Reads().JSON {
+		f.add("spec.table.key", "the row must be known before the body arrives: read a header, a claim or a descriptor instead of request.json")
+	}
+	var rows *table.Current
+	if c.snapshot.Tables != nil { // a Measurer has none
+		rows = c.snapshot.Tables.Of(name)
+	}
+	c.expressions.useTable(key, rows)
+}
+
+// noteTable sets CompiledLimit.Table. Call it when the limit has all its expressions.
+func (c *compiler) noteTable(out *CompiledLimit, p *Policy, l *Limit, forCounting bool) {
+	if out.Reads.Row {
+		denies := c.snapshot.Meters[out.Meter].OnUnreachable == Deny
+		out.Table = &TableUse{Table: c.expressions.compiler.Table, ForCounting: forCounting, Denies: denies, Unlimited: exceptionQuota(p, l, true)}
+	}
+}

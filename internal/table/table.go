@@ -1,0 +1,119 @@
+// Package table keeps the rows that expressions read as row['column'], such as the plan of each customer.
+//
+// A Table is immutable, so requests read it without a lock. Its rows are divided among many parts, and a change copies
+// only the parts that it touches. A part has no pointer to a row, so the garbage collector does not visit them.
+package table
+
+import (
+	"encoding/binary"
+	"hash/maphash"
+	"math/bits"
+)
+
+// partCount makes a part of a million rows about 100 kB large.
+const partCount = 1024
+
+// Table has rows by their keys. It is immutable and safe for concurrent use. Make one with an Editor.
+type Table struct {
+	seed    maphash.Seed
+	columns []string // names, by their number in a row
+	parts   [partCount]*part
+	rows    int
+	bytes   int64
+}
+
+// part has the rows whose keys have the same hash modulo partCount.
+type part struct {
+	entries string   // for each row its key and its fields, both as texts
+	slots   []uint32 // hash table: the offset of an entry plus 1, or 0
+	rows    int
+}
+
+// Len returns the number of rows.
+func (t *Table) Len() int { return t.rows }
+
+// Bytes returns the memory of the rows.
+func (t *Table) Bytes() int64 { return t.bytes }
+
+// Find returns the row of a key. Without one, it returns the zero Row.
+func (t *Table) Find(key string) (_ Row, found bool) {
+	hash := maphash.String(t.seed, key)
+	p := t.parts[hash%partCount]
+	if p == nil {
+		return Row{}, false
+	}
+	slot := p.slots[p.search(hash, key)]
+	if slot == 0 {
+		return Row{}, false
+	}
+	_, fields, _ := cutEntry(p.entries[slot-1:])
+	return Row{t, fields}, true
+}
+
+// search returns the slot of a key, or the empty one where it belongs.
+func (p *part) search(hash uint64, key string) int {
+	first, _ := bits.Mul64(hash, uint64(len(p.slots)))
+	for i := int(first); ; i++ {
+		if i == len(p.slots) {
+			i = 0
+		}
+		if p.slots[i] == 0 {
+			return i
+		}
+		if other, _ := cutText(p.entries[p.slots[i]-1:]); other == key {
+			return i
+		}
+	}
+}
+
+func (p *part) bytes() int64 {
+	const overhead, slotBytes = 64, 4
+	if p == nil {
+		return 0
+	}
+	return int64(overhead + len(p.entries) + slotBytes*len(p.slots))
+}
+
+// Row is one row of a Table. In the zero value, all columns are "".
+type Row struct {
+	table  *Table
+	fields string // for each the number of its column, or unnumbered and its name; then its value
+}
+
+// unnumbered marks a column that came after a table had used all other numbers.
+const unnumbered = 255
+
+// Get returns the value of a column, or "".
+func (r Row) Get(column string) string {
+	for rest := r.fields; rest != ""; {
+		var name, value string
+		if number := rest[0]; number == unnumbered {
+			name, rest = cutText(rest[1:])
+		} else {
+			name, rest = r.table.columns[number], rest[1:]
+		}
+		if value, rest = cutText(rest); name == column {
+			return value
+		}
+	}
+	return ""
+}
+
+// appendText appends a text after its length. The length is a varint, and the bounds of a row keep it within two bytes.
+func appendText[T string | []byte](b []byte, text T) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
+}
+
+func cutText(s string) (text, rest string) {
+	start, n := 1, int(s[0])
+	if n >= 0x80 {
+		start, n = 2, n&0x7f|int(s[1])<<7
+	}
+	return s[start : start+n], s[start+n:]
+}
+
+func cutEntry(s string) (key, fields, rest string) {
+	key, rest = cutText(s)
+	fields, rest = cutText(rest)
+	return key, fields, rest
+}
