@@ -14,8 +14,8 @@ const cleanupTimeout = time.Minute
 // cleanUp keeps the tables small until ctx ends. A step may take seconds, so it has a connection of its own. Only the
 // owner of the first partition opens one.
 func (s *Syncer) cleanUp(ctx context.Context) {
-	c := connection{source: s.Source}
-	defer c.close()
+	c := postgres.Connection{Source: s.Source}
+	defer c.Close()
 	for delay := postgres.MaintainInterval; ; {
 		select {
 		case <-ctx.Done():
@@ -24,24 +24,24 @@ func (s *Syncer) cleanUp(ctx context.Context) {
 		}
 		delay = postgres.MaintainInterval
 		if owner, _ := s.engine.Members().Table.At(0); owner != pool.Self || !s.inSync() {
-			c.close()
+			c.Close()
 		} else if err := s.cleanUpOnce(ctx, &c); err != nil && ctx.Err() == nil {
 			s.Log.Warn("cannot clean up the database", "error", postgres.Describe(err))
-			c.close()
+			c.Close()
 			delay = cleanupTimeout
 		}
 	}
 }
 
-func (s *Syncer) cleanUpOnce(ctx context.Context, c *connection) error {
-	if c.conn == nil {
-		if err := c.connect(ctx); err != nil {
+func (s *Syncer) cleanUpOnce(ctx context.Context, c *postgres.Connection) error {
+	if c.Conn == nil {
+		if err := c.Connect(ctx); err != nil {
 			return err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, cleanupTimeout)
 	defer cancel()
-	return postgres.Maintain(ctx, c.conn, s.Now().Time())
+	return postgres.Maintain(ctx, c.Conn, s.Now().Time())
 }
 
 func (s *Syncer) inSync() bool {

@@ -133,7 +133,7 @@ func (s *Syncer) readPage(ctx context.Context, f filter, after limit.Key, partit
 		var v version
 		var data []byte
 		_, err := pgx.ForEachRow(rows, []any{&last, &counter, &end, &since, &writer, &hold, &v.rank, &v.spaces, &data}, func() error {
-			s.tender.extend()
+			s.tender.Extend()
 			if p.last = keyOf(last); counter == nil {
 				return nil
 			}
@@ -146,7 +146,7 @@ func (s *Syncer) readPage(ctx context.Context, f filter, after limit.Key, partit
 		})
 		return err
 	})
-	err := s.tender.send(ctx, b)
+	err := s.tender.Send(ctx, b)
 	s.countRows(0, len(p.ends))
 	return p, err
 }

@@ -98,7 +98,7 @@ func (s *session) sendHeartbeat(ctx context.Context, stopped bool) error {
 	b.Queue(spaceSQL, s.own, s.Pool, s.seed[:], seed.Born, s.globalsColumn(), limit.Instant(s.expiresAt.Load()).Time())
 	s.queueLimits(b, snapshot)
 	r.queueReads(b, s.seed)
-	if err := s.tender.send(ctx, b); err != nil || stopped {
+	if err := s.tender.Send(ctx, b); err != nil || stopped {
 		return err
 	}
 	members := s.engine.Members()

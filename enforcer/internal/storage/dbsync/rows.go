@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -99,7 +100,7 @@ ON CONFLICT (counter, slice_end, since, writer, hold) DO UPDATE SET
 WHERE excluded.rank > old.rank OR NOT excluded.spaces <@ old.spaces`
 
 // writeRows merges rows into the database. It sorts them.
-func (s *session) writeRows(ctx context.Context, c *connection, rows []record.Row) error {
+func (s *session) writeRows(ctx context.Context, c *postgres.Connection, rows []record.Row) error {
 	if s.engine.Seed().Value != s.seed { // the rows may have the new keys
 		return errChanged
 	}
@@ -112,7 +113,7 @@ func (s *session) writeRows(ctx context.Context, c *connection, rows []record.Ro
 	})
 	rows = slices.CompactFunc(rows, func(a, b record.Row) bool { return a.RowID == b.RowID })
 	for batch := range slices.Chunk(rows, batchRows) {
-		if err := c.exec(ctx, upsertSQL, s.columnsOf(batch)...); err != nil {
+		if err := c.Exec(ctx, upsertSQL, s.columnsOf(batch)...); err != nil {
 			return err
 		}
 		s.countRows(len(batch), 0)
@@ -190,14 +191,13 @@ func (s *Syncer) countRows(written, read int) {
 	s.status.RowsRead += uint64(read)
 }
 
-// pollSQL returns its snapshot, and the rows that an earlier snapshot did not see. Rows of a dump may have
-// transaction IDs from the future. The concatenation decompresses the partitions once, and not for each row.
+// pollSQL returns its snapshot, and the rows that an earlier snapshot did not see. The concatenation decompresses the
+// partitions once, and not for each row.
 const pollSQL = `
 SELECT pg_current_snapshot()::text, NULL::uuid, NULL::bytea
 UNION ALL
 SELECT NULL, counter, data FROM sluice.records
-WHERE (tx >= pg_snapshot_xmax($1::text::pg_snapshot) OR tx = ANY (ARRAY(SELECT pg_snapshot_xip($1::text::pg_snapshot))))
-    AND tx < pg_snapshot_xmax(pg_current_snapshot()) AND $2 = ANY (spaces) AND limit_id = ANY ($3)
+WHERE ` + postgres.UnseenSQL + ` AND $2 = ANY (spaces) AND limit_id = ANY ($3)
     AND get_bit((SELECT owned || '' FROM sluice.enforcers WHERE pool = $4 AND node = $5), ` + partitionSQL + `) = 1`
 
 // poll merges the changes of Global limits.
@@ -207,7 +207,7 @@ func (s *session) poll(ctx context.Context) (more bool, err error) {
 		b := &pgx.Batch{}
 		b.Queue("SELECT set_config('enable_seqscan', 'off', true)") // a new table has no statistics
 		b.Queue(pollSQL, s.cursor, s.shared, s.globalIDs, s.Pool, s.Node).Query(s.readChanges)
-		if err := s.poller.send(ctx, b); err != nil {
+		if err := s.poller.Send(ctx, b); err != nil {
 			return false, err
 		}
 	}
@@ -221,7 +221,7 @@ func (s *session) readChanges(rows pgx.Rows) error {
 	var counter *[16]byte
 	var data, pending []byte
 	tag, err := pgx.ForEachRow(rows, []any{&snapshot, &counter, &data}, func() error {
-		if s.poller.extend(); snapshot != nil {
+		if s.poller.Extend(); snapshot != nil {
 			s.cursor = *snapshot // an error ends the session, so no row is skipped
 		} else if pending = record.AppendData(pending, keyOf(*counter), data); len(pending) >= mergeBytes {
 			defer func() { pending = pending[:0] }()

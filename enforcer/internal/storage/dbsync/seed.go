@@ -93,7 +93,7 @@ func (s *Syncer) findSeed(ctx context.Context) error {
 	_, _ = rand.Read(proposal[:]) // never fails
 	b, r := &pgx.Batch{}, &roster{}
 	r.queueSeeds(b, proposal)
-	if err := s.tender.send(ctx, b); err != nil {
+	if err := s.tender.Send(ctx, b); err != nil {
 		return err
 	}
 	if s.found = r.latestOf(s.Pool); s.found.seed.Value != r.sharedSeed && !s.found.hasCounts(s.started) {
@@ -185,7 +185,7 @@ func (s *session) adopt(seed [16]byte, losesCounts bool, why string) error {
 
 // shareSeed makes the seed of this pool the shared one, unless another pool was first.
 func (s *session) shareSeed(ctx context.Context, old [16]byte) error {
-	if err := s.tender.exec(ctx, "UPDATE sluice.shared_seed SET seed = $1 WHERE seed = $2", s.seed[:], old[:]); err != nil {
+	if err := s.tender.Exec(ctx, "UPDATE sluice.shared_seed SET seed = $1 WHERE seed = $2", s.seed[:], old[:]); err != nil {
 		return fmt.Errorf("sharing the hash seed: %w", err)
 	}
 	return nil

@@ -56,7 +56,7 @@ func newSession(s *Syncer) *session {
 
 // begin sends the first heartbeat. That sets the cursor, so polls have all that the comparison misses.
 func (s *session) begin(ctx context.Context) error {
-	if err := s.tender.connect(ctx); err != nil { // names depend on the encoding of the database
+	if err := s.tender.Connect(ctx); err != nil { // names depend on the encoding of the database
 		return err
 	}
 	s.setStored(func(st *record.Stored) { st.Lists, st.GlobalLimits = true, s.globals })
@@ -155,8 +155,8 @@ func (s *session) writeRest(ctx context.Context) error {
 // write writes the changes of all parts. It stops early when ctx ends, and leaves the rest listed.
 func (s *session) write(ctx context.Context) (more bool, _ error) {
 	began := s.Now()
-	if s.writer.conn == nil { // before it takes any changes, because ctx interrupts this
-		return true, s.writer.connect(ctx)
+	if s.writer.Conn == nil { // before it takes any changes, because ctx interrupts this
+		return true, s.writer.Connect(ctx)
 	}
 	var rows []record.Row
 	for part := range record.Parts {

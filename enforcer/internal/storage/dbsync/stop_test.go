@@ -44,7 +44,7 @@ func TestAStopWarnsIfItsTimeEndsDuringAComparison(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
 	s, _ := midComparison(t, pgtest.Database(t), func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })
-	if err := s.writer.connect(t.Context()); err != nil {
+	if err := s.writer.Connect(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	ended, cancel := context.WithCancel(t.Context())

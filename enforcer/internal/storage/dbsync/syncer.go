@@ -23,9 +23,8 @@ const (
 
 	heartbeatInterval = limit.Second
 
-	// timeout bounds each call of the database. Larger: a silent database delays the start and the next session for
-	// longer. Smaller: a busy one ends sessions.
-	timeout = 5 * time.Second
+	// timeout bounds the last writes of an enforcer that stops.
+	timeout = postgres.CallTimeout
 
 	// retryDelay is the time between two sessions.
 	retryDelay = 500 * time.Millisecond
@@ -64,7 +63,7 @@ type Syncer struct {
 	started limit.Instant
 
 	// The rest belongs to Run, and to the loops of its session.
-	writer, poller, tender connection
+	writer, poller, tender postgres.Connection
 	found                  space // the space of the pool, as Open has found it
 	startedWithout         bool  // Open did not reach the database
 
@@ -88,7 +87,7 @@ type loss struct {
 func Open(ctx context.Context, o Options) *Syncer {
 	s := &Syncer{Options: o, started: o.Now()}
 	s.syncedAt, s.stored = s.started, record.Stored{Name: o.Pool, Behind: true}
-	s.writer, s.tender, s.poller = connection{source: o.Source}, connection{source: o.Source}, connection{source: o.Source}
+	s.writer, s.tender, s.poller = postgres.Connection{Source: o.Source}, postgres.Connection{Source: o.Source}, postgres.Connection{Source: o.Source}
 	if err := s.findSeed(ctx); err != nil {
 		s.startedWithout = true
 		s.fail(err)
@@ -191,8 +190,8 @@ func (s *Syncer) tryOnceMore(ctx context.Context) {
 
 // Close closes the connections of a Syncer that is not running.
 func (s *Syncer) Close() {
-	for _, c := range []*connection{&s.writer, &s.poller, &s.tender} {
-		c.close()
+	for _, c := range []*postgres.Connection{&s.writer, &s.poller, &s.tender} {
+		c.Close()
 	}
 }
 

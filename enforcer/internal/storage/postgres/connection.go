@@ -1,0 +1,77 @@
+package postgres
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+)
+
+// CallTimeout bounds each call of a Connection. Larger: a silent database delays the start and the next attempt for
+// longer. Smaller: calls fail while it is busy.
+const CallTimeout = 5 * time.Second
+
+// UnseenSQL selects the rows whose transaction, in the column tx, was not visible in the snapshot $1. A timestamp or a
+// sequence would miss a late commit. The upper bound is for rows of a dump, which may have transaction IDs from the future.
+const UnseenSQL = `(tx >= pg_snapshot_xmax($1::text::pg_snapshot) OR tx = ANY (ARRAY(SELECT pg_snapshot_xip($1::text::pg_snapshot))))
+    AND tx < pg_snapshot_xmax(pg_current_snapshot())`
+
+// Connection connects when it is first used. Close it after an error. It is not safe for concurrent use.
+type Connection struct {
+	Source Source
+	Conn   *pgx.Conn // nil while it is closed
+
+	timer *time.Timer // of the running call
+}
+
+// Connect does nothing if there is a connection.
+func (c *Connection) Connect(ctx context.Context) (err error) {
+	if c.Conn == nil {
+		c.Conn, err = c.Source.Connect(ctx)
+	}
+	return err
+}
+
+// Send runs a batch as one transaction, with a timeout. The end of ctx does not interrupt it, because that would close the connection.
+func (c *Connection) Send(ctx context.Context, b *pgx.Batch) error {
+	if err := c.Connect(ctx); err != nil {
+		return err
+	}
+	return c.Read(context.WithoutCancel(ctx), b)
+}
+
+// Read is Send for a batch that the end of ctx interrupts.
+func (c *Connection) Read(ctx context.Context, b *pgx.Batch) error {
+	if err := c.Connect(ctx); err != nil {
+		return err
+	}
+	call, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c.timer = time.AfterFunc(CallTimeout, guard.Func(cancel))
+	defer c.timer.Stop()
+	err := Send(call, c.Conn, b)
+	if err != nil && call.Err() != nil && ctx.Err() == nil {
+		return context.DeadlineExceeded
+	}
+	return err
+}
+
+// Exec is Send for one statement.
+func (c *Connection) Exec(ctx context.Context, sql string, arguments ...any) error {
+	return c.Send(ctx, &pgx.Batch{QueuedQueries: []*pgx.QueuedQuery{{SQL: sql, Arguments: arguments}}})
+}
+
+// Extend restarts the timeout of the running call, because a long result is still arriving.
+func (c *Connection) Extend() { c.timer.Reset(CallTimeout) }
+
+// Close closes the connection, if there is one. The next call opens another.
+func (c *Connection) Close() {
+	if c.Conn != nil {
+		ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+		defer cancel()
+		_ = c.Conn.Close(ctx) // it closes the socket in any case
+		c.Conn = nil
+	}
+}

@@ -1,0 +1,125 @@
+package postgres
+
+import (
+	"net/url"
+	"testing"
+
+	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+)
+
+// login creates a role, and connects with it. Roles belong to the whole server, so the name includes the database.
+func (db usageDB) login(t *testing.T, prefix string) (role string, _ usageDB) {
+	t.Helper()
+	u := urlOf(t, db.url)
+	role = prefix + "_" + u.Path[1:]
+	db.exec("CREATE ROLE " + role + " LOGIN PASSWORD 'p'")
+	u.User = url.UserPassword(role, "p")
+	return role, usageDB{t: t, url: u.String(), conn: connectBare(t, u.String(), nil)}
+}
+
+// twoNamespaces returns a database with one row in each view, for shop and for bank.
+func twoNamespaces(t *testing.T) usageDB {
+	t.Helper()
+	db, other := newUsageDB(t), cellAt(2, march, 20)
+	other.Limit = 2
+	db.put(cellAt(1, march, 10), other)
+	db.exec(`INSERT INTO sluice.limits VALUES (2, 'bank', 'api', 'monthly');
+		INSERT INTO sluice.crossing_rows SELECT counter, period_start, 10, 80, 'eu', limit_id, period_end, tokens, now(), NULL FROM sluice.records;
+		SELECT sluice.put_row(namespace, 'customers', 'a', '{}') FROM sluice.limits`)
+	return db
+}
+
+var boundViews = []string{"crossings", "namespace_usage", "rows", "tables"}
+
+func (db usageDB) wantNamespaces(want ...string) {
+	db.t.Helper()
+	for _, view := range boundViews {
+		db.wantLines("SELECT namespace FROM sluice."+view+" ORDER BY 1", want...)
+	}
+}
+
+func TestARoleUsesOnlyItsNamespaces(t *testing.T) {
+	admin := twoNamespaces(t)
+	role, team := admin.login(t, "team")
+	admin.exec("SELECT sluice.bind_role($1, 'shop')", role)
+	admin.wantNamespaces("[bank]", "[shop]")
+	team.wantNamespaces("[shop]")
+	team.exec(putSQL, "a", `{"plan": "pro"}`)
+	if got := team.replace("VALUES ('a', '{}')", false); got != "(0,1,0)" {
+		t.Errorf("replace_rows returns %s", got)
+	}
+	for _, sql := range []string{
+		"SELECT sluice.put_row('bank', 'customers', 'a', NULL)",
+		copySQL + "VALUES ('b', '{}'); SELECT sluice.replace_rows('bank', 'customers', true)",
+		"SELECT sluice.write_rows('bank', 'customers', '{a}', NULL, true)",
+	} {
+		wantProblem(t, team.try(sql), "is not bound to the namespace bank")
+	}
+	wantProblem(t, team.try("SELECT sluice.bind_role($1, 'bank')", role), "permission denied")
+	team.wantLines(`SELECT string_agg(relname, ' ' ORDER BY relname), bool_or(has_table_privilege(oid, 'INSERT, UPDATE, DELETE, TRUNCATE'))
+		FROM pg_class WHERE relnamespace = 'sluice'::regnamespace AND relkind IN ('r', 'v') AND has_table_privilege(oid, 'SELECT, INSERT, UPDATE, DELETE')`,
+		"[crossings namespace_usage rows tables f]")
+
+	admin.exec("SELECT sluice.bind_role($1, 'bank'), sluice.unbind_role($1, 'shop')", role)
+	team.wantNamespaces("[bank]")
+	admin.exec("SET ROLE " + role)
+	admin.wantNamespaces("[bank]")
+	wantProblem(t, admin.try(putSQL, "a", nil), "is not bound to the namespace shop")
+	admin.exec("RESET ROLE")
+
+	member, colleague := admin.login(t, "member")
+	admin.exec("GRANT " + role + " TO " + member)
+	colleague.wantNamespaces("[bank]")
+
+	wantProblem(t, admin.try("SELECT sluice.unbind_role($1, 'shop')", role), "is not bound")
+	wantProblem(t, admin.try("SELECT sluice.bind_role('public', 'shop')"), "there is no role")
+	wantProblem(t, admin.try("SELECT sluice.bind_role($1, 'shop, bank')", role), "once for each namespace")
+	admin.exec("SELECT sluice.unbind_role($1, 'bank')", role)
+	team.exec("DISCARD TEMP")
+	admin.exec("DROP ROLE " + role) // fails while it has a privilege
+}
+
+func TestCodeOfARoleGetsNoOtherRights(t *testing.T) {
+	admin := twoNamespaces(t)
+	role, team := admin.login(t, "team")
+	admin.exec("SELECT sluice.bind_role($1, 'shop')", role)
+	team.exec(`CREATE FUNCTION pg_temp.whoami() RETURNS text LANGUAGE plpgsql AS 'BEGIN RETURN current_user; END';
+		CREATE TEMPORARY VIEW sluice_rows AS SELECT 'a' AS key, jsonb_build_object('user', pg_temp.whoami()) AS data;
+		SELECT sluice.replace_rows('shop', 'customers')`)
+	team.wantRows(`[a {"user": "` + role + `"}]`)
+
+	team.exec(`CREATE FUNCTION pg_temp.is_shop(text) RETURNS boolean LANGUAGE plpgsql COST 0.0001
+		AS $$BEGIN ASSERT $1 = 'shop', 'a filter has seen ' || $1; RETURN true; END$$`)
+	for _, view := range boundViews {
+		team.wantLines("SELECT namespace FROM sluice."+view+" WHERE pg_temp.is_shop(namespace)", "[shop]")
+	}
+	admin.wantLines(`SELECT proname FROM pg_proc WHERE pronamespace = 'sluice'::regnamespace AND (prosecdef OR proname = 'checked_fields')
+		AND 'search_path=pg_catalog, pg_temp' = ANY (proconfig) IS NOT TRUE`)
+}
+
+func TestTheRoleOfEnforcersUsesAllNamespaces(t *testing.T) {
+	text := pgtest.Database(t)
+	admin := usageDB{t: t, url: text, conn: connectBare(t, text, nil)}
+	owner, enforcer := admin.login(t, "owner")
+	role, team := admin.login(t, "team")
+	admin.exec("CREATE SCHEMA sluice AUTHORIZATION " + owner)
+	enforcer = enforcer.another()
+	enforcer.exec(putSQL, "a", "{}")
+	enforcer.exec("SELECT sluice.bind_role($1, 'shop'), sluice.bind_role($2, 'shop'), sluice.unbind_role($2, 'shop')", role, owner)
+	team.exec(putSQL, "b", "{}")
+	enforcer.wantRows("[a {}]", "[b {}]")
+}
+
+func TestWritingThroughAPooler(t *testing.T) {
+	db := newUsageDB(t)
+	pooled := pgtest.Bouncer(t, db.url, "pool_mode = transaction", "server_round_robin = 1")
+	openBackends(t, pooled, 2)
+	conn := connectBare(t, pooled, nil)
+	for range 4 {
+		mustExec(t, conn, "BEGIN")
+		mustExec(t, conn, copySQL+"VALUES ('a', '{}')")
+		mustExec(t, conn, "SELECT sluice.replace_rows('shop', 'customers'); COMMIT")
+		mustExec(t, conn, "SELECT sluice.put_row('shop', 'customers', 'b', '{}')")
+	}
+	db.wantRows("[a {}]", "[b {}]")
+}

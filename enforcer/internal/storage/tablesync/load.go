@@ -1,0 +1,185 @@
+package tablesync
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
+	"github.com/sluice-dev/sluice/internal/table"
+)
+
+// maxChanges is the number of changed rows above which a table is reloaded. Larger: the changes of other tables wait
+// longer. Smaller: more reloads.
+const maxChanges = 20_000
+
+var (
+	errOverBudget = errors.New("the table is too large")
+	errReload     = errors.New("the table must be reloaded")
+)
+
+// queueLocked hands a table to the load loop.
+func (s *Syncer) queueLocked(e *entry) {
+	e.queuedAt = s.now()
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}
+
+// loadQueued is the load loop. It reads one table at a time, which bounds the memory.
+func (s *Syncer) loadQueued(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.wake:
+		}
+		for e := s.nextQueued(); e != nil && ctx.Err() == nil; e = s.nextQueued() {
+			_ = s.update(ctx, e, true) // the entry has the problem
+		}
+		s.loader.Close()
+	}
+}
+
+// nextQueued returns the table that has waited longest, or nil. Names break a tie, so that all enforcers give a tight
+// budget to the same tables.
+func (s *Syncer) nextQueued() (next *entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.entries {
+		if !e.queuedAt.IsZero() && (next == nil || e.queuedAt.Before(next.queuedAt) || e.queuedAt.Equal(next.queuedAt) && e.Name.Compare(next.Name) < 0) {
+			next = e
+		}
+	}
+	return next
+}
+
+// update reads a whole table or its changes, and puts the result in force. It returns an error only if the database failed.
+func (s *Syncer) update(ctx context.Context, e *entry, whole bool) error {
+	began, budget := s.now(), s.MaxBytes(e.Name.Namespace)
+	s.mu.Lock()
+	r := reader{conn: &s.loader, name: e.Name, editor: table.New(), room: s.roomLocked(e, budget)}
+	if !whole {
+		r.conn, r.editor, r.from = &s.poller, e.rows.Edit(), new(e.at)
+	}
+	s.mu.Unlock()
+	rows, err := r.read(ctx)
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	took := s.now().Sub(began)
+	switch e.queuedAt = (time.Time{}); {
+	case s.entries[e.Name] != e || ctx.Err() != nil: // nobody wants the result
+	case errors.Is(err, errReload):
+		s.queueLocked(e)
+	case errors.Is(err, errOverBudget) || err == nil && rows.Bytes() > s.roomLocked(e, budget):
+		s.refuseLocked(e, r.at.version, budget, took)
+	case err != nil:
+		s.noteLocked(e, postgres.Describe(err))
+		s.pauseLocked(e, took)
+		return err
+	default:
+		s.Tables.Of(e.Name).Store(rows)
+		e.rows, e.at, e.Loaded, e.Rows, e.Bytes = rows, r.at, true, rows.Len(), rows.Bytes()
+		e.WrittenAt, e.PolledAt = time.UnixMicro(r.at.writtenAt), began
+		if s.noteLocked(e, ""); whole {
+			e.loadedAt = s.now()
+			s.Log.Info("loaded a table", "table", e.Name.String(), "rows", e.Rows, "bytes", e.Bytes, "took", took.Round(time.Millisecond))
+		}
+	}
+	return nil
+}
+
+// reader reads one table once.
+type reader struct {
+	conn   *postgres.Connection
+	name   table.Name
+	editor *table.Editor
+	from   *position // nil to read all rows
+	room   int64     // in bytes
+
+	at     position // of the result
+	fields []table.Field
+}
+
+// One statement returns the position and then the rows, so both belong to the same snapshot.
+const (
+	selectSQL = `
+WITH h AS MATERIALIZED (SELECT * FROM sluice.table_heads WHERE namespace = $2 AND name = $3)
+SELECT NULL, NULL::text[], ` + positionSQL + ` FROM h
+UNION ALL
+(SELECT key, fields, NULL, NULL, NULL, NULL, NULL FROM sluice.table_rows WHERE table_id = (SELECT id FROM h) AND `
+
+	allSQL     = selectSQL + `fields IS NOT NULL AND $1::text IS NULL)`
+	changesSQL = selectSQL + postgres.UnseenSQL + ` LIMIT $4)`
+)
+
+// read returns the new rows. After an error the connection is closed.
+func (r *reader) read(ctx context.Context) (*table.Table, error) {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	b := &pgx.Batch{}
+	var query *pgx.QueuedQuery
+	if r.from == nil {
+		b.Queue("SELECT set_config('statement_timeout', '10min', true)") // the timeout includes the time to send the rows
+		query = b.Queue(allSQL, nil, r.name.Namespace, r.name.Name)
+	} else {
+		b.Queue("SELECT set_config('enable_seqscan', 'off', true)") // a new table has no statistics
+		query = b.Queue(changesSQL, r.from.snapshot, r.name.Namespace, r.name.Name, maxChanges+1)
+	}
+	query.Query(func(rows pgx.Rows) error {
+		err := r.scan(rows)
+		if err != nil {
+			stop() // or pgx would read the remaining rows
+		}
+		return err
+	})
+	if err := r.conn.Read(ctx, b); err != nil {
+		r.conn.Close()
+		return nil, err
+	}
+	return r.editor.Table(), nil
+}
+
+func (r *reader) scan(rows pgx.Rows) error {
+	if !rows.Next() {
+		return cmp.Or(rows.Err(), errMissing)
+	}
+	if err := rows.Scan(append([]any{nil, nil}, r.at.targets()...)...); err != nil {
+		return err
+	}
+	if r.from != nil && !r.at.follows(*r.from) {
+		return errReload
+	}
+	for count := 1; rows.Next(); count++ {
+		r.conn.Extend()
+		values := rows.RawValues()
+		if err := r.apply(string(values[0]), values[1]); err != nil {
+			return fmt.Errorf("row %q: %w", values[0], err)
+		}
+		switch {
+		case r.from == nil && r.editor.Bytes() > r.room:
+			return errOverBudget
+		case r.from != nil && count > maxChanges:
+			return errReload
+		}
+	}
+	return rows.Err()
+}
+
+// apply puts a row, or deletes it if the array of its fields is NULL.
+func (r *reader) apply(key string, array []byte) (err error) {
+	if array == nil {
+		r.editor.Delete(key)
+		return nil
+	}
+	if r.fields, err = appendFields(r.fields[:0], array); err != nil {
+		return err
+	}
+	return r.editor.Put(key, r.fields)
+}

@@ -1,0 +1,132 @@
+package tablesync
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-dev/sluice/internal/table"
+)
+
+const (
+	// maxGap is the age of its last poll above which a table is reloaded. The markers of deleted rows stay for a day
+	// after their statement, and the other half is for a transaction that commits late.
+	maxGap = 12 * time.Hour
+
+	// announceInterval is how often the database learns which tables are wanted. It forgets them after an hour.
+	announceInterval = time.Minute
+)
+
+var errMissing = errors.New("the database has no such table: check its name, or write its rows with sluice.replace_rows")
+
+// version identifies the content of a table. It is the same for two reads only if nobody wrote in between.
+type version struct {
+	// history changes when the database may have lost commits, or may reuse their transaction IDs.
+	history string
+
+	tx        uint64 // of the last write
+	writtenAt int64  // in microseconds since 1970
+}
+
+// position says how far a table has been read.
+type position struct {
+	version
+	snapshot string
+	nextTx   uint64 // the snapshot saw neither this transaction nor a later one
+}
+
+// positionSQL has the fields of a position, for a row h of sluice.table_heads. After a failover or a physical restore the
+// server has another start time, and after pg_restore the rows are in another file.
+const positionSQL = `extract(epoch FROM pg_postmaster_start_time()) || '/' || pg_relation_filenode('sluice.table_rows'),
+    h.tx::text::bigint, (extract(epoch FROM h.written_at) * 1000000)::bigint,
+    pg_current_snapshot()::text, pg_snapshot_xmax(pg_current_snapshot())::text::bigint`
+
+func (p *position) targets() []any {
+	return []any{&p.history, &p.tx, &p.writtenAt, &p.snapshot, &p.nextTx}
+}
+
+const headsSQL = `
+SELECT namespace, name, ` + positionSQL + `
+FROM sluice.table_heads h JOIN unnest($1::text[], $2::text[]) AS wanted (namespace, name) USING (namespace, name)`
+
+// announceSQL locks its rows in one order, so enforcers cannot deadlock.
+const announceSQL = `
+INSERT INTO sluice.wanted_tables (namespace, name, wanted_at) SELECT *, now() FROM unnest($1::text[], $2::text[]) ORDER BY 1, 2
+ON CONFLICT (namespace, name) DO UPDATE SET wanted_at = now()`
+
+// poll brings each table up to date, or leaves it to the load loop.
+func (s *Syncer) poll(ctx context.Context, names []table.Name) error {
+	began := s.now()
+	heads, err := s.readHeads(ctx, names)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if e := s.triage(name, heads[name], began); e != nil {
+			if err := s.update(ctx, e, false); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readHeads returns the current positions of the tables that exist.
+func (s *Syncer) readHeads(ctx context.Context, names []table.Name) (map[table.Name]position, error) {
+	namespaces, tables := make([]string, len(names)), make([]string, len(names))
+	for i, name := range names {
+		namespaces[i], tables[i] = name.Namespace, name.Name
+	}
+	b, heads := &pgx.Batch{}, map[table.Name]position{}
+	if s.poller.Conn == nil || !slices.Equal(names, s.announced) || s.now().Sub(s.announcedAt) > announceInterval {
+		s.announced, s.announcedAt = names, s.now()
+		b.Queue(announceSQL, namespaces, tables)
+	}
+	b.Queue(headsSQL, namespaces, tables).Query(func(rows pgx.Rows) error {
+		var name table.Name
+		var head position
+		_, err := pgx.ForEachRow(rows, append([]any{&name.Namespace, &name.Name}, head.targets()...), func() error {
+			heads[name] = head
+			return nil
+		})
+		return err
+	})
+	return heads, s.poller.Read(ctx, b)
+}
+
+// triage compares a table with its head, which was read after an instant and is zero if the table is missing. It returns
+// the entry if the poll loop should read its changes.
+func (s *Syncer) triage(name table.Name, head position, began time.Time) *entry {
+	budget := s.MaxBytes(name.Namespace)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.entries[name]
+	if !e.queuedAt.IsZero() || e.loadedAt.After(began) { // the head may be older than the rows
+		return nil
+	}
+	if head == (position{}) {
+		s.noteLocked(e, errMissing.Error())
+		return nil
+	}
+	switch e.WrittenAt = time.UnixMicro(head.writtenAt); {
+	case e.Loaded && head.version == e.at.version:
+		e.PolledAt = began
+		s.noteLocked(e, "")
+	case began.Before(e.retryAt):
+	case e.OverBudget && head.version == e.refused && s.roomLocked(e, budget) <= e.refusedRoom:
+	case e.Loaded && head.follows(e.at) && s.now().Sub(e.PolledAt) < maxGap:
+		return e
+	default:
+		s.queueLocked(e)
+	}
+	return nil
+}
+
+// follows reports whether the database still has all that it had at an earlier position. Transaction IDs go back if a
+// crash has lost asynchronous commits.
+func (p position) follows(earlier position) bool {
+	return p.history == earlier.history && p.nextTx >= earlier.nextTx
+}
