@@ -128,13 +128,19 @@ func morePolicies(e *inspect.Explanation) string {
 // verdictText says in words whether a limit applies.
 func verdictText(f *inspect.Finding) string {
 	text := "applies"
-	switch {
+	switch missing := f.Row != nil && f.Row.TableMissing; {
+	case missing && f.Applies && f.OnUnreachable == policy.Deny.String():
+		text = "cannot be checked without its table, and denies with 503"
+	case missing:
+		text = "cannot be checked without its table, and admits"
 	case !f.Applies:
 		text = "does not apply"
 	case f.Override != nil && f.Override.Deny:
 		text = "applies, and denies this client"
 	case f.Override != nil && f.Override.Unlimited:
 		text = "applies, and does not limit this client"
+	case f.Rate == nil && f.RateFrom.Requests != "":
+		text = "applies, and denies this client, whose number is 0"
 	}
 	if f.Shadow && f.Applies {
 		text += ", in mode Shadow: it counts, but denies nothing"
@@ -153,6 +159,9 @@ func rows(f *inspect.Finding) (all [][]string) {
 	for _, m := range f.Missing {
 		all = append(all, []string{"reads", m, "which the request does not have"})
 	}
+	if f.Row != nil {
+		all = append(all, []string{"row", f.Row.Key.Expression, describeRow(f.Row)})
+	}
 	for _, c := range f.When {
 		all = append(all, []string{"when", c.Expression, failed(fmt.Sprint(c.Holds), c.Error)})
 	}
@@ -169,9 +178,7 @@ func rows(f *inspect.Finding) (all [][]string) {
 		}
 		all = append(all, []string{"slot", s.Expression, failed(value, s.Error)})
 	}
-	if f.Override != nil {
-		all = append(all, []string{"override", fmt.Sprintf("overrides[%d]", f.Override.Index), fmt.Sprintf("%q", f.Override.Key)})
-	}
+	all = append(all, planRows(f)...)
 	switch {
 	case f.AfterResponse:
 		all = append(all, []string{"cost", f.CostFrom, "known after the response"})
@@ -191,6 +198,39 @@ func rows(f *inspect.Finding) (all [][]string) {
 		all = append(all, []string{"records", "yes, because " + f.RecordsReason})
 	case f.RecordsReason != "":
 		all = append(all, []string{"records", "no, because " + f.RecordsReason})
+	}
+	return all
+}
+
+func describeRow(r *inspect.Row) string {
+	key := failed(fmt.Sprintf("%q", r.Key.Value), r.Key.Error)
+	switch {
+	case r.TableMissing:
+		return fmt.Sprintf("%s, but the table %s is not loaded", key, r.Table)
+	case r.Found:
+		return fmt.Sprintf("%s, found in the table %s", key, r.Table)
+	}
+	return fmt.Sprintf("%s, not in the table %s, so all columns are empty", key, r.Table)
+}
+
+// planRows returns the rows that say how the client gets its rate.
+func planRows(f *inspect.Finding) (all [][]string) {
+	if o := f.Override; o != nil {
+		selectors := o.When
+		if len(o.Key) > 0 {
+			selectors = append([]string{fmt.Sprintf("%q", o.Key)}, o.When...)
+		}
+		all = append(all, []string{"override", fmt.Sprintf("overrides[%d]", o.Index), strings.Join(selectors, " and ")})
+	}
+	if from := f.RateFrom.Requests; from != "" {
+		number := int64(0)
+		if f.Rate != nil {
+			number = f.Rate.Requests
+		}
+		all = append(all, []string{"number", strings.Join(strings.Fields(from), " "), fmt.Sprint(number)})
+	}
+	for _, failure := range f.Failures {
+		all = append(all, []string{"failed", strings.Join(strings.Fields(failure.Expression), " "), failure.Error})
 	}
 	return all
 }
@@ -223,6 +263,7 @@ func optionRows(f *inspect.Finding) (all [][]string) {
 	if w := f.Wait; w != nil {
 		add("wait", fmt.Sprintf("up to %s, in a queue of at most %d", w.UpTo, w.Requests))
 	}
+	add("notifyAt", f.NotifyAt)
 	add("priority", f.Priority)
 	add("scope", f.Scope)
 	add("keyVisibility", f.KeyVisibility)

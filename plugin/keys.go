@@ -136,6 +136,10 @@ func grant(c *inspect.Counter) string {
 		return "an override denies all requests"
 	case c.Unlimited:
 		return "an override admits all requests"
+	case c.ByRequest && approximate(c):
+		return c.Rate.String() + ", unless its requests select another plan: kubectl sluice explain shows that"
+	case c.ByRequest:
+		return c.Rate.String() + " (the last known quota; the next request may bring another)"
 	}
 	return c.Rate.String()
 }

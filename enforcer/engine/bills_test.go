@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -23,8 +24,12 @@ func (p *pool) billed() (tokens limit.Amount) {
 			}
 		}
 	}
-	for _, r := range latest {
-		tokens += r.Tokens
+	for id, r := range latest {
+		id.Hold = 0
+		open := slices.ContainsFunc(latest[id].Holds, func(h record.OpenHold) bool { return h.Number == r.Hold })
+		if r.Hold == 0 || open || r.Hold > latest[id].Version { // otherwise its cell has the cost of a receipt
+			tokens += r.Tokens
+		}
 	}
 	return tokens
 }

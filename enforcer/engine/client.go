@@ -91,19 +91,20 @@ func (e *Engine) AccountOf(name policy.Name, key []string) (Account, bool) {
 // Accounts returns the accounts that a request would charge, each once. It omits limits that the caller sends. It
 // returns false if the domain has no policy.
 func (e *Engine) Accounts(req *request.Request) (all []Account, knownDomain bool) {
-	return e.AccountsAt(0, req)
+	all, knownDomain, _ = e.AccountsAt(0, req)
+	return all, knownDomain
 }
 
-// AccountsAt is Accounts for a time, which expressions that read period.start need.
-func (e *Engine) AccountsAt(now limit.Instant, req *request.Request) (all []Account, knownDomain bool) {
+// AccountsAt is Accounts for a time, which expressions that read period.start need. It also reports whether a table is missing.
+func (e *Engine) AccountsAt(now limit.Instant, req *request.Request) (all []Account, knownDomain, lacksTable bool) {
 	s := newScratch()
 	s.matcher.Now = now
 	domain := s.DomainOf(e.meters.Rules(), req)
 	if domain == nil {
-		return nil, false
+		return nil, false, false
 	}
 	matched, _ := s.matcher.Match(domain, s.Rules.Seed, req, nil)
-	return balance.OfMatches(s.Rules, matched), true
+	return balance.OfMatches(s.Rules, matched), true, s.matcher.WithoutTable > 0
 }
 
 // FetchSlots asks the owner how many slots an account has in use. The result is Done, also for an account without

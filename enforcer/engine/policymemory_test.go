@@ -56,9 +56,13 @@ func TestMemoryIsNotUnderestimated(t *testing.T) {
 		"ordinary":        {1000, ordinary},
 		"one plain limit": {1000, func(int) []policy.Limit { return []policy.Limit{total("l", 1, "1s")} }},
 		"one long limit":  {1000, func(int) []policy.Limit { return []policy.Limit{total("l", 1, "24h")} }},
-		"FairShare":       {1000, func(int) []policy.Limit { return []policy.Limit{fair} }},
-		"an index":        {1000, when("descriptor['e#'].startsWith('#')")},
-		"a list":          {200, when("request.path in [" + list + "]")},
+		"own numbers":     {1000, func(int) []policy.Limit { return []policy.Limit{ownNumbers("Exact")} }},
+		"plans": {20, func(int) []policy.Limit {
+			return withOverrides(perClient("l", 1, "24h", 0), "c%d", policy.Override{When: []string{isPro}, Rate: rate})
+		}},
+		"FairShare": {1000, func(int) []policy.Limit { return []policy.Limit{fair} }},
+		"an index":  {1000, when("descriptor['e#'].startsWith('#')")},
+		"a list":    {200, when("request.path in [" + list + "]")},
 		"rates": {20, func(int) []policy.Limit {
 			return withOverrides(perClient("l", 1, "24h", 0), "c%d", policy.Override{Rate: rate})
 		}},

@@ -29,8 +29,9 @@ type Input struct {
 	// PeriodStart is the value of period.start, or "" if it is unknown.
 	PeriodStart string
 
-	table *Table // of the last expression that read a row
-	found foundRow
+	table    *Table // of the last expression that read a row
+	found    foundRow
+	keepsRow bool
 
 	failure  error   // why the value of the current evaluation is wrong, or nil
 	tooEarly bool    // an expression has read the response before its arrival

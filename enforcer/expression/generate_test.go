@@ -48,6 +48,8 @@ func textSource(t *rapid.T, depth int) string {
 	switch {
 	case form < 4 || depth == 0:
 		return lookup(t)
+	case form == 4 && rapid.IntRange(0, 3).Draw(t, "hashed") == 0:
+		return fmt.Sprintf("sha256(%s)", textSource(t, depth-1))
 	case form == 4:
 		return literal(t)
 	case form == 5:

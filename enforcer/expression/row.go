@@ -31,19 +31,18 @@ type foundRow struct {
 	err        error
 }
 
-// ForgetRow makes the next expression search for its row again. Call it before you use an Input for another request.
-func (in *Input) ForgetRow() {
-	if in.found.table != nil {
-		in.found = foundRow{}
-	}
-}
+// KeepRow makes the expressions of one request share the search for its row. Call it again for the next request.
+func (in *Input) KeepRow() { in.keepsRow, in.found.table = true, nil }
+
+// Found reports whether a table has the row of an input.
+func (in *Input) Found(t *Table) bool { return in.rowOf(t).row != table.Row{} }
 
 // Lacks reports whether the expressions of an input find a table missing.
 func (in *Input) Lacks(t *Table) bool { return errors.Is(in.rowOf(t).err, ErrNoTable) }
 
 func (in *Input) rowOf(t *Table) *foundRow {
 	f := &in.found
-	if f.table == t && f.descriptor == in.Descriptor {
+	if in.keepsRow && f.table == t && f.descriptor == in.Descriptor {
 		return f
 	}
 	*f = foundRow{table: t, descriptor: in.Descriptor, err: ErrNoTable}

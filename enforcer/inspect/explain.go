@@ -1,6 +1,9 @@
 package inspect
 
 import (
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -37,6 +40,9 @@ type Finding struct {
 	Missing []string    `json:"missing,omitempty"`
 	When    []Condition `json:"when,omitempty"`
 
+	// Row is nil unless the limit reads one.
+	Row *Row `json:"row,omitempty"`
+
 	// The other fields belong to limits that apply. Key identifies the client. Override is the
 	// exception for it, if any. Rate is its quota, or nil if the override denies or admits all
 	// requests. Cost is the cost of this request. CostFrom is the limit's cost expression, if
@@ -47,6 +53,14 @@ type Finding struct {
 	Cost     int64     `json:"cost"`
 	CostFrom string    `json:"costFrom,omitempty"`
 	Shadow   bool      `json:"shadow,omitempty"` // the limit never denies
+
+	// RateFrom has the expressions that compute Rate and StartDay. Failures are those of these expressions, and of the
+	// conditions of overrides.
+	RateFrom policy.RateFrom `json:"rateFrom,omitzero"`
+	Failures []Failure       `json:"failures,omitempty"`
+
+	// NotifyAt is the field of the limit.
+	NotifyAt []int32 `json:"notifyAt,omitempty"`
 
 	// AfterResponse means that CostFrom reads the response. Cost is then 0, because it is not known yet.
 	AfterResponse bool `json:"afterResponse,omitempty"`
@@ -112,17 +126,39 @@ type Part struct {
 	Error      string `json:"error,omitempty"`
 }
 
+// Row describes the search for the row of a request.
+type Row struct {
+	Table string `json:"table"`
+	Key   Part   `json:"key"`
+	Found bool   `json:"found"`
+
+	// TableMissing means that the limit cannot be checked. It denies with 503 if OnUnreachable is Deny, and otherwise admits.
+	TableMissing bool `json:"tableMissing,omitempty"`
+}
+
+// Failure is an expression without a valid value.
+type Failure struct {
+	Expression string `json:"expression"`
+	Error      string `json:"error"`
+}
+
 // Override is the exception that applies to a client.
 type Override struct {
 	Index     int      `json:"index"` // in the limit's overrides
 	Key       []string `json:"key"`   // its patterns
 	Deny      bool     `json:"deny,omitempty"`
 	Unlimited bool     `json:"unlimited,omitempty"`
+	When      []string `json:"when,omitempty"` // its conditions
 }
 
 // Explain returns which limits of a snapshot apply to a request. It returns the same errors as
 // Try.
 func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
+	return ExplainAt(time.Now(), s, r)
+}
+
+// ExplainAt is Explain for another time, which changes period.start.
+func ExplainAt(now time.Time, s *policy.Snapshot, r *Request) (*Explanation, error) {
 	req, err := r.request()
 	if err != nil {
 		return nil, err
@@ -133,7 +169,7 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 	}
 	out := &Explanation{Domain: r.Domain, Limits: []Finding{}}
 	records := s.Records()
-	for _, f := range match.Explain(domain, req) {
+	for _, f := range match.ExplainAt(limit.InstantOf(now), domain, req) {
 		finding, r := findingOf(s, &f), records[s.Meters[f.Limit.Meter].Limit]
 		if finding.Applies {
 			finding.Records, finding.RecordsReason = r.Kept, r.Reason
@@ -155,7 +191,16 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 	for _, key := range f.Key {
 		out.Key = append(out.Key, Part{key.Source, key.Value, text(key.Err)})
 	}
+	if key := f.RowKey; key != nil {
+		out.Row = &Row{Key: Part{key.Source, key.Value, text(key.Err)}, Found: f.RowFound, TableMissing: f.WithoutTable}
+	}
+	for _, failure := range f.Failures {
+		out.Failures = append(out.Failures, Failure{failure.Source, failure.Err.Error()})
+	}
 	if c := f.Charge; c != nil {
+		if c.Rule != nil && c.Rule.Params.Calendar().LastStartDay() > 1 {
+			out.StartDay = int32(c.Rule.Params.StartDay())
+		}
 		out.Applies, out.Rate, out.Cost = true, RateOf(c.Quota), int64(c.Cost)
 		out.BeyondForwardAuth = c.Quota.BeyondForwardAuth
 		out.setOptions(&s.Meters[f.Limit.Meter])
@@ -169,7 +214,7 @@ func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 			out.CostFrom, out.AfterResponse, out.Cost = f.Limit.ResponseCost.Source(), true, 0
 		}
 		if f.Override >= 0 {
-			out.Override = &Override{f.Override, f.Patterns, c.Deny, c.Unlimited}
+			out.Override = &Override{f.Override, f.Patterns, f.Limit.Exception(f.Override).Deny, c.Unlimited, f.OverrideWhen}
 		}
 	}
 	return out

@@ -32,6 +32,10 @@ type Counter struct {
 	Remaining  int64  `json:"remaining"`
 	ResetAfter string `json:"resetAfter,omitempty"`
 
+	// ByRequest means that the rate depends on the client's requests. Rate is then the one of its last counted request if the
+	// limit has records, and otherwise that of a request to which no plan applies.
+	ByRequest bool `json:"byRequest,omitempty"`
+
 	// KeptBy is the owner of the count, with sharing Exact. Another enforcer reports what the
 	// owner told it last, or a full quota. Lent is how many tokens the owner has leased to other
 	// enforcers. They are not in Remaining, and will be used or returned.

@@ -32,8 +32,10 @@ func (e *Explanation) addWritten(s *policy.Snapshot) {
 			}
 		}
 		for _, f := range byPolicy[Name{Namespace: p.Namespace, Policy: p.Name}] {
-			f.Targets = targets
-			if at := slices.IndexFunc(p.Limits, func(l policy.Limit) bool { return l.Name == f.Limit }); at >= 0 && (f.Rate != nil || f.Override != nil) {
+			if f.Targets = targets; f.Row != nil {
+				f.Row.Table = p.Table.Name
+			}
+			if at := slices.IndexFunc(p.Limits, func(l policy.Limit) bool { return l.Name == f.Limit }); at >= 0 && f.Applies {
 				f.addWritten(&p.Limits[at])
 			}
 		}
@@ -43,14 +45,17 @@ func (e *Explanation) addWritten(s *policy.Snapshot) {
 }
 
 func (f *Finding) addWritten(l *policy.Limit) {
-	if f.OnDeny = l.OnDeny; f.Rate == nil { // the override denies or admits all requests
+	rate := &l.Rate
+	if o := f.Override; o != nil {
+		rate = cmp.Or(l.Overrides[o.Index].Rate, &policy.Rate{})
+	}
+	if f.Row == nil || !f.Row.TableMissing {
+		f.RateFrom = rate.From
+	}
+	if f.OnDeny = l.OnDeny; f.Rate == nil { // all requests are denied or admitted
 		return
 	}
-	rate := &l.Rate
-	if o := f.Override; o != nil && l.Overrides[o.Index].Rate != nil {
-		rate = l.Overrides[o.Index].Rate
-	}
-	f.Ban, f.Strict, f.TimeZone, f.StartDay = l.Ban, l.Strict, rate.TimeZone, rate.StartDay
+	f.Ban, f.Strict, f.NotifyAt, f.TimeZone, f.StartDay = l.Ban, l.Strict, l.NotifyAt, rate.TimeZone, cmp.Or(f.StartDay, rate.StartDay)
 	if l.InFlight != nil {
 		f.PerEndpointOf = l.InFlight.PerEndpointOf
 	}

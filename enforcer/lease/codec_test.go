@@ -63,6 +63,7 @@ func TestTheBytesOnTheWire(t *testing.T) {
 	}{
 		{"only acknowledgements", frameOf([]uint32{1, 2}), head + "02" + "00000001" + "00000002"},
 		{"an Ask", frameOf(nil, entry{kind: kindAsk, id: wireID, ask: wireAsk}), head + "00" + "01" + name + "0102ac020405060807" + "01" + "447a0000" + "61626364"},
+		{"an Ask with the terms of a client", frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: Ask{Life: 1, requests: 300, startDay: 15}}), head + "00" + "0a" + "ac02" + "0f" + "07" + name + "010000000000000000" + "00000000" + "00000000" + "00"},
 		{"an Ask for a long lease", frameOf(nil, entry{kind: kindLongAsk, id: wireID, ask: Ask{Life: 1, wantsLong: true}, rows: []byte{9}}), head + "00" + "08" + name + "010000000000000000" + "00000000" + "00000000" + "0109"},
 		{"a Recall", frameOf(nil, entry{kind: kindRecall, id: wireID}), head + "00" + "09" + name},
 		{"a Grant", frameOf(nil, entry{kind: kindGrant, id: wireID, grant: wireGrant}), head + "00" + "02" + key + "01ac0209" + "61626364" + "c0843d" + "e807" + "d00f" + "0a" + "b817"},
@@ -204,7 +205,7 @@ func FuzzReceive(f *testing.F) {
 	f.Add(frameOf([]uint32{1}, entry{kind: kindAsk, id: wireID, ask: wireAsk}, entry{kind: kindGrant, id: wireID, grant: wireGrant}))
 	f.Add(frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{used: 5, leased: 300}}, entry{kind: kindHandover, id: wireID, summary: summary{used: maxCount, leased: maxCount}}))
 	f.Add(frameOf(nil, entry{kind: kindClaim, epoch: 1, partitions: []uint16{1, 2}}, entry{kind: kindConfirm, epoch: 1}))
-	f.Add(frameOf(nil, entry{kind: kindLongAsk, id: wireID, ask: Ask{Life: 1, wantsLong: true}}, entry{kind: kindRecall, id: wireID}))
+	f.Add(frameOf(nil, entry{kind: kindLongAsk, id: wireID, ask: Ask{Life: 1, wantsLong: true, requests: 300, startDay: 15}}, entry{kind: kindRecall, id: wireID}))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, _ := decide.TokenBucket(10, limit.Second, 20)
 		n, err := New(Options{Name: "a", Life: 1, MaxKeys: 64, Params: func(limit.Instant, uint64, uint16) *decide.Params { return &p }})

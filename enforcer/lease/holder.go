@@ -266,6 +266,7 @@ func (h *holder) newAsk(now limit.Instant) Ask {
 		demand = 0
 		h.returned += uint64(h.held())
 	}
+	h.returned += uint64(max(0, h.held()-h.leftInAll())) // these were granted for a higher burst
 	h.askedAt, h.mustAsk, h.reported, h.unconfirmedAsked = now, false, h.settled, h.unconfirmed
 	h.attempts, h.askedBurst = min(h.attempts+1, maxAttempts), h.params.Burst()
 	return Ask{

@@ -45,8 +45,9 @@ type Finding struct {
 	// Failures are those of the conditions of overrides, and of rate.from.
 	Failures []policy.Failure
 
-	// WithoutTable means that the limit cannot be checked, because its table is missing.
-	WithoutTable bool
+	// RowKey is the key of the row, or nil if the limit reads none. WithoutTable means that its table is missing.
+	RowKey                 *Value[string]
+	RowFound, WithoutTable bool
 }
 
 // Value is the value of an expression for a request. If the expression failed, Err has the
@@ -85,6 +86,7 @@ func ExplainAt(now limit.Instant, domain *policy.Domain, req *request.Request) [
 		}
 	}
 	m.in.HTTP = req.HTTP
+	m.in.KeepRow()
 	each(false, req.Cost, AllDescriptors)
 	if len(req.Descriptors) == 0 {
 		each(true, req.Cost, AllDescriptors)
@@ -110,15 +112,19 @@ func (m *Matcher) explain(l *policy.CompiledLimit, cost limit.Amount, descriptor
 		return m.explainFailed(f, cost)
 	}
 	before := m.budget
+	if t := l.Table; t != nil {
+		key, err := t.Key.Eval(in)
+		f.RowKey, f.RowFound, f.WithoutTable = &Value[string]{t.Key.Source(), strings.Clone(key), err}, in.Found(t.Table), in.Lacks(t.Table)
+	}
 	for _, when := range l.When {
 		holds, err := when.Eval(in)
 		f.When = append(f.When, Value[bool]{when.Source(), holds || err != nil, err})
 	}
 	spent := m.spent
 	m.budget, m.spent = before, 0 // apply counts the same work again
-	m.override, m.failures, m.WithoutTable = -1, nil, 0
+	m.override, m.failures = -1, nil
 	charges := m.apply(l, cost, descriptor, nil)
-	if m.spent, f.WithoutTable = spent, m.WithoutTable > 0; len(charges) == 0 {
+	if m.spent = spent; len(charges) == 0 {
 		return f
 	}
 	f.Charge, f.Key = &charges[0], m.keyOf(l)

@@ -123,7 +123,7 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 	m.keys.begin(seed)
 	in := &m.in
 	in.HTTP, in.Descriptor = req.HTTP, nil
-	in.ForgetRow()
+	in.KeepRow()
 	if domain.PerRequestCost.Fixed <= unchecked || m.affords(&domain.PerRequestCost, out) {
 		for _, at := range domain.PerRequest(in, &m.positions) {
 			out = m.apply(domain.Limits[at], req.Cost, AllDescriptors, out)

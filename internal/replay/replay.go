@@ -149,10 +149,16 @@ func (r *run) decide(e *accesslog.Entry) {
 	}
 }
 
+// maxQuotas bounds run.byQuota, because with rate.from each request may have a Quota of its own.
+const maxQuotas = 1 << 16
+
 func (r *run) countsOf(q *request.Quota) *limitCounts {
 	l := r.byQuota[q]
 	if l == nil {
 		l = r.byName[policy.Name{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit}]
+		if len(r.byQuota) >= maxQuotas {
+			clear(r.byQuota)
+		}
 		r.byQuota[q] = l
 	}
 	return l

@@ -15,6 +15,8 @@ import (
 var (
 	ErrNoBalance     = errors.New("the enforcers that keep the count do not answer: try again")
 	ErrUnknownDomain = errors.New("no policy in force has the domain")
+
+	errNoTable = errors.New("this enforcer has not loaded the table of the policy: try again")
 )
 
 // Balance is the Operation that reads the balances of some accounts. It first gets their records from all enforcers,
@@ -81,11 +83,14 @@ func (b *Balance) Expire(now limit.Instant) error {
 func (*Balance) Cancel(limit.Instant) {}
 
 // Balances returns the balances of the limits that apply to a request. It charges nothing, and records no call. Its
-// errors are ErrUnknownDomain, ErrNoBalance and ErrCallerLeft.
+// errors are ErrUnknownDomain, ErrNoBalance, errNoTable and ErrCallerLeft.
 func (f *Frontend) Balances(req *request.Request) ([]request.Balance, error) {
-	accounts, known := f.Engine.Accounts(req)
+	accounts, known, lacksTable := f.Engine.AccountsAt(f.Runner.now(), req)
 	if !known {
 		return nil, fmt.Errorf("%w %q: send spec.domain of a RateLimitPolicy", ErrUnknownDomain, req.Domain)
+	}
+	if lacksTable {
+		return nil, errNoTable
 	}
 	op := &Balance{Engine: f.Engine, Accounts: accounts}
 	err := f.Runner.Run(req.Caller, op)

@@ -29,7 +29,7 @@ type Inspector struct {
 
 // Explain implements admin.Inspector.
 func (i *Inspector) Explain(r *inspect.Request) (*inspect.Explanation, error) {
-	e, err := inspect.Explain(i.Engine.Snapshot(), r)
+	e, err := inspect.ExplainAt(i.Now().Time(), i.Engine.Snapshot(), r)
 	if err != nil {
 		return nil, err
 	}
@@ -95,6 +95,9 @@ func (i *Inspector) Look(c *inspect.Client) (*inspect.Counter, error) {
 	}
 	out := c.Counter(&charge, reading)
 	out.Balance = inspect.BalanceOf(&balance.Result[0])
+	if l := i.Engine.Snapshot().Limit(name); l != nil {
+		out.ByRequest = l.DependsOnRequest()
+	}
 	kept := i.Engine.Kept(now, name, c.Key)
 	out.Node, out.KeptBy, out.Lent = i.Node, string(kept.By), int64(kept.Lent)
 	return out, nil

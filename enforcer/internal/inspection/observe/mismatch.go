@@ -74,16 +74,21 @@ type mismatches struct {
 	seed    maphash.Seed
 }
 
+// overridden reports whether a limit does not count a request by its own rate.
+func overridden(f *match.Finding) bool {
+	return f.Charge.Meter != f.Limit.Meter || f.Charge.Deny || f.Charge.Unlimited
+}
+
 // add notes the keys of a request. It returns the warnings that begin with it.
 func (m *mismatches) add(now limit.Instant, domain *policy.Domain, req *request.Request) (begun []report.Unsupplied) {
-	findings := match.Applied(domain, req)
+	findings := match.AppliedAt(now, domain, req)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.pruneLocked(now)
 	for i := range findings {
 		f := &findings[i]
 		// An override for a client is deliberate. Unsupplied has the values that the front end lacks.
-		if len(f.Key) == 0 || f.Charge.Quota != f.Limit.Quota || lacksValue(f.Limit.Reads, req.HTTP) {
+		if len(f.Key) == 0 || overridden(f) || lacksValue(f.Limit.Reads, req.HTTP) {
 			continue
 		}
 		name := nameOf(f.Limit.Quota)

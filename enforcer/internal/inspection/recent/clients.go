@@ -92,9 +92,9 @@ func (c *Clients) Add(req *request.Request, ans *request.Answer, now func() limi
 	if domain == nil {
 		return
 	}
-	for _, f := range match.Applied(domain, req) {
+	for _, f := range match.AppliedAt(at, domain, req) {
 		q := f.Limit.Quota
-		denied := slices.ContainsFunc(ans.Applied, func(v request.Verdict) bool { return v.Denied && v.Quota == f.Charge.Quota })
+		denied := slices.ContainsFunc(ans.Applied, func(v request.Verdict) bool { return v.Denied && *v.Quota == *f.Charge.Quota })
 		v := visit{at: at, weight: weight, denied: denied, plain: f.Limit.PlainKey}
 		v.client.Name = inspect.Name{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit}
 		var key []string
