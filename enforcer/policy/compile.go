@@ -177,6 +177,9 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 		f.add(field+".overrides", "%d overrides: use at most %d", len(l.Overrides), MaxOverrides)
 		return
 	}
+	if len(l.Overrides) > 0 {
+		out.overrides = &overrides{all: make([]override, 0, len(l.Overrides))}
+	}
 	for i := range l.Overrides {
 		o, at := &l.Overrides[i], fmt.Sprintf("%s.overrides[%d]", field, i)
 		if selectsAll := len(o.Key) == 0 && len(o.When) > 0; !selectsAll && (len(o.Key) != len(l.Key) || len(o.Key) == 0) {

@@ -119,7 +119,7 @@ func (c *compiler) markResponseCost(out *CompiledLimit) {
 func markQuotas(out *CompiledLimit, onDeny *request.OnDeny) {
 	beyond := out.Reads.JWT || out.Reads.JSON || out.Reads.AfterResponse() || out.Quota.InFlight
 	out.Quota.BeyondForwardAuth, out.Quota.ReadsUsage, out.Quota.OnDeny = beyond, out.Reads.Usage, onDeny
-	for _, o := range out.overrides.all {
+	for _, o := range out.overrides.list() {
 		if q := o.exception.Quota; q != nil { // nil in an invalid override
 			q.BeyondForwardAuth, q.ReadsUsage, q.OnDeny = beyond, out.Reads.Usage, onDeny
 		}

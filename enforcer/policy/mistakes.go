@@ -81,7 +81,7 @@ func checkConditions(when []*expression.Bool, add warner) {
 
 // checkReach finds overrides that no client gets.
 func (o *overrides) checkReach(add warner) {
-	for i := range o.all {
+	for i := range o.list() {
 		field := fmt.Sprintf(".overrides[%d]", i)
 		if at := slices.IndexFunc(o.all[i].parts, pattern.isBadNetwork); at >= 0 {
 			add(field, "%q is no network, so it matches only its own text: write an address and its bits, such as 10.0.0.0/8", o.all[i].parts[at].text)

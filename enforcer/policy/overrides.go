@@ -2,6 +2,7 @@ package policy
 
 import (
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
@@ -57,6 +58,22 @@ func (p pattern) match(s string) bool {
 	return s == p.text
 }
 
+// list returns all overrides. O may be nil.
+func (o *overrides) list() []override {
+	if o == nil {
+		return nil
+	}
+	return o.all
+}
+
+// compared returns the positions of the overrides that no map finds. O may be nil.
+func (o *overrides) compared() []int {
+	if o == nil {
+		return nil
+	}
+	return slices.Concat(o.patterns, o.networks, o.plans)
+}
+
 // add appends an override. It has at most MaxKey patterns.
 func (o *overrides) add(source *Override, e Exception, plan *plan) {
 	at := len(o.all)
@@ -101,7 +118,7 @@ func (o *overrides) find(parts []string) (Exception, bool) {
 
 // at returns the position of the first override without conditions that matches, or -1.
 func (o *overrides) at(parts []string) int {
-	if len(o.all) == 0 {
+	if o == nil {
 		return -1
 	}
 	best := len(o.all)

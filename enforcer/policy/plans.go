@@ -68,7 +68,10 @@ func (l *CompiledLimit) DependsOnRequest() bool { return l.dependsOnRequest }
 // Select returns the index of the first override that matches a request, or -1, and appends the failures of conditions. Parts
 // are the values of the key. With a nil input all conditions fail, and none is appended.
 func (l *CompiledLimit) Select(parts []string, in *expression.Input, failures []Failure) (int, []Failure) {
-	o := &l.overrides
+	o := l.overrides
+	if o == nil {
+		return -1, failures
+	}
 	first := o.at(parts)
 	for _, at := range o.plans {
 		if first >= 0 && first < at {
@@ -137,7 +140,7 @@ func (o *override) conditions() []*expression.Bool {
 
 // ExceptionOf returns the effect of the override that counts with a Meter.Variant, or nil if there is none.
 func (l *CompiledLimit) ExceptionOf(variant uint16) *Exception {
-	if variant == 0 || int(variant) > len(l.overrides.all) {
+	if variant == 0 || int(variant) > len(l.overrides.list()) {
 		return nil
 	}
 	if e := l.Exception(int(variant) - 1); !e.Deny && !e.Unlimited {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
-	"slices"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
@@ -39,7 +38,8 @@ const (
 	limitBytes    = 704
 	overrideBytes = 320
 	meterBytes    = 872
-	fromBytes     = 3072 // with the dates of all start days
+	fromBytes     = 1024 // with the dates of all start days
+	fairBytes     = 384  // the capacity of algorithm FairShare
 	tableBytes    = 256  // for each limit that reads a row
 	onDenyBytes   = 128  // without its message
 	partBytes     = 96   // an expression of a limit, a pattern of an override, or an entry that a limit reads
@@ -125,20 +125,23 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 // addLimit adds the memory of the limit with an index, and returns its cost. Limits share equal expressions, so counted has
 // those that s includes already.
 func (s *Size) addLimit(l *CompiledLimit, index int, counted map[any]bool) (cost int64) {
-	s.Memory += limitBytes + partBytes*int64(len(l.Reads.Entries)) + int64(len(l.overrides.all))*(overrideBytes+partBytes*int64(len(l.Key)))
+	s.Memory += limitBytes + partBytes*int64(len(l.Reads.Entries)) + int64(len(l.overrides.list()))*(overrideBytes+partBytes*int64(len(l.Key)))
 	if l.Quota.OnDeny != nil {
 		s.Memory += onDenyBytes
+	}
+	if l.Quota.FairShare {
+		s.Memory += fairBytes
 	}
 	if l.Table != nil {
 		s.Memory += tableBytes + l.Table.Key.Size().Memory
 	}
 	s.Rates++
-	for _, at := range slices.Concat(l.overrides.patterns, l.overrides.networks, l.overrides.plans) {
+	for _, at := range l.overrides.compared() {
 		if e := l.overrides.all[at].exception; !e.Deny && !e.Unlimited {
 			s.Rates++
 		}
 	}
-	for _, o := range l.overrides.all {
+	for _, o := range l.overrides.list() {
 		for _, p := range o.parts {
 			s.Memory += 2 * int64(len(p.text)) // the key in the map, and what the allocator adds to both
 		}
@@ -237,7 +240,7 @@ func (l *CompiledLimit) rateExpressions(yield func(field, sized) bool) {
 		}
 	}
 	yieldFrom("", l.From)
-	for at := range l.overrides.all {
+	for at := range l.overrides.list() {
 		o, prefix := &l.overrides.all[at], fmt.Sprintf("overrides[%d].", at)
 		for i, e := range o.conditions() {
 			more = more && yield(field{prefix + "when", i}, e)
@@ -250,7 +253,7 @@ func (l *CompiledLimit) rateExpressions(yield func(field, sized) bool) {
 func (l *CompiledLimit) work() expression.Cost {
 	const limitSteps, patternSteps = 16, 2
 	c := expression.Cost{
-		Fixed:   limitSteps + patternSteps*int64(len(l.overrides.patterns)+len(l.overrides.networks)+len(l.overrides.plans)),
+		Fixed:   limitSteps + patternSteps*int64(len(l.overrides.compared())),
 		Entries: int32(len(l.Reads.Entries)),
 	}
 	for _, e := range l.expressions() {

@@ -75,9 +75,6 @@ type Meter struct {
 	// Variant is 0 for the limit's own rate, and i+1 for the override with index i.
 	Variant uint16
 
-	// Params are the algorithm and the rate.
-	Params decide.Params
-
 	// Sharing is how the enforcers of the pool count together.
 	Sharing Sharing
 
@@ -99,6 +96,9 @@ type Meter struct {
 	// ResponseCost means that this expression reads the response, see CompiledLimit.ResponseCost. Then OwnCost is
 	// true too, and Params charge always.
 	ResponseCost bool
+
+	// Params are the algorithm and the rate.
+	Params decide.Params
 
 	// Ban is how long a client is denied after it has used up its quota, or 0.
 	Ban limit.Span
@@ -236,7 +236,7 @@ type CompiledLimit struct {
 
 	warnings *[]string // usually nil; a slice would add to the memory of every limit
 
-	overrides overrides
+	overrides *overrides // nil without any
 }
 
 // ReadsBody reports whether a proxy has to read the body of a request for the limit: for its fields, or to estimate its usage.
@@ -261,13 +261,10 @@ type Exception struct {
 }
 
 // HasOverrides reports whether the limit has any.
-func (l *CompiledLimit) HasOverrides() bool { return len(l.overrides.all) > 0 }
+func (l *CompiledLimit) HasOverrides() bool { return l.overrides != nil }
 
 // Override returns the first override without conditions whose patterns match the key parts.
 func (l *CompiledLimit) Override(parts []string) (Exception, bool) {
-	if len(l.overrides.all) == 0 {
-		return Exception{}, false
-	}
 	return l.overrides.find(parts)
 }
 

@@ -80,7 +80,7 @@ func (rules *Rules) KindOf(m *policy.Meter) Kind {
 
 // New returns the rules of a snapshot. Call SetRefs and ChooseBackends before they are in force.
 func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
-	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Queues: len(s.Queues) > 0}
+	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Queues: len(s.Queues) > 0, Meters: make([]account.Meter, 0, len(s.Meters))}
 	for i := range s.Meters {
 		m := &s.Meters[i]
 		rules.MayWait, rules.Slots = rules.MayWait || m.InFlight || m.Sharing == policy.Exact, rules.Slots || m.InFlight
