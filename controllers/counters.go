@@ -30,7 +30,7 @@ type limitCounters struct {
 	calls                                       report.Calls
 	notShared                                   bool // report.Usage.Apart
 	losesCosts                                  bool // report.Usage.Uncounted is not 0
-	full                                        bool
+	full, resets                                bool
 	waiting                                     int32
 	shares                                      *report.Shares
 }
@@ -63,7 +63,7 @@ func (r *policyReports) add(p *report.Policy) {
 		if l.Queue != nil {
 			waiting = int32(min(l.Queue.Waiting, math.MaxInt32))
 		}
-		r.counts = append(r.counts, limitCounters{l.ActiveKeys, l.Admitted, l.Limited, l.OverAdmitted, calls, l.Apart, l.Uncounted > 0, l.Full, waiting, l.Shares})
+		r.counts = append(r.counts, limitCounters{l.ActiveKeys, l.Admitted, l.Limited, l.OverAdmitted, calls, l.Apart, l.Uncounted > 0, l.Full, l.Resets, waiting, l.Shares})
 	}
 }
 

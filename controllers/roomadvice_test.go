@@ -10,6 +10,17 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
+func TestTheStatusNamesAQuotaThatHasResetClients(t *testing.T) {
+	var r policyReports
+	r.add(&report.Policy{UID: "u1", Limits: []report.Usage{{Name: "per-client", Full: true, Resets: true}, {Name: "trial", Full: true}}})
+	sample := r.counters(&report.State{Started: day, Now: day.Add(sampleInterval)}, nil)
+	f := policyFacts{usage: rates(nil, map[string]*counters{"a": sample})["u1"]}
+	got := f.roomAdvice([]v1alpha1.Limit{{Name: "per-client"}, {Name: "trial"}})
+	if !strings.Contains(got, "limit per-client is full, and has reset the usage of some clients: raise spec.maxKeys") || !strings.Contains(got, "limit trial is full, so") {
+		t.Errorf("the advice is %q", got)
+	}
+}
+
 func TestTheStatusNamesALimitThatIsFullAtOneEnforcer(t *testing.T) {
 	sample := func(full bool) *counters {
 		var r policyReports

@@ -48,7 +48,7 @@ type limitUsage struct {
 	// losesCosts means that the limit has denied costs of finished requests, and so lost them.
 	losesCosts bool
 
-	full bool // at some enforcer, see report.Usage
+	full, resets bool // at some enforcer, see report.Usage
 
 	waiting int64 // requests, at the last sample
 
@@ -153,13 +153,13 @@ type total struct {
 	activeKeys, waiting             int64
 	admitted, limited, overAdmitted float64
 	admittedCalls, limitedCalls     float64
-	losesCosts, full                bool
+	losesCosts, full, resets        bool
 	shares                          *report.Shares
 }
 
 func (t *total) round() limitUsage {
 	whole := func(v float64) int64 { return int64(math.Round(min(v, 1<<62))) }
-	return limitUsage{t.name, t.activeKeys, whole(t.admitted), whole(t.limited), t.overAdmission(), whole(t.admittedCalls), whole(t.limitedCalls), t.losesCosts, t.full, t.waiting, t.shares}
+	return limitUsage{t.name, t.activeKeys, whole(t.admitted), whole(t.limited), t.overAdmission(), whole(t.admittedCalls), whole(t.limitedCalls), t.losesCosts, t.full, t.resets, t.waiting, t.shares}
 }
 
 // overAdmission returns the over-admitted part of the admitted tokens, in thousandths.
@@ -185,7 +185,7 @@ func addTotal(totals []total, limit string, now, before limitCounters, elapsed t
 	t.overAdmitted += float64(used.OverAdmitted) / 1000 / seconds // reported in thousandths
 	t.admittedCalls += float64(calls.Admitted) / seconds
 	t.limitedCalls += float64(calls.Limited) / seconds
-	t.losesCosts, t.full = t.losesCosts || now.losesCosts, t.full || now.full
+	t.losesCosts, t.full, t.resets = t.losesCosts || now.losesCosts, t.full || now.full, t.resets || now.resets
 	t.waiting += int64(now.waiting)
 	t.shares = cmp.Or(now.shares, t.shares)
 	return totals
@@ -205,7 +205,8 @@ func (u policyUsage) differs(shown policyUsage) bool {
 		step := max(a.overAdmitted, b.overAdmitted) - min(a.overAdmitted, b.overAdmitted)
 		return a.name == b.name && similar(a.activeKeys, b.activeKeys) && similar(a.admitted, b.admitted) &&
 			similar(a.limited, b.limited) && similar(a.admittedCalls, b.admittedCalls) && similar(a.limitedCalls, b.limitedCalls) &&
-			step <= overAdmissionStep && a.losesCosts == b.losesCosts && a.full == b.full && similar(a.waiting, b.waiting) && similarShares(a.shares, b.shares)
+			step <= overAdmissionStep && a.losesCosts == b.losesCosts && a.full == b.full && a.resets == b.resets &&
+			similar(a.waiting, b.waiting) && similarShares(a.shares, b.shares)
 	})
 }
 

@@ -133,7 +133,7 @@ func New(o Options) (*Store, error) {
 		shift:  uint(64 - bits.TrailingZeros(uint(o.Shards))),
 		wake:   o.Wake, maxShared: int64(max(minShared, o.MaxKeys/sharedPart)),
 		perShard: (o.MaxKeys + o.Shards - 1) / o.Shards, keepsOwn: o.KeepOwn,
-		counters: o.Room.NewTable(), estimates: o.Room.NewTable(),
+		counters: o.Room.NewTieredTable(), estimates: o.Room.NewTable(),
 	}
 	for i := range s.shards {
 		s.shards[i].number, s.shards[i].usage.totals = i, &s.totals

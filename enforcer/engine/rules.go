@@ -20,7 +20,7 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	rules := ruleset.New(now, snapshot, e.gossip.Seed().Value)
 	rules.Uncounted, rules.Capacities = e.losses.SetLimits(snapshot), e.setCapacitiesLocked(snapshot)
 	e.startedAt.CompareAndSwap(0, int64(now))
-	e.room.SetLimits(rules.Namespaces())
+	e.room.SetLimits(rules.Claims())
 	e.setQueuesLocked(now, snapshot)
 	e.records.SetBans(rules.Bans)
 	e.records.SetOwnRules(rules.GlobalRules())

@@ -168,6 +168,7 @@ func CompileInt(source string) (*Int, error) { return new(Compiler).Int(source) 
 type compiled[T any] struct {
 	source  string
 	reads   Reads
+	onlyRow bool // all that it reads of a request is the key of its table
 	lookups Lookups
 	size    Size
 	mistake *Error

@@ -72,11 +72,15 @@ func (in *Input) column(name string) string {
 
 // selectTable makes the expression read the rows of a table. It then also reads what the table's key does.
 func (c *compiled[T]) selectTable(t *Table) {
+	c.onlyRow = !c.reads.HTTP && !c.reads.Descriptor
 	c.reads, c.lookups = c.reads.Union(t.Key.reads), NewLookups(slices.Concat(c.lookups, t.Key.lookups))
 	c.size.Cost.Add(t.Key.size.Cost)
 	c.size.Typical += t.Key.size.Typical
 	c.before(func(in *Input) { in.table = t })
 }
+
+// ReadsRequest reports whether the expression reads a request itself, and not only through the key of its table.
+func (c *compiled[T]) ReadsRequest() bool { return !c.onlyRow && (c.reads.HTTP || c.reads.Descriptor) }
 
 // sha256Function is sha256(text). It returns the hash in lower-case hexadecimal, so that a table need not store API keys.
 const sha256Function = "sha256"

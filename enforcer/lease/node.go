@@ -147,7 +147,7 @@ func New(o Options) (*Node, error) {
 	}
 	n := &Node{name: o.Name, incarnation: o.Life, params: o.Params, wake: o.Wake, hurry: o.Hurry, maxKeys: int64(o.MaxKeys), byAddr: map[string]*peer{}}
 	n.rule, n.records, n.keepsLevels = o.Rule, o.Records, o.KeepLevels
-	n.ledgerRoom, n.holderRoom = o.Room.NewTable(), o.Room.NewTable()
+	n.ledgerRoom, n.holderRoom = o.Room.NewTable(), o.Room.NewTieredTable() // a long limit loses nothing with its ledger
 	for i := range n.shards {
 		n.shards[i].ledgers.total, n.shards[i].holders.total = &n.ledgerCount, &n.holderCount
 	}

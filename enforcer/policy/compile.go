@@ -151,6 +151,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	c.snapshot.addQueue(out.ID, l)
 	l = withImpliedCharge(out, l)
 	out.Meter, out.Quota = c.meter(p, l, 0, limitParams(f, field, l))
+	c.snapshot.Meters[out.Meter].KeyFromRow = out.keyFromRow()
 	if l.Algorithm == FairShare {
 		c.divide(f, field, l, out.Meter)
 	}

@@ -112,6 +112,10 @@ type Meter struct {
 	// PlainKey is that of the CompiledLimit.
 	PlainKey bool
 
+	// KeyFromRow means that the limit's key reads only row, so its table bounds the number of its clients. Only the meter of
+	// the limit's own rate has it.
+	KeyFromRow bool
+
 	// InFlight means that the limit is for requests in flight: Params has their number as the burst,
 	// and the timeout as the period.
 	InFlight bool

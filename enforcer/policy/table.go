@@ -64,6 +64,12 @@ func (c *compiler) selectTable(f *faults, p *Policy) {
 	c.expressions.useTable(key, rows)
 }
 
+// keyFromRow reports whether the key reads the row, and nothing else of a request.
+func (l *CompiledLimit) keyFromRow() bool {
+	readsRow := func(key *expression.String) bool { return key.Reads().Row }
+	return slices.ContainsFunc(l.Key, readsRow) && !slices.ContainsFunc(l.Key, (*expression.String).ReadsRequest)
+}
+
 // noteTable sets CompiledLimit.Table. Call it when the limit has all its expressions.
 func (c *compiler) noteTable(out *CompiledLimit, p *Policy, l *Limit, forCounting bool) {
 	if out.Reads.Row {

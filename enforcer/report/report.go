@@ -190,6 +190,9 @@ type Usage struct {
 	// Full means that the limit has lacked room on this enforcer in the last ten minutes.
 	Full bool `json:"full,omitempty"`
 
+	// Resets means that the limit is Full, lasts longer than a minute, and has lost the usage of some clients.
+	Resets bool `json:"resets,omitempty"`
+
 	// PlainKeys means that the limit has keyVisibility: Plain, so GET /v1/shares names its busiest clients.
 	PlainKeys bool `json:"plainKeys,omitempty"`
 

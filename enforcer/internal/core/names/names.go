@@ -51,7 +51,7 @@ type Table struct {
 // New returns a table for up to maxNames names. It takes memory only as it fills.
 func New(maxNames int, plan *room.Plan) *Table {
 	n := min(max(1, maxNames/namesPerShard), maxShards)
-	t := &Table{shards: make([]shard, n), room: plan.NewTable(), maxNames: max(1, maxNames/n)}
+	t := &Table{shards: make([]shard, n), room: plan.NewTieredTable(), maxNames: max(1, maxNames/n)}
 	t.maxText = max(minText, t.maxNames*textPerName)
 	t.limits.Store(&map[uint64]bool{})
 	return t

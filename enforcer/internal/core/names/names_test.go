@@ -19,7 +19,7 @@ const shop, blog = 1, 2
 
 func newTable(maxNames int) *Table {
 	plan := &room.Plan{}
-	plan.SetLimits(map[uint64]string{shop: "shop", blog: "blog"})
+	plan.SetLimits(map[uint64]room.Claim{shop: {Namespace: "shop"}, blog: {Namespace: "blog"}})
 	t := New(maxNames, plan)
 	t.SetLimits(map[uint64]bool{shop: true, blog: true})
 	t.TakeAll(nil) // searches once after SetLimits; later calls rely on the queues

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -144,11 +145,14 @@ func (rules *Rules) ParamsFor(m *match.Charge) *decide.Params {
 	return &rules.Snapshot.Meters[m.Meter].Params
 }
 
-// Namespaces returns the namespace of each limit and ban.
-func (rules *Rules) Namespaces() map[uint64]string {
-	all := map[uint64]string{}
+// Claims returns the claim to room of each limit, by its own rate. Bans have the claim of their limit, so its clients do not
+// evict them, and they do not evict the clients of a longer one.
+func (rules *Rules) Claims() map[uint64]room.Claim {
+	all := map[uint64]room.Claim{}
 	for i := range rules.Snapshot.Meters {
-		all[rules.Snapshot.Meters[i].Limit] = rules.Snapshot.Meters[i].Quota.Namespace
+		if m := &rules.Snapshot.Meters[i]; m.Variant == 0 {
+			all[m.Limit] = room.Claim{Namespace: m.Quota.Namespace, Period: m.Params.Period(), Listed: m.KeyFromRow}
+		}
 	}
 	for id, ban := range rules.Bans {
 		all[ban.Limit] = all[id]

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -25,9 +26,6 @@ import (
 
 // recentPeer is how recent the last message of a peer must be to count it as connected.
 const recentPeer = 2 * limit.Second
-
-// fullTime is how long a limit counts as full after it has lacked room.
-const fullTime = 10 * limit.Minute
 
 // Reporter collects the state of an enforcer's parts. A nil pointer means that the enforcer lacks that
 // part.
@@ -57,7 +55,8 @@ type Reporter struct {
 	// Usage replaces the engine's usage if the limits are not policies. It may be nil.
 	Usage func() map[uint64]account.Usage
 
-	minority atomic.Bool // as last logged
+	minority  atomic.Bool // as last logged
+	resetting sync.Map    // IDs of the limits whose resets are logged
 }
 
 // State describes the enforcer. Its usage includes that of its guests. It omits the policies if the
@@ -155,6 +154,7 @@ func (e *Reporter) keyNames() (all []string) {
 func (e *Reporter) report() engine.Report {
 	r := e.Engine.Report()
 	e.noteMinority(r.Minority)
+	e.noteResets(&r)
 	e.Observer.NoteQueues(r.Queues)
 	if e.Usage != nil {
 		r.Usage = e.Usage()
@@ -168,6 +168,7 @@ func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
 	if r.Snapshot == nil {
 		return all
 	}
+	resets := resetQuotas(now, r)
 	for i := range r.Snapshot.Document.Policies {
 		p := &r.Snapshot.Document.Policies[i]
 		entry := report.Policy{
@@ -182,7 +183,7 @@ func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
 				Name: p.Limits[j].Name, ActiveKeys: u.Active, Apart: p.Limits[j].Sharing == policy.Exact.String() || p.Limits[j].InFlight != nil, Admitted: u.Admitted, Limited: u.Limited,
 				Calls:        &report.Calls{Admitted: u.AdmittedCalls, Limited: u.LimitedCalls},
 				OverAdmitted: thousandths(r.Gossip.Over[id]), Uncounted: int64(r.Uncounted[id]), Capacity: capacityOf(&p.Limits[j]),
-				Shares: sharesOf(r, id, &p.Limits[j]), Full: now.Sub(r.Shortages[id].Last) < fullTime,
+				Shares: sharesOf(r, id, &p.Limits[j]), Full: isFull(now, r, id), Resets: resets[id] != nil,
 				PlainKeys: p.Limits[j].KeyVisibility == policy.KeyPlain, Queue: queueOf(r, id, &p.Limits[j]),
 			})
 		}

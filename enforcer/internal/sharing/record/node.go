@@ -90,7 +90,7 @@ type Stats struct {
 func New(o Options) *Node {
 	n := &Node{
 		incarnation: o.Incarnation, writer: writerOf(o.Name, o.Incarnation), maxRecords: int64(o.MaxRecords), saves: o.Saves,
-		recordRoom: o.Room.NewTable(), holdRoom: o.Room.NewTable(),
+		recordRoom: o.Room.NewGrowingTable(), holdRoom: o.Room.NewTieredTable(),
 		wake: o.Wake, hurry: o.Hurry, pool: pool.Alone(), synced: true, stats: Stats{Over: map[uint64]float64{}},
 	}
 	for i := range n.shards {

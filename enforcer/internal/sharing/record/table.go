@@ -131,10 +131,13 @@ func (n *Node) full(sh *shard) bool {
 	return n.count.Load() >= n.maxRecords && int64(len(sh.list)) > n.maxRecords/Parts
 }
 
-// evict makes room for a key, and reports whether it found a victim. Of the limits that have to give one up, the record
+// evict makes room for a key, and reports whether it removed a record. Of the limits that have to give one up, the record
 // with the smallest used part of its burst in a sample goes. Records that other nodes keep count less.
 func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *room.Limit) bool {
 	const copyWeight = 1.0 / untoldPart
+	if n.recordRoom.Spares(now, n.count.Load()-n.maxRecords) {
+		return false
+	}
 	v := n.view.Load()
 	isCopy := func(r *record) bool { return !v.keeps(r.key) && r.quiet() }
 	slots := room.Slots{

@@ -31,6 +31,7 @@ type ranking struct {
 
 	total, deleted atomic.Int64 // entries of limits in force, and of the others
 	largest        atomic.Int64 // entries of the largest namespace
+	reserved       atomic.Int64 // entries that come on top of the table's size
 	inForce        atomic.Int64 // number of namespaces
 }
 
@@ -51,10 +52,18 @@ func (t *Table) rank(now limit.Instant) {
 	defer t.busy.Unlock()
 	t.namespaces, t.spare = t.spare[:0], t.namespaces
 	for _, n := range t.spare {
-		n.sum, n.largest, n.used = 0, 0, 0
+		n.members, n.sum, n.counted = n.members[:0], 0, 0
 	}
 	total, deleted, largest := t.sumUp()
-	floor := floorOf(total, largest, int64(len(t.namespaces)))
+	var counted, mostCounted int64
+	for _, n := range t.namespaces {
+		reserved := n.divide()
+		if n.counted = n.sum; t.grows {
+			n.counted -= reserved
+		}
+		counted, mostCounted = counted+n.counted, max(mostCounted, n.counted)
+	}
+	floor := floorOf(counted, mostCounted, int64(len(t.namespaces)))
 	for _, n := range t.spare {
 		n.publish(floor)
 	}
@@ -62,6 +71,7 @@ func (t *Table) rank(now limit.Instant) {
 		n.publish(floor)
 	}
 	t.total.Store(total)
+	t.reserved.Store(total - counted)
 	t.deleted.Store(deleted)
 	t.largest.Store(largest)
 	t.inForce.Store(int64(max(len(t.byName), len(t.namespaces), 1)))
@@ -71,8 +81,9 @@ func (t *Table) rank(now limit.Instant) {
 
 // publish stores the result of a ranking. Namespaces with at least floor entries give them up.
 func (n *namespace) publish(floor int64) {
-	if n.size.Store(n.sum); n.sum > 0 && n.sum >= floor {
-		n.floor.Store(floorOf(n.sum, n.largest, n.used))
+	if n.size.Store(n.sum); n.counted > 0 && n.counted >= floor {
+		n.tier.Store(n.nextTier)
+		n.floor.Store(n.nextFloor)
 	} else {
 		n.floor.Store(safe)
 	}
@@ -87,10 +98,10 @@ func (t *Table) sumUp() (total, deleted, largest int64) {
 		case n == nil:
 			deleted += size
 		default:
-			if n.used == 0 {
+			if len(n.members) == 0 {
 				t.namespaces = append(t.namespaces, n)
 			}
-			n.sum, n.largest, n.used = n.sum+size, max(n.largest, size), n.used+1
+			n.members, n.sum = append(n.members, member{l, l.tier.Load(), size}), n.sum+size
 			total, largest = total+size, max(largest, n.sum)
 		}
 	}
@@ -105,15 +116,15 @@ func floorOf(sum, largest, members int64) int64 {
 // yields reports whether a limit in force is among those that give up entries.
 func (l *Limit) yields() bool {
 	n := l.namespace.Load()
-	return n != nil && l.size.Load() >= n.floor.Load()
+	return n != nil && l.size.Load() >= n.floor.Load() && l.tier.Load() == n.tier.Load()
 }
 
 // guaranteedPart is the part of a table's nominal size that is divided equally among all namespaces, and their limits.
 const guaranteedPart = 4
 
 // Admits reports whether a limit may add an entry to a table whose entries cannot be evicted. Entries is their number,
-// and size the nominal size of the table. The limits in force get at most 1.75 times that size. Entries of deleted
-// limits do not count, so the table has to get rid of them.
+// and size the nominal size of the table. The limits in force get at most 1.75 times that size, and with tiers once more that
+// size. Entries of deleted limits do not count, so the table has to get rid of them.
 func (t *Table) Admits(now limit.Instant, l *Limit, entries, size int) bool {
 	if entries < size {
 		return true
@@ -127,5 +138,12 @@ func (t *Table) Admits(now limit.Instant, l *Limit, entries, size int) bool {
 	// Copies and hand-overs can take a namespace above the nominal size. That must not be at the cost of others.
 	others := t.total.Load() - max(0, t.largest.Load()-nominal) - min(own, nominal)
 	part := nominal / (guaranteedPart * t.inForce.Load())
-	return 3*own+2*others < 3*nominal || l.size.Load() < max(1, part/n.inForce) && own < nominal+part
+	most, counted := nominal, own
+	if n.tiered {
+		most *= 2
+	}
+	if n.tiered && own >= t.largest.Load() && own < most { // others do not pay for the excess of the largest namespace
+		counted -= l.below.Load()
+	}
+	return 3*counted+2*others < 3*nominal || l.size.Load() < max(1, part/n.inForce) && own < most+part
 }

@@ -10,35 +10,43 @@ import (
 // CallerFlag marks the variant of a limit that a caller has sent.
 const CallerFlag = 1 << 15
 
-// Plan knows the namespace of each limit in force, and passes it on to its tables. The zero value has no tables.
+// Plan knows the claim of each limit in force, and passes it on to its tables. The zero value has no tables.
 type Plan struct {
-	mu         sync.Mutex
-	tables     []*Table
-	namespaces map[uint64]string
+	mu     sync.Mutex
+	tables []*Table
+	claims map[uint64]Claim
 }
 
-// NewTable returns an empty Table that follows the plan. Without a plan or before SetLimits, each limit counts as a
-// namespace of its own.
-func (p *Plan) NewTable() *Table {
-	t := &Table{limits: map[uint64]*Limit{}}
+// NewTable returns an empty Table that follows the plan, and treats all limits of a namespace alike. Without a plan or
+// before SetLimits, each limit counts as a namespace of its own.
+func (p *Plan) NewTable() *Table { return p.newTable(&Table{}) }
+
+// NewTieredTable is NewTable for a table in which longer limits give way last.
+func (p *Plan) NewTieredTable() *Table { return p.newTable(&Table{tiered: true}) }
+
+// NewGrowingTable is NewTieredTable for a table that can exceed its size, so that reserves come on top. See Table.Spares.
+func (p *Plan) NewGrowingTable() *Table { return p.newTable(&Table{tiered: true, grows: true}) }
+
+func (p *Plan) newTable(t *Table) *Table {
+	t.limits = map[uint64]*Limit{}
 	t.unnamed = t.add(0)
 	if p != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if p.tables = append(p.tables, t); p.namespaces != nil {
-			t.setLimits(p.namespaces)
+		if p.tables = append(p.tables, t); p.claims != nil {
+			t.setLimits(p.claims)
 		}
 	}
 	return t
 }
 
-// SetLimits names the namespace of each limit in force, by its ID. All other limits count as deleted.
-func (p *Plan) SetLimits(namespaces map[uint64]string) {
+// SetLimits lists the limits in force, by their IDs. All other limits count as deleted.
+func (p *Plan) SetLimits(claims map[uint64]Claim) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.namespaces = namespaces
+	p.claims = claims
 	for _, t := range p.tables {
-		t.setLimits(namespaces)
+		t.setLimits(claims)
 	}
 }
 
@@ -68,11 +76,12 @@ func (p *Plan) Shortages() map[uint64]Shortage {
 
 // Table counts the entries that each limit has in one table. It is safe for concurrent use.
 type Table struct {
-	unnamed *Limit
+	unnamed       *Limit
+	tiered, grows bool
 
 	mu     sync.RWMutex
 	limits map[uint64]*Limit // a limit is added with its first entry
-	plan   map[uint64]string // nil before the first SetLimits
+	plan   map[uint64]Claim  // nil before the first SetLimits
 	byName map[string]*namespace
 
 	ranking
@@ -81,12 +90,17 @@ type Table struct {
 // namespace is the part of a table that one namespace uses.
 type namespace struct {
 	inForce int64 // number of its limits, at least 1
+	tiered  bool  // they have different tiers
 
 	// As of the last ranking.
 	size  atomic.Int64
-	floor atomic.Int64 // its limits with this many entries give them up; safe if the namespace gives up none
+	tier  atomic.Int64 // of the limits that give up entries
+	floor atomic.Int64 // those of them with this many entries do; safe if the namespace gives up none
 
-	sum, largest, used int64 // of its limits with entries; guarded by ranking.busy
+	// Guarded by ranking.busy.
+	members             []member // its limits with entries
+	sum, counted        int64    // their entries, and those of them that count against the table's size
+	nextTier, nextFloor int64    // for publish
 }
 
 // Limit is the part of a table that one limit uses.
@@ -94,6 +108,9 @@ type Limit struct {
 	id            uint64
 	size          atomic.Int64
 	namespace     atomic.Pointer[namespace] // nil if the limit is deleted
+	tier          atomic.Int64              // see Claim.tier; 0 in a table without tiers
+	below         atomic.Int64              // entries of lower tiers in its namespace, as of the last ranking
+	reserve       atomic.Int64              // entries that it keeps against higher tiers, as of then too
 	lost, refused atomic.Uint64
 	shortAt       atomic.Int64 // see Shortage.Last
 }
@@ -154,13 +171,14 @@ func (t *Table) add(id uint64) *Limit {
 	return l
 }
 
-// place sets the namespace of a limit. mu must be held.
+// place sets the namespace and the tier of a limit. mu must be held.
 func (t *Table) place(id uint64, l *Limit) {
-	switch name, inForce := t.plan[id]; {
+	switch claim, inForce := t.plan[id]; {
 	case id == 0 || t.plan == nil:
 		l.namespace.Store(newNamespace(1))
 	case inForce:
-		l.namespace.Store(t.byName[name])
+		l.tier.Store(t.tierOf(claim))
+		l.namespace.Store(t.byName[claim.Namespace])
 	default:
 		l.namespace.Store(nil)
 	}
@@ -172,15 +190,18 @@ func newNamespace(limits int64) *namespace {
 	return n
 }
 
-func (t *Table) setLimits(plan map[uint64]string) {
+func (t *Table) setLimits(plan map[uint64]Claim) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.plan, t.byName = plan, map[string]*namespace{}
-	for _, name := range plan {
-		if t.byName[name] == nil {
-			t.byName[name] = newNamespace(0)
+	firstTiers := map[*namespace]int64{}
+	for _, claim := range plan {
+		n := t.byName[claim.Namespace]
+		if n == nil {
+			n = newNamespace(0)
+			t.byName[claim.Namespace], firstTiers[n] = n, t.tierOf(claim)
 		}
-		t.byName[name].inForce++
+		n.inForce, n.tiered = n.inForce+1, n.tiered || t.tierOf(claim) != firstTiers[n]
 	}
 	for id, l := range t.limits {
 		if _, returns := plan[id]; l.Deleted() && !returns && l.size.Load() == 0 {

@@ -29,11 +29,11 @@ func newModel(ids ...uint64) *model {
 }
 
 func (m *model) setLimits(ids ...uint64) {
-	namespaces := map[uint64]string{}
+	claims := map[uint64]Claim{}
 	for _, id := range ids {
-		namespaces[id] = fmt.Sprint(id / 10)
+		claims[id] = Claim{Namespace: fmt.Sprint(id / 10)}
 	}
-	m.plan.SetLimits(namespaces)
+	m.plan.SetLimits(claims)
 }
 
 func (m *model) slots() *Slots {

@@ -35,12 +35,14 @@ func (t *Table) Victim(now limit.Instant, l *Limit, s *Slots) int {
 	if slot := t.deletedSlot(s); slot >= 0 {
 		return slot
 	}
-	slot := s.choose(l.mayEvict)
-	if slot < 0 && !fresh {
+	for !t.outranked(l) {
+		if slot := s.choose(l.mayEvict); slot >= 0 || fresh {
+			return slot
+		}
 		t.rank(now)
-		slot = s.choose(l.mayEvict)
+		fresh = true
 	}
-	return slot
+	return -1
 }
 
 // mayEvict reports whether a new entry of l may replace one of another limit, or of l.
@@ -71,8 +73,8 @@ func (t *Table) deletedSlot(s *Slots) int {
 	return s.first(s.Key.Lo, (*Limit).Deleted)
 }
 
-// Largest returns a slot of the largest limit that the slots have, or -1 if no entry may go. Use it if Victim finds
-// none, and the slots cannot grow.
+// Largest returns a slot of the largest limit that the slots have, or of a lower tier of its namespace. It returns -1 if no
+// entry may go. Use it if Victim finds none, and the slots cannot grow.
 func (s *Slots) Largest() int {
 	var largest *Limit
 	for slot := range s.Len {
@@ -80,7 +82,13 @@ func (s *Slots) Largest() int {
 			largest = l
 		}
 	}
-	return s.choose(func(l *Limit) bool { return l == largest })
+	victim := largest
+	for slot := 0; largest != nil && largest.below.Load() > 0 && slot < s.Len; slot++ {
+		if l := s.Limit(slot); l != nil && l.precedes(victim) {
+			victim = l
+		}
+	}
+	return s.choose(func(l *Limit) bool { return l == victim })
 }
 
 // choose returns the slot with the lowest worth in a random sample of the candidates, or -1 without any.

@@ -11,7 +11,7 @@ func TestANamespaceLeavesRoomForTheRequestsOfOthers(t *testing.T) {
 	plan := &room.Plan{}
 	table := NewTable(plan)
 	rule := Rule{UpTo: limit.Second, Requests: MaxRequests}
-	plan.SetLimits(map[uint64]string{1: "flood", 2: "flood", 3: "shop"})
+	plan.SetLimits(map[uint64]room.Claim{1: {Namespace: "flood"}, 2: {Namespace: "flood"}, 3: {Namespace: "shop"}})
 	table.SetRules(map[uint64]Rule{1: rule, 2: rule, 3: rule})
 	admitted := func(id uint64, requests int) (n int) {
 		for range requests {

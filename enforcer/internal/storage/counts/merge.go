@@ -60,6 +60,7 @@ func (s *Store) Start(now limit.Instant) (done bool) {
 		if !s.follows() {
 			s.write(now)
 		}
+		s.rereadRecords(now)
 		s.progress.started = s.merge(now)
 	}
 	return s.progress.started

@@ -26,6 +26,7 @@ type testPool struct {
 	t        *testing.T
 	now      limit.Instant
 	limit    policy.Limit
+	others   []policy.Limit // further limits of the policy
 	nodes    []*testNode
 	starts   uint64
 	revision uint8 // that the nodes see of each other
@@ -81,7 +82,7 @@ func (p *testPool) boot(name string, d disk) *testNode {
 
 func (n *testNode) setLimit(l policy.Limit) {
 	snapshot, err := policy.Compile(&policy.Document{Version: policy.Version, Pool: "default", Policies: []policy.Policy{{
-		Namespace: "shop", Name: "web", Domain: "web", Generation: 1, Limits: []policy.Limit{l},
+		Namespace: "shop", Name: "web", Domain: "web", Generation: 1, Limits: append([]policy.Limit{l}, n.pool.others...),
 	}}})
 	if err != nil {
 		n.pool.t.Fatal(err)

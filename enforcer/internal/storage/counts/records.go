@@ -53,6 +53,20 @@ func (s *Store) takeOrigin(now limit.Instant) (value []byte, changed bool) {
 	return s.origin.encode(), changed
 }
 
+// rereadRecords reads an overflowing file again, once the engine has policies. The file also has records that were evicted
+// before the restart, and only the policies say which limits must give way.
+func (s *Store) rereadRecords(now limit.Instant) {
+	if !s.overflowed.Load() || s.engine.Snapshot() == nil {
+		return
+	}
+	s.diskMu.Lock()
+	defer s.diskMu.Unlock()
+	if s.overflowed.Store(false); !s.closed {
+		s.records.loaded = false
+		s.records.attach(now, s.keys)
+	}
+}
+
 // recordContent is the content of recordsFile. The engine has the only copy in memory.
 type recordContent struct{ *Store }
 
@@ -96,6 +110,6 @@ func (s recordContent) appendPart(_ limit.Instant, b []byte, part int) []byte {
 // two seeds, or with emptied parts, is never written.
 func (s recordContent) current() bool { return s.follows() }
 
-func (recordContent) writable() bool { return true }
+func (s recordContent) writable() bool { return !s.overflowed.Load() }
 
 func (s recordContent) len() int { return s.engine.Records().Len() }

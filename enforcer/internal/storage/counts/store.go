@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
@@ -26,6 +27,9 @@ type Store struct {
 
 	// database is the disk, or nil for other disks. With it, records is never open.
 	database *database
+
+	// overflowed means that the engine had no room for all of recordsFile, see rereadRecords.
+	overflowed atomic.Bool
 
 	stepMu   sync.Mutex // guards the next fields; taken before the other locks
 	progress progress
@@ -122,10 +126,11 @@ func (s *Store) Attach(now limit.Instant, e *engine.Engine) {
 	s.engine, s.followed = e, e.Seed()
 	s.keys = s.followed.Value
 	s.mu.Lock()
-	s.table.useRoom(e.Room().NewTable())
+	s.table.useRoom(e.Room().NewTieredTable())
 	s.mu.Unlock()
 	if s.records.file != nil {
 		s.attachRecords(now)
+		s.overflowed.Store(e.Records().Stats().Evicted > 0)
 	}
 	s.running = true
 	// A volume in a database may be left over from an older pool, and its counts are not worth a reset of this one.

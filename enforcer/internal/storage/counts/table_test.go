@@ -19,13 +19,13 @@ func TestAFullTableStoresTheCountsOfOtherNamespaces(t *testing.T) {
 			counts.apply(start, &record.LevelChange{Key: key(next), Level: record.Level{Rule: record.NewRule(id, 0, p, false), At: start, Unshared: 1}})
 		}
 	}
-	plan.SetLimits(map[uint64]string{flood: "a", other: "b"})
+	plan.SetLimits(map[uint64]room.Claim{flood: {Namespace: "a"}, other: {Namespace: "b"}})
 	add(flood, 2*size)
 	add(other, 500)
 	if counts.perLimit[flood] != size || counts.perLimit[other] != 500 || plan.Shortages()[flood].Lost != size {
 		t.Errorf("the limits have %v counts, and the shortages are %v", counts.perLimit, plan.Shortages())
 	}
-	plan.SetLimits(map[uint64]string{other: "b"})
+	plan.SetLimits(map[uint64]room.Claim{other: {Namespace: "b"}})
 	add(other, 2000)
 	if counts.perLimit[other] != 2500 || counts.len != size+500 {
 		t.Errorf("after the flood's limit is deleted, the limits have %v counts", counts.perLimit)
