@@ -30,6 +30,7 @@ type row struct {
 // rows are the layers, lowest first.
 var rows = []row{
 	{[]string{"internal/textfile", "internal/plot", "internal/headers", "internal/maxwait", "internal/hook", "internal/table"}, "rules that several programs share need no type of Sluice"},
+	{[]string{"internal/table/tablefile"}, "enforcers and the plugin read a table's file alike"},
 	{[]string{"api/v1alpha1", "api/limits/v1", "config/crd"}, "clients of the API must not need the dependencies of the operator"},
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
 
@@ -63,7 +64,7 @@ var rows = []row{
 	{[]string{"enforcer/internal/cluster/..."}, "a node remembers its peers beside its policies"},
 	{[]string{"enforcer/internal/inspection/..."}, "describes all other groups to operators"},
 	{[]string{"enforcer/internal/sim/..."}, "simulations assemble enforcers from the real parts"},
-	{[]string{"enforcer", "enforcer/files"}, "connects the edges with one engine, or loads policies like it"},
+	{[]string{"enforcer", "enforcer/files", "enforcer/tableload"}, "connects the edges with one engine, or reads policies and reaches a database like it"},
 	{[]string{"enforcer/module"}, "a program: an enforcer inside Envoy"},
 
 	// The plugin, tools and tests.
@@ -100,7 +101,7 @@ var only = []struct {
 	{"cmd/kubectl-sluice", []string{"enforcer/requestjson", "internal/version", "plugin"}, "main only: flags, Options, Run"},
 	{
 		"plugin",
-		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "internal/accesslog", "internal/importer", "internal/ratelimit", "internal/replay", "internal/replay/page", "internal/suggest", "internal/textfile"},
+		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/importer", "internal/ratelimit", "internal/replay", "internal/replay/page", "internal/suggest", "internal/textfile"},
 		"the plugin uses the answers of enforcers, not their implementation",
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},

@@ -1,0 +1,164 @@
+package tablefile
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/sluice-dev/sluice/internal/table"
+)
+
+// read returns a line for each row: its key, and then its fields.
+func read(t testing.TB, text, key string) (rows string, s Summary, err error) {
+	s, err = Read(t.Context(), "f", strings.NewReader(text), key, func(key string, fields []table.Field) error {
+		rows += fmt.Sprintln(key, fields)
+		return nil
+	})
+	return rows, s, err
+}
+
+func zipped(text string) string {
+	var out bytes.Buffer
+	w := gzip.NewWriter(&out)
+	_, _ = w.Write([]byte(text))
+	_ = w.Close()
+	return out.String()
+}
+
+const (
+	plainCSV  = "id,plan,quota\nacme,pro,9007199254740993\nmüller,,1.50\n"
+	jsonLines = `{"id":"acme","plan":"pro","quota":9007199254740993}` + "\n" + `{"id":"m\u00fcller","plan":null,"quota":1.50}` + "\n"
+)
+
+func exports() map[string]string {
+	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(strings.ReplaceAll(plainCSV, ",", "\t"))
+	array := "[" + strings.Replace(jsonLines, "\n", ",", 1) + "]"
+	var indented bytes.Buffer
+	_ = json.Indent(&indented, []byte(array), "", "  ")
+	return map[string]string{
+		"CSV":                plainCSV,
+		"Excel, CSV UTF-8":   "\ufeff" + strings.NewReplacer(",", ";", "\n", ";;\r\n").Replace(plainCSV) + ";;;;\r\n",
+		"Excel, Unicode":     utf16,
+		"Excel, Macintosh":   strings.ReplaceAll(plainCSV, "\n", "\r"),
+		"named separator":    "sep=;\r\n" + strings.ReplaceAll(plainCSV, ",", ";"),
+		"psql -A":            strings.ReplaceAll(plainCSV, ",", "|"),
+		"typed":              "\n" + strings.NewReplacer(",", " , ", "\n", "\n  \n").Replace(plainCSV),
+		"quoted":             `"id","plan","quota"` + "\n" + `"acme", "pro","9007199254740993"` + "\n" + `"müller","","1.50"`,
+		"gzip":               zipped(plainCSV),
+		"JSON lines":         jsonLines,
+		"JSON with BOM, CRs": "\ufeff" + strings.ReplaceAll(jsonLines, "\n", "\r\n\r\n"),
+		"JSON array":         array,
+		"indented array":     indented.String(),
+	}
+}
+
+func TestAllExportsHaveTheSameRows(t *testing.T) {
+	const want = "acme [{id acme} {plan pro} {quota 9007199254740993}]\nmüller [{id müller} {plan } {quota 1.50}]\n"
+	for name, text := range exports() {
+		if got, s, err := read(t, text, ""); got != want || err != nil || s.String() != `2 rows with the key in column "id"` {
+			t.Errorf("%s: %v, %v:\n%s", name, s, err, got)
+		}
+	}
+}
+
+func TestRows(t *testing.T) {
+	for _, c := range []struct{ text, key, want string }{
+		{"plan,Key\npro,a\n", "", "a [{plan pro} {Key a}]\n"},
+		{"key,org\na,b\n", "org", "b [{key a} {org b}]\n"},
+		{"id;\"a,b,c\"\n1;\"x;\n\"\"y\"\n", "", "1 [{id 1} {a,b,c x;\n\"y}]\n"},
+		{"id\na\n", "", "a [{id a}]\n"},
+		{`{"on":true,"key":7} {"key":"}\"{"}`, "", "7 [{on true} {key 7}]\n}\"{ [{key }\"{}]\n"},
+		{`{"id":"a","n":1}{"n":2,"id":"b"}`, "", "a [{id a} {n 1}]\nb [{n 2} {id b}]\n"},
+		{"id,plan\n", "", ""},
+		{"[]", "", ""},
+	} {
+		if got, _, err := read(t, c.text, c.key); got != c.want || err != nil {
+			t.Errorf("%q: %v:\n%s", c.text, err, got)
+		}
+	}
+}
+
+var badFiles = map[string][]string{
+	"":                                {"f: the file is empty"},
+	",,\n":                            {"f: the file has no header"},
+	"PK\x03\x04":                      {"f: the file is a workbook"},
+	zipped(plainCSV)[:40]:             {"f: the file is truncated"},
+	`[{"id":1},`:                      {"f: the file is truncated"},
+	" id | plan\n----+-----\n":        {"f: the table is drawn"},
+	"acme,pro,500\n":                  {"f:1: the header has the number 500"},
+	"id,plan,id\n":                    {`f:1: the header has the column "id" twice`},
+	"Customers\nid;plan\n":            {"f:2: the header in line 1 has 1 fields, and this row has 2"},
+	"Customers,\nid,plan\n":           {"f:2: column 2 has a value, but no name in line 1"},
+	"id\n1.23457E+11\n":               {"f:2: a spreadsheet has rounded the key"},
+	"id\n" + strings.Repeat("k", 256): {"f:2: the key has 256 bytes"},
+	"id,plan\na,\"x\ny\"\n\n,pro\nb\na,pro\nc,m\xfcller\nd,\x00\ne,5\"\nf,\"open\ng,pro\n": {
+		"f has 7 bad rows:", "f:5: the key is empty", "f:6: the header in line 1 has 2 fields, and this row has 1", `f:7: line 2 has the same key in column "id"`,
+		`f:8: column "plan" is not valid UTF-8`, `f:9: column "plan" has a NUL`, "f:10: a quote is misplaced", "f:11: a quote is misplaced",
+	},
+	"{\"id\":1}\n{\"id\":2\n{\"id\":\"3}\n{\"id\":4,\"plan\":{}}\n{\"n\":5}\nsix\n{\"id\":\"\\u0000\"}\n{\"id\":\"\xfc\"}\n{\"id\":9,\"id\":9}\n{}\n{\"id\":\"1\"}\n{\"id\":": {
+		"f has 11 bad rows:", "f:2: the row is not valid JSON", "f:3: the row is not valid JSON", `f:4: column "plan" has a nested value`,
+		`f:5: there is no column "id" for the key: use one of ["n"]`, "f:6: the row is no JSON object", `f:7: column "id" has a NUL`, "f:8: the row is not valid UTF-8",
+		`f:9: the row has the column "id" twice`, "f:10: the object is empty", "f:11: line 1 has the same key", "f:12: the row is not valid JSON",
+	},
+}
+
+func TestErrorsNameEachBadRow(t *testing.T) {
+	for text, want := range badFiles {
+		_, _, err := read(t, text, "")
+		got := strings.Split(fmt.Sprint(err), "\n")
+		for i := range want {
+			if len(got) != len(want) || !strings.HasPrefix(got[i], want[i]) {
+				t.Errorf("%q: got\n%v\nwant %d lines, with %s", text, err, len(want), want[i])
+				break
+			}
+		}
+	}
+	if _, _, err := read(t, plainCSV, "org"); !strings.Contains(fmt.Sprint(err), `f:1: there is no column "org" for the key: use one of ["id" "plan" "quota"]`) {
+		t.Errorf("an unknown key column: %v", err)
+	}
+	if _, _, err := read(t, "id\n"+strings.Repeat("a\n", maxListed+4), ""); !strings.HasSuffix(fmt.Sprint(err), "\nand 3 more") {
+		t.Errorf("many bad rows: %v", err)
+	}
+}
+
+func TestFlags(t *testing.T) {
+	files, err := ParseFlags([]string{"customers=a=b.csv", "shop/customers:Customer ID=c:/d.csv"})
+	if err != nil || files[0].Path != "a=b.csv" || files[1] != (File{table.Name{Namespace: "shop", Name: "customers"}, "Customer ID", "c:/d.csv"}) {
+		t.Fatalf("%+v, %v", files, err)
+	}
+	for name, want := range map[table.Name]int{{Namespace: "shop", Name: "customers"}: 1, {Namespace: "blog", Name: "customers"}: 0, {Namespace: "shop", Name: "keys"}: -1} {
+		if got := Find(files, name); got != want {
+			t.Errorf("%s is in file %d, want %d", name, got, want)
+		}
+	}
+	for _, values := range []string{"a.csv", "a=", "=a.csv", "A=a.csv", "a/b/c=a.csv", "a=a.csv a=b.csv"} {
+		if _, err := ParseFlags(strings.Fields(values)); err == nil {
+			t.Errorf("%s is accepted", values)
+		}
+	}
+}
+
+// FuzzRead checks that each row of an accepted file arrives in a table, and that errors cannot control a terminal.
+func FuzzRead(f *testing.F) {
+	for _, text := range exports() {
+		f.Add(text)
+	}
+	for text := range badFiles {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		rows := table.New()
+		s, err := Read(t.Context(), "f", strings.NewReader(text), "", rows.Put)
+		if err == nil && rows.Table().Len() != s.Rows {
+			t.Errorf("%v, but the table has %d", s, rows.Table().Len())
+		}
+		if err != nil && strings.ContainsAny(err.Error(), "\x00\x1b\r") {
+			t.Errorf("the error has a control character: %q", err)
+		}
+	})
+}
