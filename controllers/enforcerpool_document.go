@@ -81,12 +81,13 @@ func (r *poolReconciler) assemble(ctx context.Context, s *poolScope, policies []
 	for _, name := range waiting {
 		unchecked[name] = "the endpoints are not counted yet"
 	}
-	apart := whyApart(s.facts.enforcers) != ""
+	database, apart := s.facts.mayHaveDatabase(s.pool), whyApart(s.facts.enforcers) != ""
 	result := assemble.Document(assemble.Input{
 		Pool: s.pool.Name, Policies: policies, Gateways: s.gateways(), Routes: s.routes(),
 		Barred: rejected, Unchecked: unchecked, Endpoints: counts.ready, Domains: s.pool.Spec.Domains, Namespaces: named,
 		Defaults: s.pool.Spec.Defaults, Protection: s.pool.Spec.Protection, Oldest: oldestOf(s.pool, observed, r.applier.image),
-		Previous: s.memory.document(), Cache: s.memory.compiled, Database: s.facts.mayHaveDatabase(s.pool) && !apart,
+		Previous: s.memory.document(), Cache: s.memory.compiled, Database: database && !apart,
+		Tables: &assemble.Tables{Database: database, Guests: hasGuests(s.pool, observed), Budgets: s.pool.Spec.Tables, AnyNamespace: !s.pool.BuiltByOperator()},
 	})
 	if apart {
 		pointToThePool(result.Outcomes, s.pool.Name)
@@ -178,6 +179,9 @@ func policyResults(policies []v1alpha1.RateLimitPolicy, assembled assemble.Resul
 		p := &policies[i]
 		name := client.ObjectKeyFromObject(p)
 		result := policyResult{uid: p.UID, generation: p.Generation, outcome: assembled.Outcomes[name]}
+		if p.Spec.Table != nil {
+			result.table = types.NamespacedName{Namespace: p.Namespace, Name: p.Spec.Table.Name}
+		}
 		for _, t := range p.Spec.TargetRefs {
 			if key := (attach.Key{Kind: string(t.Kind), Namespace: p.Namespace, Name: string(t.Name)}); omitted[key] {
 				result.omittedRoute = key.String()

@@ -46,6 +46,7 @@ type observation struct {
 
 	traffic traffic
 	calls   map[types.NamespacedName]callProblems // by policy
+	tables  map[types.NamespacedName]tableState   // by the namespace and name of the table
 }
 
 // enforcer is the last known state of one enforcer.
@@ -112,6 +113,7 @@ type tracker struct {
 	limits    []limitID                  // of the last counters, to share the slice
 	meter     usageMeter
 	oldest    oldestReader
+	tables    map[types.NamespacedName]tableState // of the last observation
 }
 
 // enforcerRecord is the history of one enforcer.
@@ -176,6 +178,8 @@ func (t *tracker) observe(now time.Time, members []discovery.Endpoint, responses
 	o.guests, o.recordsOff = guestsOf(states), recordsOff(states)
 	o.traffic = trafficOf(states)
 	o.calls = callProblemsOf(states)
+	o.tables = tablesOf(now, states, t.tables)
+	t.tables = o.tables
 	setMaxVersions(o.guests, states)
 	o.oldest = t.oldest.update(now, o.enforcers, o.guests)
 	t.enforcers = records // without members that left
@@ -291,7 +295,8 @@ func (o *observation) changed(next *observation, all map[types.NamespacedName]po
 			return a.name == b.name && a.problem == b.problem && a.rejected == b.rejected && a.versions[name] == b.versions[name]
 		})
 		calledDifferently := arrived[name.Namespace] || !o.calls[name].equal(next.calls[name])
-		if runsDifferently || calledDifferently || o.recordsOff != next.recordsOff || o.oldest != next.oldest || !slices.Equal(o.usage[policy.uid], next.usage[policy.uid]) {
+		tableChanged := o.tables[policy.table] != next.tables[policy.table]
+		if runsDifferently || calledDifferently || tableChanged || o.recordsOff != next.recordsOff || o.oldest != next.oldest || !slices.Equal(o.usage[policy.uid], next.usage[policy.uid]) {
 			policies = append(policies, name)
 		}
 	}

@@ -133,7 +133,7 @@ func limitsMemory(limits []v1alpha1.Limit) int64 {
 	size := 0
 	for i := range limits {
 		l := &limits[i]
-		size += limitBytes + len(ptr.Deref(l.Cost, ""))
+		size += limitBytes + len(ptr.Deref(l.Cost, "")) + len(l.Rate.From.Requests) + len(l.Rate.From.StartDay)
 		if l.InFlight != nil {
 			size += len(ptr.Deref(l.InFlight.Slot, ""))
 		}
@@ -141,9 +141,15 @@ func limitsMemory(limits []v1alpha1.Limit) int64 {
 			size += textBytes + len(e)
 		}
 		for j := range l.Overrides {
-			size += overrideBytes
-			for _, pattern := range l.Overrides[j].Key {
+			o := &l.Overrides[j]
+			if size += overrideBytes; o.Rate != nil {
+				size += len(o.Rate.From.Requests) + len(o.Rate.From.StartDay)
+			}
+			for _, pattern := range o.Key {
 				size += textBytes + len(pattern)
+			}
+			for _, e := range o.When {
+				size += textBytes + len(e)
 			}
 		}
 	}

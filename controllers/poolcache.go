@@ -46,6 +46,8 @@ type policyResult struct {
 	outcome    assemble.Outcome
 
 	omittedRoute string // a target that does not fit into the document, or ""
+
+	table types.NamespacedName // of spec.table; zero without one
 }
 
 func newPoolCache() *poolCache {

@@ -107,6 +107,7 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 	facts.usage, facts.following = state.observation.usage[policy.UID], state.result.following[name]
 	facts.records, facts.recordsOff = state.result.records[state.result.versions[name]], state.observation.recordsOff
 	facts.traffic, facts.callProblems = state.observation.traffic, state.observation.calls[name]
+	facts.table = state.observation.tables[result.table]
 	facts.ancestors = withOldest(facts.ancestors, state.observation.oldest)
 	for _, e := range state.observation.enforcers {
 		o := policyObservation{name: e.name, version: e.version, problem: e.problem, rejected: e.rejected}

@@ -29,6 +29,7 @@ type policyFacts struct {
 	records      []limitRecords          // of the version in force
 	following    following               // of this generation
 	recordsOff   bool                    // an old node keeps the pool from recording
+	table        tableState              // of spec.table
 	callProblems
 }
 
@@ -63,6 +64,10 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	}
 	programmed.Message += f.scopeAdvice()
 	ready := readyCondition(accepted, programmed)
+	table := f.setTable(&status)
+	if len(table) > 0 && f.table.missing && ready.Status == metav1.ConditionTrue {
+		ready = readyCondition(table...)
+	}
 	// A problem of a target comes first, because it lasts longer than a pending enforcer.
 	if problem := f.setAncestors(&status, accepted, programmed, now); problem != nil && accepted.Status == metav1.ConditionTrue {
 		ready = readyCondition(*problem)
@@ -72,7 +77,7 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 		ready.Message += "; see the condition Warning"
 	}
 	all := append(f.setMoved(&status.Conditions, policy.Generation), accepted, programmed, ready)
-	all = slices.Concat(all, f.setValuesMissing(&status.Conditions), warning)
+	all = slices.Concat(all, table, f.setValuesMissing(&status.Conditions), warning)
 	setConditions(&status.Conditions, policy.Generation, now, all...)
 	f.setUsage(policy, &status)
 	return status

@@ -25,6 +25,7 @@ func (f *policyFacts) setWarning(conditions *[]metav1.Condition) []metav1.Condit
 		add(p.Reason, p.Message)
 	}
 	add(v1alpha1.ReasonSuspectLimit, f.outcome.Mistakes)
+	add(v1alpha1.ReasonNoDatabase, f.outcome.Unnotified)
 	add(v1alpha1.ReasonTrafficMismatch, enumerate(f.mismatched))
 	add(v1alpha1.ReasonCannotWait, enumerate(f.impatient))
 	if len(f.ancestors) > maxAncestors {

@@ -9,7 +9,7 @@ const (
 	//
 	// Reasons for True: Accepted.
 	// Reasons for False: Invalid, DomainConflict, BudgetExceeded, EnforcersTooOld,
-	// PoolNotFound, NotAllowedByPool.
+	// PoolNotFound, NotAllowedByPool, TableNotAllowed.
 	ConditionAccepted = "Accepted"
 
 	// ConditionProgrammed says whether every ready enforcer of the pool runs this
@@ -29,12 +29,21 @@ const (
 	// Reasons for True: PoolChanged.
 	ConditionMoved = "Moved"
 
+	// ConditionTableLoaded says whether every ready enforcer has the current rows
+	// of spec.table. It is absent without a table. Ready is False only while an
+	// enforcer has no rows at all, because older rows keep working.
+	//
+	// Reasons for True: Loaded.
+	// Reasons for False: TableMissing, NotSynced, BudgetExceeded.
+	ConditionTableLoaded = "TableLoaded"
+
 	// ConditionWarning says that a policy is in force, but probably has a
 	// mistake. The message names each limit and the remedy. The
 	// condition is absent otherwise. Ready does not depend on it.
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
-	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling.
+	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling,
+	// NoDatabase.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -151,7 +160,7 @@ const (
 	// ReasonBudgetExceeded: the policy needs more memory than an expression, its
 	// namespace or its pool may have, or it makes calls too expensive. The message
 	// has the figure and the remedy. The last accepted version, if any, stays in
-	// force.
+	// force. For TableLoaded, the tables of the namespace exceed their maxSize.
 	ReasonBudgetExceeded = "BudgetExceeded"
 
 	// ReasonEnforcersTooOld: an enforcer or guest of the pool could not load the
@@ -165,6 +174,22 @@ const (
 	// ReasonNotAllowedByPool: the pool's spec.allowedNamespaces does not include
 	// the policy's namespace. No version of the policy is in force.
 	ReasonNotAllowedByPool = "NotAllowedByPool"
+
+	// ReasonTableNotAllowed: the policy has spec.table, but its pool has no
+	// database, has guests, or does not list the namespace in spec.tables. The
+	// last accepted version, if any, stays in force.
+	ReasonTableNotAllowed = "TableNotAllowed"
+
+	// ReasonLoaded: every ready enforcer has the current rows of the table.
+	ReasonLoaded = "Loaded"
+
+	// ReasonTableMissing: a ready enforcer lacks the table, so it cannot check the
+	// limits that read it. The message has the cause.
+	ReasonTableMissing = "TableMissing"
+
+	// ReasonNoDatabase: a limit has notifyAt, but the pool has no database for
+	// its rows.
+	ReasonNoDatabase = "NoDatabase"
 
 	// ReasonPoolChanged: spec.poolRef names another pool than before. The message
 	// names the old one.

@@ -11,6 +11,7 @@ import corev1 "k8s.io/api/core/v1"
 // +kubebuilder:validation:XValidation:rule="!has(self.autoscaling) || !has(self.resources) || (has(self.resources.requests) && 'cpu' in self.resources.requests) || (has(self.resources.limits) && 'cpu' in self.resources.limits)",message="autoscaling compares the used CPU with the requested CPU: set resources.requests.cpu, such as 500m, or remove resources"
 // +kubebuilder:validation:XValidation:rule="!has(self.callers) || (has(self.tls) && has(self.tls.clientValidation)) || !self.callers.exists(c, has(c.certificateName))",message="certificateName in callers needs tls.clientValidation, which says whose certificates are valid: set it, or use serviceAccount"
 // +kubebuilder:validation:XValidation:rule="!has(self.protection) || self.protection != 'Restricted' || has(oldSelf.protection) && oldSelf.protection == 'Restricted' || !has(self.gateways) || size(self.gateways) == 0 || !has(oldSelf.gateways) || size(oldSelf.gateways) == 0",fieldPath=".protection",message="the hooks of Gateways have no credentials, so Restricted would end their limits: use Baseline with allowedClients, or remove gateways"
+// +kubebuilder:validation:XValidation:rule="!has(self.tables) || size(self.tables) == 0 || has(self.storage) && has(self.storage.postgres)",fieldPath=".tables",message="the rows of tables are in PostgreSQL: set storage.postgres, or remove tables"
 type EnforcerPoolSpec struct {
 	// AllowedNamespaces selects the namespaces whose policies may use the pool.
 	// By default all may. A policy of another namespace is Accepted=False with
@@ -145,8 +146,9 @@ type EnforcerPoolSpec struct {
 
 	// Resources of each enforcer. By default it requests 100m of CPU, and 64Mi of
 	// memory plus 260 bytes for each of maxKeys. Its memory limit is 256Mi plus
-	// 680 bytes for each of maxKeys, or 980 with storage. A value here replaces
-	// all of these defaults.
+	// 680 bytes for each of maxKeys, or 980 with storage. Each maxSize in tables
+	// adds to the request once, and to the limit three times, because a reload
+	// needs a second copy. A value here replaces all of these defaults.
 	//
 	// An enforcer uses as many cores as it requests, rounded up. The section
 	// Sizing of docs/runbook.md says how many calls a second one core answers.
@@ -274,6 +276,17 @@ type EnforcerPoolSpec struct {
 	//
 	// +optional
 	Storage *Storage `json:"storage,omitempty"`
+
+	// Tables lists the namespaces whose policies may have spec.table, and the
+	// memory for their rows. It needs storage.postgres and a pool without guests.
+	// A change restarts the enforcers one by one, and those of an image without
+	// the flag --table-budget do not start with it. docs/plans.md has the details.
+	//
+	// +optional
+	// +listType=map
+	// +listMapKey=namespace
+	// +kubebuilder:validation:MaxItems=256
+	Tables []TableBudget `json:"tables,omitempty"`
 
 	// TrustedProxies are the networks of proxies whose X-Forwarded-* headers are
 	// trusted. The default is loopback and private networks. A list replaces the

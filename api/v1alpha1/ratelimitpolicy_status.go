@@ -14,7 +14,8 @@ type RateLimitPolicyStatus struct {
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
-	// Conditions are Accepted, Programmed, Ready, Moved, ValuesMissing and Warning.
+	// Conditions are Accepted, Programmed, Ready, Moved, TableLoaded, ValuesMissing
+	// and Warning.
 	//
 	// +optional
 	// +listType=map
@@ -59,6 +60,13 @@ type RateLimitPolicyStatus struct {
 	//
 	// +optional
 	WouldDenyPerSecond *int64 `json:"wouldDenyPerSecond,omitempty"`
+
+	// Table describes the rows of spec.table. It is updated at most once a minute,
+	// and is absent while no enforcer has them. The condition TableLoaded says
+	// whether they are up to date.
+	//
+	// +optional
+	Table *TableStatus `json:"table,omitempty"`
 
 	// Limits describe how much each limit is used. They are updated at most every
 	// 15 seconds, and only after a noticeable change.

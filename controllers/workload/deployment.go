@@ -138,7 +138,7 @@ func (in Input) args() []string {
 	if status := in.Pool.Spec.UnavailableStatus; status != 0 {
 		args = append(args, fmt.Sprintf("--unavailable-status=%d", status))
 	}
-	return slices.Concat(args, in.protectionArgs(), in.tlsArgs(), in.storageArgs(), in.postgresArgs())
+	return slices.Concat(args, in.protectionArgs(), in.tlsArgs(), in.storageArgs(), in.postgresArgs(), in.tableArgs())
 }
 
 func join[T ~string](values []T) string {
@@ -163,6 +163,7 @@ const (
 
 // resources returns the resources in the spec of the pool. By default it computes the memory from the number of
 // keys. The request covers their records. The limit covers both kinds of counters, and as much garbage.
+// Tables add to both.
 func (in Input) resources() corev1.ResourceRequirements {
 	if r := in.Pool.Spec.Resources; r != nil {
 		return *r
@@ -179,8 +180,9 @@ func (in Input) resources() corev1.ResourceRequirements {
 		const mebibyte = 1 << 20
 		return *resource.NewQuantity((baseMebibytes+(perKey*keys+mebibyte-1)/mebibyte)*mebibyte, resource.BinarySI)
 	}
+	tables := in.tableMebibytes()
 	return corev1.ResourceRequirements{
-		Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: memory(64, recordBytes)},
-		Limits:   corev1.ResourceList{corev1.ResourceMemory: memory(256, 2*perKey)},
+		Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("100m"), corev1.ResourceMemory: memory(64+tables, recordBytes)},
+		Limits:   corev1.ResourceList{corev1.ResourceMemory: memory(256+tableCopies*tables, 2*perKey)},
 	}
 }

@@ -37,3 +37,16 @@ func TestPostgresAddsFlagsAndItsSecret(t *testing.T) {
 		t.Errorf("%v, want the retention and resetToJoin", args)
 	}
 }
+
+func TestTablesAddFlagsAndMemory(t *testing.T) {
+	without := Input{Pool: pool("default", v1alpha1.EnforcerPoolSpec{})}
+	with := Input{Pool: pool("default", v1alpha1.EnforcerPoolSpec{Tables: []v1alpha1.TableBudget{{Namespace: "shop", MaxSize: "1Gi"}, {Namespace: "blog", MaxSize: "6Mi"}}})}
+	if diff := cmp.Diff(append(without.args(), "--table-budget=shop=1Gi", "--table-budget=blog=6Mi"), with.args()); diff != "" {
+		t.Errorf("flags (-want +got):\n%s", diff)
+	}
+	before, after := without.resources(), with.resources()
+	request, limit := after.Requests.Memory().Value()-before.Requests.Memory().Value(), after.Limits.Memory().Value()-before.Limits.Memory().Value()
+	if request != 1030<<20 || limit != 3*1030<<20 {
+		t.Errorf("the request grows by %d bytes, and the limit by %d", request, limit)
+	}
+}

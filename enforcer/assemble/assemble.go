@@ -66,6 +66,9 @@ type Input struct {
 	// Database says whether the pool stores its counts in PostgreSQL. It affects only Outcome.Apart.
 	Database bool
 
+	// Tables says which policies may have spec.table. With nil, all may.
+	Tables *Tables
+
 	// Standalone means that the policies have one author, so no budget has to protect a namespace from another. Only
 	// policy.MaxPoolMemory then rejects policies, and the other budgets set Outcome.Warning. No manager counts
 	// endpoints then, so inFlight.perEndpointOf is invalid.
@@ -91,7 +94,7 @@ type Result struct {
 // Outcome says whether a policy was accepted, and which version is in force.
 type Outcome struct {
 	// Reason is one of v1alpha1.ReasonAccepted, ReasonInvalid, ReasonDomainConflict,
-	// ReasonBudgetExceeded, ReasonEnforcersTooOld and ReasonNotAllowedByPool.
+	// ReasonBudgetExceeded, ReasonEnforcersTooOld, ReasonNotAllowedByPool and ReasonTableNotAllowed.
 	Reason string
 
 	// Message explains the reason to the policy's author.
@@ -104,6 +107,10 @@ type Outcome struct {
 	// Apart tells the author that the version in force has Global limits, but the pool has no database to share them.
 	// They then count within the pool. It is "" otherwise. Message does not include it.
 	Apart string
+
+	// Unnotified tells the author that the version in force has notifyAt, but Input.Tables has no database. It is ""
+	// otherwise. Message does not include it.
+	Unnotified string
 
 	// Mistakes are the warnings about the limits of an accepted policy, see policy.Size.Warnings. Message does not include them.
 	Mistakes string
@@ -173,6 +180,7 @@ func (in *Input) assemble() (_ Result, again bool) {
 	for _, c := range candidates {
 		if c.version != nil {
 			c.outcome.InForce, c.outcome.Apart = c.version.Generation, in.apart(c.version.Policy)
+			c.outcome.Unnotified = in.unnotified(c.version.Policy)
 			policies = append(policies, *c.version.Policy)
 			if !c.outcome.Accepted() {
 				c.outcome.Message = fmt.Sprintf("%s; generation %d stays in force", c.outcome.Message, c.version.Generation)
@@ -231,6 +239,8 @@ func (in *Input) check(p *v1alpha1.RateLimitPolicy, previous map[types.Namespace
 	if err != nil {
 		c.outcome.Reason, c.outcome.Message = v1alpha1.ReasonInvalid, explain(err)
 		c.version = c.last
+	} else if why := in.refusesTable(next); why != "" {
+		c.outcome.Reason, c.outcome.Message, c.version = v1alpha1.ReasonTableNotAllowed, why, c.last
 	}
 	return c
 }

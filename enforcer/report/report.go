@@ -24,7 +24,7 @@ type State struct {
 	// Protection is Baseline or Restricted. It is empty for Open, and for older releases.
 	Protection string `json:"protection,omitempty"`
 
-	// Ready reports whether the enforcer has a document, and its peers' counts.
+	// Ready reports whether the enforcer has a document, its peers' counts, and the tables that it can get.
 	Ready bool `json:"ready"`
 
 	// GossipKeys are the fingerprints of the keys that decrypt messages between enforcers. The
@@ -66,6 +66,9 @@ type State struct {
 
 	// Storage describes the stored counts. It is nil if the enforcer does not store its counts.
 	Storage *Storage `json:"storage,omitempty"`
+
+	// Tables are those that the policies in force read.
+	Tables []Table `json:"tables,omitempty"`
 }
 
 // Storage describes the counts that an enforcer has stored on disk.

@@ -1572,7 +1572,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               conditions:
-                description: Conditions are Accepted, Programmed, Ready, Moved, ValuesMissing
+                description: |-
+                  Conditions are Accepted, Programmed, Ready, Moved, TableLoaded, ValuesMissing
                   and Warning.
                 items:
                   description: Condition contains details for one aspect of the current
@@ -1792,6 +1793,29 @@ spec:
                   kstatus considers an object without a status ready.
                 format: int64
                 type: integer
+              table:
+                description: |-
+                  Table describes the rows of spec.table. It is updated at most once a minute,
+                  and is absent while no enforcer has them. The condition TableLoaded says
+                  whether they are up to date.
+                properties:
+                  lastWriteTime:
+                    description: LastWriteTime is when the table was last written.
+                    format: date-time
+                    type: string
+                  rows:
+                    description: Rows is the number of rows.
+                    format: int64
+                    type: integer
+                  size:
+                    description: Size is the memory of the rows in each enforcer,
+                      rounded up, such as "12Mi".
+                    maxLength: 16
+                    type: string
+                required:
+                - rows
+                - size
+                type: object
               wouldDenyPerSecond:
                 description: |-
                   WouldDenyPerSecond is how many calls per second the limits in mode Shadow

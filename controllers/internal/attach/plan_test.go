@@ -64,10 +64,18 @@ func TestAncestors(t *testing.T) {
 			w.route("till", false, "name: istio, sectionName: https")
 		}, "istio: fine"},
 
-		"Traefik":                {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"route.name", "invalid("}}), "traefik: fine"},
-		"Traefik and a key":      {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"jwt['sub']"}}), "traefik: not accepted, Unsupported: limit second reads jwt.*"},
-		"Traefik and the body":   {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"request.json['model']"}}), "traefik: .*limit second reads request.json.*"},
-		"Traefik and when":       {onTraefik(v1alpha1.Limit{When: []v1alpha1.Expression{"jwt['plan'] == 'a'"}}), "traefik: .*limit second reads jwt.*"},
+		"Traefik":              {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"route.name", "invalid("}}), "traefik: fine"},
+		"Traefik and a key":    {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"jwt['sub']"}}), "traefik: not accepted, Unsupported: limit second reads jwt.*"},
+		"Traefik and the body": {onTraefik(v1alpha1.Limit{Key: []v1alpha1.Expression{"request.json['model']"}}), "traefik: .*limit second reads request.json.*"},
+		"Traefik and when":     {onTraefik(v1alpha1.Limit{When: []v1alpha1.Expression{"jwt['plan'] == 'a'"}}), "traefik: .*limit second reads jwt.*"},
+		"Traefik and a plan":   {onTraefik(v1alpha1.Limit{Overrides: []v1alpha1.Override{{When: []v1alpha1.Expression{"jwt['plan'] == 'a'"}}}}), "traefik: .*limit second reads jwt.*"},
+		"Traefik and a number": {onTraefik(v1alpha1.Limit{Rate: v1alpha1.Rate{From: v1alpha1.RateFrom{Requests: "int(jwt['quota'])"}}}), "traefik: .*limit second reads jwt.*"},
+		"Traefik and the key of a table": {func(w *world) {
+			w.route("cart", true, "name: traefik")
+			p := w.policy(cart)
+			p.Spec.Table = &v1alpha1.TableRef{Name: "customers", Key: "jwt['sub']"}
+			p.Spec.Limits = []v1alpha1.Limit{{Name: "org", Key: []v1alpha1.Expression{"row['org']"}}}
+		}, "traefik: .*limit org reads jwt.*"},
 		"Traefik and a response": {onTraefik(v1alpha1.Limit{Cost: new(v1alpha1.Expression("response.status"))}), "traefik: .*limit second reads response.*"},
 		"Traefik and usage":      {onTraefik(v1alpha1.Limit{Cost: new(v1alpha1.Expression("usage.total"))}), "traefik: .*limit second reads usage.*"},
 		"Traefik and inFlight":   {onTraefik(v1alpha1.Limit{InFlight: &v1alpha1.InFlight{}}), "traefik: .*limit second has inFlight.*"},

@@ -34,9 +34,10 @@ func (c *readsCache) of(p *v1alpha1.RateLimitPolicy) *policyReads {
 	if entry == nil || entry.generation != p.Generation {
 		entry = &policyReads{generation: p.Generation}
 		(*c)[p.UID] = entry
+		table := tableOf(p)
 		for i := range p.Spec.Limits {
 			l := &p.Spec.Limits[i]
-			reads, lookups := readsOf(l)
+			reads, lookups := readsOf(l, table)
 			if why := needsEnvoy(l, reads); why == "" {
 				entry.lookups = expression.NewLookups(append(entry.lookups, lookups...))
 			} else if entry.beyondForwardAuth.none() {
@@ -99,22 +100,51 @@ func needsEnvoy(l *v1alpha1.Limit, reads expression.Reads) string {
 	return ""
 }
 
-// readsOf returns what the expressions of a limit read. It skips invalid ones, which the policy's own condition reports.
-func readsOf(l *v1alpha1.Limit) (reads expression.Reads, lookups expression.Lookups) {
+// tableOf returns the table of a policy, without rows. It returns nil if the policy has none, or its key is invalid.
+func tableOf(p *v1alpha1.RateLimitPolicy) *expression.Table {
+	if p.Spec.Table == nil {
+		return nil
+	}
 	compiler := expression.Compiler{DryRun: true}
-	for _, source := range l.When {
-		if e, err := compiler.Bool(string(source)); err == nil {
+	key, err := compiler.String(string(p.Spec.Table.Key))
+	if err != nil {
+		return nil
+	}
+	return &expression.Table{Key: key}
+}
+
+// readsOf returns what the expressions of a limit read. One that reads a row also reads what the table's key does.
+// It skips invalid expressions, which the policy's own condition reports.
+func readsOf(l *v1alpha1.Limit, table *expression.Table) (reads expression.Reads, lookups expression.Lookups) {
+	type reader interface {
+		Reads() expression.Reads
+		Lookups() expression.Lookups
+	}
+	add := func(e reader, err error) {
+		if err == nil {
 			reads, lookups = reads.Union(e.Reads()), append(lookups, e.Lookups()...)
 		}
+	}
+	conditions, numbers := slices.Clone(l.When), []v1alpha1.Expression{l.Rate.From.Requests, l.Rate.From.StartDay}
+	if l.Cost != nil {
+		numbers = append(numbers, *l.Cost)
+	}
+	for i := range l.Overrides {
+		o := &l.Overrides[i]
+		if conditions = append(conditions, o.When...); o.Rate != nil {
+			numbers = append(numbers, o.Rate.From.Requests, o.Rate.From.StartDay)
+		}
+	}
+	compiler := expression.Compiler{DryRun: true, Table: table}
+	for _, source := range conditions {
+		add(compiler.Bool(string(source)))
 	}
 	for _, source := range l.Key {
-		if e, err := compiler.String(string(source)); err == nil {
-			reads, lookups = reads.Union(e.Reads()), append(lookups, e.Lookups()...)
-		}
+		add(compiler.String(string(source)))
 	}
-	if l.Cost != nil {
-		if e, err := compiler.Int(string(*l.Cost)); err == nil {
-			reads, lookups = reads.Union(e.Reads()), append(lookups, e.Lookups()...)
+	for _, source := range numbers {
+		if source != "" {
+			add(compiler.Int(string(source)))
 		}
 	}
 	return reads, lookups

@@ -2250,8 +2250,9 @@ spec:
                 description: |-
                   Resources of each enforcer. By default it requests 100m of CPU, and 64Mi of
                   memory plus 260 bytes for each of maxKeys. Its memory limit is 256Mi plus
-                  680 bytes for each of maxKeys, or 980 with storage. A value here replaces
-                  all of these defaults.
+                  680 bytes for each of maxKeys, or 980 with storage. Each maxSize in tables
+                  adds to the request once, and to the limit three times, because a reload
+                  needs a second copy. A value here replaces all of these defaults.
 
                   An enforcer uses as many cores as it requests, rounded up. The section
                   Sizing of docs/runbook.md says how many calls a second one core answers.
@@ -2630,6 +2631,44 @@ spec:
                     maxLength: 253
                     type: string
                 type: object
+              tables:
+                description: |-
+                  Tables lists the namespaces whose policies may have spec.table, and the
+                  memory for their rows. It needs storage.postgres and a pool without guests.
+                  A change restarts the enforcers one by one, and those of an image without
+                  the flag --table-budget do not start with it. docs/plans.md has the details.
+                items:
+                  description: TableBudget lets the policies of a namespace have spec.table.
+                  properties:
+                    maxSize:
+                      default: 256Mi
+                      description: |-
+                        MaxSize is the memory for all tables of the namespace in each enforcer, in
+                        Mi or Gi. The default fits a million rows of six short columns. If a table
+                        outgrows it, enforcers keep the rows that they have.
+                      maxLength: 16
+                      type: string
+                      x-kubernetes-validations:
+                      - message: write a whole number of Mi or Gi below 100Gi, such
+                          as 256Mi
+                        rule: self.matches('^([1-9][0-9]{0,4}Mi|[1-9][0-9]?Gi)$')
+                    namespace:
+                      description: Namespace of the policies and their tables.
+                      maxLength: 63
+                      minLength: 1
+                      type: string
+                      x-kubernetes-validations:
+                      - message: the name of a namespace is made of lower case letters,
+                          digits and '-'
+                        rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                  required:
+                  - namespace
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - namespace
+                x-kubernetes-list-type: map
               tls:
                 description: |-
                   TLS turns on TLS at the ports rls, http and admin. By default they use
@@ -2986,6 +3025,11 @@ spec:
                 has(oldSelf.protection) && oldSelf.protection == ''Restricted'' ||
                 !has(self.gateways) || size(self.gateways) == 0 || !has(oldSelf.gateways)
                 || size(oldSelf.gateways) == 0'
+            - fieldPath: .tables
+              message: 'the rows of tables are in PostgreSQL: set storage.postgres,
+                or remove tables'
+              rule: '!has(self.tables) || size(self.tables) == 0 || has(self.storage)
+                && has(self.storage.postgres)'
           status:
             default:
               observedGeneration: -1

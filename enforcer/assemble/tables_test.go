@@ -1,0 +1,41 @@
+package assemble
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/api/v1alpha1"
+)
+
+func TestATableNeedsADatabaseABudgetAndNoGuests(t *testing.T) {
+	previous := document(resource("shop/p", 1, 0, "", good))
+	p := resource("shop/p", 2, 0, "", "row['org']")
+	p.Spec.Table = &v1alpha1.TableRef{Name: "customers", Key: "jwt['sub']"}
+	shop, blog := []v1alpha1.TableBudget{{Namespace: "shop"}}, []v1alpha1.TableBudget{{Namespace: "blog"}}
+	for want, tables := range map[string]*Tables{
+		"has no database":                      {Budgets: shop},
+		"has guests":                           {Database: true, Guests: true, Budgets: shop},
+		"add {namespace: shop} to spec.tables": {Database: true, Budgets: blog},
+	} {
+		_, o := only(Input{Tables: tables, Previous: previous}, p)
+		if o.Reason != v1alpha1.ReasonTableNotAllowed || !strings.Contains(o.Message, want) || o.InForce != 1 {
+			t.Errorf("%+v, want %q and the last good version", o, want)
+		}
+	}
+	for _, tables := range []*Tables{nil, {Database: true, Budgets: shop}, {Database: true, AnyNamespace: true}} {
+		if _, o := only(Input{Tables: tables}, p); !o.Accepted() {
+			t.Errorf("%+v: %+v", tables, o)
+		}
+	}
+}
+
+func TestWithoutADatabaseNotifyAtHasAWarning(t *testing.T) {
+	p := resource("shop/p", 1, 0, "", good)
+	l := &p.Spec.Limits[0]
+	l.Algorithm, l.Rate.Per, l.NotifyAt = v1alpha1.AlgorithmFixedWindow, "Month", []int32{80}
+	for _, database := range []bool{false, true} {
+		if _, o := only(Input{Tables: &Tables{Database: database}}, p); !o.Accepted() || strings.Contains(o.Unnotified, "notifyAt has no effect (per-client)") == database {
+			t.Errorf("database %v: %+v", database, o)
+		}
+	}
+}

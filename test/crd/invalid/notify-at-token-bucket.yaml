@@ -1,0 +1,9 @@
+# want: notifyAt needs the periods of algorithm FixedWindow
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: invalid}
+spec:
+  limits:
+  - name: one
+    rate: {requests: 1, per: 1s}
+    notifyAt: [80]
