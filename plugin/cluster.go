@@ -36,13 +36,18 @@ type cluster struct {
 	tokens      *tokens
 }
 
-func newCluster(o *Options) (*cluster, error) {
+// kubeconfig returns the kubeconfig with the overrides of the options.
+func (o *Options) kubeconfig() clientcmd.ClientConfig {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = o.Kubeconfig
 	overrides := &clientcmd.ConfigOverrides{CurrentContext: o.Context}
 	overrides.Context.Namespace = o.Namespace
 	overrides.AuthInfo.Impersonate, overrides.AuthInfo.ImpersonateGroups = o.As, o.AsGroups
-	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides)
+	return clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, overrides)
+}
+
+func newCluster(o *Options) (*cluster, error) {
+	loader := o.kubeconfig()
 	config, err := loader.ClientConfig()
 	if err != nil {
 		return nil, fmt.Errorf("find the API server: %w; or call enforcers directly with --enforcer URL", err)

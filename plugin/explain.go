@@ -24,6 +24,9 @@ type Explain struct {
 	// answers.
 	Files string
 
+	// Tables has the rows for the policies in Files, each as [NAMESPACE/]NAME[:KEY_COLUMN]=FILE.
+	Tables []string
+
 	// Strict makes a warning an error. With Files, it checks all policies in them, and needs none to be selected.
 	Strict bool
 }
@@ -51,12 +54,22 @@ func (e Explain) answer(ctx context.Context, o *Options) (explanation *inspect.E
 	if e.Files != "" {
 		request, snapshot, err := e.inFiles(ctx, o, e.Files)
 		if snapshot != nil {
+			missing, err := loadTables(ctx, o, snapshot, e.Tables)
+			if err != nil {
+				return nil, nil, err
+			}
+			for _, p := range missing { // a warning would make Strict need the customers' data
+				o.note("Note: " + missingTableText(p))
+			}
 			warnings = snapshot.Warnings()
 		}
 		if err == nil {
 			explanation, err = inspect.Explain(snapshot, request)
 		}
 		return explanation, warnings, err
+	}
+	if len(e.Tables) > 0 {
+		return nil, nil, errors.New("--table needs -f, because enforcers have their own tables: add -f PATH, or remove --table")
 	}
 	request, enforcers, err := e.addressed(ctx, o)
 	if err != nil {

@@ -34,6 +34,9 @@ type Replay struct {
 	Files []string // or folders, with the policies
 	Logs  Logs
 
+	// Tables has the rows that the policies read, as in Explain.
+	Tables []string
+
 	// Domain applies the policies of one domain to all requests. Gateway, as NAMESPACE/NAME, applies those with targets.
 	// One of them is needed if the policies apply to different requests.
 	Domain, Gateway string
@@ -56,6 +59,9 @@ func (c Replay) run(ctx context.Context, o *Options) error {
 	}
 	if err := c.checkHTML(o); err != nil {
 		return fmt.Errorf("--html: %w", err)
+	}
+	if err := c.loadTables(ctx, o, snapshot); err != nil {
+		return err
 	}
 	log, done, err := c.Logs.open(ctx, o)
 	if err != nil {
@@ -82,6 +88,17 @@ func (c Replay) run(ctx context.Context, o *Options) error {
 		return err
 	}
 	return checkDenied(o, result, *c.MaxDenied)
+}
+
+// loadTables fails if a policy that may apply lacks its table, because its limits would seem to deny nothing, or everything.
+func (c Replay) loadTables(ctx context.Context, o *Options, snapshot *policy.Snapshot) error {
+	missing, err := loadTables(ctx, o, snapshot, c.Tables)
+	for _, p := range missing {
+		if (c.Domain == "" || c.Domain == p.Domain) && (c.Gateway == "" || len(p.Targets) > 0) {
+			return errors.New(missingTableText(p))
+		}
+	}
+	return err
 }
 
 // loadPolicies compiles the policies of some files and folders together.

@@ -1,6 +1,7 @@
 package plugin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,8 +51,9 @@ func (l Logs) open(ctx context.Context, o *Options) (log *accesslog.Reader, done
 // redrawInterval is the time between two versions of a progressLine. A shorter run shows none.
 const redrawInterval = 200 * time.Millisecond
 
-// progressLine shows how much of the logs has been read, in one line of a terminal.
+// progressLine shows how much of the input has been read, in one line of a terminal.
 type progressLine struct {
+	what    string // is read; the default is "the log"
 	out     io.Writer
 	now     func() time.Time
 	drawnAt time.Time
@@ -67,9 +69,10 @@ func (p *progressLine) report(read, total int64) {
 	if now.Sub(p.drawnAt) < redrawInterval {
 		return
 	}
-	text := fmt.Sprintf("Reading the log: %.1f MB", float64(read)/1e6)
+	what := cmp.Or(p.what, "the log")
+	text := fmt.Sprintf("Reading %s: %.1f MB", what, float64(read)/1e6)
 	if total > 0 {
-		text = fmt.Sprintf("Reading the log: %d%%", min(100, 100*read/total))
+		text = fmt.Sprintf("Reading %s: %d%%", what, min(100, 100*read/total))
 	}
 	p.drawnAt, p.width = now, max(p.width, len(text))
 	fmt.Fprintf(p.out, "\r%-*s", p.width, text)

@@ -30,6 +30,7 @@ Commands:
   console    open the page with the figures of a pool
   backup     write the usage of long limits and budgets to a file
   restore    merge such a file into a pool
+  table      load the rows of a table from a file into the database of a pool
   suggest    print a policy whose limits fit the clients in an access log
   replay     show what policies would deny of the requests in an access log
   import     translate the limits of other products into policies
@@ -57,7 +58,7 @@ type command struct {
 func commands() []command {
 	return []command{
 		explainCommand, tryCommand, topCommand, sharesCommand, keysCommand, requestsCommand, membersCommand, storedCommand,
-		consoleCommand, backupCommand, restoreCommand, suggestCommand, replayCommand, importCommand, compareCommand,
+		consoleCommand, backupCommand, restoreCommand, tableCommand, suggestCommand, replayCommand, importCommand, compareCommand,
 	}
 }
 
@@ -84,6 +85,9 @@ func parse(args []string, o *plugin.Options) (plugin.Command, error) {
 	err := set.Parse(args[1:])
 	if errors.Is(err, pflag.ErrHelp) {
 		return nil, err
+	}
+	if err != nil && mayHavePassword.MatchString(err.Error()) {
+		err = errors.New("a flag is misspelled, and is not shown because it may contain a password")
 	}
 	var made plugin.Command
 	if err == nil {

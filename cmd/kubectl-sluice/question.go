@@ -37,15 +37,17 @@ Examples:
   kubectl sluice explain gateway/public -n edge --source 203.0.113.9
   kubectl sluice explain httproute/cart -f policies/
   kubectl sluice explain -f policies/ --strict
+  kubectl sluice explain -f api.yaml --table customers=customers.csv --claim sub=alice
   kubectl sluice explain --domain envoy --descriptor generic_key=checkout,user=alice
   kubectl sluice explain -f config/samples/overrides.yaml -H 'X-Api-Key: acme'
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		q, files := readQuestion(set), set.StringP("filename", "f", "", "`path` of a YAML file with RateLimitPolicies, or of a folder of such files, to use instead of the policies in force")
 		strict := set.Bool("strict", false, "fail if a limit has a warning; with -f, check all policies in the files")
+		tables := set.StringArray("table", nil, tableUsage)
 		return func(args []string) (plugin.Command, error) {
 			question, err := q(args)
-			return plugin.Explain{Question: question, Files: *files, Strict: *strict}, err
+			return plugin.Explain{Question: question, Files: *files, Tables: *tables, Strict: *strict}, err
 		}
 	},
 }

@@ -32,6 +32,7 @@ Examples:
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		var c plugin.Replay
 		set.StringArrayVarP(&c.Files, "filename", "f", nil, "`path` of a file or folder with policies; repeat it for several")
+		set.StringArrayVar(&c.Tables, "table", nil, tableUsage)
 		logFlags(set, &c.Logs)
 		set.StringVar(&c.HTML, "html", "", "`path` of a page to write, with plots over time; - is standard output")
 		maxDenied := set.String("max-denied", "", "fail if more than this `percentage` of all requests would be denied, such as 1%")

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/accesslog"
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // plan says which limits a replay runs, and how the requests of the log reach them.
@@ -20,6 +21,7 @@ type plan struct {
 
 	policies []*policy.Policy
 	limits   []*plannedLimit
+	tables   *table.Set
 }
 
 // plannedLimit is one limit of the chosen policies.
@@ -36,7 +38,7 @@ type plannedLimit struct {
 
 // newPlan chooses the policies, and sets aside the limits that no log can serve.
 func newPlan(all *policy.Snapshot, o *Options) (*plan, error) {
-	p := &plan{domain: o.Domain, gateway: o.Gateway}
+	p := &plan{domain: o.Domain, gateway: o.Gateway, tables: all.Tables}
 	if err := p.choose(all.Document.Policies); err != nil {
 		return nil, err
 	}
@@ -76,7 +78,8 @@ func (p *plan) compile(has *accesslog.Values) (*policy.Snapshot, error) {
 	if err := p.checkAnyRuns(); err != nil {
 		return nil, err
 	}
-	return policy.Compile(policy.New("", running))
+	compiler := policy.Compiler{Tables: p.tables}
+	return compiler.Compile(policy.New("", running))
 }
 
 // choose selects the policies that apply to one request together. A log names no domain.

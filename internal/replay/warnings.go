@@ -112,11 +112,23 @@ func (l *plannedLimit) missingValues(s accesslog.Summary, allKeysEmpty bool) str
 	if len(Missing(s, cost)) > 0 {
 		effects = append(effects, "costs may be wrong")
 	}
+	read := slices.Concat(when, cost, c.KeyLookups())
+	if len(effects) == 0 && l.computesRate() {
+		if read = c.Lookups(); len(Missing(s, read)) > 0 {
+			effects = append(effects, "clients may get the wrong rate")
+		}
+	}
 	if len(effects) == 0 {
 		return ""
 	}
-	names := Missing(s, expression.NewLookups(slices.Concat(when, cost, c.KeyLookups())))
+	names := Missing(s, expression.NewLookups(read))
 	return fmt.Sprintf("reads %s, which the log lacks. A missing value is empty, so %s.", strings.Join(names, " and "), strings.Join(effects, ", and "))
+}
+
+// computesRate reports whether expressions select the limit's rate.
+func (l *plannedLimit) computesRate() bool {
+	computed := func(r *policy.Rate) bool { return r != nil && r.From != (policy.RateFrom{}) }
+	return computed(&l.spec.Rate) || slices.ContainsFunc(l.spec.Overrides, func(o policy.Override) bool { return len(o.When) > 0 || computed(o.Rate) })
 }
 
 // engineWarnings returns the warnings about full tables and failed expressions.

@@ -1,0 +1,135 @@
+// Package tableload replaces the rows of a table in a pool's database by those of a file, for kubectl sluice table load.
+package tableload
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
+	"github.com/sluice-dev/sluice/internal/table"
+	"github.com/sluice-dev/sluice/internal/table/tablefile"
+)
+
+// Options say what to load, and where.
+type Options struct {
+	// URL is a connection string of libpq. Its environment variables supply what it lacks. No error quotes it.
+	URL string
+
+	Namespace, Table string
+
+	// File has CSV or JSON lines. FileName is for errors. KeyColumn is "key" by default, or else the first column.
+	File                io.Reader
+	FileName, KeyColumn string
+
+	// Force allows deleting more than half of the rows.
+	Force bool
+
+	// Note receives lines for the user: the end of the file, and notices of the database. It may be nil.
+	Note func(string)
+}
+
+// Result counts the rows of the file, and those that have changed in the table.
+type Result struct {
+	Rows      int    `json:"rows"`
+	KeyColumn string `json:"keyColumn"`
+	Added     int64  `json:"added"`
+	Changed   int64  `json:"changed"`
+	Deleted   int64  `json:"deleted"`
+}
+
+// Load makes the table equal to the file, in one transaction. If the file has a bad row, it writes nothing, and its error
+// has a line for each.
+func Load(ctx context.Context, o Options) (r Result, _ error) {
+	if o.Note == nil {
+		o.Note = func(string) {}
+	}
+	conn, err := postgres.Source{URL: cmp.Or(o.URL, "fallback_application_name=sluice")}.ConnectAsTeam(ctx, o.Note)
+	if err != nil {
+		return r, fmt.Errorf("connect to the database: %w", err)
+	}
+	defer func() { _ = conn.Close(ctx) }() // rolls back, unless the transaction has committed
+	if err := begin(ctx, conn, &o); err != nil {
+		return r, err
+	}
+	summary, err := copyRows(ctx, conn, &o)
+	if err != nil {
+		return r, fmt.Errorf("%w\nNothing was written", err)
+	}
+	o.Note(fmt.Sprintf("Read %s. Comparing the table with the file.", summary))
+	r.Rows, r.KeyColumn = summary.Rows, summary.Key
+	err = conn.QueryRow(ctx, "SELECT added, changed, deleted FROM sluice.replace_rows($1, $2, $3)", o.Namespace, o.Table, o.Force).Scan(&r.Added, &r.Changed, &r.Deleted)
+	if err != nil {
+		return Result{}, fmt.Errorf("%w\nNothing was written", explain(err))
+	}
+	if _, err := conn.Exec(ctx, "COMMIT"); err != nil {
+		return Result{}, fmt.Errorf("commit: %w\nThe rows may or may not be written: it is safe to load the file again", explain(err))
+	}
+	return r, nil
+}
+
+// accessSQL returns the role, whether the schema has tables, and whether the role may write them. It reads only the
+// catalog, because a role without any binding cannot look up a name in the schema.
+const accessSQL = `
+SELECT current_user::text, count(*) > 0, bool_or(has_schema_privilege(n.oid, 'USAGE') AND has_function_privilege(p.oid, 'EXECUTE')) IS TRUE
+FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE n.nspname = 'sluice' AND p.proname = 'replace_rows'`
+
+// begin checks the schema and the role before a long file is read, and starts the transaction.
+func begin(ctx context.Context, conn *pgx.Conn, o *Options) error {
+	var role string
+	var exists, allowed bool
+	switch err := conn.QueryRow(ctx, accessSQL).Scan(&role, &exists, &allowed); {
+	case err != nil:
+		return explain(err)
+	case !exists:
+		return errors.New("the database has no function sluice.replace_rows: connect to the database of the pool, and start or upgrade its enforcers first, because they create the schema")
+	case !allowed:
+		return fmt.Errorf("the role %q is not bound to the namespace %s: ask an administrator to run SELECT sluice.bind_role('%s', '%[2]s')",
+			role, o.Namespace, strings.ReplaceAll(role, "'", "''"))
+	}
+	if _, err := conn.Exec(ctx, "BEGIN; CREATE TEMPORARY TABLE sluice_rows (key text, data jsonb) ON COMMIT DROP"); err != nil {
+		return explain(err)
+	}
+	return nil
+}
+
+var errCopyEnded = errors.New("the copy has ended")
+
+// copyRows streams the file into the temporary table. All values become strings, so that numbers keep their digits.
+func copyRows(ctx context.Context, conn *pgx.Conn, o *Options) (summary tablefile.Summary, fileErr error) {
+	next, stop := iter.Pull(func(yield func([]any) bool) {
+		summary, fileErr = tablefile.Read(ctx, o.FileName, o.File, o.KeyColumn, func(key string, fields []table.Field) error {
+			data := make(map[string]string, len(fields))
+			for _, f := range fields {
+				data[f.Column] = f.Value
+			}
+			if !yield([]any{key, data}) {
+				return errCopyEnded
+			}
+			return nil
+		})
+	})
+	_, err := conn.CopyFrom(ctx, pgx.Identifier{"pg_temp", "sluice_rows"}, []string{"key", "data"}, pgx.CopyFromFunc(func() ([]any, error) {
+		row, _ := next()
+		return row, nil
+	}))
+	if stop(); err != nil {
+		return summary, explain(err)
+	}
+	return summary, fileErr
+}
+
+// explain returns an error of the database in the terms of the command.
+func explain(err error) error {
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return errors.New(strings.Replace(server.Message, "pass force => true", "add --force", 1))
+	}
+	return errors.New(postgres.Describe(err))
+}

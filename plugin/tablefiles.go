@@ -1,0 +1,45 @@
+package plugin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/table"
+	"github.com/sluice-dev/sluice/internal/table/tablefile"
+)
+
+// loadTables gives a snapshot the rows of the files in --table. It returns the policies whose table has no file.
+func loadTables(ctx context.Context, o *Options, snapshot *policy.Snapshot, flags []string) (missing []*policy.Policy, _ error) {
+	files, err := tablefile.ParseFlags(flags)
+	if err != nil {
+		return nil, err
+	}
+	all := snapshot.Document.TableNames()
+	for i, file := range files {
+		served := slices.DeleteFunc(slices.Clone(all), func(name table.Name) bool { return tablefile.Find(files, name) != i })
+		if len(served) == 0 {
+			return nil, fmt.Errorf("%s: no policy reads this table, they read %q: correct the name, or remove the flag", file.Flag(), all)
+		}
+		rows, summary, err := file.Load(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file.Flag(), err)
+		}
+		for _, name := range served {
+			snapshot.Tables.Of(name).Store(rows)
+			o.note(fmt.Sprintf("Table %s has %s.", name, summary))
+		}
+	}
+	for i := range snapshot.Document.Policies {
+		p := &snapshot.Document.Policies[i]
+		if name, ok := p.TableName(); ok && tablefile.Find(files, name) < 0 {
+			missing = append(missing, p)
+		}
+	}
+	return missing, nil
+}
+
+func missingTableText(p *policy.Policy) string {
+	return fmt.Sprintf("policy %s reads the table %s, which has no file: add --table %[2]s=FILE", p, p.Table.Name)
+}
