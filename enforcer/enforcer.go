@@ -46,6 +46,7 @@ type Enforcer struct {
 	engine  *engine.Engine
 	runner  *call.Runner
 	storage *storage // nil: the counts are not stored
+	tables  *tables
 
 	// restConfig says how to reach the API server. It is nil without one. Copy it before you change it.
 	restConfig *rest.Config
@@ -149,6 +150,9 @@ func (e *Enforcer) prepare(ctx context.Context) (err error) {
 		}
 	}
 	if e.restConfig, err = newRESTConfig(o); err != nil {
+		return err
+	}
+	if err = e.openTables(ctx); err != nil {
 		return err
 	}
 	if err = e.mode.openSources(ctx); err != nil {

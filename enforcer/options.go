@@ -147,6 +147,14 @@ type Options struct {
 	// Postgres is a database in which the enforcer keeps its counts. It may be combined with Storage.
 	Postgres PostgresOptions
 
+	// Tables are files with the rows of spec.table, each as [NAMESPACE/]NAME[:KEY_COLUMN]=FILE. Without a namespace, a file
+	// serves the table of that name in each one. The enforcer reads changes within seconds. It needs Policies.
+	Tables []string
+
+	// TableBudgets limit the memory for the tables in Postgres, each as NAMESPACE=SIZE, such as shop=64Mi. Other namespaces
+	// have 256Mi in standalone mode, and otherwise no tables.
+	TableBudgets []string
+
 	// MaxKeys is the highest number of counters in memory. The default is
 	// account.DefaultMaxKeys.
 	MaxKeys int
@@ -164,6 +172,7 @@ func (o *Options) validate() error {
 	o.validateProtection(wrong)
 	o.validateCallers(wrong)
 	o.validatePostgres(wrong)
+	o.validateTables(wrong)
 	o.validateUnavailableStatus(wrong)
 	if o.PoolNamespace == "" && o.PoolName != "" {
 		wrong("--pool-name needs --pool-namespace: add it, or remove --pool-name")

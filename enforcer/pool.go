@@ -61,6 +61,7 @@ func (e *Enforcer) setView(v membership.View) {
 	}
 	e.opts.Log.Info("pool changed", "self", v.Self.Address, "members", v.Members, "expected", v.Expected)
 	e.enforcers.Store(&alive)
+	e.tables.peers.SetView(v)
 	e.transport.SetPeers(addresses)
 	e.engine.SetView(e.clock.Now(), lifecycle.EngineView(v))
 	e.reporter.CheckPool()
@@ -68,7 +69,7 @@ func (e *Enforcer) setView(v membership.View) {
 
 // receive handles a message of another enforcer.
 func (e *Enforcer) receive(text []byte) {
-	if e.host.Receive(text) || e.guest != nil && e.guest.Receive(text) {
+	if e.host.Receive(text) || e.tables.peers.Receive(text) || e.guest != nil && e.guest.Receive(text) {
 		return
 	}
 	e.console.Receive(text)

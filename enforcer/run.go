@@ -45,6 +45,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	start(func() error { e.cache.Run(background); return nil })
 	start(func() error { e.keys.Run(background); return nil })
 	start(func() error { e.storage.run(background, e.clock); return nil })
+	start(func() error { e.tables.run(background); return nil })
 	start(func() error { e.tls.Run(background); return nil })
 	start(func() error { e.verifyTokens(background); return nil })
 	start(func() error { e.console.Run(background); return nil })
@@ -188,16 +189,16 @@ func (e *Enforcer) leave(ctx context.Context) {
 	}
 }
 
-// open opens the front ends if the enforcer has policies, and has its peers' counts or has
-// waited long enough for them. It reports whether they are open. Without policies the enforcer
-// would admit every request, and callers couldn't tell. Once open, the front ends stay open,
-// even if peers become unreachable.
+// open opens the front ends if the enforcer has policies and the tables that it can get, and has its
+// peers' counts or has waited long enough for them. It reports whether they are open. Without policies
+// the enforcer would admit every request, and callers couldn't tell. Once open, the front ends stay
+// open, even if peers become unreachable.
 func (e *Enforcer) open(waited bool) bool {
 	joined := e.engine.Joined()
 	switch {
 	case e.opened.Load():
 		return true
-	case e.engine.Snapshot() == nil, !waited && !joined, !e.storage.restore(e.clock.Now()):
+	case e.engine.Snapshot() == nil, !waited && !joined, !e.storage.restore(e.clock.Now()), !e.tables.settled():
 		return false
 	}
 	e.incomplete.Store(!joined || e.engine.Report().Gossip.Incomplete)
@@ -220,6 +221,9 @@ func (e *Enforcer) ready() error {
 		return nil
 	case e.engine.Snapshot() == nil:
 		return errors.New("this enforcer has no policy document yet")
+	}
+	if why := e.tables.waiting.Load(); why != nil {
+		return errors.New(*why)
 	}
 	return errors.New("waiting for the counts of the peers")
 }

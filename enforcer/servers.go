@@ -52,7 +52,7 @@ func (e *Enforcer) newReporter() *state.Reporter {
 		Node: e.opts.Node, Version: e.opts.Version, Revision: e.opts.Revision, Started: e.started, Now: e.clock.Now, Log: e.opts.Log,
 		Engine: e.engine, Transport: e.transport, Observer: e.observer, Membership: e.membership, Host: e.host,
 		Keys: e.keys, TLS: e.tls, APIServer: e.apiServer, Cache: e.cache,
-		Ready: e.ready, Rejected: e.limitsLoader.Rejected, Incomplete: e.incomplete.Load,
+		Ready: e.ready, Rejected: e.limitsLoader.Rejected, Incomplete: e.incomplete.Load, Tables: e.tables.report,
 	}
 	if p := e.opts.Protection; p.AtLeastBaseline() {
 		r.Protection = string(p)

@@ -102,6 +102,14 @@ spec:
         summary: Pool {{ $labels.pool }} counts its Global limits apart from the other pools
         description: Clients can use their Global quotas once in this pool, and once in the others.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicegloballimitsapart
+    - alert: SluiceTableNotLoaded
+      expr: count by (pool, namespace, table) (sluice_table_missing == 1 or sluice_table_sync_age_seconds > 60)
+      for: 5m
+      labels: {severity: warning}
+      annotations:
+        summary: "{{ $value }} enforcers of pool {{ $labels.pool }} lack the current rows of table {{ $labels.namespace }}/{{ $labels.table }}"
+        description: With old rows, new customers are unknown. Without rows, the limits that read the table are not checked.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicetablenotloaded
 
     # Do proxies and policies fit together?
     - alert: SluiceUnknownDomain

@@ -79,6 +79,10 @@ type Counts struct {
 
 	Database *report.Database // nil without PostgreSQL
 
+	Tables       []report.Table
+	WithoutTable uint64    // limits that requests could not be checked against
+	Now          time.Time // for the age of Tables
+
 	Incomplete bool // the enforcer started without the counts of some peers
 	Minority   bool // it reaches at most half of its pool
 
@@ -170,6 +174,7 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 		frames, frameBytes, packets, gossipKeys, tlsExpires, tlsReload, dropped, passedOn, openHolds, holdsLate, holdsFull,
 		exactKeys, exactLeases, exactSilent, exactTaken, exactWaits, serverLost, journalFail, storageFail, stored, incomplete, minority, failures, peers, document, build,
 		syncAge, rows, unwritten, apart, versions, queueLength, queueWaits, queueDrops, couldNotWait,
+		tableMissing, tableRows, tableBytes, tableSyncAge, tableWriteAge, withoutTable,
 	} {
 		ch <- d
 	}

@@ -10,6 +10,7 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	n.collectCounters(ch)
 	n.collectNetwork(ch)
 	n.collectStorage(ch)
+	n.collectTables(ch)
 	n.collectHealth(ch)
 }
 

@@ -48,6 +48,7 @@ func (v view) state(known []string) report.State {
 		Node: s.Node, Version: s.Version, Started: s.Started, Now: s.Now, Ready: s.Ready, Policies: own, Peers: []report.Peer{},
 		Traffic:    slices.DeleteFunc(s.Traffic, func(t report.Traffic) bool { return t.Namespace != v.namespace }),
 		Unsupplied: slices.DeleteFunc(s.Unsupplied, func(u report.Unsupplied) bool { return u.Namespace != v.namespace }),
+		Tables:     slices.DeleteFunc(s.Tables, func(t report.Table) bool { return t.Namespace != v.namespace }),
 	}
 }
 

@@ -127,6 +127,15 @@ tests:
   - {series: 'sluice_database_counting_apart{pool="good", pod="b"}', values: 0x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceGlobalLimitsApart"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceGlobalLimitsApart", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
+- name: SluiceTableNotLoaded
+  interval: 1m
+  input_series:
+  - {series: 'sluice_table_missing{pool="bad", pod="a", namespace="shop", table="customers"}', values: 1x20}
+  - {series: 'sluice_table_missing{pool="bad", pod="b", namespace="shop", table="customers"}', values: 0x20}
+  - {series: 'sluice_table_sync_age_seconds{pool="bad", pod="b", namespace="shop", table="customers"}', values: 0+60x20}
+  - {series: 'sluice_table_sync_age_seconds{pool="good", pod="c", namespace="shop", table="customers"}', values: 0.5x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceTableNotLoaded"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceTableNotLoaded", alertstate="firing", pool="bad", namespace="shop", table="customers", severity="warning"}', value: 1}]}
 - name: SluiceUnknownDomain
   interval: 1m
   input_series:

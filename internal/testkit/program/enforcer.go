@@ -139,8 +139,9 @@ func (e *Enforcer) get(path string) ([]byte, error) {
 		return nil, err
 	}
 	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s of %s answers %s", path, e.Name, resp.Status)
+		return nil, fmt.Errorf("%s of %s answers %s: %s", path, e.Name, resp.Status, strings.TrimSpace(string(body)))
 	}
-	return io.ReadAll(resp.Body)
+	return body, err
 }

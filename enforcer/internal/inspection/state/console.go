@@ -115,8 +115,13 @@ func (e *Reporter) consoleState() report.State {
 	r := e.report()
 	s := e.stateOf(r, nil)
 	var all []string
+	for i := range s.Tables {
+		if warning := s.Tables[i].Warning(s.Now); warning != "" {
+			all = append(all, warning)
+		}
+	}
 	if r.Snapshot != nil {
-		all = r.Snapshot.Warnings()
+		all = append(all, r.Snapshot.Warnings()...)
 	}
 	for i := range s.Unsupplied {
 		all = append(all, s.Unsupplied[i].String())

@@ -57,6 +57,7 @@ func (e *Reporter) counts() admin.Counts {
 		Minority:         r.Minority,
 		Incomplete:       e.Incomplete(),
 		ExpressionErrors: r.Failed, Version: e.Version, Revision: e.Revision,
+		Tables: e.tables(), WithoutTable: r.WithoutTable, Now: now.Time(),
 	}
 	if s := e.storage(); s != nil {
 		c.Stored, c.StorageFailed, c.Database = s.Counters, s.Problem != "", s.Database

@@ -52,6 +52,9 @@ type Reporter struct {
 	Rejected   func() string // returns why the newest limits are not in force, or ""
 	Incomplete func() bool   // reports whether the enforcer started without the counts of some peers
 
+	// Tables describes the tables of the policies in force. It may be nil.
+	Tables func() []report.Table
+
 	// Usage replaces the engine's usage if the limits are not policies. It may be nil.
 	Usage func() map[uint64]account.Usage
 
@@ -79,7 +82,7 @@ func (e *Reporter) stateOf(r engine.Report, known []string) report.State {
 		s.Guests = withVersions(e.Host.Guests(), &r)
 	}
 	e.addObserved(&s)
-	s.Storage = e.storage()
+	s.Storage, s.Tables = e.storage(), e.tables()
 	if r.Snapshot != nil {
 		s.Document = &report.Document{Digest: r.Snapshot.Digest, Since: r.Since.Time()}
 	}
@@ -100,6 +103,13 @@ func (e *Reporter) storage() *report.Storage {
 		return nil
 	}
 	return e.Store.Report()
+}
+
+func (e *Reporter) tables() []report.Table {
+	if e.Tables == nil {
+		return nil
+	}
+	return e.Tables()
 }
 
 // Guest describes the enforcer to its host.

@@ -3,6 +3,7 @@
 package loader
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -11,11 +12,13 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/config/crd"
+	"github.com/sluice-dev/sluice/enforcer/assemble"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // Source delivers documents. Run calls update for each one until ctx ends.
@@ -33,8 +36,12 @@ type Loader struct {
 	// Protection sets the default of refunds for policies in files. Other documents have it filled in.
 	Protection v1alpha1.Protection
 
-	// Database says whether the enforcer stores its counts in PostgreSQL. Otherwise Global limits in files get a warning.
+	// Database says whether the enforcer stores its counts in PostgreSQL. Otherwise Global limits and notifyAt in files get a warning.
 	Database bool
+
+	// Tables has the rows that policies read. WantTables learns the tables of each document before it is in force. Both may be nil.
+	Tables     *table.Set
+	WantTables func([]table.Name)
 
 	source   Source
 	compiler policy.Compiler
@@ -98,17 +105,20 @@ func (l *Loader) announce(d *policy.Document) {
 	}
 	l.Log.Info("policies are in force", "digest", d.Digest(), "policies", len(d.Policies))
 	if l.path != "" && !l.Database {
-		l.warnOfGlobalLimits(d)
+		l.warnOfNoDatabase(d)
 	}
 }
 
-// warnOfGlobalLimits logs the limits that other pools cannot share. In a cluster, the status of a policy says that.
-func (l *Loader) warnOfGlobalLimits(d *policy.Document) {
+// warnOfNoDatabase logs the limits that need a database. In a cluster, the status of a policy says that.
+func (l *Loader) warnOfNoDatabase(d *policy.Document) {
 	for i := range d.Policies {
 		p := &d.Policies[i]
 		if global := p.GlobalLimits(); len(global) > 0 {
 			l.Log.Warn("without a database, limits with scope Global count only the requests of this pool: set --postgres-url, or remove scope",
 				"policy", p.String(), "limits", global)
+		}
+		if notifying := assemble.NotifyingLimits(p); len(notifying) > 0 {
+			l.Log.Warn("without a database, notifyAt has no effect: set --postgres-url, or remove notifyAt", "policy", p.String(), "limits", notifying)
 		}
 	}
 }
@@ -157,9 +167,13 @@ func (l *Loader) update(u source.Update) {
 
 // apply compiles a document and gives it to the engine.
 func (l *Loader) apply(d *policy.Document) error {
+	l.compiler.Tables = cmp.Or(l.Tables, l.compiler.Tables)
 	snapshot, err := l.compiler.Compile(d)
 	if err != nil {
 		return err
+	}
+	if l.WantTables != nil {
+		l.WantTables(d.TableNames())
 	}
 	l.Engine.SetPolicy(l.Now(), snapshot)
 	if warnings := snapshot.Warnings(); len(warnings) > 0 && l.path != "" { // in a cluster, the status of a policy has them

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 )
@@ -24,6 +25,7 @@ const (
 // with Open.
 type Files struct {
 	paths    []string
+	readOne  func(path string) ([]byte, error)
 	last     reading // the latest content
 	reported reading // the last content that Open or Run reported
 }
@@ -37,8 +39,17 @@ type reading struct {
 func (r reading) equal(o reading) bool { return r.err == o.err && slices.Equal(r.texts, o.texts) }
 
 // Open reads the files and returns their contents. Its error names the file.
-func Open(paths ...string) (*Files, [][]byte, error) {
-	f := &Files{paths: paths}
+func Open(paths ...string) (*Files, [][]byte, error) { return open(read, paths) }
+
+// OpenLarge follows a file that is too large to read every two seconds. In place of its content, Run gets a text that
+// changes when the file is written or replaced. Read the file after this call, so that no change is missed.
+func OpenLarge(path string) (*Files, error) {
+	f, _, err := open(describe, []string{path})
+	return f, err
+}
+
+func open(readOne func(string) ([]byte, error), paths []string) (*Files, [][]byte, error) {
+	f := &Files{paths: paths, readOne: readOne}
 	texts, err := f.read()
 	f.reported = readingOf(texts, err)
 	return f, texts, err
@@ -77,7 +88,7 @@ func (f *Files) check(changed func([][]byte, error)) {
 
 func (f *Files) read() (texts [][]byte, err error) {
 	for _, path := range f.paths {
-		text, err := read(path)
+		text, err := f.readOne(path)
 		if err != nil {
 			return nil, err
 		}
@@ -107,4 +118,14 @@ func read(path string) ([]byte, error) {
 		err = fmt.Errorf("%s is larger than %d bytes", path, maxFile)
 	}
 	return text, err
+}
+
+// describe includes the target of links, because the kubelet replaces a mounted file by changing them.
+func describe(path string) ([]byte, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	target, _ := filepath.EvalSymlinks(path) // a pipe has none
+	return fmt.Appendln(nil, target, info.Size(), info.Mode(), info.ModTime().UnixNano()), nil
 }

@@ -1,0 +1,87 @@
+package enforcer_test
+
+import (
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/enforcer/report"
+)
+
+const quotaFromTable = `apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: web, namespace: shop}
+spec:
+  domain: web
+  table: {name: customers, key: "request.headers['x-api-key']"}
+  limits:
+  - {name: quota, key: ["row['org']"], algorithm: FixedWindow, rate: {requests: 1, per: Year, from: {requests: "int(row['quota'])"}}}
+`
+
+// withTable returns the options of an enforcer whose table has some rows, and the path of their file.
+func withTable(t *testing.T, rows string) (o enforcer.Options, path string) {
+	dir := t.TempDir()
+	o.Policies, path = filepath.Join(dir, "web.yaml"), filepath.Join(dir, "customers.csv")
+	o.Tables = []string{"customers=" + path}
+	writePolicy(t, o.Policies, quotaFromTable)
+	writePolicy(t, path, rows)
+	return o, path
+}
+
+func (r *running) awaitTable(what string, ok func(report.Table) bool) {
+	r.t.Helper()
+	r.eventually(what, func() error {
+		var s report.State
+		if err := r.get("/v1/state", &s); err != nil || len(s.Tables) != 1 || !ok(s.Tables[0]) {
+			return fmt.Errorf("the tables are %+v (%w)", s.Tables, err)
+		}
+		return nil
+	})
+}
+
+func TestATableFollowsItsFile(t *testing.T) {
+	t.Parallel()
+	o, path := withTable(t, "org,key,quota\nacme,alice,3\n")
+	r := start(t, o)
+	if _, left := r.check("web", "alice", 1); left != 2 {
+		t.Errorf("%d are left after the first request, want 2", left)
+	}
+
+	writePolicy(t, path, "org,key,quota\nacme,alice,5\nacme,bob\n")
+	r.awaitTable("the bad row", func(t report.Table) bool { return t.Rows == 1 && strings.HasPrefix(t.Problem, path+":3: ") })
+	r.sees("web", "alice", 2)
+
+	writePolicy(t, path, "org,key,quota\nacme,alice,5\nacme,bob,5\n")
+	r.sees("web", "bob", 4)
+	r.awaitTable("the new rows", func(t report.Table) bool { return t.Rows == 2 && t.Problem == "" && !t.LastWrite.IsZero() })
+}
+
+func TestATableWithoutAFileIsMissing(t *testing.T) {
+	o, _ := withTable(t, "")
+	o.Tables = nil
+	r := start(t, o)
+	r.awaitTable("the remedy", func(t report.Table) bool { return t.Missing && strings.Contains(t.Problem, "--table customers=FILE") })
+	if code, _ := r.check("web", "alice", 5); code != http.StatusOK {
+		t.Errorf("a customer gets %d, like an unknown client", code)
+	}
+}
+
+func TestErrorsNameTheWrongTable(t *testing.T) {
+	bad, path := withTable(t, "key,quota\n,3\n")
+	database := enforcer.PostgresOptions{URL: "postgres://127.0.0.1:1/none"}
+	for want, o := range map[string]enforcer.Options{
+		"--table customers: " + path + ":2: the key is empty": bad,
+		"write NAME=FILE":                   {Policies: bad.Policies, Tables: []string{path}},
+		"--table needs --policies":          {PoolNamespace: "n", Tables: bad.Tables},
+		"--table-budget needs a database":   {Policies: bad.Policies, TableBudgets: []string{"shop=1Mi"}},
+		`--table-budget "shop=1MB": write`:  {Policies: bad.Policies, TableBudgets: []string{"shop=1MB"}, Postgres: database},
+		`--table-budget "shop=256m": write`: {Policies: bad.Policies, TableBudgets: []string{"shop=256m"}, Postgres: database},
+	} {
+		if _, err := enforcer.New(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %s", err, want)
+		}
+	}
+}

@@ -1,0 +1,117 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/plugin"
+)
+
+// An unknown client has no quota, so its request fails unless the table is missing.
+const quotaFromTable = `  - name: quota
+    key: ["row['org']"]
+    algorithm: FixedWindow
+    rate: {requests: 1, per: Year, from: {requests: "row['quota'] == '' ? 0 : int(row['quota'])"}}
+  table: {name: customers, key: "request.headers['x-api-key']"}
+`
+
+// loadTable runs kubectl sluice table load, and checks that its output or error has a text.
+func loadTable(t *testing.T, c plugin.LoadTable, rows, want string) {
+	t.Helper()
+	var out strings.Builder
+	c.File = "-"
+	err := plugin.Run(t.Context(), plugin.Options{In: strings.NewReader(rows), Out: &out, Err: &out}, c)
+	if got := fmt.Sprint(out.String(), err); !strings.Contains(got, want) {
+		t.Fatalf("table load: %s\nwant %s", got, want)
+	}
+}
+
+// awaitQuota waits until some enforcers give an unused client a quota.
+func (p *pool) awaitQuota(enforcers program.Pool, client string, want int64) {
+	p.t.Helper()
+	for _, e := range enforcers {
+		p.must(p.stage.Eventually("the quota of "+client, func() error {
+			a, err := check(e, client, 0)
+			if err == nil && a.Remaining != want {
+				err = fmt.Errorf("it is %d, want %d", a.Remaining, want)
+			}
+			return err
+		}))
+	}
+}
+
+// admitsWithoutTable checks that an enforcer becomes ready without the table, and says so.
+func (p *pool) admitsWithoutTable(e *program.Enforcer) {
+	p.t.Helper()
+	p.must(e.AwaitReady())
+	_, err := check(e, "alice", 1000)
+	m, metricsErr := e.Metrics()
+	if p.must(errors.Join(err, metricsErr)); m.Sum("sluice_table_missing") != 1 || m.Sum("sluice_checks_without_table_total") != 1 {
+		p.t.Errorf("%s counts %v missing tables and %v checks, want 1 of each", e.Name, m.Sum("sluice_table_missing"), m.Sum("sluice_checks_without_table_total"))
+	}
+}
+
+func TestATableFromItsLoadToAnOutage(t *testing.T) {
+	const customers = "key;org;quota\nalice;acme;30\nbob;globex;20\ncarol;initech;10\n"
+	db := pgtest.Start(t)
+	db.Exec("CREATE ROLE billing LOGIN PASSWORD 'secret'")
+	team, _ := url.Parse(db.URL())
+	team.User = url.UserPassword("billing", "secret")
+	load := plugin.LoadTable{Table: "shop/customers", PostgresURL: team.String()}
+	loadTable(t, load, customers, "start or upgrade its enforcers first")
+
+	stalls()
+	p := launch(t, quotaFromTable, "", store{url: db.URL(), name: "eu"})
+	p.must(p.enforcers.AwaitConnected())
+	p.admitsWithoutTable(p.enforcers[0])
+
+	loadTable(t, load, customers, "run SELECT sluice.bind_role('billing', 'shop')")
+	db.Exec("SELECT sluice.bind_role('billing', 'shop')")
+	loadTable(t, plugin.LoadTable{Table: "bank/customers", PostgresURL: load.PostgresURL}, customers, "sluice.bind_role('billing', 'bank')")
+	loadTable(t, load, customers+"dave\n", "standard input:5: the header in line 1 has 3 fields")
+	loadTable(t, load, customers, "Loaded 3 rows into table shop/customers: 3 added, 0 changed, 0 deleted.")
+	p.awaitQuota(p.enforcers, "alice", 30)
+
+	const upgrade = `{"key": "alice", "org": "acme", "quota": 50}`
+	loadTable(t, load, upgrade, "or add --force")
+	load.Force = true
+	loadTable(t, load, upgrade, "0 added, 1 changed, 2 deleted.")
+	written := time.Now()
+	p.awaitQuota(p.enforcers, "alice", 50)
+	if took := time.Since(written) - stalledSince(written); took > 2*time.Second {
+		t.Errorf("the change took %v without the machine's stalls, want at most 2 s", took)
+	}
+	if _, err := check(p.enforcers[1], "bob", 1); !errors.Is(err, errDenied) {
+		t.Errorf("a deleted customer: %v", err)
+	}
+
+	// An enforcer that starts during an outage leaves the requests to those with the table, until the last one is gone.
+	db.Kill()
+	first, others := p.enforcers[0], p.enforcers[1:]
+	first.Kill()
+	first.Name = "new"
+	p.must(first.Restart())
+	p.must(p.stage.Eventually("the new enforcer to wait", func() error {
+		if err := first.Ready(); !strings.Contains(fmt.Sprint(err), "waiting for table shop/customers, which enforcer eu-") {
+			return fmt.Errorf("/readyz: %w", err)
+		}
+		return nil
+	}))
+	if _, err := check(first, "alice", 0); !strings.Contains(fmt.Sprint(err), "503") {
+		t.Errorf("a call to the waiting enforcer: %v", err)
+	}
+	p.awaitQuota(others, "alice", 50)
+	for _, e := range others {
+		e.Kill()
+	}
+	p.admitsWithoutTable(first)
+
+	db.Restart()
+	p.awaitQuota(p.enforcers[:1], "alice", 50)
+}
