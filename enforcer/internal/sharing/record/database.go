@@ -68,13 +68,17 @@ func (n *Node) listChange(sh *shard, r *record) {
 
 // TakeChanges appends the rows of one of the Parts that have changed since its last call. It omits rows from the
 // database, and those from their owner. So the writer of a row and its owner each pass it on, in case the other fails.
-func (n *Node) TakeChanges(out []Row, part int) []Row {
+// It adds the crossings of the changed records that this node owns to w.
+func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 	sh, v := &n.shards[part], n.view.Load()
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	for _, r := range sh.unexported {
 		r.unexported = false
 		owner, _ := v.table.Owner(r.key)
+		if owner == self {
+			w.check(r, n.own.Load())
+		}
 		for i := range r.rows {
 			if c := &r.rows[i]; c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self) {
 				out = append(out, c.export(r.key))

@@ -39,7 +39,7 @@ func (db table) billed() (tokens limit.Amount) {
 
 func (n *Node) changes() (all []Row) {
 	for part := range Parts {
-		all = n.TakeChanges(all, part)
+		all = n.TakeChanges(all, part, &Watch{})
 	}
 	return all
 }

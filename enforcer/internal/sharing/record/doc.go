@@ -62,7 +62,7 @@
 // is to its limit, the sooner nodes send their changes. With sharing Exact, package lease decides, and reads
 // and writes the record.
 //
-// A ban is a record too, see ban.go. Some rows are only for the bill, see bills.go.
+// A ban is a record too, see ban.go. Some rows are only for the bill, see bills.go. For notifyAt, see crossings.go.
 //
 // # Driver
 //

@@ -71,7 +71,9 @@ func (n *Node) countHoldsOf(now limit.Instant, sh *shard, r *record, owned bool)
 		case open:
 			sh.holds.owned++
 		case h.deadline > sh.holds.countedAt && sh.holds.countedAt != 0:
-			n.stats.ExpiredHolds++
+			if n.stats.ExpiredHolds++; h.keeps {
+				n.listChange(sh, r) // no row has changed, but the estimate now counts for notifyAt
+			}
 		}
 	}
 	return holding

@@ -57,6 +57,11 @@ type reading struct {
 
 // read computes the level from the rows that began before an instant, which may be limit.Never. Own may be nil.
 func (rs rows) read(now, before limit.Instant, own *OwnRules) reading {
+	return rs.replay(now, before, own, nil)
+}
+
+// replay is read. With a Watch, it leaves the open holds out, and shows the Watch each level on the way.
+func (rs rows) replay(now, before limit.Instant, own *OwnRules, w *Watch) reading {
 	var v *versions
 	if own != nil && !rs.haveOneRate() && own.limits[rs[0].rule.Limit] {
 		v = &versions{OwnRules: own}
@@ -65,12 +70,14 @@ func (rs rows) read(now, before limit.Instant, own *OwnRules) reading {
 	first, from := rs.firstCell(), limit.Instant(0)
 	for i := range first {
 		if c := &rs[i]; c.kind == checkpoint && c.since <= before {
-			r.addCells(rs[first:], from, c.since, v)
-			v.addCheckpoint(&r.level, c)
+			r.addCells(rs[first:], from, c.since, v, w)
+			if v.addCheckpoint(&r.level, c); w != nil {
+				w.observe(r.level, 0, nil)
+			}
 			from = c.since
 		}
 	}
-	r.addCells(rs[first:], from, before, v)
+	r.addCells(rs[first:], from, before, v, w)
 	return r
 }
 
@@ -78,7 +85,7 @@ func (rs rows) read(now, before limit.Instant, own *OwnRules) reading {
 //
 // That is the order of their slices, unless the rate has changed: a short slice of the new rate may end before
 // the last slice of the old one.
-func (r *reading) addCells(rs rows, from, before limit.Instant, v *versions) {
+func (r *reading) addCells(rs rows, from, before limit.Instant, v *versions, w *Watch) {
 	var room [8]use
 	uses, oneRate := room[:0], rs.haveOneRate()
 	for len(rs) > 0 {
@@ -88,10 +95,10 @@ func (r *reading) addCells(rs rows, from, before limit.Instant, v *versions) {
 		}
 		c := &rs[0]
 		if c.since >= from && c.since < before && !c.rule.OnlyBills() {
-			uses = append(uses, use{c, r.tokens(rs[:n])})
+			uses = append(uses, use{c, r.tokens(rs[:n], w == nil)})
 		}
 		if rs = rs[n:]; len(rs) == 0 || oneRate && rs[0].end != c.end {
-			r.addUses(uses, v)
+			r.addUses(uses, v, w)
 			uses = uses[:0]
 		}
 	}
@@ -112,13 +119,14 @@ func (rs rows) haveOneRate() bool {
 }
 
 // tokens returns the usage of a cell and its receipts. Receipts also count without their cell.
-func (r *reading) tokens(rs rows) (sum limit.Amount) {
+func (r *reading) tokens(rs rows, withOpenHolds bool) (sum limit.Amount) {
 	for i := range rs {
 		sum = sum.Add(rs[i].net())
 	}
 	for _, h := range rs[0].openHolds() {
 		deadline, open := rs.deadline(&rs[0], &h)
 		switch {
+		case open && r.now < deadline && !withOpenHolds:
 		case open && r.now < deadline:
 			r.held, r.open, r.validUntil = r.held.Add(h.estimate), r.open+1, min(r.validUntil, deadline)
 			sum = sum.Add(h.estimate)
@@ -145,7 +153,7 @@ func (rs rows) deadline(c *row, h *hold) (deadline limit.Instant, open bool) {
 
 // addUses adds some cells, slice by slice. The refunds of a slice come last, because another cell may have their
 // tokens.
-func (r *reading) addUses(uses []use, v *versions) {
+func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 	slices.SortStableFunc(uses, func(a, b use) int { return cmp.Compare(a.at, b.at) })
 	refunded := limit.Amount(0)
 	for i, u := range uses {
@@ -159,7 +167,10 @@ func (r *reading) addUses(uses []use, v *versions) {
 		} else {
 			r.state, r.at = p.Debit(r.state, u.at, tokens), max(r.at, u.at)
 		}
-		if refunded = refunded.Add(min(0, tokens)); i+1 == len(uses) || uses[i+1].end != u.end {
+		if refunded = refunded.Add(min(0, tokens)); w != nil {
+			w.observe(r.level, refunded, uses[i+1:])
+		}
+		if i+1 == len(uses) || uses[i+1].end != u.end {
 			r.finishSlice(u.end, refunded)
 			refunded = 0
 		}

@@ -41,7 +41,7 @@ func (s *session) followOwners() bool {
 	return *owned != *old
 }
 
-// compare merges the next page of the database, and writes the rows that the page lacks.
+// compare merges the next page of the database, and writes the rows that the page lacks and the crossings of its keys.
 func (s *session) compare(ctx context.Context) error {
 	c := s.comparison
 	p, err := s.readPage(ctx, s.filter, c.after, &c.partitions)
@@ -56,8 +56,12 @@ func (s *session) compare(ctx context.Context) error {
 			from = to
 		}
 	}
-	missing, last := s.missingRows(c, p)
+	w := &record.Watch{Now: s.Now(), Thresholds: s.engine.Snapshot().Thresholds}
+	missing, last := s.missingRows(c, p, w)
 	if err := s.writeRows(ctx, &s.tender, missing); err != nil {
+		return err
+	}
+	if err := s.writeCrossings(ctx, &s.tender, w.Found); err != nil {
 		return err
 	}
 	s.noteAdvance()
@@ -71,12 +75,13 @@ func (s *session) compare(ctx context.Context) error {
 }
 
 // missingRows returns the rows in memory that a page lacks, up to a last key. That is the end of the page, unless too
-// many are missing.
-func (s *session) missingRows(c *comparison, p *page) (missing []record.Row, last limit.Key) {
+// many are missing. It adds the crossings of the same keys to w.
+func (s *session) missingRows(c *comparison, p *page, w *record.Watch) (missing []record.Row, last limit.Key) {
 	wanted := func(k limit.Key) bool {
 		return c.partitions.Has(k) && record.CompareKeys(k, c.after) > 0 && record.CompareKeys(k, p.last) <= 0
 	}
 	for part := record.PartOf(c.after); ; part++ {
+		s.engine.Records().FindCrossings(w, part, wanted)
 		rows := s.engine.Records().Export(nil, part, wanted)
 		s.noteExpiry(rows) // an earlier session may have written them, but no heartbeat
 		rows = slices.DeleteFunc(rows, func(r record.Row) bool {

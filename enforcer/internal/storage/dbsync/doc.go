@@ -19,6 +19,9 @@
 //
 // A poll asks for the transactions that its last snapshot did not see. A timestamp or a sequence would miss a late commit.
 //
+// The write loop and the comparison also insert the crossings of notifyAt, for the keys that the enforcer owns. The
+// database keeps the first row of each, so a crash or an outage only delays it.
+//
 // # Spaces and seeds
 //
 // A row belongs to one or more spaces: that of its pool, or for a Global limit the one that all pools with the same hash

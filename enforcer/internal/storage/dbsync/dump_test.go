@@ -10,20 +10,22 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 )
 
-// runDocumented runs the command of docs/postgres.md that begins with a program.
-func runDocumented(t *testing.T, program, url, dir string) {
+// runDocumented runs the command of docs/postgres.md that begins with some words.
+func runDocumented(t *testing.T, start, url, dir string) {
 	t.Helper()
 	page, err := os.ReadFile("../../../../docs/postgres.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	line := regexp.MustCompile(`(?m)^    ` + program + ` (.*)$`).FindSubmatch(page)
+	program, _, _ := strings.Cut(start, " ")
+	line := regexp.MustCompile(`(?m)^    ` + start + `.*$`).FindSubmatch(page)
 	if line == nil {
-		t.Fatalf("the page has no command with %s", program)
+		t.Fatalf("the page has no command with %s", start)
 	}
+	command := strings.Replace(string(line[0]), program, pgtest.Program(t, program), 1)
 	eventually(t, func() string {
-		cmd := exec.CommandContext(t.Context(), pgtest.Program(t, program), strings.Fields(strings.ReplaceAll(string(line[1]), `"$URL"`, url))...)
-		cmd.Dir = dir
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "URL="+url)
 		out, err := cmd.CombinedOutput()
 		if err != nil && !strings.Contains(string(out), "deadlock detected") { // after which the page says to run it again
 			t.Fatalf("%s: %v\n%s", line[0], err, out)
@@ -52,9 +54,28 @@ func TestTheDocumentedRestoreWhileEnforcersRun(t *testing.T) {
 				server.Exec("CREATE DATABASE counts")
 				awaitBill(t, url, "eu pool active 120") // the enforcer has created the schema again
 			}
-			runDocumented(t, "pg_restore", url, dir)
+			runDocumented(t, "pg_restore --clean", url, dir)
 			eu.spend(perPool, "later", 3)
 			awaitBill(t, url, "eu pool active 120, eu pool later 3, retired pool earlier 700")
 		})
 	}
+}
+
+func TestTheDocumentedRestoreOfAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	earlier, url, dir := pgtest.Database(t), pgtest.Database(t), t.TempDir()
+	sql, err := os.ReadFile("testdata/schema-2.sql")
+	if err == nil {
+		_, err = connect(t, earlier).Exec(t.Context(), string(sql))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	runDocumented(t, "pg_dump", earlier, dir)
+	asia := start(t, url, "asia", inMarch2021)
+	runDocumented(t, "pg_restore --no-owner", url, dir)
+	runDocumented(t, "psql", url, dir)
+	asia.spend(perPool, "carol", 1)
+	awaitBill(t, url, "asia pool carol 1, eu pool alice 30, us pool alice 12, * global alice 42, * global bob 6")
+	awaitLines(t, url, "SELECT count(*)::text FROM sluice.tables", "0")
 }

@@ -134,7 +134,7 @@ func (s *session) noteExpiry(rows []record.Row) {
 	}
 }
 
-func column[T any](rows []record.Row, value func(*record.Row) T) []T {
+func column[R, T any](rows []R, value func(*R) T) []T {
 	values := make([]T, len(rows))
 	for i := range rows {
 		values[i] = value(&rows[i])

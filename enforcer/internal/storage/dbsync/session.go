@@ -34,6 +34,8 @@ type session struct {
 
 	cursor string // of poll: the snapshot of the last one
 
+	notifier // of write
+
 	// The rest belongs to tend.
 	table            *ring.Table
 	owned, sentOwned *record.Partitions
@@ -51,7 +53,10 @@ type session struct {
 func newSession(s *Syncer) *session {
 	seed := s.engine.Seed().Value
 	globals := slices.Sorted(maps.Keys(s.engine.GlobalLimits()))
-	return &session{Syncer: s, filter: newFilter(s.Pool, seed, globals), seed: seed, began: s.Now(), owned: new(record.Partitions)}
+	return &session{
+		Syncer: s, filter: newFilter(s.Pool, seed, globals), seed: seed, began: s.Now(), owned: new(record.Partitions),
+		notifier: notifier{watched: s.engine.Snapshot()}, // the first comparison applies its thresholds
+	}
 }
 
 // begin sends the first heartbeat. That sets the cursor, so polls have all that the comparison misses.
@@ -158,12 +163,19 @@ func (s *session) write(ctx context.Context) (more bool, _ error) {
 	if s.writer.Conn == nil { // before it takes any changes, because ctx interrupts this
 		return true, s.writer.Connect(ctx)
 	}
+	if err := s.watchNewThresholds(ctx); err != nil {
+		return false, err
+	}
 	var rows []record.Row
+	w := &record.Watch{Now: began, Thresholds: s.watched.Thresholds}
 	for part := range record.Parts {
-		if rows = s.engine.Records().TakeChanges(rows, part); len(rows) < batchRows && part < record.Parts-1 {
+		if rows = s.engine.Records().TakeChanges(rows, part, w); len(rows)+len(w.Found) < batchRows && part < record.Parts-1 {
 			continue
 		}
 		if err := s.writeRows(ctx, &s.writer, rows); err != nil {
+			return false, err
+		}
+		if err := s.writeNewCrossings(ctx, w); err != nil {
 			return false, err
 		}
 		if rows = rows[:0]; ctx.Err() != nil {

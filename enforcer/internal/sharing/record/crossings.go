@@ -1,0 +1,89 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// A node does not remember which thresholds a client has crossed. It replays the rows of the record, which stay until the
+// database has them. So the answer is the same after a crash, after the end of the period, and after the quota has changed.
+
+// CrossingID identifies a Crossing. A new quota arms the thresholds again.
+type CrossingID struct {
+	Key         limit.Key
+	PeriodStart limit.Instant
+	Quota       limit.Amount
+	Percent     int32
+}
+
+// Crossing says that a client's usage has reached a percentage of its quota.
+type Crossing struct {
+	CrossingID
+	Limit     uint64
+	PeriodEnd limit.Instant
+	At        limit.Instant // of the last request in Tokens
+	Tokens    limit.Amount  // without open holds
+}
+
+// Watch collects the crossings of some records. It is not safe for concurrent use.
+type Watch struct {
+	Now        limit.Instant
+	Thresholds map[uint64][]int32 // percentages in ascending order, by limit
+	Found      []Crossing
+
+	// Of the record that is being replayed.
+	key      limit.Key
+	percents []int32
+	first    int // in Found
+}
+
+// FindCrossings adds the crossings of the wanted keys in one of the Parts to a Watch.
+func (n *Node) FindCrossings(w *Watch, part int, wanted func(limit.Key) bool) {
+	if len(w.Thresholds) == 0 {
+		return
+	}
+	sh := &n.shards[part]
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	for _, r := range sh.list {
+		if wanted(r.key) {
+			w.check(r, n.own.Load())
+		}
+	}
+}
+
+func (w *Watch) check(r *record, own *OwnRules) {
+	if len(w.Thresholds) == 0 || len(r.rows) == 0 {
+		return
+	}
+	if w.key, w.percents, w.first = r.key, w.Thresholds[r.rows[0].rule.Limit], len(w.Found); len(w.percents) > 0 {
+		r.rows.replay(w.Now, limit.Never, own, w)
+	}
+}
+
+// observe notes the thresholds that a level has reached. Refunded is negative, and not yet part of the level.
+//
+// The cells of later uses may have had refunds by then, and do not say when. All of those count, because a notification
+// that is wrong is worse than none for usage that was refunded.
+func (w *Watch) observe(l level, refunded limit.Amount, later []use) {
+	p := &l.rule.Params
+	if !p.IsFixed() || !l.rule.IsLong() { // such as an override, or an earlier version of the limit
+		return
+	}
+	tokens := p.Used(l.state, l.at).Add(p.Aside(l.state, l.at)).Add(refunded)
+	for _, u := range later {
+		if u.since <= l.at {
+			tokens = tokens.Sub(u.refunded)
+		}
+	}
+	for _, percent := range w.percents {
+		if tokens < (p.Requests()*limit.Amount(percent)+99)/100 {
+			return
+		}
+		id := CrossingID{w.key, p.WindowStart(l.at), p.Requests(), percent}
+		if !slices.ContainsFunc(w.Found[w.first:], func(c Crossing) bool { return c.CrossingID == id }) {
+			w.Found = append(w.Found, Crossing{id, l.rule.Limit, p.WindowEnd(l.at), l.at, tokens})
+		}
+	}
+}
