@@ -40,14 +40,14 @@ func (s *Syncer) loadQueued(ctx context.Context) {
 		case <-s.wake:
 		}
 		for e := s.nextQueued(); e != nil && ctx.Err() == nil; e = s.nextQueued() {
-			_ = s.update(ctx, e, true) // the entry has the problem
+			s.update(ctx, e, true)
 		}
 		s.loader.Close()
 	}
 }
 
-// nextQueued returns the table that has waited longest, or nil. Names break a tie, so that all enforcers give a tight
-// budget to the same tables.
+// nextQueued returns the table that has waited longest, or nil. Names break a tie, so that enforcers that start
+// with a tight budget give it to the same tables.
 func (s *Syncer) nextQueued() (next *entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,8 +59,8 @@ func (s *Syncer) nextQueued() (next *entry) {
 	return next
 }
 
-// update reads a whole table or its changes, and puts the result in force. It returns an error only if the database failed.
-func (s *Syncer) update(ctx context.Context, e *entry, whole bool) error {
+// update reads a whole table or its changes, and puts the result in force. It returns false if the read has failed.
+func (s *Syncer) update(ctx context.Context, e *entry, whole bool) bool {
 	began, budget := s.now(), s.MaxBytes(e.Name.Namespace)
 	s.mu.Lock()
 	r := reader{conn: &s.loader, name: e.Name, editor: table.New(), room: s.roomLocked(e, budget)}
@@ -82,17 +82,16 @@ func (s *Syncer) update(ctx context.Context, e *entry, whole bool) error {
 	case err != nil:
 		s.noteLocked(e, postgres.Describe(err))
 		s.pauseLocked(e, took)
-		return err
+		return false
 	default:
 		s.Tables.Of(e.Name).Store(rows)
 		e.rows, e.at, e.Loaded, e.Rows, e.Bytes = rows, r.at, true, rows.Len(), rows.Bytes()
 		e.WrittenAt, e.PolledAt = time.UnixMicro(r.at.writtenAt), began
 		if s.noteLocked(e, ""); whole {
-			e.loadedAt = s.now()
 			s.Log.Info("loaded a table", "table", e.Name.String(), "rows", e.Rows, "bytes", e.Bytes, "took", took.Round(time.Millisecond))
 		}
 	}
-	return nil
+	return true
 }
 
 // reader reads one table once.
@@ -165,7 +164,7 @@ func (r *reader) scan(rows pgx.Rows) error {
 		switch {
 		case r.from == nil && r.editor.Bytes() > r.room:
 			return errOverBudget
-		case r.from != nil && count > maxChanges:
+		case r.from != nil && (count > maxChanges || r.editor.Bytes()/2 > r.room): // changes may replace rows, and so still fit
 			return errReload
 		}
 	}

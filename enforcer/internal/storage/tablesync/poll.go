@@ -59,19 +59,29 @@ ON CONFLICT (namespace, name) DO UPDATE SET wanted_at = now()`
 
 // poll brings each table up to date, or leaves it to the load loop.
 func (s *Syncer) poll(ctx context.Context, names []table.Name) error {
-	began := s.now()
+	began, entries := s.now(), s.notQueued(names) // the heads may be older than a load that ends meanwhile
 	heads, err := s.readHeads(ctx, names)
 	if err != nil {
 		return err
 	}
-	for _, name := range names {
-		if e := s.triage(name, heads[name], began); e != nil {
-			if err := s.update(ctx, e, false); err != nil {
-				return err
-			}
+	for _, e := range entries {
+		if s.triage(e, heads[e.Name], began) && !s.update(ctx, e, false) {
+			break // the next poll shows whether the failure concerns other tables
 		}
 	}
 	return nil
+}
+
+// notQueued returns the entries that belong to the poll loop.
+func (s *Syncer) notQueued(names []table.Name) (entries []*entry) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range names {
+		if e := s.entries[name]; e.queuedAt.IsZero() {
+			entries = append(entries, e)
+		}
+	}
+	return entries
 }
 
 // readHeads returns the current positions of the tables that exist.
@@ -97,19 +107,15 @@ func (s *Syncer) readHeads(ctx context.Context, names []table.Name) (map[table.N
 	return heads, s.poller.Read(ctx, b)
 }
 
-// triage compares a table with its head, which was read after an instant and is zero if the table is missing. It returns
-// the entry if the poll loop should read its changes.
-func (s *Syncer) triage(name table.Name, head position, began time.Time) *entry {
-	budget := s.MaxBytes(name.Namespace)
+// triage compares a table with its head, which was read after an instant and is zero if the table is missing. It reports
+// whether the poll loop should read its changes.
+func (s *Syncer) triage(e *entry, head position, began time.Time) bool {
+	budget := s.MaxBytes(e.Name.Namespace)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	e := s.entries[name]
-	if !e.queuedAt.IsZero() || e.loadedAt.After(began) { // the head may be older than the rows
-		return nil
-	}
 	if head == (position{}) {
 		s.noteLocked(e, errMissing.Error())
-		return nil
+		return false
 	}
 	switch e.WrittenAt = time.UnixMicro(head.writtenAt); {
 	case e.Loaded && head.version == e.at.version:
@@ -118,11 +124,11 @@ func (s *Syncer) triage(name table.Name, head position, began time.Time) *entry 
 	case began.Before(e.retryAt):
 	case e.OverBudget && head.version == e.refused && s.roomLocked(e, budget) <= e.refusedRoom:
 	case e.Loaded && head.follows(e.at) && s.now().Sub(e.PolledAt) < maxGap:
-		return e
+		return true
 	default:
 		s.queueLocked(e)
 	}
-	return nil
+	return false
 }
 
 // follows reports whether the database still has all that it had at an earlier position. Transaction IDs go back if a

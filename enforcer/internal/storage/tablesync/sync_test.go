@@ -219,3 +219,20 @@ func FuzzAppendFields(f *testing.F) {
 		}
 	})
 }
+
+func TestADamagedTableDoesNotHoldUpOthers(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	w := connect(t, url)
+	w.put(customers, "a", "good")
+	w.put(partners, "a", "first")
+	e := start(t, url, customers, partners)
+	e.await(customers, "a=good")
+	e.await(partners, "a=first")
+	w.exec(`SELECT sluice.put_row('shop', 'customers', key, '{}') FROM unnest('{a,b}'::text[]) key;
+		UPDATE sluice.table_rows SET fields = '{odd}' WHERE key = 'b'`)
+	e.awaitStatus(func(s Status) bool { return strings.Contains(s.Problem, `row "b"`) })
+	w.put(partners, "a", "second")
+	e.await(partners, "a=second")
+	e.expect("a=good")
+}

@@ -41,7 +41,7 @@ type Options struct {
 	// Wanted returns the tables that the policies name. It is called several times a second.
 	Wanted func() []table.Name
 
-	// MaxBytes returns the memory for all tables of a namespace. While a table is reloaded, its old rows take as much again.
+	// MaxBytes returns the memory for all tables of a namespace. During an update, old and new rows exist side by side.
 	MaxBytes func(namespace string) int64
 
 	Now func() limit.Instant
@@ -84,7 +84,6 @@ type entry struct {
 	at   position     // of rows
 
 	queuedAt time.Time // since when it belongs to the load loop; zero if it belongs to the poll loop
-	loadedAt time.Time // when the load loop last finished it
 	retryAt  time.Time
 
 	// The last version that did not fit, and the bytes that it could have had.
