@@ -13,10 +13,13 @@ import (
 // longer. Smaller: calls fail while it is busy.
 const CallTimeout = 5 * time.Second
 
-// UnseenSQL selects the rows whose transaction, in the column tx, was not visible in the snapshot $1. A timestamp or a
-// sequence would miss a late commit. The upper bound is for rows of a dump, which may have transaction IDs from the future.
-const UnseenSQL = `(tx >= pg_snapshot_xmax($1::text::pg_snapshot) OR tx = ANY (ARRAY(SELECT pg_snapshot_xip($1::text::pg_snapshot))))
-    AND tx < pg_snapshot_xmax(pg_current_snapshot())`
+// Together, these conditions select the rows whose transaction, in the column tx, was not visible in the snapshot $1. A
+// timestamp or a sequence would miss a late commit.
+const (
+	// BeganLaterSQL has an upper bound because the rows of a dump may have transaction IDs from the future.
+	BeganLaterSQL = "tx >= pg_snapshot_xmax($1::text::pg_snapshot) AND tx < pg_snapshot_xmax(pg_current_snapshot())"
+	WasRunningSQL = "tx = ANY (ARRAY(SELECT pg_snapshot_xip($1::text::pg_snapshot)))"
+)
 
 // Connection connects when it is first used. Close it after an error. It is not safe for concurrent use.
 type Connection struct {

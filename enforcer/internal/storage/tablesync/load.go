@@ -108,14 +108,18 @@ type reader struct {
 
 // One statement returns the position and then the rows, so both belong to the same snapshot.
 const (
-	selectSQL = `
+	headSQL = `
 WITH h AS MATERIALIZED (SELECT * FROM sluice.table_heads WHERE namespace = $2 AND name = $3)
-SELECT NULL, NULL::text[], ` + positionSQL + ` FROM h
-UNION ALL
-(SELECT key, fields, NULL, NULL, NULL, NULL, NULL FROM sluice.table_rows WHERE table_id = (SELECT id FROM h) AND `
+SELECT NULL, NULL::text[], ` + positionSQL + ` FROM h`
 
-	allSQL     = selectSQL + `fields IS NOT NULL AND $1::text IS NULL)`
-	changesSQL = selectSQL + postgres.UnseenSQL + ` LIMIT $4)`
+	andRowsSQL = `
+UNION ALL
+SELECT key, fields, NULL, NULL, NULL, NULL, NULL FROM sluice.table_rows WHERE table_id = (SELECT id FROM h) AND `
+
+	allSQL = headSQL + andRowsSQL + "fields IS NOT NULL AND $1::text IS NULL"
+
+	// With OR, the planner would scan the whole table if one transaction has written most of it.
+	changesSQL = headSQL + andRowsSQL + postgres.BeganLaterSQL + andRowsSQL + postgres.WasRunningSQL + " LIMIT $4"
 )
 
 // read returns the new rows. After an error the connection is closed.
@@ -129,7 +133,7 @@ func (r *reader) read(ctx context.Context) (*table.Table, error) {
 		query = b.Queue(allSQL, nil, r.name.Namespace, r.name.Name)
 	} else {
 		b.Queue("SELECT set_config('enable_seqscan', 'off', true)") // a new table has no statistics
-		query = b.Queue(changesSQL, r.from.snapshot, r.name.Namespace, r.name.Name, maxChanges+1)
+		query = b.Queue(changesSQL, r.from.snapshot, r.name.Namespace, r.name.Name, maxChanges+2) // the head, and one too many
 	}
 	query.Query(func(rows pgx.Rows) error {
 		err := r.scan(rows)

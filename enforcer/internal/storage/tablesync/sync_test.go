@@ -2,11 +2,14 @@ package tablesync
 
 import (
 	"errors"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/internal/table"
@@ -235,4 +238,19 @@ func TestADamagedTableDoesNotHoldUpOthers(t *testing.T) {
 	w.put(partners, "a", "second")
 	e.await(partners, "a=second")
 	e.expect("a=good")
+}
+
+// After a copy, the statistics say that any transaction has written all rows.
+func TestAChangeDoesNotScanTheTable(t *testing.T) {
+	t.Parallel()
+	w := connect(t, pgtest.Database(t))
+	w.replace(many(2000, "free"))
+	w.exec("ANALYZE sluice.table_rows; SET enable_seqscan = off")
+	next := w.number("SELECT pg_current_xact_id()::text::bigint")
+	w.put(customers, "a", "pro")
+	rows, _ := w.conn.Query(t.Context(), "EXPLAIN ANALYZE "+changesSQL, fmt.Sprintf("%d:%[1]d:", next), customers.Namespace, customers.Name, 100)
+	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if plan := strings.Join(lines, "\n"); err != nil || strings.Contains(plan, "Rows Removed") {
+		t.Errorf("the plan reads unchanged rows (error %v):\n%s", err, plan)
+	}
 }
