@@ -76,7 +76,6 @@ func TestEachThresholdHasOneRow(t *testing.T) {
 
 	eu.stop()
 	eu, alice.quota = startWith(t, url, "eu", l), 150
-	eu.ahead.Add(int64(time.Hour)) // each node starts at the same time of day
 	eu.ask(alice, 20)
 	eu.ask(customer{name: "trial"}, 8)
 	startWith(t, url, "us", l).ask(alice, 121)
@@ -109,7 +108,7 @@ func TestAnOutageOnlyDelaysCrossings(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Start(t)
 	eu := startWith(t, server.URL(), "eu", plan("", 80))
-	eu.ahead.Add(int64(12*time.Hour - 5*time.Minute)) // a period that begins on the 16th is about to end
+	eu.ahead.Add(int64(time.Date(2021, 3, 15, 23, 55, 0, 0, time.UTC).Sub(eu.now().Time()))) // a period that begins on the 16th is about to end
 	eu.awaitSync()
 	server.Kill()
 	eventually(t, func() string { return unless(eu.report().Database.Problem != "", "the outage is not noticed") })
@@ -141,14 +140,17 @@ func TestPoolsShareTheNumberOfAClient(t *testing.T) {
 	eu.ask(alice, 2000)
 	us.ask(alice, 2500)
 	awaitLeft(alice, 500)
+	awaitCrossings(t, url, "* alice 02-28 80/5000=4500")
 	alice.quota = 8000
 	us.ask(alice, 3000)
 	awaitLeft(alice, 500)
+	const both = "* alice 02-28 80/5000=4500, * alice 02-28 80/8000=7500"
+	awaitCrossings(t, url, both)
 	eu.ask(alice, 501)
 	eu.ask(alice, 500)
 	awaitLeft(alice, 0)
 	awaitBill(t, url, "* plan alice 8000")
 	eu.awaitSync()
 	us.awaitSync()
-	awaitCrossings(t, url, "* alice 02-28 80/5000=4500, * alice 02-28 80/8000=7500")
+	awaitCrossings(t, url, both)
 }

@@ -35,7 +35,10 @@ func TestDatabasesOfEarlierReleases(t *testing.T) {
 	}
 }
 
+// toMarch2021 is the same for all nodes, so that their clocks agree.
+var toMarch2021 = time.Until(time.Date(2021, 3, 15, 12, 0, 0, 0, time.UTC))
+
 func inMarch2021(o *Options) {
-	now, offset := o.Now, time.Until(time.Date(2021, 3, 15, 12, 0, 0, 0, time.UTC))
-	o.Now = func() limit.Instant { return now().Add(limit.Span(offset)) }
+	now := o.Now
+	o.Now = func() limit.Instant { return now().Add(limit.Span(toMarch2021)) }
 }

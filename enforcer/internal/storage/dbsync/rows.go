@@ -197,7 +197,9 @@ const pollSQL = `
 SELECT pg_current_snapshot()::text, NULL::uuid, NULL::bytea
 UNION ALL
 SELECT NULL, counter, data FROM sluice.records
-WHERE (` + postgres.BeganLaterSQL + ` OR ` + postgres.WasRunningSQL + `) AND $2 = ANY (spaces) AND limit_id = ANY ($3)
+WHERE (` + postgres.BeganLaterSQL + `
+        OR tx = ANY (ARRAY(SELECT ` + postgres.RunningSQL + `)))
+    AND $2 = ANY (spaces) AND limit_id = ANY ($3)
     AND get_bit((SELECT owned || '' FROM sluice.enforcers WHERE pool = $4 AND node = $5), ` + partitionSQL + `) = 1`
 
 // poll merges the changes of Global limits.

@@ -13,12 +13,14 @@ import (
 // longer. Smaller: calls fail while it is busy.
 const CallTimeout = 5 * time.Second
 
-// Together, these conditions select the rows whose transaction, in the column tx, was not visible in the snapshot $1. A
-// timestamp or a sequence would miss a late commit.
+// A poll reads the rows whose transaction, in the column tx, was not visible in the snapshot $1: it began later, or it was
+// still running. A timestamp or a sequence would miss a late commit.
 const (
-	// BeganLaterSQL has an upper bound because the rows of a dump may have transaction IDs from the future.
+	// BeganLaterSQL is a condition. It has an upper bound because the rows of a dump may have transaction IDs from the future.
 	BeganLaterSQL = "tx >= pg_snapshot_xmax($1::text::pg_snapshot) AND tx < pg_snapshot_xmax(pg_current_snapshot())"
-	WasRunningSQL = "tx = ANY (ARRAY(SELECT pg_snapshot_xip($1::text::pg_snapshot)))"
+
+	// RunningSQL is a set of transaction IDs.
+	RunningSQL = "pg_snapshot_xip($1::text::pg_snapshot)"
 )
 
 // Connection connects when it is first used. Close it after an error. It is not safe for concurrent use.

@@ -112,14 +112,16 @@ const (
 WITH h AS MATERIALIZED (SELECT * FROM sluice.table_heads WHERE namespace = $2 AND name = $3)
 SELECT NULL, NULL::text[], ` + positionSQL + ` FROM h`
 
-	andRowsSQL = `
-UNION ALL
-SELECT key, fields, NULL, NULL, NULL, NULL, NULL FROM sluice.table_rows WHERE table_id = (SELECT id FROM h) AND `
+	rowsSQL = `
+SELECT key, fields, NULL::text, NULL::bigint, NULL::bigint, NULL::text, NULL::bigint
+FROM sluice.table_rows WHERE table_id = (SELECT id FROM h) AND `
 
-	allSQL = headSQL + andRowsSQL + "fields IS NOT NULL AND $1::text IS NULL"
+	// allSQL has the parameters of changesSQL, and no snapshot.
+	allSQL = headSQL + " UNION ALL " + rowsSQL + "fields IS NOT NULL AND $1::text IS NULL"
 
-	// With OR, the planner would scan the whole table if one transaction has written most of it.
-	changesSQL = headSQL + andRowsSQL + postgres.BeganLaterSQL + andRowsSQL + postgres.WasRunningSQL + " LIMIT $4"
+	// With OR or ANY, the planner would scan the whole table if one transaction has written most of it.
+	changesSQL = headSQL + " UNION ALL " + rowsSQL + postgres.BeganLaterSQL +
+		" UNION ALL SELECT r.* FROM " + postgres.RunningSQL + " running, LATERAL (" + rowsSQL + "tx = running OFFSET 0) r LIMIT $4"
 )
 
 // read returns the new rows. After an error the connection is closed.

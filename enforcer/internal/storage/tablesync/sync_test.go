@@ -246,9 +246,10 @@ func TestAChangeDoesNotScanTheTable(t *testing.T) {
 	w := connect(t, pgtest.Database(t))
 	w.replace(many(2000, "free"))
 	w.exec("ANALYZE sluice.table_rows; SET enable_seqscan = off")
-	next := w.number("SELECT pg_current_xact_id()::text::bigint")
+	running := w.number("SELECT pg_current_xact_id()::text::bigint")
 	w.put(customers, "a", "pro")
-	rows, _ := w.conn.Query(t.Context(), "EXPLAIN ANALYZE "+changesSQL, fmt.Sprintf("%d:%[1]d:", next), customers.Namespace, customers.Name, 100)
+	snapshot := fmt.Sprintf("%d:%d:%[1]d", running, running+1)
+	rows, _ := w.conn.Query(t.Context(), "EXPLAIN ANALYZE "+changesSQL, snapshot, customers.Namespace, customers.Name, 100)
 	lines, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if plan := strings.Join(lines, "\n"); err != nil || strings.Contains(plan, "Rows Removed") {
 		t.Errorf("the plan reads unchanged rows (error %v):\n%s", err, plan)
