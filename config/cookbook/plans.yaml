@@ -9,8 +9,8 @@ spec:
   - {group: gateway.networking.k8s.io, kind: HTTPRoute, name: api}
   limits:
   - name: per-app-and-store
-    key: ["jwt['plan']", "jwt['app']", "jwt['store']"]
+    key: ["jwt['app']", "jwt['store']"]
     rate: {requests: 2, per: 1s}
     burst: 40
     overrides:
-    - {key: [plus, "*", "*"], rate: {requests: 20, per: 1s}, burst: 400}
+    - {when: ["jwt['plan'] == 'plus'"], rate: {requests: 20, per: 1s}, burst: 400}
