@@ -74,7 +74,7 @@ func (a *Application) UnaryServer(intercept grpc.UnaryServerInterceptor) *grpc.S
 		return &emptypb.Empty{}, ctx.Err()
 	}
 	desc := &grpc.ServiceDesc{ServiceName: service}
-	for _, path := range []string{oncePath, addressPath, CostPath, slotPath, streamPath} {
+	for _, path := range []string{oncePath, addressPath, CostPath, slotPath, streamPath, planPath} {
 		desc.Methods = append(desc.Methods, grpc.MethodDesc{
 			MethodName: strings.TrimPrefix(path, PathPrefix),
 			Handler: func(_ any, ctx context.Context, _ func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {

@@ -157,6 +157,16 @@ func (t *trial) repeatsPass() error {
 }
 
 // trustedHops acts as a proxy, which appends the address of its client to what that client sends.
+// ownQuota raises a quota by one in each step.
+func (t *trial) ownQuota() error {
+	for _, header := range []http.Header{t.header(), t.header("X-Quota", "2"), t.header("X-Plan", "pro")} {
+		if err := errors.Join(t.expect(http.StatusOK, planPath, header), t.expect(http.StatusTooManyRequests, planPath, header)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (t *trial) trustedHops() error {
 	return errors.Join(
 		t.expect(http.StatusOK, addressPath, t.header("X-Forwarded-For", "192.0.2.1")),

@@ -29,6 +29,7 @@ const (
 	addressPath = PathPrefix + "Address"
 	slotPath    = PathPrefix + "Slot"
 	modelPath   = PathPrefix + "Model"
+	planPath    = PathPrefix + "Plan"
 	hiddenPath  = PathPrefix + "Hidden"
 	streamPath  = PathPrefix + "Stream"
 
@@ -69,7 +70,7 @@ spec:
     inFlight: {requests: 1, timeout: 1h, slot: "descriptor['request_id']"}
 `
 
-// AllPolicies adds the limits with onDeny to Policies, whose value is that of release 0.3.
+// AllPolicies adds the limits with onDeny and plans to Policies, whose value is that of release 0.3.
 const AllPolicies = Policies + `---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
@@ -83,4 +84,12 @@ spec:
     key: ["request.headers['x-user']"]
     rate: {requests: 1, per: 24h}
     onDeny: {status: 451, message: Not today., format: Anthropic, quotaHeaders: Hide}
+  - name: plan
+    when: ["request.path.endsWith('/Plan')"]
+    key: ["request.headers['x-user']"]
+    algorithm: FixedWindow
+    sharing: Exact
+    onUnreachable: Deny
+    rate: {requests: 1, per: Year, from: {requests: "int(request.headers['x-quota'])"}}
+    overrides: [{when: ["request.headers['x-plan'] == 'pro'"], rate: {requests: 3, per: Year}}]
 `

@@ -77,7 +77,11 @@ type object = map[string]any
 // reserving acts as an application that reserves, renews and settles. It abandons the holds for CostPath, as after a crash.
 func reserving(enforcer string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body := object{"path": r.URL.Path, "cost": 1, "headers": object{"x-user": r.Header.Get("X-User"), "x-team": r.Header.Get("X-Team")}}
+		headers := object{}
+		for _, name := range []string{"x-user", "x-team", "x-quota", "x-plan"} {
+			headers[name] = r.Header.Get(name)
+		}
+		body := object{"path": r.URL.Path, "cost": 1, "headers": headers}
 		if r.URL.Path == frontends.CostPath {
 			body["cost"], body["timeout"], body["keepEstimate"] = frontends.Estimate, "1s", true
 		}

@@ -66,6 +66,7 @@ var table = []row{
 	{"a stream keeps its slot beyond `inFlight.timeout`", (*trial).longStream, [columns]string{
 		"no: Envoy cannot renew it", yes, "no: it takes no slot", "yes, with `/v1/renew`", yes, yes, yes,
 	}},
+	{"a request can bring its [plan or number](plans.md)", (*trial).ownQuota, [columns]string{"in a descriptor", yes, yes, yes, yes, yes, yes}},
 	{"[`onDeny`](policies.md#the-answer-to-a-denial) sets the status", (*trial).onDenyStatus, [columns]string{
 		"no: Envoy's `rate_limited_status` does", yes, "yes, below 500", "the caller sends the one in `onDeny`", yes, yes, "it selects the gRPC code",
 	}},

@@ -1,0 +1,104 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
+)
+
+// block matches a file or a session of a guide: its language, its name, and its text.
+var block = regexp.MustCompile("(?ms)^```(\\w+) ?(\\S*)\n(.*?)^```")
+
+// guide runs the commands of a page in a folder.
+type guide struct {
+	t        *testing.T
+	stage    *program.Stage
+	dir      string
+	env      []string
+	enforcer *program.Enforcer // nil until a command starts it
+}
+
+func TestTheGuideToPlansWorks(t *testing.T) {
+	db := pgtest.Start(t)
+	billing, _ := url.Parse(db.URL())
+	billing.User = url.UserPassword("billing", "secret")
+	g := &guide{t: t, dir: t.TempDir()}
+	plugin, pluginErr := program.Build(t.Context(), "../..", g.dir, "kubectl-sluice")
+	page, pageErr := os.ReadFile("../../docs/plans.md")
+	stage, err := program.NewStage(t.Context(), t.TempDir(), "guide", io.Discard)
+	g.must(errors.Join(pluginErr, pageErr, err))
+	t.Cleanup(stage.Kill)
+	path := strings.Join([]string{filepath.Dir(plugin), filepath.Dir(pgtest.Program(t, "psql")), os.Getenv("PATH")}, string(filepath.ListSeparator))
+	stage.Ports = ports
+	g.stage, g.env = stage, append(os.Environ(), "PATH="+path, "URL="+db.URL(), "BILLING="+billing.String())
+
+	for _, b := range block.FindAllStringSubmatch(string(page), -1) {
+		if name := b[2]; name != "" {
+			g.must(os.WriteFile(filepath.Join(g.dir, name), []byte(b[3]), 0o600))
+			continue
+		}
+		for _, step := range strings.Split("\n"+b[3], "\n$ ")[1:] {
+			command, want, _ := strings.Cut(step, "\n")
+			g.run(command, want)
+		}
+	}
+	if g.enforcer == nil {
+		t.Error("the guide starts no enforcer")
+	}
+}
+
+func (g *guide) must(err error) {
+	g.t.Helper()
+	if err != nil {
+		g.t.Fatal(err)
+	}
+}
+
+// run runs a command until it prints what the guide shows, apart from spaces and the parts that an ellipsis leaves out.
+// A reader pauses between commands, so one may come too early here. It then charges nothing.
+func (g *guide) run(command, want string) {
+	if flags, ok := strings.CutPrefix(command, "enforcer "); ok {
+		g.start(strings.TrimSuffix(flags, " &"))
+		return
+	}
+	if g.enforcer != nil {
+		command = strings.ReplaceAll(command, "127.0.0.1:8080", g.enforcer.HTTP)
+	}
+	pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(withoutSpaces(want)), "…", ".*") + "$")
+	g.must(g.stage.Eventually(command, func() error {
+		out, err := g.shell(command)
+		if err != nil || want != "" && !pattern.MatchString(withoutSpaces(out)) {
+			return errors.Join(err, fmt.Errorf("it prints\n%s\nwant\n%s", out, want))
+		}
+		return nil
+	}))
+}
+
+func withoutSpaces(text string) string { return strings.Join(strings.Fields(text), "") }
+
+func (g *guide) shell(command string) (string, error) {
+	cmd := exec.CommandContext(g.t.Context(), "bash", "-c", command)
+	cmd.Dir, cmd.Env = g.dir, g.env
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// start starts the enforcer with the flags of the guide, but on free ports.
+func (g *guide) start(flags string) {
+	binary, buildErr := build()
+	words, err := g.shell(`printf '%s\n' ` + strings.ReplaceAll(flags, "--policies ", `--policies "$PWD"/`))
+	g.must(errors.Join(buildErr, err))
+	pool, err := g.stage.StartPool(program.PoolOptions{Size: 1, Binary: binary, Flags: strings.Fields(words)})
+	g.must(err)
+	g.enforcer = pool[0]
+}
