@@ -134,7 +134,7 @@ func (r *reader) read(ctx context.Context) (*table.Table, error) {
 		b.Queue("SELECT set_config('statement_timeout', '10min', true)") // the timeout includes the time to send the rows
 		query = b.Queue(allSQL, nil, r.name.Namespace, r.name.Name)
 	} else {
-		b.Queue("SELECT set_config('enable_seqscan', 'off', true)") // a new table has no statistics
+		b.Queue("SELECT set_config('enable_seqscan', 'off', true)")                               // a new table has no statistics
 		query = b.Queue(changesSQL, r.from.snapshot, r.name.Namespace, r.name.Name, maxChanges+2) // the head, and one too many
 	}
 	query.Query(func(rows pgx.Rows) error {
