@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/table"
 	"github.com/sluice-dev/sluice/internal/table/tablefile"
@@ -29,6 +30,12 @@ func loadTables(ctx context.Context, o *Options, snapshot *policy.Snapshot, flag
 		for _, name := range served {
 			snapshot.Tables.Of(name).Store(rows)
 			o.note(fmt.Sprintf("Table %s has %s.", name, summary))
+			if lacking := lackingColumns(snapshot, name, summary.Columns); len(lacking) > 0 && summary.Rows > 0 {
+				o.note(fmt.Sprintf("Warning: limits read the columns %q, which are always empty because %s has only %.40q", lacking, file.Path, summary.Columns))
+			}
+		}
+		for _, warning := range summary.Warnings {
+			o.note("Warning: " + warning)
 		}
 	}
 	for i := range snapshot.Document.Policies {
@@ -38,6 +45,22 @@ func loadTables(ctx context.Context, o *Options, snapshot *policy.Snapshot, flag
 		}
 	}
 	return missing, nil
+}
+
+// lackingColumns returns the columns that limits read from a table, except those that it has.
+func lackingColumns(snapshot *policy.Snapshot, name table.Name, has []string) (lacking []string) {
+	for i := range snapshot.Document.Policies {
+		p := &snapshot.Document.Policies[i]
+		if its, _ := p.TableName(); its != name {
+			continue
+		}
+		for j := range p.Limits {
+			read, _ := snapshot.Limit(policy.Name{Namespace: p.Namespace, Policy: p.Name, Limit: p.Limits[j].Name}).Lookups().Names(expression.Row)
+			lacking = append(lacking, read...)
+		}
+	}
+	slices.Sort(lacking)
+	return slices.DeleteFunc(slices.Compact(lacking), func(column string) bool { return slices.Contains(has, column) })
 }
 
 func missingTableText(p *policy.Policy) string {

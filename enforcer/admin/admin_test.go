@@ -63,6 +63,10 @@ func TestMetrics(t *testing.T) {
 		},
 		Estimates: []admin.Estimates{{Namespace: "shop", Policy: "web", Limit: "a", Reason: "aborted", Requests: 4}},
 
+		Now: time.Unix(100, 0), WithoutTable: 7, Tables: []report.Table{
+			{Namespace: "shop", Name: "a", Rows: 3, Bytes: 90, LastWrite: time.Unix(40, 0), LastPoll: time.Unix(98, 0)}, {Namespace: "shop", Name: "b", Missing: true},
+		},
+
 		Keys: 5, MaxKeys: 100, Evicted: 1, Expired: 2, StoreBytes: 400,
 		Frames: []admin.Traffic{
 			{Direction: "sent", Protocol: "udp", Frames: 7, Bytes: 70},
@@ -107,6 +111,8 @@ func TestMetrics(t *testing.T) {
 		`sluice_gossip_frames_dropped_total{reason="malformed"} 4`, "sluice_gossip_frames_passed_on_total 6", "sluice_expression_errors_total 9", "sluice_peers 2",
 		"sluice_database_sync_age_seconds 1.5", "sluice_database_counting_apart 1", "sluice_database_other_versions 1", "sluice_database_unwritten_records_total 3",
 		`sluice_database_rows_total{direction="written"} 30`, `sluice_database_rows_total{direction="read"} 20`,
+		`sluice_table_rows{namespace="shop",table="a"} 3`, `sluice_table_bytes{namespace="shop",table="a"} 90`, `sluice_table_missing{namespace="shop",table="b"} 1`,
+		`sluice_table_sync_age_seconds{namespace="shop",table="a"} 2`, `sluice_table_write_age_seconds{namespace="shop",table="a"} 60`, "sluice_checks_without_table_total 7",
 		`sluice_document_info{digest="abc"} 1`, `sluice_build_info{revision="4f2a",version="v1"} 1`,
 		"sluice_tls_certificate_expiration_timestamp_seconds 1.8e+09", "sluice_tls_last_reload_successful 0",
 		`sluice_request_duration_seconds_count{frontend="http",outcome="admitted"} 1`,

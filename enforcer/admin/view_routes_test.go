@@ -32,6 +32,7 @@ func TestATeamSeesOnlyItsLimitsOfARoute(t *testing.T) {
 		return report.State{
 			Traffic:    []report.Traffic{{Namespace: "bank"}, {Namespace: "shop", Name: "cart"}},
 			Unsupplied: []report.Unsupplied{{Namespace: "bank"}, {Namespace: "shop", Value: "jwt"}},
+			Tables:     []report.Table{{Namespace: "bank"}, {Namespace: "shop", Name: "customers"}},
 		}
 	}
 	o.Requests = func(string, int) *inspect.Requests {
@@ -43,7 +44,7 @@ func TestATeamSeesOnlyItsLimitsOfARoute(t *testing.T) {
 	}
 	h := admin.New(o)
 	for _, c := range []struct{ route, body, want string }{
-		{"GET /v1/state", "", `"cart" "jwt"`},
+		{"GET /v1/state", "", `"cart" "jwt" "customers"`},
 		{"GET /v1/requests", "", `shop/cart guest/x "own"`},
 		{"POST /v1/explain", cart, `"own" "hidden":1`},
 		{"POST /v1/explain", `{"domain": "gateway:shop/public"}`, `"own"`},

@@ -32,7 +32,7 @@ type Options struct {
 	// Force allows deleting more than half of the rows.
 	Force bool
 
-	// Note receives lines for the user: the end of the file, and notices of the database. It may be nil.
+	// Note receives lines for the user: warnings, the end of the file, and notices of the database. It may be nil.
 	Note func(string)
 }
 
@@ -62,6 +62,9 @@ func Load(ctx context.Context, o Options) (r Result, _ error) {
 	summary, err := copyRows(ctx, conn, &o)
 	if err != nil {
 		return r, fmt.Errorf("%w\nNothing was written", err)
+	}
+	for _, warning := range summary.Warnings {
+		o.Note("Warning: " + warning)
 	}
 	o.Note(fmt.Sprintf("Read %s. Comparing the table with the file.", summary))
 	r.Rows, r.KeyColumn = summary.Rows, summary.Key

@@ -41,6 +41,7 @@ type fakeEnforcer struct {
 	traffic    []report.Traffic
 	unsupplied []report.Unsupplied
 	storage    *report.Storage
+	tables     []report.Table
 	keys       []string // fingerprints of its gossip keys
 	old        bool     // like a release without the field cost
 	maxVersion int      // of the documents that it says it reads; 0 for that of this release
@@ -236,7 +237,7 @@ func (e *fakeEnforcer) ServeHTTP(resp http.ResponseWriter, req *http.Request) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	state := report.State{Node: e.name, Version: "v0.9.0", Started: e.started, Now: time.Now(), Ready: e.document != nil, GossipKeys: e.keys}
-	state.Traffic, state.Unsupplied, state.Storage = e.traffic, e.unsupplied, e.storage
+	state.Traffic, state.Unsupplied, state.Storage, state.Tables = e.traffic, e.unsupplied, e.storage, e.tables
 	state.MaxVersion = cmp.Or(e.maxVersion, policy.NewestVersion())
 	if e.document != nil {
 		state.Document = &report.Document{Digest: e.digests.Document}

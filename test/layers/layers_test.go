@@ -101,7 +101,7 @@ var only = []struct {
 	{"cmd/kubectl-sluice", []string{"enforcer/requestjson", "internal/version", "plugin"}, "main only: flags, Options, Run"},
 	{
 		"plugin",
-		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/importer", "internal/ratelimit", "internal/replay", "internal/replay/page", "internal/suggest", "internal/textfile"},
+		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/importer", "internal/ratelimit", "internal/replay", "internal/replay/page", "internal/suggest", "internal/textfile"},
 		"the plugin uses the answers of enforcers, not their implementation",
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},

@@ -28,6 +28,9 @@ const (
 	// maxListed is the number of bad rows that an error names.
 	maxListed = 100
 
+	// maxColumns bounds Summary.Columns, because each row of JSON may have other ones.
+	maxColumns = 256
+
 	// headSize is the number of bytes from which the format is told. It covers the longest valid header and row.
 	headSize = 64 << 10
 )
@@ -36,6 +39,9 @@ const (
 type Summary struct {
 	Rows int
 	Key  string // the column with the keys; "" for JSON without rows
+
+	Columns  []string // that any row has, up to maxColumns
+	Warnings []string // about values that are valid, but probably not as intended
 }
 
 // String returns a text such as `3 rows with the key in column "id"`.
@@ -116,6 +122,8 @@ type reader struct {
 	seed  maphash.Seed
 	lines map[uint64]int // of the keys so far, by their hashes
 
+	formatted []bool // by the index in Columns: whether it has a warning
+
 	bad    int
 	listed []string
 }
@@ -139,6 +147,7 @@ func (r *reader) add(line int, key string, fields []table.Field) error {
 		return r.reject(line, err)
 	}
 	if r.Rows++; r.bad == 0 {
+		r.noteColumns(line, fields)
 		if err := r.put(key, fields); err != nil {
 			return err
 		}
@@ -146,10 +155,34 @@ func (r *reader) add(line int, key string, fields []table.Field) error {
 	return r.ctx.Err()
 }
 
+// formatted matches a whole number as spreadsheets and pandas write it: 2,500,000, 2500000.0 or 2.5E+06.
+var formatted = regexp.MustCompile(`^(\d{1,3}([,' \x{a0}\x{202f}]\d{3})+|\d{1,3}(\.\d{3}){1,2}|\d+[.,]0+|\d([.,]\d+)?[eE]\+\d+)$`)
+
+// noteColumns adds to Columns, and warns of the first formatted number in each. It cannot convert one: 1.000 may be a
+// thousand, one, or a version.
+func (r *reader) noteColumns(line int, fields []table.Field) {
+	for i, f := range fields {
+		if i >= len(r.Columns) || r.Columns[i] != f.Column {
+			if i = slices.Index(r.Columns, f.Column); i < 0 && len(r.Columns) < maxColumns {
+				i, r.Columns, r.formatted = len(r.Columns), append(r.Columns, f.Column), append(r.formatted, false)
+			}
+		}
+		rest := strings.TrimLeft(f.Value, "0123456789")
+		if i >= 0 && !r.formatted[i] && rest != "" && rest != f.Value && formatted.MatchString(f.Value) {
+			r.formatted[i] = true
+			r.Warnings = append(r.Warnings, fmt.Sprintf("%s:%d: column %.40q has %.40q, which int() cannot read: if a policy needs this number, export it as plain digits",
+				r.name, line, f.Column, f.Value))
+		}
+	}
+}
+
 // rounded matches a long number as Excel saves it.
 var rounded = regexp.MustCompile(`^\d([.,]\d+)?E\+\d\d$`)
 
 func (r *reader) check(line int, key string, fields []table.Field) error {
+	if key == "" {
+		return fmt.Errorf("the key is empty in column %.40q: give the row a key, or take the key from another column", r.Key)
+	}
 	if err := table.Check(key, fields); err != nil {
 		return err
 	}

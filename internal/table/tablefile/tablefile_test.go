@@ -83,6 +83,15 @@ func TestRows(t *testing.T) {
 	}
 }
 
+func TestFormattedNumbersGetOneWarningForEachColumn(t *testing.T) {
+	for value, want := range map[string]int{"2,500,000": 1, "2.500": 1, "2\u00a0500": 1, "2500.0": 1, "2.5E+06": 1, "2500": 0, "9.99": 0, "192.168.100.200": 0, "2026-12-01": 0} {
+		_, s, err := read(t, fmt.Sprintf("id;quota\na;5\nb;%s\nc;%[1]s\n", value), "")
+		if err != nil || len(s.Warnings) != want || want > 0 && !strings.HasPrefix(s.Warnings[0], `f:3: column "quota" has`) {
+			t.Errorf("%s: %q, %v", value, s.Warnings, err)
+		}
+	}
+}
+
 var badFiles = map[string][]string{
 	"":                                {"f: the file is empty"},
 	",,\n":                            {"f: the file has no header"},

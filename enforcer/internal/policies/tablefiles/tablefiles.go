@@ -102,6 +102,9 @@ func (f *Files) load(ctx context.Context, i int) error {
 		return err
 	}
 	f.log.Info("loaded a table", "flag", file.Flag(), "rows", summary.Rows, "keyColumn", summary.Key)
+	if len(summary.Warnings) > 0 {
+		f.log.Warn("a table has formatted numbers", "flag", file.Flag(), "warnings", strings.Join(summary.Warnings, "\n"))
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.versions[i] = version{rows: rows, written: info.ModTime()}
