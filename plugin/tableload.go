@@ -3,10 +3,7 @@ package plugin
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/tableload"
@@ -32,30 +29,16 @@ func (c LoadTable) run(ctx context.Context, o *Options) error {
 	if err != nil {
 		return err
 	}
-	if c.PostgresURL+os.Getenv("PGHOST")+os.Getenv("PGDATABASE")+os.Getenv("PGSERVICE") == "" {
-		return errors.New("name the database of the pool: add --postgres-url, or set PGHOST, PGDATABASE, PGUSER and PGPASSWORD")
+	line := &progressLine{what: "the file", out: o.Err, now: time.Now}
+	options := tableload.Options{
+		URL: c.PostgresURL, Namespace: name.Namespace, Table: name.Name, Path: c.File, Stdin: o.In, KeyColumn: c.KeyColumn, Force: c.Force,
+		Note: func(text string) { line.erase(); o.note(text) },
 	}
-	file := &progressReader{from: o.In, line: progressLine{what: "the file", out: io.Discard, now: time.Now}}
 	if o.ErrTerminal {
-		file.line.out = o.Err
+		options.Progress = line.report
 	}
-	fileName := "standard input"
-	if c.File != "-" || o.In == nil {
-		opened, err := os.Open(c.File)
-		if err != nil {
-			return err
-		}
-		defer func() { _ = opened.Close() }() // it was only read
-		if info, err := opened.Stat(); err == nil {
-			file.size = info.Size()
-		}
-		file.from, fileName = opened, c.File
-	}
-	r, err := tableload.Load(ctx, tableload.Options{
-		URL: c.PostgresURL, Namespace: name.Namespace, Table: name.Name, File: file, FileName: fileName, KeyColumn: c.KeyColumn, Force: c.Force,
-		Note: func(line string) { file.line.erase(); o.note(line) },
-	})
-	if file.line.erase(); err != nil {
+	r, err := tableload.Load(ctx, options)
+	if line.erase(); err != nil {
 		return err
 	}
 	if o.Output == outputJSON {
@@ -80,18 +63,4 @@ func (c LoadTable) name(o *Options) (table.Name, error) {
 		}
 	}
 	return name, nil
-}
-
-// progressReader shows how much of a file has been read.
-type progressReader struct {
-	from       io.Reader
-	read, size int64 // bytes; the size of a pipe is 0
-	line       progressLine
-}
-
-func (p *progressReader) Read(into []byte) (int, error) {
-	n, err := p.from.Read(into)
-	p.read += int64(n)
-	p.line.report(p.read, p.size)
-	return n, err
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"os"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -25,15 +26,21 @@ type Options struct {
 
 	Namespace, Table string
 
-	// File has CSV or JSON lines. FileName is for errors. KeyColumn is "key" by default, or else the first column.
-	File                io.Reader
-	FileName, KeyColumn string
+	// Path is a file with CSV or JSON lines, or "-" for Stdin.
+	Path  string
+	Stdin io.Reader
+
+	// KeyColumn is "key" by default, or else the first column.
+	KeyColumn string
 
 	// Force allows deleting more than half of the rows.
 	Force bool
 
 	// Note receives lines for the user: warnings, the end of the file, and notices of the database. It may be nil.
 	Note func(string)
+
+	// Progress receives the bytes read so far, and the size of the file, which is 0 for a pipe. It may be nil.
+	Progress func(read, size int64)
 }
 
 // Result counts the rows of the file, and those that have changed in the table.
@@ -51,6 +58,14 @@ func Load(ctx context.Context, o Options) (r Result, _ error) {
 	if o.Note == nil {
 		o.Note = func(string) {}
 	}
+	if o.URL+os.Getenv("PGHOST")+os.Getenv("PGDATABASE")+os.Getenv("PGSERVICE") == "" {
+		return r, errors.New("name the database of the pool: add --postgres-url, or set PGHOST, PGDATABASE, PGUSER and PGPASSWORD")
+	}
+	in, err := openInput(&o)
+	if err != nil {
+		return r, err
+	}
+	defer func() { _ = in.Close() }() // it was only read
 	conn, err := postgres.Source{URL: cmp.Or(o.URL, "fallback_application_name=sluice")}.ConnectAsTeam(ctx, o.Note)
 	if err != nil {
 		return r, fmt.Errorf("connect to the database: %w", err)
@@ -59,7 +74,7 @@ func Load(ctx context.Context, o Options) (r Result, _ error) {
 	if err := begin(ctx, conn, &o); err != nil {
 		return r, err
 	}
-	summary, err := copyRows(ctx, conn, &o)
+	summary, err := copyRows(ctx, conn, in, o.KeyColumn)
 	if err != nil {
 		return r, fmt.Errorf("%w\nNothing was written", err)
 	}
@@ -76,6 +91,37 @@ func Load(ctx context.Context, o Options) (r Result, _ error) {
 		return Result{}, fmt.Errorf("commit: %w\nThe rows may or may not be written: it is safe to load the file again", explain(err))
 	}
 	return r, nil
+}
+
+// input is a file that reports how much of it has been read.
+type input struct {
+	io.ReadCloser
+	name       string
+	read, size int64
+	progress   func(read, size int64)
+}
+
+func openInput(o *Options) (*input, error) {
+	if o.Path == "-" && o.Stdin != nil {
+		return &input{ReadCloser: io.NopCloser(o.Stdin), name: "standard input", progress: o.Progress}, nil
+	}
+	file, err := os.Open(o.Path)
+	if err != nil {
+		return nil, err
+	}
+	in := &input{ReadCloser: file, name: o.Path, progress: o.Progress}
+	if info, err := file.Stat(); err == nil {
+		in.size = info.Size()
+	}
+	return in, nil
+}
+
+func (in *input) Read(p []byte) (int, error) {
+	n, err := in.ReadCloser.Read(p)
+	if in.read += int64(n); in.progress != nil {
+		in.progress(in.read, in.size)
+	}
+	return n, err
 }
 
 // accessSQL returns the role, whether the schema has tables, and whether the role may write them. It reads only the
@@ -106,9 +152,9 @@ func begin(ctx context.Context, conn *pgx.Conn, o *Options) error {
 var errCopyEnded = errors.New("the copy has ended")
 
 // copyRows streams the file into the temporary table. All values become strings, so that numbers keep their digits.
-func copyRows(ctx context.Context, conn *pgx.Conn, o *Options) (summary tablefile.Summary, fileErr error) {
+func copyRows(ctx context.Context, conn *pgx.Conn, in *input, keyColumn string) (summary tablefile.Summary, fileErr error) {
 	next, stop := iter.Pull(func(yield func([]any) bool) {
-		summary, fileErr = tablefile.Read(ctx, o.FileName, o.File, o.KeyColumn, func(key string, fields []table.Field) error {
+		summary, fileErr = tablefile.Read(ctx, in.name, in, keyColumn, func(key string, fields []table.Field) error {
 			data := make(map[string]string, len(fields))
 			for _, f := range fields {
 				data[f.Column] = f.Value
