@@ -120,8 +120,11 @@ func (a *account) sum(in Interval, keep func(*Call) bool) (tokens float64) {
 	return tokens
 }
 
-// size returns the tokens or slots of the limit at a time.
+// sizeAt returns the tokens or slots of the limit at a time. For a client with its own number, it is the highest one so far.
 func (a *account) sizeAt(t time.Duration) float64 {
+	if a.hasOwnNumber() {
+		return float64(a.highestNumber(t))
+	}
 	if slices.ContainsFunc(a.Events, func(e Event) bool { return e.Kind == Policy && e.From <= t }) {
 		return 2 * float64(a.size())
 	}

@@ -17,6 +17,7 @@ type client struct {
 	routing  routing
 	deadline time.Duration
 	node     int // of its last call
+	highest  int // level of its plans so far
 
 	next  time.Duration // time of its next call
 	sent  int
@@ -44,6 +45,7 @@ type behaviour struct {
 	impatient bool          // it waits only briefly, if its limit has a queue
 	quits     quitting
 	adjusts   adjusting
+	changes   changing
 }
 
 const (
@@ -110,6 +112,7 @@ func behaviours(l Limit) map[string]behaviour {
 		"used-up": {burst: quota/5 + 2, cost: 5, every: 500 * ms}, "busy": {every: 100 * ms},
 		"honest": {honest: true, every: time.Second}, "newcomer": {honest: true, every: time.Second, begins: newcomer},
 	}
+	maps.Copy(all, subscribers(l, newcomer))
 	for name, b := range all {
 		if l.settlesCosts() {
 			b.parallel, b.keeps, b.estimate = 4, 100*ms, estimated
@@ -190,7 +193,7 @@ func (c *client) due(now time.Duration, r *rand.Rand) (cost int) {
 	if c.sent == 0 {
 		c.next = c.begins
 	}
-	if now < c.next || c.parallel > 0 && c.open >= c.parallel {
+	if now < c.next || c.parallel > 0 && c.open >= c.parallel || c.awaitsTopUp() {
 		return 0
 	}
 	c.sent++

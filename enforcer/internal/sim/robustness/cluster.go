@@ -131,7 +131,9 @@ type Call struct {
 	Interval
 	Outcome Outcome
 
-	unit     int // of Cost, see Tokens
+	unit     int     // of Cost, see Tokens
+	terms    []Entry // that select the rate, see Entries
+	number   int     // of that rate; 0 without terms
 	client   *client
 	releases *Call // for Settle: the Reserve
 	repeats  bool  // for Settle: an earlier one has been answered

@@ -99,6 +99,7 @@ func withDatabase(s Script) (Script, *rand.Rand) {
 	s.Database, s.Storage, s.Limits, s.Faults = true, false, slices.Clone(s.Limits), slices.Clone(s.Faults)
 	if !slices.ContainsFunc(s.Limits, func(l Limit) bool { return l.Kind == Quota }) {
 		s.Limits = append(s.Limits, Limit{Kind: Quota, Sharing: pick(r, "", "Exact")})
+		addPlans(s.Seed, s.Limits[len(s.Limits)-1:])
 	}
 	for i, l := range s.Limits {
 		s.Limits[i].Global = l.isLong() && r.IntN(2) == 0

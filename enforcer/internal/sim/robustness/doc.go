@@ -12,7 +12,7 @@
 //
 // # Laws
 //
-//	bound      no limit admits more than its bound
+//	bound      no limit admits more than its bound, or than the highest number that a client has had
 //	lost       no usage, slot, hold or ban is lost
 //	doubled    no usage is counted twice, and no returned slot stays in use
 //	denied     no client within its limit is denied

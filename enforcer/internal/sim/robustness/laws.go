@@ -190,9 +190,12 @@ func isAudit(c *Call) bool { return c.audit }
 func isLoad(c *Call) bool  { return !c.audit }
 
 func (a *account) checkQuota() string {
-	bound := a.sizeAt(forever) + a.tolerance() + a.total(always, a.excess) + a.underestimated()
-	if got := a.sum(always, isLoad); got > bound {
-		return fmt.Sprintf("got %.0f tokens; the bound is %.0f", got, bound)
+	for _, until := range append(a.raises(), forever) {
+		in := Interval{0, until}
+		bound := a.sizeAt(until) + a.tolerance() + a.total(in, a.excess) + a.underestimated()
+		if got := a.sum(in, isLoad); got > bound {
+			return fmt.Sprintf("got %.0f tokens until %v; the bound is %.0f", got, min(until, a.Load.To), bound)
+		}
 	}
 	return ""
 }

@@ -83,6 +83,16 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 	crowd := func(counted int) *History {
 		return with(historyOf(long, auditChecks(quota)), func(h *History) { h.crowd = []crowdMember{{used: 50, counted: counted, call: checks(1)[0]}} })
 	}
+	// A client uses some tokens with a number of 50, and the rest of 80 after an upgrade.
+	upgraded := func(before int) *History {
+		return with(historyOf(long, checks(before), late(checks(80-before))), func(h *History) {
+			for _, c := range h.clients[0].calls {
+				if c.number = 80; c.From < h.Load.To {
+					c.number = 50
+				}
+			}
+		})
+	}
 	idle := func(frames float64) *History {
 		return with(historyOf(rate), func(h *History) { h.IdleFrames = frames })
 	}
@@ -111,6 +121,7 @@ func TestEachLawFindsItsViolation(t *testing.T) {
 	}{
 		{"a rate", Bound, historyOf(rate, checks(burst)), historyOf(rate, checks(burst+1))},
 		{"a quota", Bound, historyOf(long, checks(quota)), historyOf(long, checks(quota+1))},
+		{"a number before its upgrade", Bound, upgraded(50), upgraded(51)},
 		{"slots", Bound, historyOf(inFlight, reserves(slots)), historyOf(inFlight, reserves(slots+1))},
 		{"a quota", Lost, historyOf(long, checks(50), auditChecks(quota-50)), historyOf(long, checks(50), auditChecks(quota-49))},
 		{"a hold", Lost, historyOf(inFlight, settled(Admitted), auditReserves(slots)), historyOf(inFlight, settled(Unknown), auditReserves(slots))},

@@ -27,6 +27,8 @@ type Limit struct {
 	Wait bool `json:"wait,omitempty"` // a TokenBucket or a limit with slots has a queue
 
 	Global bool `json:"global,omitempty"` // a long limit has scope Global
+
+	Plans Plans `json:"plans,omitempty"` // of a long limit
 }
 
 // Kind is a kind of limit, together with the way in which clients use it.
@@ -151,6 +153,7 @@ func policyOf(s *Script, factor int, flipped bool) (all []policy.Limit) {
 			out.Charge = policy.Always
 		}
 		l.setTerms(&out, factor)
+		l.setPlans(&out)
 		all = append(all, out)
 	}
 	return all

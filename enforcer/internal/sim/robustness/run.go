@@ -264,6 +264,9 @@ func (r *runner) settle(x release, node int) {
 func (r *runner) send(call *Call, done func()) {
 	if call.client != nil {
 		call.client.calls = append(call.client.calls, call)
+		if call.client.changes.first > 0 && call.Op != Settle {
+			r.subscribe(call)
+		}
 	}
 	r.open++
 	call.unit = r.Script.Limits[call.Limits[0]].unit()

@@ -113,6 +113,7 @@ func Generate(seed uint64) Script {
 	makeOrdinary(&s)
 	addQueues(&s)
 	addGaps(&s)
+	addPlans(seed, s.Limits)
 	return s
 }
 
@@ -189,6 +190,9 @@ func simplifications(s Script) (all []Script) {
 	with(s.Crowd+s.CrowdSlots > 0, func(s *Script) { s.Crowd, s.CrowdSlots, s.Slowdown = 0, 0, 0 })
 	for i := range s.Limits {
 		with(len(s.Limits) > 1, func(s *Script) { s.Limits = slices.Delete(slices.Clone(s.Limits), i, i+1) })
+	}
+	for i, l := range s.Limits {
+		with(l.Plans != "", func(s *Script) { s.Limits = slices.Clone(s.Limits); s.Limits[i].Plans = "" })
 	}
 	for i := range s.Faults {
 		with(true, func(s *Script) { s.Faults = slices.Delete(slices.Clone(s.Faults), i, i+1) })

@@ -78,8 +78,8 @@ func (p *process) sendHTTP(ctx context.Context, call *robustness.Call) (answer, 
 	path := "/v1/settle/" + call.Hold
 	if call.Op != robustness.Settle {
 		path, body.Descriptors = "/v1/check/"+robustness.Domain, make([]requestjson.Descriptor, 1)
-		for _, position := range call.Limits {
-			body.Descriptors[0].Entries = append(body.Descriptors[0].Entries, requestjson.Entry{Key: robustness.LimitName(position), Value: call.Client})
+		for _, entry := range call.Entries() {
+			body.Descriptors[0].Entries = append(body.Descriptors[0].Entries, requestjson.Entry{Key: entry.Key, Value: entry.Value})
 		}
 		if call.Priced {
 			body.Descriptors[0].Cost = body.Cost
@@ -150,8 +150,8 @@ func (p *process) sendGRPC(ctx context.Context, call *robustness.Call) (answer, 
 // decide makes a Check or a Reserve over gRPC. Settlements have no deadline.
 func (p *process) decide(ctx context.Context, call *robustness.Call) (d *limitsv1.Decision, hold string, err error) {
 	client, descriptor := limitsv1.NewLimitsClient(p.grpc), &limitsv1.Descriptor{}
-	for _, position := range call.Limits {
-		descriptor.Entries = append(descriptor.Entries, &limitsv1.Entry{Key: robustness.LimitName(position), Value: call.Client})
+	for _, entry := range call.Entries() {
+		descriptor.Entries = append(descriptor.Entries, &limitsv1.Entry{Key: entry.Key, Value: entry.Value})
 	}
 	req := &limitsv1.Request{Domain: robustness.Domain, Cost: new(call.Tokens()), Descriptors: []*limitsv1.Descriptor{descriptor}}
 	if call.Op == robustness.Reserve {

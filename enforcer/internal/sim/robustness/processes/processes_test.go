@@ -108,6 +108,7 @@ func adapt(s robustness.Script) robustness.Script {
 	for i := 0; s.Previous && i < len(s.Limits); i++ {
 		s.Limits[i].Pace = 0     // release 0.3 denies such clients, also without a fault
 		s.Limits[i].Wait = false // nor has it queues
+		s.Limits[i].Plans = ""   // or plans
 	}
 	return s
 }

@@ -40,8 +40,8 @@ func (c *Cluster) Send(in *robustness.Call, done func()) {
 func (c *openCall) prepare(random *rand.Rand) {
 	e := c.process.engine
 	req := &request.Request{Domain: robustness.Domain, Cost: limit.Amount(c.Tokens()), Patience: limit.Span(c.Deadline), MaxWait: limit.Span(c.Wait), Descriptors: make([]request.Descriptor, 1)}
-	for _, position := range c.Limits {
-		req.Descriptors[0].Entries = append(req.Descriptors[0].Entries, request.Entry{Key: robustness.LimitName(position), Value: c.Client})
+	for _, entry := range c.Entries() {
+		req.Descriptors[0].Entries = append(req.Descriptors[0].Entries, request.Entry{Key: entry.Key, Value: entry.Value})
 	}
 	req.Descriptors[0].Cost, req.Descriptors[0].HasCost = req.Cost, c.Priced
 	check := call.Check{Engine: e, Request: req, Answer: &c.answer}
