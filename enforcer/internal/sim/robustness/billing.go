@@ -202,5 +202,5 @@ func (a *account) uncharged(e *Event) float64 {
 	if !a.isExact() || a.Kind == Always || len(a.clients) == 0 {
 		return 0
 	}
-	return min(a.withoutOwner(e, a.sizeAt(e.To), 0), max(0, a.sum(Interval{0, e.effect().To}, isLoad)-a.sizeAt(e.From)))
+	return max(0, min(a.withoutOwner(e, a.sizeAt(e.To), 0), a.sum(Interval{0, e.effect().To}, isLoad)-a.sizeAt(e.From))) // refunds can make both negative
 }

@@ -72,6 +72,7 @@ func TestTheViewShowsTheAdmittedCosts(t *testing.T) {
 		{"no answer", long, one(Check, 3, NoAnswer), nil, 10, 13},
 		{"a refund", long, one(Check, -3, Admitted), nil, 7, 7},
 		{"a refund above the usage", long, one(Check, -13, Admitted), nil, -3, -3},
+		{"a refund without the owner", Limit{Kind: Quota, Sharing: "Exact", OnUnreachable: "Admit"}, []*Call{call(11, Check, -3, Admitted)}, []Event{crash}, -3, -3},
 		{"a refund without an answer", long, one(Check, -3, NoAnswer), nil, 7, 10},
 		{"a reset", long, one(Reset, 0, Admitted), nil, 10, 10},
 		{"large amounts", Limit{Kind: Quota, Huge: true}, checks(2), nil, 2 * hugeUnit, 2 * hugeUnit},
