@@ -52,14 +52,15 @@ func (t *Table) rank(now limit.Instant) {
 	defer t.busy.Unlock()
 	t.namespaces, t.spare = t.spare[:0], t.namespaces
 	for _, n := range t.spare {
-		n.members, n.sum, n.counted = n.members[:0], 0, 0
+		n.sum, n.largest, n.used, n.counted = 0, 0, 0, 0
 	}
 	total, deleted, largest := t.sumUp()
 	var counted, mostCounted int64
 	for _, n := range t.namespaces {
-		reserved := n.divide()
-		if n.counted = n.sum; t.grows {
-			n.counted -= reserved
+		if n.counted = n.sum; n.tiers != nil {
+			if reserved := n.tiers.divide(n.sum); t.grows {
+				n.counted -= reserved
+			}
 		}
 		counted, mostCounted = counted+n.counted, max(mostCounted, n.counted)
 	}
@@ -81,11 +82,13 @@ func (t *Table) rank(now limit.Instant) {
 
 // publish stores the result of a ranking. Namespaces with at least floor entries give them up.
 func (n *namespace) publish(floor int64) {
-	if n.size.Store(n.sum); n.counted > 0 && n.counted >= floor {
-		n.tier.Store(n.nextTier)
-		n.floor.Store(n.nextFloor)
-	} else {
+	switch n.size.Store(n.sum); {
+	case n.counted == 0 || n.counted < floor:
 		n.floor.Store(safe)
+	case n.tiers != nil:
+		n.floor.Store(n.tiers.floor)
+	default:
+		n.floor.Store(floorOf(n.sum, n.largest, n.used))
 	}
 }
 
@@ -98,10 +101,13 @@ func (t *Table) sumUp() (total, deleted, largest int64) {
 		case n == nil:
 			deleted += size
 		default:
-			if len(n.members) == 0 {
+			if n.used == 0 {
 				t.namespaces = append(t.namespaces, n)
 			}
-			n.members, n.sum = append(n.members, member{l, l.tier.Load(), size}), n.sum+size
+			if n.tiers != nil {
+				n.tiers.members = append(n.tiers.members[:n.used], member{l, l.tier.Load(), size})
+			}
+			n.sum, n.largest, n.used = n.sum+size, max(n.largest, size), n.used+1
 			total, largest = total+size, max(largest, n.sum)
 		}
 	}
@@ -116,7 +122,7 @@ func floorOf(sum, largest, members int64) int64 {
 // yields reports whether a limit in force is among those that give up entries.
 func (l *Limit) yields() bool {
 	n := l.namespace.Load()
-	return n != nil && l.size.Load() >= n.floor.Load() && l.tier.Load() == n.tier.Load()
+	return n != nil && l.size.Load() >= n.floor.Load() && (n.tiers == nil || l.tier.Load() == n.tiers.yielding.Load())
 }
 
 // guaranteedPart is the part of a table's nominal size that is divided equally among all namespaces, and their limits.
@@ -139,10 +145,10 @@ func (t *Table) Admits(now limit.Instant, l *Limit, entries, size int) bool {
 	others := t.total.Load() - max(0, t.largest.Load()-nominal) - min(own, nominal)
 	part := nominal / (guaranteedPart * t.inForce.Load())
 	most, counted := nominal, own
-	if n.tiered {
+	if n.tiers != nil {
 		most *= 2
 	}
-	if n.tiered && own >= t.largest.Load() && own < most { // others do not pay for the excess of the largest namespace
+	if n.tiers != nil && own >= t.largest.Load() && own < most { // others do not pay for the excess of the largest namespace
 		counted -= l.below.Load()
 	}
 	return 3*counted+2*others < 3*nominal || l.size.Load() < max(1, part/n.inForce) && own < most+part

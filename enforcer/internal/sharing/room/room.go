@@ -89,18 +89,16 @@ type Table struct {
 
 // namespace is the part of a table that one namespace uses.
 type namespace struct {
-	inForce int64 // number of its limits, at least 1
-	tiered  bool  // they have different tiers
+	inForce int64  // number of its limits, at least 1
+	tiers   *tiers // nil if they all have the same one
 
 	// As of the last ranking.
 	size  atomic.Int64
-	tier  atomic.Int64 // of the limits that give up entries
-	floor atomic.Int64 // those of them with this many entries do; safe if the namespace gives up none
+	floor atomic.Int64 // its limits with this many entries give them up, if their tier does; safe if the namespace gives up none
 
 	// Guarded by ranking.busy.
-	members             []member // its limits with entries
-	sum, counted        int64    // their entries, and those of them that count against the table's size
-	nextTier, nextFloor int64    // for publish
+	sum, largest, used int64 // of its limits with entries
+	counted            int64 // the part of sum that counts against the table's size
 }
 
 // Limit is the part of a table that one limit uses.
@@ -178,6 +176,7 @@ func (t *Table) place(id uint64, l *Limit) {
 		l.namespace.Store(newNamespace(1))
 	case inForce:
 		l.tier.Store(t.tierOf(claim))
+		l.below.Store(0)
 		l.namespace.Store(t.byName[claim.Namespace])
 	default:
 		l.namespace.Store(nil)
@@ -201,7 +200,9 @@ func (t *Table) setLimits(plan map[uint64]Claim) {
 			n = newNamespace(0)
 			t.byName[claim.Namespace], firstTiers[n] = n, t.tierOf(claim)
 		}
-		n.inForce, n.tiered = n.inForce+1, n.tiered || t.tierOf(claim) != firstTiers[n]
+		if n.inForce++; n.tiers == nil && t.tierOf(claim) != firstTiers[n] {
+			n.tiers = &tiers{}
+		}
 	}
 	for id, l := range t.limits {
 		if _, returns := plan[id]; l.Deleted() && !returns && l.size.Load() == 0 {

@@ -3,6 +3,7 @@ package room
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -30,20 +31,28 @@ func (t *Table) tierOf(c Claim) int64 {
 	return tier
 }
 
+// tiers is the ranking within a namespace whose limits have different tiers.
+type tiers struct {
+	yielding atomic.Int64 // the tier that gives up entries
+
+	// Guarded by ranking.busy.
+	members []member
+	floor   int64 // for namespace.floor
+}
+
 // member is a limit with entries, as a ranking has seen it.
 type member struct {
 	*Limit
 	tier, size int64
 }
 
-// divide sets the reserves of a namespace's limits, and selects the lowest tier that exceeds them. It returns how many entries
-// are within the reserves.
-func (n *namespace) divide() (reserved int64) {
-	if n.tiered {
-		slices.SortFunc(n.members, func(a, b member) int { return cmp.Compare(b.tier, a.tier) })
-	}
+// divide sets the reserves of a namespace's limits, and selects the lowest tier that exceeds them. It returns how many of
+// the namespace's entries are within the reserves.
+func (ts *tiers) divide(entries int64) (reserved int64) {
+	slices.SortFunc(ts.members, func(a, b member) int { return cmp.Compare(b.tier, a.tier) })
+	yielding := int64(0)
 	var above, seen, sharers int64 // entries of higher tiers beyond their reserves, all their entries, and the limits below the top
-	for rest := n.members; len(rest) > 0; {
+	for rest := ts.members; len(rest) > 0; {
 		end := slices.IndexFunc(rest, func(m member) bool { return m.tier != rest[0].tier })
 		if end < 0 {
 			end = len(rest)
@@ -59,13 +68,14 @@ func (n *namespace) divide() (reserved int64) {
 		}
 		seen += sum
 		for _, m := range tier {
-			m.below.Store(n.sum - seen)
+			m.below.Store(entries - seen)
 			m.reserve.Store(reserve)
 		}
 		if largest > reserve {
-			n.nextTier, n.nextFloor = tier[0].tier, max(reserve+1, floorOf(sum, largest, int64(len(tier))))
+			yielding, ts.floor = tier[0].tier, max(reserve+1, floorOf(sum, largest, int64(len(tier))))
 		}
 	}
+	ts.yielding.Store(yielding)
 	return reserved
 }
 
@@ -80,7 +90,7 @@ func (t *Table) Spares(now limit.Instant, excess int64) bool {
 // up entries.
 func (t *Table) outranked(l *Limit) bool {
 	n := l.namespace.Load()
-	return t.grows && n != nil && n.floor.Load() != safe && l.tier.Load() < n.tier.Load()
+	return t.grows && n != nil && n.tiers != nil && n.floor.Load() != safe && l.tier.Load() < n.tiers.yielding.Load()
 }
 
 // precedes reports whether a limit gives way before another one of its namespace.
