@@ -169,7 +169,7 @@ func (m *Matcher) keyOf(l *policy.CompiledLimit) (parts []Value[string]) {
 	return parts
 }
 
-// Applied returns Findings for the first limits that apply to a request, with only Limit, Descriptor, Key and Charge. Unlike
+// Applied returns Findings for the first limits that apply to a request, with only Limit, Descriptor, Key, Charge and Failures. Unlike
 // Explain it skips the limits that a call skips, so it can run for requests of clients.
 func Applied(domain *policy.Domain, req *request.Request) []Finding { return AppliedAt(0, domain, req) }
 
@@ -193,6 +193,11 @@ func AppliedAt(now limit.Instant, domain *policy.Domain, req *request.Request) (
 		f := Finding{Limit: l, Descriptor: c.Descriptor, Key: m.keyOf(l), Charge: c, Override: -1}
 		for _, part := range f.Key {
 			m.parts = append(m.parts, part.Value) // affords counts them
+		}
+		if l.DependsOnRequest() && (l.Table == nil || !m.in.Lacks(l.Table.Table)) {
+			m.failures = nil
+			m.selectRate(l, new(Charge))
+			f.Failures = m.failures
 		}
 		out = append(out, f)
 	}

@@ -147,8 +147,8 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	checkScope(f, field, l)
 	checkKeyVisibility(f, field, l)
 	c.compileExpressions(f, field, out, p, l)
-	checkWait(f, field, out, l)
 	c.snapshot.addQueue(out.ID, l)
+	written := l
 	l = withImpliedCharge(out, l)
 	out.Meter, out.Quota = c.meter(p, l, 0, limitParams(f, field, l))
 	c.snapshot.Meters[out.Meter].KeyFromRow = out.keyFromRow()
@@ -159,6 +159,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	out.From = c.compileFrom(f, field, out, l, l.Rate.From, out.Meter)
 	out.dependsOnRequest = out.From != nil
 	c.overrides(f, field, out, p, l)
+	checkWait(f, field, out, written)
 	c.noteTable(out, p, l, countingReadsRow)
 	c.addThresholds(f, field, out, l)
 	c.markResponseCost(out)

@@ -148,3 +148,13 @@ func (l *CompiledLimit) ExceptionOf(variant uint16) *Exception {
 	}
 	return nil
 }
+
+// HasExpression reports whether the limit has an expression with a source.
+func (l *CompiledLimit) HasExpression(source string) bool {
+	for _, e := range l.expressions() {
+		if e.Source() == source {
+			return true
+		}
+	}
+	return false
+}

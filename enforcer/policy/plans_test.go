@@ -39,6 +39,10 @@ func TestErrorsInPlans(t *testing.T) {
 		"overrides[0].when[0]: this reads a descriptor": func(_ *policy.Policy, l *policy.Limit) { l.Overrides = plan("descriptor['plan'] == ''") },
 		"overrides[0].key: 0 patterns":                  func(_ *policy.Policy, l *policy.Limit) { l.Overrides = []policy.Override{{Deny: true}} },
 		"notifyAt: [80 101]":                            func(_ *policy.Policy, l *policy.Limit) { l.NotifyAt = []int32{80, 101} },
+		"wait": func(_ *policy.Policy, l *policy.Limit) {
+			l.Algorithm, l.Rate, l.Wait = policy.TokenBucket, policy.Rate{Requests: 10, Per: "1s"}, &policy.Wait{UpTo: "1s"}
+			l.Overrides = plan("request.json['model'] == 'large'")
+		},
 		"a condition matches any number": func(_ *policy.Policy, l *policy.Limit) {
 			l.Algorithm, l.Rate = policy.FairShare, policy.Rate{Requests: 10, Per: "1s"}
 			l.Overrides = []policy.Override{{When: []string{"row['plan'] == 'pro'"}, Minimum: 2}}

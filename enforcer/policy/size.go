@@ -191,6 +191,7 @@ type sized interface {
 	Size() expression.Size
 	Mistake() *expression.Error
 	Lookups() expression.Lookups
+	Source() string
 }
 
 // field is the place of an expression in a limit. Index is -1 if the field is not a list.

@@ -33,6 +33,9 @@ const (
 	ProxyAddress = "source.address"
 )
 
+// FailedRate is the Unsupplied.Value for an expression of overrides[].when or rate.from that fails.
+const FailedRate = "rate"
+
 // MaxWait is the Unsupplied.Value for requests that were denied at once, because their callers declared no time to wait.
 const MaxWait = "maxWait"
 

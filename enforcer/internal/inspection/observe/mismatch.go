@@ -70,6 +70,7 @@ type evidence struct {
 type mismatches struct {
 	mu      sync.Mutex
 	limits  map[policy.Name]*evidence // guarded by mu
+	failing map[policy.Name]failure   // guarded by mu
 	pruneAt limit.Instant             // guarded by mu
 	seed    maphash.Seed
 }
@@ -87,6 +88,9 @@ func (m *mismatches) add(now limit.Instant, domain *policy.Domain, req *request.
 	m.pruneLocked(now)
 	for i := range findings {
 		f := &findings[i]
+		if !lacksValue(f.Limit.Reads, req.HTTP) {
+			begun = append(begun, m.noteFailureLocked(now, f)...)
+		}
 		// An override for a client is deliberate. Unsupplied has the values that the front end lacks.
 		if len(f.Key) == 0 || overridden(f) || lacksValue(f.Limit.Reads, req.HTTP) {
 			continue
@@ -109,16 +113,20 @@ func (m *mismatches) add(now limit.Instant, domain *policy.Domain, req *request.
 
 // lacksValue reports whether a limit that applies reads a value that the front end has not supplied.
 func lacksValue(reads expression.Reads, h *request.HTTP) bool {
+	if h == nil { // only the conditions of an override can read these without a request
+		h = &request.HTTP{}
+	}
 	return reads.JWT && h.JWT == nil || reads.JSON && h.JSON == nil || reads.Route && h.Route == nil
 }
 
 func (m *mismatches) pruneLocked(now limit.Instant) {
 	if m.limits == nil {
-		m.limits, m.seed = map[policy.Name]*evidence{}, maphash.MakeSeed()
+		m.limits, m.failing, m.seed = map[policy.Name]*evidence{}, map[policy.Name]failure{}, maphash.MakeSeed()
 	}
 	if now >= m.pruneAt {
 		m.pruneAt = now.Add(suppliedFor)
 		maps.DeleteFunc(m.limits, func(_ policy.Name, e *evidence) bool { return e.until <= now })
+		maps.DeleteFunc(m.failing, func(_ policy.Name, f failure) bool { return f.until <= now })
 	}
 }
 
@@ -131,7 +139,7 @@ func (m *mismatches) current(now limit.Instant, s *policy.Snapshot) (all []repor
 			all = append(all, warnings...)
 		}
 	}
-	return all
+	return append(all, m.failuresLocked(now, s)...)
 }
 
 // isAbout reports whether a limit, which may be nil, still has the key of the evidence.

@@ -67,6 +67,9 @@ func TestTrafficThatContradictsAKey(t *testing.T) {
 	}
 	exempt := keyedBy(header)
 	exempt.Limits[0].Overrides = []policy.Override{{Key: []string{""}, Unlimited: true}}
+	numbered := keyedBy("source.address")
+	numbered.Limits[0].Algorithm = policy.FixedWindow
+	numbered.Limits[0].Rate = policy.Rate{Requests: 1, Per: "Day", From: policy.RateFrom{Requests: "int(" + header + ")"}}
 	for name, c := range map[string]struct {
 		policy  policy.Policy
 		gateway bool
@@ -78,6 +81,8 @@ func TestTrafficThatContradictsAKey(t *testing.T) {
 		"an override has them":           {exempt, false, withKey(0), ""},
 		"all lack a part":                {keyedBy(address, header), false, withKey(0), "no value for key[1]"},
 		"most lack a part":               {keyedBy(address, header), false, withKey(3), ""},
+		"some lack their number":         {numbered, false, withKey(8), "no valid value of \"int("},
+		"all have their number":          {numbered, false, withKey(10), ""},
 		"many addresses":                 {keyedBy(address), true, withKey(0), ""},
 		"a CDN names its clients":        {keyedBy(address), false, at("198.51.100.1", "x-forwarded-for", "203.0.113.9, 198.51.100.1"), proxy},
 		"the proxy has found the client": {keyedBy(address), true, at("203.0.113.9", "x-forwarded-for", "203.0.113.9, 10.0.0.1"), ""},
