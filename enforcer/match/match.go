@@ -221,12 +221,8 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 		c.Slot = m.slotOf(l)
 		m.returnsSlot = m.returnsSlot || c.Slot != 0 && cost < 0
 	}
-	if l.Table != nil && in.Lacks(l.Table.Table) {
-		if !m.withoutTable(l, c) {
-			return out[:len(out)-1]
-		}
-	} else if l.HasOverrides() || l.From != nil {
-		m.selectRate(l, c)
+	if !l.HasOneRate() && !m.complete(l, c) {
+		return out[:len(out)-1]
 	}
 	if c.Deny && descriptor == AllDescriptors {
 		c.Key = limit.Key{}

@@ -2,6 +2,15 @@ package match
 
 import "github.com/sluice-dev/sluice/enforcer/policy"
 
+// complete finishes the charge of a limit with overrides, rate.from or a table, and reports whether to keep it.
+func (m *Matcher) complete(l *policy.CompiledLimit, c *Charge) (keep bool) {
+	if l.Table != nil && m.in.Lacks(l.Table.Table) {
+		return m.withoutTable(l, c)
+	}
+	m.selectRate(l, c)
+	return true
+}
+
 // selectRate gives a charge the rate of its client: that of an override, and the numbers of rate.from.
 func (m *Matcher) selectRate(l *policy.CompiledLimit, c *Charge) {
 	from := l.From

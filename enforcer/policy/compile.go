@@ -161,6 +161,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	c.overrides(f, field, out, p, l)
 	checkWait(f, field, out, written)
 	c.noteTable(out, p, l, countingReadsRow)
+	out.oneRate = out.overrides == nil && out.From == nil && out.Table == nil
 	c.addThresholds(f, field, out, l)
 	c.markResponseCost(out)
 	markQuotas(out, compileOnDeny(f, field, l.OnDeny))

@@ -41,7 +41,10 @@ type Terms struct {
 }
 
 // recentTerms saves allocations for the numbers that many clients share. All limits of a snapshot share it.
-type recentTerms [1024]atomic.Pointer[Terms]
+type recentTerms [1024]struct {
+	hash  atomic.Uint64 // of the terms, so that a miss need not load them
+	terms atomic.Pointer[Terms]
+}
 
 // period is the current period of the clients with one start day.
 type period struct {
@@ -92,7 +95,7 @@ func (f *From) Terms(requests limit.Amount, startDay int) *Terms {
 	const spread = 0x9e3779b97f4a7c15 // Fibonacci hashing
 	hash := (f.Rule.Limit + uint64(f.Rule.Variant) + uint64(requests)*(maxStartDay+1) + uint64(startDay)) * spread
 	slot := &f.recent[hash>>32%uint64(len(f.recent))]
-	if t := slot.Load(); t != nil && t.from == f && t.requests == requests && t.startDay == startDay {
+	if t := slot.terms.Load(); slot.hash.Load() == hash && t != nil && t.from == f && t.requests == requests && t.startDay == startDay {
 		return t
 	}
 	t := &Terms{Quota: *f.quota, from: f, requests: requests, startDay: startDay}
@@ -101,7 +104,8 @@ func (f *From) Terms(requests limit.Amount, startDay int) *Terms {
 	} else {
 		t.Quota.Per, t.Quota.Calendar = 0, "" // as for an override with deny
 	}
-	slot.Store(t)
+	slot.terms.Store(t)
+	slot.hash.Store(hash)
 	return t
 }
 

@@ -213,7 +213,7 @@ type CompiledLimit struct {
 	// PlainKey means that the values of Key are no secret (keyVisibility: Plain).
 	PlainKey bool
 
-	dependsOnRequest bool
+	oneRate, dependsOnRequest bool
 
 	// From is that of its own rate, or nil. Table is nil unless an expression reads a row.
 	From  *From
@@ -263,6 +263,9 @@ type Exception struct {
 	Unlimited, Deny bool
 	From            *From
 }
+
+// HasOneRate reports whether the limit has no overrides, no From and no Table.
+func (l *CompiledLimit) HasOneRate() bool { return l.oneRate }
 
 // HasOverrides reports whether the limit has any.
 func (l *CompiledLimit) HasOverrides() bool { return l.overrides != nil }

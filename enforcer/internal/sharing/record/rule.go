@@ -43,7 +43,8 @@ type Rule struct {
 // NewRule returns a Rule.
 func NewRule(id uint64, variant uint16, p decide.Params, exact bool) *Rule {
 	r := &Rule{Limit: id, Variant: variant, Params: p, Exact: exact}
-	r.code = string(appendRule(nil, r))
+	var room [64]byte // with rate.from, a request may need a new Rule
+	r.code = string(appendRule(room[:0], r))
 	return r
 }
 
