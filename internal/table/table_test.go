@@ -85,8 +85,12 @@ func customers(tb testing.TB, n int) *table.Table {
 	e := table.New()
 	for i := range n {
 		err := e.Put("customer-"+strconv.Itoa(i), []table.Field{
-			{Column: "org", Value: "org-" + strconv.Itoa(i/3)}, {Column: "plan", Value: "pro"}, {Column: "quota", Value: strconv.Itoa(1000 + i)},
-			{Column: "day", Value: strconv.Itoa(1 + i%31)}, {Column: "topUp", Value: "500"}, {Column: "topUpFor", Value: "2026-12-01"},
+			{Column: "org", Value: "org-" + strconv.Itoa(i/3)},
+			{Column: "plan", Value: "pro"},
+			{Column: "quota", Value: strconv.Itoa(1000 + i)},
+			{Column: "day", Value: strconv.Itoa(1 + i%31)},
+			{Column: "topUp", Value: "500"},
+			{Column: "topUpFor", Value: "2026-12-01"},
 		})
 		if err != nil {
 			tb.Fatal(err)
