@@ -154,11 +154,6 @@ type Override struct {
 // Explain returns which limits of a snapshot apply to a request. It returns the same errors as
 // Try.
 func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
-	return ExplainAt(time.Now(), s, r)
-}
-
-// ExplainAt is Explain for another time, which changes period.start.
-func ExplainAt(now time.Time, s *policy.Snapshot, r *Request) (*Explanation, error) {
 	req, err := r.request()
 	if err != nil {
 		return nil, err
@@ -169,7 +164,7 @@ func ExplainAt(now time.Time, s *policy.Snapshot, r *Request) (*Explanation, err
 	}
 	out := &Explanation{Domain: r.Domain, Limits: []Finding{}}
 	records := s.Records()
-	for _, f := range match.ExplainAt(limit.InstantOf(now), domain, req) {
+	for _, f := range match.ExplainAt(limit.InstantOf(time.Now()), domain, req) {
 		finding, r := findingOf(s, &f), records[s.Meters[f.Limit.Meter].Limit]
 		if finding.Applies {
 			finding.Records, finding.RecordsReason = r.Kept, r.Reason

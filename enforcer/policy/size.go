@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 )
 
 // Budgets for the memory of policies in an enforcer, in bytes as in Size.Memory. Ten thousand ordinary policies fit into
@@ -38,6 +39,7 @@ const (
 	limitBytes    = 704
 	overrideBytes = 320
 	meterBytes    = 872
+	ruleBytes     = 128  // the rule for the records of a meter
 	fromBytes     = 1024 // with the dates of all start days
 	fairBytes     = 384  // the capacity of algorithm FairShare
 	tableBytes    = 256  // for each limit that reads a row
@@ -95,9 +97,7 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 	}
 	s := Size{Memory: policyBytes + meterBytes*int64(len(c.snapshot.Meters)) + targetBytes*int64(len(p.Targets))}
 	for i := range c.snapshot.Meters {
-		if c.snapshot.Meters[i].From != nil {
-			s.Memory += fromBytes
-		}
+		s.Memory += c.snapshot.Meters[i].extraMemory()
 	}
 	counted, selected := map[any]bool{}, map[string]int64{}
 	var warnings []string
@@ -120,6 +120,17 @@ func (m *Measurer) Measure(p *Policy) (Size, error) {
 	text, _ := json.Marshal(p) // JSON can represent all its types
 	s.Memory = max(s.Memory+int64(len(text)), jsonBytes*int64(len(text)))
 	return s, nil
+}
+
+// extraMemory returns the bytes that a meter needs beyond meterBytes.
+func (m *Meter) extraMemory() (bytes int64) {
+	if record.Covers(&m.Params) {
+		bytes += ruleBytes
+	}
+	if m.From != nil {
+		bytes += fromBytes
+	}
+	return bytes
 }
 
 // addLimit adds the memory of the limit with an index, and returns its cost. Limits share equal expressions, so counted has

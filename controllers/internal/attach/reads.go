@@ -113,7 +113,7 @@ func tableOf(p *v1alpha1.RateLimitPolicy) *expression.Table {
 	return &expression.Table{Key: key}
 }
 
-// readsOf returns what the expressions of a limit read. One that reads a row also reads what the table's key does.
+// readsOf returns what the expressions of a limit read. An expression with a row also reads what the table's key does.
 // It skips invalid expressions, which the policy's own condition reports.
 func readsOf(l *v1alpha1.Limit, table *expression.Table) (reads expression.Reads, lookups expression.Lookups) {
 	type reader interface {

@@ -29,7 +29,7 @@ type Inspector struct {
 
 // Explain implements admin.Inspector.
 func (i *Inspector) Explain(r *inspect.Request) (*inspect.Explanation, error) {
-	e, err := inspect.ExplainAt(i.Now().Time(), i.Engine.Snapshot(), r)
+	e, err := inspect.Explain(i.Engine.Snapshot(), r)
 	if err != nil {
 		return nil, err
 	}

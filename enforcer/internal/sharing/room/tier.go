@@ -16,7 +16,7 @@ const reservePart = 8
 type Claim struct {
 	Namespace string
 	Period    limit.Span // in which a client's usage expires
-	Listed    bool       // its clients come from a table of customers, so nobody can invent them
+	Listed    bool       // its clients come from a table of customers, so callers cannot invent them
 }
 
 // tierOf returns a number that is higher for limits that give way later. Periods of up to a minute count as equal.

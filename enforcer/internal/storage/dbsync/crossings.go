@@ -26,7 +26,7 @@ ORDER BY 1, 2, 3, 4 ON CONFLICT DO NOTHING`
 
 // notifier is what the write loop knows about notifyAt.
 type notifier struct {
-	watched  *policy.Snapshot // whose thresholds have been applied to all records
+	watched  *policy.Snapshot // its thresholds have been applied to all records
 	notified map[record.CrossingID]bool
 }
 

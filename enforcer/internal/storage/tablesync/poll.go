@@ -22,7 +22,7 @@ const (
 
 var errMissing = errors.New("the database has no such table: check its name, or write its rows with sluice.replace_rows")
 
-// version identifies the content of a table. It is the same for two reads only if nobody wrote in between.
+// version identifies the content of a table. It is the same for two reads only if there was no write in between.
 type version struct {
 	// history changes when the database may have lost commits, or may reuse their transaction IDs.
 	history string
