@@ -56,9 +56,10 @@ func (rs rows) shared(rule *Rule) *Rule {
 // widest returns the rule with the highest number that was in force while the last of some uses was counted, or nil if that is
 // its own. Nodes may disagree on a number, and a number may return. Tokens that a higher one has admitted are no overdraft.
 func widest(uses []use) (wide *Rule) {
+	const slack = limit.Second // clocks differ, and cells of one instant begin a nanosecond apart
 	u := uses[len(uses)-1]
 	most := u.rule.Params.Burst()
-	for i := len(uses) - 2; i >= 0 && uses[i].at >= u.since; i-- {
+	for i := len(uses) - 2; i >= 0 && uses[i].at.Add(slack) >= u.since; i-- {
 		if rule := uses[i].rule; rule.Params.Burst() > most && rule.sameWindows(u.rule) {
 			wide, most = rule, rule.Params.Burst()
 		}
