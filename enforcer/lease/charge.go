@@ -254,7 +254,7 @@ func (n *Node) Look(now limit.Instant, c *Charge) {
 		}
 		if h != nil && now < h.resetAt {
 			h.expire(now)
-			told := min(left, max(0, h.left.Add(h.held())+c.Params.Burst()-h.answeredBurst))
+			told := min(left, max(0, h.left.Add(h.held())+c.Params.Burst()-h.burst))
 			left, visible = told, c.Params.Debit(visible, now, left-told)
 		}
 	}

@@ -48,8 +48,8 @@ type holder struct {
 	left       limit.Amount  // tokens at the owner, according to the last Grant
 	resetAt    limit.Instant // when the counter will be in its initial state
 
-	// Requests of one client may have different bursts, by its plan. These are those of the last Ask, and of the last one with a Grant.
-	askedBurst, answeredBurst limit.Amount
+	// burst is that of the last Ask, to which left and denyUntil belong. The requests of a client may differ in it, by their plans.
+	burst limit.Amount
 
 	waiters     []Waiter
 	waitingCost limit.Amount // of all waiters
@@ -126,12 +126,23 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 	return Pending
 }
 
-// aboveOwnBurst returns by how much the burst of the last Grant exceeds that of the current request.
-func (h *holder) aboveOwnBurst() limit.Amount { return h.answeredBurst - h.params.Burst() }
+// aboveOwnBurst returns by how much the burst of the last Ask exceeds that of the current request.
+func (h *holder) aboveOwnBurst() limit.Amount { return h.burst - h.params.Burst() }
 
 // leftInAll returns the tokens at this node and at the owner that the current request may use, as of the last Grant.
 func (h *holder) leftInAll() limit.Amount {
 	return max(0, h.left.Add(h.held())-max(0, h.aboveOwnBurst()))
+}
+
+// followBurst converts the last Grant to the burst of the next Ask. It returns the tokens that a lower burst does not allow.
+func (h *holder) followBurst() {
+	if above := h.aboveOwnBurst(); above != 0 && h.burst != 0 {
+		h.returned += uint64(max(0, h.held()-h.leftInAll()))
+		if h.left = max(0, h.left-above); above < 0 && !h.ownerFull {
+			h.denyUntil = 0
+		}
+	}
+	h.burst = h.params.Burst()
 }
 
 // refund returns the number of tokens that a negative cost refunds, at most
@@ -266,9 +277,9 @@ func (h *holder) newAsk(now limit.Instant) Ask {
 		demand = 0
 		h.returned += uint64(h.held())
 	}
-	h.returned += uint64(max(0, h.held()-h.leftInAll())) // these were granted for a higher burst
+	h.followBurst()
 	h.askedAt, h.mustAsk, h.reported, h.unconfirmedAsked = now, false, h.settled, h.unconfirmed
-	h.attempts, h.askedBurst = min(h.attempts+1, maxAttempts), h.params.Burst()
+	h.attempts = min(h.attempts+1, maxAttempts)
 	return Ask{
 		Life: h.generation, Carried: h.carried, Granted: h.granted, Settled: h.settled, Returned: h.returned,
 		Refunded: h.refunded, Owed: h.owed, Want: max(0, h.waitingCost-h.held()), Least: max(0, min(h.leastCost, h.waitingCost)-h.held()),
@@ -315,7 +326,7 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 		h.denyUntil = max(askedAt.Add(g.Deny), now.Add(minDenial))
 	}
 	h.retryAt = now.Add(g.Retry)
-	h.answeredAt, h.left, h.resetAt, h.answeredBurst = now, g.Left, now.Add(g.Reset), h.askedBurst
+	h.answeredAt, h.left, h.resetAt = now, g.Left, now.Add(g.Reset)
 	h.wake()
 }
 
