@@ -46,7 +46,7 @@ func (p *pool) awaitQuota(enforcers program.Pool, client string, want int64) {
 	}
 }
 
-// admitsWithoutTable checks that an enforcer becomes ready without the table, and says so.
+// admitsWithoutTable checks that an enforcer becomes ready without the table, and reports that in its metrics.
 func (p *pool) admitsWithoutTable(e *program.Enforcer) {
 	p.t.Helper()
 	p.must(e.AwaitReady())
