@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -61,6 +62,9 @@ func launch(t testing.TB, o enforcer.Options) *running {
 		}
 	}
 	o.MaxKeys = cmp.Or(o.MaxKeys, 1000)
+	if o.Log == nil { // a failure then shows whether the pool fell apart
+		o.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", o.Node)
+	}
 	e, err := enforcer.New(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
