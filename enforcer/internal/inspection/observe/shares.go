@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/inspection/recent"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -48,14 +49,22 @@ func (o *Observer) Shares() *inspect.Shares {
 			}
 			continue
 		}
-		if e, _ := l.Override(b.Key); e.Deny || e.Unlimited {
-			continue
+		if chosen := chosenFor(l, &b); !chosen.Uncounted {
+			setOverride(&share, &snapshot.Meters[l.Meter], chosen.Override)
+			shares = append(shares, share)
 		}
-		at, _ := l.OverrideAt(b.Key)
-		setOverride(&share, &snapshot.Meters[l.Meter], at)
-		shares = append(shares, share)
 	}
 	return &inspect.Shares{Clients: append(shares, named...), Queues: o.Queues()}
+}
+
+// chosenFor returns the override of a client. It prefers the key to the sample, which may be older than the policy.
+func chosenFor(l *policy.CompiledLimit, b *recent.Busy) recent.Chosen {
+	if l.DependsOnRequest() {
+		return b.Latest
+	}
+	e, _ := l.Override(b.Key)
+	at, _ := l.OverrideAt(b.Key)
+	return recent.Chosen{Override: at, Uncounted: e.Deny || e.Unlimited}
 }
 
 // Queues returns all limits with inFlight and wait, with the clients whose slots this enforcer owns.

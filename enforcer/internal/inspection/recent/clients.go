@@ -63,6 +63,20 @@ type visit struct {
 	denied bool
 	plain  bool     // the limit had keyVisibility: Plain
 	shown  []string // see setKey
+	chosen Chosen
+}
+
+// Chosen is what the overrides of a limit have chosen for a request.
+type Chosen struct {
+	Override  int  // index, or -1 for the limit's own rate
+	Uncounted bool // the client is denied or unlimited
+}
+
+func chosenBy(s *policy.Snapshot, c *match.Charge) Chosen {
+	if c.Deny || c.Unlimited {
+		return Chosen{Override: -1, Uncounted: true}
+	}
+	return Chosen{Override: int(s.Meters[c.Meter].Variant) - 1}
 }
 
 // Busy is a client and its requests per second to one limit, admitted or not.
@@ -70,6 +84,7 @@ type Busy struct {
 	inspect.Client
 	PerSecond float64
 	Denied    float64 // denied requests per second
+	Latest    Chosen  // for its latest sampled request
 
 	plain bool     // as in visit, for any of the requests
 	shown []string // as in visit
@@ -85,17 +100,18 @@ func (c *Clients) Add(req *request.Request, ans *request.Answer, now func() limi
 	if weight == 0 {
 		return
 	}
-	var domain *policy.Domain
-	if s := snapshot(); s != nil {
-		domain = s.Domain(req.Domain)
+	s := snapshot()
+	if s == nil {
+		return
 	}
+	domain := s.Domain(req.Domain)
 	if domain == nil {
 		return
 	}
 	for _, f := range match.AppliedAt(at, domain, req) {
 		q := f.Limit.Quota
 		denied := slices.ContainsFunc(ans.Applied, func(v request.Verdict) bool { return v.Denied && *v.Quota == *f.Charge.Quota })
-		v := visit{at: at, weight: weight, denied: denied, plain: f.Limit.PlainKey}
+		v := visit{at: at, weight: weight, denied: denied, plain: f.Limit.PlainKey, chosen: chosenBy(s, f.Charge)}
 		v.client.Name = inspect.Name{Namespace: q.Namespace, Policy: q.Policy, Limit: q.Limit}
 		var key []string
 		for _, part := range f.Key {
@@ -172,7 +188,7 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 	seconds := max(now.Sub(from), limit.Second).Duration().Seconds()
 	sums := map[string]*Busy{}
 	for i := range c.visits {
-		v := &c.visits[i]
+		v := &c.visits[(c.next+i)%len(c.visits)] // oldest first
 		if v.at < from {
 			continue
 		}
@@ -181,6 +197,7 @@ func (c *Clients) Busiest(now limit.Instant, most int) []Busy {
 			sums[id] = &Busy{Client: v.client, shown: v.shown}
 		}
 		sums[id].PerSecond += float64(v.weight)
+		sums[id].Latest = v.chosen
 		sums[id].plain = sums[id].plain || v.plain
 		if v.denied {
 			sums[id].Denied += float64(v.weight)
