@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/config/crd"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -18,7 +17,7 @@ import (
 // invalid file, document and field, and every policy above a budget. If no policy is found, it lists
 // what was skipped.
 func Load(ctx context.Context, path string) (*policy.Snapshot, error) {
-	read, err := source.NewFiles(path, v1alpha1.DefaultPool, crd.RateLimitPolicies, slog.New(slog.DiscardHandler))
+	read, err := source.NewFiles(path, v1alpha1.DefaultPool, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}

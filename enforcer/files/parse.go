@@ -4,14 +4,13 @@ import (
 	"context"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/config/crd"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // Parse compiles the policies in a text of YAML or JSON, with the checks of Load. Errors call the text by its name.
 func Parse(ctx context.Context, name string, text []byte) (*policy.Snapshot, error) {
-	document, err := source.Parse(ctx, name, text, v1alpha1.DefaultPool, crd.RateLimitPolicies)
+	document, err := source.Parse(ctx, name, text, v1alpha1.DefaultPool)
 	if err != nil {
 		return nil, err
 	}

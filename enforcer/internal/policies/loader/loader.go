@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/config/crd"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
@@ -60,7 +59,7 @@ func (l *Loader) FromSource(s Source) {
 // FromFiles loads the files of standalone mode, and makes Run follow them. An invalid file is an error,
 // because there are no earlier policies to keep.
 func (l *Loader) FromFiles(ctx context.Context, path, pool string) error {
-	files, err := source.NewFiles(path, pool, crd.RateLimitPolicies, l.Log)
+	files, err := source.NewFiles(path, pool, l.Log)
 	if err != nil {
 		return err
 	}

@@ -10,11 +10,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/config/crd"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/schema"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
@@ -68,10 +70,12 @@ type Files struct {
 	warnings   []string
 }
 
-// NewFiles returns a source of the policies at path. Crd is the CustomResourceDefinition of
-// RateLimitPolicy in YAML, which the policies must match.
-func NewFiles(path, pool string, crd []byte, log *slog.Logger) (*Files, error) {
-	s, err := schema.New(crd)
+// policySchema compiles the schema of RateLimitPolicy once, because that takes longer than reading most files.
+var policySchema = sync.OnceValues(func() (*schema.Schema, error) { return schema.New(crd.RateLimitPolicies) })
+
+// NewFiles returns a source of the policies at path.
+func NewFiles(path, pool string, log *slog.Logger) (*Files, error) {
+	s, err := policySchema()
 	if err != nil {
 		return nil, err
 	}

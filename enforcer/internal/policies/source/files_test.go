@@ -12,7 +12,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/sluice-dev/sluice/config/crd"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -22,7 +21,7 @@ func newFiles(t testing.TB, path string, log *slog.Logger) *source.Files {
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	f, err := source.NewFiles(path, "default", crd.RateLimitPolicies, log)
+	f, err := source.NewFiles(path, "default", log)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/policies/schema"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // Parse reads the policies in a text, as Files reads them in a file with that name. A policy above a budget is an error.
-func Parse(ctx context.Context, name string, text []byte, pool string, crd []byte) (*policy.Document, error) {
-	s, err := schema.New(crd)
+func Parse(ctx context.Context, name string, text []byte, pool string) (*policy.Document, error) {
+	s, err := policySchema()
 	if err != nil {
 		return nil, err
 	}
