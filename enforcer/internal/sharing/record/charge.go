@@ -219,6 +219,9 @@ func (n *Node) Raise(now limit.Instant, key limit.Key, rule *Rule, s decide.Stat
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	since := max(now-now%limit.Instant(limit.Second)-limit.Instant(limit.Second), imported+1)
+	if !rule.Params.ChargesAlways() { // cells of the previous window would count on top of s; only a debt may
+		since = max(since, rule.Params.WindowStart(now))
+	}
 	c := row{kind: checkpoint, rule: rule, since: since, time: since, at: now, details: &details{state: s}}
 	n.merge(now, sh, n.open(now, sh, key, rule), rows{c}, self)
 }

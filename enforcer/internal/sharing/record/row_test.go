@@ -171,3 +171,14 @@ func TestRaiseKeepsTheHighestCount(t *testing.T) {
 	}
 	expectUsed(t, n, start.Add(2*hour), rule, 63)
 }
+
+// Another node began to record in the previous window.
+func TestRaiseLeavesOutTheCellsOfThePreviousWindow(t *testing.T) {
+	rule, n := monthly(1000), lone(0)
+	end := rule.Params.WindowEnd(start)
+	n.Add(end.Add(-100*ms), key, rule, 3)
+	n.Add(end.Add(100*ms), key, rule, 2)
+	now := end.Add(200 * ms)
+	n.Raise(now, key, rule, rule.Params.Debit(decide.State{}, now, 5))
+	expectUsed(t, n, now, rule, 7)
+}
