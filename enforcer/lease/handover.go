@@ -184,6 +184,7 @@ func (n *Node) receiveLedger(now limit.Instant, v *view, from *peer, seq uint32,
 		return // the store is full, or a later version has arrived already
 	}
 	n.noteLevel(sh, l)
+	e.summary = e.summary.arrived(params, now)
 	n.adoptUsed(now, l, &e.summary)
 	supersedes := l.pureCopy && l.copySource == from.Number // even with fewer tokens: nodes return them
 	l.copySource, l.copySeq, l.usedAt = from.Number, seq, now

@@ -242,7 +242,7 @@ type summary struct {
 func (l *ledger) summary(now limit.Instant) summary {
 	l.expireLeases(now)
 	if l.rule != nil {
-		return summary{leased: l.leased.Add(l.params.Used(l.lapsed, now))}
+		return summary{leased: l.leased.Add(l.params.Used(l.lapsed, now)), past: pastUsage{subWindowLeft: endsIn(l.params, now)}}
 	}
 	state := l.withoutCells(now)
 	return summary{l.params.Used(state, now), l.leased, pastUsageOf(l.params, state, now)}

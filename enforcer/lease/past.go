@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
@@ -15,7 +16,8 @@ const subWindows = 3
 // unchanged at another node. For example, {2 s, [5, 0, 20]} means: 5 tokens expire within the
 // next 2 s, none in the sub-window after that, and 20 in the one after that.
 //
-// Other algorithms send their set-aside tokens (see decide.Params.SetAside) in subWindowLeft.
+// Other algorithms send their set-aside tokens (see decide.Params.SetAside) in subWindowLeft. Without any, a fixed window
+// that is about to end sends the time until then, see arrived.
 type pastUsage struct {
 	subWindowLeft limit.Span // time until the present sub-window ends, or the result of setAside
 	expiring      [subWindows]limit.Amount
@@ -37,6 +39,27 @@ func setAside(p *decide.Params, s decide.State, now limit.Instant) limit.Span {
 	return asideFlag + limit.Span(code)*microsecond
 }
 
+// edge returns how near to the border of two fixed windows a ledger may cross it on its way to another node.
+func edge(p *decide.Params) limit.Span { return min(p.Per()/4, Term) }
+
+// endsIn returns the time until a fixed window ends, or 0 if that is not soon.
+func endsIn(p *decide.Params, now limit.Instant) limit.Span {
+	if end := p.WindowEnd(now); end <= now.Add(edge(p)) {
+		return max(end.Sub(now), microsecond)
+	}
+	return 0
+}
+
+// arrived returns a summary as it counts at the node that receives it. If its fixed window has ended meanwhile, so have the
+// leases, and only a debt remains.
+func (s summary) arrived(p *decide.Params, now limit.Instant) summary {
+	start := p.WindowStart(now)
+	if left := s.past.subWindowLeft; !p.IsFixed() || left == 0 || left > edge(p) || now.Sub(start) > edge(p) {
+		return s
+	}
+	return summary{used: p.Used(p.Debit(decide.State{}, start.Add(-1), s.used.Add(s.leased)), now)}
+}
+
 // subWindow returns the length of a sub-window, and the time until the present one ends. If the
 // window is not divisible by three, some sub-windows are a nanosecond longer.
 func subWindow(p *decide.Params, now limit.Instant) (length, left limit.Span) {
@@ -55,7 +78,7 @@ func pastUsageOf(p *decide.Params, s decide.State, now limit.Instant) (past past
 	used := p.Used(s, now)
 	switch {
 	case p.Algorithm() != decide.Sliding:
-		return pastUsage{subWindowLeft: setAside(p, s, now)}
+		return pastUsage{subWindowLeft: cmp.Or(setAside(p, s, now), endsIn(p, now))}
 	case used == 0:
 		return pastUsage{}
 	}

@@ -57,3 +57,35 @@ func TestPastUsageArrivesInTheNextSubWindow(t *testing.T) {
 		t.Errorf("%d tokens are used at the new owner, want 2", got)
 	}
 }
+
+func TestALedgerArrivesInTheNextFixedWindow(t *testing.T) {
+	const ms = limit.Millisecond
+	minute, err := decide.FixedWindow(100, limit.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	end := limit.Instant(limit.Day)
+	for name, c := range map[string]struct {
+		sent, received   limit.Span // after the end of the window, each by the clock of its node
+		used             limit.Amount
+		wantUsed, leased limit.Amount
+	}{
+		"the window goes on":             {-5 * ms, -2 * ms, 90, 90, 4},
+		"the window has ended":           {-2 * ms, 3 * ms, 90, 0, 0},
+		"a debt remains":                 {-2 * ms, 3 * ms, 130, 34, 0},
+		"the new window has begun":       {2 * ms, 5 * ms, 3, 3, 4},
+		"the receiver's clock is behind": {-2 * ms, -900 * ms, 90, 90, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newHeir(t)
+			h.params = func(limit.Instant, uint64, uint16) *decide.Params { return &minute }
+			sentAt, now := end.Add(c.sent), end.Add(c.received)
+			past := pastUsageOf(&minute, minute.Debit(decide.State{}, sentAt, c.used), sentAt)
+			e := entry{kind: kindHandover, id: h.id, summary: summary{c.used, 4, past}}
+			h.receiveLedger(now, h.view.Load(), h.view.Load().peers[1], 1, &e)
+			if got := h.found().summary(now); got.used != c.wantUsed || got.leased != c.leased {
+				t.Errorf("%d tokens are used and %d leased, want %d and %d", got.used, got.leased, c.wantUsed, c.leased)
+			}
+		})
+	}
+}
