@@ -183,9 +183,12 @@ sim: ## Simulate sharing and print the results with their goals; SIM=--short is 
 # $(call checker,CLUSTER,SEEDS) runs the checker of histories. In its own folder, a test prints its progress at once.
 checker = go -C enforcer/internal/sim/robustness/$(1) test -run TestSeeds -timeout 0 -seeds $(or $(SEEDS),$(2)) -first $(or $(FIRST),1) -script "$$SCRIPT"
 
+# A seed runs up to seven enforcers and a database. With more seeds than cores, they stall each other for 300 ms.
+SEEDS_AT_ONCE = $(firstword $(filter 1 2 3 4,$(shell getconf _NPROCESSORS_ONLN)) 5)
+
 .PHONY: robustness
 robustness: ## Check the guarantees under faults with real enforcers (Linux); SEEDS=20 FIRST=1 or SCRIPT=JSON select runs, ROBUSTNESS adds flags
-	$(call checker,processes,20) -v -parallel 5 -previous $(firstword $(RELEASES)) $(ROBUSTNESS)
+	$(call checker,processes,20) -v -parallel $(SEEDS_AT_ONCE) -previous $(firstword $(RELEASES)) $(ROBUSTNESS)
 
 .PHONY: robustness-sim
 robustness-sim: ## Check the same in virtual time (a second of CPU for each seed); the same variables, with SEEDS=2000
