@@ -21,8 +21,11 @@ func TestSharesHaveTheOverrideThatARequestSelected(t *testing.T) {
 	o := observed(t, p)
 	o.Shares() // starts the sample
 	for _, r := range []request.HTTP{
-		{Method: "GET", Path: "/free"}, {Method: "GET", Path: "/partner"}, {Method: "HEAD", Path: "/monitor"},
-		{Method: "GET", Path: "/upgraded"}, {Method: "PUT", Path: "/upgraded"},
+		{Method: "GET", Path: "/free"},
+		{Method: "GET", Path: "/partner"},
+		{Method: "HEAD", Path: "/monitor"},
+		{Method: "GET", Path: "/upgraded"},
+		{Method: "PUT", Path: "/upgraded"},
 	} {
 		o.Recorder("http")(&request.Request{Domain: "web", Cost: 1, HTTP: &r}, new(request.Answer))
 	}
