@@ -36,10 +36,10 @@ spec:
   - {name: plain, key: [request.path], rate: *daily, algorithm: SlidingWindow}
 `
 
-func connectForResponses(t *testing.T) *client.Client {
+func startForResponses(t *testing.T) client.Options {
 	t.Helper()
 	e, _ := startWithPolicies(t, enforcer.Options{RLSListen: "127.0.0.1:0"}, responsePolicies)
-	return connect(t, client.Options{Target: e.Addresses().RLS})
+	return client.Options{Target: e.Addresses().RLS}
 }
 
 // awaitUsed waits until a path has no open hold, and compares its usage.
@@ -61,10 +61,10 @@ func awaitUsed(t *testing.T, c *client.Client, path string, want ...int64) {
 }
 
 func TestHandlerReportsTheResponse(t *testing.T) {
-	c := connectForResponses(t)
+	options := startForResponses(t)
 	ctx, leave := context.WithCancel(t.Context())
 	defer leave()
-	handler := c.Handler("chat", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	app := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/wrong":
 			w.WriteHeader(http.StatusEarlyHints)
@@ -78,16 +78,21 @@ func TestHandlerReportsTheResponse(t *testing.T) {
 		case "/left":
 			leave()
 		}
-	}))
+	})
 	for _, path := range []string{"/wrong", "/cached", "/large", "/left"} {
-		handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPost, path, nil))
+		c := connect(t, options)
+		c.Handler("chat", app).ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPost, path, nil))
+		// Close waits for the settlement. A balance can show it before the next estimate includes it.
+		if err := c.Close(); err != nil {
+			t.Fatal(err)
+		}
 		want := map[string][]int64{"/wrong": {1, 0, 1}, "/cached": {0, 0, 1}, "/large": {0, 70, 1}, "/left": {1, 70, 1}}
-		awaitUsed(t, c, path, want[path]...)
+		awaitUsed(t, connect(t, options), path, want[path]...)
 	}
 }
 
 func TestInterceptorsReportTheResponse(t *testing.T) {
-	c := connectForResponses(t)
+	c := connect(t, startForResponses(t))
 	for _, code := range []codes.Code{codes.OK, codes.Unauthenticated} {
 		method := fmt.Sprint("/", code)
 		serve := func(ctx context.Context) error {
@@ -103,7 +108,7 @@ func TestInterceptorsReportTheResponse(t *testing.T) {
 }
 
 func TestSettleItemized(t *testing.T) {
-	c := connectForResponses(t)
+	c := connect(t, startForResponses(t))
 	hold, err := c.Reserve(t.Context(), client.Request{Domain: "chat", Path: "/large"}, 100)
 	if err != nil {
 		t.Fatal(err)
