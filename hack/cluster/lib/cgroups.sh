@@ -21,6 +21,15 @@ make_cgroup() {
   if [[ $unified ]]; then pass_on "$1"; else give_processors "$1"; fi
 }
 
+# weigh NAME PERCENT sets the share of the processors that a cgroup gets beside its siblings. 100 is the default.
+weigh() {
+  if [[ $unified ]]; then
+    echo "$2" >"$cgroups/$group/$1/cpu.weight"
+  else
+    echo $(($2 * 1024 / 100)) >"$cgroups/cpu/$group/$1/cpu.shares"
+  fi
+}
+
 # pass_on NAME enables the controllers for the children of every cgroup above NAME. These are
 # the required ones, and two optional ones of the kubelet.
 pass_on() {

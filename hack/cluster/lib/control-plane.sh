@@ -6,6 +6,8 @@
 start_part() {
   local name=$1 pki=$state/pki flags
   make_cgroup control-plane
+  weigh . 200 # with more, the test that runs beside the cluster stalls instead
+  weigh control-plane 50
   case $name in
     etcd) flags=(
       --data-dir="$state/etcd" --unsafe-no-fsync # the data is not needed after the test

@@ -9,6 +9,7 @@ prepare_node() {
   cni=$(cni_plugins)
   mkdir -p "$dir"/{kubelet,containerd,registries/localhost:15000,cni,tmp,plugins,var/up,var/work,opt/up,opt/work}
   make_cgroup "$n/system"
+  weigh "$n/system" 50
   node_network "$n" "$2"
   certificate "$n" "/O=system:nodes/CN=system:node:$n"
   kubeconfig "$n" "$dir/kubeconfig"
