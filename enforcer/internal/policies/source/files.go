@@ -57,7 +57,7 @@ type Files struct {
 	log    *slog.Logger
 	poll   time.Duration
 
-	// The state at the last Load: the names, sizes and dates of the files before it read them,
+	// The state at the last Load: the signature of the files before it read them,
 	// the digest of its document, and the text of its error or of OverBudget.
 	last                  []file
 	lastDigest, lastError string

@@ -2,6 +2,7 @@ package source_test
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -224,6 +225,23 @@ func TestChangesOfASingleFile(t *testing.T) {
 	write(t, dir, map[string]string{"a.yaml": rlp("shop", "web", 2)})
 	if got := next(t, updates); got != "shop/web generation 1 domain shop.web: 2" {
 		t.Errorf("after a change: %s", got)
+	}
+}
+
+// Two quick changes get the same date, and so do all files of some build tools.
+func TestAChangeThatKeepsSizeAndDateIsReported(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a.yaml")
+	save := func(requests int) {
+		date := time.Unix(1, 0)
+		if err := errors.Join(os.WriteFile(path+"~", []byte(rlp("shop", "web", requests)), 0o600), os.Chtimes(path+"~", date, date), os.Rename(path+"~", path)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	save(1)
+	updates := follow(t, newFiles(t, path, nil))
+	save(2)
+	if got := next(t, updates); got != "shop/web generation 1 domain shop.web: 2" {
+		t.Errorf("after the change: %s", got)
 	}
 }
 

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -8,15 +9,16 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
+
+	"github.com/sluice-dev/sluice/internal/textfile"
 )
 
 // file is a file as its folder lists it.
 type file struct {
-	path     string
-	size     int64
-	modified time.Time
-	err      string // error of listing the folder
+	path    string
+	regular bool
+	sum     [sha256.Size]byte // of its content; only in a signature
+	err     string            // of listing the folder or reading the file; only in a signature
 }
 
 // leftOut is a skipped file or object, with the reason.
@@ -32,7 +34,7 @@ func (f *Files) list() ([]file, []leftOut, error) {
 		return nil, nil, fmt.Errorf("policies: %w", err)
 	}
 	if !info.IsDir() {
-		return []file{{path: f.path, size: info.Size(), modified: info.ModTime()}}, nil, nil
+		return []file{{path: f.path, regular: info.Mode().IsRegular()}}, nil, nil
 	}
 	entries, err := os.ReadDir(f.path)
 	if err != nil {
@@ -57,7 +59,7 @@ func (f *Files) list() ([]file, []leftOut, error) {
 			others = append(others, leftOut{path, reason})
 			continue
 		}
-		files = append(files, file{path: path, size: info.Size(), modified: info.ModTime()})
+		files = append(files, file{path: path, regular: true})
 	}
 	return files, others, nil
 }
@@ -78,11 +80,17 @@ func otherThanPolicies(info fs.FileInfo, name string) string {
 	return ""
 }
 
-// signature returns the files with their sizes and dates, to detect changes.
+// signature returns the files with hashes of their contents. Sizes and dates would miss some changes.
 func (f *Files) signature() []file {
 	files, _, err := f.list()
 	if err != nil {
 		return []file{{err: err.Error()}}
+	}
+	for i := range files {
+		if one := &files[i]; one.regular { // a pipe can be read only once
+			content, err := textfile.ReadFile(one.path)
+			one.sum, one.err = sha256.Sum256(content), fmt.Sprint(err)
+		}
 	}
 	return files
 }
