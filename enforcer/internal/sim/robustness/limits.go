@@ -28,8 +28,7 @@ type Limit struct {
 
 	Global bool `json:"global,omitempty"` // a long limit has scope Global
 
-	Plans    Plans `json:"plans,omitempty"`    // of a long limit
-	NoTopUps bool  `json:"noTopUps,omitempty"` // leaves out the clients of Plans that use nearly all of each new number at once
+	Plans Plans `json:"plans,omitempty"` // of a long limit
 }
 
 // Kind is a kind of limit, together with the way in which clients use it.

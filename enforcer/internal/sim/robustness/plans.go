@@ -83,7 +83,7 @@ func subscribers(l Limit, newcomer time.Duration) map[string]behaviour {
 		"wavering": {burst: burst, cost: cost, every: 100 * ms, changes: changing{every: 700 * ms, first: lowestLevel, last: highestLevel / 2, atRandom: true}},
 		"moving":   {honest: true, burst: 6, cost: 2, every: time.Second, changes: changing{every: 1300 * ms, first: highestLevel - 3, last: highestLevel, atRandom: true}},
 	}
-	if l.Kind == Quota && !l.NoTopUps {
+	if l.Kind == Quota {
 		b := behaviour{honest: true, burst: 5, cost: l.numberAt(topUp), changes: changing{first: lowestLevel, last: highestLevel, topsUp: true}}
 		all["topped-up"] = b
 		b.begins = newcomer

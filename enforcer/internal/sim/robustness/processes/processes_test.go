@@ -105,9 +105,6 @@ func TestTheFirstSeedsHaveTheFaultsOfTheDatabase(t *testing.T) {
 // adapt removes from a script what real processes cannot do.
 func adapt(s robustness.Script) robustness.Script {
 	s.Static, s.Slowdown, s.Limits = true, 0, slices.Clone(s.Limits)
-	for i := range s.Limits { // after a stall, Exact may deny a client this near its limit, as docs/guarantees.md says
-		s.Limits[i].NoTopUps = s.Limits[i].Plans != ""
-	}
 	for i := 0; s.Previous && i < len(s.Limits); i++ {
 		s.Limits[i].Pace = 0     // release 0.3 denies such clients, also without a fault
 		s.Limits[i].Wait = false // nor has it queues
