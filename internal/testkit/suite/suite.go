@@ -1,0 +1,91 @@
+// Package suite decides which tests a run includes. It is the only way to select tests: the project uses neither -short nor
+// build tags, flags or lists of packages for that.
+//
+// A test without a mark belongs to Quick. Any other test begins with a call of Only. `make test SUITE=NAME` runs one suite.
+package suite
+
+import (
+	"cmp"
+	"os"
+	"testing"
+)
+
+// Name identifies a suite.
+type Name string
+
+// The suites of the gate. Their tests may wait for a condition, but never judge a rate or a duration in real time.
+const (
+	// Quick has the tests that need only Go.
+	Quick Name = "quick"
+	// Integration has the tests with an API server, PostgreSQL, a proxy, or programs of this or an earlier release.
+	Integration Name = "integration"
+	// Checker has the stored scripts and the fixed seeds of the checker of histories.
+	Checker Name = "checker"
+)
+
+// The suites of the soak.
+const (
+	// Long has the simulations that take long, and the large sizes of quick tests.
+	Long Name = "long"
+	// Seeds has new seeds for the checker of histories, in virtual time.
+	Seeds Name = "seeds"
+	// Timing has the tests that judge a rate, a duration or the use of CPU in real time.
+	Timing Name = "timing"
+	// Faults has the checker of histories with real processes.
+	Faults Name = "faults"
+	// Scale has the tests with very many clients, rows or policies.
+	Scale Name = "scale"
+	// Gateway has the tests with a real controller of the Gateway API.
+	Gateway Name = "gateway"
+	// Examples has the tests of programs in Python and TypeScript.
+	Examples Name = "examples"
+	// Monitoring has the tests with promtool.
+	Monitoring Name = "monitoring"
+	// Browser has the tests with Chromium.
+	Browser Name = "browser"
+	// Cluster has the tests on a Kubernetes cluster with nodes.
+	Cluster Name = "cluster"
+)
+
+// Variable is the environment variable that names the suite of a run.
+const Variable = "SLUICE_SUITE"
+
+// Selected returns the suite of this run.
+func Selected() Name { return cmp.Or(Name(os.Getenv(Variable)), Quick) }
+
+// Only skips the test unless its suite is selected. It must be the first statement of a top-level test, because
+// hack/suite reads it there.
+func Only(t testing.TB, name Name) {
+	t.Helper()
+	if Selected() != name {
+		t.Skipf("belongs to the suite %s: set %s=%[1]s", name, Variable)
+	}
+}
+
+// Size returns the size of a quick test, such as its number of seeds. The suite Long repeats the quick tests of each package
+// that calls Size, with the large size.
+func Size[T any](small, large T) T {
+	if Selected() == Long {
+		return large
+	}
+	return small
+}
+
+// Length returns the length of a test of the soak. `make nightly` selects the full length.
+func Length[T any](usual, full T) T {
+	if os.Getenv("NIGHTLY") != "" {
+		return full
+	}
+	return usual
+}
+
+// WithoutRace skips the test under the race detector. The test still runs in its suite.
+func WithoutRace(t testing.TB, reason string) {
+	t.Helper()
+	if Race {
+		t.Skip(SkippedForRace + reason)
+	}
+}
+
+// SkippedForRace begins the message of WithoutRace.
+const SkippedForRace = "not with the race detector: "
