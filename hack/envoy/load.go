@@ -89,7 +89,7 @@ func (u *unavailableTimes) add(began time.Time) {
 
 // outside returns the number of requests that no stall explains. An owner cannot answer in time if the machine takes away
 // half of a request's wait.
-func (u *unavailableTimes) outside(m *stall.Monitor) (n int) {
+func (u *unavailableTimes) outside(m *stall.Meter) (n int) {
 	for _, t := range u.times {
 		took, stalled := t[1].Sub(t[0]), time.Duration(0)
 		for _, s := range m.Since(t[0]) {

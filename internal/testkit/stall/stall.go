@@ -1,74 +1,65 @@
-// Package stall tells checks with real processes when the machine did not run them.
+// Package stall measures when the machine did not run a check in real time, and gives that check its verdict.
+//
+// A wrong count always fails, so it needs nothing from this package. A missed goal of time, rate or availability goes to
+// Meter.Missed or Meter.Judge. It fails too, unless the machine stalled beyond Threshold during the measurement. Then the
+// measurement is void: the check prints a line with "VOID: ", which the soak reports, and does not fail.
 package stall
 
 import (
-	"runtime"
-	"slices"
-	"sync"
+	"fmt"
 	"time"
 )
 
+// A measurement is void if its stalls add up to more than Threshold within any Window. That is a tenth of the shortest
+// period for which a check judges a rate, and less than any timeout after which enforcers give up on each other.
 const (
-	// probeInterval is the time between two wake-ups of a probe.
-	probeInterval = 5 * time.Millisecond
-
-	// minStall is the shortest gap between two wake-ups that counts as a stall. A call with Envoy's deadline
-	// waits only this long for an owner.
-	minStall = 15 * time.Millisecond
+	Threshold = 200 * time.Millisecond
+	Window    = 2 * time.Second
 )
+
+// MaxExcused is the largest share of a measurement's calls that stalls below Threshold may excuse.
+const MaxExcused = 0.01
 
 // Interval is the time of one stall.
 type Interval struct{ From, To time.Duration }
 
-// Monitor records when the machine did not run a thread that was due. It has a probe on each CPU, because
-// a hypervisor or another program can take away just the one that an enforcer is on. It does not watch the
-// enforcers themselves: an enforcer that is slow by itself must fail the test.
-type Monitor struct {
-	began time.Time
+// Stalls are in order, and do not overlap.
+type Stalls []Interval
 
-	mu     sync.Mutex
-	stalls []Interval // since began, in order and without overlaps
-}
-
-// Start starts a Monitor, which runs until the process ends.
-func Start() *Monitor {
-	m := &Monitor{began: time.Now()}
-	for cpu := range runtime.NumCPU() {
-		go m.probe(cpu)
-	}
-	return m
-}
-
-func (m *Monitor) probe(cpu int) {
-	pinToCPU(cpu)
-	last := time.Since(m.began)
-	for range time.Tick(probeInterval) {
-		now := time.Since(m.began)
-		if now-last >= minStall {
-			m.add(Interval{From: last, To: now})
+// Between returns the parts of the stalls that lie between two times.
+func (s Stalls) Between(from, to time.Duration) Stalls {
+	var parts Stalls
+	for _, in := range s {
+		if in.To > from && in.From < to {
+			parts = append(parts, Interval{From: max(in.From, from), To: min(in.To, to)})
 		}
-		last = now
 	}
+	return parts
 }
 
-// add merges a stall with those that other probes saw at the same time.
-func (m *Monitor) add(s Interval) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for len(m.stalls) > 0 && m.stalls[len(m.stalls)-1].To >= s.From {
-		last := m.stalls[len(m.stalls)-1]
-		s, m.stalls = Interval{From: min(s.From, last.From), To: max(s.To, last.To)}, m.stalls[:len(m.stalls)-1]
+// Total returns the sum of the stalls.
+func (s Stalls) Total() time.Duration {
+	var total time.Duration
+	for _, in := range s {
+		total += in.To - in.From
 	}
-	m.stalls = append(m.stalls, s)
+	return total
 }
 
-// Since returns the stalls that ended after a time, relative to that time.
-func (m *Monitor) Since(t time.Time) []Interval {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	stalls, offset := slices.Clone(m.stalls), t.Sub(m.began)
-	for i, s := range stalls {
-		stalls[i] = Interval{From: s.From - offset, To: s.To - offset}
+// Worst returns the highest sum of the stalls within a Window.
+func (s Stalls) Worst() time.Duration {
+	var worst time.Duration
+	for i, in := range s {
+		worst = max(worst, s[i:].Between(in.From, in.From+Window).Total())
 	}
-	return slices.DeleteFunc(stalls, func(s Interval) bool { return s.To < 0 })
+	return worst
+}
+
+// Void reports whether the stalls exceed Threshold.
+func (s Stalls) Void() bool { return s.Worst() > Threshold }
+
+// String describes the stalls.
+func (s Stalls) String() string {
+	return fmt.Sprintf("the machine stalled for %v in total, and for up to %v within %v (the threshold is %v)",
+		s.Total().Round(time.Millisecond), s.Worst().Round(time.Millisecond), Window, Threshold)
 }

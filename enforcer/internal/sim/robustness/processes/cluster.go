@@ -40,7 +40,7 @@ type Cluster struct {
 	binaries Binaries
 	stage    *program.Stage
 	subnet   *subnet
-	stalls   *stall.Monitor
+	stalls   *stall.Meter
 	began    time.Time
 	nodes    []*node
 	database database
@@ -51,7 +51,7 @@ type Cluster struct {
 
 // New returns a Cluster that keeps its files and logs in dir. The script must be Static. Call Isolate first,
 // and Close at the end.
-func New(t testing.TB, s robustness.Script, binaries Binaries, stalls *stall.Monitor, dir string) *Cluster {
+func New(t testing.TB, s robustness.Script, binaries Binaries, stalls *stall.Meter, dir string) *Cluster {
 	c := &Cluster{
 		t: t, script: s, binaries: binaries, subnet: newSubnet(), stalls: stalls, began: time.Now(),
 		tick: time.NewTicker(step), finished: make(chan func(), 1024),

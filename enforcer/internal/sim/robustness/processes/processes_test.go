@@ -33,7 +33,7 @@ var (
 	database = flag.Bool("database", false, "give every seed a database, instead of two in five")
 
 	binaries processes.Binaries
-	stalls   *stall.Monitor
+	stalls   *stall.Meter
 )
 
 func TestMain(m *testing.M) {
