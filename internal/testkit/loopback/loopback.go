@@ -6,8 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
-	"os"
 	"strconv"
 	"sync"
 )
@@ -15,22 +15,35 @@ import (
 // most is how many ports are tried for one that is free.
 const most = 1000
 
-// Ports gives out addresses of 127.0.0.1, each once. It may be used by several goroutines
-// at once.
-//
-// An address is free when it is given out, and not kept: start below port 32768, as from
-// there on Linux takes ports for connections.
-type Ports struct {
-	mu   sync.Mutex
-	next int
+// OfProcess takes its ports from this range, in blocks. From its end on, Linux takes ports for connections.
+const (
+	firstPort = 10_000
+	endPort   = 32_768
+	blockSize = 32
+)
+
+// claims has a listener at the first port of each block of this process. It keeps other processes out of the block until this
+// one ends, so they cannot take the port of a server that has not started yet, or that a test has killed.
+var claims struct {
+	sync.Mutex
+	listeners []net.Listener
 }
 
-// From returns the ports from one on.
+// Ports gives out addresses of 127.0.0.1, each once. It may be used by several goroutines at once.
+type Ports struct {
+	mu           sync.Mutex
+	next         int
+	claimsBlocks bool
+}
+
+// From returns the ports from one on. An address is free when it is given out, but another process may take it.
 func From(port int) *Ports { return &Ports{next: port} }
 
-// OfProcess returns ports below 32768 from one on that differs from process to process,
-// and is some way off that of a process that was started just before.
-func OfProcess() *Ports { return From(10_000 + os.Getpid()*61%20_000) }
+// OfProcess returns ports that no other call of OfProcess gives out, in this process or in another.
+func OfProcess() *Ports {
+	const blocks = (endPort - firstPort) / blockSize
+	return &Ports{next: firstPort + rand.N(blocks)*blockSize, claimsBlocks: true}
+}
 
 // Free returns the next address at which nobody listens, neither by TCP nor by UDP. It
 // fails when none of a thousand is free.
@@ -39,6 +52,10 @@ func (p *Ports) Free(ctx context.Context) (string, error) {
 	defer p.mu.Unlock()
 	var last error
 	for range most {
+		if p.claimsBlocks && (p.next-firstPort)%blockSize == 0 {
+			last = p.claimBlock(ctx)
+			continue
+		}
 		address, err := Free(ctx, p.next)
 		p.next++
 		if err == nil {
@@ -49,10 +66,30 @@ func (p *Ports) Free(ctx context.Context) (string, error) {
 	return "", fmt.Errorf("no port of %d to %d is free: %w", p.next-most, p.next-1, last)
 }
 
+// claimBlock moves into the block that begins at the next port, or past it if it belongs to somebody else.
+func (p *Ports) claimBlock(ctx context.Context) error {
+	if p.next+blockSize > endPort {
+		p.next = firstPort
+	}
+	var config net.ListenConfig
+	listener, err := config.Listen(ctx, "tcp", addressOf(p.next))
+	if err != nil {
+		p.next += blockSize
+		return err
+	}
+	claims.Lock()
+	defer claims.Unlock()
+	claims.listeners = append(claims.listeners, listener)
+	p.next++
+	return nil
+}
+
+func addressOf(port int) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(port)) }
+
 // Free returns the address of a port, and an error if somebody listens there by TCP or by
 // UDP.
 func Free(ctx context.Context, port int) (address string, err error) {
-	address = net.JoinHostPort("127.0.0.1", strconv.Itoa(port))
+	address = addressOf(port)
 	var config net.ListenConfig
 	tcp, err := config.Listen(ctx, "tcp", address)
 	if err != nil {

@@ -49,6 +49,21 @@ func TestGivenOutOnceToMany(t *testing.T) {
 	all.Wait()
 }
 
+// Nobody listens at these addresses, as when a test has killed its server.
+func TestSeveralUsersGetDifferentPorts(t *testing.T) {
+	seen := map[string]bool{}
+	for range 50 {
+		ports := loopback.OfProcess()
+		for range 40 {
+			address, err := ports.Free(t.Context())
+			if err != nil || seen[address] {
+				t.Fatalf("Free() = %s, %v, want an address that nobody else has", address, err)
+			}
+			seen[address] = true
+		}
+	}
+}
+
 func TestAPortInUse(t *testing.T) {
 	for _, network := range []string{"tcp", "udp"} {
 		t.Run(network, func(t *testing.T) {

@@ -27,8 +27,7 @@ const (
 // patience bounds the start and the end of a server on a starved machine.
 const patience = 2 * time.Minute
 
-// ports are below those of loopback.OfProcess, from which the same test may take others.
-var ports = loopback.From(6000 + os.Getpid()*37%3500)
+var ports = loopback.OfProcess()
 
 // Options say how a server runs.
 type Options struct {
@@ -92,21 +91,16 @@ func (s *Instance) create(ctx context.Context, b Backup) (err error) {
 			return err
 		}
 	}
-	for attempt := 1; ; attempt++ {
-		address := s.options.Address
-		if address == "" {
-			if address, err = ports.Free(ctx); err != nil {
-				return err
-			}
-		}
-		if s.host, s.port, err = net.SplitHostPort(address); err != nil {
-			return err
-		}
-		// Another process may take the free port first.
-		if err = s.start(ctx); err == nil || s.options.Address != "" || attempt == 3 {
+	address := s.options.Address
+	if address == "" {
+		if address, err = ports.Free(ctx); err != nil {
 			return err
 		}
 	}
+	if s.host, s.port, err = net.SplitHostPort(address); err != nil {
+		return err
+	}
+	return s.start(ctx)
 }
 
 // URL connects a superuser with the database "postgres".
