@@ -13,6 +13,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
 )
 
 // largePolicy returns a policy with 16 limits of 256 overrides, whose keys have a length.
@@ -77,21 +78,14 @@ func TestOnlyLargePoliciesThatAreNotAcceptedUseTheBudgets(t *testing.T) {
 }
 
 func TestLimitsMemoryIsNotUnderestimated(t *testing.T) {
-	heap := func() int64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.GC() // also empties the pools of the JSON encoder
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
 	for _, keyLength := range []int{0, 200} {
 		var kept []any
-		before, estimate := heap(), int64(0)
+		before, estimate := memory.Live(), int64(0)
 		for n := range 4 {
 			p := decoded(t, &policyDecoder{}, watch.Added, largePolicy("blog", n, keyLength))
 			kept, estimate = append(kept, p, assemble.Policy(p, nil)), estimate+limitsMemory(p.Spec.Limits)
 		}
-		used := heap() - before
+		used := memory.Live() - before
 		if t.Logf("keys of %d bytes: the heap has grown by %d bytes, the estimate is %d", keyLength, used, estimate); used > estimate {
 			t.Error("the estimate is too low")
 		}

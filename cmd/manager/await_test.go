@@ -10,11 +10,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"k8s.io/client-go/rest"
 
 	"github.com/sluice-dev/sluice/internal/testkit/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestTheManagerWaitsForTheCRDs checks what probes see while the CRDs are missing, and that the port
@@ -44,7 +44,7 @@ func TestTheManagerWaitsForTheCRDs(t *testing.T) {
 	}()
 
 	const reason = "the API server has no kind EnforcerPool and RateLimitPolicy of sluice.dev/v1alpha1: apply config/crd"
-	await(t, func() error { return probe(address, "/readyz", http.StatusServiceUnavailable, reason) })
+	wait.For(t, "the probe", func() error { return probe(address, "/readyz", http.StatusServiceUnavailable, reason) })
 	if err := probe(address, "/healthz", http.StatusOK, "ok"); err != nil {
 		t.Error(err)
 	}
@@ -57,20 +57,6 @@ func TestTheManagerWaitsForTheCRDs(t *testing.T) {
 	}
 	if got := log.String(); strings.Count(got, "\n") != 2 || !strings.Contains(got, reason) {
 		t.Errorf("the log is\n%swant one line with the reason, and one at the end", got)
-	}
-}
-
-// await checks a condition repeatedly, for at most 10 seconds.
-func await(t *testing.T, ok func() error) {
-	t.Helper()
-	for began := time.Now(); ; time.Sleep(time.Millisecond) {
-		err := ok()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > 10*time.Second {
-			t.Fatal(err)
-		}
 	}
 }
 

@@ -9,17 +9,16 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // TestRandomKeysDoNotResetLimitedClients sends requests with millions of random keys. The memory
 // stays within its bound, also when Changed is never called. Clients at their limit stay limited.
 func TestRandomKeysDoNotResetLimitedClients(t *testing.T) {
-	randomKeys := uint64(10_000_000)
-	if testing.Short() || raceEnabled {
-		randomKeys = 500_000
-	}
+	randomKeys := suite.Size[uint64](500_000, 10_000_000)
 	const maxKeys, limited = 50_000, 500
-	before := heap()
+	before := memory.Live()
 	s := newStore(t, account.Options{MaxKeys: maxKeys})
 	ref := meters(s, bucket(10, limit.Minute, 10))[0]
 	now := start
@@ -39,7 +38,7 @@ func TestRandomKeysDoNotResetLimitedClients(t *testing.T) {
 			}
 		}
 	}
-	stats, grown := s.Stats(), heap()-before
+	stats, grown := s.Stats(), memory.Live()-before
 	t.Logf("%d random keys: %d counters, %d evicted, %.1f MB of heap", randomKeys, stats.Keys, stats.Evicted, float64(grown)/1e6)
 	if stats.Keys > stats.MaxKeys || stats.Bytes > stats.MaxBytes {
 		t.Errorf("%d keys in %d bytes, want at most %d in %d", stats.Keys, stats.Bytes, stats.MaxKeys, stats.MaxBytes)
@@ -63,7 +62,7 @@ func TestRandomKeysDoNotResetLimitedClients(t *testing.T) {
 func TestLimitedClientsOutliveUsedUpKeys(t *testing.T) {
 	const maxKeys, limited = 20_000, 500
 	randomKeys := uint64(500_000)
-	if raceEnabled {
+	if suite.Race {
 		randomKeys = 100_000
 	}
 	s := newStore(t, account.Options{MaxKeys: maxKeys})
@@ -88,14 +87,6 @@ func TestLimitedClientsOutliveUsedUpKeys(t *testing.T) {
 	if admitted != limited {
 		t.Errorf("%d requests of %d clients were admitted, want one for each client", admitted, limited)
 	}
-}
-
-// heap returns the size of the live heap in bytes.
-func heap() int64 {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
 }
 
 // MaxKeys also bounds the memory, as its comment says.
@@ -203,17 +194,15 @@ func TestACounterInUseDoesNotExpire(t *testing.T) {
 
 // TestAMillionKeys measures the memory of a million active clients.
 func TestAMillionKeys(t *testing.T) {
-	if testing.Short() || raceEnabled {
-		t.Skip("a million keys, only in a full run without the race detector")
-	}
+	suite.Only(t, suite.Long)
 	const n = 1_000_000
-	before := heap()
+	before := memory.Live()
 	s := newStore(t, account.Options{MaxKeys: 1_200_000})
 	ref := meters(s, bucket(10, limit.Minute, 10))[0]
 	for i := range uint64(n) {
 		take(s, start, key(i), ref)
 	}
-	grown := heap() - before
+	grown := memory.Live() - before
 	stats := s.Stats()
 	if stats.Keys != n {
 		t.Fatalf("%d counters, want %d", stats.Keys, n)
@@ -229,9 +218,7 @@ func TestAMillionKeys(t *testing.T) {
 }
 
 func TestTheUsageOfManyMetersTakesBoundedMemory(t *testing.T) {
-	if raceEnabled {
-		t.Skip("has one goroutine, and takes minutes with the race detector")
-	}
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	const meters, rounds = 20_000, 40
 	s := newStore(t, account.Options{MaxKeys: 1024, Shards: 4})
 	all := make([]account.Meter, meters)

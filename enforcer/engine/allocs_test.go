@@ -1,17 +1,17 @@
-//go:build !race
-
 package engine_test
 
 import (
+	"sync"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-// The race detector makes sync.Pool drop objects at random, which causes allocations.
 func TestDecideDoesNotAllocate(t *testing.T) {
+	suite.WithoutRace(t, "sync.Pool drops objects at random")
 	for name, c := range cases(t) {
 		t.Run(name, func(t *testing.T) {
 			e := newEngine(t, compile(t, c.limits...))
@@ -28,6 +28,7 @@ func TestDecideDoesNotAllocate(t *testing.T) {
 }
 
 func TestAKnownNameDoesNotAllocate(t *testing.T) {
+	suite.WithoutRace(t, "sync.Pool drops objects at random")
 	e := newNamingEngine(t, plainKey("short", "1s"), plainKey("long", "1h"))
 	req := client("a")
 	var ans request.Answer
@@ -38,6 +39,7 @@ func TestAKnownNameDoesNotAllocate(t *testing.T) {
 
 // One client is admitted, one unserved, and one denied by its own bucket.
 func TestFairShareDoesNotAllocate(t *testing.T) {
+	suite.WithoutRace(t, "sync.Pool drops objects at random")
 	for _, charge := range []string{"", policy.Always} {
 		l := hourly()
 		l.Charge = charge

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const (
@@ -67,13 +68,8 @@ func (s *spender) charge() {
 	})
 }
 
-// seeds returns how many seeds a simulation has: one with -short.
-func seeds(n uint64) uint64 {
-	if testing.Short() {
-		return 1
-	}
-	return n
-}
+// seeds returns how many seeds a simulation has: n in the suite Long, and otherwise one.
+func seeds(n uint64) uint64 { return suite.Size(1, n) }
 
 // A pool serves at most the budget, and the requests that were in flight when it ran out.
 func TestABudgetWithCostsAfterTheResponse(t *testing.T) {

@@ -7,10 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // manyLimits returns policies in the domain "web" with n limits in all. Each has the conditions, in which # is its number.
@@ -45,9 +48,9 @@ func large(bytes, descriptors, entries int) *request.Request {
 	return req
 }
 
-// Without the budget, most of these calls take seconds. The last limit of the domain admits one request of a client.
-func TestACallIsBoundedAndEscapesNoLimit(t *testing.T) {
-	skipWithRaceDetector(t)
+// eachExpensiveCall runs a subtest for each call that would take seconds without the budget, with its engine. The last limit of
+// the domain admits one request of a client.
+func eachExpensiveCall(t *testing.T, test func(*testing.T, *engine.Engine, *request.Request)) {
 	const (
 		apiKey, user = "request.headers['x-api-key']", "descriptor['user']"
 		long         = 64 << 10
@@ -72,25 +75,50 @@ func TestACallIsBoundedAndEscapesNoLimit(t *testing.T) {
 		"many entries":        {manyLimits(64, user, sixteen(user+" != 'x'")...), large(1, 4, 50_000)},
 		"many limits":         {manyLimits(20_000, apiKey), large(1, request.MaxDescriptors, 1)},
 	} {
-		last := policy.Policy{Namespace: "shop", Name: "z", Domain: "web", Limits: []policy.Limit{perClient("once", 1, "1m", 0)}}
-		e := newEngine(t, compileAll(t, append(c.policies, last)...))
-		var ans request.Answer
+		t.Run(name, func(t *testing.T) {
+			last := policy.Policy{Namespace: "shop", Name: "z", Domain: "web", Limits: []policy.Limit{perClient("once", 1, "1m", 0)}}
+			test(t, newEngine(t, compileAll(t, append(c.policies, last)...)), c.req)
+		})
+	}
+}
+
+// explain returns the number of findings for a request.
+func explain(e *engine.Engine, req *request.Request) int {
+	domain := e.Snapshot().Domain("web")
+	return len(match.Explain(domain, req)) + len(match.Applied(domain, req))
+}
+
+func TestACallIsBoundedAndEscapesNoLimit(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
+	eachExpensiveCall(t, func(t *testing.T, e *engine.Engine, req *request.Request) {
+		ask(e, start, req)
+		if ans := ask(e, start, req); ans.Outcome != request.Denied || e.Report().Failed == 0 {
+			t.Errorf("%v with %d failed expressions, want a denial, and failures", ans.Outcome, e.Report().Failed)
+		}
+		if findings := explain(e, req); findings > 50_000 {
+			t.Errorf("the explanation has %d findings", findings)
+		}
+	})
+}
+
+func TestAnExpensiveCallTakesMilliseconds(t *testing.T) {
+	suite.Only(t, suite.Timing)
+	eachExpensiveCall(t, func(t *testing.T, e *engine.Engine, req *request.Request) {
+		stalls := stall.Start()
 		fastest := time.Hour
 		for range 3 {
 			began := time.Now()
-			e.Decide(start, c.req, &ans)
+			ask(e, start, req)
 			fastest = min(fastest, time.Since(began))
 		}
-		began, domain := time.Now(), e.Snapshot().Domain("web")
-		findings := len(match.Explain(domain, c.req)) + len(match.Applied(domain, c.req))
-		if took := time.Since(began); findings > 50_000 || took > 3*time.Second {
-			t.Errorf("%s: explaining the call takes %v, and has %d findings", name, took, findings)
+		began := time.Now()
+		explain(e, req)
+		explaining := time.Since(began)
+		t.Logf("%v, and %v to explain it", fastest, explaining)
+		if fastest > 250*time.Millisecond || explaining > 3*time.Second {
+			stalls.Missed(t, "the call takes %v, and %v to explain it; want at most 250ms and 3s", fastest, explaining)
 		}
-		t.Logf("%s: %v, and %v to explain it", name, fastest, time.Since(began))
-		if fastest > 250*time.Millisecond || ans.Outcome != request.Denied || e.Report().Failed == 0 {
-			t.Errorf("%s: %v after %v with %d failed expressions, want a denial within milliseconds, and failures", name, ans.Outcome, fastest, e.Report().Failed)
-		}
-	}
+	})
 }
 
 func TestOrdinaryCallsAreWithinTheBudget(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/core/callerrate"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // own returns a request with a limit that the caller sends.
@@ -90,7 +91,7 @@ func TestCallerLimitsSurviveAPolicyChange(t *testing.T) {
 }
 
 func TestTooManyCallerLimitsAreDenied(t *testing.T) {
-	skipWithRaceDetector(t)
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	const most = 4096
 	e := newEngine(t, compile(t, perClient("http", 1, "1s", 1)))
 	user := func(i int) string { return fmt.Sprint("user-", i) }

@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // capacityRun sends requests to a pool with one capacity, and records the admitted tokens.
@@ -117,12 +118,7 @@ func (r *capacityRun) worstTime(sums []float64, multiple float64) (ratio float64
 	return ratio
 }
 
-func poolSizes() []int {
-	if testing.Short() {
-		return []int{3}
-	}
-	return []int{1, 3, 10}
-}
+func poolSizes() []int { return suite.Size([]int{3}, []int{1, 3, 10}) }
 
 // capacities are small and large ones, for seconds and hours.
 var capacities = []policy.Limit{

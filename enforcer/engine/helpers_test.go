@@ -80,11 +80,3 @@ func admitted(e *engine.Engine, now limit.Instant, req *request.Request, n int) 
 	}
 	return count
 }
-
-// skipWithRaceDetector skips a slow test with one goroutine, in which the race detector finds nothing.
-func skipWithRaceDetector(t testing.TB) {
-	t.Helper()
-	if raceEnabled {
-		t.Skip("make test-all runs it without the race detector")
-	}
-}

@@ -1,5 +1,3 @@
-//go:build !race
-
 package engine_test
 
 import (
@@ -11,14 +9,14 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // TestAMillionActiveClients measures the total memory for a million clients, including the
 // reports that wait for other nodes.
 func TestAMillionActiveClients(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a million clients, only in a full run")
-	}
+	suite.Only(t, suite.Long)
 	t.Run("counters", func(t *testing.T) { checkAMillionClients(t, "1m", 100) })
 	t.Run("records", func(t *testing.T) { checkAMillionClients(t, "1h", 600) }) // all are active, which doubles their size
 }
@@ -26,14 +24,8 @@ func TestAMillionActiveClients(t *testing.T) {
 // checkAMillionClients checks the heap, in MB, after one request of each client of a limit.
 func checkAMillionClients(t *testing.T, per string, most float64) {
 	const clients = 1_000_000
-	heap := func() float64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return float64(m.HeapAlloc) / 1e6
-	}
 	snapshot := compile(t, perClient("client", 10, per, 10))
-	before := heap()
+	before := memory.Live()
 	e, err := engine.New(engine.Options{Node: "node", MaxKeys: clients * 5 / 4, Seed: [16]byte{1}, Born: start})
 	if err != nil {
 		t.Fatal(err)
@@ -52,7 +44,7 @@ func checkAMillionClients(t *testing.T, per string, most float64) {
 		headers.value = fmt.Sprint("client-", i)
 		e.Decide(now, req, &ans)
 	}
-	grown := heap() - before
+	grown := float64(memory.Live()-before) / 1e6
 	if keys := e.Report().Store.Keys; keys != clients {
 		t.Fatalf("%d counters, want %d", keys, clients)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 var pacedSeeds = flag.Uint64("paced-seeds", 1, "seeds for each case of TestAPacedClientIsNotDenied")
@@ -200,8 +201,8 @@ func TestAPacedClientIsNotDenied(t *testing.T) {
 				}},
 			} {
 				t.Run(fmt.Sprintf("%s of %d per %s/%s", algorithm, rate.Requests, rate.Per, event.name), func(t *testing.T) {
-					if testing.Short() && rate.Per == "1m" && algorithm != policy.SlidingWindow {
-						t.Skip("simulates minutes")
+					if rate.Per == "1m" && algorithm != policy.SlidingWindow {
+						suite.Part(t, suite.Long) // it simulates minutes
 					}
 					for seed := range *pacedSeeds {
 						checkPacedClients(t, seed, l, event.run)

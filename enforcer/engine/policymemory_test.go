@@ -7,15 +7,9 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
-
-func liveHeap() int64 {
-	var stats runtime.MemStats
-	runtime.GC()
-	runtime.GC() // empties the pools
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
-}
 
 // ordinary returns the limits of a policy of make scale.
 func ordinary(n int) []policy.Limit {
@@ -35,7 +29,7 @@ func withOverrides(l policy.Limit, format string, o policy.Override) []policy.Li
 }
 
 func TestMemoryIsNotUnderestimated(t *testing.T) {
-	skipWithRaceDetector(t)
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	rate, fair := &policy.Rate{Requests: 5, Per: "24h"}, perClient("fair", 100, "1s", 0)
 	fair.Algorithm = policy.FairShare
 	when := func(format string) func(int) []policy.Limit {
@@ -94,7 +88,7 @@ func TestMemoryIsNotUnderestimated(t *testing.T) {
 		if _, err := compiler.Compile(policy.New("default", policies[:1])); err != nil { // creates the environment of CEL
 			t.Fatal(err)
 		}
-		before := liveHeap()
+		before := memory.Live()
 		document, err := policy.Decode(encoded)
 		if err != nil {
 			t.Fatal(err)
@@ -104,7 +98,7 @@ func TestMemoryIsNotUnderestimated(t *testing.T) {
 			t.Fatal(err)
 		}
 		e.SetPolicy(start, snapshot)
-		heap := liveHeap() - before
+		heap := memory.Live() - before
 		runtime.KeepAlive([]any{e, compiler, encoded, policies})
 		t.Logf("%s: a policy takes %d bytes, and its estimate is %d", name, heap/int64(c.policies), estimate/int64(c.policies))
 		if estimate < heap {

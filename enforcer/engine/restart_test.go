@@ -6,16 +6,13 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // The clients use up a limit while one node is down. The node starts again, connects to one peer
 // after the other, and receives requests as soon as it has joined.
 func TestARestartedNodeReceivesTheUsage(t *testing.T) {
-	seeds := uint64(60)
-	if testing.Short() {
-		seeds = 10
-	}
-	for seed := range seeds {
+	for seed := range suite.Size[uint64](10, 60) {
 		p := newPool(t, seed, 3, lan, withExactSharing(compile(t, perClient("client", 30, "1h", 30))))
 		p.Run(limit.Second)
 		crash := seed%2 == 0

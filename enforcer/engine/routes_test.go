@@ -8,6 +8,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // attachedTo returns a policy with one target.
@@ -94,7 +96,7 @@ func TestEachTargetHasTheBudgetOfACall(t *testing.T) {
 }
 
 func TestARouteNeedsNoAllocation(t *testing.T) {
-	skipWithRaceDetector(t)
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	document := policy.New("default", []policy.Policy{
 		attachedTo(request.Gateway, "edge", "public", total("all", 1e9, "1s")), attachedTo(request.HTTPRoute, "shop", "cart", perClient("cart", 1e9, "1s", 0)),
 	})
@@ -119,7 +121,7 @@ func TestARouteNeedsNoAllocation(t *testing.T) {
 
 // A snapshot with many Gateways and routes stays within its estimate and its caches, whichever names callers send.
 func TestTheMemoryOfRoutesIsBounded(t *testing.T) {
-	skipWithRaceDetector(t)
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	const gateways, routes, caches = 30, 1000, 12 << 20
 	var measurer policy.Measurer
 	document, estimate := policy.New("default", nil), int64(0)
@@ -144,7 +146,7 @@ func TestTheMemoryOfRoutesIsBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before := liveHeap()
+	before := memory.Live()
 	decoded, err := policy.Decode(encoded)
 	if err != nil {
 		t.Fatal(err)
@@ -153,11 +155,11 @@ func TestTheMemoryOfRoutesIsBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compiled := liveHeap()
+	compiled := memory.Live()
 	for n := range gateways * routes {
 		snapshot.Domain(snapshot.Route(fmt.Sprint("edge/g", n/routes), fmt.Sprintf("httproute/shop/r%d/rule/0/match/0/*", n%routes), "").Domain())
 	}
-	cached := liveHeap() - compiled
+	cached := memory.Live() - compiled
 	runtime.KeepAlive([]any{snapshot, document, encoded, &measurer})
 	t.Logf("the snapshot takes %d bytes with an estimate of %d, and its caches %d", compiled-before, estimate, cached)
 	if compiled-before > estimate || cached > caches {

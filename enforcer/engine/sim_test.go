@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // pool is a pool of engines on a simulated network, in virtual time.
@@ -40,7 +41,7 @@ func newPool(t testing.TB, seed uint64, n int, link sim.Link, snapshot *policy.S
 // newPoolFor returns a pool whose nodes have memory for so many counters.
 func newPoolFor(t testing.TB, maxKeys int, seed uint64, n int, link sim.Link, snapshot *policy.Snapshot) *pool {
 	t.Helper()
-	skipWithRaceDetector(t)
+	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	p := &pool{World: sim.New(seed, start), t: t, maxKeys: maxKeys, snapshot: snapshot, nodes: make([]*engine.Engine, n)}
 	p.Link = func(string, string) sim.Link { return link }
 	for i := range n {

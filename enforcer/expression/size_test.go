@@ -9,14 +9,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
 )
-
-func memStats() (stats runtime.MemStats) {
-	runtime.GC()
-	runtime.GC() // empties the pools
-	runtime.ReadMemStats(&stats)
-	return stats
-}
 
 func TestMemoryIsNotUnderestimated(t *testing.T) {
 	matches := func(pattern string) string { return "request.path.matches(r'" + pattern + "')" }
@@ -51,11 +45,11 @@ func TestMemoryIsNotUnderestimated(t *testing.T) {
 			t.Fatal(err)
 		}
 		all := make([]*expression.Bool, 1+(64<<10)/first.Size().Memory)
-		before := memStats().HeapAlloc
+		before := memory.Live()
 		for i := range all {
 			all[i], _ = compiler.Bool(source)
 		}
-		heap := (int64(memStats().HeapAlloc) - int64(before)) / int64(len(all))
+		heap := (memory.Live() - before) / int64(len(all))
 		runtime.KeepAlive([]any{all, first})
 		if first.Size().Memory < heap {
 			t.Errorf("%.50s: the estimate is %d bytes, but the heap has grown by %d", source, first.Size().Memory, heap)
@@ -70,11 +64,9 @@ func TestADryRunDoesNotSpendTheMemory(t *testing.T) {
 	compiler := expression.Compiler{DryRun: true}
 	for _, pattern := range []string{`^[\pL\pN]{1,250}$`, "(" + strings.Repeat(".", 900) + "){1000}"} {
 		for _, format := range []string{"request.path.matches(r'%s')", "matches(request.path, r'%s')"} {
-			_, _ = compiler.Bool(fmt.Sprintf(format, "")) // fills the caches of CEL
-			before := memStats().TotalAlloc
-			_, _ = compiler.Bool(fmt.Sprintf(format, pattern))
-			if spent := memStats().TotalAlloc - before; spent > 1<<20 {
-				t.Errorf("%.30s: a dry run has allocated %d bytes, want less than 1 MiB", pattern, spent)
+			spent := memory.Allocated(func() { _, _ = compiler.Bool(fmt.Sprintf(format, pattern)) })
+			if spent.Bytes > 1<<20 {
+				t.Errorf("%.30s: a dry run has allocated %d bytes, want less than 1 MiB", pattern, spent.Bytes)
 			}
 		}
 	}

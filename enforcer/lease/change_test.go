@@ -7,14 +7,13 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // Counts survive when nodes join and leave, and no token is counted twice. That holds even if
 // nodes learn of the change at different times.
 func TestAPoolThatChangesKeepsItsCounts(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a long simulation; make test-all runs it")
-	}
+	suite.Only(t, suite.Long)
 	for _, c := range []struct {
 		name   string
 		change func(p *pool)
@@ -148,11 +147,7 @@ func TestARunDependsOnlyOnItsSeed(t *testing.T) {
 // The pool never exceeds the limit during any mix of joins, departures, pauses, lost frames,
 // late views, and crashes of nodes that own no key of the test.
 func TestNoMixOfEventsAdmitsTooMuch(t *testing.T) {
-	seeds := uint64(20)
-	if testing.Short() {
-		seeds = 5
-	}
-	for seed := range seeds {
+	for seed := range suite.Size[uint64](5, 20) {
 		p := newPool(t, seed, 4, bucket(300, sec, 200))
 		r := p.world.Rand()
 		p.lag = limit.Span(r.Int64N(int64(500 * ms)))

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const (
@@ -59,8 +60,8 @@ type member struct {
 
 // newPool returns a pool whose nodes have known each other for a second.
 func newPool(t testing.TB, seed uint64, nodes int, p decide.Params) *pool {
-	if raceEnabled && nodes > 1 { // make test-all runs these without it, too
-		t.Skip("simulated pools run in one goroutine, so the race detector finds nothing and takes ten times as long")
+	if nodes > 1 {
+		suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	}
 	w := sim.New(seed, start)
 	w.Link = func(string, string) sim.Link { return sim.Link{Min: ms / 2, Max: 3 * ms / 2} }

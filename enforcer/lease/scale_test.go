@@ -3,11 +3,12 @@ package lease_test
 import (
 	"flag"
 	"math"
-	"runtime"
 	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // The size of the simulation; make keys sets it.
@@ -19,9 +20,7 @@ var (
 // A large pool distributes its keys evenly, so each node needs less memory than in a small
 // pool.
 func TestALargePoolSharesTheKeysEvenly(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a long simulation; make test-all runs it")
-	}
+	suite.Only(t, suite.Long)
 	few, many := askOnce(t, 10, *manyKeys), askOnce(t, *manyNodes, *manyKeys)
 	if each := few.heap / few.counters; each > 450 { // --max-keys says about 400
 		t.Errorf("a ledger or lease needs %.0f bytes, want at most 450", each)
@@ -38,7 +37,7 @@ type footprint struct{ counters, heap float64 }
 // askOnce sends one request of each client to a random node.
 func askOnce(t *testing.T, nodes, keys int) footprint {
 	p := newPool(t, 1, nodes, bucket(10, limit.Hour, 10))
-	before := heap()
+	before := memory.Live()
 	stop := p.load(500_000, func(i int) uint64 { return uint64(i % keys) }, p.anywhere)
 	p.world.Run(limit.Span(float64(keys) / 500_000 * float64(sec)))
 	stop()
@@ -47,7 +46,7 @@ func askOnce(t *testing.T, nodes, keys int) footprint {
 		t.Errorf("%d nodes: %d of %d requests were admitted, want all", nodes, admitted, asked)
 	}
 	p.history = history{}
-	perNode := float64(heap()-before) / float64(nodes)
+	perNode := float64(memory.Live()-before) / float64(nodes)
 	var ledgers, leases, answered, decided []int
 	for _, m := range p.nodes {
 		s := m.node.Stats()
@@ -73,11 +72,4 @@ func mean(of []int) float64 {
 		sum += n
 	}
 	return float64(sum) / float64(len(of))
-}
-
-func heap() int64 {
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
 }

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
 )
 
 const epoch = 1772445600 // seconds
@@ -150,10 +151,7 @@ func TestMemoryDoesNotGrow(t *testing.T) {
 			t.Fatal(err, r.err)
 		}
 		defer func() { _ = r.Close() }()
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&stats)
-		return int64(stats.HeapAlloc)
+		return memory.Live()
 	}
 	if few, many := heap(5000), heap(50_000); many > few+256<<10 {
 		t.Errorf("ten times the lines take %d bytes instead of %d", many, few)

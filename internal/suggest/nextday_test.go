@@ -102,16 +102,23 @@ func days(t *testing.T, log string) (dates, logs []string) {
 	return dates, logs
 }
 
-// TestNextDaysOfALog measures a real log. Headroom 0 gives the limits of release 0.3.
-func TestNextDaysOfALog(t *testing.T) {
+// logOfSeveralDays returns the file of -log, or else invents two days.
+func logOfSeveralDays(t *testing.T) string {
+	t.Helper()
 	if *logPath == "" {
-		t.Skip("needs -log PATH")
+		r := rand.New(rand.NewPCG(55, 0))
+		return dayOfASite(r, 12*time.Hour) + dayOfASite(r, 36*time.Hour) // each from midnight
 	}
 	log, err := os.ReadFile(*logPath)
 	if err != nil {
 		t.Fatal(err)
 	}
-	dates, logs := days(t, string(log))
+	return string(log)
+}
+
+// TestNextDaysOfALog measures a real log with -log. Headroom 0 gives the limits of release 0.3.
+func TestNextDaysOfALog(t *testing.T) {
+	dates, logs := days(t, logOfSeveralDays(t))
 	if len(dates) < 2 {
 		t.Fatalf("-log %s has the days %v: use a log of at least two", *logPath, dates)
 	}
@@ -128,25 +135,25 @@ func TestNextDaysOfALog(t *testing.T) {
 }
 
 // dayOfASite returns a log of a crawler and 400 visitors. A few visitors read many pages.
-func dayOfASite(r *rand.Rand) string {
+func dayOfASite(r *rand.Rand, from time.Duration) string {
 	var log strings.Builder
 	for client := range 400 {
-		at := within(r, 23*time.Hour)
+		at := from + within(r, 23*time.Hour)
 		for range 1 + int(1.5*r.ExpFloat64()) {
 			log.WriteString(visit(client, chrome, at, 0, 1, "/products"))
 			log.WriteString(visit(client, chrome, at, 2*time.Second, int(4*r.ExpFloat64()), "/img/product.png"))
 			at += within(r, time.Minute)
 		}
 	}
-	return log.String() + visit(1000, googlebot, 0, 24*time.Hour, 500, "/products")
+	return log.String() + visit(1000, googlebot, from, 24*time.Hour, 500, "/products")
 }
 
 func TestTheNextDaySparesBrowsersAndStopsAScraper(t *testing.T) {
 	r := rand.New(rand.NewPCG(54, 0))
 	disguised := visit(1001, chrome, 3*time.Hour, time.Hour, 2000, "/products") // must not raise the limits
-	day := dayOfASite(r)
+	day := dayOfASite(r, 0)
 	for i := range 3 {
-		next := dayOfASite(r)
+		next := dayOfASite(r, 0)
 		if got := tryNextDay(t, day+disguised, next, suggest.DefaultHeadroom); !got.meetsGoal() {
 			t.Errorf("day %d: %v", i, got)
 		}

@@ -94,6 +94,8 @@ func (c *comparison) pluginWithFiles() {
 	c.plugin("replays", "0", replay+"-o json")
 	c.plugin("replays with too many denials", "3", replay+"--max-denied 1%")
 	c.plugin("replays a missing log", "1", "replay -f testdata/replay.yaml testdata/nothing.txt")
+	c.plugin("runs a test that passes", "0", "test testdata/passes_test.yaml")
+	c.plugin("runs a test that fails", "1", "test testdata/fails_test.yaml")
 	c.plugin("imports a missing file", "1", "import -f testdata/nothing.conf")
 	for _, args := range []string{"suggest --key source.address testdata/access.txt", "import -n shop -f testdata/nginx.conf", "import -n shop -f testdata/ratelimit.yaml"} {
 		c.step("plugin "+args, "0", func(s *side) answer {

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 const root = "../.."
@@ -40,7 +42,6 @@ type comparison struct {
 	t        *testing.T
 	commit   string // of the last release
 	old, new *side
-	stage    *program.Stage
 	began    time.Time
 	steps    map[string]bool // the names of those that have run
 
@@ -48,9 +49,7 @@ type comparison struct {
 }
 
 func TestTheProgramsAnswerLikeTheLastRelease(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds an earlier release")
-	}
+	suite.Only(t, suite.Integration)
 	c := &comparison{t: t, began: time.Now(), steps: map[string]bool{}}
 	c.build()
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none")) // the plugin must not find a cluster
@@ -71,6 +70,14 @@ func TestTheProgramsAnswerLikeTheLastRelease(t *testing.T) {
 	c.metrics("policies")
 	c.stop("policies")
 
+	c.start("--policies", "testdata/plans.yaml", "--table", "shop/customers=testdata/customers.csv", "--denial-log", "100")
+	c.plans()
+	c.queue()
+	c.denials()
+	c.metrics("plans")
+	c.stop("plans")
+	c.why()
+
 	c.start("--policies", "testdata/policies.yaml", "--peers", "$SILENT")
 	c.minority()
 	c.stop("minority")
@@ -89,7 +96,6 @@ func TestTheProgramsAnswerLikeTheLastRelease(t *testing.T) {
 
 // build builds the programs of both commits, or finds them in bin.
 func (c *comparison) build() {
-	c.t.Setenv("CGO_ENABLED", "0") // the race detector turns it on, and Go would compile all dependencies again
 	var err error
 	c.commit, err = program.LastRelease(root)
 	must(c.t, err)
@@ -109,7 +115,6 @@ func (c *comparison) start(flags ...string) {
 	c.began = time.Now()
 	stage, err := program.NewStageIn(c.t.Context(), c.t.TempDir(), io.Discard)
 	must(c.t, err)
-	c.stage = stage
 	c.t.Cleanup(stage.Kill)
 	free := func() string {
 		address, err := stage.Ports.Free(c.t.Context())
@@ -144,7 +149,7 @@ func (c *comparison) step(name, want string, ask func(*side) answer) {
 func (c *comparison) figures(name, want string, old, current func() answer) {
 	c.t.Helper()
 	var a, b answer
-	_, _ = c.stage.Within(name, 10*time.Second, func() error { // compare reports the problems
+	_, _ = wait.Within(c.t.Context(), name, wait.Patience, func() error { // compare reports the problems
 		if a, b = old(), current(); len(judge(differences(a, b, time.Since(c.began)), corrections[name])) > 0 {
 			return errors.New("the answers differ")
 		}

@@ -3,7 +3,6 @@
 package crd
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -23,6 +22,7 @@ import (
 	logf "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // server is a client of the API server that all tests share.
@@ -30,14 +30,12 @@ var server client.Client
 
 func TestMain(m *testing.M) {
 	os.Exit(func() int {
-		flag.Parse()
-		if testing.Short() {
-			fmt.Println("skipped with -short: these tests need an API server")
-			return 0
+		if suite.Selected() == suite.Quick {
+			return m.Run() // all tests skip themselves
 		}
 		if os.Getenv("KUBEBUILDER_ASSETS") == "" {
-			fmt.Fprintln(os.Stderr, "These tests need an API server: run `make test-all`, or set KUBEBUILDER_ASSETS "+
-				"to a folder with etcd, kube-apiserver and kubectl. `go test -short` skips them.")
+			fmt.Fprintln(os.Stderr, "These tests need an API server: run `make integration`, or set KUBEBUILDER_ASSETS "+
+				"to a folder with etcd, kube-apiserver and kubectl.")
 			return 1
 		}
 		logf.SetLogger(logr.Discard())
@@ -91,6 +89,7 @@ func files(t *testing.T, pattern string) []string {
 // TestInvalid checks the error for each file in invalid. The first line of the file has the
 // expected text.
 func TestInvalid(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	for _, file := range files(t, "invalid/*.yaml") {
 		t.Run(filepath.Base(file), func(t *testing.T) {
 			text, err := os.ReadFile(file)
@@ -113,6 +112,7 @@ func TestInvalid(t *testing.T) {
 }
 
 func TestValid(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	for _, file := range append(files(t, "valid/*.yaml"), files(t, "../../config/samples/*.yaml")...) {
 		if filepath.Base(file) == "kustomization.yaml" {
 			continue
@@ -132,6 +132,7 @@ func TestValid(t *testing.T) {
 // TestTheInstallationIsValid checks config/default, which the README installs, as kubectl
 // renders it.
 func TestTheInstallationIsValid(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	kubectl := filepath.Join(os.Getenv("KUBEBUILDER_ASSETS"), "kubectl")
 	text, err := exec.CommandContext(t.Context(), kubectl, "kustomize", "../../config/default").Output()
 	if err != nil {
@@ -166,6 +167,7 @@ func TestTheInstallationIsValid(t *testing.T) {
 }
 
 func TestPoolDefaults(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{
 		AllowedNamespaces: &v1alpha1.AllowedNamespaces{},
 		Autoscaling:       &v1alpha1.Autoscaling{MaxReplicas: 9},
@@ -184,6 +186,7 @@ func TestPoolDefaults(t *testing.T) {
 }
 
 func TestDefaults(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	policy := &v1alpha1.RateLimitPolicy{
 		Spec: v1alpha1.RateLimitPolicySpec{
 			Limits: []v1alpha1.Limit{{Name: "one", Rate: v1alpha1.Rate{Requests: 1, Per: "1s"}}},
@@ -207,6 +210,7 @@ func TestDefaults(t *testing.T) {
 
 // A StatefulSet cannot change its volumes.
 func TestStorageOnlyComesAndGoes(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{Storage: &v1alpha1.Storage{}}}
 	pool.Namespace, pool.Name = "default", "storage"
 	if err := server.Create(t.Context(), pool); err != nil {
@@ -227,6 +231,7 @@ func TestStorageOnlyComesAndGoes(t *testing.T) {
 
 // Hooks have no credentials, so one edit would end all limits of the Gateways.
 func TestAPoolWithGatewaysCannotBecomeRestricted(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{Gateways: []v1alpha1.PoolGateway{{Namespace: "edge", Name: "public"}}}}
 	pool.Namespace, pool.Name = "default", "connected"
 	if err := server.Create(t.Context(), pool); err != nil {
@@ -245,6 +250,7 @@ func TestAPoolWithGatewaysCannotBecomeRestricted(t *testing.T) {
 // TestEveryRuleHasAFile checks that each CEL rule in the CRDs has a file in invalid that breaks
 // it. Rules about changes have their own tests.
 func TestEveryRuleHasAFile(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	var wanted []string
 	for _, file := range files(t, "invalid/*.yaml") {
 		text, err := os.ReadFile(file)

@@ -7,10 +7,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // A merge patch leaves the fields of volumes beside postgres.
 func TestOneEditSwitchesTheKindOfStorage(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	pool := &v1alpha1.EnforcerPool{}
 	pool.Namespace, pool.Name = "default", "switching"
 	if err := server.Create(t.Context(), pool); err != nil {

@@ -9,11 +9,13 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // TestThePoolUsesTheCertificates checks config/tls: the pool must mount the Secret that
 // cert-manager writes, and the certificate must be for the name that the manager expects.
 func TestThePoolUsesTheCertificates(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	text, err := os.ReadFile("../../config/tls/cert-manager.yaml")
 	if err != nil {
 		t.Fatal(err)

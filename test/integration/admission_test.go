@@ -9,10 +9,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // One namespace writes policies that would harm the others. Each is rejected alone.
 func TestPoliciesThatDoNotFitThePool(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 2)
 	reads := func(version int) {
 		e := w.enforcers[0]
@@ -45,7 +48,7 @@ func TestPoliciesThatDoNotFitThePool(t *testing.T) {
 	w.stop()
 	reads(5)
 	w.startManager()
-	w.eventually("the policy has a warning", func() error {
+	wait.For(w, "the policy has a warning", func() error {
 		w.read(refusing)
 		c := meta.FindStatusCondition(refusing.Status.Conditions, v1alpha1.ConditionAccepted)
 		if c.Reason != v1alpha1.ReasonAccepted || w.enforcers[1].runs(client.ObjectKeyFromObject(refusing)) == nil {

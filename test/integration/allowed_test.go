@@ -15,12 +15,15 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestAllowedNamespaces checks that a pool accepts only the policies of the namespaces that its
 // spec selects. It changes the spec and the labels of a namespace. The manager has the rights
 // of config/rbac.
 func TestAllowedNamespaces(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	pool := w.createPool("default")
 	e := startFake(w, "sluice-0")
@@ -44,7 +47,7 @@ func TestAllowedNamespaces(t *testing.T) {
 	w.awaitReady(p)
 	w.label(w.shop, "search")
 	w.awaitPolicy(p, v1alpha1.ConditionProgrammed, isFalse, "no version of this policy is in force")
-	w.eventually("the enforcer runs no policy that may not use the pool", func() error {
+	wait.For(w, "the enforcer runs no policy that may not use the pool", func() error {
 		if e.runs(client.ObjectKeyFromObject(p)) != nil {
 			return errors.New("it still runs the policy")
 		}
@@ -57,9 +60,10 @@ func TestAllowedNamespaces(t *testing.T) {
 // TestAllowedClients checks that the NetworkPolicy follows spec.allowedClients, and admits
 // every client without it.
 func TestAllowedClients(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	froms := func(want ...int) {
-		w.eventually(fmt.Sprintf("the rules name %v peers", want), func() error {
+		wait.For(w, fmt.Sprintf("the rules name %v peers", want), func() error {
 			n := &networkingv1.NetworkPolicy{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default-enforcers"}}
 			w.read(n)
 			var got []int

@@ -18,9 +18,12 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestThePoolOwnsWhatIsBuilt(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	want := []string{
 		"Deployment default-enforcers", "NetworkPolicy default-enforcers", "PodDisruptionBudget default-enforcers",
@@ -47,6 +50,7 @@ func TestThePoolOwnsWhatIsBuilt(t *testing.T) {
 // TestThePodsAreAdmitted checks the pods against Pod Security level "restricted", which the
 // namespace of config/default enforces.
 func TestThePodsAreAdmitted(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, _ := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: w.operator}}
 	w.read(ns)
@@ -61,7 +65,7 @@ func TestThePodsAreAdmitted(t *testing.T) {
 		t.Error(err)
 	}
 	pod.Spec.SecurityContext.SeccompProfile = nil
-	w.eventually("a pod without a seccomp profile is rejected", func() error {
+	wait.For(w, "a pod without a seccomp profile is rejected", func() error {
 		if w.client.Create(w.Context(), pod.DeepCopy(), client.DryRunAll) == nil {
 			return errors.New("it is admitted")
 		}
@@ -72,6 +76,7 @@ func TestThePodsAreAdmitted(t *testing.T) {
 // TestAnExistingDeploymentIsAdopted creates a Deployment with the name and selector that
 // config/enforcer had. The operator updates it, and does not replace it.
 func TestAnExistingDeploymentIsAdopted(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	labels := map[string]string{"app.kubernetes.io/name": "sluice", "app.kubernetes.io/component": "enforcer", v1alpha1.LabelPool: "default"}
 	theirs := &appsv1.Deployment{
@@ -95,12 +100,13 @@ func TestAnExistingDeploymentIsAdopted(t *testing.T) {
 }
 
 func TestBuiltObjectsAreWrittenOnce(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Autoscaling: &v1alpha1.Autoscaling{MaxReplicas: 9}})
 	w.awaitPool(pool, v1alpha1.ConditionAvailable, isFalse, "Unavailable: 0 of 3 enforcers are ready")
 	want := w.versions(pool)
 	p := w.policy(w.shop, "storefront", "", byKey) // triggers a reconciliation of the pool
 	w.awaitPolicy(p, v1alpha1.ConditionAccepted, isTrue, "")
-	w.eventually("the pool counts its policy", func() error {
+	wait.For(w, "the pool counts its policy", func() error {
 		w.read(pool)
 		if pool.Status.Document.Policies != 1 {
 			return errors.New("not yet")
@@ -124,6 +130,7 @@ func TestBuiltObjectsAreWrittenOnce(t *testing.T) {
 }
 
 func TestTheOperatorRestoresOnlyItsFields(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, _ := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	w.editDeployment(func(d *appsv1.Deployment) {
 		pod := &d.Spec.Template
@@ -135,7 +142,7 @@ func TestTheOperatorRestoresOnlyItsFields(t *testing.T) {
 		delete(d.Labels, "app.kubernetes.io/name")
 	})
 	var d *appsv1.Deployment
-	w.eventually("the operator's fields are restored", func() error {
+	wait.For(w, "the operator's fields are restored", func() error {
 		d = w.deployment()
 		if image := d.Spec.Template.Spec.Containers[0].Image; image != "enforcer:test" || d.Labels["app.kubernetes.io/name"] != "sluice" {
 			return fmt.Errorf("image %s, labels %v", image, d.Labels)
@@ -160,7 +167,7 @@ func TestTheOperatorRestoresOnlyItsFields(t *testing.T) {
 			gone := &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Namespace: o.Namespace, Name: o.Name}}
 			gone.SetGroupVersionKind(kind)
 			w.delete(gone)
-			w.eventually(name+" is back", func() error {
+			wait.For(w, name+" is back", func() error {
 				if again, ok := w.built()[name]; !ok || again.UID == o.UID {
 					return errors.New("it is missing")
 				}
@@ -176,6 +183,7 @@ func TestTheOperatorRestoresOnlyItsFields(t *testing.T) {
 // TestAPoolThatIsDeletedIsNotBuiltAgain holds a deleted pool with a finalizer, as a foreground
 // deletion does until all dependents are deleted.
 func TestAPoolThatIsDeletedIsNotBuiltAgain(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	before := pool.DeepCopy()
 	pool.Finalizers = []string{"example.com/wait"}
@@ -186,7 +194,7 @@ func TestAPoolThatIsDeletedIsNotBuiltAgain(t *testing.T) {
 	d := w.deployment()
 	built := func() bool { return w.client.Get(w.Context(), client.ObjectKeyFromObject(d), d) == nil }
 	// Until the deletion reaches the manager's cache, it may build the Deployment once more.
-	w.eventually("the Deployment is not built again", func() error {
+	wait.For(w, "the Deployment is not built again", func() error {
 		w.delete(d)
 		if happens(time.Second, built) {
 			return errors.New("it was built again")
@@ -202,16 +210,17 @@ func TestAPoolThatIsDeletedIsNotBuiltAgain(t *testing.T) {
 }
 
 func TestAnAutoscalerOwnsTheReplicas(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Replicas: new(int32(4))})
 	w.scaleTo(6) // differs from the spec
-	w.eventually("the replicas follow the spec again", func() error { return w.hasReplicas(4) })
+	wait.For(w, "the replicas follow the spec again", func() error { return w.hasReplicas(4) })
 
 	// The replicas stay when the autoscaler takes over. If the operator only gave up the
 	// field, the API server would set its default, 1.
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) {
 		s.Replicas, s.Autoscaling = nil, &v1alpha1.Autoscaling{MaxReplicas: 9}
 	})
-	w.eventually("there is an autoscaler", func() error {
+	wait.For(w, "there is an autoscaler", func() error {
 		if _, ok := w.built()["HorizontalPodAutoscaler default-enforcers"]; !ok {
 			return errors.New("there is none")
 		}
@@ -219,7 +228,7 @@ func TestAnAutoscalerOwnsTheReplicas(t *testing.T) {
 	})
 	w.scaleTo(7)
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Image = "enforcer:new" })
-	w.eventually("the new image is there", func() error {
+	wait.For(w, "the new image is there", func() error {
 		if image := w.deployment().Spec.Template.Spec.Containers[0].Image; image != "enforcer:new" {
 			return errors.New(image)
 		}
@@ -230,7 +239,7 @@ func TestAnAutoscalerOwnsTheReplicas(t *testing.T) {
 	// Without its label the Deployment is missing from the manager's cache. The manager must
 	// update it, not create it with the default replicas.
 	w.editDeployment(func(d *appsv1.Deployment) { delete(d.Labels, v1alpha1.LabelPool) })
-	w.eventually("the label is back", func() error {
+	wait.For(w, "the label is back", func() error {
 		if w.deployment().Labels[v1alpha1.LabelPool] == "" {
 			return errors.New("it is missing")
 		}
@@ -238,7 +247,7 @@ func TestAnAutoscalerOwnsTheReplicas(t *testing.T) {
 	})
 
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Replicas, s.Autoscaling = new(int32(5)), nil })
-	w.eventually("the autoscaler is gone", func() error {
+	wait.For(w, "the autoscaler is gone", func() error {
 		if _, ok := w.built()["HorizontalPodAutoscaler default-enforcers"]; ok {
 			return errors.New("it still exists")
 		}
@@ -247,10 +256,11 @@ func TestAnAutoscalerOwnsTheReplicas(t *testing.T) {
 }
 
 func TestAPoolWithExternalEnforcers(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Autoscaling: &v1alpha1.Autoscaling{MaxReplicas: 9}})
 	before := w.keys()
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { *s = v1alpha1.EnforcerPoolSpec{ServiceName: "theirs"} })
-	w.eventually("only the keys are left", func() error {
+	wait.For(w, "only the keys are left", func() error {
 		if got := slices.Sorted(maps.Keys(w.built())); !slices.Equal(got, []string{"Secret default-gossip-keys"}) {
 			return fmt.Errorf("there are %v", got)
 		}
@@ -258,7 +268,7 @@ func TestAPoolWithExternalEnforcers(t *testing.T) {
 	})
 	w.awaitPool(pool, v1alpha1.ConditionReady, isFalse, "NoEnforcers: the pool has no ready enforcer")
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.ServiceName = "" })
-	w.eventually("the pool is built again", func() error {
+	wait.For(w, "the pool is built again", func() error {
 		return w.client.Get(w.Context(), client.ObjectKey{Namespace: w.operator, Name: "default-enforcers"}, &appsv1.Deployment{})
 	})
 	if after := w.keys(); after.UID != before.UID || after.ResourceVersion != before.ResourceVersion {
@@ -267,11 +277,12 @@ func TestAPoolWithExternalEnforcers(t *testing.T) {
 }
 
 func TestBuildErrorsAreReported(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) {
 		s.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{{MaxSkew: 0, TopologyKey: "rack", WhenUnsatisfiable: "Maybe"}}
 	})
-	w.eventually("the status has the error of the API server", func() error {
+	wait.For(w, "the status has the error of the API server", func() error {
 		w.read(pool)
 		c := cmp.Or(meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionReady), &metav1.Condition{})
 		if c.Reason != v1alpha1.ReasonBuildFailed || c.Status != isFalse {
@@ -285,6 +296,7 @@ func TestBuildErrorsAreReported(t *testing.T) {
 }
 
 func TestThePoolReportsItsDeployment(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	w.deploymentHas(appsv1.DeploymentStatus{Replicas: 4, UpdatedReplicas: 2, ReadyReplicas: 3})
 	w.awaitPool(pool, v1alpha1.ConditionReady, isFalse, "RollingOut: 2 of 3 enforcers match the spec; 2 old ones still run")
@@ -300,6 +312,7 @@ func TestThePoolReportsItsDeployment(t *testing.T) {
 // TestThePoolReportsItsPods checks the message of a failed rollout, which names the pod.
 // kstatus reports such a pool as failed until the rollout makes progress again.
 func TestThePoolReportsItsPods(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	template := w.deployment().Spec.Template
 	pod := &corev1.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec}
@@ -333,6 +346,7 @@ func TestThePoolReportsItsPods(t *testing.T) {
 }
 
 func TestTheDefaultPoolComesWithTheManager(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	w.startManagerInCluster(controllers.Options{DefaultPool: true})
 	p := w.policy(w.shop, "storefront", "", byKey)
@@ -340,7 +354,7 @@ func TestTheDefaultPoolComesWithTheManager(t *testing.T) {
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}}
 	w.read(pool)
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Replicas = new(int32(5)) })
-	w.eventually("the pool is built", func() error {
+	wait.For(w, "the pool is built", func() error {
 		d := &appsv1.Deployment{}
 		if err := w.client.Get(w.Context(), client.ObjectKey{Namespace: w.operator, Name: "default-enforcers"}, d); err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/controllers/workload"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // builtKinds are the kinds of objects that the operator creates for a pool.
@@ -44,7 +45,7 @@ func (w *world) buildPool(spec v1alpha1.EnforcerPoolSpec) *v1alpha1.EnforcerPool
 	w.Helper()
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}, Spec: spec}
 	w.create(pool)
-	w.eventually("the pool is built", func() error {
+	wait.For(w, "the pool is built", func() error {
 		for _, want := range []string{workload.Kind(pool) + " default-enforcers", "PodDisruptionBudget default-enforcers"} {
 			if _, ok := w.built()[want]; !ok {
 				return fmt.Errorf("there is no %s", want)
@@ -117,7 +118,7 @@ func (w *world) editPool(pool *v1alpha1.EnforcerPool, edit func(*v1alpha1.Enforc
 // current generation of a pool.
 func (w *world) awaitPool(pool *v1alpha1.EnforcerPool, condition string, want metav1.ConditionStatus, text string) {
 	w.Helper()
-	w.eventually(fmt.Sprintf("%s is %s: %s", condition, want, text), func() error {
+	wait.For(w, fmt.Sprintf("%s is %s: %s", condition, want, text), func() error {
 		w.read(pool)
 		c := meta.FindStatusCondition(pool.Status.Conditions, condition)
 		if c == nil || c.Status != want || c.ObservedGeneration != pool.Generation || c.Reason+": "+c.Message != text {

@@ -24,11 +24,14 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestTheManagerInACluster runs the manager as in a cluster: with only the rights of
 // config/rbac, with leader election, and with EndpointSlices to find the enforcers.
 func TestTheManagerInACluster(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	pool := w.createPool("default")
 	var pods []discoveryv1.Endpoint
@@ -64,7 +67,7 @@ func TestTheManagerInACluster(t *testing.T) {
 	slice.Endpoints = nil
 	w.update(slice)
 	w.awaitPolicy(p, v1alpha1.ConditionReady, isFalse, v1alpha1.ReasonNoEnforcers)
-	w.eventually("there are events of the election and of the policy", func() error {
+	wait.For(w, "there are events of the election and of the policy", func() error {
 		var list corev1.EventList
 		if err := w.client.List(w.Context(), &list); err != nil {
 			return err

@@ -10,11 +10,14 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestAPoolHasDefaults checks that the defaults of a pool apply to limits that do not set the
 // field, and that the status of such a policy reports it.
 func TestAPoolHasDefaults(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}}
 	inheriting := w.policy(w.shop, "inheriting", "", byKey)
@@ -24,7 +27,7 @@ func TestAPoolHasDefaults(t *testing.T) {
 	w.awaitReady(inheriting)
 	w.awaitReady(explicit)
 	awaitMode := func(p *v1alpha1.RateLimitPolicy, mode string) {
-		w.eventually(p.Name+" is in mode "+mode, func() error {
+		wait.For(w, p.Name+" is in mode "+mode, func() error {
 			if got := w.enforcers[0].runs(client.ObjectKeyFromObject(p)).Limits[0].Mode; got != mode {
 				return fmt.Errorf("its mode is %s", got)
 			}
@@ -56,6 +59,7 @@ func TestAPoolHasDefaults(t *testing.T) {
 // TestAnEnforcerIsTooOldForAField runs an old enforcer, which ignores fields that it does not
 // know. The status of the policy and that of the pool report it.
 func TestAnEnforcerIsTooOldForAField(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 2)
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}}
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.ServiceName = "theirs" })

@@ -7,11 +7,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestAReservedDomain checks that a domain in spec.domains of the pool goes to its namespace, and
 // stays there while a policy is deleted and created again.
 func TestAReservedDomain(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	pool := &v1alpha1.EnforcerPool{Spec: v1alpha1.EnforcerPoolSpec{ServiceName: "theirs"}}
 	pool.Namespace, pool.Name = w.operator, "default"
@@ -34,7 +37,7 @@ func TestAReservedDomain(t *testing.T) {
 		p := w.policy(w.shop, "storefront", "web", byKey)
 		w.awaitReady(p)
 		w.delete(p)
-		w.eventually("the enforcer no longer runs the deleted policy", func() error {
+		wait.For(w, "the enforcer no longer runs the deleted policy", func() error {
 			if e.runs(client.ObjectKeyFromObject(p)) != nil {
 				return errors.New("it still does")
 			}

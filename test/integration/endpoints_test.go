@@ -16,6 +16,8 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // followingPolicy creates a policy with 8 slots for each endpoint of the Service search.
@@ -38,7 +40,7 @@ func backends(n int) (all []discoveryv1.Endpoint) {
 // awaitSlots waits until the status shows some endpoints, or with -1 none, and some slots.
 func (w *world) awaitSlots(p *v1alpha1.RateLimitPolicy, ready int32, slots int64) {
 	w.Helper()
-	w.eventually(fmt.Sprintf("%d endpoints give %d slots", ready, slots), func() error {
+	wait.For(w, fmt.Sprintf("%d endpoints give %d slots", ready, slots), func() error {
 		w.read(p)
 		if l := p.Status.Limits; len(l) == 0 || l[0].Endpoints == nil || ptr.Deref(l[0].Endpoints.Ready, -1) != ready || l[0].Endpoints.Slots != slots {
 			return fmt.Errorf("the status is %+v", p.Status)
@@ -48,6 +50,7 @@ func (w *world) awaitSlots(p *v1alpha1.RateLimitPolicy, ready int32, slots int64
 }
 
 func TestSlotsFollowTheEndpoints(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	p, e := w.followingPolicy(), w.enforcers[0]
 	w.awaitPolicy(p, v1alpha1.ConditionWarning, isTrue, "correct inFlight.perEndpointOf ServiceNotFound")
@@ -67,7 +70,7 @@ func TestSlotsFollowTheEndpoints(t *testing.T) {
 	w.awaitSlots(p, 3, 24)
 	w.awaitReady(p) // although the enforcer still has 8 slots
 	e.lag(false)
-	w.eventually("the enforcer has the slots", func() error {
+	wait.For(w, "the enforcer has the slots", func() error {
 		if got := e.runs(client.ObjectKeyFromObject(p)).Limits[0].InFlight.Requests; got != 24 {
 			return fmt.Errorf("it has %d", got)
 		}
@@ -76,6 +79,7 @@ func TestSlotsFollowTheEndpoints(t *testing.T) {
 }
 
 func TestAManagerWithTheOldRoleSaysWhatIsMissing(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	w.createPool("default")
 	e, user := startFake(w, "sluice-0"), w.managerUser()
@@ -86,7 +90,7 @@ func TestAManagerWithTheOldRoleSaysWhatIsMissing(t *testing.T) {
 	w.must(w.client.Update(w.Context(), role))
 	asManager, err := client.New(user, client.Options{Scheme: w.client.Scheme()})
 	w.must(err)
-	w.eventually("the old role is in force", func() error {
+	wait.For(w, "the old role is in force", func() error {
 		if err := asManager.List(w.Context(), &v1alpha1.EnforcerPoolList{}); err != nil {
 			return err
 		}

@@ -16,6 +16,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/internal/hook"
 	"github.com/sluice-dev/sluice/internal/testkit/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 const ready = v1alpha1.ConditionReady
@@ -23,6 +25,7 @@ const ready = v1alpha1.ConditionReady
 // TestGateways follows one cluster from before the CRDs of the Gateway API to after them. It is one test, because
 // the API server needs seconds to install them.
 func TestGateways(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newGatewayWorld(t)
 	w.setGateways("envoy", "istio", "traefik")
 	cart := w.attach("HTTPRoute", "cart")
@@ -100,7 +103,7 @@ func (w *gatewayWorld) checkTraffic(p *v1alpha1.RateLimitPolicy) {
 	w.awaitPolicy(byDomain, v1alpha1.ConditionValuesMissing, isTrue, "limit per-client reads jwt")
 
 	w.enforcers[0].restart()
-	w.eventually("the manager has polled the new enforcer", func() error {
+	wait.For(w, "the manager has polled the new enforcer", func() error {
 		if w.read(byDomain); meta.FindStatusCondition(byDomain.Status.Conditions, v1alpha1.ConditionValuesMissing) != nil {
 			return fmt.Errorf("conditions %v", byDomain.Status.Conditions)
 		}
@@ -113,7 +116,7 @@ func (w *gatewayWorld) checkTraffic(p *v1alpha1.RateLimitPolicy) {
 func (w *gatewayWorld) checkIstio() (*v1alpha1.RateLimitPolicy, *unstructured.Unstructured) {
 	p := w.attach("GRPCRoute", "stock")
 	w.awaitReady(p)
-	w.eventually("the enforcer knows all Gateways, and the route of Istio", func() error {
+	wait.For(w, "the enforcer knows all Gateways, and the route of Istio", func() error {
 		gateways, routes := w.enforcers[0].attachments()
 		if len(gateways) != 3 || len(routes) != 1 || routes[0].Name != "stock" || !slices.Equal(routes[0].Rules, []string{"checkout"}) {
 			return fmt.Errorf("Gateways %q, routes %+v", gateways, routes)

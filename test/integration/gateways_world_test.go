@@ -28,6 +28,7 @@ import (
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/internal/hook"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // gatewayWorld has a manager with the rights of config/rbac, and one fake enforcer. The tests play the controllers of
@@ -84,7 +85,7 @@ func (w *gatewayWorld) parse(text string, args ...any) *unstructured.Unstructure
 func (w *gatewayWorld) add(text string, args ...any) *unstructured.Unstructured {
 	w.Helper()
 	u := w.parse(text, args...)
-	w.eventually("create "+u.GetKind(), func() error { return w.client.Create(w.Context(), u) })
+	wait.For(w, "create "+u.GetKind(), func() error { return w.client.Create(w.Context(), u) })
 	return u
 }
 
@@ -187,7 +188,7 @@ func (w *gatewayWorld) awaitHook(kind schema.GroupVersionKind, namespace, name, 
 	w.Helper()
 	u := &unstructured.Unstructured{}
 	u.SetGroupVersionKind(kind)
-	w.eventually(fmt.Sprintf("%s %s has %s", kind.Kind, name, text), func() error {
+	wait.For(w, fmt.Sprintf("%s %s has %s", kind.Kind, name, text), func() error {
 		if err := w.client.Get(w.Context(), client.ObjectKey{Namespace: namespace, Name: name}, u); err != nil {
 			return err
 		}
@@ -201,7 +202,7 @@ func (w *gatewayWorld) awaitHook(kind schema.GroupVersionKind, namespace, name, 
 
 func (w *gatewayWorld) awaitDeleted(o *unstructured.Unstructured) {
 	w.Helper()
-	w.eventually(o.GetKind()+" "+o.GetName()+" is deleted", func() error {
+	wait.For(w, o.GetKind()+" "+o.GetName()+" is deleted", func() error {
 		if err := w.client.Get(w.Context(), client.ObjectKeyFromObject(o), o.DeepCopy()); !apierrors.IsNotFound(err) {
 			return fmt.Errorf("reading it gives the error %w", err)
 		}
@@ -212,7 +213,7 @@ func (w *gatewayWorld) awaitDeleted(o *unstructured.Unstructured) {
 // awaitAncestor waits until the only ancestor of a policy has a condition with a reason.
 func (w *gatewayWorld) awaitAncestor(p *v1alpha1.RateLimitPolicy, condition, reason string) {
 	w.Helper()
-	w.eventually(fmt.Sprintf("the ancestor of %s has %s with the reason %s", p.Name, condition, reason), func() error {
+	wait.For(w, fmt.Sprintf("the ancestor of %s has %s with the reason %s", p.Name, condition, reason), func() error {
 		w.read(p)
 		if all := p.Status.Ancestors; len(all) == 1 {
 			if c := meta.FindStatusCondition(all[0].Conditions, condition); c != nil && c.Reason == reason && c.ObservedGeneration == p.Generation {

@@ -15,11 +15,14 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestGitOps does what a GitOps tool does: it waits for the status, applies unchanged objects
 // again, and deletes objects that are no longer in Git.
 func TestGitOps(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 2)
 	pool := &unstructured.Unstructured{}
 	pool.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("EnforcerPool"))
@@ -31,7 +34,7 @@ func TestGitOps(t *testing.T) {
 		w.applyFromGit(o)
 	}
 	for _, o := range inGit {
-		w.eventually(o.GetName()+" is current", func() error { return w.kstatus(o, status.CurrentStatus) })
+		wait.For(w, o.GetName()+" is current", func() error { return w.kstatus(o, status.CurrentStatus) })
 	}
 	w.stop()
 
@@ -56,6 +59,7 @@ func TestGitOps(t *testing.T) {
 // TestANewObjectIsInProgress checks that kstatus does not report an object as ready before the
 // manager has written a status.
 func TestANewObjectIsInProgress(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	w.createPool("default")
 	w.policy(w.shop, "storefront", "", byKey)
@@ -73,6 +77,7 @@ func TestANewObjectIsInProgress(t *testing.T) {
 // TestDeletingAPoolNeedsNoManager checks that the garbage collector can delete all that the
 // operator built, without waiting for the operator.
 func TestDeletingAPoolNeedsNoManager(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Autoscaling: &v1alpha1.Autoscaling{MaxReplicas: 9}})
 	w.stop()
 	for name, o := range w.built() {
@@ -89,6 +94,7 @@ func TestDeletingAPoolNeedsNoManager(t *testing.T) {
 
 // TestOnlyServerSideApplyKeepsTheLimitsOfOthers checks what docs/install.md says about kubectl apply.
 func TestOnlyServerSideApplyKeepsTheLimitsOfOthers(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	apply := func(limit string, flags ...string) {
 		path := filepath.Join(t.TempDir(), limit+".yaml")
@@ -116,6 +122,7 @@ func TestOnlyServerSideApplyKeepsTheLimitsOfOthers(t *testing.T) {
 // TestADryRunRefuses checks that a dry run rejects an invalid change with the same error as the
 // real request, and changes nothing.
 func TestADryRunRefuses(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	for _, o := range w.samples() {
 		w.applyFromGit(o)

@@ -14,14 +14,17 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestGuestsGetTheGossipKeys adds a namespace to a pool before and after its objects exist.
 func TestGuestsGetTheGossipKeys(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	edge := w.createNamespace("edge")
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Guests = []v1alpha1.GuestNamespace{{Namespace: edge}} })
-	w.eventually("the status names the Secret that the manager cannot write", func() error {
+	wait.For(w, "the status names the Secret that the manager cannot write", func() error {
 		w.read(pool)
 		for _, c := range pool.Status.Conditions {
 			if c.Type == v1alpha1.ConditionReady && strings.Contains(c.Message, "Secret "+edge+"/sluice-gossip-keys") && strings.Contains(c.Message, "config/guests") {
@@ -33,7 +36,7 @@ func TestGuestsGetTheGossipKeys(t *testing.T) {
 
 	w.createGuestObjects(edge)
 	keys := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: edge, Name: "sluice-gossip-keys"}}
-	w.eventually("the guests have the keys of the pool", func() error {
+	wait.For(w, "the guests have the keys of the pool", func() error {
 		w.read(keys)
 		if !bytes.Equal(keys.Data["keys"], w.keys().Data["keys"]) {
 			return fmt.Errorf("the Secret has %d bytes", len(keys.Data["keys"]))

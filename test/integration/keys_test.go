@@ -15,6 +15,8 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer/gossipkey"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // keys returns the Secret with the gossip keys of the pool "default".
@@ -42,6 +44,7 @@ func (w *world) keyring() []string {
 // TestTheGossipKeyRotates checks that each step of a rotation waits until every enforcer has
 // loaded the keys of the step before.
 func TestTheGossipKeyRotates(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	network := &podNetwork{fakes: map[string]string{}}
 	w.startManagerInCluster(controllers.Options{HTTP: &http.Client{Transport: &http.Transport{DialContext: network.dial}}})
@@ -63,16 +66,16 @@ func TestTheGossipKeyRotates(t *testing.T) {
 
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.GossipKeyRotation = "2026-02" })
 	var both []string
-	w.eventually("a key is added", func() error { both = w.keyring(); return is(both, old[0], "") })
+	wait.For(w, "a key is added", func() error { both = w.keyring(); return is(both, old[0], "") })
 	w.enforcers[0].loadKeys()
 	w.never("the new key encrypts before all enforcers have it", 300*time.Millisecond, func() bool { return !slices.Equal(w.keyring(), both) })
 	w.enforcers[1].loadKeys()
-	w.eventually("the new key encrypts", func() error { return is(w.keyring(), both[1], both[0]) })
+	wait.For(w, "the new key encrypts", func() error { return is(w.keyring(), both[1], both[0]) })
 	w.enforcers[1].loadKeys()
 	w.never("the old key is removed while an enforcer encrypts with it", 300*time.Millisecond, func() bool { return len(w.keyring()) != 2 })
 	w.enforcers[0].loadKeys()
-	w.eventually("the old key is gone", func() error { return is(w.keyring(), both[1]) })
-	w.eventually("the status has the new rotation", func() error {
+	wait.For(w, "the old key is gone", func() error { return is(w.keyring(), both[1]) })
+	wait.For(w, "the status has the new rotation", func() error {
 		w.read(pool)
 		if pool.Status.GossipKeyRotation != "2026-02" {
 			return fmt.Errorf("it has %q", pool.Status.GossipKeyRotation)
@@ -91,6 +94,7 @@ func is(got []string, want ...string) error {
 }
 
 func TestKeysOfAnotherSourceAreKept(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	theirs := &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default-gossip-keys"},
@@ -109,6 +113,7 @@ func TestKeysOfAnotherSourceAreKept(t *testing.T) {
 
 // A restore from a backup drops the owner of the Secret, or keeps that of a pool that no longer exists.
 func TestTheManagerAdoptsItsOwnKeys(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	for name, owners := range map[string][]metav1.OwnerReference{
 		"no owner":        nil,
 		"an earlier pool": {{APIVersion: v1alpha1.GroupVersion.String(), Kind: "EnforcerPool", Name: "default", UID: "earlier", Controller: new(true)}},

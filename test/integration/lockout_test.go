@@ -20,11 +20,14 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestRemovingAGuestRotatesTheKey removes one of two guests while the manager is down. Neither guest ever
 // loads a new key.
 func TestRemovingAGuestRotatesTheKey(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	network, user := &podNetwork{fakes: map[string]string{}}, w.managerUser()
 	var ahead atomic.Int64 // of the manager's clock
@@ -86,7 +89,7 @@ func withGuests(e *fakeEnforcer, guests ...report.Guest) *fakeEnforcer {
 
 func (w *world) awaitKeysOtherThan(keys []string) {
 	w.Helper()
-	w.eventually("the rotation takes its next step", func() error {
+	wait.For(w, "the rotation takes its next step", func() error {
 		if slices.Equal(w.keyring(), keys) {
 			return fmt.Errorf("the keys are still %v", keys)
 		}
@@ -97,7 +100,7 @@ func (w *world) awaitKeysOtherThan(keys []string) {
 // awaitCopy waits until the Secret of a guest has some keys, and names its namespace.
 func (w *world) awaitCopy(namespace string, keys []byte) {
 	w.Helper()
-	w.eventually("the Secret in "+namespace+" is up to date", func() error {
+	wait.For(w, "the Secret in "+namespace+" is up to date", func() error {
 		s := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "sluice-gossip-keys"}}
 		if w.read(s); !slices.Equal(s.Data["keys"], keys) || string(s.Data["namespace"]) != namespace {
 			return fmt.Errorf("it has %d bytes of keys, and the namespace %q", len(s.Data["keys"]), s.Data["namespace"])
@@ -110,7 +113,7 @@ func (w *world) awaitCopy(namespace string, keys []byte) {
 // condition, that is "none".
 func (w *world) awaitRotation(pool *v1alpha1.EnforcerPool, end string) {
 	w.Helper()
-	w.eventually("RotatingKey ends with "+end, func() error {
+	wait.For(w, "RotatingKey ends with "+end, func() error {
 		w.read(pool)
 		got := "none"
 		if c := meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionRotatingKey); c != nil {

@@ -4,7 +4,6 @@
 package integration
 
 import (
-	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -16,6 +15,8 @@ import (
 	"k8s.io/klog/v2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // controlPlane runs the API server of all tests.
@@ -28,14 +29,12 @@ var config *rest.Config
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 func run(m *testing.M) int {
-	flag.Parse()
-	if testing.Short() {
-		fmt.Println("skipped with -short: these tests need an API server")
-		return 0
+	if suite.Selected() == suite.Quick {
+		return m.Run() // all tests skip themselves
 	}
 	if os.Getenv("KUBEBUILDER_ASSETS") == "" {
-		fmt.Fprintln(os.Stderr, "These tests need an API server: run `make test-all`, or set KUBEBUILDER_ASSETS "+
-			"to a folder with etcd, kube-apiserver and kubectl. `go test -short` skips them.")
+		fmt.Fprintln(os.Stderr, "These tests need an API server: run `make integration`, or set KUBEBUILDER_ASSETS "+
+			"to a folder with etcd, kube-apiserver and kubectl.")
 		return 1
 	}
 	log := logr.FromSlogHandler(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))

@@ -16,6 +16,9 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 const (
@@ -26,28 +29,40 @@ const (
 	isFalse = metav1.ConditionFalse
 )
 
-func TestAChangeIsAcknowledgedWithinASecond(t *testing.T) {
+func TestAChangeIsAcknowledged(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 3)
 	p := w.policy(w.shop, "storefront", "", byKey)
 	w.awaitReady(p)
 	if p.Status.Domain != w.shop+".storefront" || p.Status.Enforcers.Summary != "3/3" {
 		t.Errorf("domain %q, enforcers %s", p.Status.Domain, p.Status.Enforcers.Summary)
 	}
-	w.withinASecond("apply → Programmed", w.timeChanges(p, 20), 100*w.writeLatency())
+	w.timeChanges(p, 5) // it checks that all enforcers run each change
+}
+
+func TestAChangeIsAcknowledgedWithinASecond(t *testing.T) {
+	suite.Only(t, suite.Timing)
+	w := newWorld(t, 3)
+	p := w.policy(w.shop, "storefront", "", byKey)
+	w.awaitReady(p)
+	stalls := stall.Start()
+	w.withinASecond(stalls, "apply → Programmed", w.timeChanges(p, 20))
 }
 
 func TestKubectlWaits(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	w.policy(w.shop, "storefront", "", byKey)
-	w.kubectl("wait", "--for=condition=Ready", "rlp/storefront", "-n", w.shop, "--timeout=20s")
+	w.kubectl("wait", "--for=condition=Ready", "rlp/storefront", "-n", w.shop, "--timeout="+wait.Patience.String())
 }
 
 func TestADomainBelongsToTheOldestNamespace(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	first := w.policy(w.shop, "storefront", "web", byKey)
 	w.awaitReady(first)
 	// Creation times have a resolution of one second.
-	w.eventually("the first policy is a second old", func() error {
+	wait.For(w, "the first policy is a second old", func() error {
 		if time.Since(first.CreationTimestamp.Time) < time.Second {
 			return errors.New("not yet")
 		}
@@ -70,6 +85,7 @@ func TestADomainBelongsToTheOldestNamespace(t *testing.T) {
 }
 
 func TestAnInvalidExpressionKeepsTheLastGoodVersion(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 2)
 	p := w.policy(w.shop, "storefront", "", byKey)
 	w.awaitReady(p)
@@ -97,6 +113,7 @@ func TestAnInvalidExpressionKeepsTheLastGoodVersion(t *testing.T) {
 }
 
 func TestAPolicyWaitsForItsPool(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	w.enforcers = append(w.enforcers, startFake(w, "sluice-0"))
 	w.startManager()
@@ -113,6 +130,7 @@ func TestAPolicyWaitsForItsPool(t *testing.T) {
 }
 
 func TestAPolicyMovesToAnotherPool(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	w.createPool("other") // its only enforcer is the same fake, which loads the document of "default"
 	p := w.policy(w.shop, "storefront", "", byKey)
@@ -123,7 +141,7 @@ func TestAPolicyMovesToAnotherPool(t *testing.T) {
 	w.awaitPolicy(p, v1alpha1.ConditionMoved, isTrue, "pool default no longer enforces this policy: let proxies ask the Service of pool other")
 	w.awaitEvent(w.shop, v1alpha1.ReasonPoolChanged, "pool default no longer enforces this policy")
 	w.awaitEvent(w.operator, "PoliciesStopped", w.shop+"/storefront moved to pool other")
-	w.eventually("the enforcers of the old pool drop the policy", func() error {
+	wait.For(w, "the enforcers of the old pool drop the policy", func() error {
 		if w.enforcers[0].runs(client.ObjectKeyFromObject(p)) != nil {
 			return errors.New("still there")
 		}
@@ -134,6 +152,7 @@ func TestAPolicyMovesToAnotherPool(t *testing.T) {
 }
 
 func TestProgrammedReportsLaggingAndStoppedEnforcers(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 3)
 	p := w.policy(w.shop, "storefront", "", byKey)
 	w.awaitReady(p)
@@ -149,20 +168,21 @@ func TestProgrammedReportsLaggingAndStoppedEnforcers(t *testing.T) {
 	w.awaitReady(p)
 
 	w.enforcers[2].kill()
-	took := w.awaitPolicy(p, v1alpha1.ConditionProgrammed, isFalse, "sluice-2 does not answer: connection refused")
-	t.Logf("killed → Programmed=False: %s", took) // package controllers tests this time, with a simulated clock
+	// Package controllers tests how long this takes, with a simulated clock.
+	w.awaitPolicy(p, v1alpha1.ConditionProgrammed, isFalse, "sluice-2 does not answer: connection refused")
 	w.change(p, func(s *v1alpha1.RateLimitPolicySpec) { s.Limits[0].Rate.Requests = 30 })
 	w.awaitPolicy(p, v1alpha1.ConditionProgrammed, isFalse, "generation 3 runs on 2 of 3 enforcers; sluice-2 does not answer")
 	w.enforcers[2].restart()
-	t.Logf("restarted → Programmed=True: %s", w.awaitReady(p))
+	w.awaitReady(p)
 }
 
 func TestADeletedPolicyIsNoLongerEnforced(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	p := w.policy(w.shop, "storefront", "", byKey)
 	w.awaitReady(p)
 	w.delete(p)
-	w.eventually("the enforcer drops the policy", func() error {
+	wait.For(w, "the enforcer drops the policy", func() error {
 		if w.enforcers[0].runs(client.ObjectKeyFromObject(p)) != nil {
 			return errors.New("still there")
 		}
@@ -178,6 +198,7 @@ func TestADeletedPolicyIsNoLongerEnforced(t *testing.T) {
 }
 
 func TestUsageIsShown(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 2)
 	p := w.policy(w.shop, "storefront", "", byKey)
 	w.awaitReady(p)
@@ -187,7 +208,7 @@ func TestUsageIsShown(t *testing.T) {
 	for _, e := range w.enforcers {
 		e.use(report.Usage{ActiveKeys: 3, Admitted: 500, Limited: 5000})
 	}
-	w.eventually("usage is shown", func() error {
+	wait.For(w, "usage is shown", func() error {
 		w.read(p)
 		l := p.Status.Limits[0]
 		if l.ActiveKeys != 3 || *p.Status.AdmittedPerSecond < 100 || *p.Status.LimitedPerSecond < 10**p.Status.AdmittedPerSecond-10 {
@@ -198,11 +219,12 @@ func TestUsageIsShown(t *testing.T) {
 }
 
 func TestAnIdleManagerWritesNothing(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 2)
 	p := w.policy(w.shop, "storefront", "", byKey)
 	w.awaitReady(p)
 	pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}}
-	w.eventually("the pool has 2 of 2 enforcers", func() error {
+	wait.For(w, "the pool has 2 of 2 enforcers", func() error {
 		w.read(pool)
 		if pool.Status.Enforcers == nil || pool.Status.Enforcers.Summary != "2/2" {
 			return fmt.Errorf("status %v", pool.Status)
@@ -227,6 +249,7 @@ func TestAnIdleManagerWritesNothing(t *testing.T) {
 // TestOnlyTheStatusIsWritten checks that the manager changes nothing else in a policy. The
 // manager's cache omits some of its fields, which a careless update would delete.
 func TestOnlyTheStatusIsWritten(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	p := w.newPolicy(w.shop, "storefront", "", byKey)
 	p.Annotations = map[string]string{corev1.LastAppliedConfigAnnotation: "{}"}
@@ -241,6 +264,7 @@ func TestOnlyTheStatusIsWritten(t *testing.T) {
 }
 
 func TestEventsOfAPolicy(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	p := w.policy(w.shop, "storefront", "", byKey)
 	w.awaitReady(p)
@@ -254,7 +278,7 @@ func TestEventsOfAPolicy(t *testing.T) {
 		"Normal Programmed generation 3 runs on 1 of 1 enforcers",
 		"Warning Invalid",
 	}
-	w.eventually("the events are there", func() error {
+	wait.For(w, "the events are there", func() error {
 		var list eventsv1.EventList
 		if err := w.client.List(w.Context(), &list, client.InNamespace(w.shop)); err != nil {
 			return err

@@ -12,11 +12,14 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestAPoolInAnotherNamespace checks that such a pool says where it belongs, and changes nothing
 // for the pool of the same name in the right namespace.
 func TestAPoolInAnotherNamespace(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	w.startManagerInCluster(controllers.Options{})
 	misplaced := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.shop, Name: "default"}}
@@ -33,7 +36,7 @@ func TestAPoolInAnotherNamespace(t *testing.T) {
 	w.awaitPool(pool, v1alpha1.ConditionPublished, isTrue, "Published: the document is in ConfigMap sluice-default")
 	w.delete(misplaced)
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Replicas = new(int32(5)) })
-	w.eventually("the pool still follows its spec", func() error { return w.hasReplicas(5) })
+	wait.For(w, "the pool still follows its spec", func() error { return w.hasReplicas(5) })
 	if c := meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionStalled); c != nil {
 		t.Errorf("the pool in the right namespace has %v", c)
 	}
@@ -42,7 +45,7 @@ func TestAPoolInAnotherNamespace(t *testing.T) {
 // awaitEvent waits for an event with a reason, and with a note that contains a text.
 func (w *world) awaitEvent(namespace, reason, note string) {
 	w.Helper()
-	w.eventually("there is an event "+reason, func() error {
+	wait.For(w, "there is an event "+reason, func() error {
 		var list eventsv1.EventList
 		if err := w.client.List(w.Context(), &list, client.InNamespace(namespace)); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // largeLimits returns a megabyte of limits. The manager keeps them for 14 rejected policies of a namespace.
@@ -21,6 +22,7 @@ func largeLimits(key string) (limits []v1alpha1.Limit) {
 }
 
 func TestRejectedPoliciesHaveABudgetInTheManager(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	p := w.policy(w.shop, "storefront", "", byKey)
 	w.awaitPolicy(p, v1alpha1.ConditionAccepted, isTrue, "")

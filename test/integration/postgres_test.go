@@ -18,10 +18,13 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestAPoolMovesFromVolumesToPostgres makes the usual mistakes on the way. The old enforcers stay until the new ones sync.
 func TestAPoolMovesFromVolumesToPostgres(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	network := &podNetwork{fakes: map[string]string{}}
 	w.startManagerInCluster(controllers.Options{HTTP: &http.Client{Transport: &http.Transport{DialContext: network.dial}}})
@@ -79,6 +82,7 @@ func usePostgres(s *v1alpha1.EnforcerPoolSpec) {
 
 // Users delete the volumes once CountsStored is True.
 func TestCountsAreNotStoredUntilTheyHaveLeftTheVolumes(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool, network := movingWorld(t)
 	old, e := startFake(w, "old"), startFake(w, "new")
 	old.storesOnAVolume()
@@ -117,6 +121,7 @@ const moving = "NotStored: the counts are moving from volumes to the database; "
 
 // New enforcers that find no old ones start without counts, and sync all the same.
 func TestTheStatefulSetStaysWhileItsEnforcersAreDown(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool, network := movingWorld(t)
 	w.statefulSetHas(appsv1.StatefulSetStatus{Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: 1}) // a lost node is noticed late
 	w.firstStatusAfter(pool, usePostgres)
@@ -138,6 +143,7 @@ func TestTheStatefulSetStaysWhileItsEnforcersAreDown(t *testing.T) {
 }
 
 func TestAStatefulSetWithoutVolumesDoesNotDelayTheDatabase(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool, network := movingWorld(t)
 	w.createPendingClaim()
 	w.statefulSetHas(appsv1.StatefulSetStatus{Replicas: 1, UpdatedReplicas: 1})
@@ -150,6 +156,7 @@ func TestAStatefulSetWithoutVolumesDoesNotDelayTheDatabase(t *testing.T) {
 }
 
 func TestAPolicySaysThatItsGlobalLimitIsNotShared(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	p := w.newPolicy(w.shop, "storefront", "", byKey)
 	p.Spec.Limits[0].Scope, p.Spec.Limits[0].Rate.Per = v1alpha1.ScopeGlobal, "1h"
@@ -164,7 +171,7 @@ func TestAPolicySaysThatItsGlobalLimitIsNotShared(t *testing.T) {
 
 	w.enforcers[0].syncs(report.Database{Pools: []string{"eu", "us"}})
 	w.awaitPool(pool, v1alpha1.ConditionGlobalLimitsShared, isTrue, "Shared: these pools share their Global limits: eu, us")
-	w.eventually("the advice is gone", func() error {
+	wait.For(w, "the advice is gone", func() error {
 		w.read(p)
 		if c := meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionReady); c.Message != "generation 1 runs on 1 of 1 enforcers" {
 			return errors.New(c.Message)

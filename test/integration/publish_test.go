@@ -14,6 +14,8 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/configmap"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // index returns the index ConfigMap of the pool "default".
@@ -25,6 +27,7 @@ func (w *world) index() *corev1.ConfigMap {
 }
 
 func TestConfigMapsBelongToThePoolAndAreRestored(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	p := w.policy(w.shop, "storefront", "", byKey)
 	w.awaitReady(p)
@@ -49,12 +52,13 @@ func TestConfigMapsBelongToThePoolAndAreRestored(t *testing.T) {
 		}
 		return nil
 	}
-	w.eventually("the index is restored", restored)
+	wait.For(w, "the index is restored", restored)
 	w.delete(index)
-	w.eventually("the index is created again", restored)
+	wait.For(w, "the index is created again", restored)
 }
 
 func TestALargeDocumentIsPublishedInChunks(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	random := rand.New(rand.NewPCG(1, 2))
 	var large []*v1alpha1.RateLimitPolicy
@@ -69,7 +73,7 @@ func TestALargeDocumentIsPublishedInChunks(t *testing.T) {
 	}
 	w.change(large[0], func(s *v1alpha1.RateLimitPolicySpec) { s.Limits[0].Rate.Requests = 11 })
 	w.awaitReady(large[0])
-	w.eventually("chunks of older documents are deleted", func() error {
+	wait.For(w, "chunks of older documents are deleted", func() error {
 		names := map[string]bool{}
 		for _, c := range w.chunks() {
 			names[c.Name[:strings.LastIndex(c.Name, "-")]] = true
@@ -81,7 +85,7 @@ func TestALargeDocumentIsPublishedInChunks(t *testing.T) {
 	})
 	chunk := w.chunks()[0]
 	w.delete(&chunk)
-	w.eventually("a deleted chunk is created again", func() error {
+	wait.For(w, "a deleted chunk is created again", func() error {
 		return w.client.Get(w.Context(), client.ObjectKeyFromObject(&chunk), &corev1.ConfigMap{})
 	})
 
@@ -90,7 +94,7 @@ func TestALargeDocumentIsPublishedInChunks(t *testing.T) {
 	}
 	small := w.policy(w.shop, "small", "", byKey)
 	w.awaitReady(small)
-	w.eventually("no chunks are left", func() error {
+	wait.For(w, "no chunks are left", func() error {
 		if n := len(w.chunks()); n > 0 {
 			return fmt.Errorf("%d chunks", n)
 		}

@@ -6,14 +6,17 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestTheStatusSaysWhetherALimitHasRecords(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWorld(t, 1)
 	p := w.policy(w.shop, "storefront", "", byKey)
 	await := func(kept bool, reason string) {
 		t.Helper()
-		w.eventually(reason, func() error {
+		wait.For(w, reason, func() error {
 			w.read(p)
 			if l := p.Status.Limits; len(l) != 1 || l[0].Records == nil || *l[0].Records != kept || !strings.HasPrefix(l[0].RecordsReason, reason) {
 				return fmt.Errorf("the limits are %+v", l)

@@ -15,18 +15,22 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // recoveryTime is how long limits may take to come back after everything is applied again.
 const recoveryTime = 30 * time.Second
 
 func TestADeletedDefaultPoolReturns(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	w.startManagerInCluster(controllers.Options{DefaultPool: true})
 	first := w.awaitDefaultPool("")
 	w.delete(first)
 	second := w.awaitDefaultPool(first.UID)
-	w.eventually("the new pool is built", func() error {
+	wait.For(w, "the new pool is built", func() error {
 		if o, ok := w.built()["Deployment default-enforcers"]; !ok || !metav1.IsControlledBy(&o, second) {
 			return errors.New("the Deployment does not belong to it")
 		}
@@ -37,18 +41,32 @@ func TestADeletedDefaultPoolReturns(t *testing.T) {
 // TestDeletedCRDsReturn deletes the CRDs, and with them all pools and policies. The manager goes
 // on when they are applied again.
 func TestDeletedCRDsReturn(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	deleteAndApplyCRDs(t)
+}
+
+// deleteAndApplyCRDs returns how long limits take to come back.
+func deleteAndApplyCRDs(t *testing.T) time.Duration {
 	w := newEmptyWorld(t)
 	w.startManagerInCluster(controllers.Options{DefaultPool: true})
 	w.awaitPolicy(w.policy(w.shop, "storefront", "", byKey), v1alpha1.ConditionAccepted, isTrue, "")
 	first := w.awaitDefaultPool("")
 	applyAgain := w.deleteCRDs()
 	applyAgain()
-	w.limitsReturn(time.Now(), first.UID)
+	start := time.Now()
+	w.awaitLimits(first.UID)
+	return time.Since(start)
 }
 
 // TestAManagerStartsBeforeTheCRDs starts a manager while the CRDs are missing. It waits for them,
 // because Kubernetes would restart it later each time.
 func TestAManagerStartsBeforeTheCRDs(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	startBeforeTheCRDs(t)
+}
+
+// startBeforeTheCRDs returns how long limits take to come back.
+func startBeforeTheCRDs(t *testing.T) time.Duration {
 	w := newEmptyWorld(t)
 	applyAgain := w.deleteCRDs()
 	stranger, err := controlPlane.AddUser(envtest.User{Name: "stranger"}, nil) // waiting needs no rights
@@ -68,7 +86,20 @@ func TestAManagerStartsBeforeTheCRDs(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.startManagerInCluster(controllers.Options{DefaultPool: true})
-	w.limitsReturn(start, "")
+	w.awaitLimits("")
+	return time.Since(start)
+}
+
+func TestLimitsReturnSoonAfterTheCRDs(t *testing.T) {
+	suite.Only(t, suite.Timing)
+	for name, outage := range map[string]func(*testing.T) time.Duration{"deleted": deleteAndApplyCRDs, "missing at the start": startBeforeTheCRDs} {
+		t.Run(name, func(t *testing.T) {
+			stalls := stall.Start()
+			if took := outage(t); took > recoveryTime {
+				stalls.Missed(t, "limits were back after %s, want %s at most", took, recoveryTime)
+			}
+		})
+	}
 }
 
 // deleteCRDs deletes the CRDs, and returns a function that applies them again.
@@ -86,34 +117,30 @@ func (w *world) deleteCRDs() (applyAgain func()) {
 		w.Fatal(err)
 	}
 	for _, name := range []string{"enforcerpools.sluice.dev", "ratelimitpolicies.sluice.dev"} {
-		w.eventually(name+" is deleted", func() error { return w.isGone(name) })
+		wait.For(w, name+" is deleted", func() error { return w.isGone(name) })
 	}
 	return applyAgain
 }
 
-// limitsReturn checks that soon after start there is a new default pool, and that the manager
-// publishes policies to it.
-func (w *world) limitsReturn(start time.Time, old types.UID) {
+// awaitLimits waits until there is a new default pool, and the manager publishes policies to it.
+func (w *world) awaitLimits(old types.UID) {
 	w.Helper()
 	pool := w.awaitDefaultPool(old)
 	w.awaitPolicy(w.policy(w.shop, "storefront", "", byKey), v1alpha1.ConditionAccepted, isTrue, "")
-	w.eventually("the policy is published", func() error {
+	wait.For(w, "the policy is published", func() error {
 		w.read(pool)
 		if d := pool.Status.Document; d == nil || d.Policies != 1 {
 			return errors.New("the document does not have it")
 		}
 		return nil
 	})
-	if took := time.Since(start); took > recoveryTime {
-		w.Errorf("limits were back after %s, want %s at most", took, recoveryTime)
-	}
 }
 
 // awaitDefaultPool waits for an EnforcerPool "default" that is not the old one.
 func (w *world) awaitDefaultPool(old types.UID) *v1alpha1.EnforcerPool {
 	w.Helper()
 	pool := &v1alpha1.EnforcerPool{}
-	w.eventually("there is a new default pool", func() error {
+	wait.For(w, "there is a new default pool", func() error {
 		err := w.client.Get(w.Context(), client.ObjectKey{Namespace: w.operator, Name: v1alpha1.DefaultPool}, pool)
 		if err == nil && pool.UID == old {
 			err = errors.New("it is the old one")

@@ -16,6 +16,8 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
@@ -31,6 +33,7 @@ var (
 // TestRolesInAnOpenAndAProtectedPool runs the plugin as each kind of user, before, during and after the
 // rollout that protects a pool.
 func TestRolesInAnOpenAndAProtectedPool(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newRolesWorld(t)
 	observer, resetter, team := w.person(v1alpha1.ObserverAccount), w.person(v1alpha1.ResetterAccount), w.team()
 	w.checkObserver(observer)
@@ -70,7 +73,7 @@ func TestRolesInAnOpenAndAProtectedPool(t *testing.T) {
 	w.delete(&rbacv1.RoleBinding{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: observer.name + "-" + v1alpha1.ObserverAccount}})
 	w.editPool(w.epool, func(s *v1alpha1.EnforcerPoolSpec) { s.Protection = "" })
 	for _, p := range []*person{observer, team} {
-		w.eventually(p.name+" no longer reaches the admin port", func() error {
+		wait.For(w, p.name+" no longer reaches the admin port", func() error {
 			if code, _ := p.proxy(http.MethodGet, "9090", "/healthz"); code != http.StatusForbidden {
 				return fmt.Errorf("status %d", code)
 			}
@@ -121,7 +124,7 @@ func (w *rolesWorld) checkConsole(p *person) {
 	go func() { done <- plugin.Run(ctx, p.options("", out), plugin.Console{}) }()
 	defer func() { stop(); w.must(<-done) }()
 	var url string
-	w.eventually("the console prints its address", func() error {
+	wait.For(w, "the console prints its address", func() error {
 		_, err := fmt.Sscanf(out.String(), "Open %s", &url)
 		return err
 	})

@@ -30,6 +30,7 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
@@ -223,7 +224,7 @@ func (p *person) run(namespace string, c plugin.Command) string {
 // gets waits until the result of a command has a text, and returns that result. RBAC takes a moment.
 func (p *person) gets(namespace string, c plugin.Command, want string) (got string) {
 	p.w.Helper()
-	p.w.eventually(fmt.Sprintf("%T of %s has %q", c, p.name, want), func() error {
+	wait.For(p.w, fmt.Sprintf("%T of %s has %q", c, p.name, want), func() error {
 		if got = p.run(namespace, c); !strings.Contains(got, want) {
 			return fmt.Errorf("it has %s", got)
 		}

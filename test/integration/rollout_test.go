@@ -11,6 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 var threeReady = appsv1.DeploymentStatus{Replicas: 3, UpdatedReplicas: 3, ReadyReplicas: 3}
@@ -18,6 +20,7 @@ var threeReady = appsv1.DeploymentStatus{Replicas: 3, UpdatedReplicas: 3, ReadyR
 // kubectl wait sees every version of a status, so not even the first one after a change may count
 // the old enforcers as updated.
 func TestOldEnforcersAreNeverUpToDate(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	w.deploymentHas(threeReady)
 	w.awaitPool(pool, v1alpha1.ConditionProgressing, isTrue, "RolledOut: 3 of 3 enforcers match the spec")
@@ -39,6 +42,7 @@ func TestOldEnforcersAreNeverUpToDate(t *testing.T) {
 
 // The API server sets a default pull policy once, and keeps it when the image changes.
 func TestThePullPolicyFollowsTheImage(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Image: "enforcer:latest"})
 	w.firstStatusAfter(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Image = "enforcer:v1" })
 	if got := w.deployment().Spec.Template.Spec.Containers[0].ImagePullPolicy; got != corev1.PullIfNotPresent {
@@ -49,7 +53,7 @@ func TestThePullPolicyFollowsTheImage(t *testing.T) {
 // firstStatusAfter changes the spec of a pool, and returns the first status of the new generation.
 func (w *world) firstStatusAfter(pool *v1alpha1.EnforcerPool, edit func(*v1alpha1.EnforcerPoolSpec)) v1alpha1.EnforcerPoolStatus {
 	w.Helper()
-	ctx, cancel := context.WithTimeout(w.Context(), waitTimeout)
+	ctx, cancel := context.WithTimeout(w.Context(), wait.Patience)
 	defer cancel()
 	w.editPool(pool, edit)
 	changes, err := w.client.Watch(ctx, &v1alpha1.EnforcerPoolList{}, &client.ListOptions{

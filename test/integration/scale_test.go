@@ -9,19 +9,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestAThousandPolicies applies a thousand policies at once, and measures how long a change of
 // one takes then.
 func TestAThousandPolicies(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes half a minute")
-	}
+	suite.Only(t, suite.Scale)
 	const policies, changes = 1000, 30
 	w := newWorld(t, 3)
-	first := w.policy(w.shop, "first", "", byKey)
-	w.awaitReady(first)
-	alone := w.timeChanges(first, 5)
 	start := time.Now()
 	var applying errgroup.Group
 	applying.SetLimit(8)
@@ -36,7 +34,7 @@ func TestAThousandPolicies(t *testing.T) {
 		t.Fatal(err)
 	}
 	applied := time.Since(start)
-	w.eventually("all are ready", func() error {
+	wait.For(w, "all are ready", func() error {
 		var list v1alpha1.RateLimitPolicyList
 		if err := w.client.List(w.Context(), &list, client.InNamespace(w.shop)); err != nil {
 			return err
@@ -50,9 +48,10 @@ func TestAThousandPolicies(t *testing.T) {
 	})
 	t.Logf("%d policies: applied in %s, the last Ready %s later", policies, applied, time.Since(start)-applied)
 
+	stalls := stall.Start()
 	var took []time.Duration
 	for i := range changes {
 		took = append(took, w.timeChanges(all[i*policies/changes], 1)...)
 	}
-	w.withinASecond(fmt.Sprintf("apply → Programmed among %d policies", policies), took, 20*median(alone))
+	w.withinASecond(stalls, fmt.Sprintf("apply → Programmed among %d policies", policies), took)
 }

@@ -13,13 +13,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestAnAutoscalerThatCannotScaleIsReported(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Autoscaling: &v1alpha1.Autoscaling{MaxReplicas: 9, TargetCallsPerSecond: new(int32(20_000))}})
 	setActive := func(active corev1.ConditionStatus, reason, message string) {
 		h := &autoscalingv2.HorizontalPodAutoscaler{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default-enforcers"}}
-		w.eventually("the status of the autoscaler is written", func() error {
+		wait.For(w, "the status of the autoscaler is written", func() error {
 			if err := w.client.Get(w.Context(), client.ObjectKeyFromObject(h), h); err != nil { // the manager may not have created it yet
 				return err
 			}
@@ -33,7 +36,7 @@ func TestAnAutoscalerThatCannotScaleIsReported(t *testing.T) {
 	setActive(corev1.ConditionTrue, "ValidMetricFound", "it computed a number")
 	w.awaitPool(pool, v1alpha1.ConditionScaling, isTrue, "Scaling: the autoscaler has a value for each of its metrics")
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Autoscaling = nil })
-	w.eventually("the condition Scaling is removed", func() error {
+	wait.For(w, "the condition Scaling is removed", func() error {
 		w.read(pool)
 		if c := meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionScaling); c != nil {
 			return fmt.Errorf("%v", c)
@@ -45,6 +48,7 @@ func TestAnAutoscalerThatCannotScaleIsReported(t *testing.T) {
 // TestAPoolIsScaledLikeADeployment scales a pool without spec.replicas. Writing a scale works at once,
 // as kubectl scale does. Autoscalers read it first, and that fails until there is a first value.
 func TestAPoolIsScaledLikeADeployment(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	read := func() (*autoscalingv1.Scale, error) {
 		scale := &autoscalingv1.Scale{}
@@ -54,8 +58,8 @@ func TestAPoolIsScaledLikeADeployment(t *testing.T) {
 		t.Errorf("an autoscaler gets %v, and the description of spec.replicas quotes another error", err)
 	}
 	w.kubectl("scale", "epool", pool.Name, "-n", w.operator, "--replicas=6")
-	w.eventually("the Deployment has six replicas", func() error { return w.hasReplicas(6) })
-	w.eventually("an autoscaler changes the scale", func() error { // the manager writes the status meanwhile
+	wait.For(w, "the Deployment has six replicas", func() error { return w.hasReplicas(6) })
+	wait.For(w, "an autoscaler changes the scale", func() error { // the manager writes the status meanwhile
 		scale, err := read()
 		if err != nil {
 			return err
@@ -63,5 +67,5 @@ func TestAPoolIsScaledLikeADeployment(t *testing.T) {
 		scale.Spec.Replicas = 7
 		return w.client.SubResource("scale").Update(w.Context(), pool, client.WithSubResourceBody(scale))
 	})
-	w.eventually("the Deployment has seven replicas", func() error { return w.hasReplicas(7) })
+	wait.For(w, "the Deployment has seven replicas", func() error { return w.hasReplicas(7) })
 }

@@ -17,10 +17,13 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/controllers/workload"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // A new workload must not take the variables of spec.env for those of a user, which it keeps.
 func TestPodSettingsComeAndGo(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	team := map[string]string{"team": "edge"}
 	env := []corev1.EnvVar{{Name: "SLUICE_TRUSTED_HOPS", Value: "1"}, {Name: "SLUICE_LOG_LEVEL", Value: "debug"}}
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{PodLabels: team, PodAnnotations: team, Env: env, PodSecurityContext: &corev1.PodSecurityContext{}})
@@ -43,6 +46,7 @@ func TestPodSettingsComeAndGo(t *testing.T) {
 
 // TestTheSettingsOfTheDefaultPool runs the managers and the hooks of several Helm releases.
 func TestTheSettingsOfTheDefaultPool(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	user := w.managerUser()
 	hookClient, err := client.New(user, client.Options{Scheme: w.client.Scheme()})
@@ -58,7 +62,7 @@ func TestTheSettingsOfTheDefaultPool(t *testing.T) {
 	}
 	hookSays := func(spec, want string) {
 		t.Helper()
-		w.eventually("the hook says "+want, func() error {
+		wait.For(w, "the hook says "+want, func() error {
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
 			err := controllers.AwaitRollout(ctx, hookClient, options(spec), func(string) { cancel() })
@@ -92,6 +96,7 @@ func TestTheSettingsOfTheDefaultPool(t *testing.T) {
 
 // The pool of an earlier release has an empty spec, which another field manager owns.
 func TestSettingsOfAnExistingDefaultPool(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	w.createPool("default")
 	for _, spec := range []string{
@@ -116,7 +121,7 @@ func (w *world) awaitDefaultSpec(text string) {
 	if err := yaml.Unmarshal([]byte(text), &want); err != nil {
 		w.Fatal(err)
 	}
-	w.eventually("the spec is "+text, func() error {
+	wait.For(w, "the spec is "+text, func() error {
 		pool := &v1alpha1.EnforcerPool{ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default"}}
 		w.read(pool)
 		if diff := cmp.Diff(want, pool.Spec, cmpopts.EquateEmpty()); diff != "" {

@@ -14,11 +14,14 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestStorageReplacesTheWorkload turns storage on and off. Each time, the old enforcers stay until
 // the new ones are ready, so there are always some with the counts.
 func TestStorageReplacesTheWorkload(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	hops := corev1.EnvVar{Name: "SLUICE_TRUSTED_HOPS", Value: "1"}
 	w.editDeployment(func(d *appsv1.Deployment) {
@@ -40,7 +43,7 @@ func TestStorageReplacesTheWorkload(t *testing.T) {
 
 	// The API server accepts a change of the pods, although the volumes cannot change.
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Image = "enforcer:new" })
-	w.eventually("the new image is there", func() error {
+	wait.For(w, "the new image is there", func() error {
 		s := w.statefulSet()
 		c := s.Spec.Template.Spec.Containers[0]
 		if c.Image != "enforcer:new" {
@@ -53,7 +56,7 @@ func TestStorageReplacesTheWorkload(t *testing.T) {
 	})
 
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Storage = nil })
-	w.eventually("there is a Deployment again", func() error {
+	wait.For(w, "there is a Deployment again", func() error {
 		if !w.exists("Deployment") {
 			return errors.New("there is none")
 		}
@@ -69,9 +72,10 @@ func TestStorageReplacesTheWorkload(t *testing.T) {
 
 // Each write of a StatefulSet would start another pass, which writes again.
 func TestAStatefulSetIsWrittenOnce(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Storage: &v1alpha1.Storage{}})
 	w.awaitPool(pool, v1alpha1.ConditionAvailable, isFalse, "Unavailable: 0 of 3 enforcers are ready")
-	w.eventually("the operator has released the replicas", func() error {
+	wait.For(w, "the operator has released the replicas", func() error {
 		if !strings.Contains(fmt.Sprint(w.statefulSet().ManagedFields), "sluice-replicas") {
 			return errors.New("it owns them")
 		}
@@ -93,7 +97,7 @@ func (w *world) exists(kind string) bool {
 
 func (w *world) awaitGone(kind string) {
 	w.Helper()
-	w.eventually("the "+kind+" is deleted", func() error {
+	wait.For(w, "the "+kind+" is deleted", func() error {
 		if w.exists(kind) {
 			return fmt.Errorf("it still exists")
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func (e *fakeEnforcer) hasTable(t report.Table) {
@@ -19,6 +20,7 @@ func (e *fakeEnforcer) hasTable(t report.Table) {
 }
 
 func TestAPolicyGetsItsTableStepByStep(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool, network := movingWorld(t)
 	e := startFake(w, "new")
 	w.create(endpointSlice(w.operator, pool.Service(), []discoveryv1.Endpoint{network.pod(e, "10.1.0.2")}))

@@ -19,6 +19,8 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/internal/testkit/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // writeCertificate writes the Secret sluice-tls with the keys that cert-manager uses.
@@ -37,6 +39,7 @@ func (w *world) writeCertificate(authority *certtest.Authority, pair certtest.Pa
 func (w *world) serverName() string { return "sluice." + w.operator + ".svc" }
 
 func TestInvalidCertificatesAreReported(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{TLS: &v1alpha1.TLS{
 		SecretName:       "sluice-tls",
 		ClientValidation: &v1alpha1.ClientValidation{CACertificateRefs: []v1alpha1.CACertificateRef{{Kind: "Secret", Name: "proxies"}}},
@@ -86,7 +89,7 @@ func TestInvalidCertificatesAreReported(t *testing.T) {
 // presence of the certificate flag.
 func (w *world) awaitAdmin(want string) {
 	w.Helper()
-	w.eventually("the port admin is "+want, func() error {
+	wait.For(w, "the port admin is "+want, func() error {
 		container := w.deployment().Spec.Template.Spec.Containers[0]
 		hasFlag := slices.Contains(container.Args, "--tls-cert-file=/etc/sluice/tls/tls.crt")
 		if got := fmt.Sprint(container.Ports[2].Name, " ", container.LivenessProbe.HTTPGet.Scheme, " ", hasFlag); got != want {
@@ -100,6 +103,7 @@ func (w *world) awaitAdmin(want string) {
 // the pool's authority changes, and enforcers still have old certificates. The manager must
 // reach all of them.
 func TestSwitchingAPoolToTLS(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	network := &podNetwork{fakes: map[string]string{}}
 	w.startManagerInCluster(controllers.Options{HTTP: &http.Client{Transport: &http.Transport{DialContext: network.dial}}})
@@ -137,7 +141,7 @@ func TestSwitchingAPoolToTLS(t *testing.T) {
 	withTLS.kill()
 	withTLS.tls = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certtest.New(t).Issue(w.serverName()).TLS(t)}}
 	withTLS.restart()
-	w.eventually("the status reports the certificate of an unknown authority", func() error {
+	wait.For(w, "the status reports the certificate of an unknown authority", func() error {
 		w.read(pool)
 		c := meta.FindStatusCondition(pool.Status.Conditions, v1alpha1.ConditionReady)
 		if !strings.Contains(c.Message, "sluice-1 presents a certificate that ca.crt of the pool's Secret does not verify") {

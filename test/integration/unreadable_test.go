@@ -11,12 +11,15 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // badQuantity matches the pattern of the CRD, but Go cannot decode it.
 const badQuantity = "1e0.5"
 
 func TestAnUnreadablePoolOfATeamAffectsNobodyElse(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	user := w.managerUser()
 	options := controllers.Options{Discover: w.endpointSlices(user)}
@@ -28,7 +31,7 @@ func TestAnUnreadablePoolOfATeamAffectsNobodyElse(t *testing.T) {
 	w.awaitUntyped(trial, v1alpha1.ConditionReady, "WrongNamespace: no enforcers run for this pool, because the manager reads only pools of namespace "+
 		w.operator+": create it there, and delete it here")
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Replicas = new(int32(4)) })
-	w.eventually("the pool follows its spec", func() error { return w.hasReplicas(4) })
+	wait.For(w, "the pool follows its spec", func() error { return w.hasReplicas(4) })
 
 	w.stop()
 	w.startManagerAs(user, false, options)
@@ -36,6 +39,7 @@ func TestAnUnreadablePoolOfATeamAffectsNobodyElse(t *testing.T) {
 }
 
 func TestAnUnreadablePoolKeepsItsEnforcersAndPolicies(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	w.startManagerInCluster(controllers.Options{})
 	pool := w.poolWithCPU(w.operator, "default", "2")
@@ -55,7 +59,7 @@ func TestAnUnreadablePoolKeepsItsEnforcersAndPolicies(t *testing.T) {
 	}
 
 	setCPU("1")
-	w.eventually("the repaired pool follows its spec", func() error { return w.hasReplicas(4) })
+	wait.For(w, "the repaired pool follows its spec", func() error { return w.hasReplicas(4) })
 }
 
 // poolWithCPU creates a pool without decoding it, and deletes it at the end of the test.
@@ -74,7 +78,7 @@ func (w *world) poolWithCPU(namespace, name, cpu string) *unstructured.Unstructu
 // awaitUntyped waits until a condition has exactly this "Reason: message".
 func (w *world) awaitUntyped(o *unstructured.Unstructured, condition, text string) {
 	w.Helper()
-	w.eventually(condition+" is "+text, func() error {
+	wait.For(w, condition+" is "+text, func() error {
 		w.read(o)
 		conditions, _, _ := unstructured.NestedSlice(o.Object, "status", "conditions")
 		for _, c := range conditions {

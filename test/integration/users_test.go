@@ -13,11 +13,14 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestUserRights checks that a user who may view, edit or administer a namespace has the same
 // rights for its policies and pools, and none in other namespaces.
 func TestUserRights(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	for _, role := range w.userRoles() {
 		defer w.delete(role)
@@ -47,7 +50,7 @@ func TestUserRights(t *testing.T) {
 		for _, namespace := range []string{w.shop, w.operator} {
 			for _, user := range []string{"view", "edit", "admin"} {
 				want := namespace == w.shop && slices.Contains(tc.may, user)
-				w.eventually("the API server applies the roles", func() error {
+				wait.For(w, "the API server applies the roles", func() error {
 					review := &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
 						User: user + "-" + w.shop,
 						ResourceAttributes: &authorizationv1.ResourceAttributes{

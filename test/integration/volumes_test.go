@@ -9,9 +9,12 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestStorageChangesWhileNoVolumeExists(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool, claim := worldWithoutVolumes(t)
 	w.kubectl("scale", "statefulset/default-enforcers", "-n", w.operator, "--replicas=5")
 	w.awaitPool(pool, v1alpha1.ConditionAvailable, isFalse, "Unavailable: 0 of 5 enforcers are ready; "+noDefaultClass)
@@ -29,6 +32,7 @@ func TestStorageChangesWhileNoVolumeExists(t *testing.T) {
 
 // The status that allows a change of storage may be out of date.
 func TestAClaimWithAVolumeIsNeverDeleted(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool, claim := worldWithoutVolumes(t)
 	w.stop()
 	before := w.statefulSet().UID
@@ -71,19 +75,21 @@ func (w *world) createPendingClaim() *corev1.PersistentVolumeClaim {
 }
 
 func TestScalingReachesTheOldEnforcersWhileVolumesArePending(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{})
 	w.firstStatusAfter(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Storage = &v1alpha1.Storage{} })
 	w.editPool(pool, func(s *v1alpha1.EnforcerPoolSpec) { s.Replicas = new(int32(5)) })
-	w.eventually("the Deployment follows the spec", func() error { return w.hasReplicas(5) })
+	wait.For(w, "the Deployment follows the spec", func() error { return w.hasReplicas(5) })
 
 	w.firstStatusAfter(pool, func(s *v1alpha1.EnforcerPoolSpec) {
 		s.Replicas, s.Autoscaling = nil, &v1alpha1.Autoscaling{MaxReplicas: 9}
 	})
 	w.kubectl("scale", "statefulset/default-enforcers", "-n", w.operator, "--replicas=7")
-	w.eventually("the Deployment follows the autoscaler", func() error { return w.hasReplicas(7) })
+	wait.For(w, "the Deployment follows the autoscaler", func() error { return w.hasReplicas(7) })
 }
 
 func TestThePoolNamesAPodOnALostNode(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, pool := builtWorld(t, v1alpha1.EnforcerPoolSpec{Storage: &v1alpha1.Storage{}})
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.operator, Name: "default-enforcers-1", Labels: w.statefulSet().Spec.Template.Labels},

@@ -22,11 +22,9 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
-
-// waitTimeout is how long a test waits for a change. Most take a fraction of a second, but the
-// machine may be busy.
-const waitTimeout = time.Minute
 
 // world has the namespaces, the manager and the fake enforcers of one test. The pool is
 // "default".
@@ -196,29 +194,11 @@ func (w *world) read(o client.Object) {
 	}
 }
 
-// eventually waits until check returns nil, and returns how long that took. The interval
-// between checks grows, because checks load the machine too.
-func (w *world) eventually(what string, check func() error) time.Duration {
-	w.Helper()
-	start := time.Now()
-	for deadline := time.NewTimer(waitTimeout); ; {
-		err := check()
-		if err == nil {
-			return time.Since(start)
-		}
-		select {
-		case <-deadline.C:
-			w.Fatalf("%s: still not after %s: %v", what, waitTimeout, err)
-		case <-time.After(max(5*time.Millisecond, time.Since(start)/20)):
-		}
-	}
-}
-
 // awaitPolicy waits until a condition has a status and a message or reason that contains a
 // text, for the current generation of a policy.
-func (w *world) awaitPolicy(p *v1alpha1.RateLimitPolicy, condition string, status metav1.ConditionStatus, message string) time.Duration {
+func (w *world) awaitPolicy(p *v1alpha1.RateLimitPolicy, condition string, status metav1.ConditionStatus, message string) {
 	w.Helper()
-	return w.eventually(fmt.Sprintf("%s of %s/%s is %s: %s", condition, p.Namespace, p.Name, status, message), func() error {
+	wait.For(w, fmt.Sprintf("%s of %s/%s is %s: %s", condition, p.Namespace, p.Name, status, message), func() error {
 		if err := w.client.Get(w.Context(), client.ObjectKeyFromObject(p), p); err != nil {
 			return err
 		}
@@ -230,9 +210,9 @@ func (w *world) awaitPolicy(p *v1alpha1.RateLimitPolicy, condition string, statu
 	})
 }
 
-func (w *world) awaitReady(p *v1alpha1.RateLimitPolicy) time.Duration {
+func (w *world) awaitReady(p *v1alpha1.RateLimitPolicy) {
 	w.Helper()
-	return w.awaitPolicy(p, v1alpha1.ConditionReady, metav1.ConditionTrue, "")
+	w.awaitPolicy(p, v1alpha1.ConditionReady, metav1.ConditionTrue, "")
 }
 
 // never fails if check returns true within a time in which a broken manager would cause that.
@@ -257,32 +237,14 @@ func happens(within time.Duration, check func() bool) bool {
 	}
 }
 
-// withinASecond checks that the median is at most a second. On a slow or busy machine the limit
-// is orElse, which is measured there.
-func (w *world) withinASecond(what string, took []time.Duration, orElse time.Duration) {
+// withinASecond checks that the median is at most a second.
+func (w *world) withinASecond(stalls *stall.Meter, what string, took []time.Duration) {
 	w.Helper()
-	usual, most := median(took), max(time.Second, orElse)
-	w.Logf("%s: median %s, worst of %d %s; the limit is %s here", what, usual, len(took), slices.Max(took), most)
-	if usual > most {
-		w.Errorf("%s: the median is %s, want %s at most", what, usual, most)
+	usual := median(took)
+	w.Logf("%s: median %s, worst of %d %s", what, usual, len(took), slices.Max(took))
+	if usual > time.Second {
+		stalls.Missed(w, "%s: the median is %s, want a second at most", what, usual)
 	}
-}
-
-// writeLatency returns the median time of a write to the API server.
-func (w *world) writeLatency() time.Duration {
-	w.Helper()
-	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: w.shop}}
-	w.read(ns)
-	took := make([]time.Duration, 11)
-	for i := range took {
-		ns.Annotations = map[string]string{"written": fmt.Sprint(i)}
-		start := time.Now()
-		if err := w.client.Update(w.Context(), ns); err != nil {
-			w.Fatal(err)
-		}
-		took[i] = time.Since(start)
-	}
-	return median(took)
 }
 
 // timeChanges changes a policy several times. It returns the time from each change to

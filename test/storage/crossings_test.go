@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const notifyingLimits = `  - {name: gossip, key: ["request.headers['x-api-key']"], keyVisibility: Plain, rate: {requests: 9, per: Year}, algorithm: FixedWindow, notifyAt: [30, 60]}
@@ -16,6 +17,8 @@ const notifyingLimits = `  - {name: gossip, key: ["request.headers['x-api-key']"
 `
 
 func TestCrossingsSurviveTheCrashOfTheirOwner(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
 	const clients = 30 // each enforcer owns some
 	server := pgtest.Start(t)
 	p := launch(t, notifyingLimits, "", store{url: server.URL(), name: "eu"})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const (
@@ -24,16 +25,6 @@ const globalLimits = `  - {name: gossip, when: ["request.headers['x-api-key'] ==
   - {name: exact, when: ["request.headers['x-api-key'] == 'exact'"], rate: {requests: %[1]d, per: Month}, algorithm: FixedWindow, scope: Global, sharing: Exact}
   - {name: own, when: ["request.headers['x-api-key'] == 'own'"], rate: {requests: %[2]d, per: Month}, algorithm: FixedWindow, sharing: Exact}
 `
-
-var stalls = sync.OnceValue(stall.Start)
-
-// stalledSince returns for how long the machine has not run its programs.
-func stalledSince(t time.Time) (total time.Duration) {
-	for _, s := range stalls().Since(t) {
-		total += s.To - max(s.From, 0)
-	}
-	return total
-}
 
 // awaitUsage waits until sluice.usage has exactly these tokens. The keys are values of an expression of its columns.
 func (p *pool) awaitUsage(url, key string, want map[string]int64) {
@@ -114,30 +105,34 @@ func (p *pool) decide(enforcer int, client string) (admitted bool) {
 
 // travel checks that the client can use its whole quota, and not much more.
 func (c *traveller) travel(t *testing.T, pools []*pool) {
-	tolerance := func(since time.Time) int { return int(stalledSince(since).Seconds() * globalRate) }
+	const least = globalQuota * 99 / 100
 	c.send(pools, globalQuota-2*globalRate)
-	nearLimit := time.Now()
+	stalls := stall.Start()
 	c.send(pools, 2*globalRate)
 	usable := c.admitted
-	if least := globalQuota*99/100 - tolerance(nearLimit); usable < least {
-		t.Errorf("%s: %d of the first %d requests are admitted, want at least %d", c.name, usable, globalQuota, least)
+	if usable < least {
+		stalls.Missed(t, "%s: %d of the first %d requests are admitted, want at least %d", c.name, usable, globalQuota, least)
 	}
 	for c.sent < 4*globalQuota { // until a second without an admission
 		if c.send(pools, globalRate) == 0 {
 			break
 		}
 	}
-	t.Logf("%s: %d of the first %d requests are admitted, and %d in total; the machine stalled for %v", c.name, usable, globalQuota, c.admitted, stalledSince(nearLimit))
-	// The allowance for stalls is bounded, so that pools which share nothing always fail.
-	least, most := globalQuota*99/100, globalQuota+2*globalRate+min(tolerance(nearLimit), globalRate)
-	if c.admitted < least || c.admitted > most {
-		t.Errorf("%s: %d requests are admitted, want %d to %d", c.name, c.admitted, least, most)
+	t.Logf("%s: %d of the first %d requests are admitted, and %d in total; %v", c.name, usable, globalQuota, c.admitted, stalls.Stalls())
+	// Pools admit beyond the quota until they hear of each other's usage. That should take two seconds at most. If it
+	// takes more than three, the count is wrong however the machine has stalled.
+	const goal, most = globalQuota + 2*globalRate, globalQuota + 3*globalRate
+	switch {
+	case c.admitted < least || c.admitted > most:
+		t.Errorf("%s: %d requests are admitted, want %d to %d", c.name, c.admitted, least, goal)
+	case c.admitted > goal:
+		stalls.Missed(t, "%s: %d requests are admitted, want at most %d", c.name, c.admitted, goal)
 	}
 }
 
 func TestThreePoolsShareAQuota(t *testing.T) {
+	suite.Only(t, suite.Timing)
 	url := pgtest.Database(t)
-	stalls()
 	far := pgtest.NewProxy(t, url, 100*time.Millisecond)
 	var pools []*pool
 	for _, name := range []string{"eu", "us", "asia"} {
@@ -177,7 +172,27 @@ func TestThreePoolsShareAQuota(t *testing.T) {
 	pools[0].awaitUsage(url, "concat_ws('/', pool, limit_name)", want)
 }
 
+func TestAPoolLearnsTheUsageOfAnother(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	url := pgtest.Database(t)
+	limits := fmt.Sprintf(globalLimits, globalQuota, poolQuota)
+	eu := launch(t, limits, "", store{url: url, name: "eu"})
+	us := launch(t, limits, "", store{url: url, name: "us"})
+	eu.awaitSharing(2)
+	us.awaitSharing(2)
+	for _, client := range []string{"own", "gossip"} {
+		if !eu.decide(0, client) {
+			t.Fatalf("the first request of %s is denied", client)
+		}
+	}
+	us.awaitQuota(us.enforcers, "gossip", globalQuota-1)
+	us.awaitQuota(us.enforcers[:1], "own", poolQuota)
+}
+
 func TestMoveFromVolumesToTheDatabase(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
 	url := pgtest.Database(t)
 	u := startUpgrade(t, "")
 	u.use()

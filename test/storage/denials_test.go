@@ -8,10 +8,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
 func TestTheViewAndTheLogsHaveTheSameDenials(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	server := pgtest.Start(t)
 	t.Setenv("SLUICE_DENIAL_LOG", "100")
 	p := launch(t, `  - {name: yearly, key: ["request.headers['x-api-key']"], rate: {requests: 1, per: Year}, algorithm: FixedWindow, sharing: Exact}`,

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // block matches a file or a session of a guide: its language, its name, and its text.
@@ -29,6 +30,8 @@ type guide struct {
 }
 
 func TestTheGuideToPlansWorks(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
 	db := pgtest.Start(t)
 	billing, _ := url.Parse(db.URL())
 	billing.User = url.UserPassword("billing", "secret")
@@ -39,7 +42,6 @@ func TestTheGuideToPlansWorks(t *testing.T) {
 	g.must(errors.Join(pluginErr, pageErr, err))
 	t.Cleanup(stage.Kill)
 	path := strings.Join([]string{filepath.Dir(plugin), filepath.Dir(pgtest.Program(t, "psql")), os.Getenv("PATH")}, string(filepath.ListSeparator))
-	stage.Ports = ports
 	g.stage, g.env = stage, append(os.Environ(), "PATH="+path, "URL="+db.URL(), "BILLING="+billing.String())
 
 	for _, b := range block.FindAllStringSubmatch(string(page), -1) {

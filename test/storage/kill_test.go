@@ -6,22 +6,16 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-const (
-	rate = 200 // requests per second of each client
-
-	// defaultKills is the number of kills. SLUICE_KILLS sets another one.
-	defaultKills = 4
-)
+const rate = 200 // requests per second of each client
 
 const killLimits = `  - {name: month, when: ["request.headers['x-api-key'] == 'month'"], rate: {requests: %[1]d, per: Month}, algorithm: FixedWindow, sharing: Exact}
   - {name: day, when: ["request.headers['x-api-key'] == 'day'"], rate: {requests: %[1]d, per: Day}, algorithm: FixedWindow}
@@ -61,19 +55,14 @@ func (p *pool) useUp(client string, admitted *atomic.Int64) {
 }
 
 func TestQuotasSurviveKills(t *testing.T) {
+	suite.Only(t, suite.Timing)
 	t.Run("volumes", func(t *testing.T) { surviveKills(t, store{volumes: true}) })
 	t.Run("database", func(t *testing.T) { surviveKills(t, store{url: pgtest.Database(t), name: "eu"}) })
 }
 
 func surviveKills(t *testing.T, s store) {
 	t.Parallel() // it mostly waits
-	kills := defaultKills
-	if text := os.Getenv("SLUICE_KILLS"); text != "" {
-		var err error
-		if kills, err = strconv.Atoi(text); err != nil {
-			t.Fatal(err)
-		}
-	}
+	kills := suite.Length(4, 20)
 	quota := 1000 + kills*3*rate // a kill and the load before it take up to three seconds
 	p := launch(t, fmt.Sprintf(killLimits, quota), "", s)
 	p.must(p.enforcers.AwaitConnected())

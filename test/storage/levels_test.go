@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // These limits have no records.
@@ -67,13 +68,12 @@ func (p *pool) wantLocal(when string, want int64) {
 }
 
 func TestLimitsWithoutRecordsSurviveAnUpgrade(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds an earlier release")
-	}
-	commit, err := program.LastRelease("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	eachReleaseAfter(t, beforeRecords, upgradeWithoutRecords)
+}
+
+func upgradeWithoutRecords(t *testing.T, commit string) {
 	for name, s := range map[string]store{"volumes": {volumes: true}, "database": {url: pgtest.Database(t), name: "eu"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -97,6 +97,8 @@ func TestLimitsWithoutRecordsSurviveAnUpgrade(t *testing.T) {
 }
 
 func TestEnforcersReturnOneByOne(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
 	p := start(t, withoutRecords, "")
 	holds := p.fillSlots()
 	p.stop() // it writes the last changes

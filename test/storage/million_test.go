@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"flag"
 	"fmt"
 	"strings"
 	"testing"
@@ -11,19 +10,21 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-var million = flag.Bool("million", false, "restart a pool with a million stored counters; needs Linux and 2 GB of memory")
-
-func TestAMillionCounters(t *testing.T) {
-	if !*million {
-		t.Skip("needs -million")
-	}
+// At its full length, the test has a million counters, and needs 2 GB of memory.
+func TestARestartWithVeryManyCounters(t *testing.T) {
+	suite.Only(t, suite.Scale)
 	const (
-		limits, exactLimits, clients = 10, 2, 100_000 // each request uses a counter of each limit
-		quota                        = 1000
-		maxReady, maxMemory          = 10 * time.Second, 600e6
+		limits      = 10 // each request uses a counter of each limit
+		exactLimits = 2
+		quota       = 1000
+		maxReady    = 10 * time.Second
+		maxMemory   = 600e6
 	)
+	clients := suite.Length(10_000, 100_000)
 	var policy strings.Builder
 	for i := range limits {
 		sharing := "Gossip"
@@ -37,7 +38,7 @@ func TestAMillionCounters(t *testing.T) {
 	counted := func() error {
 		var counters, tokens int64
 		err := p.eachStored(func(s *inspect.Stored) { counters, tokens = counters+1, tokens+s.Tokens })
-		if err == nil && (counters != limits*clients || tokens != counters) {
+		if err == nil && (counters != int64(limits*clients) || tokens != counters) {
 			err = fmt.Errorf("%d counters have %d tokens, want %d with one each", counters, tokens, limits*clients)
 		}
 		return err
@@ -48,13 +49,14 @@ func TestAMillionCounters(t *testing.T) {
 	}
 
 	p.stop()
+	stalls := stall.Start()
 	began := time.Now()
 	p.restart()
 	ready := time.Since(began)
 	metrics, err := p.enforcers.Metrics()
 	p.must(err)
 	if t.Logf("ready after %.1f s, and %.1f s of CPU of all enforcers", ready.Seconds(), metrics["process_cpu_seconds_total"]); ready > maxReady {
-		t.Errorf("want at most %v", maxReady)
+		stalls.Missed(t, "the pool is ready after %v, want at most %v", ready, maxReady)
 	}
 	for client := 0; client < clients; client += 997 {
 		p.must(p.stage.Eventually("an answer", func() error {

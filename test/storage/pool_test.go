@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/internal/testkit/loopback"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
@@ -31,11 +30,18 @@ spec:
 
 var httpClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
 
-// ports are shared by all pools, because a test may have several.
-var ports = loopback.OfProcess()
-
 // build returns the path of this commit's enforcer.
 var build func() (string, error)
+
+// building lets parallel tests wait for one build of a release, instead of each making its own.
+var building sync.Mutex
+
+// buildRelease returns the path of a release's enforcer.
+func buildRelease(ctx context.Context, commit string) (string, error) {
+	building.Lock()
+	defer building.Unlock()
+	return program.BuildEnforcerAt(ctx, "../..", commit, "../../bin/releases")
+}
 
 func TestMain(m *testing.M) {
 	dir, err := os.MkdirTemp("", "storage")
@@ -78,13 +84,12 @@ func launch(t *testing.T, limits, commit string, s store) *pool {
 	var err error
 	p.stage, err = program.NewStage(t.Context(), t.TempDir(), "storage", io.Discard)
 	p.must(err)
-	p.stage.Ports = ports
 	t.Cleanup(p.close)
 	p.current, err = build()
 	p.must(err)
 	binary := p.current
 	if commit != "" {
-		binary, err = program.BuildEnforcerAt(t.Context(), "../..", commit, "../../bin/releases")
+		binary, err = buildRelease(t.Context(), commit)
 		p.must(err)
 	}
 	p.must(os.WriteFile(p.policyFile(), []byte(policyHeader+limits), 0o600))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
@@ -58,6 +59,8 @@ func (p *pool) admitsWithoutTable(e *program.Enforcer) {
 }
 
 func TestATableFromItsLoadToAnOutage(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
 	const customers = "key;org;quota\nalice;acme;30\nbob;globex;20\ncarol;initech;10\n"
 	db := pgtest.Start(t)
 	db.Exec("CREATE ROLE billing LOGIN PASSWORD 'secret'")

@@ -7,15 +7,19 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-// beforeRecords is the last release that has only counts-1.db.
-const beforeRecords = "2d85226"
+const (
+	beforeRecords = "2d85226"  // the last release that has only counts-1.db
+	beforeTables  = "57c9df92" // the last release without tables
+)
 
 const quota = 1000
 
@@ -36,13 +40,6 @@ const marker = "marker"
 type upgrade struct {
 	*pool
 	used map[string]int64
-}
-
-func startOld(t *testing.T) *upgrade {
-	if testing.Short() {
-		t.Skip("builds an earlier release")
-	}
-	return startUpgrade(t, beforeRecords)
 }
 
 // startUpgrade starts a pool with the limits of the clients.
@@ -221,7 +218,9 @@ func (u *upgrade) goOn() {
 }
 
 func TestRollingUpgrade(t *testing.T) {
-	u := startOld(t)
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	u := startUpgrade(t, beforeRecords)
 	old := u.enforcers[0].Binary
 	for _, e := range u.enforcers {
 		u.use()
@@ -247,7 +246,9 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 func TestUpgradeAfterAFullStop(t *testing.T) {
-	u := startOld(t)
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	u := startUpgrade(t, beforeRecords)
 	old := u.enforcers[0].Binary
 	hold, err := post(u.enforcers[0], "/v1/reserve/web", `{"headers":{"x-api-key":"budget"},"cost":400,"timeout":"1h"}`)
 	u.must(err)
@@ -274,15 +275,28 @@ func TestUpgradeAfterAFullStop(t *testing.T) {
 	u.awaitCounts("after a rollback")
 }
 
-// The last release has records, so no token may get lost or count twice, in either direction.
-func TestUpgradeFromTheLastRelease(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds an earlier release")
-	}
-	commit, err := program.LastRelease("../..")
+// eachReleaseAfter runs a parallel subtest with the commit of each release that is newer than one.
+func eachReleaseAfter(t *testing.T, older string, test func(t *testing.T, commit string)) {
+	releases, err := program.Releases("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
+	for _, commit := range releases[:slices.Index(releases, older)] {
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, commit)
+		})
+	}
+}
+
+func TestUpgradeFromAReleaseWithRecords(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	eachReleaseAfter(t, beforeRecords, upgradeWithRecords)
+}
+
+// upgradeWithRecords checks that no token gets lost or counts twice, in either direction.
+func upgradeWithRecords(t *testing.T, commit string) {
 	u := startUpgrade(t, commit)
 	old := u.enforcers[0].Binary
 	u.use()

@@ -28,13 +28,13 @@ log_disconnections = 0
 `
 
 // Bouncer runs PgBouncer in front of the server of a URL until the end of the test, and returns the URL through it.
-// Settings are lines such as "pool_mode = session". Without the program, it skips the test.
+// Settings are lines such as "pool_mode = session".
 func Bouncer(t testing.TB, serverURL string, settings ...string) string {
 	t.Helper()
 	path, err := exec.LookPath("pgbouncer")
 	if err != nil {
 		if path, err = exec.LookPath("/usr/sbin/pgbouncer"); err != nil { // Debian's, which only root has in PATH
-			t.Skip("needs PgBouncer: run `apt-get install pgbouncer`")
+			t.Fatal("the test needs PgBouncer: run `apt-get install pgbouncer`")
 		}
 	}
 	must := func(err error) {

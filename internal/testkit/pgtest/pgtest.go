@@ -9,6 +9,8 @@ import (
 	"os"
 	"sync"
 	"testing"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // Server is an Instance that belongs to one test. Its methods fail that test, so call them from its goroutine.
@@ -17,7 +19,7 @@ type Server struct {
 	instance *Instance
 }
 
-// Start starts a server on 127.0.0.1 until the end of the test. With -short, it skips the test.
+// Start starts a server on 127.0.0.1 until the end of the test.
 func Start(t testing.TB) *Server {
 	t.Helper()
 	return StartWith(t, Options{})
@@ -26,7 +28,7 @@ func Start(t testing.TB) *Server {
 // StartWith is Start with options.
 func StartWith(t testing.TB, o Options) *Server {
 	t.Helper()
-	skipIfShort(t)
+	checkSuite(t)
 	instance, err := Run(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -99,10 +101,9 @@ var shared struct {
 }
 
 // Database returns the URL of a new, empty database. Tests that run at the same time share its server.
-// With -short, it skips the test.
 func Database(t testing.TB) (url string) {
 	t.Helper()
-	skipIfShort(t)
+	checkSuite(t)
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.instance == nil {
@@ -149,10 +150,11 @@ func release() error {
 	return instance.Close()
 }
 
-func skipIfShort(t testing.TB) {
+// checkSuite keeps PostgreSQL out of `make test`, which needs only Go.
+func checkSuite(t testing.TB) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs PostgreSQL")
+	if _, isBenchmark := t.(*testing.B); !isBenchmark && suite.Selected() == suite.Quick {
+		t.Fatal("a quick test cannot use PostgreSQL: begin it with suite.Only(t, suite.Integration)")
 	}
 }
 

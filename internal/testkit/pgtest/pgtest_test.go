@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // count returns the number of rows of the table "things", or "" if the server does not answer in time.
@@ -28,6 +29,7 @@ func count(t *testing.T, url string, timeout time.Duration) string {
 }
 
 func TestFaults(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	server := pgtest.Start(t)
 	proxy := pgtest.NewProxy(t, server.URL(), time.Millisecond)
 	server.Exec("CREATE TABLE things AS SELECT 1")

@@ -27,7 +27,7 @@ var findPrograms = sync.OnceValues(func() (programs, error) {
 	if err != nil {
 		debian, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 		if len(debian) == 0 {
-			return programs{}, errors.New("PostgreSQL is not installed: run `apt-get install postgresql`, add the folder of initdb to PATH, or test with -short")
+			return programs{}, errors.New("PostgreSQL is not installed: run `apt-get install postgresql`, or add the folder of initdb to PATH")
 		}
 		initdb = slices.Max(debian)
 	}

@@ -27,8 +27,6 @@ const (
 const (
 	// Long has the simulations that take long, and the large sizes of quick tests.
 	Long Name = "long"
-	// Seeds has new seeds for the checker of histories, in virtual time.
-	Seeds Name = "seeds"
 	// Timing has the tests that judge a rate, a duration or the use of CPU in real time.
 	Timing Name = "timing"
 	// Faults has the checker of histories with real processes.
@@ -62,8 +60,16 @@ func Only(t testing.TB, name Name) {
 	}
 }
 
-// Size returns the size of a quick test, such as its number of seeds. The suite Long repeats the quick tests of each package
-// that calls Size, with the large size.
+// Part skips a subtest of a quick test unless a suite is selected. That suite repeats the quick tests of the package.
+func Part(t testing.TB, name Name) {
+	t.Helper()
+	if Selected() != name {
+		t.Skipf("this part belongs to the suite %s: set %s=%[1]s", name, Variable)
+	}
+}
+
+// Size returns the size of a quick test, such as its number of seeds. The suite Long repeats the quick tests of the package,
+// with the large size.
 func Size[T any](small, large T) T {
 	if Selected() == Long {
 		return large

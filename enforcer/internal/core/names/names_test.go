@@ -3,7 +3,6 @@ package names
 import (
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
 )
 
 // The limits of two namespaces.
@@ -157,23 +157,16 @@ func BenchmarkNote(b *testing.B) {
 	const maxNames = 1_000_000
 	for name, clients := range map[string]int{"known": maxNames * 9 / 10, "flood": 1 << 40} {
 		b.Run(name, func(b *testing.B) {
-			before := heapBytes()
+			before := memory.Live()
 			table, parts, i := newTable(maxNames), []string{"customer-1234567890"}, 0
 			for ; i < maxNames*11/10; i++ {
 				table.Note(shop, keyOf(shop, i%clients), parts)
 			}
-			size := float64(heapBytes()-before) / float64(min(clients, maxNames))
+			size := float64(memory.Live()-before) / float64(min(clients, maxNames))
 			for ; b.Loop(); i++ {
 				table.Note(shop, keyOf(shop, i%clients), parts)
 			}
 			b.ReportMetric(size, "B/name")
 		})
 	}
-}
-
-func heapBytes() uint64 {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	return m.HeapAlloc
 }

@@ -3,6 +3,7 @@ package call
 import (
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const failedLogin = "response.status == 401 ? 1 : 0"
@@ -195,9 +197,7 @@ func TestAnOverrideAppliesToAResponseCost(t *testing.T) {
 }
 
 func TestOpenAllocatesNothingWithoutAnExchange(t *testing.T) {
-	if raceEnabled {
-		t.Skip("sync.Pool drops objects under the race detector")
-	}
+	suite.WithoutRace(t, "sync.Pool drops objects at random")
 	logins := daily(5, failedLogin)
 	logins.When = []string{"request.path == '/login'"}
 	f, req := alone(t, policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1_000_000, Per: "1s"}}, logins)

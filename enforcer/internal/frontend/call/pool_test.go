@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // simulatedPool is some engines with room for about 1,000 keys each, in virtual time.
@@ -22,9 +23,7 @@ type simulatedPool struct {
 }
 
 func newSimulatedPool(t *testing.T, size int, snapshot *policy.Snapshot) *simulatedPool {
-	if raceEnabled { // make test runs these
-		t.Skip("simulated pools run in one goroutine, so the race detector finds nothing and takes ten times as long")
-	}
+	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	p := &simulatedPool{World: sim.New(1, limit.Instant(1_798_761_600*limit.Second)), t: t}
 	p.Link = func(string, string) sim.Link { return sim.Link{Min: 100_000, Max: limit.Millisecond} }
 	for range size {

@@ -1,7 +1,6 @@
 package extproc
 
 import (
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/rls"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
 )
 
 const (
@@ -199,16 +199,9 @@ func TestStreamsDoNotBlockAStop(t *testing.T) {
 // The measure includes the client's side of each stream.
 func TestAStreamKeepsNoBody(t *testing.T) {
 	const streams, maxBytes = 50, 64 << 10
-	live := func() int64 {
-		var stats runtime.MemStats
-		runtime.GC()
-		runtime.GC() // empties the pools of buffers
-		runtime.ReadMemStats(&stats)
-		return int64(stats.HeapAlloc)
-	}
 	run(t, "", []policy.Limit{daily(1e9, "usage.total")}, func(s *stage) {
 		s.status(post(chat)) // opens the connection
-		text, before := strings.Repeat("a", 2*maxBytes), live()
+		text, before := strings.Repeat("a", 2*maxBytes), memory.Live()
 		for range streams {
 			one := s.open()
 			one.send(post(chat))
@@ -216,7 +209,7 @@ func TestAStreamKeepsNoBody(t *testing.T) {
 			one.send(respond(false, ":status: 200", events))
 			one.send(download(`data: {"text":"`+text, false))
 		}
-		if each := (live() - before) / streams; each > maxBytes {
+		if each := (memory.Live() - before) / streams; each > maxBytes {
 			s.Errorf("an open stream takes %d bytes, want at most %d", each, maxBytes)
 		} else {
 			s.Logf("an open stream takes %d bytes", each)

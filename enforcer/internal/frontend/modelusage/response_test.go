@@ -15,6 +15,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/modelusage"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
 )
 
 const (
@@ -296,26 +297,19 @@ func TestCompressedBodies(t *testing.T) {
 	}
 }
 
-func liveHeap() int64 {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
-}
-
 func TestAStreamKeepsAtMost64KiB(t *testing.T) {
 	large := randomText(256 << 10)
 	for _, r := range responses {
 		for _, encoding := range []string{"", "gzip"} {
 			body, calls := r.with(large), make([]*modelusage.Call, 2)
-			before := liveHeap()
+			before := memory.Live()
 			for i := range calls {
 				calls[i] = r.begin(encoding)
 				for chunk := range slices.Chunk(body, 5000) {
 					calls[i].Response(chunk, false)
 				}
 			}
-			if each := (liveHeap() - before) / int64(len(calls)); each > 64<<10 {
+			if each := (memory.Live() - before) / int64(len(calls)); each > 64<<10 {
 				t.Errorf("%s with encoding %q keeps %d bytes", r.name, encoding, each)
 			}
 			if got := describe(calls[0], 200, false).Usage; encoding == "" && got != r.want {

@@ -3,7 +3,6 @@ package recent_test
 import (
 	"fmt"
 	"math"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
 )
 
 // clock is the time of a test, with a policy that limits each value of X-Api-Key.
@@ -102,22 +102,16 @@ func TestASampleOfManyRequestsHasTheirRates(t *testing.T) {
 
 // Clients choose their keys, and a header may have a megabyte.
 func TestLongKeysTakeLittleMemory(t *testing.T) {
-	heap := func() int64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
 	const requests, size = 200, 64 << 10
 	c, long := newClock(t), strings.Repeat("k", size)
 	c.snapshot.Limit(policy.Name{Namespace: "shop", Policy: "web", Limit: "l"}).PlainKey = true
 	c.busiest(1)
-	before := heap()
+	before := memory.Live()
 	for i := range requests {
 		c.now = c.now.Add(10 * limit.Millisecond)
 		c.ask(long + fmt.Sprint(i%4/3))
 	}
-	if grown := heap() - before; grown > requests*size/10 {
+	if grown := memory.Live() - before; grown > requests*size/10 {
 		t.Errorf("the sample takes %d bytes", grown)
 	}
 	got := c.clients.Busiest(c.now, 5)

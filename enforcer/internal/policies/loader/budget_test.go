@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/clock"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // aboveSmallBudget exceeds the memory of an expression.
@@ -68,19 +68,17 @@ func TestAFileAboveTheMemoryOfAPoolStopsNoOther(t *testing.T) {
 	l := fromFiles(t, dir, "")
 	await := func(wantWhen, wantRejected string) {
 		t.Helper()
-		for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+		wait.For(t, "the document", func() error {
 			var when []string
 			for _, p := range l.Engine.Snapshot().Document.Policies {
 				when = append(when, p.Name+":"+p.Limits[0].When[0])
 			}
 			got, rejected := strings.Join(when, " "), l.Rejected()
 			if got == wantWhen && strings.Contains(rejected, wantRejected) && (rejected == "") == (wantRejected == "") {
-				return
+				return nil
 			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%q is in force, and %q is rejected; want %q and %q", got, rejected, wantWhen, wantRejected)
-			}
-		}
+			return fmt.Errorf("%q is in force, and %q is rejected; want %q and %q", got, rejected, wantWhen, wantRejected)
+		})
 	}
 	await("a:true", "(default/b): BudgetExceeded: this policy needs")
 	stopped := make(chan struct{})

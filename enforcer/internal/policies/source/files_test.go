@@ -15,6 +15,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func newFiles(t testing.TB, path string, log *slog.Logger) *source.Files {
@@ -179,8 +180,8 @@ func next(t *testing.T, updates <-chan source.Update) string {
 			return "error: " + u.Err.Error()
 		}
 		return strings.Join(summary(u.Document), "; ")
-	case <-time.After(20 * time.Second):
-		t.Fatal("no update within 20 s")
+	case <-time.After(wait.Patience):
+		t.Fatal("no update within", wait.Patience)
 		return ""
 	}
 }

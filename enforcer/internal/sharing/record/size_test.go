@@ -2,12 +2,12 @@ package record
 
 import (
 	"fmt"
-	"runtime"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
 )
 
 // lockstep is a pool of three with a perfect network. It runs only when it is told to, so a month takes little time.
@@ -171,24 +171,17 @@ func (w *watched) slack() limit.Amount {
 	return 0
 }
 
-func heapBytes() float64 {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc)
-}
-
 // A million counters must fit into 600 MB, of which the garbage collector needs half.
 func TestTheMemoryOfACounterThatWasUsedOnce(t *testing.T) {
 	const counters = 100_000
 	n, rule := lone(0), monthly(1000)
-	empty := heapBytes()
+	empty := memory.Live()
 	for i := range counters {
 		n.Take(start, &Charge{Key: keyOf(i), Rule: rule, Cost: 1})
 	}
-	active := (heapBytes() - empty) / counters
+	active := float64(memory.Live()-empty) / counters
 	n.Tick(start.Add(activeTime), nil)
-	idle := (heapBytes() - empty) / counters
+	idle := float64(memory.Live()-empty) / counters
 	t.Logf("%.0f bytes of heap while active, then %.0f; %d bytes in a file", active, idle, len(appendGroups(nil, key, n.rowsOf(key), nil)))
 	if idle > 300 || n.Len() != counters {
 		t.Errorf("each of %d counters needs %.0f bytes, want at most 300", n.Len(), idle)

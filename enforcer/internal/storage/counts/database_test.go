@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // sharedPool returns a pool whose enforcers have one disk, like the pods of a Deployment.
@@ -43,6 +44,7 @@ func (n *testNode) wantNoProblem() {
 }
 
 func TestAProposedSeedAppliesWithoutAStoredOne(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	source, other := postgres.Source{URL: pgtest.Database(t)}, gossip.Seed{Value: [16]byte{2}, Born: start}
 	for _, proposal := range []gossip.Seed{seed, other} {
 		d := &database{session: session{source: source, timeouts: patient}}
@@ -59,6 +61,7 @@ func TestAProposedSeedAppliesWithoutAStoredOne(t *testing.T) {
 }
 
 func TestAStoreWithADatabaseListsNoRecords(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p := newDatabasePool(t, yearly, pgtest.Database(t))
 	n := p.boot("a", p.newDisk())
 	n.spend(10)
@@ -71,6 +74,7 @@ func TestAStoreWithADatabaseListsNoRecords(t *testing.T) {
 }
 
 func TestAnIdleEnforcerWritesNothing(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p, d := sharedPool(t, pgtest.Database(t))
 	p.limit = local
 	a, b := p.launch("a", d, 0), p.boot("b", d)
@@ -87,6 +91,7 @@ func TestAnIdleEnforcerWritesNothing(t *testing.T) {
 }
 
 func TestAnEnforcerKeepsItsVolumeAfterAReconnect(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p, d := sharedPool(t, pgtest.Database(t))
 	n := p.boot("a", d)
 	n.spend(10)
@@ -101,6 +106,7 @@ func TestAnEnforcerKeepsItsVolumeAfterAReconnect(t *testing.T) {
 }
 
 func TestAnEnforcerLeavesAVolumeThatAnEarlierReleaseHasClaimed(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p, d := sharedPool(t, pgtest.Database(t))
 	n := p.boot("a", d)
 	n.reserve(limit.Hour)
@@ -117,6 +123,7 @@ func TestAnEnforcerLeavesAVolumeThatAnEarlierReleaseHasClaimed(t *testing.T) {
 
 // Each enforcer is idle afterwards, so only a visit can notice the restore.
 func TestAnOlderBackupIsRepaired(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	const copyTables = `CREATE TABLE v AS TABLE sluice.volumes; CREATE TABLE vv AS TABLE sluice.volume_values`
 	const restoreTables = `DELETE FROM sluice.volumes; INSERT INTO sluice.volumes TABLE v; INSERT INTO sluice.volume_values TABLE vv`
 	server := pgtest.Start(t)
@@ -157,6 +164,7 @@ func TestAnOlderBackupIsRepaired(t *testing.T) {
 }
 
 func TestADatabaseThatRefusesWritesCatchesUp(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p, d := sharedPool(t, pgtest.Database(t))
 	n := p.boot("a", d)
 	n.spend(10)
@@ -173,6 +181,7 @@ func TestADatabaseThatRefusesWritesCatchesUp(t *testing.T) {
 }
 
 func TestADamagedVolumeIsReadOnce(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p, d := sharedPool(t, pgtest.Database(t))
 	n := p.boot("a", d)
 	n.spend(10)
@@ -188,6 +197,7 @@ func TestADamagedVolumeIsReadOnce(t *testing.T) {
 }
 
 func TestAStaleVolumeDoesNotResetARunningPool(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p, d := sharedPool(t, pgtest.Database(t))
 	p.limit = local
 	a, b := p.launch("old-a", d, 0), p.boot("old-b", d)
@@ -210,6 +220,7 @@ func TestAStaleVolumeDoesNotResetARunningPool(t *testing.T) {
 }
 
 func TestOldCountsInADatabaseReachTheirRecordOnce(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p, d := sharedPool(t, pgtest.Database(t))
 	p.limit = yearly
 	p.oldDisks(d, d)
@@ -222,6 +233,7 @@ func TestOldCountsInADatabaseReachTheirRecordOnce(t *testing.T) {
 
 // The timeouts are short, and the test ends only if they work.
 func TestAFrozenDatabaseBlocksNothing(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	server := pgtest.Start(t)
 	d, p := newTestDatabase(t, server.URL()).newDisk(), must(decide.CalendarWindow(1000, decide.Year))
 	short := timeouts{start: time.Millisecond, reconnect: time.Millisecond, answer: 10 * time.Millisecond}

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -73,6 +74,7 @@ func openDisk(d disk, maxCounts int) *Store {
 func eachStore(t *testing.T, test func(t *testing.T, newDisk func() disk)) {
 	t.Run("folder", func(t *testing.T) { test(t, func() disk { return folder(t.TempDir()) }) })
 	t.Run("postgres", func(t *testing.T) {
+		suite.Part(t, suite.Integration)
 		db := newTestDatabase(t, pgtest.Database(t))
 		test(t, func() disk { return db.newDisk() })
 	})
@@ -88,7 +90,10 @@ func newDatabasePool(t *testing.T, l policy.Limit, url string) *testPool {
 // eachDisk runs a test for a limit without records, with files and with PostgreSQL.
 func eachDisk(t *testing.T, l policy.Limit, test func(*testing.T, *testPool)) {
 	t.Run(countsFile, func(t *testing.T) { test(t, newPool(t, l)) })
-	t.Run("postgres", func(t *testing.T) { test(t, newDatabasePool(t, l, pgtest.Database(t))) })
+	t.Run("postgres", func(t *testing.T) {
+		suite.Part(t, suite.Integration)
+		test(t, newDatabasePool(t, l, pgtest.Database(t)))
+	})
 }
 
 // eachKindAndDisk is eachKind, and also runs the test with PostgreSQL.

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // bootAll starts an enforcer on each disk, and returns the last one.
@@ -181,12 +182,14 @@ func TestTheWaitForAVolumeEndsAfter30Seconds(t *testing.T) {
 }
 
 func TestOneEnforcerHasTheLevelsOfAllFromADatabase(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p, _ := sharedPool(t, pgtest.Database(t))
 	disks := p.crashedPool(100)
 	p.boot("a", disks[0]).wantUsed("with one enforcer", 700)
 }
 
 func TestALocalClientGetsItsLowestLevelFromADatabase(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p := newDatabasePool(t, local, pgtest.Database(t))
 	p.bootAll(p.crashedPool(100))
 	for _, n := range p.nodes {
@@ -195,6 +198,7 @@ func TestALocalClientGetsItsLowestLevelFromADatabase(t *testing.T) {
 }
 
 func TestHoldsOfAnEnforcerThatThePoolHasOutlivedStayEnded(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p, d := sharedPool(t, pgtest.Database(t))
 	p.boot("a", d).reserve(limit.Hour)
 	n := p.boot("b", d)
@@ -209,6 +213,7 @@ func TestHoldsOfAnEnforcerThatThePoolHasOutlivedStayEnded(t *testing.T) {
 }
 
 func TestAStartWithoutTheDatabase(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p, _ := sharedPool(t, pgtest.Database(t))
 	d := p.crashedPool(100)[0].(*database)
 	away := *d
@@ -226,6 +231,7 @@ func TestAStartWithoutTheDatabase(t *testing.T) {
 }
 
 func TestOldVolumesAreDeleted(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	p := newDatabasePool(t, local, pgtest.Database(t))
 	d := p.crashedPool(100)[0]
 	for _, age := range []string{"25 hours", "1 hour"} {

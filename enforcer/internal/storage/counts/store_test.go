@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 var seed = gossip.Seed{Value: [16]byte{1}, Born: start}
@@ -82,6 +83,7 @@ func TestCountsSurviveACrash(t *testing.T) {
 		rapid.Check(t, func(rt *rapid.T) { survive(t, rt.Fatalf, folder(t.TempDir()), crashSteps.Draw(rt, "steps")) })
 	})
 	t.Run("postgres", func(t *testing.T) {
+		suite.Part(t, suite.Integration)
 		db := newTestDatabase(t, pgtest.Database(t))
 		for i := range 8 { // connections take too long for more
 			survive(t, t.Fatalf, db.newDisk(), append(crashSteps.Example(i), crashStep{crash: true}))

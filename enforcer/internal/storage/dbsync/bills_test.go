@@ -12,6 +12,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // reserve returns the handle of an admitted reservation.
@@ -45,6 +47,7 @@ func (n *node) mustSettle(handle string, s request.Settlement) {
 func costing(cost limit.Amount) request.Settlement { return request.Settlement{Cost: &cost} }
 
 func TestRefundsAreBilledInFull(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	for _, sharing := range []string{"Gossip", "Exact"} {
 		url, l := pgtest.Database(t), perPool
@@ -69,6 +72,7 @@ func withOverrides(l policy.Limit) policy.Limit {
 }
 
 func TestOverridesAreBilled(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	for _, sharing := range []string{"Gossip", "Exact"} {
 		url, l := pgtest.Database(t), perPool
@@ -97,6 +101,7 @@ func TestOverridesAreBilled(t *testing.T) {
 }
 
 func TestResponseCostsUnderOverridesAreBilled(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url, l := pgtest.Database(t), withOverrides(perPool)
 	l.Cost = "usage.output"
@@ -110,6 +115,7 @@ func TestResponseCostsUnderOverridesAreBilled(t *testing.T) {
 }
 
 func TestALimitThatRefusesRefundsBillsNone(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url, l := pgtest.Database(t), withOverrides(perPool)
 	l.Refunds = policy.RefundsDeny
@@ -123,6 +129,7 @@ func TestALimitThatRefusesRefundsBillsNone(t *testing.T) {
 }
 
 func TestOnlyGlobalHoldsSettleAtAnotherPool(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	eu, us := start(t, url, "eu"), start(t, url, "us")
@@ -139,10 +146,11 @@ func TestOnlyGlobalHoldsSettleAtAnotherPool(t *testing.T) {
 }
 
 func TestTheFirstSettlementInAnyPoolIsBilled(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	eu, us := start(t, url, "eu"), start(t, url, "us")
-	eventually(t, func() string { return unless(len(eu.report().Database.Pools) == 2, "eu does not see us") })
+	wait.For(t, "the other pool", func() error { return unless(len(eu.report().Database.Pools) == 2, "eu does not see us") })
 	handle := eu.reserve(global, "a", 100)
 	us.mustSettle(handle, costing(40))
 	eu.mustSettle(handle, costing(70))

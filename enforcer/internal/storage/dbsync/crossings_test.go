@@ -9,6 +9,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // plan returns a monthly limit whose number and start day come from headers.
@@ -44,7 +46,7 @@ func startWith(t *testing.T, url, pool string, l policy.Limit) *node {
 func awaitLines(t *testing.T, url, query, want string) {
 	t.Helper()
 	conn := connect(t, url+"&timezone=UTC")
-	eventually(t, func() string {
+	wait.For(t, "the rows", func() error {
 		var got string
 		err := conn.QueryRow(t.Context(), `SELECT coalesce(string_agg(line, ', ' ORDER BY line COLLATE "C"), '') FROM (`+query+") q (line)").Scan(&got)
 		return unless(err == nil && got == want, "%s returns\n%q, want\n%q (error %v)", query, got, want, err)
@@ -58,6 +60,7 @@ func awaitCrossings(t *testing.T, url, want string) {
 }
 
 func TestEachThresholdHasOneRow(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url, l := pgtest.Database(t), plan("", 80, 100)
 	l.Overrides = []policy.Override{
@@ -83,6 +86,7 @@ func TestEachThresholdHasOneRow(t *testing.T) {
 }
 
 func TestNewThresholdsApplyToIdleClients(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url, shadow := pgtest.Database(t), plan("")
 	shadow.Mode = "Shadow"
@@ -105,13 +109,14 @@ func TestNewThresholdsApplyToIdleClients(t *testing.T) {
 }
 
 func TestAnOutageOnlyDelaysCrossings(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	server := pgtest.Start(t)
 	eu := startWith(t, server.URL(), "eu", plan("", 80))
 	eu.ahead.Add(int64(time.Date(2021, 3, 15, 23, 55, 0, 0, time.UTC).Sub(eu.now().Time()))) // a period that begins on the 16th is about to end
 	eu.awaitSync()
 	server.Kill()
-	eventually(t, func() string { return unless(eu.report().Database.Problem != "", "the outage is not noticed") })
+	wait.For(t, "the outage", func() error { return unless(eu.report().Database.Problem != "", "the outage is not noticed") })
 	eu.ask(customer{"late", 100, 16}, 90)
 	eu.ask(customer{"raised", 100, 1}, 85)
 	eu.ask(customer{"raised", 500, 1}, 1)
@@ -124,13 +129,14 @@ func TestAnOutageOnlyDelaysCrossings(t *testing.T) {
 }
 
 func TestPoolsShareTheNumberOfAClient(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url, l := pgtest.Database(t), plan("Global", 80)
 	eu, us := startWith(t, url, "eu", l), startWith(t, url, "us", l)
 	awaitLeft := func(c customer, want limit.Amount) {
 		t.Helper()
 		for _, n := range []*node{eu, us} {
-			eventually(t, func() string {
+			wait.For(t, "the balance", func() error {
 				got := n.ask(c, 0).Verdict.Remaining
 				return unless(got == want, "pool %s leaves %d of %d, want %d", n.Pool, got, c.quota, want)
 			})

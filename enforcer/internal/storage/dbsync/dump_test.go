@@ -9,6 +9,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // runDocumented runs the command of docs/postgres.md that begins with some words.
@@ -24,7 +26,7 @@ func runDocumented(t *testing.T, start, url, dir string) {
 		t.Fatalf("the page has no command with %s", start)
 	}
 	command := strings.Replace(string(line[0]), program, pgtest.Program(t, program), 1)
-	eventually(t, func() string {
+	wait.For(t, "the restore", func() error {
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", command)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "URL="+url)
 		out, err := cmd.CombinedOutput()
@@ -36,6 +38,7 @@ func runDocumented(t *testing.T, start, url, dir string) {
 }
 
 func TestTheDocumentedRestoreWhileEnforcersRun(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	for name, replaced := range map[string]bool{"the same database": false, "a new database": true} {
 		t.Run(name, func(t *testing.T) {
@@ -63,6 +66,7 @@ func TestTheDocumentedRestoreWhileEnforcersRun(t *testing.T) {
 }
 
 func TestTheDocumentedRestoreOfAnEarlierRelease(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	earlier, url, dir := pgtest.Database(t), pgtest.Database(t), t.TempDir()
 	sql, err := os.ReadFile("testdata/schema-2.sql")
@@ -83,6 +87,7 @@ func TestTheDocumentedRestoreOfAnEarlierRelease(t *testing.T) {
 
 // The restored database has the enforcer's last heartbeat, but not its last write, and no connection has closed.
 func TestARestoreBetweenTwoHeartbeats(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		pooled bool

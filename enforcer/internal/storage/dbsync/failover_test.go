@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // withBothHosts returns the first URL with the host of the second one as a fallback.
@@ -20,6 +22,7 @@ func withBothHosts(t *testing.T, first, second string) string {
 
 // The standby lacks the last commits, and gives their transaction IDs to new ones.
 func TestPoolsCatchUpAfterAFailover(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	primary := pgtest.Start(t)
 	standby := primary.Standby()
@@ -35,7 +38,7 @@ func TestPoolsCatchUpAfterAFailover(t *testing.T) {
 	primary.Kill()
 	standby.Restart()
 	us.spend(global, "alice", 8)
-	eventually(t, func() string {
+	wait.For(t, "a problem", func() error {
 		problem := eu.report().Database.Problem
 		return unless(strings.Contains(problem, "connect to the primary"), "before the promotion, the problem is %q", problem)
 	})

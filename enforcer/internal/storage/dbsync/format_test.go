@@ -8,10 +8,12 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // Each dump has the schema and the rows that a release has written for the requests in this test. Never change one.
 func TestDatabasesOfEarlierReleases(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	dumps, _ := filepath.Glob("testdata/*.sql")
 	if len(dumps) == 0 {

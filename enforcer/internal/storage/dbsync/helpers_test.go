@@ -19,6 +19,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -125,34 +126,19 @@ func (n *node) report() *report.Storage {
 	return r
 }
 
-// eventually waits until a check returns "".
-func eventually(t *testing.T, check func() string) {
-	t.Helper()
-	poll := time.NewTicker(20 * time.Millisecond)
-	defer poll.Stop()
-	for deadline := time.Now().Add(time.Minute); ; <-poll.C {
-		problem := check()
-		if problem == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(problem)
-		}
-	}
-}
-
-func unless(ok bool, format string, args ...any) string {
+// unless returns an error with a message, unless ok is true.
+func unless(ok bool, format string, args ...any) error {
 	if ok {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf(format, args...)
+	return fmt.Errorf(format, args...)
 }
 
 // awaitSync waits until the node has written and read all that has happened until now.
 func (n *node) awaitSync() {
 	n.t.Helper()
 	began := time.Now()
-	eventually(n.t, func() string {
+	wait.For(n.t, "a sync", func() error {
 		since := time.Since(began).Seconds()
 		d := n.report().Database
 		return unless(d.Problem == "" && d.SyncAge < since, "pool %s does not sync: %+v", n.Pool, d)
@@ -168,7 +154,7 @@ func (n *node) expectUsed(l policy.Limit, client string, want limit.Amount) {
 
 func (n *node) awaitUsed(l policy.Limit, client string, want limit.Amount) {
 	n.t.Helper()
-	eventually(n.t, func() string {
+	wait.For(n.t, "the count", func() error {
 		got := n.spend(l, client, 0)
 		return unless(got == want, "pool %s counts %d tokens of limit %s, want %d", n.Pool, got, l.Name, want)
 	})
@@ -188,7 +174,7 @@ func connect(t *testing.T, url string) *pgx.Conn {
 func awaitBill(t *testing.T, url, want string) {
 	t.Helper()
 	conn := connect(t, url)
-	eventually(t, func() string {
+	wait.For(t, "the bill", func() error {
 		var got string
 		err := conn.QueryRow(t.Context(), `SELECT coalesce(string_agg(concat_ws(' ', coalesce(pool, '*'), limit_name, key[1], tokens), ', '
 			ORDER BY pool, limit_name, key, tokens), '') FROM sluice.usage`).Scan(&got)

@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestKeysInEachEncoding(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	server := pgtest.Start(t)
 	for encoding, want := range map[string]string{

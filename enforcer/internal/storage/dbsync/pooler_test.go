@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestPoolsSyncThroughAPooler(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	for mode, size := range map[string]string{"session": "20", "transaction": "2"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()

@@ -1,7 +1,6 @@
 package dbsync
 
 import (
-	"flag"
 	"fmt"
 	"maps"
 	"testing"
@@ -11,9 +10,9 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
-
-var million = flag.Bool("million", false, "bill 100,000 clients with different quotas")
 
 // periodOf returns the start of a client's month, without the code of the product.
 func periodOf(now time.Time, day int) time.Time {
@@ -26,11 +25,17 @@ func periodOf(now time.Time, day int) time.Time {
 }
 
 func TestEachClientIsBilledInItsOwnPeriods(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
-	clients := 10 * 31
-	if *million {
-		clients = 100_000
-	}
+	checkBillsInOwnPeriods(t, 10*31)
+}
+
+func TestVeryManyClientsAreBilledInTheirOwnPeriods(t *testing.T) {
+	suite.Only(t, suite.Scale)
+	checkBillsInOwnPeriods(t, suite.Length(10_000, 100_000))
+}
+
+func checkBillsInOwnPeriods(t *testing.T, clients int) {
 	type period struct {
 		client string
 		start  int64
@@ -57,7 +62,7 @@ func TestEachClientIsBilledInItsOwnPeriods(t *testing.T) {
 		eu.awaitSync()
 	}
 	conn := connect(t, url)
-	eventually(t, func() string {
+	wait.For(t, "the bills", func() error {
 		var p period
 		var tokens int64
 		billed := map[period]int64{}

@@ -7,6 +7,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // running returns a node whose pool had its own seed before it got a database.
@@ -18,6 +20,7 @@ func running(t *testing.T, url, pool string, change ...func(*Options)) *node {
 }
 
 func TestAPoolWithCountsJoinsOnlyOnRequest(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	eu := start(t, url, "eu")
@@ -27,14 +30,14 @@ func TestAPoolWithCountsJoinsOnlyOnRequest(t *testing.T) {
 	us := running(t, url, "us")
 	us.spend(global, "alice", 12)
 	us.run()
-	isApart := func() string {
+	isApart := func() error {
 		return unless(strings.Contains(us.report().Database.Apart, "resetToJoin"), "us reports %+v", us.report().Database)
 	}
-	eventually(t, isApart)
+	wait.For(t, "us to stay apart", isApart)
 	us.awaitSync()
 	us.stop()
 	us = start(t, url, "us")
-	eventually(t, isApart)
+	wait.For(t, "us to stay apart", isApart)
 	us.expectUsed(global, "alice", 12)
 	us.stop()
 
@@ -48,12 +51,13 @@ func TestAPoolWithCountsJoinsOnlyOnRequest(t *testing.T) {
 }
 
 func TestAPoolWithoutCountsJoinsByItself(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	eu := start(t, url, "eu")
 	eu.spend(global, "alice", 30)
 	us := running(t, url, "us").run()
-	eventually(t, func() string { return unless(us.engine.Seed().Value == eu.engine.Seed().Value, "us keeps its seed") })
+	wait.For(t, "one seed", func() error { return unless(us.engine.Seed().Value == eu.engine.Seed().Value, "us keeps its seed") })
 	us.awaitUsed(global, "alice", 30)
 	if r := us.report(); r.Problem != "" {
 		t.Errorf("us reports %q", r.Problem)
@@ -61,12 +65,13 @@ func TestAPoolWithoutCountsJoinsByItself(t *testing.T) {
 }
 
 func TestTheOnlyPoolWithCountsKeepsThem(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	eu, us := start(t, url, "eu"), running(t, url, "us")
 	us.spend(global, "alice", 12)
 	us.run()
-	eventually(t, func() string {
+	wait.For(t, "one seed", func() error {
 		return unless(us.engine.Seed().Value == eu.engine.Seed().Value, "the pools keep their seeds")
 	})
 	eu.awaitUsed(global, "alice", 12)
@@ -74,6 +79,7 @@ func TestTheOnlyPoolWithCountsKeepsThem(t *testing.T) {
 }
 
 func TestAPoolThatStartsInAnOutageReturnsToItsCounts(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	server := pgtest.Start(t)
 	n := start(t, server.URL(), "eu")
@@ -98,6 +104,7 @@ func TestAPoolThatStartsInAnOutageReturnsToItsCounts(t *testing.T) {
 }
 
 func TestARunningPoolKeepsItsCountsBesideOlderOnes(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	n := start(t, url, "eu")
@@ -113,9 +120,10 @@ func TestARunningPoolKeepsItsCountsBesideOlderOnes(t *testing.T) {
 }
 
 func TestTheSharedSeedStaysWithAPoolWithoutRecords(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url, hasCounts := pgtest.Database(t), func(o *Options) { o.Counters = func() int { return 1 } }
 	start(t, url, "eu", hasCounts)
 	us := running(t, url, "us", hasCounts).run()
-	eventually(t, func() string { return unless(us.report().Database.Apart != "", "us has replaced the seed of eu") })
+	wait.For(t, "us to stay apart", func() error { return unless(us.report().Database.Apart != "", "us has replaced the seed of eu") })
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // midComparison returns a session that has done the first step of its comparison, and the number of its clients.
@@ -29,6 +30,7 @@ func midComparison(t *testing.T, url string, change ...func(*Options)) (s *sessi
 }
 
 func TestAStopDuringAComparisonWritesAllRecords(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	s, clients := midComparison(t, url)
@@ -41,6 +43,7 @@ func TestAStopDuringAComparisonWritesAllRecords(t *testing.T) {
 }
 
 func TestAStopWarnsIfItsTimeEndsDuringAComparison(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	var log bytes.Buffer
 	s, _ := midComparison(t, pgtest.Database(t), func(o *Options) { o.Log = slog.New(slog.NewTextHandler(&log, nil)) })

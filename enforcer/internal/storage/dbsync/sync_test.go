@@ -12,9 +12,12 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestPoolsShareOnlyGlobalLimits(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	eu, us := start(t, url, "eu"), start(t, url, "us")
@@ -25,7 +28,7 @@ func TestPoolsShareOnlyGlobalLimits(t *testing.T) {
 	eu.awaitUsed(global, "alice", 42)
 	us.awaitUsed(global, "alice", 42)
 	awaitBill(t, url, "eu pool alice 30, us pool alice 12, * global alice 42")
-	eventually(t, func() string {
+	wait.For(t, "both pools", func() error {
 		pools := eu.report().Database.Pools
 		return unless(slices.Equal(pools, []string{"eu", "us"}), "eu shares with %q", pools)
 	})
@@ -42,6 +45,7 @@ func TestPoolsShareOnlyGlobalLimits(t *testing.T) {
 }
 
 func TestAStopWritesTheLastChanges(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	n := start(t, url, "eu")
@@ -52,6 +56,7 @@ func TestAStopWritesTheLastChanges(t *testing.T) {
 }
 
 func TestALimitThatBecomesGlobalAddsUpTheCounts(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	eu, us, asia := start(t, url, "eu"), start(t, url, "us"), start(t, url, "asia")
@@ -70,6 +75,7 @@ func TestALimitThatBecomesGlobalAddsUpTheCounts(t *testing.T) {
 }
 
 func TestABanOfAGlobalLimitAppliesInAllPools(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url, banning := pgtest.Database(t), global
 	banning.Ban = "1h"
@@ -85,12 +91,13 @@ func TestABanOfAGlobalLimitAppliesInAllPools(t *testing.T) {
 }
 
 func TestKeysAreNeverSQL(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	n := start(t, url, "eu'; --")
 	n.spend(perPool, `"}'); DROP SCHEMA sluice CASCADE; --\`, 1)
 	n.spend(perPool, "a\x00\xff", 2)
-	eventually(t, func() string {
+	wait.For(t, "the keys", func() error {
 		var keys []string
 		conn := connect(t, url)
 		defer conn.Close(t.Context())
@@ -100,6 +107,7 @@ func TestKeysAreNeverSQL(t *testing.T) {
 }
 
 func TestAPollReadsALateCommit(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	reader, slow := start(t, url, "eu"), prepare(t, url, "us")
@@ -122,6 +130,7 @@ func TestAPollReadsALateCommit(t *testing.T) {
 }
 
 func TestManyRecordsTakeSeveralPages(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	const clients = pageRows + pageRows/4
 	url := pgtest.Database(t)
@@ -141,6 +150,7 @@ func TestManyRecordsTakeSeveralPages(t *testing.T) {
 }
 
 func TestPoolsCatchUpAfterAFault(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	for name, fault := range map[string]func(s *pgtest.Server, older pgtest.Backup, meanwhile func()){
 		"a kill":    func(s *pgtest.Server, _ pgtest.Backup, meanwhile func()) { s.Kill(); meanwhile(); s.Restart() },
@@ -173,13 +183,14 @@ func TestPoolsCatchUpAfterAFault(t *testing.T) {
 }
 
 func TestASilentDatabaseIsReported(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	proxy := pgtest.NewProxy(t, url, 0)
 	n := start(t, proxy.URL(), "eu")
 	proxy.Cut()
 	n.spend(global, "alice", 3)
-	eventually(t, func() string {
+	wait.For(t, "the outage", func() error {
 		d := n.report().Database
 		return unless(d.Problem != "" && d.SyncAge > timeout.Seconds()/2, "the report is %+v", d)
 	})
@@ -189,6 +200,7 @@ func TestASilentDatabaseIsReported(t *testing.T) {
 }
 
 func TestOtherPoolsHoldUpCheckpoints(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	proxy := pgtest.NewProxy(t, url, 0)
@@ -200,7 +212,7 @@ func TestOtherPoolsHoldUpCheckpoints(t *testing.T) {
 	}
 	proxy.Cut()
 	cutAt := eu.now()
-	eventually(t, func() string { return unless(stored().Pool > cutAt.Add(limit.Second), "eu makes no progress") })
+	wait.For(t, "progress", func() error { return unless(stored().Pool > cutAt.Add(limit.Second), "eu makes no progress") })
 	if s := stored(); s.Global > cutAt {
 		t.Errorf("eu takes the rows of us for complete until %v after the cut", s.Global.Sub(cutAt).Duration())
 	}
@@ -208,25 +220,30 @@ func TestOtherPoolsHoldUpCheckpoints(t *testing.T) {
 	us.awaitSync()
 	us.stop()
 	stoppedAt := eu.now()
-	eventually(t, func() string {
+	wait.For(t, "progress without the other pool", func() error {
 		eu.ahead.Add(int64(limit.Second))
 		return unless(stored().Global > stoppedAt, "eu waits for a pool that has stopped")
 	})
 }
 
 func TestTwoPoolsWithOneNameAreReported(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	one, other := start(t, url, "default"), start(t, url, "default")
-	eventually(t, func() string {
+	wait.For(t, "a problem", func() error {
 		one.ahead.Add(int64(limit.Second))
 		return unless(strings.Contains(one.report().Problem, other.Node), "the problem is %q", one.report().Problem)
 	})
 	other.stop()
-	eventually(t, func() string { return one.report().Problem })
+	wait.For(t, "the problem to end", func() error {
+		problem := one.report().Problem
+		return unless(problem == "", "the problem is %q", problem)
+	})
 }
 
 func TestAStopBetweenTwoSessionsWritesTheRecords(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	n := prepare(t, url, "eu")
@@ -236,6 +253,7 @@ func TestAStopBetweenTwoSessionsWritesTheRecords(t *testing.T) {
 }
 
 func TestAPollSkipsTheRowsOfADump(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	n := start(t, url, "eu")

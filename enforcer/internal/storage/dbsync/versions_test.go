@@ -6,9 +6,12 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestAPoolWithAnotherVersionResetsNoQuota(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	eu, us, shorter := start(t, url, "eu"), prepare(t, url, "us"), global
@@ -17,7 +20,7 @@ func TestAPoolWithAnotherVersionResetsNoQuota(t *testing.T) {
 	us.run().awaitSync()
 
 	eu.spend(global, "a", 900)
-	eventually(t, func() string { return unless(us.engine.Records().Len() > 0, "the usage does not arrive") })
+	wait.For(t, "the usage", func() error { return unless(us.engine.Records().Len() > 0, "the usage does not arrive") })
 	us.spend(shorter, "a", 1)
 	us.awaitSync()
 	eu.awaitSync()
@@ -27,12 +30,13 @@ func TestAPoolWithAnotherVersionResetsNoQuota(t *testing.T) {
 }
 
 func TestPoolsReportOtherVersions(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	eu, us, shorter, larger := start(t, url, "eu"), start(t, url, "us"), global, perPool
 	await := func(n *node, want ...string) {
 		t.Helper()
-		eventually(t, func() string {
+		wait.For(t, "the report of other versions", func() error {
 			d := n.report().Database
 			return unless(len(d.Pools) == 2 && slices.Equal(d.OtherVersions, want), "%s reports %+v, want %q", n.Pool, d, want)
 		})

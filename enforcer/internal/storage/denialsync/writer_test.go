@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/internal/denial"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -47,6 +48,7 @@ func wantRows(t *testing.T, w *Writer, sql string, want ...string) {
 }
 
 func TestTheViewHasTheSumsOfTheLog(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, noon := newWriter(t, pgtest.Database(t)), time.Date(2026, time.March, 2, 12, 0, 0, 0, time.UTC)
 	plain := sumAt(noon, "bö")
 	plain.Key, plain.Shadow, plain.Rate, plain.Until, plain.RequestID, plain.TraceID = "b\x00ö'", true, "5/1m", noon.Add(time.Minute), "r", "t"
@@ -61,6 +63,7 @@ func TestTheViewHasTheSumsOfTheLog(t *testing.T) {
 }
 
 func TestAnOutageCountsNothingTwiceAndHidesNothing(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newWriter(t, pgtest.Database(t))
 	for i := range maxRows + 5 {
 		w.Add([]denial.Sum{sumAt(time.Now(), fmt.Sprint(i))})
@@ -75,6 +78,7 @@ func TestAnOutageCountsNothingTwiceAndHidesNothing(t *testing.T) {
 }
 
 func TestTheCleanupDeletesOldDenials(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w, day := newWriter(t, pgtest.Database(t)), 24*time.Hour
 	w.Add([]denial.Sum{sumAt(time.Now().Add(-31*day), "old"), sumAt(time.Now().Add(-29*day), "new")})
 	must(t, w.writeAll(t.Context()))

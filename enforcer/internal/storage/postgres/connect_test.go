@@ -15,6 +15,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/testkit/certtest"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // tryConnect returns the error of Connect.
@@ -56,6 +57,7 @@ func urlOf(t *testing.T, text string) *url.URL {
 }
 
 func TestSessionsEndWithTheirClients(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	database := pgtest.Database(t)
 	conn := mustConnect(t, database)
 	for name, want := range map[string]string{
@@ -70,6 +72,7 @@ func TestSessionsEndWithTheirClients(t *testing.T) {
 }
 
 func TestTLS(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	ca, other := certtest.New(t), certtest.New(t)
 	own, client := ca.Issue("127.0.0.1"), ca.Issue("client")
 	server := pgtest.StartWith(t, pgtest.Options{
@@ -110,11 +113,13 @@ func TestTLS(t *testing.T) {
 }
 
 func TestACAPreventsPlainText(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	text := strings.TrimSuffix(pgtest.Database(t), "?sslmode=disable")
 	wantProblem(t, tryConnect(t, fileSource(t, text, map[string][]byte{"ca.crt": certtest.New(t).PEM})), "does not offer TLS")
 }
 
 func TestARotatedPassword(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	server := pgtest.Start(t)
 	s := fileSource(t, server.URL(), nil)
 	wantProblem(t, tryConnect(t, s), "")
@@ -125,6 +130,7 @@ func TestARotatedPassword(t *testing.T) {
 }
 
 func TestRefusalsShowNoPassword(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	u := urlOf(t, pgtest.Database(t))
 	refused := 0
 	for _, middle := range []string{"", "&x=", " x="} {
@@ -149,6 +155,7 @@ func TestRefusalsShowNoPassword(t *testing.T) {
 }
 
 func TestUnsuitableServers(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	wantProblem(t, checkServer(12_0022, false), "PostgreSQL 12: use 13 or later")
 	wantProblem(t, checkServer(13_0000, false), "")
 
@@ -176,6 +183,7 @@ func TestEachHostGetsItsTurn(t *testing.T) {
 }
 
 func TestOutagesHaveStableDescriptions(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	server := pgtest.Start(t)
 	conn := mustConnect(t, server.URL())
 	server.Freeze()

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestParametersOfLibpq(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	database := pgtest.Database(t)
 	conn := mustConnect(t, database+"&keepalives=1&keepalives_idle=30&gssencmode=disable&sslcompression=0&fallback_application_name=x")
 	wantValue(t, conn, "SHOW application_name", "x")
@@ -41,6 +43,7 @@ func TestKeepAlivesFollowTheURL(t *testing.T) {
 }
 
 func TestIdleSessionsStay(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	database := pgtest.Database(t)
 	if _, err := mustConnect(t, database).Exec(t.Context(), `DO $$ BEGIN
 		EXECUTE format('ALTER DATABASE %I SET idle_session_timeout = 60000', current_database());

@@ -4,9 +4,12 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestCleanupDeletesRecords(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	type rows = []recordRow
 	hour := func(n time.Duration) time.Time { return march.Add(n * time.Hour) }
 	now, later := hour(51), hour(1000) // the first day ended 27 hours ago
@@ -66,6 +69,7 @@ func TestCleanupDeletesRecords(t *testing.T) {
 }
 
 func TestCleanupWaitsForUnwrittenRows(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	now := march.Add(10 * day)
 	late, enough := march.Add(50*time.Hour), march.Add(51*time.Hour) // a hold of the first day may be settled on the second
 	tests := map[string]struct {
@@ -101,6 +105,7 @@ func (db usageDB) expect(when string, records, tokens int64) {
 }
 
 func TestTotalIsFinal(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db, now := newUsageDB(t), march.Add(3*day)
 	cell := cellAt(1, march, 10).until(march.Add(31 * day))
 	db.put(cell, resetOf(1, march.Add(time.Hour)).until(now))
@@ -114,6 +119,7 @@ func TestTotalIsFinal(t *testing.T) {
 }
 
 func TestRetention(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db, april := newUsageDB(t), march.AddDate(0, 1, 0)
 	last := cellAt(1, april.Add(-time.Hour), 20).until(april.Add(12 * day))
 	db.put(cellAt(1, march, 10), cellAt(2, march, 1), last)
@@ -140,6 +146,7 @@ func TestRetention(t *testing.T) {
 }
 
 func TestCleanupDeletesPoolsAndKeys(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db, now := newUsageDB(t), march.Add(10*day)
 	for node, age := range map[string]time.Duration{"live": 0, "silent": time.Hour, "crashed": 2 * time.Hour} {
 		db.beat(beat{pool: "eu", node: node, seen: now.Add(-age), written: now, retention: 400 * day})
@@ -173,6 +180,7 @@ func (db usageDB) maintain(now time.Time) {
 
 // A tenth of a round visits a tenth of the counters, however many enforcers call.
 func TestCleanupHasOneRate(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	shared := newUsageDB(t)
 	for _, callers := range []time.Duration{1, 4} {
 		db, start := shared.cleared(t), march.Add(day)
@@ -190,6 +198,7 @@ func TestCleanupHasOneRate(t *testing.T) {
 }
 
 func TestStepIsBounded(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)
 	for client := range 10 {
 		db.put(cellAt(client, march, 1).unbilled(), cellAt(client, march.Add(time.Hour), 1).unbilled())
@@ -201,6 +210,7 @@ func TestStepIsBounded(t *testing.T) {
 }
 
 func TestCleanupDoesNotRunAheadOfTheDatabase(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db, now := newUsageDB(t), time.Now()
 	db.put(cellAt(0, now.UTC(), 1))
 	db.maintain(now.Add(1000 * day))
@@ -209,6 +219,7 @@ func TestCleanupDoesNotRunAheadOfTheDatabase(t *testing.T) {
 
 // If the cleanup waited for a lock, this test would never end.
 func TestCleanupSkipsLockedRows(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db, now := newUsageDB(t), march.Add(3*day)
 	writer, cell, short := db.another(), cellAt(1, march, 10), cellAt(3, march, 1).unbilled()
 	db.put(cell, cellAt(1, march.Add(time.Hour), 20), cellAt(2, march, 100), short)
@@ -222,6 +233,7 @@ func TestCleanupSkipsLockedRows(t *testing.T) {
 }
 
 func TestOnlyOneStepRuns(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db, now := newUsageDB(t), march.Add(3*day)
 	other := db.another()
 	other.exec("BEGIN")
@@ -232,6 +244,7 @@ func TestOnlyOneStepRuns(t *testing.T) {
 }
 
 func TestCleanupKeepsAnUpdateThatCommitsMeanwhile(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db, now := newUsageDB(t), march.Add(3*day)
 	cleaner, cell := db.another(), cellAt(1, march, 10).until(now.Add(day))
 	db.put(cell, cellAt(1, march.Add(time.Hour), 20), resetOf(1, now))

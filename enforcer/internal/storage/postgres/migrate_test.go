@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // connectBare connects without a migration.
@@ -51,6 +52,7 @@ func TestMigrationsHaveNoGap(t *testing.T) {
 }
 
 func TestManyEnforcersMigrateAtOnce(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	database := pgtest.Database(t)
 	var conns []*pgx.Conn
 	for range 8 {
@@ -71,6 +73,7 @@ func TestManyEnforcersMigrateAtOnce(t *testing.T) {
 }
 
 func TestReleasesShareASchema(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	database := pgtest.Database(t)
 	conn := mustConnect(t, database)
 	next := slices.Concat(migrations(), []string{"CREATE TABLE sluice.later () -- without a semicolon"})
@@ -89,6 +92,7 @@ func TestReleasesShareASchema(t *testing.T) {
 }
 
 func TestRolesThatWereBoundEarlierSeeTheDenials(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	database := pgtest.Database(t)
 	conn, role := connectBare(t, database, nil), "team_"+urlOf(t, database).Path[1:]
 	wantProblem(t, migrate(t.Context(), conn, migrations()[:3]), "")
@@ -99,6 +103,7 @@ func TestRolesThatWereBoundEarlierSeeTheDenials(t *testing.T) {
 }
 
 func TestARoleWithoutCreate(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	u := urlOf(t, pgtest.Database(t))
 	owner := connectBare(t, u.String(), nil)
 	role := "role_of_" + u.Path[1:]

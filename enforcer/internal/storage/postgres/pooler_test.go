@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // openBackends leaves a pooler with some idle connections to its server.
@@ -27,6 +28,7 @@ func openBackends(t *testing.T, url string, n int) {
 }
 
 func TestSettingsApplyBehindAnyPooler(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	for name, settings := range map[string][]string{
 		"session":                     {"pool_mode = session"},
 		"session, no reset":           {"pool_mode = session", "server_reset_query ="},
@@ -53,6 +55,7 @@ func TestSettingsApplyBehindAnyPooler(t *testing.T) {
 }
 
 func TestEnforcersMigrateThroughAPoolerAtOnce(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	s := Source{URL: pgtest.Bouncer(t, pgtest.Database(t), "pool_mode = transaction", "default_pool_size = 2")}
 	var enforcers sync.WaitGroup
 	for range 6 {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // login creates a role, and connects with it. Roles belong to the whole server, so the name includes the database.
@@ -40,6 +41,7 @@ func (db usageDB) wantNamespaces(want ...string) {
 }
 
 func TestARoleUsesOnlyItsNamespaces(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	admin := twoNamespaces(t)
 	role, team := admin.login(t, "team")
 	admin.exec("SELECT sluice.bind_role($1, 'shop')", role)
@@ -81,6 +83,7 @@ func TestARoleUsesOnlyItsNamespaces(t *testing.T) {
 }
 
 func TestCodeOfARoleGetsNoOtherRights(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	admin := twoNamespaces(t)
 	role, team := admin.login(t, "team")
 	admin.exec("SELECT sluice.bind_role($1, 'shop')", role)
@@ -99,6 +102,7 @@ func TestCodeOfARoleGetsNoOtherRights(t *testing.T) {
 }
 
 func TestTheRoleOfEnforcersUsesAllNamespaces(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	text := pgtest.Database(t)
 	admin := usageDB{t: t, url: text, conn: connectBare(t, text, nil)}
 	owner, enforcer := admin.login(t, "owner")
@@ -112,6 +116,7 @@ func TestTheRoleOfEnforcersUsesAllNamespaces(t *testing.T) {
 }
 
 func TestWritingThroughAPooler(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)
 	pooled := pgtest.Bouncer(t, db.url, "pool_mode = transaction", "server_round_robin = 1")
 	openBackends(t, pooled, 2)

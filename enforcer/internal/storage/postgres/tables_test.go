@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/sluice-dev/sluice/internal/table"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const (
@@ -50,6 +51,7 @@ func (db usageDB) replace(rows string, force bool) (counts string) {
 }
 
 func TestPutRow(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)
 	db.exec(putSQL, "a", `{"plan": "free"}`)
 	db.exec(putSQL, "a", `{"n": 12345678901234567890, "on": true, "x": null, "ü": "\"ß\""}`)
@@ -70,6 +72,7 @@ func TestPutRow(t *testing.T) {
 }
 
 func TestRowsHaveTheBoundsOfEnforcers(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)
 	check := func(key string, fields ...table.Field) {
 		t.Helper()
@@ -95,6 +98,7 @@ func TestRowsHaveTheBoundsOfEnforcers(t *testing.T) {
 }
 
 func TestReplaceRows(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)
 	for _, step := range []struct {
 		rows  string
@@ -120,6 +124,7 @@ func TestReplaceRows(t *testing.T) {
 }
 
 func TestACopyKeepsNewerRows(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	job := newUsageDB(t)
 	billing := job.another()
 	job.replace(`VALUES ('upgraded', '{"plan": "free"}'), ('left', '{}'), ('other', '{}')`, false)
@@ -135,6 +140,7 @@ func TestACopyKeepsNewerRows(t *testing.T) {
 }
 
 func TestWritersDoNotDeadlock(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)
 	var writers sync.WaitGroup
 	for w := range 4 {
@@ -155,6 +161,7 @@ func TestWritersDoNotDeadlock(t *testing.T) {
 }
 
 func TestAMisspelledTableIsVisible(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)
 	db.exec("INSERT INTO sluice.wanted_tables VALUES ('shop', 'customers', now())")
 	var notices []string
@@ -174,6 +181,7 @@ func TestAMisspelledTableIsVisible(t *testing.T) {
 }
 
 func TestCleanupDeletesMarkersAndCrossings(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)
 	db.exec(putSQL, "stays", "{}")
 	db.exec(putSQL, "deleted", nil)

@@ -11,6 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/jackc/pgx/v5"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // usageKey identifies a row of the view.
@@ -249,6 +251,7 @@ func (h *history) run() {
 }
 
 func TestRandomHistories(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	shared := newUsageDB(t)
 	for seed := range uint64(10) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

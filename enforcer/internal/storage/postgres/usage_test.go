@@ -13,9 +13,11 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestUsageOfHolds(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	type rows = []recordRow
 	cell := cellAt(1, march, 100)
 	tests := map[string]struct {
@@ -57,6 +59,7 @@ func (db usageDB) lines(sql string, args ...any) []string {
 }
 
 func TestUsageColumns(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db, key := newUsageDB(t), limit.Key{Hi: 0x0123456789abcdef, Lo: 0xa}
 	named, unknown := cellAt(0, march, 1), cellAt(3, march, 8)
 	named.Counter, unknown.Limit = key.String(), 77
@@ -79,6 +82,7 @@ func TestUsageColumns(t *testing.T) {
 
 // TestUsagePage runs the SQL of docs/usage.md.
 func TestUsagePage(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	page, err := os.ReadFile("../../../../docs/usage.md")
 	if err != nil {
 		t.Fatal(err)
@@ -130,6 +134,7 @@ func TestUsagePage(t *testing.T) {
 }
 
 func TestUsageFiltersHaveIndexes(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	db := newUsageDB(t)
 	db.fillUsage(100)
 	db.exec("SET enable_seqscan = off; SET jit = off") // the tables are small
@@ -149,6 +154,7 @@ func TestUsageFiltersHaveIndexes(t *testing.T) {
 
 // The statistics lack the latest periods, so the planner expects one row of each table.
 func TestUsageOfANewPeriodIsNotQuadratic(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	const clients = 500
 	db := newUsageDB(t)
 	db.fillUsage(clients)

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/table"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
@@ -58,27 +59,12 @@ func start(t *testing.T, url string, names ...table.Name) *enforcer {
 
 func (e *enforcer) want(names ...table.Name) { e.names.Store(&names) }
 
-// eventually waits until a check returns "".
-func eventually(t *testing.T, check func() string) {
-	t.Helper()
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for deadline := time.Now().Add(time.Minute); ; <-poll.C {
-		problem := check()
-		if problem == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(problem)
-		}
-	}
-}
-
-func unless(ok bool, format string, args ...any) string {
+// unless returns an error with a message, unless ok is true.
+func unless(ok bool, format string, args ...any) error {
 	if ok {
-		return ""
+		return nil
 	}
-	return fmt.Sprintf(format, args...)
+	return fmt.Errorf(format, args...)
 }
 
 // plans describes the rows a, b and c of a table, such as "a=pro c=free".
@@ -105,7 +91,7 @@ func (e *enforcer) expect(want string) {
 
 func (e *enforcer) await(name table.Name, want string) {
 	e.t.Helper()
-	eventually(e.t, func() string {
+	wait.For(e.t, "the rows", func() error {
 		got := e.plans(name)
 		return unless(got == want, "%v has %q, want %q: %+v", name, got, want, e.Status())
 	})
@@ -114,7 +100,7 @@ func (e *enforcer) await(name table.Name, want string) {
 // awaitStatus waits for a status of the first table.
 func (e *enforcer) awaitStatus(ok func(Status) bool) (s Status) {
 	e.t.Helper()
-	eventually(e.t, func() string { s = e.Status()[0]; return unless(ok(s), "the status is %+v", s) })
+	wait.For(e.t, "a status", func() error { s = e.Status()[0]; return unless(ok(s), "the status is %+v", s) })
 	return s
 }
 
@@ -122,7 +108,7 @@ func (e *enforcer) awaitStatus(ok func(Status) bool) (s Status) {
 func (e *enforcer) awaitPolls(n int64) {
 	e.t.Helper()
 	until := e.polls.Load() + n + 1
-	eventually(e.t, func() string { return unless(e.polls.Load() >= until, "the enforcer does not poll") })
+	wait.For(e.t, "polls", func() error { return unless(e.polls.Load() >= until, "the enforcer does not poll") })
 }
 
 // team writes tables.

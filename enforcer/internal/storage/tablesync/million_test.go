@@ -1,27 +1,18 @@
 package tablesync
 
 import (
-	"flag"
 	"runtime"
 	"testing"
 	"time"
 
+	"github.com/sluice-dev/sluice/internal/testkit/memory"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-var million = flag.Bool("million", false, "load a table with a million rows, and check its time and memory")
-
-func heapBytes() float64 {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc)
-}
-
 func TestAMillionRows(t *testing.T) {
-	if !*million {
-		t.Skip("needs -million")
-	}
+	suite.Only(t, suite.Scale)
 	const (
 		maxBytes, maxLoad, maxChange = 150e6, 15 * time.Second, 2 * time.Second
 
@@ -41,17 +32,22 @@ func TestAMillionRows(t *testing.T) {
 		timed(what, func() { w.exec("SELECT sluice.replace_rows('shop', 'customers')") })
 	}
 
-	before, e := heapBytes(), start(t, url)
+	before := memory.Live()
+	stalls := stall.Start()
+	e := start(t, url)
 	load := timed("the load", func() { e.want(customers); e.awaitStatus(func(s Status) bool { return s.Rows == 1_000_000 }) })
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	bytes := heapBytes() - before
+	bytes := float64(memory.Live() - before)
 	t.Logf("the heap has grown by %.0f MB, and took at most %.0f MB; the status says %.0f MB", bytes/1e6, float64(m.HeapSys)/1e6, float64(e.Status()[0].Bytes)/1e6)
 	var change time.Duration
 	for _, plan := range []string{"free", "pro", "team"} {
 		change = max(change, timed("a change", func() { w.put(customers, "a", plan); e.await(customers, "a="+plan) }))
 	}
-	if bytes > maxBytes || load > maxLoad || change > maxChange {
-		t.Errorf("want at most %.0f MB, %v for the load and %v for a change", maxBytes/1e6, maxLoad, maxChange)
+	if bytes > maxBytes {
+		t.Errorf("want at most %.0f MB", maxBytes/1e6)
+	}
+	if load > maxLoad || change > maxChange {
+		stalls.Missed(t, "the load takes %v and a change %v, want at most %v and %v", load, change, maxLoad, maxChange)
 	}
 }

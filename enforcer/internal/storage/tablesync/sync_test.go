@@ -14,9 +14,12 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/internal/table"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestATableFollowsTheDatabase(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	for _, pooled := range []bool{false, true} {
 		t.Run(map[bool]string{false: "direct", true: "through a pooler"}[pooled], func(t *testing.T) {
 			t.Parallel()
@@ -52,6 +55,7 @@ func TestATableFollowsTheDatabase(t *testing.T) {
 }
 
 func TestALateCommitIsNotMissed(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	slow, fast := connect(t, url), connect(t, url)
@@ -67,6 +71,7 @@ func TestALateCommitIsNotMissed(t *testing.T) {
 }
 
 func TestOnlyWantedTablesCostAnything(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	w, e := connect(t, url), start(t, url)
@@ -83,11 +88,12 @@ func TestOnlyWantedTablesCostAnything(t *testing.T) {
 		e.await(customers, "a=pro")
 		e.want()
 		e.await(customers, "missing")
-		eventually(t, func() string { return unless(w.number(others) == 0, "a connection stays open") })
+		wait.For(t, "the connection to close", func() error { return unless(w.number(others) == 0, "a connection stays open") })
 	}
 }
 
 func TestACopyAppearsAtOnce(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	w := connect(t, url)
@@ -98,7 +104,7 @@ func TestACopyAppearsAtOnce(t *testing.T) {
 		before, plan := e.Tables.Of(customers).Load(), strings.Repeat("x", i+1)
 		w.replace(many(size, plan))
 		var rows *table.Table
-		eventually(t, func() string { rows = e.Tables.Of(customers).Load(); return unless(rows != before, "no change") })
+		wait.For(t, "a change", func() error { rows = e.Tables.Of(customers).Load(); return unless(rows != before, "no change") })
 		if e.expect("a=" + plan); rows.Len() != size+1 {
 			t.Errorf("requests have seen %d of %d rows", rows.Len(), size+1)
 		}
@@ -106,6 +112,7 @@ func TestACopyAppearsAtOnce(t *testing.T) {
 }
 
 func TestATableAboveItsBudget(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	w, e := connect(t, url), start(t, url)
@@ -143,6 +150,7 @@ func TestATableAboveItsBudget(t *testing.T) {
 }
 
 func TestOutagesAndRestores(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	server := pgtest.Start(t)
 	w := connect(t, server.URL())
@@ -171,10 +179,11 @@ func TestOutagesAndRestores(t *testing.T) {
 }
 
 func TestTheRestoreOfADump(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url, dump := pgtest.Database(t), filepath.Join(t.TempDir(), "dump")
 	run := func(program string, args ...string) {
-		eventually(t, func() string { // the restore may lose a deadlock
+		wait.For(t, "the command to succeed", func() error { // the restore may lose a deadlock
 			out, err := exec.CommandContext(t.Context(), pgtest.Program(t, program), append(args, "--dbname", url)...).CombinedOutput()
 			return unless(err == nil, "%s: %s", program, out)
 		})
@@ -194,6 +203,7 @@ func TestTheRestoreOfADump(t *testing.T) {
 }
 
 func TestAnOutageThatOutlastsTheMarkers(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	w := connect(t, url)
@@ -203,7 +213,7 @@ func TestAnOutageThatOutlastsTheMarkers(t *testing.T) {
 	e.await(customers, "a=stays b=goes")
 	e.awaitPolls(1)
 	w.exec("BEGIN; LOCK sluice.table_heads")
-	eventually(t, func() string {
+	wait.For(t, "a blocked poll", func() error {
 		return unless(w.number("SELECT count(*) FROM pg_locks WHERE relation = 'sluice.table_heads'::regclass AND NOT granted") > 0, "no poll waits")
 	})
 	w.put(customers, "b", "")
@@ -224,6 +234,7 @@ func FuzzAppendFields(f *testing.F) {
 }
 
 func TestADamagedTableDoesNotHoldUpOthers(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	url := pgtest.Database(t)
 	w := connect(t, url)
@@ -242,6 +253,7 @@ func TestADamagedTableDoesNotHoldUpOthers(t *testing.T) {
 
 // After a copy, the statistics say that any transaction has written all rows.
 func TestAChangeDoesNotScanTheTable(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	t.Parallel()
 	w := connect(t, pgtest.Database(t))
 	w.replace(many(2000, "free"))

@@ -5,14 +5,13 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // While no owner crashes, exact sharing must admit no request above the limit. It must admit at
 // least 98 % of the requests that one exact limiter admits.
 func TestExactSharingKeepsTheLimit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a long simulation; make test-all runs it")
-	}
+	suite.Only(t, suite.Long)
 	for name, change := range exactScenarios() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -38,9 +37,7 @@ func TestExactSharingKeepsTheLimit(t *testing.T) {
 // During a split into two equal halves, each admits its share. Afterwards no token is leased twice,
 // and a client below its limit is not denied.
 func TestExactSharingDuringSplit(t *testing.T) {
-	if testing.Short() {
-		t.Skip("a long simulation; make test-all runs it")
-	}
+	suite.Only(t, suite.Long)
 	const breaks, heals = 3 * s1, 15 * s1 // long enough for owners to delete their records of other nodes
 	for _, load := range []float64{.9, 10} {
 		s := Scenario{
