@@ -2,7 +2,6 @@
 # the list has a reason; the default set is off.
 version: "2"
 run:
-  build-tags: [e2e]
   allow-serial-runners: true  # wait for a run in another terminal
 linters:
   default: none

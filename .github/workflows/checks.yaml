@@ -1,4 +1,4 @@
-# Runs the jobs of .ci/run in parallel, for the other workflows.
+# Runs each step of the gate on a machine of its own, for the other workflows.
 name: Checks
 on:
   workflow_call:
@@ -9,19 +9,19 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 5
     outputs:
-      jobs: ${{ steps.list.outputs.jobs }}
+      steps: ${{ steps.list.outputs.steps }}
     steps:
     - uses: actions/checkout@v7
       with: {persist-credentials: false}
     - id: list
-      run: echo "jobs=$(.ci/run --jobs | jq -Rcn '[inputs]')" >>"$GITHUB_OUTPUT"
+      run: echo "steps=$(.ci/run --list | jq -Rcn '[inputs]')" >>"$GITHUB_OUTPUT"
   check:
     needs: list
     strategy:
       fail-fast: false
       matrix:
-        job: ${{ fromJSON(needs.list.outputs.jobs) }}
+        step: ${{ fromJSON(needs.list.outputs.steps) }}
     uses: ./.github/workflows/make.yaml
     with:
       target: ci
-      job: ${{ matrix.job }}
+      step: ${{ matrix.step }}

@@ -5,7 +5,7 @@ on:
   workflow_call:
     inputs:
       target: {type: string, required: true}
-      job: {type: string, default: ""}  # of the target ci
+      step: {type: string, default: ""}  # of the target ci
       timeout-minutes: {type: number, default: 90}
 permissions:
   contents: read
@@ -32,22 +32,22 @@ jobs:
         path: |
           /go/cache
           /go/pkg/mod
-        key: ${{ inputs.target }}-${{ inputs.job }}-${{ hashFiles('**/go.sum') }}
-        restore-keys: ${{ inputs.target }}-${{ inputs.job }}-
+        key: ${{ inputs.target }}-${{ inputs.step }}-${{ hashFiles('**/go.sum') }}
+        restore-keys: ${{ inputs.target }}-${{ inputs.step }}-
     - run: make "$TARGET" ${TAG:+"VERSION=$TAG"}
       env:
         TARGET: ${{ inputs.target }}
-        JOB: ${{ inputs.job }}
+        STEP: ${{ inputs.step }}
         TAG: ${{ inputs.target == 'release' && github.ref_name || '' }}
-        SINCE: ${{ github.event.pull_request.base.sha }}
     - uses: actions/upload-artifact@v7
       if: inputs.target == 'release'
       with: {name: release, path: bin/release, if-no-files-found: error}
     - uses: actions/upload-artifact@v7
       if: failure()
       with:
-        name: failure-${{ inputs.target }}-${{ inputs.job }}
+        name: failure-${{ inputs.target }}-${{ inputs.step }}
         path: |
           **/testdata/fuzz
+          bin/ci/*.log
           bin/local/**/*.log
           /tmp/sluice-cluster/log

@@ -1,4 +1,4 @@
-# All checks at full length, and govulncheck.
+# The soak at full length, govulncheck, and a release.
 name: Nightly
 on:
   schedule:

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+)
+
+// selection says which tests to run.
+type selection struct {
+	suite  suite.Name
+	race   bool
+	rest   bool   // with race: the quick tests of the packages without goroutines
+	folder string // "" for all
+}
+
+// of returns the selected packages, each with only its selected tests.
+func (s selection) of(all []pkg) (selected []pkg) {
+	for _, p := range all {
+		p.tests = slices.DeleteFunc(slices.Clone(p.tests), func(t test) bool { return !s.includes(p, t) })
+		if len(p.tests) > 0 {
+			selected = append(selected, p)
+		}
+	}
+	return selected
+}
+
+func (s selection) includes(p pkg, t test) bool {
+	folder := path.Clean(s.folder)
+	switch {
+	case folder != "." && !strings.HasPrefix(p.dir+"/", folder+"/"):
+		return false
+	case s.race && s.suite == suite.Quick:
+		return t.suite == suite.Quick && s.rest != (p.hasGoroutines || p.needsCgo)
+	case !s.race && p.needsCgo: // only the race detector's build has cgo
+		return false
+	case t.suite == suite.Quick && slices.Contains(p.repeatedIn, s.suite):
+		return true
+	}
+	return t.suite == s.suite
+}
+
+// byModule groups packages by their Go module, because one command tests only one module. In each group, the packages
+// with the most test code come first. They tend to take longest, and should not be left to run alone at the end.
+func byModule(packages []pkg) (groups [][]pkg) {
+	modules := map[string][]pkg{}
+	for _, p := range packages {
+		modules[p.module] = append(modules[p.module], p)
+	}
+	for _, module := range slices.Sorted(maps.Keys(modules)) {
+		group := modules[module]
+		slices.SortStableFunc(group, func(a, b pkg) int { return cmp.Compare(b.testBytes, a.testBytes) })
+		groups = append(groups, group)
+	}
+	return groups
+}
+
+// goTest runs the selected tests of one module.
+func goTest(ctx context.Context, s selection, packages []pkg, goFlags []string, r *report) error {
+	module := packages[0].module
+	cmd := exec.CommandContext(ctx, "go", s.arguments(packages, goFlags)...)
+	cmd.Dir = module
+	cmd.Env = append(os.Environ(), suite.Variable+"="+string(s.suite))
+	if s.race {
+		cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
+	}
+	cmd.Stderr = os.Stderr
+	cmd.Cancel = func() error { return nil } // Ctrl-C reaches go test too, which then stops its tests
+	events, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	readErr := r.read(events)
+	if err := cmd.Wait(); err != nil {
+		return fmt.Errorf("go test in the module %s: %w", module, err)
+	}
+	return readErr
+}
+
+func (s selection) arguments(packages []pkg, goFlags []string) []string {
+	args := []string{"test", "-json", "-vet=off"} // the linter includes go vet
+	if s.race {
+		args = append(args, "-race")
+	}
+	var names []string
+	for _, p := range packages {
+		args = append(args, "./"+strings.TrimPrefix(p.dir+"/", p.module+"/"))
+		for _, t := range p.tests {
+			names = append(names, t.name)
+		}
+	}
+	// Tests of other suites skip themselves, but quick tests do not.
+	if s.suite != suite.Quick {
+		args = append(args, "-run", "^("+strings.Join(names, "|")+")$")
+	}
+	return append(args, goFlags...)
+}
+
+// narrowsTests reports whether the flags of go test leave out some of the selected tests.
+func narrowsTests(goFlags []string) bool {
+	return slices.ContainsFunc(goFlags, func(flag string) bool {
+		name, _, _ := strings.Cut(strings.TrimLeft(flag, "-"), "=")
+		return slices.Contains([]string{"run", "skip", "list", "failfast"}, strings.TrimPrefix(name, "test."))
+	})
+}
