@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/resolver"
+
+	"github.com/sluice-dev/sluice/internal/network"
 )
 
 // roundRobin is for a target that gRPC resolves to several addresses.
@@ -69,6 +71,9 @@ func dialOptions(o *Options) ([]grpc.DialOption, error) {
 		grpc.WithIdleTimeout(0),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxAnswerBytes)),
 	}
+	if network.Replacement() != nil { // otherwise gRPC dials itself, because it supports proxies
+		options = append(options, grpc.WithContextDialer(network.Dial))
+	}
 	if o.TokenFile != "" {
 		token, err := openTokenFile(o.TokenFile)
 		if err != nil {
@@ -119,8 +124,8 @@ func resolverAt(server string) *net.Resolver {
 	if _, _, err := net.SplitHostPort(server); err != nil {
 		server = net.JoinHostPort(strings.Trim(server, "[]"), "53")
 	}
-	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, network, server)
+	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, protocol, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, protocol, server)
 	}}
 }
 

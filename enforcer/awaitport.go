@@ -5,6 +5,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/network"
 )
 
 // portRetry is the pause between two attempts to open a port that is in use.
@@ -49,7 +51,7 @@ func (p *awaitedPort) tryOpen() net.Listener {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.open == nil && p.ctx.Err() == nil {
-		p.open, _ = new(net.ListenConfig).Listen(p.ctx, "tcp", p.address.String()) // Accept tries again
+		p.open, _ = network.Listen(p.ctx, p.address.String()) // Accept tries again
 	}
 	return p.open
 }

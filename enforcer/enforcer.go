@@ -39,6 +39,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/rls"
+	"github.com/sluice-dev/sluice/internal/network"
 )
 
 // Enforcer is one enforcer. Create it with New. One process can run several.
@@ -209,7 +210,6 @@ func openKeyFile(o *Options) (*seal.File, error) {
 
 // listen opens all ports.
 func (e *Enforcer) listen(ctx context.Context) error {
-	var config net.ListenConfig
 	var err error
 	for _, l := range []struct {
 		flag, address string
@@ -222,7 +222,7 @@ func (e *Enforcer) listen(ctx context.Context) error {
 		if l.address == Off {
 			continue
 		}
-		*l.listener, err = config.Listen(ctx, "tcp", l.address)
+		*l.listener, err = network.Listen(ctx, l.address)
 		if l.listener == &e.listeners.admin && e.opts.AwaitAdminPort && errors.Is(err, syscall.EADDRINUSE) {
 			e.opts.Log.Info("the admin port is in use, as in a hot restart; opening it when it is free", "address", l.address)
 			*l.listener, err = awaitPort(l.address)

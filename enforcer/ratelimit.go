@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/gate"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/network"
 	"github.com/sluice-dev/sluice/internal/ratelimit"
 )
 
@@ -197,7 +198,7 @@ func (m *dropInMode) Run(ctx context.Context) {
 // serveDebug answers at the debug port until ctx ends. Like envoyproxy/ratelimit, the enforcer goes on if
 // that port is taken.
 func (m *dropInMode) serveDebug(ctx context.Context) {
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", m.opts.Ratelimit.DebugListen)
+	l, err := network.Listen(ctx, m.opts.Ratelimit.DebugListen)
 	if err == nil {
 		defer context.AfterFunc(ctx, guard.Func(func() { _ = m.debug.Close() }))()
 		err = served("debug", m.debug.Serve(l))

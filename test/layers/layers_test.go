@@ -30,6 +30,7 @@ type row struct {
 // rows are the layers, lowest first.
 var rows = []row{
 	{[]string{"internal/textfile", "internal/plot", "internal/headers", "internal/maxwait", "internal/hook", "internal/table", "internal/denial"}, "rules that several programs share need no type of Sluice"},
+	{[]string{"internal/network"}, "tests replace the network of clients and enforcers alike"},
 	{[]string{"internal/table/tablefile"}, "enforcers and the plugin read a table's file alike"},
 	{[]string{"api/v1alpha1", "api/limits/v1", "config/crd"}, "clients of the API must not need the dependencies of the operator"},
 	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
-	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/memnet"
 )
 
 func TestThreeEnforcersJoin(t *testing.T) {
@@ -36,7 +36,7 @@ func TestACrashIsSeenWithinTwoSeconds(t *testing.T) {
 				dead := peers[1]
 				peers = slices.Delete(peers, 1, 2)
 				dead.crash(t)
-				took := await(t, 2*time.Second, "all detect the crash", func() bool {
+				took := holdsWithin(t, 2*time.Second, "all detect the crash", func() bool {
 					return !slices.ContainsFunc(peers, func(p *peer) bool { return stateOf(p, dead.name) != "Unreachable" })
 				})
 				t.Logf("detected after %v", took)
@@ -48,7 +48,7 @@ func TestACrashIsSeenWithinTwoSeconds(t *testing.T) {
 
 				// Discovery removes it from the list, so it is known to be dead.
 				list.set(addressesOf(peers)...)
-				await(t, time.Second, "all remove the dead one", func() bool {
+				holdsWithin(t, time.Second, "all remove the dead one", func() bool {
 					return !slices.ContainsFunc(peers, func(p *peer) bool {
 						return stateOf(p, dead.name) != "" || p.view().Expected != size-1
 					})
@@ -64,7 +64,7 @@ func TestHalfOfAPoolDiesAtOnce(t *testing.T) {
 		for _, p := range peers[5:] {
 			p.crash(t)
 		}
-		await(t, 2*time.Second, "the others detect all crashes", func() bool {
+		holdsWithin(t, 2*time.Second, "the others detect all crashes", func() bool {
 			return !slices.ContainsFunc(peers[:5], func(p *peer) bool { return countReachable(p) != 4 })
 		})
 	})
@@ -151,11 +151,11 @@ func TestStopAnnouncesLeaving(t *testing.T) {
 		if err := peers[9].Stop(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		await(t, 500*time.Millisecond, "all remove it", func() bool {
+		holdsWithin(t, 500*time.Millisecond, "all remove it", func() bool {
 			return !slices.ContainsFunc(peers[:9], func(p *peer) bool { return stateOf(p, "p10") != "" })
 		})
 		list.set(addressesOf(peers[:9])...)
-		await(t, time.Second, "nine are expected", func() bool {
+		holdsWithin(t, time.Second, "nine are expected", func() bool {
 			return !slices.ContainsFunc(peers[:9], func(p *peer) bool { return p.view().Expected != 9 })
 		})
 	})
@@ -172,7 +172,7 @@ func TestStopBeforeRunAndTwice(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		m, err := membership.New(n.Listen("10.0.0.2:7946"), optionsFor("b", "10.0.0.2:7946"))
+		m, err := membership.New(n.NewLink("10.0.0.2:7946"), optionsFor("b", "10.0.0.2:7946"))
 		if err != nil {
 			t.Fatal(err)
 		}

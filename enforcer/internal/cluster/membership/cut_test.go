@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/memnet"
 )
 
 // Two enforcers that cannot reach each other still see each other as alive if a third one

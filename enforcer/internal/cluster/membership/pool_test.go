@@ -2,6 +2,7 @@ package membership_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -13,7 +14,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
-	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // listed is a discovery.Source that a test changes.
@@ -96,7 +98,7 @@ func join(t *testing.T, n *memnet.Network, source discovery.Source, name, addres
 // newPeer returns an enforcer that does not run yet.
 func newPeer(t *testing.T, n *memnet.Network, source discovery.Source, name, address string, set ...func(*membership.Options)) *peer {
 	t.Helper()
-	p := &peer{name: name, address: address, side: n.Listen(address), done: make(chan error, 1)}
+	p := &peer{name: name, address: address, side: n.NewLink(address), done: make(chan error, 1)}
 	o := optionsFor(name, address)
 	o.Source = source
 	o.Changed = func(v membership.View) {
@@ -168,34 +170,41 @@ func (p *peer) others() string {
 	return strings.Join(append(parts, fmt.Sprintf("of %d", v.Expected)), " ")
 }
 
-// await waits until cond is true, and returns how long that took. It fails the test after
-// limit.
-func await(t *testing.T, limit time.Duration, what string, cond func() bool) time.Duration {
+// within waits until check returns nil, and returns how long that took. It fails the test after limit.
+func within(t *testing.T, limit time.Duration, what string, check func() error) time.Duration {
 	t.Helper()
-	start := time.Now()
-	for !cond() {
-		if time.Since(start) > limit {
-			t.Fatalf("not after %v: %s", limit, what)
-		}
-		time.Sleep(10 * time.Millisecond)
+	took, err := wait.Within(t.Context(), what, limit, func() error {
 		synctest.Wait()
+		return check()
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
-	return time.Since(start)
+	return took
+}
+
+// holdsWithin is within with a condition that has no error to report.
+func holdsWithin(t *testing.T, limit time.Duration, what string, holds func() bool) time.Duration {
+	t.Helper()
+	return within(t, limit, what, func() error {
+		if !holds() {
+			return errors.New("it did not happen")
+		}
+		return nil
+	})
 }
 
 // awaitOthers waits until each peer has the wanted view of the others.
 func awaitOthers(t *testing.T, limit time.Duration, want map[*peer]string) {
 	t.Helper()
-	start := time.Now()
-	for p, w := range want {
-		for p.others() != w {
-			if time.Since(start) > limit {
-				t.Fatalf("%s does not see %q within %v, but %q", p.name, w, limit, p.others())
+	within(t, limit, "the views of the others", func() error {
+		for p, w := range want {
+			if got := p.others(); got != w {
+				return fmt.Errorf("%s sees %q, want %q", p.name, got, w)
 			}
-			time.Sleep(10 * time.Millisecond)
-			synctest.Wait()
 		}
-	}
+		return nil
+	})
 }
 
 // form starts a pool whose list has all enforcers, and waits until all are connected.
@@ -210,7 +219,7 @@ func form(t *testing.T, n *memnet.Network, size int) (peers []*peer, list *liste
 	for i, a := range addresses {
 		peers = append(peers, join(t, n, list, fmt.Sprintf("p%02d", i+1), a))
 	}
-	await(t, 10*time.Second, fmt.Sprintf("a pool of %d forms", size), func() bool {
+	holdsWithin(t, 10*time.Second, fmt.Sprintf("a pool of %d forms", size), func() bool {
 		return !slices.ContainsFunc(peers, func(p *peer) bool { return countReachable(p) != size-1 })
 	})
 	return peers, list

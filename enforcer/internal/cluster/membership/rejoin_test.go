@@ -13,7 +13,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
-	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/memnet"
 )
 
 // These tests run in the virtual time of synctest, so Sleep takes no real time.
@@ -27,7 +27,7 @@ func TestASplitHeals(t *testing.T) {
 				n := memnet.New(t, 1)
 				peers, _ := form(t, n, 6)
 				n.Split(func(address string) bool { return slices.Contains(addressesOf(peers[:2]), address) })
-				await(t, 2*time.Second, "each side sees the other as unreachable", func() bool {
+				holdsWithin(t, 2*time.Second, "each side sees the other as unreachable", func() bool {
 					return !slices.ContainsFunc(peers[:2], func(p *peer) bool { return countReachable(p) != 1 || p.view().Expected != 6 }) &&
 						!slices.ContainsFunc(peers[2:], func(p *peer) bool { return countReachable(p) != 3 || p.view().Expected != 6 })
 				})
@@ -36,7 +36,7 @@ func TestASplitHeals(t *testing.T) {
 					t.Errorf("p01 sees %s, want %s", got, want)
 				}
 				n.Split(nil)
-				took := await(t, 5*time.Second, "all are connected again", func() bool {
+				took := holdsWithin(t, 5*time.Second, "all are connected again", func() bool {
 					return !slices.ContainsFunc(peers, func(p *peer) bool { return countReachable(p) != 5 })
 				})
 				t.Logf("connected again %v after the repair", took)
@@ -96,7 +96,7 @@ func TestARestartIsAcceptedAtOnce(t *testing.T) {
 				list.set("10.0.0.1:7946", tc.address, "10.0.0.3:7946", "10.0.0.4:7946")
 				peers[1] = join(t, n, list, tc.name, tc.address)
 				restarted := membership.Member{Name: tc.name, Address: tc.address}
-				await(t, tc.limit, "the pool is complete", func() bool {
+				holdsWithin(t, tc.limit, "the pool is complete", func() bool {
 					return !slices.ContainsFunc(peers, func(p *peer) bool {
 						v := p.view()
 						return len(v.Members) != 3 || v.Expected != 4 || countReachable(p) != 3 ||
@@ -122,7 +122,7 @@ func TestTwoEnforcersWithOneNameAreReported(t *testing.T) {
 		peers, list := form(t, n, 3)
 		list.set(append(addressesOf(peers), "10.0.0.9:7946")...)
 		second := join(t, n, list, "p02", "10.0.0.9:7946")
-		await(t, 10*time.Second, "all three report the conflict", func() bool {
+		holdsWithin(t, 10*time.Second, "all three report the conflict", func() bool {
 			return len(second.conflicts()) > 0 && len(peers[0].conflicts()) > 0 && len(peers[1].conflicts()) > 0
 		})
 		err := second.conflicts()[0].Error()
@@ -148,7 +148,7 @@ func TestTwoEnforcersWithOneNameAreReported(t *testing.T) {
 		if err := peers[1].Stop(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		await(t, 5*time.Second, "the second one joins", func() bool {
+		holdsWithin(t, 5*time.Second, "the second one joins", func() bool {
 			return slices.Contains(peers[0].view().Members, membership.Member{Name: "p02", Address: "10.0.0.9:7946"})
 		})
 	})
@@ -248,7 +248,7 @@ func TestDiscoveryError(t *testing.T) {
 		broken := errors.New("no such resource")
 		o := optionsFor("a", "10.0.0.1:7946")
 		o.Source = source(func(context.Context, func([]discovery.Endpoint)) error { return broken })
-		m, err := membership.New(n.Listen("10.0.0.1:7946"), o)
+		m, err := membership.New(n.NewLink("10.0.0.1:7946"), o)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/memnet"
 )
 
 // The pool may know the name of a starting enforcer at another address. If memberlist learned that
@@ -28,6 +28,6 @@ func TestAnEnforcerReadsNothingUntilItHasRegisteredItself(t *testing.T) {
 			t.Error("the enforcer has accepted a stream before it registered itself")
 		}
 		list.set(append(addressesOf(peers), address)...)
-		await(t, 10*time.Second, "p01 reports the conflict", func() bool { return len(peers[0].conflicts()) > 0 })
+		holdsWithin(t, 10*time.Second, "p01 reports the conflict", func() bool { return len(peers[0].conflicts()) > 0 })
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
-	"github.com/sluice-dev/sluice/enforcer/internal/sim/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/memnet"
 )
 
 // zones describes the zones in the view of p, with p itself: "p01@a p02@".
@@ -25,7 +25,7 @@ func zones(p *peer) string {
 // awaitZones waits until all peers have the wanted view of the zones.
 func awaitZones(t *testing.T, limit time.Duration, peers []*peer, want string) {
 	t.Helper()
-	await(t, limit, "all see "+want, func() bool {
+	holdsWithin(t, limit, "all see "+want, func() bool {
 		return !slices.ContainsFunc(peers, func(p *peer) bool { return zones(p) != want })
 	})
 }

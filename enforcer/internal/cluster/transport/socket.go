@@ -3,9 +3,20 @@ package transport
 import (
 	"net"
 	"net/netip"
+	"time"
 )
 
-// socket is the UDP socket. Only one goroutine may read. Any number may write.
+// packetSocket sends and receives datagrams. Only one goroutine may read. Any number may write.
+type packetSocket interface {
+	ready() bool
+	read(b []byte) (n int, from netip.AddrPort, dropped uint32, err error)
+	writeTo(b []byte, to netip.AddrPort) error
+	SetReadDeadline(time.Time) error
+	LocalAddr() net.Addr
+	Close() error
+}
+
+// socket is the packetSocket of the operating system.
 type socket struct {
 	*net.UDPConn
 	*datagrams

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/internal/network"
 )
 
 const (
@@ -74,13 +75,8 @@ func (t *Transport) disconnect() {
 func (t *Transport) dial(ctx context.Context, channel seal.Channel, address string) (*seal.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	var dialer net.Dialer
 	local := t.Addr()
-	if ip := local.Addr(); !ip.IsUnspecified() {
-		// Peers identify this node by the source address of its datagrams.
-		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(ip, 0))
-	}
-	conn, err := dialer.DialContext(ctx, "tcp", address)
+	conn, err := dialFrom(ctx, local, address)
 	if err != nil {
 		return nil, err
 	}
@@ -97,6 +93,19 @@ func (t *Transport) dial(ctx context.Context, channel seal.Channel, address stri
 		return nil, fmt.Errorf("%s: %w", address, errors.Join(err, c.Close()))
 	}
 	return stream, nil
+}
+
+// dialFrom opens a TCP connection for a transport that listens at local.
+func dialFrom(ctx context.Context, local netip.AddrPort, address string) (net.Conn, error) {
+	if n := network.Replacement(); n != nil {
+		return n.Dial(local.String(), address)
+	}
+	var dialer net.Dialer
+	if ip := local.Addr(); !ip.IsUnspecified() {
+		// Peers identify this node by the source address of its datagrams.
+		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(ip, 0))
+	}
+	return dialer.DialContext(ctx, "tcp", address)
 }
 
 // accept accepts connections until ctx ends or the listener is closed.

@@ -26,6 +26,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/network"
 )
 
 const (
@@ -85,8 +86,8 @@ type Options struct {
 // Transport is a pair of open sockets. Its methods are safe for concurrent use.
 type Transport struct {
 	opts     Options
-	socket   *socket
-	listener *net.TCPListener
+	socket   packetSocket
+	listener net.Listener
 	sealer   *seal.Sealer
 	channel  *Channel
 	counters counters
@@ -110,17 +111,9 @@ type Transport struct {
 
 // Listen opens the sockets. Run reads from them.
 func Listen(o Options) (*Transport, error) {
-	conn, listener, err := bind(o.Listen)
+	socket, listener, err := open(o.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("gossip address %q: %w", o.Listen, err)
-	}
-	// With smaller buffers more frames get lost under load. The protocols tolerate that, so an
-	// error here is no reason to stop.
-	_ = conn.SetReadBuffer(socketBuffer)
-	_ = conn.SetWriteBuffer(socketBuffer)
-	socket, err := newSocket(conn)
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("gossip address %q: %w", o.Listen, err), conn.Close(), listener.Close())
 	}
 	t := &Transport{
 		opts: o, socket: socket, listener: listener,
@@ -130,6 +123,26 @@ func Listen(o Options) (*Transport, error) {
 	}
 	t.channel = newChannel(t)
 	return t, nil
+}
+
+// open opens the sockets for datagrams and for streams.
+func open(address string) (packetSocket, net.Listener, error) {
+	if n := network.Replacement(); n != nil {
+		return openInMemory(n, address)
+	}
+	conn, listener, err := bind(address)
+	if err != nil {
+		return nil, nil, err
+	}
+	// With smaller buffers more frames get lost under load. The protocols tolerate that, so an
+	// error here is no reason to stop.
+	_ = conn.SetReadBuffer(socketBuffer)
+	_ = conn.SetWriteBuffer(socketBuffer)
+	socket, err := newSocket(conn)
+	if err != nil {
+		return nil, nil, errors.Join(err, conn.Close(), listener.Close())
+	}
+	return socket, listener, nil
 }
 
 // bind opens a UDP and a TCP socket on the same port.

@@ -19,12 +19,25 @@ type listener struct {
 // Accept implements net.Listener.
 func (l *listener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
-	if tcp, ok := c.(*net.TCPConn); ok && err == nil {
-		setUserTimeout(tcp)
-		return &conn{TCPConn: tcp, io: newIO(tcp), gate: l.gate}, nil
+	if err != nil {
+		return nil, err
 	}
-	return c, err
+	tcp, ok := c.(*net.TCPConn)
+	if !ok {
+		return ungated{c, &address{c.LocalAddr(), new(conn)}}, nil
+	}
+	setUserTimeout(tcp)
+	return &conn{TCPConn: tcp, io: newIO(tcp), gate: l.gate}, nil
 }
+
+// ungated is a connection without a socket, as in tests. It never waits, but Attach works for it.
+type ungated struct {
+	net.Conn
+	local *address
+}
+
+// LocalAddr implements net.Conn.
+func (c ungated) LocalAddr() net.Addr { return c.local }
 
 // leastCall is the size in bytes of the smallest call. HTTP/2 acknowledgements are smaller.
 // So is the one byte that net/http reads to learn whether a client has left.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"net/url"
 	"os"
 	"strconv"
@@ -20,6 +21,8 @@ import (
 	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/sdk/resource"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+
+	"github.com/sluice-dev/sluice/internal/network"
 )
 
 // Options configure a Tracer. The SDK reads the rest from the environment.
@@ -99,6 +102,9 @@ func checkEndpoint() error {
 func newExporter(ctx context.Context) (sdktrace.SpanExporter, error) {
 	switch protocol := otlpSetting("PROTOCOL"); protocol {
 	case "", "http/protobuf":
+		if network.Replacement() != nil { // a test has connected the default client to its network
+			return otlptracehttp.New(ctx, otlptracehttp.WithHTTPClient(http.DefaultClient))
+		}
 		return otlptracehttp.New(ctx)
 	case "grpc":
 		return otlptracegrpc.New(ctx)

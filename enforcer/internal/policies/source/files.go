@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/schema"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/network"
 	"github.com/sluice-dev/sluice/internal/textfile"
 )
 
@@ -220,6 +221,9 @@ func (f *Files) check(ctx context.Context, update func(Update)) {
 // It watches the folder even for a single file, because editors and the kubelet replace files
 // instead of writing to them.
 func (f *Files) watch() (changed <-chan struct{}, stop func()) {
+	if network.Replacement() != nil { // a watcher waits in a system call, which would stop the virtual time of a test
+		return nil, func() {}
+	}
 	folder := f.path
 	if info, err := os.Stat(f.path); err == nil && !info.IsDir() {
 		folder = filepath.Dir(f.path)

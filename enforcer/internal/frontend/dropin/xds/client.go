@@ -8,7 +8,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"time"
 
@@ -16,6 +15,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/sluice-dev/sluice/internal/network"
 )
 
 const (
@@ -61,18 +62,14 @@ func (c *Client) connect(ctx context.Context, stream func(context.Context, ads) 
 	if err != nil {
 		return err
 	}
-	conn, err := grpc.NewClient("passthrough:///"+c.Address, grpc.WithTransportCredentials(security), grpc.WithContextDialer(dial),
+	// This dialer uses Go's TCP keep-alive, which finds a lost server in minutes. The default of gRPC takes hours.
+	conn, err := grpc.NewClient("passthrough:///"+c.Address, grpc.WithTransportCredentials(security), grpc.WithContextDialer(network.Dial),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessage)))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
 	return stream(ctx, discoveryv3.NewAggregatedDiscoveryServiceClient(conn))
-}
-
-// dial uses Go's TCP keep-alive, which finds a lost server in minutes. The default of gRPC takes hours.
-func dial(ctx context.Context, address string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }
 
 func (c *Client) credentials() (credentials.TransportCredentials, error) {

@@ -1,4 +1,5 @@
-// Package memnet is an in-memory network for package membership. Use it in a testing/synctest bubble.
+// Package memnet is an in-memory network. It has sockets for whole enforcers, and links for package membership alone. Use it
+// in a testing/synctest bubble.
 package memnet
 
 import (
@@ -8,26 +9,29 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
 
-// Network connects links in memory, with datagrams and streams. Use it in a synctest bubble.
+// Network connects sockets or links in memory, with datagrams and streams. Use it in a synctest bubble.
 type Network struct {
-	delay time.Duration // in one direction
+	delay     time.Duration // between links, in one direction
+	usedPorts atomic.Int32
 
 	mu     sync.Mutex
 	loss   float64 // fraction of datagrams lost, 0 to 1
 	links  map[string]*Link
+	ports  map[portKey]*port
 	cut    func(from, to string) bool // reports whether a link is broken; nil means none
 	random *rand.Rand
 }
 
 // New returns a network without faults.
 func New(t testing.TB, seed uint64) *Network {
-	// Time stands still in a bubble after the test, but memberlist's probes end by timers.
-	t.Cleanup(func() { time.Sleep(5 * time.Second) })
-	return &Network{delay: time.Millisecond, links: map[string]*Link{}, random: rand.New(rand.NewPCG(seed, 0))}
+	// Time stands still in a bubble after the test, but some goroutines end by timers, such as memberlist's probes.
+	t.Cleanup(func() { time.Sleep(time.Minute) })
+	return &Network{delay: time.Millisecond, links: map[string]*Link{}, ports: map[portKey]*port{}, random: rand.New(rand.NewPCG(seed, 0))}
 }
 
 // Split partitions the network into the addresses for which left is true, and the others. Nil
@@ -71,8 +75,8 @@ type Link struct {
 	stalled time.Time // nothing arrives or leaves before this time; guarded by network.mu
 }
 
-// Listen returns a new link at address. It replaces an earlier one.
-func (n *Network) Listen(address string) *Link {
+// NewLink returns a new link at address. It replaces an earlier one.
+func (n *Network) NewLink(address string) *Link {
 	s := &Link{network: n, address: address, packets: make(chan Datagram, 1024), streams: make(chan net.Conn, 64)}
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -113,16 +117,17 @@ func (s *Link) to(address string) *Link {
 	return s.network.links[address]
 }
 
-func (s *Link) lost() bool {
-	s.network.mu.Lock()
-	defer s.network.mu.Unlock()
-	return s.network.random.Float64() < s.network.loss
+// lost draws whether a datagram is lost.
+func (n *Network) lost() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.random.Float64() < n.loss
 }
 
 // WriteTo implements membership.Link.
 func (s *Link) WriteTo(b []byte, address string) (time.Time, error) {
 	time.Sleep(s.pause()) // so that the sender does not go on probing
-	if s.lost() {
+	if s.network.lost() {
 		return time.Now(), nil
 	}
 	p := Datagram{Data: append([]byte(nil), b...), From: netip.MustParseAddrPort(s.address)}
