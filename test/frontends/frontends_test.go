@@ -1,12 +1,9 @@
 package frontends_test
 
 import (
-	"context"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +13,7 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/test/frontends"
 )
 
@@ -30,7 +28,8 @@ func TestTheDocsShowTheTable(t *testing.T) {
 }
 
 func TestFrontEnds(t *testing.T) {
-	at, app := startEnforcer(t), frontends.NewApplication()
+	at := enforcertest.Start(t, enforcer.Options{Node: "table", Policies: enforcertest.PolicyFile(t, frontends.AllPolicies)}).Addresses()
+	app := frontends.NewApplication()
 	c, err := client.New(client.Options{Target: at.RLS, Timeout: time.Minute, TrustedHops: frontends.TrustedHops})
 	if err != nil {
 		t.Fatal(err)
@@ -82,37 +81,4 @@ func overGRPC(t *testing.T, server *grpc.Server) *frontends.Frontend {
 	t.Cleanup(server.Stop)
 	call := frontends.CallUnary(listener.Addr().String())
 	return &frontends.Frontend{Call: call, CallGRPC: call}
-}
-
-// startEnforcer runs an enforcer with the policies of the table.
-func startEnforcer(t *testing.T) enforcer.Addresses {
-	t.Helper()
-	const free = "127.0.0.1:0"
-	path := filepath.Join(t.TempDir(), "table.yaml")
-	if err := os.WriteFile(path, []byte(frontends.AllPolicies), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	e, err := enforcer.New(t.Context(), enforcer.Options{
-		Node: "table", Policies: path, Log: slog.New(slog.DiscardHandler),
-		RLSListen: free, HTTPListen: free, GossipListen: free, AdminListen: enforcer.Off,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- e.Run(ctx) }()
-	t.Cleanup(func() {
-		stop()
-		<-done
-	})
-	for p := e.Inline(); !p.Ready(); {
-		select {
-		case err := <-done:
-			done <- err // for the cleanup
-			t.Fatalf("the enforcer has ended: %v", err)
-		case <-time.After(5 * time.Millisecond):
-		}
-	}
-	return e.Addresses()
 }

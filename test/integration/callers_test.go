@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // TestCallersWithRealTokens checks the keys, the tokens and the reviews of a real API server.
@@ -104,10 +104,9 @@ func (w *world) startRestricted() string {
 	if err != nil {
 		w.Fatal(err)
 	}
-	const free = "127.0.0.1:0"
 	o := enforcer.Options{
 		Policies: filepath.Join(w.TempDir(), "web.yaml"), Kubeconfig: filepath.Join(w.TempDir(), "kubeconfig"), Protection: v1alpha1.ProtectionRestricted,
-		HTTPListen: free, GossipListen: free, RLSListen: enforcer.Off, AdminListen: enforcer.Off, MaxKeys: 1000,
+		RLSListen: enforcer.Off, AdminListen: enforcer.Off, MaxKeys: 1000,
 	}
 	policy := `{apiVersion: sluice.dev/v1alpha1, kind: RateLimitPolicy, metadata: {name: web, namespace: ` + w.shop +
 		`}, spec: {domain: web, limits: [{name: all, rate: {requests: 1000, per: 1s}}]}}`
@@ -116,18 +115,5 @@ func (w *world) startRestricted() string {
 			w.Fatal(err)
 		}
 	}
-	e, err := enforcer.New(w.Context(), o)
-	if err != nil {
-		w.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	done := make(chan error)
-	go func() { done <- e.Run(ctx) }()
-	w.Cleanup(func() {
-		stop()
-		if err := <-done; err != nil {
-			w.Error(err)
-		}
-	})
-	return e.Addresses().HTTP
+	return enforcertest.Launch(w, o).Addresses().HTTP
 }

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,7 +16,7 @@ import (
 	"github.com/sluice-dev/sluice/controllers"
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/internal/testkit/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // TestFromApplyToADeniedRequest applies a policy and checks that real enforcers deny requests.
@@ -108,7 +107,8 @@ func newPool(w *world, size int) *pool {
 	for i := range size {
 		m := &member{options: enforcer.Options{
 			Node: fmt.Sprintf("sluice-%d", i), PoolNamespace: w.operator, Kubeconfig: p.kubeconfig,
-			HTTPListen: freeAddress(w), RLSListen: freeAddress(w), AdminListen: freeAddress(w), GossipListen: freeAddress(w),
+			HTTPListen: enforcertest.FreeAddress(w), RLSListen: enforcertest.FreeAddress(w),
+			AdminListen: enforcertest.FreeAddress(w), GossipListen: enforcertest.FreeAddress(w),
 			MaxKeys: 1000,
 		}}
 		gossip = append(gossip, m.options.GossipListen)
@@ -117,7 +117,6 @@ func newPool(w *world, size int) *pool {
 	for i, m := range p.members {
 		m.options.Peers = strings.Join(gossip, ",")
 		p.start(i)
-		w.Cleanup(func() { m.stop() })
 	}
 	return p
 }
@@ -126,20 +125,7 @@ func newPool(w *world, size int) *pool {
 func (p *pool) start(i int) {
 	p.w.Helper()
 	m := p.members[i]
-	e, err := enforcer.New(p.w.Context(), m.options)
-	if err != nil {
-		p.w.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- e.Run(ctx) }()
-	m.stop = func() {
-		cancel()
-		if err := <-done; err != nil {
-			p.w.Errorf("%s: %v", m.options.Node, err)
-		}
-		m.stop = func() {}
-	}
+	m.stop = enforcertest.Launch(p.w, m.options).Stop
 }
 
 // restart stops a member, starts it again and waits until it is ready.
@@ -208,18 +194,6 @@ func (p *pool) check(i int, client string, cost int) (code int, remaining int64)
 		p.w.Fatal(err)
 	}
 	return resp.StatusCode, answer.Remaining
-}
-
-// ports allocates the ports of all pools in these tests.
-var ports = loopback.OfProcess()
-
-func freeAddress(w *world) string {
-	w.Helper()
-	address, err := ports.Free(w.Context())
-	if err != nil {
-		w.Fatal(err)
-	}
-	return address
 }
 
 // enforcerKubeconfig returns the path of a kubeconfig with the rights that the

@@ -1,20 +1,17 @@
 package openapi
 
 import (
-	"context"
-	"log/slog"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/testkit/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 const policies = "testdata/policies.yaml"
@@ -34,48 +31,23 @@ func writeFile(t *testing.T, path, text string) string {
 	return path
 }
 
-// eventually polls a condition.
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for deadline := time.Now().Add(time.Minute); !done(); <-poll.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited a minute for %s", what)
-		}
-	}
-}
-
 // start runs an enforcer until the test ends, and returns the URL of its HTTP port. A standalone
 // enforcer is ready by then.
 func start(t *testing.T, o enforcer.Options) string {
 	t.Helper()
-	const anyPort = "127.0.0.1:0"
-	o.Node, o.Log = "node", slog.New(slog.DiscardHandler)
-	o.HTTPListen, o.GossipListen, o.RLSListen, o.AdminListen = anyPort, anyPort, enforcer.Off, enforcer.Off
-	e, err := enforcer.New(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- e.Run(ctx) }()
-	t.Cleanup(func() {
-		stop()
-		if err := <-done; err != nil {
-			t.Error(err)
-		}
-	})
+	o.Node = "node"
+	o.RLSListen = enforcer.Off
+	o.AdminListen = enforcer.Off
+	e := enforcertest.Launch(t, o)
 	if o.Policies != "" {
-		eventually(t, "the enforcer", e.Inline().Ready)
+		e.AwaitReady()
 	}
 	return "http://" + e.Addresses().HTTP
 }
 
 // kubeconfig returns a file that leads to a fake API server.
 func kubeconfig(t *testing.T, apiServer http.Handler) string {
-	server := httptest.NewServer(apiServer)
-	t.Cleanup(server.Close)
+	server := enforcertest.Serve(t, apiServer)
 	return writeFile(t, filepath.Join(t.TempDir(), "kubeconfig"), tokentest.Kubeconfig(server.URL))
 }
 
@@ -89,9 +61,13 @@ func startUnready(t *testing.T) string {
 	return start(t, enforcer.Options{PoolNamespace: "sluice-system", Kubeconfig: kubeconfig(t, http.NotFoundHandler())})
 }
 
-// startInMinority runs an enforcer whose only peer is silent. So it cannot check the slots of the domain models.
-func startInMinority(t *testing.T) string {
-	address := must(loopback.OfProcess().Free(t.Context()))
+// silentPeer returns an address at which no enforcer answers. On a real network it keeps the port, so that no other
+// program gets the messages.
+func silentPeer(t *testing.T) string {
+	address := enforcertest.FreeAddress(t)
+	if enforcertest.Network() != nil {
+		return address
+	}
 	var config net.ListenConfig
 	tcp, udp := must(config.Listen(t.Context(), "tcp", address)), must(config.ListenPacket(t.Context(), "udp", address))
 	t.Cleanup(func() { _, _ = tcp.Close(), udp.Close() })
@@ -100,12 +76,20 @@ func startInMinority(t *testing.T) string {
 			_ = conn.Close()
 		}
 	}()
-	url := start(t, enforcer.Options{Policies: "testdata/slots.yaml", Peers: address})
-	eventually(t, "the minority", func() bool {
+	return address
+}
+
+// startInMinority runs an enforcer whose only peer is silent. So it cannot check the slots of the domain models.
+func startInMinority(t *testing.T) string {
+	url := start(t, enforcer.Options{Policies: "testdata/slots.yaml", Peers: silentPeer(t)})
+	wait.Until(t, "the minority", func() bool {
 		return call{route: "POST /v1/reserve/models", body: `{"timeout":"100ms"}`}.do(t, url).status == http.StatusServiceUnavailable
 	})
 	return url
 }
 
 // web opens a connection for each call, because an enforcer that stops waits for idle ones.
-var web = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+var web = &http.Client{Transport: &http.Transport{
+	DisableKeepAlives: true,
+	DialContext:       enforcertest.Transport(nil).DialContext,
+}}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"os"
@@ -20,6 +19,8 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
 )
 
@@ -93,9 +94,7 @@ func (e example) prints(want, url, arguments, tokenFile string) string {
 }
 
 func serve(t *testing.T, handler http.HandlerFunc) string {
-	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	return server.URL
+	return enforcertest.Serve(t, handler).URL
 }
 
 // lossyProxy forwards calls to an enforcer, but drops the first settlement. It answers /v1/test/renewed
@@ -131,8 +130,9 @@ func lossyProxy(t *testing.T, enforcerURL string) string {
 }
 
 func TestExamples(t *testing.T) {
+	suite.Only(t, suite.Examples)
 	if *tools == "" {
-		t.Skip("it needs Python and Node.js: run make http-examples")
+		t.Fatal("-tools must name the folder with the tools for Python and TypeScript: run make http-examples")
 	}
 	issuer := tokentest.New()
 	open, restricted, unready, minority := start(t, enforcer.Options{Policies: policies}), startRestricted(t, issuer), startUnready(t), startInMinority(t)

@@ -8,37 +8,39 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
 )
 
 // Real enforcers answer as the description says. Each status, header and field of the description occurs.
 func TestDescription(t *testing.T) {
-	t.Parallel()
-	open, issuer := start(t, enforcer.Options{Policies: policies}), tokentest.New()
-	restricted := startRestricted(t, issuer)
-	c := newChecker(t, restricted)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		open, issuer := start(t, enforcer.Options{Policies: policies}), tokentest.New()
+		restricted := startRestricted(t, issuer)
+		c := newChecker(t, restricted)
 
-	checks(c, open)
-	holds(c, open)
-	itemized(c, open)
-	forwardAuth(c, open)
-	envoyJSON(c, open)
-	invalidCalls(c, open)
-	credentials(c, restricted, issuer)
+		checks(c, open)
+		holds(c, open)
+		itemized(c, open)
+		forwardAuth(c, open)
+		envoyJSON(c, open)
+		invalidCalls(c, open)
+		credentials(c, restricted, issuer)
 
-	unready := startUnready(t)
-	for _, call := range append(callsWithCredentials("0"), call{route: "GET /v1/openapi.json"}) {
-		c.send(unready, 503, call)
-	}
-	if answer := c.send(startInMinority(t), 503, call{route: "POST /v1/reserve/models"}); answer["outcome"] != "denied" {
-		t.Errorf("a limit that cannot be checked: %v", answer)
-	}
-
-	for what := range c.described() {
-		if !c.seen[what] {
-			t.Errorf("the description has %q, which no call has shown: add a call, or remove it", what)
+		unready := startUnready(t)
+		for _, call := range append(callsWithCredentials("0"), call{route: "GET /v1/openapi.json"}) {
+			c.send(unready, 503, call)
 		}
-	}
+		if answer := c.send(startInMinority(t), 503, call{route: "POST /v1/reserve/models"}); answer["outcome"] != "denied" {
+			t.Errorf("a limit that cannot be checked: %v", answer)
+		}
+
+		for what := range c.described() {
+			if !c.seen[what] {
+				t.Errorf("the description has %q, which no call has shown: add a call, or remove it", what)
+			}
+		}
+	})
 }
 
 func withKey(key string) string { return `{"headers":{"x-api-key":"` + key + `"}}` }
@@ -81,8 +83,11 @@ func holds(c *checker, url string) {
 	c.reserve(url, "misspelled", "")
 
 	hold = c.reserve(url, "searches", `{`+alice+`,"cost":1000000,"timeout":"100ms"}`)
-	eventually(c.t, "the hold to expire", func() bool {
-		return strings.Contains(fmt.Sprint(c.send(url, 200, call{route: "POST /v1/balance/searches", body: `{` + alice + `}`})), "used:0")
+	enforcertest.Soon(c.t, "the hold to expire", func() error {
+		if balance := fmt.Sprint(c.send(url, 200, call{route: "POST /v1/balance/searches", body: `{` + alice + `}`})); !strings.Contains(balance, "used:0") {
+			return fmt.Errorf("the balance is %s", balance)
+		}
+		return nil
 	})
 	c.send(url, 410, call{route: "POST /v1/settle/" + hold, body: cost})
 }
