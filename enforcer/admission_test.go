@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc"
@@ -16,12 +17,19 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/network"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // connect connects to the gRPC port.
 func (r *running) connect() *grpc.ClientConn {
 	r.t.Helper()
-	conn, err := grpc.NewClient(r.RLS, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	return r.connectWith(grpc.WithTransportCredentials(insecure.NewCredentials()))
+}
+
+func (r *running) connectWith(options ...grpc.DialOption) *grpc.ClientConn {
+	r.t.Helper()
+	conn, err := grpc.NewClient(r.RLS, append([]grpc.DialOption{grpc.WithContextDialer(network.Dial)}, options...)...)
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -42,7 +50,7 @@ func (r *running) answers(conn *grpc.ClientConn) (codes.Code, int, http.Header) 
 	return status.Code(err), resp.StatusCode, resp.Header
 }
 
-// errNotYet makes eventually try again.
+// errNotYet makes a wait try again.
 var errNotYet = errors.New("not yet")
 
 // hasMetric reports an error unless the metrics have a line.
@@ -70,96 +78,100 @@ func (r *running) metrics() string {
 // An enforcer without policies would admit every request. So it refuses all calls while
 // /readyz reports that it is not ready.
 func TestWithoutPoliciesCallsAreRefused(t *testing.T) {
-	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
-	writePolicy(t, kubeconfig, `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}],
-clusters: [{name: c, cluster: {server: "http://`+freeAddress(t)+`"}}], users: [{name: u, user: {}}]}`)
-	alone := freeAddress(t)
-	e := launch(t, enforcer.Options{PoolNamespace: "sluice-system", Kubeconfig: kubeconfig, Node: "n", GossipListen: alone, Peers: alone})
-	conn := e.connect()
-	code, httpCode, header := e.answers(conn)
-	if code != codes.Unavailable || httpCode != http.StatusServiceUnavailable {
-		t.Errorf("gRPC answers %v, HTTP %d; want Unavailable and 503", code, httpCode)
-	}
-	if got := header.Get("Content-Type"); got != "application/problem+json" || header.Get("Retry-After") != "1" {
-		t.Errorf("Content-Type %q, Retry-After %q", got, header.Get("Retry-After"))
-	}
-	if err := e.get("/readyz", nil); err == nil || !strings.Contains(err.Error(), "no policy document") {
-		t.Errorf("/readyz: %v", err)
-	}
-	if h, err := healthv1.NewHealthClient(conn).Check(t.Context(), &healthv1.HealthCheckRequest{}); err != nil || h.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
-		t.Errorf("health: %v, %v", h, err)
-	}
-	if err := process(t.Context(), conn, "web"); status.Code(err) != codes.Unavailable {
-		t.Errorf("ext_proc answers %v, want Unavailable", err)
-	}
-	for _, frontend := range []string{"rls", "http", "extproc"} {
-		e.hasMetric(`sluice_requests_refused_total{frontend="` + frontend + `",reason="starting"} 1`)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+		writePolicy(t, kubeconfig, `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}],
+clusters: [{name: c, cluster: {server: "http://`+enforcertest.FreeAddress(t)+`"}}], users: [{name: u, user: {}}]}`)
+		alone := enforcertest.FreeAddress(t)
+		e := launch(t, enforcer.Options{PoolNamespace: "sluice-system", Kubeconfig: kubeconfig, Node: "n", GossipListen: alone, Peers: alone})
+		conn := e.connect()
+		code, httpCode, header := e.answers(conn)
+		if code != codes.Unavailable || httpCode != http.StatusServiceUnavailable {
+			t.Errorf("gRPC answers %v, HTTP %d; want Unavailable and 503", code, httpCode)
+		}
+		if got := header.Get("Content-Type"); got != "application/problem+json" || header.Get("Retry-After") != "1" {
+			t.Errorf("Content-Type %q, Retry-After %q", got, header.Get("Retry-After"))
+		}
+		if err := e.get("/readyz", nil); err == nil || !strings.Contains(err.Error(), "no policy document") {
+			t.Errorf("/readyz: %v", err)
+		}
+		if h, err := healthv1.NewHealthClient(conn).Check(t.Context(), &healthv1.HealthCheckRequest{}); err != nil || h.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
+			t.Errorf("health: %v, %v", h, err)
+		}
+		if err := process(t.Context(), conn, "web"); status.Code(err) != codes.Unavailable {
+			t.Errorf("ext_proc answers %v, want Unavailable", err)
+		}
+		for _, frontend := range []string{"rls", "http", "extproc"} {
+			e.hasMetric(`sluice_requests_refused_total{frontend="` + frontend + `",reason="starting"} 1`)
+		}
+	})
 }
 
 // While an enforcer waits for its peers' counts, the front ends and /readyz agree.
 func TestCallsAreRefusedUntilPeersHaveAnswered(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "web.yaml")
-	writePolicy(t, path, perHour(1000))
-	e := launch(t, enforcer.Options{Node: "n", Policies: path, Peers: freeAddress(t)}) // a peer that never starts
-	conn := e.connect()
-	for ready := false; !ready; {
-		ready = e.get("/readyz", nil) == nil
-		code, httpCode, _ := e.answers(conn)
-		opened := e.get("/readyz", nil) == nil
-		refused := code == codes.Unavailable && httpCode == http.StatusServiceUnavailable
-		answered := code == codes.OK && httpCode == http.StatusOK
-		if ready && !answered || !opened && !refused {
-			t.Fatalf("gRPC answers %v, HTTP %d; ready %v before and %v afterwards", code, httpCode, ready, opened)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		path := enforcertest.PolicyFile(t, perHour(1000))
+		e := launch(t, enforcer.Options{Node: "n", Policies: path, Peers: enforcertest.FreeAddress(t)}) // a peer that never starts
+		conn := e.connect()
+		for ready := false; !ready; {
+			ready = e.get("/readyz", nil) == nil
+			code, httpCode, _ := e.answers(conn)
+			opened := e.get("/readyz", nil) == nil
+			refused := code == codes.Unavailable && httpCode == http.StatusServiceUnavailable
+			answered := code == codes.OK && httpCode == http.StatusOK
+			if ready && !answered || !opened && !refused {
+				t.Fatalf("gRPC answers %v, HTTP %d; ready %v before and %v afterwards", code, httpCode, ready, opened)
+			}
+			time.Sleep(5 * time.Millisecond) // virtual; saves thousands of calls
 		}
-	}
-	e.hasMetric("sluice_started_without_counts 1")
+		e.hasMetric("sluice_started_without_counts 1")
+	})
 }
 
 // Two enforcers with one name do not count together. A metric that grows raises an alert.
 func TestAMetricShowsTwoEnforcersWithOneName(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "web.yaml")
-	writePolicy(t, path, perHour(1000))
-	a, b := freeAddress(t), freeAddress(t)
-	o := enforcer.Options{Node: "n", Policies: path, Peers: a + "," + b}
-	o.GossipListen = a
-	e := launch(t, o)
-	o.GossipListen = b
-	launch(t, o)
-	e.eventually("sluice_gossip_frames_dropped_total grows", func() error {
-		if strings.Contains(e.metrics(), `sluice_gossip_frames_dropped_total{reason="name_taken"} 0`) {
-			return errNotYet
-		}
-		return nil
+	enforcertest.InMemory(t, func(t *testing.T) {
+		path := enforcertest.PolicyFile(t, perHour(1000))
+		a, b := enforcertest.FreeAddress(t), enforcertest.FreeAddress(t)
+		o := enforcer.Options{Node: "n", Policies: path, Peers: a + "," + b}
+		o.GossipListen = a
+		e := launch(t, o)
+		o.GossipListen = b
+		launch(t, o)
+		enforcertest.Soon(t, "sluice_gossip_frames_dropped_total to grow", func() error {
+			if strings.Contains(e.metrics(), `sluice_gossip_frames_dropped_total{reason="name_taken"} 0`) {
+				return errNotYet
+			}
+			return nil
+		})
 	})
 }
 
 // A stopping enforcer first reports that it is not ready. It still answers calls, so that
 // callers have time to choose another enforcer.
 func TestAStoppingEnforcerStillAnswers(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "web.yaml")
-	writePolicy(t, path, perHour(1000))
-	e := start(t, enforcer.Options{Node: "n", Policies: path})
-	conn := e.connect()
-	e.stopping()
-	e.eventually("it reports that it stops", func() error {
-		if err := e.get("/readyz", nil); err == nil || !strings.Contains(err.Error(), "stopping") {
-			return errNotYet
+	enforcertest.InMemory(t, func(t *testing.T) {
+		path := enforcertest.PolicyFile(t, perHour(1000))
+		e := start(t, enforcer.Options{Node: "n", Policies: path})
+		conn := e.connect()
+		e.BeginStop()
+		enforcertest.Soon(t, "the report that it stops", func() error {
+			if err := e.get("/readyz", nil); err == nil || !strings.Contains(err.Error(), "stopping") {
+				return errNotYet
+			}
+			h, err := healthv1.NewHealthClient(conn).Check(t.Context(), &healthv1.HealthCheckRequest{})
+			if err == nil && h.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
+				err = errNotYet
+			}
+			return err
+		})
+		if code, httpCode, _ := e.answers(conn); code != codes.OK || httpCode != http.StatusOK {
+			t.Errorf("gRPC answers %v, HTTP %d; want OK and 200", code, httpCode)
 		}
-		h, err := healthv1.NewHealthClient(conn).Check(t.Context(), &healthv1.HealthCheckRequest{})
-		if err == nil && h.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
-			err = errNotYet
+		e.Stop()
+		if resp, err := http.Get("http://" + e.HTTP + "/v1/auth/web"); err == nil {
+			_ = resp.Body.Close()
+			t.Error("the port is still open")
 		}
-		return err
 	})
-	if code, httpCode, _ := e.answers(conn); code != codes.OK || httpCode != http.StatusOK {
-		t.Errorf("gRPC answers %v, HTTP %d; want OK and 200", code, httpCode)
-	}
-	if err := e.stop(); err != nil {
-		t.Error(err)
-	}
-	if resp, err := http.Get("http://" + e.HTTP + "/v1/auth/web"); err == nil {
-		_ = resp.Body.Close()
-		t.Error("the port is still open")
-	}
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -18,6 +17,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // inKubernetes returns the options of an enforcer without peers that uses an API server. Its
@@ -36,25 +36,29 @@ clusters: [{name: c, cluster: {server: "`+server+`"}}], users: [{name: u, user: 
 		t.Fatal(err)
 	}
 	journal.Open(folder, slog.New(slog.DiscardHandler)).Save(journal.Document, encoded)
-	alone := freeAddress(t)
+	alone := enforcertest.FreeAddress(t)
 	return enforcer.Options{PoolNamespace: "sluice-system", Kubeconfig: kubeconfig, Node: "n", GossipListen: alone, Peers: alone, Journal: folder}
 }
 
 // An enforcer can restart without the API server, from its journal.
 func TestAJournalIsEnoughToStart(t *testing.T) {
-	e := start(t, inKubernetes(t, "http://"+freeAddress(t)))
-	for i, want := range []int{http.StatusOK, http.StatusTooManyRequests} {
-		if code, _ := e.check("web", "alice", 1); code != want {
-			t.Errorf("request %d: %d, want %d", i, code, want)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t, inKubernetes(t, "http://"+enforcertest.FreeAddress(t)))
+		for i, want := range []int{http.StatusOK, http.StatusTooManyRequests} {
+			if code, _ := e.check("web", "alice", 1); code != want {
+				t.Errorf("request %d: %d, want %d", i, code, want)
+			}
 		}
-	}
+	})
 }
 
 // A disk that cannot be written does not prevent the start.
 func TestAnEnforcerStartsWithoutItsJournal(t *testing.T) {
-	o := inKubernetes(t, "http://"+freeAddress(t))
-	o.Journal = o.Kubeconfig // not a folder
-	launch(t, o).hasMetric("sluice_journal_failed 1")
+	enforcertest.InMemory(t, func(t *testing.T) {
+		o := inKubernetes(t, "http://"+enforcertest.FreeAddress(t))
+		o.Journal = o.Kubeconfig // not a folder
+		launch(t, o).hasMetric("sluice_journal_failed 1")
+	})
 }
 
 // forbidding is an API server without objects. It may deny access.
@@ -99,37 +103,38 @@ func (b *buffer) String() string {
 
 // An enforcer that cannot watch the API server stays ready, and reports the reason.
 func TestALostAPIServerIsReported(t *testing.T) {
-	api, log := &forbidding{}, &buffer{}
-	server := httptest.NewServer(api)
-	t.Cleanup(server.Close)
-	options := inKubernetes(t, server.URL)
-	options.Log = slog.New(slog.NewTextHandler(log, nil))
-	e := start(t, options)
-	const reason = "configmaps is forbidden: the role is gone"
-	reports := func(readyz, reason string, metric int) {
-		t.Helper()
-		e.eventually("/readyz says "+readyz, func() error {
-			text, err := fetch(t, "http://"+e.Admin+"/readyz", nil)
-			if err == nil && text != readyz+"\n" {
-				err = errors.New(text)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		api, log := &forbidding{}, &buffer{}
+		server := enforcertest.Serve(t, api)
+		options := inKubernetes(t, server.URL)
+		options.Log = slog.New(slog.NewTextHandler(log, nil))
+		e := start(t, options)
+		const reason = "configmaps is forbidden: the role is gone"
+		reports := func(readyz, reason string, metric int) {
+			t.Helper()
+			enforcertest.Soon(t, "/readyz to say "+readyz, func() error {
+				text, err := fetch(t, "http://"+e.Admin+"/readyz", nil)
+				if err == nil && text != readyz+"\n" {
+					err = errors.New(text)
+				}
+				return err
+			})
+			var state report.State
+			if err := e.get("/v1/state", &state); err != nil || state.APIServer != reason || !state.Ready {
+				t.Errorf("state %+v, %v; want ready, and the API server's problem %q", state, err, reason)
 			}
-			return err
-		})
-		var state report.State
-		if err := e.get("/v1/state", &state); err != nil || state.APIServer != reason || !state.Ready {
-			t.Errorf("state %+v, %v; want ready, and the API server's problem %q", state, err, reason)
+			e.hasMetric(fmt.Sprint("sluice_api_server_lost ", metric))
 		}
-		e.hasMetric(fmt.Sprint("sluice_api_server_lost ", metric))
-	}
-	reports("ok", "", 0)
-	api.denies.Store(true)
-	server.CloseClientConnections()
-	reports("ok; cannot watch the API server: "+reason, reason, 1)
-	api.denies.Store(false)
-	reports("ok", "", 0)
-	for line, want := range map[string]int{"level=WARN": 1, "level=ERROR": 0, reason: 1, `msg="watching the API server again"`: 1} {
-		if got := strings.Count(log.String(), line); got != want {
-			t.Errorf("the log has %d times %q, want %d:\n%s", got, line, want, log)
+		reports("ok", "", 0)
+		api.denies.Store(true)
+		server.CloseClientConnections()
+		reports("ok; cannot watch the API server: "+reason, reason, 1)
+		api.denies.Store(false)
+		reports("ok", "", 0)
+		for line, want := range map[string]int{"level=WARN": 1, "level=ERROR": 0, reason: 1, `msg="watching the API server again"`: 1} {
+			if got := strings.Count(log.String(), line); got != want {
+				t.Errorf("the log has %d times %q, want %d:\n%s", got, line, want, log)
+			}
 		}
-	}
+	})
 }

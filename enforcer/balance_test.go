@@ -3,7 +3,6 @@ package enforcer_test
 import (
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 func nextYear() time.Time { return time.Date(time.Now().UTC().Year()+1, 1, 1, 0, 0, 0, 0, time.UTC) }
@@ -53,25 +53,27 @@ func TestAllFrontEndsGiveOneBalance(t *testing.T) {
 
 // One of three enforcers has no copy of the slots.
 func TestAllEnforcersGiveOneBalanceOfSlots(t *testing.T) {
-	const slots = 3
-	pool := startPool(t, 3, enforcer.Options{Policies: budgets(t, fmt.Sprintf("inFlight: {requests: %d, timeout: 1h}", slots))})
-	for used := range int64(slots + 1) {
-		for _, e := range pool {
-			overHTTP, err := e.balance("alice")
-			want := map[string]any{"limit": "web/tokens", "quota": float64(slots), "used": float64(used), "held": 0., "left": float64(slots - used)}
-			if diff := cmp.Diff(want, overHTTP); err != nil || diff != "" {
-				t.Errorf("HTTP at %s: %v (-want +got):\n%s", e.options.Node, err, diff)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		const slots = 3
+		pool := startPool(t, 3, enforcer.Options{Policies: budgets(t, fmt.Sprintf("inFlight: {requests: %d, timeout: 1h}", slots))})
+		for used := range int64(slots + 1) {
+			for _, e := range pool {
+				overHTTP, err := e.balance("alice")
+				want := map[string]any{"limit": "web/tokens", "quota": float64(slots), "used": float64(used), "held": 0., "left": float64(slots - used)}
+				if diff := cmp.Diff(want, overHTTP); err != nil || diff != "" {
+					t.Errorf("HTTP at %s: %v (-want +got):\n%s", e.Options.Node, err, diff)
+				}
+				var c inspect.Counter
+				e.ask(http.MethodPost, "/v1/keys", `{"namespace": "shop", "policy": "web", "limit": "tokens", "key": ["alice"]}`, &c)
+				if diff := cmp.Diff(&inspect.Balance{Used: used, Left: slots - used}, c.Balance); diff != "" || c.Remaining != slots-used {
+					t.Errorf("admin port of %s: %d remain (-want +got):\n%s", e.Options.Node, c.Remaining, diff)
+				}
 			}
-			var c inspect.Counter
-			e.ask(http.MethodPost, "/v1/keys", `{"namespace": "shop", "policy": "web", "limit": "tokens", "key": ["alice"]}`, &c)
-			if diff := cmp.Diff(&inspect.Balance{Used: used, Left: slots - used}, c.Balance); diff != "" || c.Remaining != slots-used {
-				t.Errorf("admin port of %s: %d remain (-want +got):\n%s", e.options.Node, c.Remaining, diff)
+			if used < slots {
+				pool[used].reserve("alice", 1, `"timeout":"1h"`)
 			}
 		}
-		if used < slots {
-			pool[used].reserve("alice", 1, `"timeout":"1h"`)
-		}
-	}
+	})
 }
 
 // client returns a Go client of the enforcer.
@@ -86,8 +88,8 @@ func (r *running) client() *client.Client {
 }
 
 func TestTheBalanceOfEachKindOfLimit(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "web.yaml")
-	writePolicy(t, path, `apiVersion: sluice.dev/v1alpha1
+	enforcertest.InMemory(t, func(t *testing.T) {
+		path := enforcertest.PolicyFile(t, `apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: web, namespace: shop}
 spec:
@@ -102,70 +104,73 @@ spec:
   - {name: local, key: ["descriptor['team']"], rate: {requests: 100, per: Year}, algorithm: FixedWindow, sharing: Local, mode: Shadow}
   - {name: parallel, key: ["descriptor['team']"], inFlight: {requests: 5, timeout: 1h}}
 `)
-	e := start(t, enforcer.Options{Node: "n", Policies: path})
-	body := func(entries ...string) string {
-		for i, entry := range entries {
-			key, value, _ := strings.Cut(entry, "=")
-			entries[i] = fmt.Sprintf(`{"entries":[{"key":%q,"value":%q}]}`, key, value)
+		e := start(t, enforcer.Options{Node: "n", Policies: path})
+		body := func(entries ...string) string {
+			for i, entry := range entries {
+				key, value, _ := strings.Cut(entry, "=")
+				entries[i] = fmt.Sprintf(`{"entries":[{"key":%q,"value":%q}]}`, key, value)
+			}
+			return `{"cost":15,"descriptors":[` + strings.Join(entries, ",") + `]}`
 		}
-		return `{"cost":15,"descriptors":[` + strings.Join(entries, ",") + `]}`
-	}
-	e.post("/v1/check/web", body("user=alice"))
-	e.post("/v1/reserve/web", body("team=a"))
-	ours := func() (lines []string) {
-		for line := range strings.Lines(e.metrics()) {
-			if strings.HasPrefix(line, "sluice_limit_") || strings.HasPrefix(line, "sluice_policy_") || strings.HasPrefix(line, "sluice_request") {
-				lines = append(lines, line)
+		e.post("/v1/check/web", body("user=alice"))
+		e.post("/v1/reserve/web", body("team=a"))
+		ours := func() (lines []string) {
+			for line := range strings.Lines(e.metrics()) {
+				if strings.HasPrefix(line, "sluice_limit_") || strings.HasPrefix(line, "sluice_policy_") || strings.HasPrefix(line, "sluice_request") {
+					lines = append(lines, line)
+				}
+			}
+			return lines
+		}
+		before, reset, afterDebt := ours(), nextYear().Format(time.RFC3339), nextYear().AddDate(1, 0, 0).Format(time.RFC3339)
+		_, answer := e.post("/v1/balance/web", body("user=alice", "user=alice", "user=new", "user=banned", "user=free", "team=a"))
+		want := []any{
+			map[string]any{"limit": "web/budget", "descriptor": 0., "quota": 10., "used": 15., "held": 0., "left": 0., "resetAt": afterDebt},
+			map[string]any{"limit": "web/budget", "descriptor": 2., "quota": 10., "used": 0., "held": 0., "left": 10.},
+			map[string]any{"limit": "web/budget", "descriptor": 3., "deny": true},
+			map[string]any{"limit": "web/budget", "descriptor": 4., "unlimited": true},
+			map[string]any{"limit": "web/local", "descriptor": 5., "quota": 100., "used": 15., "held": 0., "left": 85., "resetAt": reset, "approximate": true, "shadow": true},
+			map[string]any{"limit": "web/parallel", "descriptor": 5., "quota": 5., "used": 1., "held": 0., "left": 4.},
+		}
+		if diff := cmp.Diff(want, answer["limits"]); diff != "" {
+			t.Errorf("balances (-want +got):\n%s", diff)
+		}
+		if diff := cmp.Diff(before, ours()); diff != "" {
+			t.Errorf("a balance has changed the metrics (-before +after):\n%s", diff)
+		}
+
+		for _, c := range []struct {
+			path, body string
+			code       int
+		}{{"web", `{}`, 200}, {"other", `{}`, 404}, {"web", `{"cots":1}`, 400}, {"web/x", `{}`, 404}, {strings.Repeat("x", 400), `{}`, 400}} {
+			if code, answer := e.post("/v1/balance/"+c.path, c.body); code != c.code {
+				t.Errorf("%.20s %s: %d %v, want %d", c.path, c.body, code, answer, c.code)
 			}
 		}
-		return lines
-	}
-	before, reset, afterDebt := ours(), nextYear().Format(time.RFC3339), nextYear().AddDate(1, 0, 0).Format(time.RFC3339)
-	_, answer := e.post("/v1/balance/web", body("user=alice", "user=alice", "user=new", "user=banned", "user=free", "team=a"))
-	want := []any{
-		map[string]any{"limit": "web/budget", "descriptor": 0., "quota": 10., "used": 15., "held": 0., "left": 0., "resetAt": afterDebt},
-		map[string]any{"limit": "web/budget", "descriptor": 2., "quota": 10., "used": 0., "held": 0., "left": 10.},
-		map[string]any{"limit": "web/budget", "descriptor": 3., "deny": true},
-		map[string]any{"limit": "web/budget", "descriptor": 4., "unlimited": true},
-		map[string]any{"limit": "web/local", "descriptor": 5., "quota": 100., "used": 15., "held": 0., "left": 85., "resetAt": reset, "approximate": true, "shadow": true},
-		map[string]any{"limit": "web/parallel", "descriptor": 5., "quota": 5., "used": 1., "held": 0., "left": 4.},
-	}
-	if diff := cmp.Diff(want, answer["limits"]); diff != "" {
-		t.Errorf("balances (-want +got):\n%s", diff)
-	}
-	if diff := cmp.Diff(before, ours()); diff != "" {
-		t.Errorf("a balance has changed the metrics (-before +after):\n%s", diff)
-	}
-
-	for _, c := range []struct {
-		path, body string
-		code       int
-	}{{"web", `{}`, 200}, {"other", `{}`, 404}, {"web", `{"cots":1}`, 400}, {"web/x", `{}`, 404}, {strings.Repeat("x", 400), `{}`, 400}} {
-		if code, answer := e.post("/v1/balance/"+c.path, c.body); code != c.code {
-			t.Errorf("%.20s %s: %d %v, want %d", c.path, c.body, code, answer, c.code)
+		if _, err := e.client().Balance(t.Context(), client.Request{Domain: "other"}); status.Code(err) != codes.NotFound {
+			t.Errorf("a domain without a policy: %v", err)
 		}
-	}
-	if _, err := e.client().Balance(t.Context(), client.Request{Domain: "other"}); status.Code(err) != codes.NotFound {
-		t.Errorf("a domain without a policy: %v", err)
-	}
+	})
 }
 
 // The other enforcers may still be counting.
 func TestAMinorityGivesNoBalance(t *testing.T) {
-	self := freeAddress(t)
-	e := start(t, enforcer.Options{Node: "n", Policies: budgets(t, yearlyBudget("Gossip")), GossipListen: self, Peers: self + "," + freeAddress(t) + "," + freeAddress(t)})
-	if code, answer := e.post("/v1/balance/web", `{}`); code != http.StatusServiceUnavailable {
-		t.Errorf("HTTP: %d %v", code, answer)
-	}
-	if _, err := e.client().Balance(t.Context(), client.Request{Domain: "web"}); status.Code(err) != codes.Unavailable {
-		t.Errorf("gRPC: %v", err)
-	}
-	resp, err := http.Post("http://"+e.Admin+"/v1/keys", "application/json", strings.NewReader(`{"namespace": "shop", "policy": "web", "limit": "tokens", "key": [""]}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusServiceUnavailable {
-		t.Errorf("admin port: %s", resp.Status)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		self := enforcertest.FreeAddress(t)
+		e := start(t, enforcer.Options{Node: "n", Policies: budgets(t, yearlyBudget("Gossip")), GossipListen: self, Peers: self + "," + enforcertest.FreeAddress(t) + "," + enforcertest.FreeAddress(t)})
+		if code, answer := e.post("/v1/balance/web", `{}`); code != http.StatusServiceUnavailable {
+			t.Errorf("HTTP: %d %v", code, answer)
+		}
+		if _, err := e.client().Balance(t.Context(), client.Request{Domain: "web"}); status.Code(err) != codes.Unavailable {
+			t.Errorf("gRPC: %v", err)
+		}
+		resp, err := http.Post("http://"+e.Admin+"/v1/keys", "application/json", strings.NewReader(`{"namespace": "shop", "policy": "web", "limit": "tokens", "key": [""]}`))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if resp.StatusCode != http.StatusServiceUnavailable {
+			t.Errorf("admin port: %s", resp.Status)
+		}
+	})
 }

@@ -3,7 +3,6 @@ package enforcer_test
 import (
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // budgetSize is the quota of budgets.
@@ -21,8 +21,7 @@ const budgetSize = 100_000
 // budgets writes a policy with one limit for each client, and returns its path.
 func budgets(t *testing.T, limit string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "web.yaml")
-	writePolicy(t, path, `apiVersion: sluice.dev/v1alpha1
+	path := enforcertest.PolicyFile(t, `apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: web, namespace: shop}
 spec:
@@ -38,18 +37,21 @@ func yearlyBudget(sharing string) string {
 	return fmt.Sprintf("rate: {requests: %d, per: Year}, algorithm: FixedWindow, charge: Always, sharing: %s", budgetSize, sharing)
 }
 
+// forEachSharing runs a test in memory, once for each way to share counts.
 func forEachSharing(t *testing.T, test func(t *testing.T, sharing string)) {
 	t.Helper()
 	for _, sharing := range []string{"Gossip", "Exact"} {
-		t.Run(sharing, func(t *testing.T) { test(t, sharing) })
+		t.Run(sharing, func(t *testing.T) {
+			enforcertest.InMemory(t, func(t *testing.T) { test(t, sharing) })
+		})
 	}
 }
 
 // tryReserve reserves tokens, and returns the hold, or "" after 429. Members are more members of the body. It repeats a
-// call that gets 503, as callers do: on a busy machine, an owner may answer late.
+// call that gets 503, as callers do: a counter may be between two owners.
 func (r *running) tryReserve(client string, cost int, members string) (hold string) {
 	r.t.Helper()
-	r.eventually("a decision", func() error {
+	enforcertest.Soon(r.t, "a decision", func() error {
 		code, answer := r.post("/v1/reserve/web", fmt.Sprintf(`{"headers":{"x-api-key":%q},"cost":%d,%s}`, client, cost, members))
 		if hold, _ = answer["hold"].(string); hold == "" && code != http.StatusTooManyRequests {
 			return fmt.Errorf("%d %v", code, answer)
@@ -70,7 +72,7 @@ func (r *running) reserve(client string, cost int, members string) string {
 
 func (r *running) settle(hold string, cost int) {
 	r.t.Helper()
-	r.eventually("a settlement", func() error {
+	enforcertest.Soon(r.t, "a settlement", func() error {
 		switch code, answer := r.post("/v1/settle/"+hold, fmt.Sprintf(`{"cost":%d}`, cost)); code {
 		case http.StatusOK:
 		case http.StatusServiceUnavailable: // as in tryReserve
@@ -97,7 +99,7 @@ func (r *running) checkBalance(client string, used, held float64) error {
 	r.t.Helper()
 	b, err := r.balance(client)
 	if err == nil && (b["used"] != used || b["held"] != held || b["left"] != max(0, b["quota"].(float64)-used-held)) {
-		err = fmt.Errorf("%s reports %v for %s, want %v used and %v held", r.options.Node, b, client, used, held)
+		err = fmt.Errorf("%s reports %v for %s, want %v used and %v held", r.Options.Node, b, client, used, held)
 	}
 	return err
 }
@@ -115,13 +117,13 @@ func agree(pool []*running, client string, used, held float64) {
 // reaches waits until an enforcer reports a balance.
 func (r *running) reaches(client string, used, held float64) {
 	r.t.Helper()
-	r.eventually("the balance", func() error { return r.checkBalance(client, used, held) })
+	enforcertest.Soon(r.t, "the balance", func() error { return r.checkBalance(client, used, held) })
 }
 
 // awaitSum waits until a metric without labels has a sum over a pool.
 func awaitSum(pool []*running, metric string, want float64) {
 	pool[0].t.Helper()
-	pool[0].eventually(metric, func() error {
+	enforcertest.Soon(pool[0].t, metric, func() error {
 		sum := 0.0
 		for _, e := range pool {
 			_, rest, _ := strings.Cut(e.metrics(), "\n"+metric+" ")
@@ -175,9 +177,7 @@ func TestASettlementCountsOnce(t *testing.T) {
 		agree(pool, "reset", 300, 0) // neither the cost nor a refund of the estimate
 
 		hold = pool[0].reserve("orphan", 4000, long)
-		if err := pool[0].stop(); err != nil {
-			t.Fatal(err)
-		}
+		pool[0].Stop()
 		pool[1].settle(hold, 500)
 		pool[2].settle(hold, 700)
 		agree(pool[1:], "orphan", 500, 0)
@@ -218,39 +218,43 @@ func TestHoldsLeaveTheBudgetUsable(t *testing.T) {
 
 // A limit that refills within a minute has no record. Its owner keeps the estimate.
 func TestAShortLimitKeepsTheEstimate(t *testing.T) {
-	pool := startPool(t, 3, enforcer.Options{Policies: budgets(t, "rate: {requests: 100, per: 1m}, algorithm: SlidingWindow")})
-	reserve := func(client string, keep bool) {
-		t.Helper()
-		answer, err := limitsv1.NewLimitsClient(pool[0].connect()).Reserve(t.Context(), &limitsv1.ReserveRequest{
-			Request: &limitsv1.Request{Domain: "web", Headers: map[string]string{"x-api-key": client}, Cost: new(int64(40))},
-			Timeout: durationpb.New(100 * time.Millisecond), KeepEstimate: keep,
-		})
-		if err != nil || answer.GetHold() == "" {
-			t.Fatal(answer, err)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		pool := startPool(t, 3, enforcer.Options{Policies: budgets(t, "rate: {requests: 100, per: 1m}, algorithm: SlidingWindow")})
+		reserve := func(client string, keep bool) {
+			t.Helper()
+			answer, err := limitsv1.NewLimitsClient(pool[0].connect()).Reserve(t.Context(), &limitsv1.ReserveRequest{
+				Request: &limitsv1.Request{Domain: "web", Headers: map[string]string{"x-api-key": client}, Cost: new(int64(40))},
+				Timeout: durationpb.New(100 * time.Millisecond), KeepEstimate: keep,
+			})
+			if err != nil || answer.GetHold() == "" {
+				t.Fatal(answer, err)
+			}
 		}
-	}
-	reserve("kept", true)
-	reserve("returned", false)
-	awaitSum(pool, "sluice_holds_expired_total", 2)
-	pool[0].reaches("returned", 0, 0)
-	agree(pool[:1], "kept", 40, 0)
+		reserve("kept", true)
+		reserve("returned", false)
+		awaitSum(pool, "sluice_holds_expired_total", 2)
+		pool[0].reaches("returned", 0, 0)
+		agree(pool[:1], "kept", 40, 0)
 
-	hold := pool[0].reserve("settled", 40, `"timeout":"1h","keepEstimate":true`)
-	awaitSum(pool, "sluice_holds_open", 1)
-	pool[1].settle(hold, 10)
-	pool[0].reaches("settled", 10, 0)
+		hold := pool[0].reserve("settled", 40, `"timeout":"1h","keepEstimate":true`)
+		awaitSum(pool, "sluice_holds_open", 1)
+		pool[1].settle(hold, 10)
+		pool[0].reaches("settled", 10, 0)
+	})
 }
 
 func TestRefusedHoldsAreCounted(t *testing.T) {
 	for name, limit := range map[string]string{"record": yearlyBudget("Gossip"), "short": "rate: {requests: 100000, per: 1s}"} {
 		t.Run(name, func(t *testing.T) {
-			e := start(t, enforcer.Options{Node: "n", Policies: budgets(t, limit)})
-			for range 2 * e.options.MaxKeys {
-				if code, _ := e.post("/v1/reserve/web", `{"cost":1,"timeout":"1h"}`); code == http.StatusServiceUnavailable {
-					break
+			enforcertest.InMemory(t, func(t *testing.T) {
+				e := start(t, enforcer.Options{Node: "n", Policies: budgets(t, limit)})
+				for range 2 * maxKeys {
+					if code, _ := e.post("/v1/reserve/web", `{"cost":1,"timeout":"1h"}`); code == http.StatusServiceUnavailable {
+						break
+					}
 				}
-			}
-			e.hasMetric("sluice_holds_refused_total 1")
+				e.hasMetric("sluice_holds_refused_total 1")
+			})
 		})
 	}
 }

@@ -5,11 +5,9 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -30,6 +28,7 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
 )
 
@@ -57,13 +56,12 @@ spec:
 // protected returns the options of a standalone enforcer that verifies the tokens of an issuer.
 func protected(t testing.TB, level v1alpha1.Protection, issuer *tokentest.Issuer) enforcer.Options {
 	t.Helper()
-	dir, server := t.TempDir(), httptest.NewServer(issuer)
-	t.Cleanup(server.Close)
+	dir := t.TempDir()
 	o := enforcer.Options{Node: "n", Policies: filepath.Join(dir, "teams.yaml"), Protection: level}
 	writePolicy(t, o.Policies, twoTeams)
 	if level.AtLeastBaseline() {
 		o.Kubeconfig = filepath.Join(dir, "kubeconfig")
-		writePolicy(t, o.Kubeconfig, tokentest.Kubeconfig(server.URL))
+		writePolicy(t, o.Kubeconfig, tokentest.Kubeconfig(enforcertest.Serve(t, issuer).URL))
 	}
 	return o
 }
@@ -78,18 +76,6 @@ func withCertificates(t testing.TB, o *enforcer.Options, authority *certtest.Aut
 	writePolicy(t, o.TLSClientCAFiles[0], string(authority.PEM))
 }
 
-// awaitOpen waits until an enforcer answers calls, with or without TLS.
-func (r *running) awaitOpen() *running {
-	r.t.Helper()
-	r.eventually("open", func() error {
-		if !r.inline().Ready() {
-			return fmt.Errorf("%s is starting", r.options.Node)
-		}
-		return nil
-	})
-	return r
-}
-
 // sender calls one enforcer with some credentials.
 type sender struct {
 	t          testing.TB
@@ -102,7 +88,7 @@ type sender struct {
 // as returns a sender with a token, unless that is "", and with TLS, unless config is nil.
 func (r *running) as(token string, config *tls.Config) *sender {
 	r.t.Helper()
-	s := &sender{t: r.t, ctx: r.t.Context(), url: "http://" + r.HTTP, token: token, http: &http.Client{Transport: &http.Transport{TLSClientConfig: config}}}
+	s := &sender{t: r.t, ctx: r.t.Context(), url: "http://" + r.HTTP, token: token, http: &http.Client{Transport: enforcertest.Transport(config)}}
 	security := insecure.NewCredentials()
 	if config != nil {
 		s.url, security = "https://"+r.HTTP, credentials.NewTLS(config)
@@ -110,14 +96,8 @@ func (r *running) as(token string, config *tls.Config) *sender {
 	if token != "" {
 		s.ctx = metadata.AppendToOutgoingContext(s.ctx, "sluice-token", token)
 	}
-	var err error
-	if s.conn, err = grpc.NewClient(r.RLS, grpc.WithTransportCredentials(security)); err != nil {
-		r.t.Fatal(err)
-	}
-	r.t.Cleanup(func() {
-		s.http.CloseIdleConnections()
-		_ = s.conn.Close()
-	})
+	s.conn = r.connectWith(grpc.WithTransportCredentials(security))
+	r.t.Cleanup(s.http.CloseIdleConnections)
 	return s
 }
 

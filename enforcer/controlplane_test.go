@@ -1,7 +1,6 @@
 package enforcer_test
 
 import (
-	"net"
 	"os"
 	"path/filepath"
 	"testing"
@@ -11,6 +10,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // controlPlane sends what Envoy Gateway sent for hack/gateway/policies, and one faulty resource.
@@ -35,10 +36,7 @@ func startControlPlane(t *testing.T) (address string) {
 		resource, _ := anypb.New(&config)
 		c.resources = append(c.resources, resource)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := enforcertest.Listen(t)
 	server := grpc.NewServer()
 	discoveryv3.RegisterAggregatedDiscoveryServiceServer(server, c)
 	go server.Serve(l)

@@ -72,7 +72,7 @@ func denyOverGRPC(e *running) func(keys []string) {
 
 // denyInline only decides, as the module in Envoy does.
 func denyInline(e *running) func(keys []string) {
-	proxy, c, headers := e.inline(), &enforcer.InlineCall{}, request.Values{}
+	proxy, c, headers := e.Inline(), &enforcer.InlineCall{}, request.Values{}
 	described := &request.HTTP{Headers: headers}
 	return func(keys []string) {
 		for _, key := range keys {

@@ -16,6 +16,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/denial"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 const (
@@ -52,9 +54,7 @@ func (r *running) rateLimitClient() rlsv3.RateLimitServiceClient {
 // logged stops an enforcer, and compares what its log says about some clients: their limit, count and IDs.
 func (r *running) logged(log *buffer, want map[string]string) {
 	r.t.Helper()
-	if err := r.stop(); err != nil {
-		r.t.Fatal(err)
-	}
+	r.Stop()
 	for key, want := range want {
 		search := denial.NewSearch(denial.Question{Key: []string{key}})
 		for line := range strings.Lines(log.String()) {
@@ -73,113 +73,121 @@ func (r *running) logged(log *buffer, want map[string]string) {
 }
 
 func TestAllFrontEndsLogTheirDenials(t *testing.T) {
-	o, log := withLog(t, enforcer.Options{DenialLog: 100})
-	e := start(t, o)
-	envoy, proxy := e.rateLimitClient(), e.inline()
-	c, err := client.New(client.Options{Target: e.RLS, Timeout: patience})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = c.Close() })
-	for i := range 3 {
-		e.send(http.MethodPost, "/v1/check/web", `{"headers":{"x-api-key":"key-check"}}`, "Traceparent", traceParent, "X-Request-Id", fmt.Sprint("r", i))
-		e.send(http.MethodPost, "/v1/reserve/web", `{"headers":{"x-api-key":"key-reserve","x-request-id":"described"}}`)
-		e.send(http.MethodGet, "/v1/auth/web", "", "X-Api-Key", "key-auth", "X-Request-Id", strings.Repeat("r", 1000))
-		_, _ = c.Allow(t.Context(), client.Request{Domain: "web", Descriptor: client.Descriptor{"tenant": "key-go"}})
+	enforcertest.InMemory(t, func(t *testing.T) {
+		o, log := withLog(t, enforcer.Options{DenialLog: 100})
+		e := start(t, o)
+		envoy, proxy := e.rateLimitClient(), e.Inline()
+		c, err := client.New(client.Options{Target: e.RLS, Timeout: wait.Patience})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = c.Close() })
+		for i := range 3 {
+			e.send(http.MethodPost, "/v1/check/web", `{"headers":{"x-api-key":"key-check"}}`, "Traceparent", traceParent, "X-Request-Id", fmt.Sprint("r", i))
+			e.send(http.MethodPost, "/v1/reserve/web", `{"headers":{"x-api-key":"key-reserve","x-request-id":"described"}}`)
+			e.send(http.MethodGet, "/v1/auth/web", "", "X-Api-Key", "key-auth", "X-Request-Id", strings.Repeat("r", 1000))
+			_, _ = c.Allow(t.Context(), client.Request{Domain: "web", Descriptor: client.Descriptor{"tenant": "key-go"}})
 
-		answer, err := envoy.ShouldRateLimit(metadata.AppendToOutgoingContext(t.Context(), "traceparent", traceParent), &rlsv3.RateLimitRequest{Domain: "web", Descriptors: tenant("key-rls")})
-		if got, want := answer.GetDynamicMetadata().GetFields()["limit"].GetStringValue(), []string{"", "", "shop/web/per-tenant"}[i]; err != nil || got != want {
-			t.Errorf("call %d names the limit %q, want %q; error %v", i, got, want, err)
+			answer, err := envoy.ShouldRateLimit(metadata.AppendToOutgoingContext(t.Context(), "traceparent", traceParent), &rlsv3.RateLimitRequest{Domain: "web", Descriptors: tenant("key-rls")})
+			if got, want := answer.GetDynamicMetadata().GetFields()["limit"].GetStringValue(), []string{"", "", "shop/web/per-tenant"}[i]; err != nil || got != want {
+				t.Errorf("call %d names the limit %q, want %q; error %v", i, got, want, err)
+			}
+			inline := &enforcer.InlineCall{Request: request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{Headers: request.Values{"x-api-key": "key-inline"}}}}
+			if _, err := proxy.Decide(inline, nil); err != nil || proxy.DeniedBy(inline) != []string{"", "", "shop/web/per-client"}[i] {
+				t.Errorf("request %d names the limit %q; error %v", i, proxy.DeniedBy(inline), err)
+			}
 		}
-		inline := &enforcer.InlineCall{Request: request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{Headers: request.Values{"x-api-key": "key-inline"}}}}
-		if _, err := proxy.Decide(inline, nil); err != nil || proxy.DeniedBy(inline) != []string{"", "", "shop/web/per-client"}[i] {
-			t.Errorf("request %d names the limit %q; error %v", i, proxy.DeniedBy(inline), err)
-		}
-	}
-	e.logged(log, map[string]string{
-		"key-check": "shop/web/per-client 1 r2 " + traceID, "key-reserve": "shop/web/per-client 1 described", "key-auth": "shop/web/per-client 1 " + strings.Repeat("r", 64),
-		"key-go": "shop/web/per-tenant 1", "key-rls": "shop/web/per-tenant 1 " + traceID, "key-inline": "shop/web/per-client 1",
+		e.logged(log, map[string]string{
+			"key-check": "shop/web/per-client 1 r2 " + traceID, "key-reserve": "shop/web/per-client 1 described", "key-auth": "shop/web/per-client 1 " + strings.Repeat("r", 64),
+			"key-go": "shop/web/per-tenant 1", "key-rls": "shop/web/per-tenant 1 " + traceID, "key-inline": "shop/web/per-client 1",
+		})
 	})
 }
 
 func TestDenialsAreNotLoggedOrNamedByDefault(t *testing.T) {
-	o, log := withLog(t, enforcer.Options{})
-	e := start(t, o)
-	answer, err := e.rateLimitClient().ShouldRateLimit(t.Context(), &rlsv3.RateLimitRequest{Domain: "web", Descriptors: tenant("key-rls"), HitsAddend: 3})
-	if err != nil || answer.GetOverallCode() != rlsv3.RateLimitResponse_OVER_LIMIT || answer.GetDynamicMetadata() != nil {
-		t.Errorf("%v, %v", answer, err)
-	}
-	e.logged(log, map[string]string{"key-rls": ""})
+	enforcertest.InMemory(t, func(t *testing.T) {
+		o, log := withLog(t, enforcer.Options{})
+		e := start(t, o)
+		answer, err := e.rateLimitClient().ShouldRateLimit(t.Context(), &rlsv3.RateLimitRequest{Domain: "web", Descriptors: tenant("key-rls"), HitsAddend: 3})
+		if err != nil || answer.GetOverallCode() != rlsv3.RateLimitResponse_OVER_LIMIT || answer.GetDynamicMetadata() != nil {
+			t.Errorf("%v, %v", answer, err)
+		}
+		e.logged(log, map[string]string{"key-rls": ""})
+	})
 }
 
 func TestTheLogOfAPoolHasTheDenialsOfItsGuests(t *testing.T) {
-	o, log := withLog(t, enforcer.Options{Node: "host", DenialLog: 100, GossipListen: freeAddress(t)})
-	o.Peers = o.GossipListen
-	host := start(t, o)
-	guest := start(t, enforcer.Options{Node: "guest", PoliciesFromPeers: true, Peers: host.Gossip})
-	for range 5 {
-		guest.check("web", "key-guest", 1)
-	}
-	host.serves(host.Admin+"/metrics", "", http.StatusOK, `sluice_limit_tokens_total{limit="per-client",namespace="shop",outcome="limited",policy="web"} 3`)
-	if err := guest.stop(); err != nil {
-		t.Fatal(err)
-	}
-	host.logged(log, map[string]string{"key-guest": "shop/web/per-client 3"})
+	enforcertest.InMemory(t, func(t *testing.T) {
+		o, log := withLog(t, enforcer.Options{Node: "host", DenialLog: 100, GossipListen: enforcertest.FreeAddress(t)})
+		o.Peers = o.GossipListen
+		host := start(t, o)
+		guest := start(t, enforcer.Options{Node: "guest", PoliciesFromPeers: true, Peers: host.Gossip})
+		for range 5 {
+			guest.check("web", "key-guest", 1)
+		}
+		host.serves(host.Admin+"/metrics", "", http.StatusOK, `sluice_limit_tokens_total{limit="per-client",namespace="shop",outcome="limited",policy="web"} 3`)
+		guest.Stop()
+		host.logged(log, map[string]string{"key-guest": "shop/web/per-client 3"})
+	})
 }
 
 // Once a limit has denied a request, an enforcer does not ask the owners of the other counters.
 func TestALimitThatWasNotAskedHasNotDenied(t *testing.T) {
-	o, log := withLog(t, enforcer.Options{DenialLog: 100})
-	writePolicy(t, o.Policies, `{apiVersion: sluice.dev/v1alpha1, kind: RateLimitPolicy, metadata: {name: web, namespace: shop}, spec: {domain: web, limits: [
+	enforcertest.InMemory(t, func(t *testing.T) {
+		o, log := withLog(t, enforcer.Options{DenialLog: 100})
+		writePolicy(t, o.Policies, `{apiVersion: sluice.dev/v1alpha1, kind: RateLimitPolicy, metadata: {name: web, namespace: shop}, spec: {domain: web, limits: [
   {name: per-client, key: ["request.headers['x-api-key']"], sharing: Exact, rate: {requests: 100, per: 1h}},
   {name: all, sharing: Exact, rate: {requests: 1, per: 1h}}]}}`)
-	pool := startPool(t, 2, o)
-	e := pool[0]
-	e.eventually("the pool admits a request", func() error {
-		if code, _ := e.check("web", "first", 1); code != http.StatusOK {
-			return fmt.Errorf("status %d", code)
+		pool := startPool(t, 2, o)
+		e := pool[0]
+		enforcertest.Soon(t, "the pool to admit a request", func() error {
+			if code, _ := e.check("web", "first", 1); code != http.StatusOK {
+				return fmt.Errorf("status %d", code)
+			}
+			return nil
+		})
+		innocent := map[string]string{}
+		for i := range 40 { // so the owner of all gets clients that the other enforcer owns
+			key := fmt.Sprintf("key-%02d", i)
+			if code, _ := pool[i%2].check("web", key, 1); code == http.StatusTooManyRequests {
+				innocent[key] = ""
+			}
 		}
-		return nil
+		pool[1].Stop()
+		if e.logged(log, innocent); len(innocent) == 0 || !strings.Contains(log.String(), `"limit":"all","reason":"used_up"`) {
+			t.Errorf("%d clients were denied:\n%s", len(innocent), log)
+		}
 	})
-	innocent := map[string]string{}
-	for i := range 40 { // so the owner of all gets clients that the other enforcer owns
-		key := fmt.Sprintf("key-%02d", i)
-		if code, _ := pool[i%2].check("web", key, 1); code == http.StatusTooManyRequests {
-			innocent[key] = ""
-		}
-	}
-	if err := pool[1].stop(); err != nil {
-		t.Fatal(err)
-	}
-	if e.logged(log, innocent); len(innocent) == 0 || !strings.Contains(log.String(), `"limit":"all","reason":"used_up"`) {
-		t.Errorf("%d clients were denied:\n%s", len(innocent), log)
-	}
 }
 
 func TestTheRulesOfRatelimitLogTheirDenials(t *testing.T) {
-	o, log := withLog(t, enforcer.Options{DenialLog: 100, Ratelimit: enforcer.RatelimitOptions{Config: t.TempDir()}})
-	o.Policies = ""
-	writePolicy(t, filepath.Join(o.Ratelimit.Config, "web.yaml"), "domain: web\ndescriptors: [{key: tenant, rate_limit: {unit: year, requests_per_unit: 1}}]")
-	e := start(t, o)
-	ctx, envoy := metadata.AppendToOutgoingContext(t.Context(), "traceparent", traceParent), e.rateLimitClient()
-	for _, call := range []struct{ first, limit string }{{"key-a", ""}, {"key-b", "default/web/tenant"}} {
-		answer, err := envoy.ShouldRateLimit(ctx, &rlsv3.RateLimitRequest{Domain: "web", Descriptors: append(tenant(call.first), tenant("key-both")...)})
-		if got := answer.GetDynamicMetadata().GetFields()["limit"].GetStringValue(); err != nil || got != call.limit {
-			t.Errorf("the answer names the limit %q, want %q; error %v", got, call.limit, err)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		o, log := withLog(t, enforcer.Options{DenialLog: 100, Ratelimit: enforcer.RatelimitOptions{Config: t.TempDir()}})
+		o.Policies = ""
+		writePolicy(t, filepath.Join(o.Ratelimit.Config, "web.yaml"), "domain: web\ndescriptors: [{key: tenant, rate_limit: {unit: year, requests_per_unit: 1}}]")
+		e := start(t, o)
+		ctx, envoy := metadata.AppendToOutgoingContext(t.Context(), "traceparent", traceParent), e.rateLimitClient()
+		for _, call := range []struct{ first, limit string }{{"key-a", ""}, {"key-b", "default/web/tenant"}} {
+			answer, err := envoy.ShouldRateLimit(ctx, &rlsv3.RateLimitRequest{Domain: "web", Descriptors: append(tenant(call.first), tenant("key-both")...)})
+			if got := answer.GetDynamicMetadata().GetFields()["limit"].GetStringValue(); err != nil || got != call.limit {
+				t.Errorf("the answer names the limit %q, want %q; error %v", got, call.limit, err)
+			}
 		}
-	}
-	e.logged(log, map[string]string{"key-a": "", "key-b": "", "key-both": "default/web/tenant 1 " + traceID})
+		e.logged(log, map[string]string{"key-a": "", "key-b": "", "key-both": "default/web/tenant 1 " + traceID})
+	})
 }
 
 func TestARuleForOneKeyKeepsThatKeySecret(t *testing.T) {
-	o, log := withLog(t, enforcer.Options{DenialLog: 100, Ratelimit: enforcer.RatelimitOptions{Config: t.TempDir()}})
-	o.Policies = ""
-	writePolicy(t, filepath.Join(o.Ratelimit.Config, "web.yaml"), "domain: web\ndescriptors: [{key: tenant, value: key-a, rate_limit: {unit: year, requests_per_unit: 0}}]")
-	e, want := start(t, o), "default/web/tenant_"+denial.Hash("key-a")
-	answer, err := e.rateLimitClient().ShouldRateLimit(t.Context(), &rlsv3.RateLimitRequest{Domain: "web", Descriptors: tenant("key-a")})
-	if got := answer.GetDynamicMetadata().GetFields()["limit"].GetStringValue(); err != nil || got != want {
-		t.Errorf("the answer names the limit %q, want %q; error %v", got, want, err)
-	}
-	e.serves(e.Admin+"/metrics", "", http.StatusOK, `limit="tenant_key-a"`) // as in release 0.3
-	e.logged(log, map[string]string{"key-a": want + " 1"})
+	enforcertest.InMemory(t, func(t *testing.T) {
+		o, log := withLog(t, enforcer.Options{DenialLog: 100, Ratelimit: enforcer.RatelimitOptions{Config: t.TempDir()}})
+		o.Policies = ""
+		writePolicy(t, filepath.Join(o.Ratelimit.Config, "web.yaml"), "domain: web\ndescriptors: [{key: tenant, value: key-a, rate_limit: {unit: year, requests_per_unit: 0}}]")
+		e, want := start(t, o), "default/web/tenant_"+denial.Hash("key-a")
+		answer, err := e.rateLimitClient().ShouldRateLimit(t.Context(), &rlsv3.RateLimitRequest{Domain: "web", Descriptors: tenant("key-a")})
+		if got := answer.GetDynamicMetadata().GetFields()["limit"].GetStringValue(); err != nil || got != want {
+			t.Errorf("the answer names the limit %q, want %q; error %v", got, want, err)
+		}
+		e.serves(e.Admin+"/metrics", "", http.StatusOK, `limit="tenant_key-a"`) // as in release 0.3
+		e.logged(log, map[string]string{"key-a": want + " 1"})
+	})
 }

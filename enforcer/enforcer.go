@@ -10,7 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
@@ -98,8 +97,6 @@ type Enforcer struct {
 	healthMu sync.Mutex // orders the calls of reportHealth
 
 	incomplete atomic.Bool // the front ends opened without the counts of some peers
-
-	notice func() <-chan time.Time // fires after lifecycle.NoticeTime; tests replace it
 }
 
 // mode is what differs between an enforcer of policies and one that takes the place of
@@ -128,7 +125,7 @@ func New(ctx context.Context, o Options) (*Enforcer, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	e := &Enforcer{opts: o, storage: openStorage(ctx, &o), notice: func() <-chan time.Time { return time.After(lifecycle.NoticeTime) }}
+	e := &Enforcer{opts: o, storage: openStorage(ctx, &o)}
 	e.mode = policyMode{e}
 	if o.Ratelimit.on() {
 		e.mode = &dropInMode{Enforcer: e}

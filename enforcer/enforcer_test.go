@@ -2,141 +2,66 @@ package enforcer_test
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	healthv1 "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/report"
-	"github.com/sluice-dev/sluice/internal/testkit/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
-// patience is the longest wait for a result that normally takes milliseconds.
-const patience = 20 * time.Second
-
-// running is an enforcer in a test. It listens on loopback.
+// running is an enforcer in a test, with methods that call its ports.
+//
+// Most tests run inside enforcertest.InMemory. The others cover real sockets and the watching of files. They are
+// parallel where they can be, because an enforcer takes a second to stop.
 type running struct {
-	t testing.TB
+	*enforcertest.Enforcer
 	enforcer.Addresses
-	inline   func() *enforcer.Inline
-	options  enforcer.Options // for a restart
-	stopping func()           // asks it to stop; it answers calls until stop
-	stop     func() error     // stops it and returns the result of Run
+	t testing.TB
 }
 
-// start runs an enforcer until the test ends or stop is called, and waits until it is ready.
-// Ports without an address in o get free ones.
+// maxKeys keeps the tables of an enforcer small, unless a test sets Options.MaxKeys.
+const maxKeys = 1000
+
+func newRunning(t testing.TB, e *enforcertest.Enforcer) *running {
+	return &running{Enforcer: e, Addresses: e.Addresses(), t: t}
+}
+
+// launch runs an enforcer, and does not wait until it is ready.
+func launch(t testing.TB, o enforcer.Options) *running {
+	t.Helper()
+	o.MaxKeys = cmp.Or(o.MaxKeys, maxKeys)
+	return newRunning(t, enforcertest.Launch(t, o))
+}
+
+// start runs an enforcer, and waits until it is ready.
 func start(t testing.TB, o enforcer.Options) *running {
 	t.Helper()
 	r := launch(t, o)
-	r.awaitReady()
+	r.AwaitReady()
 	return r
 }
 
-func (r *running) awaitReady() {
-	r.t.Helper()
-	r.eventually("ready", func() error { return r.get("/readyz", nil) })
-}
-
-// launch is like start, but does not wait until the enforcer is ready.
-func launch(t testing.TB, o enforcer.Options) *running {
+// startPool runs a pool of enforcers, and waits until all are ready.
+func startPool(t testing.TB, size int, o enforcer.Options) (pool []*running) {
 	t.Helper()
-	for _, address := range []*string{&o.HTTPListen, &o.RLSListen, &o.GossipListen, &o.AdminListen} {
-		if *address == "" {
-			*address = "127.0.0.1:0"
-		}
-	}
-	o.MaxKeys = cmp.Or(o.MaxKeys, 1000)
-	if o.Log == nil { // a failure then shows whether the pool fell apart
-		o.Log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", o.Node)
-	}
-	e, err := enforcer.New(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	noticed, notice := context.WithCancel(context.Background())
-	e.AnswerUntil(noticed)
-	done := make(chan error, 1)
-	go func() { done <- e.Run(ctx) }()
-	r := &running{t: t, options: o, Addresses: e.Addresses(), inline: e.Inline, stopping: cancel}
-	r.stop = func() error {
-		cancel()
-		notice()
-		err := <-done
-		done <- err
-		return err
-	}
-	t.Cleanup(func() {
-		if err := r.stop(); err != nil {
-			t.Errorf("%s: %v", o.Node, err)
-		}
-	})
-	return r
-}
-
-// startPool runs a pool of enforcers, and waits until all are ready. Each stores its counts in its own part of
-// o.Storage, if that is set.
-func startPool(t testing.TB, size int, o enforcer.Options) []*running {
-	t.Helper()
-	var gossip []string
-	for range size {
-		gossip = append(gossip, freeAddress(t))
-	}
-	o.Peers = strings.Join(gossip, ",")
-	var pool []*running
-	storage := o.Storage
-	for i := range size {
-		o.Node, o.GossipListen = fmt.Sprintf("node-%d", i), gossip[i]
-		if storage != "" {
-			o.Storage = filepath.Join(storage, o.Node)
-		}
-		pool = append(pool, launch(t, o))
-	}
-	for _, e := range pool {
-		e.awaitReady()
+	o.MaxKeys = cmp.Or(o.MaxKeys, maxKeys)
+	for _, e := range enforcertest.StartPool(t, size, o) {
+		pool = append(pool, newRunning(t, e))
 	}
 	return pool
-}
-
-// ports finds free ports for the pools of these tests.
-var ports = loopback.OfProcess()
-
-func freeAddress(t testing.TB) string {
-	t.Helper()
-	address, err := ports.Free(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return address
-}
-
-func (r *running) eventually(what string, check func() error) {
-	r.t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			r.t.Fatalf("%s: not within %v: %v", what, patience, err)
-		}
-	}
 }
 
 // get calls the admin port, and decodes the JSON answer into out unless out is nil.
@@ -179,7 +104,7 @@ func (r *running) check(domain, client string, cost int) (code int, remaining in
 // client.
 func (r *running) sees(domain, client string, want int64) {
 	r.t.Helper()
-	r.eventually(fmt.Sprintf("%s has %d left", client, want), func() error {
+	enforcertest.Soon(r.t, fmt.Sprintf("%s to have %d left", client, want), func() error {
 		if _, got := r.check(domain, client, 0); got != want {
 			return fmt.Errorf("it has %d", got)
 		}
@@ -212,48 +137,68 @@ func writePolicy(t testing.TB, path, text string) {
 }
 
 func TestAPoolAdmitsAsManyAsOneLimiter(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "web.yaml")
-	writePolicy(t, path, perHour(5))
-	pool := startPool(t, 3, enforcer.Options{Policies: path})
+	enforcertest.InMemory(t, func(t *testing.T) {
+		path := enforcertest.PolicyFile(t, perHour(5))
+		pool := startPool(t, 3, enforcer.Options{Policies: path})
 
-	for range 5 {
-		if code, _ := pool[0].check("web", "alice", 1); code != http.StatusOK {
-			t.Fatalf("within the limit: %d", code)
+		for range 5 {
+			if code, _ := pool[0].check("web", "alice", 1); code != http.StatusOK {
+				t.Fatalf("within the limit: %d", code)
+			}
 		}
-	}
-	for i, e := range pool {
-		e.sees("web", "alice", 0)
-		if code, _ := e.check("web", "alice", 1); code != http.StatusTooManyRequests {
-			t.Errorf("enforcer %d answers %d to a client that used its quota at enforcer 0", i, code)
+		for i, e := range pool {
+			e.sees("web", "alice", 0)
+			if code, _ := e.check("web", "alice", 1); code != http.StatusTooManyRequests {
+				t.Errorf("enforcer %d answers %d to a client that used its quota at enforcer 0", i, code)
+			}
+			if code, _ := e.check("web", "bob", 1); code != http.StatusOK {
+				t.Errorf("enforcer %d answers %d to a client that used nothing", i, code)
+			}
+			if code, _ := e.check("elsewhere", "alice", 1); code != http.StatusOK {
+				t.Errorf("enforcer %d answers %d in a domain without limits", i, code)
+			}
 		}
-		if code, _ := e.check("web", "bob", 1); code != http.StatusOK {
-			t.Errorf("enforcer %d answers %d to a client that used nothing", i, code)
-		}
-		if code, _ := e.check("elsewhere", "alice", 1); code != http.StatusOK {
-			t.Errorf("enforcer %d answers %d in a domain without limits", i, code)
-		}
-	}
 
-	// An enforcer that starts later gets the counts of the others before it is ready.
-	state := report.State{}
-	if err := pool[1].get("/v1/state", &state); err != nil {
-		t.Fatal(err)
-	}
-	if err := pool[2].stop(); err != nil {
-		t.Fatal(err)
-	}
-	again := start(t, enforcer.Options{Policies: path, Node: "node-2", Peers: pool[0].Gossip + "," + pool[1].Gossip, GossipListen: pool[2].Gossip})
-	if code, remaining := again.check("web", "alice", 0); remaining != 0 {
-		t.Errorf("the restarted enforcer answers %d, with %d remaining; want 0", code, remaining)
-	}
-	if len(state.Peers) != 2 || !state.Ready || state.Node != "node-1" || state.Document == nil {
-		t.Errorf("state %+v", state)
+		// An enforcer that starts later gets the counts of the others before it is ready.
+		state := report.State{}
+		if err := pool[1].get("/v1/state", &state); err != nil {
+			t.Fatal(err)
+		}
+		pool[2].Stop()
+		again := start(t, enforcer.Options{Policies: path, Node: "node-2", Peers: pool[0].Gossip + "," + pool[1].Gossip, GossipListen: pool[2].Gossip})
+		if code, remaining := again.check("web", "alice", 0); remaining != 0 {
+			t.Errorf("the restarted enforcer answers %d, with %d remaining; want 0", code, remaining)
+		}
+		if len(state.Peers) != 2 || !state.Ready || state.Node != "node-1" || state.Document == nil {
+			t.Errorf("state %+v", state)
+		}
+	})
+}
+
+// A busy machine can split a pool for a moment, so this test only waits for the counts to arrive.
+func TestAPoolSharesCountsOverRealSockets(t *testing.T) {
+	t.Parallel()
+	pool := startPool(t, 3, enforcer.Options{Policies: enforcertest.PolicyFile(t, perHour(5))})
+	wait.Until(t, "alice to use up her quota", func() bool {
+		_, left := pool[0].check("web", "alice", 1)
+		return left == 0
+	})
+	for _, e := range pool {
+		wait.Until(t, "a denial at "+e.Options.Node, func() bool {
+			if _, left := e.check("web", "alice", 0); left > 0 {
+				pool[0].check("web", "alice", 1) // a split may have kept some tokens from enforcer 0
+				return false
+			}
+			code, _ := e.check("web", "alice", 1)
+			return code == http.StatusTooManyRequests
+		})
+		wait.For(t, "/readyz", func() error { return e.get("/readyz", nil) })
 	}
 }
 
 func TestChangedFilesTakeEffect(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "web.yaml")
-	writePolicy(t, path, perHour(5))
+	t.Parallel()
+	path := enforcertest.PolicyFile(t, perHour(5))
 	e := start(t, enforcer.Options{Policies: path, Node: "n"})
 	e.check("web", "alice", 2)
 	e.sees("web", "alice", 3)
@@ -266,7 +211,7 @@ func TestChangedFilesTakeEffect(t *testing.T) {
 	}
 
 	writePolicy(t, path, strings.Replace(perHour(50), "request.headers", "request.hedaers", 1))
-	e.eventually("the state has the error", func() error {
+	enforcertest.Soon(t, "the error in the state", func() error {
 		if why := refused(); !strings.Contains(why, "undeclared reference to 'request.hedaers'") {
 			return fmt.Errorf("refused is %q", why)
 		}
@@ -276,7 +221,7 @@ func TestChangedFilesTakeEffect(t *testing.T) {
 
 	// A counter keeps its used tokens when its rate changes.
 	writePolicy(t, path, perHour(10))
-	e.eventually("the new rate is in force", func() error {
+	enforcertest.Soon(t, "the new rate", func() error {
 		if _, remaining := e.check("web", "bob", 0); remaining != 10 || refused() != "" {
 			return fmt.Errorf("%d remain; refused is %q", remaining, refused())
 		}
@@ -288,16 +233,12 @@ func TestChangedFilesTakeEffect(t *testing.T) {
 }
 
 func TestEnvoyIsAnswered(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "web.yaml")
-	writePolicy(t, path, perHour(5))
+	t.Parallel()
+	path := enforcertest.PolicyFile(t, perHour(5))
 	e := start(t, enforcer.Options{Policies: path, Node: "n"})
-	conn, err := grpc.NewClient(e.RLS, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = conn.Close() }()
+	conn := e.connect()
 	health, client := healthv1.NewHealthClient(conn), rlsv3.NewRateLimitServiceClient(conn)
-	e.eventually("serving", func() error {
+	enforcertest.Soon(t, "the health status SERVING", func() error {
 		h, err := health.Check(t.Context(), &healthv1.HealthCheckRequest{})
 		if err == nil && h.GetStatus() != healthv1.HealthCheckResponse_SERVING {
 			err = errors.New(h.GetStatus().String())

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -14,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
 
@@ -22,8 +22,7 @@ var decidedCalls = regexp.MustCompile(`(?m)^sluice_limit_tokens_total\{.*\} [1-9
 // An overloaded enforcer counts the calls that it refuses, and still answers its probes.
 // Afterwards it answers all calls again.
 func TestOverload(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "web.yaml")
-	writePolicy(t, path, strings.Replace(perHour(1000), "descriptor['tenant']", "descriptor['client']", 1))
+	path := enforcertest.PolicyFile(t, strings.Replace(perHour(1000), "descriptor['tenant']", "descriptor['client']", 1))
 	e := start(t, enforcer.Options{Node: "n", Policies: path})
 	crowd := load.Crowd{Callers: 1000, Calls: []*rlsv3.RateLimitRequest{load.Call("web", "a"), load.Call("web", "b")}}
 	conns := make([]*grpc.ClientConn, 200)
@@ -35,7 +34,7 @@ func TestOverload(t *testing.T) {
 	ctx, end := context.WithCancel(t.Context())
 	answered := make(chan load.Answered)
 	go func() { answered <- crowd.Ask(ctx) }()
-	e.eventually("a call of the crowd is decided", func() error { // otherwise the probes may end before the load begins
+	enforcertest.Soon(t, "a decision for the crowd", func() error { // otherwise the probes may end before the load begins
 		if !decidedCalls.MatchString(e.metrics()) {
 			return errNotYet
 		}
@@ -61,7 +60,7 @@ func TestOverload(t *testing.T) {
 	e.hasMetric(fmt.Sprintf(`sluice_requests_refused_total{frontend="rls",reason="overload"} %d`, got.Refused))
 
 	crowd.Callers = 1
-	e.eventually("all calls are answered again", func() error {
+	enforcertest.Soon(t, "all calls to be answered again", func() error {
 		ctx, end := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer end()
 		if got := crowd.Ask(ctx); got.Refused+got.Failed > 0 {

@@ -10,10 +10,9 @@ import (
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // startWithMetrics starts an enforcer with one rule and a file for RatelimitMetrics.Mapper, and calls it by gRPC.
@@ -24,11 +23,7 @@ func startWithMetrics(t *testing.T, metrics enforcer.RatelimitMetrics, mapping s
 	writePolicy(t, rules, "domain: web\ndescriptors: [{key: user, rate_limit: {unit: year, requests_per_unit: 9}}]")
 	writePolicy(t, metrics.Mapper, mapping)
 	e := start(t, enforcer.Options{Ratelimit: enforcer.RatelimitOptions{Config: rules, Metrics: metrics}})
-	conn, err := grpc.NewClient(e.RLS, grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
+	conn := e.connect()
 	user := &ratelimitv3.RateLimitDescriptor{Entries: []*ratelimitv3.RateLimitDescriptor_Entry{{Key: "user", Value: "a"}}}
 	call := &rlsv3.RateLimitRequest{Domain: "web", HitsAddend: 2, Descriptors: []*ratelimitv3.RateLimitDescriptor{user}}
 	if _, err := rlsv3.NewRateLimitServiceClient(conn).ShouldRateLimit(t.Context(), call); err != nil {
@@ -64,7 +59,8 @@ mappings:
 }
 
 func TestAWrongMappingLeavesTheDefaultOne(t *testing.T) {
-	t.Parallel()
-	e := startWithMetrics(t, enforcer.RatelimitMetrics{}, "mappings: [{match: a}]")
-	e.serves(e.Admin+"/metrics", "", 200, `ratelimit_service_rate_limit_total_hits{domain="web",key1="user",key2=""} 2`)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := startWithMetrics(t, enforcer.RatelimitMetrics{}, "mappings: [{match: a}]")
+		e.serves(e.Admin+"/metrics", "", 200, `ratelimit_service_rate_limit_total_hits{domain="web",key1="user",key2=""} 2`)
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // yearly is a call for a limit of 2 a year in the stored xDS files.
@@ -22,7 +23,7 @@ const yearly = `{"domain": "shop/edge/http", "descriptors": [{"entries": [
 func (r *running) serves(address, body string, code int, texts ...string) {
 	r.t.Helper()
 	method := map[bool]string{true: http.MethodGet, false: http.MethodPost}[body == ""]
-	r.eventually(address, func() error {
+	enforcertest.Soon(r.t, address, func() error {
 		req, _ := http.NewRequest(method, "http://"+address, strings.NewReader(body))
 		req.Header.Set("Content-Type", "application/json")
 		resp, err := http.DefaultClient.Do(req)
@@ -41,25 +42,28 @@ func (r *running) serves(address, body string, code int, texts ...string) {
 }
 
 func TestInPlaceOfRatelimit(t *testing.T) {
-	pool := startPool(t, 3, enforcer.Options{Ratelimit: enforcer.RatelimitOptions{XDS: startControlPlane(t), XDSNode: "envoy-ratelimit"}})
-	a, b, c := pool[0], pool[1], pool[2]
-	a.serves(a.HTTP+"/healthcheck", "", 200, "OK")
-	a.serves(a.HTTP+"/json", "{}", 400, "Bad Request")
-	a.serves(a.HTTP+"/json", yearly, 200, `"YEAR"`)
-	a.serves(a.HTTP+"/json", yearly, 429, "OVER_LIMIT")
-	a.serves(a.Admin+"/metrics", "", 200, `ratelimit_service_rate_limit_over_limit{domain="shop/edge/http"`, "sluice_policies_last_reload_successful 0")
-	a.serves(a.Admin+"/v1/state", "", 200, "descriptor faulty: the unit is", `"limited":1`)
-	a.serves(a.Admin+"/v1/figures", "", 200, "2 per 8760h")
-	c.serves(c.Admin+"/v1/try", yearly, 200, `"outcome":"denied"`)
-	a.serves(a.Admin+"/metrics", "", 200, "sluice_ratelimit_counts_alone 0\n")
+	enforcertest.InMemory(t, func(t *testing.T) {
+		pool := startPool(t, 3, enforcer.Options{Ratelimit: enforcer.RatelimitOptions{XDS: startControlPlane(t), XDSNode: "envoy-ratelimit"}})
+		a, b, c := pool[0], pool[1], pool[2]
+		a.serves(a.HTTP+"/healthcheck", "", 200, "OK")
+		a.serves(a.HTTP+"/json", "{}", 400, "Bad Request")
+		a.serves(a.HTTP+"/json", yearly, 200, `"YEAR"`)
+		a.serves(a.HTTP+"/json", yearly, 429, "OVER_LIMIT")
+		a.serves(a.Admin+"/metrics", "", 200, `ratelimit_service_rate_limit_over_limit{domain="shop/edge/http"`, "sluice_policies_last_reload_successful 0")
+		a.serves(a.Admin+"/v1/state", "", 200, "descriptor faulty: the unit is", `"limited":1`)
+		a.serves(a.Admin+"/v1/figures", "", 200, "2 per 8760h")
+		c.serves(c.Admin+"/v1/try", yearly, 200, `"outcome":"denied"`)
+		a.serves(a.Admin+"/metrics", "", 200, "sluice_ratelimit_counts_alone 0\n")
 
-	a.stop()
-	b.stop()
-	again := start(t, a.options)
-	again.serves(again.Admin+"/v1/try", yearly, 200, `"outcome":"denied"`)
+		a.Stop()
+		b.Stop()
+		again := start(t, a.Options)
+		again.serves(again.Admin+"/v1/try", yearly, 200, `"outcome":"denied"`)
+	})
 }
 
 func TestFilesOfRatelimit(t *testing.T) {
+	t.Parallel()
 	const call = `{"domain": "web", "descriptors": [{"entries": [{"key": "user", "value": "alice"}]}]}`
 	dir, certs, authority := t.TempDir(), t.TempDir(), certtest.New(t)
 	pair := authority.Issue("limiter")
@@ -87,8 +91,9 @@ func TestFilesOfRatelimit(t *testing.T) {
 }
 
 func TestPoliciesAnswerInJSON(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "web.yaml")
-	writePolicy(t, path, perHour(5))
-	e := start(t, enforcer.Options{Policies: path})
-	e.serves(e.HTTP+"/json", `{"domain": "web", "hitsAddend": 3, "descriptors": [{"entries": [{"key": "tenant", "value": "a"}]}]}`, 429, "per-tenant")
+	enforcertest.InMemory(t, func(t *testing.T) {
+		path := enforcertest.PolicyFile(t, perHour(5))
+		e := start(t, enforcer.Options{Policies: path})
+		e.serves(e.HTTP+"/json", `{"domain": "web", "hitsAddend": 3, "descriptors": [{"entries": [{"key": "tenant", "value": "a"}]}]}`, 429, "per-tenant")
+	})
 }

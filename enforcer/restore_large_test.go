@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
@@ -45,24 +46,26 @@ func backupOf(t testing.TB, records int) string {
 
 // When a restore returns, each record has two keepers. So any two enforcers have all records.
 func TestARestoreOfManyPieces(t *testing.T) {
-	file := backupOf(t, 30_000)
-	o := enforcer.Options{Node: "small", Policies: budgets(t, yearlyBudget("Gossip"))}
-	isRefused(t, []*running{start(t, o)}, plugin.Restore{File: file}, "raise spec.maxKeys")
-	o.MaxKeys = 40_000 // while one enforcer seems unreachable on a busy machine, the others keep all records
-	pool := startPool(t, 3, o)
-	succeeds(t, pool, plugin.Restore{File: file}, "Restored 30000 records")
-	kept := 0
-	for _, e := range pool {
-		var s backup.Status
-		if err := e.get("/v1/records", &s); err != nil {
-			t.Fatal(err)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		file := backupOf(t, 30_000)
+		o := enforcer.Options{Node: "small", Policies: budgets(t, yearlyBudget("Gossip"))}
+		isRefused(t, []*running{start(t, o)}, plugin.Restore{File: file}, "raise spec.maxKeys")
+		o.MaxKeys = 40_000
+		pool := startPool(t, 3, o)
+		succeeds(t, pool, plugin.Restore{File: file}, "Restored 30000 records")
+		kept := 0
+		for _, e := range pool {
+			var s backup.Status
+			if err := e.get("/v1/records", &s); err != nil {
+				t.Fatal(err)
+			}
+			kept += s.Records
 		}
-		kept += s.Records
-	}
-	if kept < 60_000 {
-		t.Errorf("the enforcers have %d records, want at least two of each", kept)
-	}
-	succeeds(t, pool[1:], plugin.Backup{File: file}, "Wrote 30000 records")
+		if kept < 60_000 {
+			t.Errorf("the enforcers have %d records, want at least two of each", kept)
+		}
+		succeeds(t, pool[1:], plugin.Backup{File: file}, "Wrote 30000 records")
+	})
 }
 
 func BenchmarkRestoreAndBackup(b *testing.B) {

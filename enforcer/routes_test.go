@@ -3,12 +3,12 @@ package enforcer_test
 import (
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 const attachedPolicies = `apiVersion: sluice.dev/v1alpha1
@@ -30,36 +30,37 @@ spec:
 
 // A guest enforces policies with targets. Its host reports its traffic, also in the short state.
 func TestRoutesFromFilesAtAGuest(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "routes.yaml")
-	writePolicy(t, path, attachedPolicies)
-	host := startPool(t, 1, enforcer.Options{Policies: path})[0]
-	guest := start(t, enforcer.Options{Node: "sidecar", PoliciesFromPeers: true, Peers: host.Gossip, Journal: t.TempDir()})
-	var codes []int
-	for _, route := range []string{"cart", "cart", "cart", "other", "other"} {
-		resp, err := http.Get("http://" + guest.HTTP + "/v1/route/httproute/shop/" + route + "?gateway=edge/public")
-		if err != nil {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		path := enforcertest.PolicyFile(t, attachedPolicies)
+		host := startPool(t, 1, enforcer.Options{Policies: path})[0]
+		guest := start(t, enforcer.Options{Node: "sidecar", PoliciesFromPeers: true, Peers: host.Gossip, Journal: t.TempDir()})
+		var codes []int
+		for _, route := range []string{"cart", "cart", "cart", "other", "other"} {
+			resp, err := http.Get("http://" + guest.HTTP + "/v1/route/httproute/shop/" + route + "?gateway=edge/public")
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = resp.Body.Close()
+			codes = append(codes, resp.StatusCode)
+		}
+		if want := []int{200, 200, 429, 200, 429}; !slices.Equal(codes, want) {
+			t.Errorf("the answers are %v, want %v", codes, want)
+		}
+
+		var full report.State
+		if err := host.get("/v1/state", &full); err != nil {
 			t.Fatal(err)
 		}
-		_ = resp.Body.Close()
-		codes = append(codes, resp.StatusCode)
-	}
-	if want := []int{200, 200, 429, 200, 429}; !slices.Equal(codes, want) {
-		t.Errorf("the answers are %v, want %v", codes, want)
-	}
-
-	var full report.State
-	if err := host.get("/v1/state", &full); err != nil {
-		t.Fatal(err)
-	}
-	want := []report.Traffic{
-		{Gateway: "edge/public", Kind: "Gateway", Namespace: "edge", Name: "public"}, {Gateway: "edge/public", Kind: "HTTPRoute", Namespace: "shop", Name: "cart"},
-	}
-	host.eventually("the host reports the traffic and the missing claims", func() error {
-		var s report.State
-		err := host.get("/v1/state?"+report.Known+"="+full.Document.Digest, &s)
-		if err == nil && (s.Policies != nil || !slices.Equal(s.Traffic, want) || len(s.Unsupplied) != 1 || s.Unsupplied[0].Limit != "per-user") {
-			err = fmt.Errorf("the state is %+v", s)
+		want := []report.Traffic{
+			{Gateway: "edge/public", Kind: "Gateway", Namespace: "edge", Name: "public"}, {Gateway: "edge/public", Kind: "HTTPRoute", Namespace: "shop", Name: "cart"},
 		}
-		return err
+		enforcertest.Soon(t, "the host to report the traffic and the missing claims", func() error {
+			var s report.State
+			err := host.get("/v1/state?"+report.Known+"="+full.Document.Digest, &s)
+			if err == nil && (s.Policies != nil || !slices.Equal(s.Traffic, want) || len(s.Unsupplied) != 1 || s.Unsupplied[0].Limit != "per-user") {
+				err = fmt.Errorf("the state is %+v", s)
+			}
+			return err
+		})
 	})
 }

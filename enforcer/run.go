@@ -137,7 +137,7 @@ func (e *Enforcer) drain(ctx context.Context) {
 	e.announceLeave(ctx)
 	if e.listeners.rls != nil || e.listeners.http != nil {
 		select {
-		case <-e.notice():
+		case <-time.After(lifecycle.NoticeTime):
 		case <-ctx.Done():
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/console"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 const twoSlotsWithAQueue = `apiVersion: sluice.dev/v1alpha1
@@ -51,26 +51,27 @@ func TestOperatorsSeeTheSlotsAndTheQueueOfAClient(t *testing.T) {
 	for name, fields := range map[string]string{"plain": "", "fair": "    algorithm: FairShare\n"} {
 		for via := range 2 {
 			t.Run(fmt.Sprint(name, via), func(t *testing.T) {
-				policies := filepath.Join(t.TempDir(), "policies.yaml")
-				writePolicy(t, policies, twoSlotsWithAQueue+fields)
-				pool := startPool(t, 2, enforcer.Options{Policies: policies})
-				if err := pool[via].get("/v1/shares", nil); err != nil { // starts the sample
-					t.Fatal(err)
-				}
-				for range 5 {
-					pool[via].reserveUntilTheEnd("alice")
-				}
-				pool[0].eventually("/v1/shares has the queue", func() error {
-					var a, b inspect.Shares
-					if err := errors.Join(pool[0].get("/v1/shares", &a), pool[1].get("/v1/shares", &b)); err != nil {
-						return err
+				enforcertest.InMemory(t, func(t *testing.T) {
+					policies := enforcertest.PolicyFile(t, twoSlotsWithAQueue+fields)
+					pool := startPool(t, 2, enforcer.Options{Policies: policies})
+					if err := pool[via].get("/v1/shares", nil); err != nil { // starts the sample
+						t.Fatal(err)
 					}
-					return aliceWaits(inspect.JoinQueues(append(a.Queues, b.Queues...), append(a.Clients, b.Clients...)))
-				})
-				pool[0].eventually("the console has the queue", func() error {
-					var f console.Figures
-					err := pool[0].get("/v1/figures", &f)
-					return errors.Join(err, aliceWaits(f.Queues))
+					for range 5 {
+						pool[via].reserveUntilTheEnd("alice")
+					}
+					enforcertest.Soon(t, "the queue in /v1/shares", func() error {
+						var a, b inspect.Shares
+						if err := errors.Join(pool[0].get("/v1/shares", &a), pool[1].get("/v1/shares", &b)); err != nil {
+							return err
+						}
+						return aliceWaits(inspect.JoinQueues(append(a.Queues, b.Queues...), append(a.Clients, b.Clients...)))
+					})
+					enforcertest.Soon(t, "the queue in the console", func() error {
+						var f console.Figures
+						err := pool[0].get("/v1/figures", &f)
+						return errors.Join(err, aliceWaits(f.Queues))
+					})
 				})
 			})
 		}

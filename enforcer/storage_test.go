@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // quotas is a policy with a quota for each way to share counts.
@@ -32,12 +33,11 @@ func use(pool []*running, client string, tokens int) {
 }
 
 // keeps waits until every enforcer of a pool reports that 60 of a client's 100 tokens are used. Some may be
-// leased, and a few may be lost on a busy machine. Counts that are missing, or charged twice, make a larger
-// difference.
+// leased. Counts that are missing, or charged twice, make a larger difference.
 func keeps(pool []*running, client string) {
 	for _, e := range pool {
 		e.t.Helper()
-		e.eventually("about 40 tokens are left", func() error {
+		enforcertest.Soon(e.t, "about 40 remaining tokens", func() error {
 			if _, left := e.check("web", client, 0); left < 25 || left > 45 {
 				return fmt.Errorf("%d are left", left)
 			}
@@ -51,19 +51,17 @@ func keeps(pool []*running, client string) {
 func restartAll(t *testing.T, pool []*running, apart bool) {
 	t.Helper()
 	for _, e := range pool {
-		if err := e.stop(); err != nil {
-			t.Fatal(err)
-		}
+		e.Stop()
 	}
 	for i, e := range pool {
-		o := e.options
+		o := e.Options
 		if apart && i < len(pool)-1 {
 			o.Peers = o.GossipListen
 		}
 		pool[i] = launch(t, o)
 	}
 	for _, e := range pool {
-		e.awaitReady()
+		e.AwaitReady()
 	}
 }
 
@@ -79,54 +77,60 @@ func TestQuotasSurviveTheEndOfAllEnforcers(t *testing.T) {
 		"three that start apart": {3, true, []string{"exact"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			folder := t.TempDir()
-			policies := filepath.Join(folder, "web.yaml")
-			writePolicy(t, policies, quotas)
-			pool := startPool(t, tc.size, enforcer.Options{Policies: policies, Storage: folder})
-			for range 2 {
+			enforcertest.InMemory(t, func(t *testing.T) {
+				folder := t.TempDir()
+				policies := filepath.Join(folder, "web.yaml")
+				writePolicy(t, policies, quotas)
+				pool := startPool(t, tc.size, enforcer.Options{Policies: policies, Storage: folder})
+				for range 2 {
+					for _, client := range tc.clients {
+						use(pool, client, 30)
+					}
+					restartAll(t, pool, tc.apart)
+				}
 				for _, client := range tc.clients {
-					use(pool, client, 30)
+					keeps(pool, client)
+					if tc.size == 1 {
+						pool[0].sees("web", client, 40)
+					}
 				}
-				restartAll(t, pool, tc.apart)
-			}
-			for _, client := range tc.clients {
-				keeps(pool, client)
-				if tc.size == 1 {
-					pool[0].sees("web", client, 40)
-				}
-			}
+			})
 		})
 	}
 }
 
 // A pool that goes on has all counts. A restarted enforcer does not charge its own again.
 func TestOneRestartChargesNothingAgain(t *testing.T) {
-	folder := t.TempDir()
-	policies := filepath.Join(folder, "web.yaml")
-	writePolicy(t, policies, quotas)
-	pool := startPool(t, 3, enforcer.Options{Policies: policies, Storage: folder})
-	use(pool[1:2], "exact", 60)
-	restartAll(t, pool[1:2], false)
-	keeps(pool, "exact")
+	enforcertest.InMemory(t, func(t *testing.T) {
+		folder := t.TempDir()
+		policies := filepath.Join(folder, "web.yaml")
+		writePolicy(t, policies, quotas)
+		pool := startPool(t, 3, enforcer.Options{Policies: policies, Storage: folder})
+		use(pool[1:2], "exact", 60)
+		restartAll(t, pool[1:2], false)
+		keeps(pool, "exact")
+	})
 }
 
 // A caller reserves tokens, the enforcer restarts, and the caller settles the real cost.
 func TestHoldsSurviveTheEndOfAllEnforcers(t *testing.T) {
-	folder := t.TempDir()
-	policies := filepath.Join(folder, "web.yaml")
-	writePolicy(t, policies, quotas)
-	pool := startPool(t, 1, enforcer.Options{Policies: policies, Storage: folder})
-	code, answer := pool[0].post("/v1/reserve/web", `{"headers":{"x-api-key":"exact"},"cost":50,"timeout":"1h"}`)
-	if code != http.StatusOK {
-		t.Fatalf("reserved: %d %v", code, answer)
-	}
-	restartAll(t, pool, false)
-	pool[0].sees("web", "exact", 50)
-	pool[0].eventually("the hold is settled", func() error { // a new owner first waits for holds of others
-		if code, answer := pool[0].post(fmt.Sprint("/v1/settle/", answer["hold"]), `{"cost":10}`); code != http.StatusOK {
-			return fmt.Errorf("%d %v", code, answer)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		folder := t.TempDir()
+		policies := filepath.Join(folder, "web.yaml")
+		writePolicy(t, policies, quotas)
+		pool := startPool(t, 1, enforcer.Options{Policies: policies, Storage: folder})
+		code, answer := pool[0].post("/v1/reserve/web", `{"headers":{"x-api-key":"exact"},"cost":50,"timeout":"1h"}`)
+		if code != http.StatusOK {
+			t.Fatalf("reserved: %d %v", code, answer)
 		}
-		return nil
+		restartAll(t, pool, false)
+		pool[0].sees("web", "exact", 50)
+		enforcertest.Soon(t, "the settlement", func() error { // a new owner first waits for holds of others
+			if code, answer := pool[0].post(fmt.Sprint("/v1/settle/", answer["hold"]), `{"cost":10}`); code != http.StatusOK {
+				return fmt.Errorf("%d %v", code, answer)
+			}
+			return nil
+		})
+		pool[0].sees("web", "exact", 90)
 	})
-	pool[0].sees("web", "exact", 90)
 }

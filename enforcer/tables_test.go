@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 const quotaFromTable = `apiVersion: sluice.dev/v1alpha1
@@ -33,7 +34,7 @@ func withTable(t *testing.T, rows string) (o enforcer.Options, path string) {
 
 func (r *running) awaitTable(what string, ok func(report.Table) bool) {
 	r.t.Helper()
-	r.eventually(what, func() error {
+	enforcertest.Soon(r.t, what, func() error {
 		var s report.State
 		if err := r.get("/v1/state", &s); err != nil || len(s.Tables) != 1 || !ok(s.Tables[0]) {
 			return fmt.Errorf("the tables are %+v (%w)", s.Tables, err)
@@ -43,30 +44,33 @@ func (r *running) awaitTable(what string, ok func(report.Table) bool) {
 }
 
 func TestATableFollowsItsFile(t *testing.T) {
-	t.Parallel()
-	o, path := withTable(t, "org,key,quota\nacme,alice,3\n")
-	r := start(t, o)
-	if _, left := r.check("web", "alice", 1); left != 2 {
-		t.Errorf("%d are left after the first request, want 2", left)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		o, path := withTable(t, "org,key,quota\nacme,alice,3\n")
+		r := start(t, o)
+		if _, left := r.check("web", "alice", 1); left != 2 {
+			t.Errorf("%d are left after the first request, want 2", left)
+		}
 
-	writePolicy(t, path, "org,key,quota\nacme,alice,5\nacme,bob\n")
-	r.awaitTable("the bad row", func(t report.Table) bool { return t.Rows == 1 && strings.HasPrefix(t.Problem, path+":3: ") })
-	r.sees("web", "alice", 2)
+		writePolicy(t, path, "org,key,quota\nacme,alice,5\nacme,bob\n")
+		r.awaitTable("the bad row", func(t report.Table) bool { return t.Rows == 1 && strings.HasPrefix(t.Problem, path+":3: ") })
+		r.sees("web", "alice", 2)
 
-	writePolicy(t, path, "org,key,quota\nacme,alice,5\nacme,bob,5\n")
-	r.sees("web", "bob", 4)
-	r.awaitTable("the new rows", func(t report.Table) bool { return t.Rows == 2 && t.Problem == "" && !t.LastWrite.IsZero() })
+		writePolicy(t, path, "org,key,quota\nacme,alice,5\nacme,bob,5\n")
+		r.sees("web", "bob", 4)
+		r.awaitTable("the new rows", func(t report.Table) bool { return t.Rows == 2 && t.Problem == "" && !t.LastWrite.IsZero() })
+	})
 }
 
 func TestATableWithoutAFileIsMissing(t *testing.T) {
-	o, _ := withTable(t, "")
-	o.Tables = nil
-	r := start(t, o)
-	r.awaitTable("the remedy", func(t report.Table) bool { return t.Missing && strings.Contains(t.Problem, "--table customers=FILE") })
-	if code, _ := r.check("web", "alice", 5); code != http.StatusOK {
-		t.Errorf("a customer gets %d, like an unknown client", code)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		o, _ := withTable(t, "")
+		o.Tables = nil
+		r := start(t, o)
+		r.awaitTable("the remedy", func(t report.Table) bool { return t.Missing && strings.Contains(t.Problem, "--table customers=FILE") })
+		if code, _ := r.check("web", "alice", 5); code != http.StatusOK {
+			t.Errorf("a customer gets %d, like an unknown client", code)
+		}
+	})
 }
 
 func TestErrorsNameTheWrongTable(t *testing.T) {

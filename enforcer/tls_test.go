@@ -14,7 +14,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	ratelimitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
@@ -23,7 +22,9 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/network"
 	"github.com/sluice-dev/sluice/internal/testkit/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // serverName is the name in the certificates of these tests.
@@ -41,7 +42,7 @@ func startTLS(t *testing.T, folder string, permissive bool, authority, clients *
 		Policies: policies, Node: "n", TLSCertFile: filepath.Join(folder, "tls.crt"), TLSPrivateKeyFile: filepath.Join(folder, "tls.key"),
 		TLSClientCAFiles: []string{filepath.Join(folder, "clients.crt")}, TLSPermissive: permissive,
 	})
-	e.eventually("ready", func() error {
+	enforcertest.Soon(t, "/readyz", func() error {
 		_, err := fetch(t, "https://"+e.Admin+"/readyz", authority.Client(serverName))
 		return err
 	})
@@ -58,7 +59,10 @@ func writePair(t *testing.T, folder string, p certtest.Pair) {
 // answer.
 func fetch(t *testing.T, url string, config *tls.Config) (string, error) {
 	t.Helper()
-	client := http.Client{Transport: &http.Transport{TLSClientConfig: config, ForceAttemptHTTP2: true, DisableKeepAlives: true}}
+	transport := enforcertest.Transport(config)
+	transport.ForceAttemptHTTP2 = true
+	transport.DisableKeepAlives = true
+	client := http.Client{Transport: transport}
 	resp, err := client.Get(url)
 	if err != nil {
 		return "", err
@@ -74,15 +78,11 @@ func fetch(t *testing.T, url string, config *tls.Config) (string, error) {
 // dial connects to the port rls. It adds each new connection to connections.
 func (r *running) dial(c credentials.TransportCredentials, connections *atomic.Int32) rlsv3.RateLimitServiceClient {
 	r.t.Helper()
-	conn, err := grpc.NewClient(r.RLS, grpc.WithTransportCredentials(c),
+	conn := r.connectWith(grpc.WithTransportCredentials(c),
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
 			connections.Add(1)
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
+			return network.Dial(ctx, address)
 		}))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	r.t.Cleanup(func() { _ = conn.Close() })
 	return rlsv3.NewRateLimitServiceClient(conn)
 }
 
@@ -92,6 +92,7 @@ func tenant(name string) []*ratelimitv3.RateLimitDescriptor {
 }
 
 func TestProxiesNeedCertificatesAndProbesDoNot(t *testing.T) {
+	t.Parallel()
 	authority, clients := certtest.New(t), certtest.New(t)
 	e := startTLS(t, t.TempDir(), false, authority, clients)
 	envoy, anonymous := authority.Client(serverName, clients.Issue("envoy")), authority.Client(serverName)
@@ -121,32 +122,35 @@ func TestProxiesNeedCertificatesAndProbesDoNot(t *testing.T) {
 }
 
 func TestTheConsoleUsesTLS(t *testing.T) {
-	authority := certtest.New(t)
-	e := startTLS(t, t.TempDir(), false, authority, certtest.New(t))
-	get := func(path string) string {
-		t.Helper()
-		body, err := fetch(t, "https://"+e.Admin+"/"+path, authority.Client(serverName))
-		if err != nil {
-			t.Errorf("GET /%s: %v", path, err)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		authority := certtest.New(t)
+		e := startTLS(t, t.TempDir(), false, authority, certtest.New(t))
+		get := func(path string) string {
+			t.Helper()
+			body, err := fetch(t, "https://"+e.Admin+"/"+path, authority.Client(serverName))
+			if err != nil {
+				t.Errorf("GET /%s: %v", path, err)
+			}
+			return body
 		}
-		return body
-	}
-	files := regexp.MustCompile(`(?:href|src)="(console/[^"]+)"`).FindAllStringSubmatch(get(""), -1)
-	if len(files) != 6 {
-		t.Errorf("the page uses the files %q, want three styles, two scripts and an icon", files)
-	}
-	for _, file := range files {
-		if get(file[1]) == "" {
-			t.Errorf("%s is empty", file[1])
+		files := regexp.MustCompile(`(?:href|src)="(console/[^"]+)"`).FindAllStringSubmatch(get(""), -1)
+		if len(files) != 6 {
+			t.Errorf("the page uses the files %q, want three styles, two scripts and an icon", files)
 		}
-	}
-	if figures := get("v1/figures"); !strings.Contains(figures, `"node":"n","answers":true`) || !strings.Contains(figures, `"policy":"web"`) {
-		t.Errorf("figures without the enforcer or its policy: %s", figures)
-	}
+		for _, file := range files {
+			if get(file[1]) == "" {
+				t.Errorf("%s is empty", file[1])
+			}
+		}
+		if figures := get("v1/figures"); !strings.Contains(figures, `"node":"n","answers":true`) || !strings.Contains(figures, `"policy":"web"`) {
+			t.Errorf("figures without the enforcer or its policy: %s", figures)
+		}
+	})
 }
 
 // While some proxies use TLS and others do not yet, the enforcer answers all of them.
 func TestProxiesCanChangeToTLSOneByOne(t *testing.T) {
+	t.Parallel()
 	authority, clients := certtest.New(t), certtest.New(t)
 	e := startTLS(t, t.TempDir(), true, authority, clients)
 	changed, anonymous := authority.Client(serverName, clients.Issue("envoy")), authority.Client(serverName)
@@ -171,44 +175,50 @@ func TestProxiesCanChangeToTLSOneByOne(t *testing.T) {
 }
 
 func TestANewCertificateKeepsConnections(t *testing.T) {
-	folder, authority, clients := t.TempDir(), certtest.New(t), certtest.New(t)
-	e := startTLS(t, folder, false, authority, clients)
-	var connections atomic.Int32
-	proxy := e.dial(credentials.NewTLS(authority.Client(serverName, clients.Issue("envoy"))), &connections)
-	call := &rlsv3.RateLimitRequest{Domain: "web", Descriptors: tenant("acme")}
-	if _, err := proxy.ShouldRateLimit(t.Context(), call); err != nil {
-		t.Fatal(err)
-	}
-	next := certtest.New(t)
-	writePair(t, folder, next.Issue(serverName))
-	e.eventually("a new handshake has the new certificate", func() error {
-		conn, err := tls.DialWithDialer(&net.Dialer{Timeout: time.Second}, "tcp", e.Admin, next.Client(serverName))
-		if err != nil {
-			return err
+	enforcertest.InMemory(t, func(t *testing.T) {
+		folder, authority, clients := t.TempDir(), certtest.New(t), certtest.New(t)
+		e := startTLS(t, folder, false, authority, clients)
+		var connections atomic.Int32
+		proxy := e.dial(credentials.NewTLS(authority.Client(serverName, clients.Issue("envoy"))), &connections)
+		call := &rlsv3.RateLimitRequest{Domain: "web", Descriptors: tenant("acme")}
+		if _, err := proxy.ShouldRateLimit(t.Context(), call); err != nil {
+			t.Fatal(err)
 		}
-		defer func() { _ = conn.Close() }()
-		if version := conn.ConnectionState().Version; version != tls.VersionTLS13 {
-			t.Errorf("the connection uses %s, want TLS 1.3", tls.VersionName(version))
+		next := certtest.New(t)
+		writePair(t, folder, next.Issue(serverName))
+		enforcertest.Soon(t, "a handshake with the new certificate", func() error {
+			plain, err := network.Dial(t.Context(), e.Admin)
+			if err != nil {
+				return err
+			}
+			conn := tls.Client(plain, next.Client(serverName))
+			defer func() { _ = conn.Close() }()
+			if err := conn.HandshakeContext(t.Context()); err != nil {
+				return err
+			}
+			if version := conn.ConnectionState().Version; version != tls.VersionTLS13 {
+				t.Errorf("the connection uses %s, want TLS 1.3", tls.VersionName(version))
+			}
+			return nil
+		})
+		for i, want := range []rlsv3.RateLimitResponse_Code{rlsv3.RateLimitResponse_OK, rlsv3.RateLimitResponse_OVER_LIMIT} {
+			if answer, err := proxy.ShouldRateLimit(t.Context(), call); err != nil || answer.GetOverallCode() != want {
+				t.Errorf("call %d after that: %v, %v; want %v", i, answer.GetOverallCode(), err, want)
+			}
 		}
-		return nil
-	})
-	for i, want := range []rlsv3.RateLimitResponse_Code{rlsv3.RateLimitResponse_OK, rlsv3.RateLimitResponse_OVER_LIMIT} {
-		if answer, err := proxy.ShouldRateLimit(t.Context(), call); err != nil || answer.GetOverallCode() != want {
-			t.Errorf("call %d after that: %v, %v; want %v", i, answer.GetOverallCode(), err, want)
+		if n := connections.Load(); n != 1 {
+			t.Errorf("%d connections, want only the first one", n)
 		}
-	}
-	if n := connections.Load(); n != 1 {
-		t.Errorf("%d connections, want only the first one", n)
-	}
 
-	if err := os.Remove(filepath.Join(folder, "tls.key")); err != nil {
-		t.Fatal(err)
-	}
-	e.eventually("a metric shows the missing key, and the old certificate still works", func() error {
-		metrics, err := fetch(t, "https://"+e.Admin+"/metrics", next.Client(serverName))
-		if err == nil && !strings.Contains(metrics, "sluice_tls_last_reload_successful 0\n") {
-			err = errors.New(metrics)
+		if err := os.Remove(filepath.Join(folder, "tls.key")); err != nil {
+			t.Fatal(err)
 		}
-		return err
+		enforcertest.Soon(t, "a metric about the missing key, served with the old certificate", func() error {
+			metrics, err := fetch(t, "https://"+e.Admin+"/metrics", next.Client(serverName))
+			if err == nil && !strings.Contains(metrics, "sluice_tls_last_reload_successful 0\n") {
+				err = errors.New(metrics)
+			}
+			return err
+		})
 	})
 }

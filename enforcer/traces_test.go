@@ -5,9 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
@@ -22,6 +20,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // collector is an endpoint of OTLP. It adds the attributes of the resource to each span.
@@ -61,15 +60,11 @@ func startCollector(t *testing.T, protocol string) *collector {
 	t.Setenv("OTEL_EXPORTER_OTLP_PROTOCOL", protocol)
 	t.Setenv("OTEL_BSP_SCHEDULE_DELAY", "1")
 	if protocol != "grpc" {
-		server := httptest.NewServer(c)
-		t.Cleanup(server.Close)
+		server := enforcertest.Serve(t, c)
 		t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", server.URL)
 		return c
 	}
-	l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := enforcertest.Listen(t)
 	server := grpc.NewServer()
 	collectorv1.RegisterTraceServiceServer(server, c)
 	go func() { _ = server.Serve(l) }() // ends with Stop
@@ -89,9 +84,10 @@ func (c *collector) received(e *running, want int) []*tracev1.Span {
 		}
 		return nil
 	}
-	e.eventually("the spans arrive", count)
-	if err := e.stop(); err != nil || count() != nil {
-		e.t.Fatal(err, count())
+	enforcertest.Soon(e.t, "the spans", count)
+	e.Stop()
+	if err := count(); err != nil {
+		e.t.Fatal(err)
 	}
 	return c.spans
 }
@@ -141,38 +137,42 @@ func TestASampledRequestGetsOneSpan(t *testing.T) {
 }
 
 func TestASpanHasItsWaitsAndTheLogItsID(t *testing.T) {
-	c := startCollector(t, "")
-	o, log := withLog(t, enforcer.Options{Traces: true, DenialLog: 1})
-	writePolicy(t, o.Policies, `{apiVersion: sluice.dev/v1alpha1, kind: RateLimitPolicy, metadata: {name: web, namespace: shop},
+	enforcertest.InMemory(t, func(t *testing.T) {
+		c := startCollector(t, "")
+		o, log := withLog(t, enforcer.Options{Traces: true, DenialLog: 1})
+		writePolicy(t, o.Policies, `{apiVersion: sluice.dev/v1alpha1, kind: RateLimitPolicy, metadata: {name: web, namespace: shop},
   spec: {domain: web, limits: [{name: slots, key: ["request.headers['x-api-key']"], inFlight: {requests: 1, timeout: 1m}, wait: {upTo: 1s}}]}}`)
-	e := start(t, o)
-	for range 2 {
-		e.send(http.MethodPost, "/v1/reserve/web", `{"headers":{"x-api-key":"key-queue"},"wait":"200ms"}`)
-	}
-	span := c.received(e, 2)[1]
-	waited, took := attribute(span, "sluice.wait.queue").GetDoubleValue(), time.Duration(span.GetEndTimeUnixNano()-span.GetStartTimeUnixNano())
-	if waited <= 0 || took.Seconds() < waited || attribute(span, "service.name").GetStringValue() != "sluice" {
-		t.Errorf("the request has waited %v s of %v: %v", waited, took, span)
-	}
-	e.logged(log, map[string]string{"key-queue": "shop/web/slots 1 " + hex.EncodeToString(span.GetTraceId())})
+		e := start(t, o)
+		for range 2 {
+			e.send(http.MethodPost, "/v1/reserve/web", `{"headers":{"x-api-key":"key-queue"},"wait":"200ms"}`)
+		}
+		span := c.received(e, 2)[1]
+		waited, took := attribute(span, "sluice.wait.queue").GetDoubleValue(), time.Duration(span.GetEndTimeUnixNano()-span.GetStartTimeUnixNano())
+		if waited <= 0 || took.Seconds() < waited || attribute(span, "service.name").GetStringValue() != "sluice" {
+			t.Errorf("the request has waited %v s of %v: %v", waited, took, span)
+		}
+		e.logged(log, map[string]string{"key-queue": "shop/web/slots 1 " + hex.EncodeToString(span.GetTraceId())})
+	})
 }
 
 func TestASpanHasTheWaitForOtherEnforcers(t *testing.T) {
-	const clients = 40 // so the other enforcer owns some
-	c := startCollector(t, "")
-	o, _ := withLog(t, enforcer.Options{Traces: true})
-	writePolicy(t, o.Policies, strings.ReplaceAll(perHour(2), "rate:", "sharing: Exact, rate:"))
-	e := startPool(t, 2, o)[0]
-	for i := range clients {
-		e.check("web", fmt.Sprint(i), 1)
-	}
-	waited := 0.0
-	for _, span := range c.received(e, clients) {
-		waited += attribute(span, "sluice.wait.peers").GetDoubleValue()
-	}
-	if waited <= 0 {
-		t.Error("no request has waited for the owner of its counter")
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		const clients = 40 // so the other enforcer owns some
+		c := startCollector(t, "")
+		o, _ := withLog(t, enforcer.Options{Traces: true})
+		writePolicy(t, o.Policies, strings.ReplaceAll(perHour(2), "rate:", "sharing: Exact, rate:"))
+		e := startPool(t, 2, o)[0]
+		for i := range clients {
+			e.check("web", fmt.Sprint(i), 1)
+		}
+		waited := 0.0
+		for _, span := range c.received(e, clients) {
+			waited += attribute(span, "sluice.wait.peers").GetDoubleValue()
+		}
+		if waited <= 0 {
+			t.Error("no request has waited for the owner of its counter")
+		}
+	})
 }
 
 func TestTheEnvironmentTurnsTracesOff(t *testing.T) {
@@ -182,24 +182,28 @@ func TestTheEnvironmentTurnsTracesOff(t *testing.T) {
 		"OTEL_TRACES_SAMPLER=parentbased_alwaysoff": "write always_on", "OTEL_EXPORTER_OTLP_ENDPOINT=localhost:4318": "write a URL",
 	} {
 		t.Run(variable, func(t *testing.T) {
-			c := startCollector(t, "")
-			name, value, _ := strings.Cut(variable, "=")
-			t.Setenv(name, value)
-			o, log := withLog(t, enforcer.Options{Traces: true})
-			e := start(t, o)
-			e.check("web", "alice", 1)
-			if c.received(e, 0); !strings.Contains(log.String(), message) || strings.Contains(log.String(), "exporting traces") {
-				t.Error(log)
-			}
+			enforcertest.InMemory(t, func(t *testing.T) {
+				c := startCollector(t, "")
+				name, value, _ := strings.Cut(variable, "=")
+				t.Setenv(name, value)
+				o, log := withLog(t, enforcer.Options{Traces: true})
+				e := start(t, o)
+				e.check("web", "alice", 1)
+				if c.received(e, 0); !strings.Contains(log.String(), message) || strings.Contains(log.String(), "exporting traces") {
+					t.Error(log)
+				}
+			})
 		})
 	}
 }
 
 func TestAWrongHeaderOfTheExporterStaysSecret(t *testing.T) {
-	startCollector(t, "")
-	t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "api-key:secret")
-	o, log := withLog(t, enforcer.Options{Traces: true})
-	if start(t, o); !strings.Contains(log.String(), "parse headers") || strings.Contains(log.String(), "secret") {
-		t.Error(log)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		startCollector(t, "")
+		t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "api-key:secret")
+		o, log := withLog(t, enforcer.Options{Traces: true})
+		if start(t, o); !strings.Contains(log.String(), "parse headers") || strings.Contains(log.String(), "secret") {
+			t.Error(log)
+		}
+	})
 }
