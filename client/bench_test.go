@@ -22,7 +22,7 @@ import (
 // BenchmarkCallers compares a Client, whose concurrent requests travel together, with a gRPC call for
 // each request, with a deadline too. The CPU time is that of both sides. Run it with -benchtime 100000x.
 func BenchmarkCallers(b *testing.B) {
-	e, _ := start(b, "127.0.0.1:0")
+	e := start(b)
 	c := connect(b, client.Options{Target: e.Addresses().RLS})
 	conn, err := grpc.NewClient(e.Addresses().RLS, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
@@ -93,7 +93,7 @@ func cpuTime(b *testing.B) time.Duration {
 // BenchmarkBatch shows what a decision costs in batches of several sizes, and whether compression
 // helps.
 func BenchmarkBatch(b *testing.B) {
-	e, _ := start(b, "127.0.0.1:0")
+	e := start(b)
 	bytes := &traffic{}
 	conn, err := grpc.NewClient(e.Addresses().RLS, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithStatsHandler(bytes))
 	if err != nil {

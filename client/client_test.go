@@ -10,12 +10,14 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/client"
+	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
-// The client behaves the same for an enforcer over gRPC and for one in its process.
+// The client behaves the same for an enforcer over gRPC and for one in its process. This test uses real sockets.
 func TestAgainstAnEnforcer(t *testing.T) {
 	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
+	e := start(t)
 	address := e.Addresses().RLS
 	for name, o := range map[string]client.Options{
 		"over gRPC":           {Target: address},
@@ -25,6 +27,9 @@ func TestAgainstAnEnforcer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c, ctx := connect(t, o), t.Context()
+			if err := c.Ready(ctx); err != nil {
+				t.Fatal(err)
+			}
 			allow := func(r client.Request, n int64) client.Decision {
 				t.Helper()
 				d, err := c.AllowN(ctx, r, n)
@@ -104,112 +109,111 @@ func testHolds(t *testing.T, c *client.Client, name string) {
 
 // Concurrent calls travel together, and each one gets its own answer.
 func TestConcurrentCalls(t *testing.T) {
-	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
-	c := connect(t, client.Options{Target: e.Addresses().RLS})
-	admitted, all := atomic.Int64{}, sync.WaitGroup{}
-	for i := range 100 {
-		all.Go(func() {
-			name := string(rune('a' + i%5)) // 5 users with 10 tokens, and 20 requests each
-			d, err := c.Allow(t.Context(), user("web", name))
-			if err != nil || d.Alone {
-				t.Errorf("%+v, %v", d, err)
-			}
-			if d.Admitted {
-				admitted.Add(1)
-			}
-		})
-	}
-	all.Wait()
-	if n := admitted.Load(); n != 50 {
-		t.Errorf("%d admitted, want 50", n)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c := connect(t, client.Options{Target: e.Addresses().RLS})
+		admitted, all := atomic.Int64{}, sync.WaitGroup{}
+		for i := range 100 {
+			all.Go(func() {
+				name := string(rune('a' + i%5)) // 5 users with 10 tokens, and 20 requests each
+				d, err := c.Allow(t.Context(), user("web", name))
+				if err != nil || d.Alone {
+					t.Errorf("%+v, %v", d, err)
+				}
+				if d.Admitted {
+					admitted.Add(1)
+				}
+			})
+		}
+		all.Wait()
+		if n := admitted.Load(); n != 50 {
+			t.Errorf("%d admitted, want 50", n)
+		}
+	})
 }
 
 // Long headers of many clients at the same time do not exceed the size of a message. Otherwise the
 // fallback would admit all of them.
 func TestLongHeaders(t *testing.T) {
-	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
-	c := connect(t, client.Options{Target: e.Addresses().RLS})
-	long, all := strings.Repeat("x", 1<<20), sync.WaitGroup{}
-	for range 40 {
-		all.Go(func() {
-			d, err := c.Allow(t.Context(), client.Request{Domain: "web", Headers: map[string]string{"cookie": long}})
-			if err != nil || d.Alone {
-				t.Errorf("%+v, %v", d, err)
-			}
-		})
-	}
-	all.Wait()
-	d, err := c.Allow(t.Context(), client.Request{Domain: "web", Path: strings.Repeat(long, 17)})
-	if err == nil || d.Admitted || !strings.Contains(err.Error(), "send at most") {
-		t.Errorf("a request above the size of a message: %+v, %v", d, err)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c := connect(t, client.Options{Target: e.Addresses().RLS})
+		long, all := strings.Repeat("x", 1<<20), sync.WaitGroup{}
+		for range 40 {
+			all.Go(func() {
+				d, err := c.Allow(t.Context(), client.Request{Domain: "web", Headers: map[string]string{"cookie": long}})
+				if err != nil || d.Alone {
+					t.Errorf("%+v, %v", d, err)
+				}
+			})
+		}
+		all.Wait()
+		d, err := c.Allow(t.Context(), client.Request{Domain: "web", Path: strings.Repeat(long, 17)})
+		if err == nil || d.Admitted || !strings.Contains(err.Error(), "send at most") {
+			t.Errorf("a request above the size of a message: %+v, %v", d, err)
+		}
+	})
 }
 
 // A caller that leaves gets the error of its context, and is not charged.
 func TestACallerLeaves(t *testing.T) {
-	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
-	c := connect(t, client.Options{Target: e.Addresses().RLS})
-	left, cancel := context.WithCancel(t.Context())
-	cancel()
-	if _, err := c.Allow(left, user("web", "alice")); !errors.Is(err, context.Canceled) {
-		t.Errorf("%v, want that the context is cancelled", err)
-	}
-	if d, err := c.Allow(t.Context(), user("web", "alice")); err != nil || !d.Admitted || d.Remaining != 9 {
-		t.Errorf("the next request: %+v, %v", d, err)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c := connect(t, client.Options{Target: e.Addresses().RLS})
+		left, cancel := context.WithCancel(t.Context())
+		cancel()
+		if _, err := c.Allow(left, user("web", "alice")); !errors.Is(err, context.Canceled) {
+			t.Errorf("%v, want that the context is cancelled", err)
+		}
+		if d, err := c.Allow(t.Context(), user("web", "alice")); err != nil || !d.Admitted || d.Remaining != 9 {
+			t.Errorf("the next request: %+v, %v", d, err)
+		}
+	})
 }
 
 // Without enforcers, callers get the fallback that they chose. They get normal answers again when the
 // enforcers are back.
 func TestEnforcersRestart(t *testing.T) {
-	t.Parallel()
-	e, stop := start(t, "127.0.0.1:0")
-	address := e.Addresses().RLS
-	admits := connect(t, client.Options{Target: address})
-	denies := connect(t, client.Options{Target: address, Fallback: client.Deny})
-	share := connect(t, client.Options{Target: address, Fallback: client.LocalShare(0.2)})
-	allow := func(c *client.Client) client.Decision {
-		t.Helper()
-		d, err := c.Allow(t.Context(), user("web", "alice"))
-		if err != nil {
-			t.Fatal(err)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		address := e.Addresses().RLS
+		admits := connect(t, client.Options{Target: address})
+		denies := connect(t, client.Options{Target: address, Fallback: client.Deny})
+		share := connect(t, client.Options{Target: address, Fallback: client.LocalShare(0.2)})
+		allow := func(c *client.Client) client.Decision {
+			t.Helper()
+			d, err := c.Allow(t.Context(), user("web", "alice"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return d
 		}
-		return d
-	}
-	for _, c := range []*client.Client{admits, denies, share} {
-		if d := allow(c); !d.Admitted || d.Alone {
-			t.Errorf("with an enforcer: %+v", d)
-		}
-	}
-	stop()
-	if d := allow(admits); !d.Admitted || !d.Alone {
-		t.Errorf("fallback Admit: %+v", d)
-	}
-	if d := allow(denies); d.Admitted || !d.Alone || d.RetryAfter <= 0 {
-		t.Errorf("fallback Deny: %+v", d)
-	}
-	n := 0
-	for range 10 {
-		if d := allow(share); d.Admitted && d.Alone && d.Limit == "web/per-user" {
-			n++
-		}
-	}
-	if n != 2 {
-		t.Errorf("fallback LocalShare(0.2) of 10 tokens admits %d requests, want 2", n)
-	}
-	start(t, address)
-	deadline := time.Now().Add(20 * time.Second)
-	for _, c := range []*client.Client{admits, denies, share} {
-		for allow(c).Alone {
-			if time.Now().After(deadline) {
-				t.Fatal("no answers after the restart")
+		for _, c := range []*client.Client{admits, denies, share} {
+			if d := allow(c); !d.Admitted || d.Alone {
+				t.Errorf("with an enforcer: %+v", d)
 			}
 		}
-	}
+		e.Stop()
+		if d := allow(admits); !d.Admitted || !d.Alone {
+			t.Errorf("fallback Admit: %+v", d)
+		}
+		if d := allow(denies); d.Admitted || !d.Alone || d.RetryAfter <= 0 {
+			t.Errorf("fallback Deny: %+v", d)
+		}
+		n := 0
+		for range 10 {
+			if d := allow(share); d.Admitted && d.Alone && d.Limit == "web/per-user" {
+				n++
+			}
+		}
+		if n != 2 {
+			t.Errorf("fallback LocalShare(0.2) of 10 tokens admits %d requests, want 2", n)
+		}
+		startWith(t, enforcer.Options{RLSListen: address}, policies)
+		for _, c := range []*client.Client{admits, denies, share} {
+			enforcertest.Soon(t, "an answer after the restart", func() error { return allow(c).Cause })
+		}
+	})
 }
 
 func TestWrongOptions(t *testing.T) {

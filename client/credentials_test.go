@@ -19,7 +19,9 @@ import (
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/certtest"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/tokentest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func fileWith(t *testing.T, text string) string {
@@ -36,12 +38,12 @@ func TestTLSVerifiesTheNameOfTheTarget(t *testing.T) {
 	t.Parallel()
 	ca := certtest.New(t)
 	pair := ca.Issue("localhost", "pool.example")
-	e, _ := startWith(t, enforcer.Options{
-		RLSListen: "127.0.0.1:0", TLSCertFile: fileWith(t, string(pair.Certificate)), TLSPrivateKeyFile: fileWith(t, string(pair.Key)),
-	})
+	e := startWith(t, enforcer.Options{
+		TLSCertFile: fileWith(t, string(pair.Certificate)), TLSPrivateKeyFile: fileWith(t, string(pair.Key)),
+	}, policies)
 	address := e.Addresses().RLS
 	name := "dns:///" + strings.Replace(address, "127.0.0.1", "localhost", 1)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), wait.Patience)
 	defer cancel()
 	for _, c := range []struct{ target, serverName string }{{name, ""}, {name, "pool.example"}, {address + "," + address, "pool.example"}} {
 		if err := connect(t, client.Options{Target: c.target, TLS: ca.Client(c.serverName)}).Ready(ctx); err != nil {
@@ -51,47 +53,48 @@ func TestTLSVerifiesTheNameOfTheTarget(t *testing.T) {
 }
 
 func TestARefusalIsAnErrorAndNoOutage(t *testing.T) {
-	issuer := tokentest.New()
-	server := httptest.NewServer(issuer)
-	defer server.Close()
-	e, _ := startWith(t, enforcer.Options{RLSListen: "127.0.0.1:0", Protection: "Restricted", Kubeconfig: fileWith(t, tokentest.Kubeconfig(server.URL))})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // Ready would wait forever after a fallback
-	defer cancel()
-	target, alice := e.Addresses().RLS, user("web", "alice")
+	enforcertest.InMemory(t, func(t *testing.T) {
+		issuer := tokentest.New()
+		server := enforcertest.Serve(t, issuer)
+		e := startWith(t, enforcer.Options{Protection: "Restricted", Kubeconfig: fileWith(t, tokentest.Kubeconfig(server.URL))}, policies)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // Ready would wait forever after a fallback
+		defer cancel()
+		target, alice := e.Addresses().RLS, user("web", "alice")
 
-	for code, file := range map[codes.Code]string{codes.Unauthenticated: "", codes.PermissionDenied: fileWith(t, issuer.Token("bank", "api"))} {
-		var log strings.Builder
-		c := connect(t, client.Options{Target: target, TokenFile: file, Log: slog.New(slog.NewTextHandler(&log, nil))})
-		_, allow := c.Allow(ctx, alice)
-		_, reserve := c.Reserve(ctx, alice, 1)
-		_, balance := c.Balance(ctx, alice)
-		for name, err := range map[string]error{"Allow": allow, "Reserve": reserve, "Balance": balance, "Wait": c.Wait(ctx, alice)} {
-			if !errors.Is(err, client.ErrRefused) || status.Code(err) != code {
-				t.Errorf("%s: %v, want ErrRefused with %v", name, err, code)
+		for code, file := range map[codes.Code]string{codes.Unauthenticated: "", codes.PermissionDenied: fileWith(t, issuer.Token("bank", "api"))} {
+			var log strings.Builder
+			c := connect(t, client.Options{Target: target, TokenFile: file, Log: slog.New(slog.NewTextHandler(&log, nil))})
+			_, allow := c.Allow(ctx, alice)
+			_, reserve := c.Reserve(ctx, alice, 1)
+			_, balance := c.Balance(ctx, alice)
+			for name, err := range map[string]error{"Allow": allow, "Reserve": reserve, "Balance": balance, "Wait": c.Wait(ctx, alice)} {
+				if !errors.Is(err, client.ErrRefused) || status.Code(err) != code {
+					t.Errorf("%s: %v, want ErrRefused with %v", name, err, code)
+				}
+			}
+			if err := c.Ready(ctx); errors.Is(err, client.ErrRefused) != (file == "") {
+				t.Errorf("Ready with the token %q: %v", file, err)
+			}
+			answer := httptest.NewRecorder()
+			c.Handler("web", http.NotFoundHandler()).ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/", nil))
+			_, err := c.UnaryServerInterceptor("web")(ctx, nil, &grpc.UnaryServerInfo{FullMethod: "/a/b"}, nil)
+			if answer.Code != http.StatusInternalServerError || status.Code(err) != codes.Internal || strings.Count(log.String(), "refuses the call") != 1 {
+				t.Errorf("%v: Handler answers %d, the interceptor %v, and the log has %q", code, answer.Code, err, &log)
 			}
 		}
-		if err := c.Ready(ctx); errors.Is(err, client.ErrRefused) != (file == "") {
-			t.Errorf("Ready with the token %q: %v", file, err)
-		}
-		answer := httptest.NewRecorder()
-		c.Handler("web", http.NotFoundHandler()).ServeHTTP(answer, httptest.NewRequest(http.MethodGet, "/", nil))
-		_, err := c.UnaryServerInterceptor("web")(ctx, nil, &grpc.UnaryServerInfo{FullMethod: "/a/b"}, nil)
-		if answer.Code != http.StatusInternalServerError || status.Code(err) != codes.Internal || strings.Count(log.String(), "refuses the call") != 1 {
-			t.Errorf("%v: Handler answers %d, the interceptor %v, and the log has %q", code, answer.Code, err, &log)
-		}
-	}
 
-	for name, o := range map[string]client.Options{"token": {Target: target, TokenFile: fileWith(t, issuer.Token("shop", "web"))}, "in process": {Enforcer: e}} {
-		c := connect(t, o)
-		hold, err := c.Reserve(ctx, alice, 1)
-		if err != nil {
-			t.Fatalf("%s: %v", name, err)
+		for name, o := range map[string]client.Options{"token": {Target: target, TokenFile: fileWith(t, issuer.Token("shop", "web"))}, "in process": {Enforcer: e}} {
+			c := connect(t, o)
+			hold, err := c.Reserve(ctx, alice, 1)
+			if err != nil {
+				t.Fatalf("%s: %v", name, err)
+			}
+			if err := hold.Settle(ctx, 2); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+			if _, err := c.AllowN(ctx, alice, -1); !errors.Is(err, client.ErrRefused) || !strings.Contains(err.Error(), "refuses refunds") {
+				t.Errorf("%s, a refund: %v", name, err)
+			}
 		}
-		if err := hold.Settle(ctx, 2); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-		if _, err := c.AllowN(ctx, alice, -1); !errors.Is(err, client.ErrRefused) || !strings.Contains(err.Error(), "refuses refunds") {
-			t.Errorf("%s, a refund: %v", name, err)
-		}
-	}
+	})
 }

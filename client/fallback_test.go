@@ -15,6 +15,7 @@ import (
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 func from(address string, r *http.Request) *http.Request {
@@ -22,63 +23,56 @@ func from(address string, r *http.Request) *http.Request {
 	return r
 }
 
-// These tests share an enforcer, because one takes a second to start.
-func TestOutages(t *testing.T) {
-	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
-	t.Run("AnOutageAdmitsNoClientThatThePoolHasDenied", func(t *testing.T) { testAnOutageAdmitsNoClientThatThePoolHasDenied(t, e) })
-	t.Run("LocalShareIdentifiesClientsByTheKeyOfEachLimit", func(t *testing.T) { testLocalShareIdentifiesClientsByTheKeyOfEachLimit(t, e) })
-	t.Run("LocalShareLimitsReservations", func(t *testing.T) { testLocalShareLimitsReservations(t, e) })
-	t.Run("LocalShareWithAnEarlierRelease", func(t *testing.T) { testLocalShareWithAnEarlierRelease(t, e) })
-	t.Run("AWrongConfigurationIsNamed", func(t *testing.T) { testAWrongConfigurationIsNamed(t, e) })
-}
+func TestAnOutageAdmitsNoClientThatThePoolHasDenied(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		l := linkTo(e)
+		c := connect(t, client.Options{Enforcer: l})
+		served(c, 11, func(int) *http.Request { return get("/", "alice") })
+		served(c, 3, func(int) *http.Request { return from("192.0.2.7:1", get("/search?q=1", "bob")) })
+		serve(c, get("/", "banned"))
 
-func testAnOutageAdmitsNoClientThatThePoolHasDenied(t *testing.T, e *enforcer.Enforcer) {
-	l := linkTo(e)
-	c := connect(t, client.Options{Enforcer: l})
-	served(c, 11, func(int) *http.Request { return get("/", "alice") })
-	served(c, 3, func(int) *http.Request { return from("192.0.2.7:1", get("/search?q=1", "bob")) })
-	serve(c, get("/", "banned"))
-
-	l.down.Store(true)
-	if w := serve(c, from("192.0.2.9:9", get("/other", "alice", "Cookie", "new"))); w.Code != http.StatusTooManyRequests || len(w.Header().Get("Retry-After")) < 4 {
-		t.Errorf("a used-up key gets %d %v, want 429 and hours to wait", w.Code, w.Header())
-	}
-	wantStatus(t, "a banned key", c, get("/", "banned"), http.StatusTooManyRequests)
-	wantStatus(t, "a used-up address", c, from("192.0.2.7:2", get("/search?q=2", "carol")), http.StatusTooManyRequests)
-	wantStatus(t, "that address at a path without its limit", c, from("192.0.2.7:1", get("/", "bob")), http.StatusNoContent)
-	wantStatus(t, "another key", c, get("/", "carol"), http.StatusNoContent)
+		l.down.Store(true)
+		if w := serve(c, from("192.0.2.9:9", get("/other", "alice", "Cookie", "new"))); w.Code != http.StatusTooManyRequests || len(w.Header().Get("Retry-After")) < 4 {
+			t.Errorf("a used-up key gets %d %v, want 429 and hours to wait", w.Code, w.Header())
+		}
+		wantStatus(t, "a banned key", c, get("/", "banned"), http.StatusTooManyRequests)
+		wantStatus(t, "a used-up address", c, from("192.0.2.7:2", get("/search?q=2", "carol")), http.StatusTooManyRequests)
+		wantStatus(t, "that address at a path without its limit", c, from("192.0.2.7:1", get("/", "bob")), http.StatusNoContent)
+		wantStatus(t, "another key", c, get("/", "carol"), http.StatusNoContent)
+	})
 }
 
 func TestARememberedDenialIsNeverFalseWhileThePoolAnswers(t *testing.T) {
-	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
-	reset, _ := start(t, "127.0.0.1:0")
-	changed, _ := startWithPolicies(t, enforcer.Options{RLSListen: enforcer.Off}, strings.ReplaceAll(policies, "requests: 10, per: 1h", "requests: 20, per: 1h"))
-	l, alice := linkTo(e), user("web", "alice")
-	c := connect(t, client.Options{Enforcer: l})
-	want := func(what string, r client.Request, cost int64, down, admitted bool) {
-		t.Helper()
-		l.down.Store(down)
-		if d, err := c.AllowN(t.Context(), r, cost); err != nil || d.Admitted != admitted || d.Alone != down {
-			t.Errorf("%s: %+v, %v", what, d, err)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		reset := start(t)
+		changed := startWith(t, enforcer.Options{}, strings.ReplaceAll(policies, "requests: 10, per: 1h", "requests: 20, per: 1h"))
+		l, alice := linkTo(e), user("web", "alice")
+		c := connect(t, client.Options{Enforcer: l})
+		want := func(what string, r client.Request, cost int64, down, admitted bool) {
+			t.Helper()
+			l.down.Store(down)
+			if d, err := c.AllowN(t.Context(), r, cost); err != nil || d.Admitted != admitted || d.Alone != down {
+				t.Errorf("%s: %+v, %v", what, d, err)
+			}
 		}
-	}
-	want("above the burst", alice, 11, false, false)
-	want("a lower cost in an outage", alice, 10, true, true)
-	want("the whole quota", alice, 10, false, true)
-	want("one more", alice, 1, false, false)
-	want("above the burst again", alice, 11, false, false)
-	want("one more in an outage", alice, 1, true, false)
+		want("above the burst", alice, 11, false, false)
+		want("a lower cost in an outage", alice, 10, true, true)
+		want("the whole quota", alice, 10, false, true)
+		want("one more", alice, 1, false, false)
+		want("above the burst again", alice, 11, false, false)
+		want("one more in an outage", alice, 1, true, false)
 
-	l.enforcer.Store(reset)
-	want("after a reset", alice, 10, false, true)
-	want("in an outage after a reset", alice, 1, true, true)
+		l.enforcer.Store(reset)
+		want("after a reset", alice, 10, false, true)
+		want("in an outage after a reset", alice, 1, true, true)
 
-	want("used up again", alice, 1, false, false)
-	l.enforcer.Store(changed)
-	want("another client finds a new policy", user("web", "bob"), 1, false, true)
-	want("in an outage after a new policy", alice, 1, true, true)
+		want("used up again", alice, 1, false, false)
+		l.enforcer.Store(changed)
+		want("another client finds a new policy", user("web", "bob"), 1, false, true)
+		want("in an outage after a new policy", alice, 1, true, true)
+	})
 }
 
 // deniesOnce denies each client for a time, until it goes down.
@@ -124,68 +118,77 @@ func TestDenialsAreBoundedInTimeAndNumber(t *testing.T) {
 	}
 }
 
-func testLocalShareIdentifiesClientsByTheKeyOfEachLimit(t *testing.T, e *enforcer.Enforcer) {
-	l := linkTo(e)
-	c := connect(t, client.Options{Enforcer: l, Fallback: client.LocalShare(0.5)})
-	for _, key := range []string{"known", "gold", "staff", "banned"} {
-		serve(c, get("/", key))
-	}
-	serve(c, get("/search", "staff"))
-
-	l.down.Store(true)
-	connections := func(key string) func(int) *http.Request {
-		return func(i int) *http.Request { return from(fmt.Sprint("192.0.2.1:", 1000+i), get(fmt.Sprint("/", i), key)) }
-	}
-	for name, want := range map[string]struct {
-		request func(int) *http.Request
-		served  int
-	}{
-		"a known client":         {connections("known"), 5},
-		"a new client":           {connections("new"), 5},
-		"an override":            {connections("gold"), 25},
-		"an unlimited client":    {connections("staff"), 100},
-		"a banned client":        {connections("banned"), 0},
-		"keys on one connection": {func(i int) *http.Request { return get("/", fmt.Sprint("key", i)) }, 100},
-		"a condition that holds": {func(i int) *http.Request { return from(fmt.Sprint("192.0.2.2:", 1000+i), get("/search", "staff")) }, 1},
-	} {
-		if got := served(c, 100, want.request); got != want.served {
-			t.Errorf("%s: %d of 100 requests are served, want %d", name, got, want.served)
+func TestLocalShareIdentifiesClientsByTheKeyOfEachLimit(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		l := linkTo(e)
+		c := connect(t, client.Options{Enforcer: l, Fallback: client.LocalShare(0.5)})
+		for _, key := range []string{"known", "gold", "staff", "banned"} {
+			serve(c, get("/", key))
 		}
-	}
-	served(c, 10, func(int) *http.Request { return from("192.0.2.2:1", get("/search", "careful")) })
-	if got := served(c, 100, connections("careful")); got != 5 {
-		t.Errorf("%d requests are served, want 5: the denials of one limit must not charge another", got)
-	}
-}
+		serve(c, get("/search", "staff"))
 
-func testLocalShareLimitsReservations(t *testing.T, e *enforcer.Enforcer) {
-	l := linkTo(e)
-	c := connect(t, client.Options{Enforcer: l, Fallback: client.LocalShare(0.1)})
-	granted := func(name string, cost int64, times int) (n int) {
-		for range times {
-			if hold, err := c.Reserve(t.Context(), user("models", name), cost); err == nil {
-				_ = hold.Settle(t.Context(), 0)
-				n++
+		l.down.Store(true)
+		connections := func(key string) func(int) *http.Request {
+			return func(i int) *http.Request { return from(fmt.Sprint("192.0.2.1:", 1000+i), get(fmt.Sprint("/", i), key)) }
+		}
+		for name, want := range map[string]struct {
+			request func(int) *http.Request
+			served  int
+		}{
+			"a known client":         {connections("known"), 5},
+			"a new client":           {connections("new"), 5},
+			"an override":            {connections("gold"), 25},
+			"an unlimited client":    {connections("staff"), 100},
+			"a banned client":        {connections("banned"), 0},
+			"keys on one connection": {func(i int) *http.Request { return get("/", fmt.Sprint("key", i)) }, 100},
+			"a condition that holds": {func(i int) *http.Request { return from(fmt.Sprint("192.0.2.2:", 1000+i), get("/search", "staff")) }, 1},
+		} {
+			if got := served(c, 100, want.request); got != want.served {
+				t.Errorf("%s: %d of 100 requests are served, want %d", name, got, want.served)
 			}
 		}
-		return n
-	}
-	granted("alice", 100, 1)
-	l.down.Store(true)
-	if small, large := granted("alice", 100, 100), granted("bob", 2000, 100); small != 10 || large != 1 {
-		t.Errorf("a share of 1,000 tokens grants %d holds of 100 and %d of 2,000, want 10 and 1", small, large)
-	}
+		served(c, 10, func(int) *http.Request { return from("192.0.2.2:1", get("/search", "careful")) })
+		if got := served(c, 100, connections("careful")); got != 5 {
+			t.Errorf("%d requests are served, want 5: the denials of one limit must not charge another", got)
+		}
+	})
 }
 
-func testLocalShareWithAnEarlierRelease(t *testing.T, e *enforcer.Enforcer) {
-	l := linkTo(e)
-	l.earlierRelease.Store(true)
-	c := connect(t, client.Options{Enforcer: l, Fallback: client.LocalShare(0.5)})
-	serve(c, get("/", "dora"))
-	l.down.Store(true)
-	if n := served(c, 100, func(i int) *http.Request { return from(fmt.Sprint("192.0.2.1:", 2000+i), get("/", "dora")) }); n != 5 {
-		t.Errorf("%d requests of one address are served, want 5", n)
-	}
+func TestLocalShareLimitsReservations(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		l := linkTo(e)
+		c := connect(t, client.Options{Enforcer: l, Fallback: client.LocalShare(0.1)})
+		granted := func(name string, cost int64, times int) (n int) {
+			for range times {
+				if hold, err := c.Reserve(t.Context(), user("models", name), cost); err == nil {
+					_ = hold.Settle(t.Context(), 0)
+					n++
+				}
+			}
+			return n
+		}
+		granted("alice", 100, 1)
+		l.down.Store(true)
+		if small, large := granted("alice", 100, 100), granted("bob", 2000, 100); small != 10 || large != 1 {
+			t.Errorf("a share of 1,000 tokens grants %d holds of 100 and %d of 2,000, want 10 and 1", small, large)
+		}
+	})
+}
+
+func TestLocalShareWithAnEarlierRelease(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		l := linkTo(e)
+		l.earlierRelease.Store(true)
+		c := connect(t, client.Options{Enforcer: l, Fallback: client.LocalShare(0.5)})
+		serve(c, get("/", "dora"))
+		l.down.Store(true)
+		if n := served(c, 100, func(i int) *http.Request { return from(fmt.Sprint("192.0.2.1:", 2000+i), get("/", "dora")) }); n != 5 {
+			t.Errorf("%d requests of one address are served, want 5", n)
+		}
+	})
 }
 
 func TestEachFallbackIsReported(t *testing.T) {
@@ -211,12 +214,14 @@ func TestEachFallbackIsReported(t *testing.T) {
 	})
 }
 
-func testAWrongConfigurationIsNamed(t *testing.T, e *enforcer.Enforcer) {
-	c := connect(t, client.Options{Target: e.Addresses().RLS, TLS: &tls.Config{MinVersion: tls.VersionTLS13}})
-	eventually(t, "Ready names the handshake", func() bool {
+func TestAWrongConfigurationIsNamed(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c := connect(t, client.Options{Target: e.Addresses().RLS, TLS: &tls.Config{MinVersion: tls.VersionTLS13}})
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		defer cancel()
-		err := c.Ready(ctx)
-		return errors.Is(err, context.DeadlineExceeded) && strings.Contains(err.Error(), "handshake")
+		if err := c.Ready(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "handshake") {
+			t.Errorf("Ready returns %v, want a timeout that names the handshake", err)
+		}
 	})
 }

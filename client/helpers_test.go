@@ -4,17 +4,16 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 const policies = `apiVersion: sluice.dev/v1alpha1
@@ -85,55 +84,24 @@ spec:
   - {name: tokens, key: ["descriptor['user']"], rate: {requests: 10000, per: Year}, algorithm: FixedWindow, charge: Always}
 `
 
-// start runs an enforcer until the test ends or stop is called. It listens for gRPC at an address.
-func start(t testing.TB, address string) (e *enforcer.Enforcer, stop func()) {
+// start runs an enforcer with the policies above.
+func start(t testing.TB) *enforcertest.Enforcer {
 	t.Helper()
-	return startWith(t, enforcer.Options{RLSListen: address})
+	return startWith(t, enforcer.Options{}, policies)
 }
 
-// startWith is start with more options.
-func startWith(t testing.TB, o enforcer.Options) (e *enforcer.Enforcer, stop func()) {
+func startWith(t testing.TB, o enforcer.Options, policies string) *enforcertest.Enforcer {
 	t.Helper()
-	return startWithPolicies(t, o, policies)
-}
-
-func startWithPolicies(t testing.TB, o enforcer.Options, policies string) (e *enforcer.Enforcer, stop func()) {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "policies.yaml")
-	if err := os.WriteFile(path, []byte(policies), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	const any = "127.0.0.1:0"
-	o.Node, o.Policies, o.HTTPListen, o.GossipListen, o.AdminListen = "node", path, any, any, any
-	e, err := enforcer.New(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- e.Run(ctx) }()
-	stop = func() {
-		cancel()
-		err := <-done
-		done <- err
-		if err != nil {
-			t.Error(err)
-		}
-	}
-	t.Cleanup(stop)
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for front := e.Inline(); !front.Ready(); { // a Client in this process does not wait for it
-		<-poll.C
-	}
-	return e, stop
+	o.Node = "node"
+	o.Policies = enforcertest.PolicyFile(t, policies)
+	return enforcertest.Start(t, o)
 }
 
 // connect returns a client. Tests on a busy machine need a long timeout.
 func connect(t testing.TB, o client.Options) *client.Client {
 	t.Helper()
 	if o.Timeout == 0 {
-		o.Timeout = 10 * time.Second
+		o.Timeout = wait.Patience
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
@@ -156,14 +124,14 @@ func user(domain, name string) client.Request {
 
 // link leads to an enforcer in this process. It can fail, and act like an enforcer of an earlier release.
 type link struct {
-	enforcer             atomic.Pointer[enforcer.Enforcer]
+	enforcer             atomic.Pointer[enforcertest.Enforcer]
 	down, earlierRelease atomic.Bool
 	lastCheck            atomic.Pointer[limitsv1.Request]
 }
 
 var errDown = errors.New("the pool is down")
 
-func linkTo(e *enforcer.Enforcer) *link {
+func linkTo(e *enforcertest.Enforcer) *link {
 	l := &link{}
 	l.enforcer.Store(e)
 	return l
@@ -173,7 +141,7 @@ func through[In, Out any](ctx context.Context, l *link, in In, call func(*enforc
 	if l.down.Load() {
 		return out, errDown
 	}
-	return call(l.enforcer.Load(), ctx, in)
+	return call(l.enforcer.Load().Enforcer, ctx, in)
 }
 
 func (l *link) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Decision, error) {
@@ -194,16 +162,4 @@ func (l *link) Settle(ctx context.Context, r *limitsv1.SettleRequest) (*limitsv1
 
 func (l *link) Renew(ctx context.Context, r *limitsv1.RenewRequest) (*limitsv1.RenewResponse, error) {
 	return through(ctx, l, r, (*enforcer.Enforcer).Renew)
-}
-
-// eventually fails the test unless a condition comes true.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for began := time.Now(); !holds(); <-poll.C {
-		if time.Since(began) > 20*time.Second {
-			t.Fatalf("timed out: %s", what)
-		}
-	}
 }

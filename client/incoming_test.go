@@ -21,6 +21,7 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // get returns a request with an API key, and with more headers as pairs of name and value.
@@ -77,143 +78,150 @@ func withManyHeaders(r *http.Request) *http.Request {
 	return r
 }
 
-// These tests share an enforcer, because one takes a second to start.
-func TestIncomingRequests(t *testing.T) {
-	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
-	t.Run("ALargeRequestIsNoWayAroundLimits", func(t *testing.T) { testALargeRequestIsNoWayAroundLimits(t, e) })
-	t.Run("SimultaneousFirstRequests", func(t *testing.T) { testSimultaneousFirstRequests(t, e) })
-	t.Run("DuplicateHeaders", func(t *testing.T) { testDuplicateHeaders(t, e) })
-	t.Run("TheApplicationDoesNotRunWithoutADecision", func(t *testing.T) { testTheApplicationDoesNotRunWithoutADecision(t, e) })
-	t.Run("LimitsReadTheHostAsAHeader", func(t *testing.T) { testLimitsReadTheHostAsAHeader(t, e) })
-	t.Run("TrustedHops", func(t *testing.T) { testTrustedHops(t, e) })
-}
+func TestALargeRequestIsNoWayAroundLimits(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		l, long := linkTo(e), strings.Repeat("x", 70_000)
+		c := connect(t, client.Options{Enforcer: l})
+		if n := served(c, 12, func(int) *http.Request { return withManyHeaders(get("/", "alice", "Cookie", long)) }); n != 10 {
+			t.Errorf("%d requests with large headers that no limit reads are served, want 10", n)
+		}
+		if sent := slices.Sorted(maps.Keys(l.lastCheck.Load().GetHeaders())); !slices.Equal(sent, []string{"host", "x-api-key"}) {
+			t.Errorf("the pool gets the headers %v", sent)
+		}
+		wantStatus(t, "a long key", c, get("/", long), http.StatusRequestHeaderFieldsTooLarge)
+		wantStatus(t, "a long URL", c, get("/"+long, "bob"), http.StatusRequestHeaderFieldsTooLarge)
+		if code := intercept(c, get("/", long)); code != codes.InvalidArgument {
+			t.Errorf("a call with a long key gets %v", code)
+		}
 
-func testALargeRequestIsNoWayAroundLimits(t *testing.T, e *enforcer.Enforcer) {
-	l, long := linkTo(e), strings.Repeat("x", 70_000)
-	c := connect(t, client.Options{Enforcer: l})
-	if n := served(c, 12, func(int) *http.Request { return withManyHeaders(get("/", "alice", "Cookie", long)) }); n != 10 {
-		t.Errorf("%d requests with large headers that no limit reads are served, want 10", n)
-	}
-	if sent := slices.Sorted(maps.Keys(l.lastCheck.Load().GetHeaders())); !slices.Equal(sent, []string{"host", "x-api-key"}) {
-		t.Errorf("the pool gets the headers %v", sent)
-	}
-	wantStatus(t, "a long key", c, get("/", long), http.StatusRequestHeaderFieldsTooLarge)
-	wantStatus(t, "a long URL", c, get("/"+long, "bob"), http.StatusRequestHeaderFieldsTooLarge)
-	if code := intercept(c, get("/", long)); code != codes.InvalidArgument {
-		t.Errorf("a call with a long key gets %v", code)
-	}
-
-	l.earlierRelease.Store(true)
-	c = connect(t, client.Options{Enforcer: l})
-	wantStatus(t, "an earlier release", c, withManyHeaders(get("/", "bob")), http.StatusRequestHeaderFieldsTooLarge)
-	wantStatus(t, "an earlier release, few headers", c, get("/", "alice", "Cookie", "a"), http.StatusTooManyRequests)
+		l.earlierRelease.Store(true)
+		c = connect(t, client.Options{Enforcer: l})
+		wantStatus(t, "an earlier release", c, withManyHeaders(get("/", "bob")), http.StatusRequestHeaderFieldsTooLarge)
+		wantStatus(t, "an earlier release, few headers", c, get("/", "alice", "Cookie", "a"), http.StatusTooManyRequests)
+	})
 }
 
 func TestANewPolicyGetsTheHeadersThatItReads(t *testing.T) {
-	t.Parallel()
-	before, _ := start(t, "127.0.0.1:0")
-	after, _ := startWithPolicies(t, enforcer.Options{RLSListen: enforcer.Off}, strings.ReplaceAll(policies, "x-api-key", "x-tenant"))
-	for name, c := range map[string]struct {
-		earlierRelease bool
-		request        *http.Request
-	}{
-		"few headers":        {false, get("/", "a", "X-Tenant", "banned")},
-		"many headers":       {false, withManyHeaders(get("/", "b", "X-Tenant", "banned"))},
-		"an earlier release": {true, get("/", "c", "X-Tenant", "banned")},
-	} {
-		l := linkTo(before)
-		limits := connect(t, client.Options{Enforcer: l})
-		wantStatus(t, name+", before", limits, c.request, http.StatusNoContent)
-		l.earlierRelease.Store(c.earlierRelease)
-		wantStatus(t, name+", before", limits, c.request, http.StatusNoContent)
-		l.enforcer.Store(after)
-		wantStatus(t, name+", after", limits, c.request, http.StatusTooManyRequests)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		before := start(t)
+		after := startWith(t, enforcer.Options{}, strings.ReplaceAll(policies, "x-api-key", "x-tenant"))
+		for name, c := range map[string]struct {
+			earlierRelease bool
+			request        *http.Request
+		}{
+			"few headers":        {false, get("/", "a", "X-Tenant", "banned")},
+			"many headers":       {false, withManyHeaders(get("/", "b", "X-Tenant", "banned"))},
+			"an earlier release": {true, get("/", "c", "X-Tenant", "banned")},
+		} {
+			l := linkTo(before)
+			limits := connect(t, client.Options{Enforcer: l})
+			wantStatus(t, name+", before", limits, c.request, http.StatusNoContent)
+			l.earlierRelease.Store(c.earlierRelease)
+			wantStatus(t, name+", before", limits, c.request, http.StatusNoContent)
+			l.enforcer.Store(after)
+			wantStatus(t, name+", after", limits, c.request, http.StatusTooManyRequests)
+		}
+	})
 }
 
 // The requests of the first batches all ask for the description, which a call has only once.
-func testSimultaneousFirstRequests(t *testing.T, e *enforcer.Enforcer) {
-	c := connect(t, client.Options{Target: e.Addresses().RLS})
-	var all sync.WaitGroup
-	for range 50 {
-		all.Go(func() {
-			for range 2 {
-				wantStatus(t, "a banned client", c, get("/", "banned"), http.StatusTooManyRequests)
+func TestSimultaneousFirstRequests(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c := connect(t, client.Options{Target: e.Addresses().RLS})
+		var all sync.WaitGroup
+		for range 50 {
+			all.Go(func() {
+				for range 2 {
+					wantStatus(t, "a banned client", c, get("/", "banned"), http.StatusTooManyRequests)
+				}
+			})
+		}
+		all.Wait()
+	})
+}
+
+func TestDuplicateHeaders(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		l := linkTo(e)
+		c := connect(t, client.Options{Enforcer: l})
+		respelled := get("/", "random")
+		respelled.Header["x-api-key"] = []string{"banned"}
+		for _, pool := range []string{"current", "earlier release", "down"} {
+			l.earlierRelease.Store(pool == "earlier release")
+			l.down.Store(pool == "down")
+			two := get("/", "random", "X-Api-Key", "banned")
+			if w := serve(c, two); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "x-api-key has different values") {
+				t.Errorf("%s: two keys get %d %s", pool, w.Code, w.Body)
 			}
-		})
-	}
-	all.Wait()
-}
-
-func testDuplicateHeaders(t *testing.T, e *enforcer.Enforcer) {
-	l := linkTo(e)
-	c := connect(t, client.Options{Enforcer: l})
-	respelled := get("/", "random")
-	respelled.Header["x-api-key"] = []string{"banned"}
-	for _, pool := range []string{"current", "earlier release", "down"} {
-		l.earlierRelease.Store(pool == "earlier release")
-		l.down.Store(pool == "down")
-		two := get("/", "random", "X-Api-Key", "banned")
-		if w := serve(c, two); w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), "x-api-key has different values") {
-			t.Errorf("%s: two keys get %d %s", pool, w.Code, w.Body)
+			if code := intercept(c, two); code != codes.InvalidArgument {
+				t.Errorf("%s: a call with two keys gets %v", pool, code)
+			}
+			wantStatus(t, pool+": two spellings", c, respelled, http.StatusBadRequest)
+			wantStatus(t, pool+": equal values, and an unread header", c, get("/", "ann", "X-Api-Key", "ann", "X-Tag", "a", "X-Tag", "b"), http.StatusNoContent)
 		}
-		if code := intercept(c, two); code != codes.InvalidArgument {
-			t.Errorf("%s: a call with two keys gets %v", pool, code)
+	})
+}
+
+func TestTheApplicationDoesNotRunWithoutADecision(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c := connect(t, client.Options{Enforcer: e})
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		wantStatus(t, "the context has ended", c, get("/", "ann").WithContext(ended), http.StatusServiceUnavailable)
+		if code := intercept(c, get("/", "ann").WithContext(ended)); code != codes.Canceled {
+			t.Errorf("a call whose context has ended gets %v", code)
 		}
-		wantStatus(t, pool+": two spellings", c, respelled, http.StatusBadRequest)
-		wantStatus(t, pool+": equal values, and an unread header", c, get("/", "ann", "X-Api-Key", "ann", "X-Tag", "a", "X-Tag", "b"), http.StatusNoContent)
-	}
-}
-
-func testTheApplicationDoesNotRunWithoutADecision(t *testing.T, e *enforcer.Enforcer) {
-	c := connect(t, client.Options{Enforcer: e})
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	wantStatus(t, "the context has ended", c, get("/", "ann").WithContext(ended), http.StatusServiceUnavailable)
-	if code := intercept(c, get("/", "ann").WithContext(ended)); code != codes.Canceled {
-		t.Errorf("a call whose context has ended gets %v", code)
-	}
-	w := httptest.NewRecorder()
-	if c.Handler(strings.Repeat("x", 1000), http.NotFoundHandler()).ServeHTTP(w, get("/", "ann")); w.Code != http.StatusBadRequest {
-		t.Errorf("an invalid request gets %d", w.Code)
-	}
-	if w := serve(c, get("/", "banned", "Content-Type", "application/grpc+proto")); w.Code != http.StatusOK || w.Header().Get("Grpc-Status") != "8" {
-		t.Errorf("a denied gRPC caller gets %d %v", w.Code, w.Header())
-	}
-}
-
-func testLimitsReadTheHostAsAHeader(t *testing.T, e *enforcer.Enforcer) {
-	c, r := connect(t, client.Options{Enforcer: e}), get("http://small.example/", "ann")
-	if first, second := intercept(c, r), serve(c, r).Code; first != codes.OK || second != http.StatusTooManyRequests {
-		t.Errorf("with a limit of 1, a call gets %v and then a request %d", first, second)
-	}
-}
-
-func testTrustedHops(t *testing.T, e *enforcer.Enforcer) {
-	const proxy = "192.0.2.1:1234"
-	for _, c := range []struct {
-		hops         int
-		forwardedFor []string
-		want         string
-	}{
-		{0, []string{"203.0.113.1"}, proxy},
-		{1, nil, proxy},
-		{1, []string{"203.0.113.1, 203.0.113.2"}, "203.0.113.2"},
-		{2, []string{"forged, 203.0.113.1", "203.0.113.2"}, "203.0.113.1"},
-		{2, []string{"[2001:db8::1]:80,203.0.113.2:80"}, "[2001:db8::1]:80"},
-		{3, []string{"203.0.113.1, 203.0.113.2"}, "203.0.113.1"},
-		{2, []string{"unknown, 203.0.113.2"}, "203.0.113.2"},
-		{1, []string{"203.0.113.1, unknown"}, proxy},
-	} {
-		l, r := linkTo(e), get("/", "staff")
-		r.RemoteAddr, r.Header["X-Forwarded-For"] = proxy, c.forwardedFor
-		limits := connect(t, client.Options{Enforcer: l, TrustedHops: c.hops})
-		serve(limits, r)
-		ofHandler := l.lastCheck.Swap(nil).GetSourceAddress()
-		intercept(limits, r)
-		if ofCall := l.lastCheck.Load().GetSourceAddress(); ofHandler != c.want || ofCall != c.want {
-			t.Errorf("%+v: Handler sends %q, and the interceptor %q", c, ofHandler, ofCall)
+		w := httptest.NewRecorder()
+		if c.Handler(strings.Repeat("x", 1000), http.NotFoundHandler()).ServeHTTP(w, get("/", "ann")); w.Code != http.StatusBadRequest {
+			t.Errorf("an invalid request gets %d", w.Code)
 		}
-	}
+		if w := serve(c, get("/", "banned", "Content-Type", "application/grpc+proto")); w.Code != http.StatusOK || w.Header().Get("Grpc-Status") != "8" {
+			t.Errorf("a denied gRPC caller gets %d %v", w.Code, w.Header())
+		}
+	})
+}
+
+func TestLimitsReadTheHostAsAHeader(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c, r := connect(t, client.Options{Enforcer: e}), get("http://small.example/", "ann")
+		if first, second := intercept(c, r), serve(c, r).Code; first != codes.OK || second != http.StatusTooManyRequests {
+			t.Errorf("with a limit of 1, a call gets %v and then a request %d", first, second)
+		}
+	})
+}
+
+func TestTrustedHops(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		const proxy = "192.0.2.1:1234"
+		for _, c := range []struct {
+			hops         int
+			forwardedFor []string
+			want         string
+		}{
+			{0, []string{"203.0.113.1"}, proxy},
+			{1, nil, proxy},
+			{1, []string{"203.0.113.1, 203.0.113.2"}, "203.0.113.2"},
+			{2, []string{"forged, 203.0.113.1", "203.0.113.2"}, "203.0.113.1"},
+			{2, []string{"[2001:db8::1]:80,203.0.113.2:80"}, "[2001:db8::1]:80"},
+			{3, []string{"203.0.113.1, 203.0.113.2"}, "203.0.113.1"},
+			{2, []string{"unknown, 203.0.113.2"}, "203.0.113.2"},
+			{1, []string{"203.0.113.1, unknown"}, proxy},
+		} {
+			l, r := linkTo(e), get("/", "staff")
+			r.RemoteAddr, r.Header["X-Forwarded-For"] = proxy, c.forwardedFor
+			limits := connect(t, client.Options{Enforcer: l, TrustedHops: c.hops})
+			serve(limits, r)
+			ofHandler := l.lastCheck.Swap(nil).GetSourceAddress()
+			intercept(limits, r)
+			if ofCall := l.lastCheck.Load().GetSourceAddress(); ofHandler != c.want || ofCall != c.want {
+				t.Errorf("%+v: Handler sends %q, and the interceptor %q", c, ofHandler, ofCall)
+			}
+		}
+	})
 }

@@ -10,10 +10,12 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 func TestAnInterceptorFollowsOnDeny(t *testing.T) {
-	e, _ := startWithPolicies(t, enforcer.Options{RLSListen: "127.0.0.1:0"}, `apiVersion: sluice.dev/v1alpha1
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := startWith(t, enforcer.Options{}, `apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: web, namespace: shop}
 spec:
@@ -21,9 +23,10 @@ spec:
   limits:
   - {name: secret, key: [request.path], rate: {requests: 1, per: 1h}, overrides: [{key: ["*"], deny: true}], onDeny: {status: 403, quotaHeaders: Hide}}
 `)
-	intercept := connect(t, client.Options{Enforcer: e}).UnaryServerInterceptor("web")
-	_, err := intercept(t.Context(), nil, &grpc.UnaryServerInfo{FullMethod: "/shop.Cart/Add"}, func(context.Context, any) (any, error) { return nil, nil })
-	if s := status.Convert(err); s.Code() != codes.PermissionDenied || s.Message() != "the rate limit has no room for this request, and never will have" {
-		t.Errorf("the interceptor returns %v", err)
-	}
+		intercept := connect(t, client.Options{Enforcer: e}).UnaryServerInterceptor("web")
+		_, err := intercept(t.Context(), nil, &grpc.UnaryServerInfo{FullMethod: "/shop.Cart/Add"}, func(context.Context, any) (any, error) { return nil, nil })
+		if s := status.Convert(err); s.Code() != codes.PermissionDenied || s.Message() != "the rate limit has no room for this request, and never will have" {
+			t.Errorf("the interceptor returns %v", err)
+		}
+	})
 }

@@ -15,6 +15,7 @@ import (
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 const responsePolicies = `apiVersion: sluice.dev/v1alpha1
@@ -38,7 +39,7 @@ spec:
 
 func startForResponses(t *testing.T) client.Options {
 	t.Helper()
-	e, _ := startWithPolicies(t, enforcer.Options{RLSListen: "127.0.0.1:0"}, responsePolicies)
+	e := startWith(t, enforcer.Options{}, responsePolicies)
 	return client.Options{Target: e.Addresses().RLS}
 }
 
@@ -46,14 +47,17 @@ func startForResponses(t *testing.T) client.Options {
 func awaitUsed(t *testing.T, c *client.Client, path string, want ...int64) {
 	t.Helper()
 	var used []int64
-	eventually(t, "the settlement of "+path, func() bool {
+	enforcertest.Soon(t, "the settlement of "+path, func() error {
 		balances, err := c.Balance(t.Context(), client.Request{Domain: "chat", Path: path})
 		held := int64(0)
 		used = nil
 		for _, b := range balances {
 			used, held = append(used, b.Used), held+b.Held
 		}
-		return err == nil && held == 0
+		if held != 0 {
+			return fmt.Errorf("%d tokens are held", held)
+		}
+		return err
 	})
 	if !slices.Equal(used, want) {
 		t.Errorf("%s has used %v, want %v", path, used, want)
@@ -61,97 +65,107 @@ func awaitUsed(t *testing.T, c *client.Client, path string, want ...int64) {
 }
 
 func TestHandlerReportsTheResponse(t *testing.T) {
-	options := startForResponses(t)
-	ctx, leave := context.WithCancel(t.Context())
-	defer leave()
-	app := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch r.URL.Path {
-		case "/wrong":
-			w.WriteHeader(http.StatusEarlyHints)
-			w.WriteHeader(http.StatusUnauthorized)
-		case "/cached":
-			w.Header().Set("X-Cache", "hit")
-			fallthrough
-		case "/large":
-			w.(http.Flusher).Flush()
-			client.ReportUsage(r.Context(), client.Usage{Output: 7})
-		case "/left":
-			leave()
+	enforcertest.InMemory(t, func(t *testing.T) {
+		options := startForResponses(t)
+		ctx, leave := context.WithCancel(t.Context())
+		defer leave()
+		app := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch r.URL.Path {
+			case "/wrong":
+				w.WriteHeader(http.StatusEarlyHints)
+				w.WriteHeader(http.StatusUnauthorized)
+			case "/cached":
+				w.Header().Set("X-Cache", "hit")
+				fallthrough
+			case "/large":
+				w.(http.Flusher).Flush()
+				client.ReportUsage(r.Context(), client.Usage{Output: 7})
+			case "/left":
+				leave()
+			}
+		})
+		for _, path := range []string{"/wrong", "/cached", "/large", "/left"} {
+			c := connect(t, options)
+			c.Handler("chat", app).ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPost, path, nil))
+			// Close waits for the settlement. A balance can show it before the next estimate includes it.
+			if err := c.Close(); err != nil {
+				t.Fatal(err)
+			}
+			want := map[string][]int64{"/wrong": {1, 0, 1}, "/cached": {0, 0, 1}, "/large": {0, 70, 1}, "/left": {1, 70, 1}}
+			awaitUsed(t, connect(t, options), path, want[path]...)
 		}
 	})
-	for _, path := range []string{"/wrong", "/cached", "/large", "/left"} {
-		c := connect(t, options)
-		c.Handler("chat", app).ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodPost, path, nil))
-		// Close waits for the settlement. A balance can show it before the next estimate includes it.
-		if err := c.Close(); err != nil {
-			t.Fatal(err)
-		}
-		want := map[string][]int64{"/wrong": {1, 0, 1}, "/cached": {0, 0, 1}, "/large": {0, 70, 1}, "/left": {1, 70, 1}}
-		awaitUsed(t, connect(t, options), path, want[path]...)
-	}
 }
 
 func TestInterceptorsReportTheResponse(t *testing.T) {
-	c := connect(t, startForResponses(t))
-	for _, code := range []codes.Code{codes.OK, codes.Unauthenticated} {
-		method := fmt.Sprint("/", code)
-		serve := func(ctx context.Context) error {
-			client.ReportUsage(ctx, client.Usage{Output: 7})
-			return status.Error(code, "")
+	enforcertest.InMemory(t, func(t *testing.T) {
+		c := connect(t, startForResponses(t))
+		for _, code := range []codes.Code{codes.OK, codes.Unauthenticated} {
+			method := fmt.Sprint("/", code)
+			serve := func(ctx context.Context) error {
+				client.ReportUsage(ctx, client.Usage{Output: 7})
+				return status.Error(code, "")
+			}
+			_, _ = c.UnaryServerInterceptor("chat")(t.Context(), nil, &grpc.UnaryServerInfo{FullMethod: method},
+				func(ctx context.Context, _ any) (any, error) { return "", serve(ctx) })
+			_ = c.StreamServerInterceptor("chat")(nil, serverStream{ctx: t.Context()}, &grpc.StreamServerInfo{FullMethod: method},
+				func(_ any, s grpc.ServerStream) error { return serve(s.Context()) })
+			awaitUsed(t, c, method, map[codes.Code]int64{codes.Unauthenticated: 2}[code], 14, 2)
 		}
-		_, _ = c.UnaryServerInterceptor("chat")(t.Context(), nil, &grpc.UnaryServerInfo{FullMethod: method},
-			func(ctx context.Context, _ any) (any, error) { return "", serve(ctx) })
-		_ = c.StreamServerInterceptor("chat")(nil, serverStream{ctx: t.Context()}, &grpc.StreamServerInfo{FullMethod: method},
-			func(_ any, s grpc.ServerStream) error { return serve(s.Context()) })
-		awaitUsed(t, c, method, map[codes.Code]int64{codes.Unauthenticated: 2}[code], 14, 2)
-	}
+	})
 }
 
 func TestSettleItemized(t *testing.T) {
-	c := connect(t, startForResponses(t))
-	hold, err := c.Reserve(t.Context(), client.Request{Domain: "chat", Path: "/large"}, 100)
-	if err != nil {
-		t.Fatal(err)
-	}
-	s := client.Settlement{Costs: map[string]int64{"plain": 5}, Response: &client.Response{Status: 200}, Usage: &client.Usage{Output: 3}}
-	if err := hold.SettleItemized(t.Context(), s); status.Code(err) != codes.InvalidArgument {
-		t.Errorf("an unknown name gets %v", err)
-	}
-	s.Costs = map[string]int64{"chat/plain": 5}
-	if err := hold.SettleItemized(t.Context(), s); err != nil {
-		t.Error(err)
-	}
-	awaitUsed(t, c, "/large", 0, 30, 5)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		c := connect(t, startForResponses(t))
+		hold, err := c.Reserve(t.Context(), client.Request{Domain: "chat", Path: "/large"}, 100)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := client.Settlement{Costs: map[string]int64{"plain": 5}, Response: &client.Response{Status: 200}, Usage: &client.Usage{Output: 3}}
+		if err := hold.SettleItemized(t.Context(), s); status.Code(err) != codes.InvalidArgument {
+			t.Errorf("an unknown name gets %v", err)
+		}
+		s.Costs = map[string]int64{"chat/plain": 5}
+		if err := hold.SettleItemized(t.Context(), s); err != nil {
+			t.Error(err)
+		}
+		awaitUsed(t, c, "/large", 0, 30, 5)
+	})
 }
 
 // withoutItemized is an enforcer of an earlier release.
-type withoutItemized struct{ *enforcer.Enforcer }
+type withoutItemized struct{ *enforcertest.Enforcer }
 
 func (e withoutItemized) Settle(ctx context.Context, r *limitsv1.SettleRequest) (*limitsv1.SettleResponse, error) {
 	return e.Enforcer.Settle(ctx, &limitsv1.SettleRequest{Hold: r.GetHold(), Cost: r.GetCost(), KeepEstimate: r.GetKeepEstimate()})
 }
 
 func TestAnEarlierReleaseRefusesAnItemizedSettlement(t *testing.T) {
-	e, _ := start(t, enforcer.Off)
-	c := connect(t, client.Options{Enforcer: withoutItemized{e}})
-	hold, err := c.Reserve(t.Context(), user("models", "alice"), 100)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := hold.SettleItemized(t.Context(), client.Settlement{Costs: map[string]int64{"models/tokens": 5}}); status.Code(err) != codes.Unimplemented {
-		t.Errorf("the error is %v", err)
-	}
-	if err := hold.Settle(t.Context(), 5); err != nil {
-		t.Error(err)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c := connect(t, client.Options{Enforcer: withoutItemized{e}})
+		hold, err := c.Reserve(t.Context(), user("models", "alice"), 100)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := hold.SettleItemized(t.Context(), client.Settlement{Costs: map[string]int64{"models/tokens": 5}}); status.Code(err) != codes.Unimplemented {
+			t.Errorf("the error is %v", err)
+		}
+		if err := hold.Settle(t.Context(), 5); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 func TestAnItemizedSettlementHasOneHold(t *testing.T) {
-	e, _ := start(t, enforcer.Off)
-	_, err := e.Settle(t.Context(), &limitsv1.SettleRequest{Hold: "0", Itemized: &limitsv1.ItemizedSettlement{Hold: "0"}})
-	if status.Code(err) != codes.InvalidArgument {
-		t.Errorf("the error is %v", err)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		_, err := e.Settle(t.Context(), &limitsv1.SettleRequest{Hold: "0", Itemized: &limitsv1.ItemizedSettlement{Hold: "0"}})
+		if status.Code(err) != codes.InvalidArgument {
+			t.Errorf("the error is %v", err)
+		}
+	})
 }
 
 const loginPolicy = `apiVersion: sluice.dev/v1alpha1
@@ -164,18 +178,20 @@ spec:
 `
 
 func TestALocalShareCountsNoResponseCost(t *testing.T) {
-	e, _ := startWithPolicies(t, enforcer.Options{RLSListen: enforcer.Off}, loginPolicy)
-	pool := linkTo(e)
-	handler := connect(t, client.Options{Enforcer: pool, Fallback: client.LocalShare(0.5)}).Handler("login", http.NotFoundHandler())
-	for i := range 4 {
-		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
-		r.Header["Cookie"] = []string{"theme=dark", "user=alice"}
-		if handler.ServeHTTP(w, r); w.Code != http.StatusNotFound {
-			t.Errorf("request %d gets %d", i, w.Code)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := startWith(t, enforcer.Options{}, loginPolicy)
+		pool := linkTo(e)
+		handler := connect(t, client.Options{Enforcer: pool, Fallback: client.LocalShare(0.5)}).Handler("login", http.NotFoundHandler())
+		for i := range 4 {
+			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", nil)
+			r.Header["Cookie"] = []string{"theme=dark", "user=alice"}
+			if handler.ServeHTTP(w, r); w.Code != http.StatusNotFound {
+				t.Errorf("request %d gets %d", i, w.Code)
+			}
+			pool.down.Store(true)
 		}
-		pool.down.Store(true)
-	}
-	if sent := pool.lastCheck.Load().GetHeaders()["cookie"]; sent != "theme=dark; user=alice" {
-		t.Errorf("the check has the cookies %q", sent)
-	}
+		if sent := pool.lastCheck.Load().GetHeaders()["cookie"]; sent != "theme=dark; user=alice" {
+			t.Errorf("the check has the cookies %q", sent)
+		}
+	})
 }

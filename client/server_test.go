@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -20,100 +18,100 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/sluice-dev/sluice/client"
+	"github.com/sluice-dev/sluice/internal/network"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // A server with the middleware denies a client, and a Retrier understands its answer.
 func TestHandler(t *testing.T) {
-	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
-	served := 0
-	c := connect(t, client.Options{Target: e.Addresses().RLS})
-	server := httptest.NewServer(c.Handler("web", http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served++ })))
-	defer server.Close()
-	get := func(path string) (code int, fields http.Header, body string) {
-		t.Helper()
-		resp, err := http.Get(server.URL + path)
-		if err != nil {
-			t.Fatal(err)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		served := 0
+		c := connect(t, client.Options{Target: e.Addresses().RLS})
+		server := enforcertest.Serve(t, c.Handler("web", http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served++ })))
+		get := func(path string) (code int, fields http.Header, body string) {
+			t.Helper()
+			resp, err := http.Get(server.URL + path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer resp.Body.Close()
+			text, err := io.ReadAll(resp.Body)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return resp.StatusCode, resp.Header, string(text)
 		}
-		defer resp.Body.Close()
-		text, err := io.ReadAll(resp.Body)
-		if err != nil {
-			t.Fatal(err)
+		get("/")
+		for range 2 {
+			if code, fields, _ := get("/shop?page=1"); code != http.StatusOK || !strings.Contains(fields.Get("RateLimit"), `"web/per-address"`) {
+				t.Errorf("admitted: %d %v", code, fields)
+			}
 		}
-		return resp.StatusCode, resp.Header, string(text)
-	}
-	get("/")
-	for range 2 {
-		if code, fields, _ := get("/shop?page=1"); code != http.StatusOK || !strings.Contains(fields.Get("RateLimit"), `"web/per-address"`) {
-			t.Errorf("admitted: %d %v", code, fields)
+		if code, fields, body := get("/shop"); code != http.StatusTooManyRequests || fields.Get("Retry-After") == "" || !strings.Contains(body, `"violated-policies":["web/per-address"]`) {
+			t.Errorf("denied: %d %v %s", code, fields, body)
 		}
-	}
-	if code, fields, body := get("/shop"); code != http.StatusTooManyRequests || fields.Get("Retry-After") == "" || !strings.Contains(body, `"violated-policies":["web/per-address"]`) {
-		t.Errorf("denied: %d %v %s", code, fields, body)
-	}
-	if served != 3 {
-		t.Errorf("the server answered %d requests, want 3", served)
-	}
+		if served != 3 {
+			t.Errorf("the server answered %d requests, want 3", served)
+		}
 
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL+"/shop", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	resp, err := client.NewRetrier(client.RetryOptions{}).Transport(nil).RoundTrip(req)
-	if err != nil || resp.StatusCode != http.StatusTooManyRequests {
-		t.Errorf("the next token comes in half an hour, so the caller gets the denial at once: %v, %v", resp, err)
-	} else {
-		_ = resp.Body.Close()
-	}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, server.URL+"/shop", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp, err := client.NewRetrier(client.RetryOptions{}).Transport(nil).RoundTrip(req)
+		if err != nil || resp.StatusCode != http.StatusTooManyRequests {
+			t.Errorf("the next token comes in half an hour, so the caller gets the denial at once: %v, %v", resp, err)
+		} else {
+			_ = resp.Body.Close()
+		}
+	})
 }
 
 func TestServerInterceptors(t *testing.T) {
-	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
-	c := connect(t, client.Options{Enforcer: e})
-	if err := c.Ready(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	server := grpc.NewServer(grpc.UnaryInterceptor(c.UnaryServerInterceptor("grpc")), grpc.StreamInterceptor(c.StreamServerInterceptor("grpc")))
-	healthv1.RegisterHealthServer(server, health.NewServer())
-	limited := healthv1.Health_ServiceDesc // any service will do
-	limited.ServiceName, limited.Methods = "shop.v1.Orders", nil
-	server.RegisterService(&limited, health.NewServer())
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	go func() { _ = server.Serve(l) }()
-	defer server.Stop()
-	conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	watch := func(service string) error {
-		stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true}, "/"+service+"/Watch")
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c := connect(t, client.Options{Enforcer: e})
+		if err := c.Ready(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		server := grpc.NewServer(grpc.UnaryInterceptor(c.UnaryServerInterceptor("grpc")), grpc.StreamInterceptor(c.StreamServerInterceptor("grpc")))
+		healthv1.RegisterHealthServer(server, health.NewServer())
+		limited := healthv1.Health_ServiceDesc // any service will do
+		limited.ServiceName, limited.Methods = "shop.v1.Orders", nil
+		server.RegisterService(&limited, health.NewServer())
+		l := enforcertest.Listen(t)
+		go func() { _ = server.Serve(l) }()
+		defer server.Stop()
+		conn, err := grpc.NewClient(l.Addr().String(), grpc.WithContextDialer(network.Dial), grpc.WithTransportCredentials(insecure.NewCredentials()))
 		if err != nil {
-			return err
+			t.Fatal(err)
 		}
-		_ = stream.SendMsg(&healthv1.HealthCheckRequest{}) // RecvMsg has the error
-		return stream.RecvMsg(&healthv1.HealthCheckResponse{})
-	}
-	if err := watch(limited.ServiceName); err != nil {
-		t.Errorf("the first call: %v", err)
-	}
-	denied := status.Convert(watch(limited.ServiceName))
-	if denied.Code() != codes.ResourceExhausted || !strings.HasPrefix(denied.Message(), "the limit grpc/per-method denies the request: try again after ") || len(denied.Details()) != 1 {
-		t.Errorf("the second call: %v", denied)
-	}
-	for range 2 {
-		_, err := healthv1.NewHealthClient(conn).Check(t.Context(), &healthv1.HealthCheckRequest{})
-		if err = errors.Join(err, watch("grpc.health.v1.Health")); err != nil {
-			t.Errorf("a health check: %v", err)
+		defer conn.Close()
+		watch := func(service string) error {
+			stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true}, "/"+service+"/Watch")
+			if err != nil {
+				return err
+			}
+			_ = stream.SendMsg(&healthv1.HealthCheckRequest{}) // RecvMsg has the error
+			return stream.RecvMsg(&healthv1.HealthCheckResponse{})
 		}
-	}
+		if err := watch(limited.ServiceName); err != nil {
+			t.Errorf("the first call: %v", err)
+		}
+		denied := status.Convert(watch(limited.ServiceName))
+		if denied.Code() != codes.ResourceExhausted || !strings.HasPrefix(denied.Message(), "the limit grpc/per-method denies the request: try again after ") || len(denied.Details()) != 1 {
+			t.Errorf("the second call: %v", denied)
+		}
+		for range 2 {
+			_, err := healthv1.NewHealthClient(conn).Check(t.Context(), &healthv1.HealthCheckRequest{})
+			if err = errors.Join(err, watch("grpc.health.v1.Health")); err != nil {
+				t.Errorf("a health check: %v", err)
+			}
+		}
+	})
 }
 
 // A Retrier repeats gRPC calls that the service denies, after the time that it says.

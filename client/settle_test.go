@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"runtime"
 	"slices"
@@ -17,12 +18,22 @@ import (
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
+// awaitCharge waits until a client has used some tokens, and holds none.
+func awaitCharge(t *testing.T, c *client.Client, r client.Request, want int64) {
+	t.Helper()
+	enforcertest.Soon(t, fmt.Sprintf("a charge of %d", want), func() error {
+		b, err := c.Balance(t.Context(), r)
+		if err == nil && (b[0].Used != want || b[0].Held != 0) {
+			return fmt.Errorf("the balance is %+v", b[0])
+		}
+		return err
+	})
+}
+
 func TestACostIsNeverLost(t *testing.T) {
-	t.Parallel()
-	restarted, _ := start(t, "127.0.0.1:0")
-	e, _ := start(t, "127.0.0.1:0")
 	for name, c := range map[string]struct {
 		used                            int64 // before the reservation
 		downAtReserve, downAtSettle     bool
@@ -39,57 +50,54 @@ func TestACostIsNeverLost(t *testing.T) {
 		"Release while the pool was away": {downAtSettle: true, releases: true, want: 2000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, alice := linkTo(e), user("models", name)
-			limits := connect(t, client.Options{Enforcer: l})
-			ctx, leave := context.WithCancel(t.Context())
-			defer leave()
-			if _, err := limits.AllowN(ctx, alice, c.used); err != nil {
-				t.Fatal(err)
-			}
-			l.down.Store(c.downAtReserve)
-			hold, err := limits.Reserve(ctx, alice, 2000)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if l.down.Store(c.downAtSettle); c.callerLeaves {
-				leave()
-			}
-			if c.releases {
-				hold.Release()
-			}
-			if err := hold.Settle(ctx, 9000); err != nil {
-				t.Error(err)
-			}
-			hold.Release() // only the first one counts
-			if c.restart {
-				l.enforcer.Store(restarted)
-			}
-			l.down.Store(false)
-			reader := connect(t, client.Options{Enforcer: l.enforcer.Load()})
-			eventually(t, "the cost counts", func() bool {
-				b, err := reader.Balance(t.Context(), alice)
-				return err == nil && b[0].Used == c.want && b[0].Held == 0
+			enforcertest.InMemory(t, func(t *testing.T) {
+				l, alice := linkTo(start(t)), user("models", name)
+				limits := connect(t, client.Options{Enforcer: l})
+				ctx, leave := context.WithCancel(t.Context())
+				defer leave()
+				if _, err := limits.AllowN(ctx, alice, c.used); err != nil {
+					t.Fatal(err)
+				}
+				l.down.Store(c.downAtReserve)
+				hold, err := limits.Reserve(ctx, alice, 2000)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if l.down.Store(c.downAtSettle); c.callerLeaves {
+					leave()
+				}
+				if c.releases {
+					hold.Release()
+				}
+				if err := hold.Settle(ctx, 9000); err != nil {
+					t.Error(err)
+				}
+				hold.Release() // only the first one counts
+				if c.restart {
+					l.enforcer.Store(start(t))
+				}
+				l.down.Store(false)
+				reader := connect(t, client.Options{Enforcer: l.enforcer.Load()})
+				awaitCharge(t, reader, alice, c.want)
 			})
 		})
 	}
 }
 
 func TestReleaseKeepsAnUnknownEstimate(t *testing.T) {
-	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
-	c, alice := connect(t, client.Options{Enforcer: e}), user("models", "alice")
-	hold, err := c.Reserve(t.Context(), alice, client.Unknown)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, err := c.Balance(t.Context(), alice)
-	if err != nil || before[0].Held == 0 {
-		t.Fatalf("%+v, %v", before, err)
-	}
-	hold.Release()
-	eventually(t, "the estimate is charged", func() bool {
-		after, err := c.Balance(t.Context(), alice)
-		return err == nil && after[0].Used == before[0].Held
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c, alice := connect(t, client.Options{Enforcer: e}), user("models", "alice")
+		hold, err := c.Reserve(t.Context(), alice, client.Unknown)
+		if err != nil {
+			t.Fatal(err)
+		}
+		before, err := c.Balance(t.Context(), alice)
+		if err != nil || before[0].Held == 0 {
+			t.Fatalf("%+v, %v", before, err)
+		}
+		hold.Release()
+		awaitCharge(t, c, alice, before[0].Held)
 	})
 }
 

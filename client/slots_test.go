@@ -2,7 +2,7 @@ package client_test
 
 import (
 	"context"
-	"net"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -17,6 +17,8 @@ import (
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/client"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // middleware passes one request to the domain uploads, and calls work if it is admitted.
@@ -54,31 +56,34 @@ func slotIsFree(t *testing.T, c *client.Client) bool {
 	return d.Admitted
 }
 
-func awaitFreeSlot(t *testing.T, c *client.Client, timeout time.Duration) {
-	t.Helper()
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for began := time.Now(); !slotIsFree(t, c); <-poll.C {
-		if time.Since(began) > timeout {
-			t.Fatalf("the slot is still in use after %v", timeout)
-		}
-	}
-}
-
 // beforeExpiry is shorter than the time after which a slot returns by itself.
 const beforeExpiry = 2 * time.Second
+
+func awaitFreeSlot(t *testing.T, c *client.Client) {
+	t.Helper()
+	_, err := wait.Within(t.Context(), "a free slot", beforeExpiry, func() error {
+		if !slotIsFree(t, c) {
+			return errors.New("it is still in use")
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 func TestMiddlewareKeepsASlotWhileTheHandlerRuns(t *testing.T) {
 	for name, serve := range middlewares {
 		for _, transport := range []string{"gRPC", "in-process"} {
 			t.Run(name+"/"+transport, func(t *testing.T) {
-				t.Parallel()
-				e, _ := start(t, "127.0.0.1:0")
-				o := client.Options{Enforcer: e}
-				if transport == "gRPC" {
-					o = client.Options{Target: e.Addresses().RLS}
-				}
-				testSlots(t, connect(t, o), serve)
+				enforcertest.InMemory(t, func(t *testing.T) {
+					e := start(t)
+					o := client.Options{Enforcer: e}
+					if transport == "gRPC" {
+						o = client.Options{Target: e.Addresses().RLS}
+					}
+					testSlots(t, connect(t, o), serve)
+				})
 			})
 		}
 	}
@@ -105,13 +110,13 @@ func testSlots(t *testing.T, c *client.Client, serve middleware) {
 		if !served {
 			t.Errorf("%s: the request was denied", ending)
 		}
-		awaitFreeSlot(t, c, beforeExpiry)
+		awaitFreeSlot(t, c)
 	}
 
 	served := 0
 	for range 4 {
 		serve(t.Context(), c, "/metered", func() { served++ })
-		awaitFreeSlot(t, c, beforeExpiry)
+		awaitFreeSlot(t, c)
 	}
 	if served != 2 {
 		t.Errorf("a rate of 2 a day admitted %d requests: returning a slot must not change it", served)
@@ -207,37 +212,37 @@ func (s *gatedServer) Settle(_ context.Context, r *limitsv1.SettleRequest) (*lim
 }
 
 func TestASlotReturnsIfItsCallerLeftTheBatch(t *testing.T) {
-	ctx, disconnect := context.WithCancel(t.Context())
-	defer disconnect()
-	s := &gatedServer{asked: disconnect, answer: make(chan struct{}), settled: make(chan string, 1)}
-	server := grpc.NewServer()
-	limitsv1.RegisterLimitsServer(server, s)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	go func() { _ = server.Serve(l) }()
-	t.Cleanup(server.Stop)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		ctx, disconnect := context.WithCancel(t.Context())
+		defer disconnect()
+		s := &gatedServer{asked: disconnect, answer: make(chan struct{}), settled: make(chan string, 1)}
+		server := grpc.NewServer()
+		limitsv1.RegisterLimitsServer(server, s)
+		l := enforcertest.Listen(t)
+		go func() { _ = server.Serve(l) }()
+		t.Cleanup(server.Stop)
 
-	c := connect(t, client.Options{Target: l.Addr().String()})
-	middlewares["handler"](ctx, c, "/", func() { t.Error("the handler runs for a caller that has left") })
-	close(s.answer)
-	select {
-	case <-s.settled:
-	case <-time.After(10 * time.Second):
-		t.Error("the slot has not returned")
-	}
+		c := connect(t, client.Options{Target: l.Addr().String()})
+		middlewares["handler"](ctx, c, "/", func() { t.Error("the handler runs for a caller that has left") })
+		close(s.answer)
+		select {
+		case <-s.settled:
+		case <-time.After(10 * time.Second):
+			t.Error("the slot has not returned")
+		}
+	})
 }
 
 func TestCloseWaitsForSlotsToReturn(t *testing.T) {
-	t.Parallel()
-	e, _ := start(t, "127.0.0.1:0")
-	c, err := client.New(client.Options{Target: e.Addresses().RLS, Timeout: 10 * time.Second})
-	if err != nil {
-		t.Fatal(err)
-	}
-	middlewares["handler"](t.Context(), c, "/", func() {})
-	if err := c.Close(); err != nil || !slotIsFree(t, connect(t, client.Options{Enforcer: e})) {
-		t.Errorf("the slot is in use after Close (%v)", err)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		e := start(t)
+		c, err := client.New(client.Options{Target: e.Addresses().RLS, Timeout: 10 * time.Second})
+		if err != nil {
+			t.Fatal(err)
+		}
+		middlewares["handler"](t.Context(), c, "/", func() {})
+		if err := c.Close(); err != nil || !slotIsFree(t, connect(t, client.Options{Enforcer: e})) {
+			t.Errorf("the slot is in use after Close (%v)", err)
+		}
+	})
 }

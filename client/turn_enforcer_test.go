@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"runtime"
@@ -13,7 +14,7 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 const queuePolicy = `apiVersion: sluice.dev/v1alpha1
@@ -26,13 +27,13 @@ spec:
 `
 
 // waiters are the ways to wait for the slot of the domain queue. Each returns the HTTP status of its request.
-var waiters = map[string]func(context.Context, *client.Client, *enforcer.Enforcer) int{
-	"Handler": func(ctx context.Context, c *client.Client, _ *enforcer.Enforcer) int {
+var waiters = map[string]func(context.Context, *client.Client, *enforcertest.Enforcer) int{
+	"Handler": func(ctx context.Context, c *client.Client, _ *enforcertest.Enforcer) int {
 		w, next := httptest.NewRecorder(), http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 		c.Handler("queue", next).ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, "/", nil))
 		return w.Code
 	},
-	"Reserve": func(ctx context.Context, c *client.Client, _ *enforcer.Enforcer) int {
+	"Reserve": func(ctx context.Context, c *client.Client, _ *enforcertest.Enforcer) int {
 		hold, err := c.Reserve(ctx, client.Request{Domain: "queue"}, 1)
 		if err == nil {
 			hold.Release()
@@ -43,7 +44,7 @@ var waiters = map[string]func(context.Context, *client.Client, *enforcer.Enforce
 		}
 		return http.StatusServiceUnavailable
 	},
-	"HTTP": func(ctx context.Context, _ *client.Client, e *enforcer.Enforcer) int {
+	"HTTP": func(ctx context.Context, _ *client.Client, e *enforcertest.Enforcer) int {
 		req, _ := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+e.Addresses().HTTP+"/v1/reserve/queue", strings.NewReader(`{"wait": "60s"}`))
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
@@ -61,58 +62,67 @@ func TestRequestsWaitAtARealEnforcer(t *testing.T) {
 				continue
 			}
 			t.Run(fmt.Sprintf("%s, in process: %t", name, inProcess), func(t *testing.T) {
-				t.Parallel()
-				e, stop := startWithPolicies(t, enforcer.Options{RLSListen: "127.0.0.1:0"}, queuePolicy)
-				o := client.Options{Target: e.Addresses().RLS, MaxWait: time.Minute}
-				if inProcess {
-					o.Target, o.Enforcer = "", e
-				}
-				c := connect(t, o)
-				enter := func(ctx context.Context) <-chan int {
-					status := make(chan int, 1)
-					go func() { status <- wait(ctx, c, e) }()
-					awaitWaiting(t, e, 1)
-					return status
-				}
-				slot, err := c.Reserve(t.Context(), client.Request{Domain: "queue"}, 1)
-				if err != nil {
-					t.Fatal(err)
-				}
-
-				ctx, leave := context.WithCancel(t.Context())
-				status := enter(ctx)
-				leave()
-				if awaitWaiting(t, e, 0); <-status == http.StatusOK {
-					t.Error("a request that has left is admitted")
-				}
-
-				status = enter(t.Context())
-				slot.Release()
-				if got := <-status; got != http.StatusOK {
-					t.Fatalf("after the release: status %d", got)
-				}
-
-				if name != "HTTP" { // its hold is still open
-					if slot, err = c.Reserve(t.Context(), client.Request{Domain: "queue"}, 1); err != nil {
+				enforcertest.InMemory(t, func(t *testing.T) {
+					e := startWith(t, enforcer.Options{}, queuePolicy)
+					o := client.Options{Target: e.Addresses().RLS, MaxWait: time.Minute}
+					if inProcess {
+						o.Target, o.Enforcer = "", e
+					}
+					c := connect(t, o)
+					enter := func(ctx context.Context) <-chan int {
+						status := make(chan int, 1)
+						go func() { status <- wait(ctx, c, e) }()
+						awaitWaiting(t, e, 1)
+						return status
+					}
+					slot, err := c.Reserve(t.Context(), client.Request{Domain: "queue"}, 1)
+					if err != nil {
 						t.Fatal(err)
 					}
-				}
-				status = enter(t.Context())
-				stop()
-				runtime.KeepAlive(slot) // or it would no longer be renewed
-				if got := <-status; got != http.StatusServiceUnavailable {
-					t.Errorf("at a stopping enforcer: status %d", got)
-				}
+
+					ctx, leave := context.WithCancel(t.Context())
+					status := enter(ctx)
+					leave()
+					if awaitWaiting(t, e, 0); <-status == http.StatusOK {
+						t.Error("a request that has left is admitted")
+					}
+
+					status = enter(t.Context())
+					slot.Release()
+					if got := <-status; got != http.StatusOK {
+						t.Fatalf("after the release: status %d", got)
+					}
+
+					if name != "HTTP" { // its hold is still open
+						if slot, err = c.Reserve(t.Context(), client.Request{Domain: "queue"}, 1); err != nil {
+							t.Fatal(err)
+						}
+					}
+					status = enter(t.Context())
+					e.Stop()
+					runtime.KeepAlive(slot) // or it would no longer be renewed
+					if got := <-status; got != http.StatusServiceUnavailable {
+						t.Errorf("at a stopping enforcer: status %d", got)
+					}
+				})
 			})
 		}
 	}
 }
 
-func awaitWaiting(t *testing.T, e *enforcer.Enforcer, n int) {
+func awaitWaiting(t *testing.T, e *enforcertest.Enforcer, n int) {
 	t.Helper()
-	admin := &program.Enforcer{Program: &program.Program{}, Admin: e.Addresses().Admin}
-	eventually(t, fmt.Sprintf("%d requests wait", n), func() bool {
-		metrics, err := admin.Metrics()
-		return err == nil && int(metrics.Sum("sluice_queue_requests")) == n
+	want := fmt.Sprintf(`sluice_queue_requests{limit="one",namespace="shop",policy="queue"} %d`, n)
+	enforcertest.Soon(t, "the metric "+want, func() error {
+		resp, err := http.Get("http://" + e.Addresses().Admin + "/metrics")
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		metrics, err := io.ReadAll(resp.Body)
+		if err == nil && !strings.Contains(string(metrics), want+"\n") {
+			return errors.New("it has another value")
+		}
+		return err
 	})
 }
