@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // asked returns the call for a request of the user ann.
@@ -54,53 +55,57 @@ func TestDescribe(t *testing.T) {
 }
 
 func TestDecisions(t *testing.T) {
-	p, s := newTestProcess(t)
-	if err := p.add(s); err != nil {
-		t.Fatal(err)
-	}
-	defer p.remove()
-	e := p.current.Load()
-	var fields []quotafields.Field
-	var body []byte
-	for i, want := range []decision{admitted, admitted, denied} {
-		c := asked(s, nil, "/cart")
-		d := c.decide(e, nil)
-		if d != want {
-			t.Fatalf("decision %d is %d, want %d", i+1, d, want)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		if err := p.add(s); err != nil {
+			t.Fatal(err)
 		}
-		if fields, body = c.answer(d); len(fields) == 0 || (len(body) > 0) != (d == denied) {
-			t.Errorf("decision %d has the fields %v and the body %s", i+1, fields, body)
+		defer p.remove()
+		e := p.current.Load()
+		var fields []quotafields.Field
+		var body []byte
+		for i, want := range []decision{admitted, admitted, denied} {
+			c := asked(s, nil, "/cart")
+			d := c.decide(e, nil)
+			if d != want {
+				t.Fatalf("decision %d is %d, want %d", i+1, d, want)
+			}
+			if fields, body = c.answer(d); len(fields) == 0 || (len(body) > 0) != (d == denied) {
+				t.Errorf("decision %d has the fields %v and the body %s", i+1, fields, body)
+			}
 		}
-	}
-	got := http.Header{}
-	for _, f := range fields {
-		got.Add(f.Name, f.Value)
-	}
-	if got.Get("Retry-After") == "" || got.Get("RateLimit") == "" || got.Get("Content-Type") != "application/problem+json" {
-		t.Errorf("a denial has the fields %v", got)
-	}
+		got := http.Header{}
+		for _, f := range fields {
+			got.Add(f.Name, f.Value)
+		}
+		if got.Get("Retry-After") == "" || got.Get("RateLimit") == "" || got.Get("Content-Type") != "application/problem+json" {
+			t.Errorf("a denial has the fields %v", got)
+		}
+	})
 }
 
 // A request that reserves 60 of 100 tokens leaves room for a second one only if it costs less.
 func TestTheResponseHasTheCost(t *testing.T) {
-	p, s := newTestProcess(t)
-	if err := p.add(s); err != nil {
-		t.Fatal(err)
-	}
-	defer p.remove()
-	e := p.current.Load()
-	s.Cost = &cost{ResponseHeader: "x-cost", Estimate: 60, timeout: defaultTimeout}
-	first := asked(s, nil, "/chat")
-	if d := first.decide(e, nil); d != admitted {
-		t.Fatalf("the first request gets %d", d)
-	}
-	if d := asked(s, nil, "/chat").decide(e, nil); d != denied {
-		t.Errorf("while the first one runs, the second gets %d", d)
-	}
-	first.hold(e).end(withHeader("10"))
-	if d := asked(s, nil, "/chat").decide(e, nil); d != admitted {
-		t.Errorf("after the first one has cost 10, the second gets %d", d)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		if err := p.add(s); err != nil {
+			t.Fatal(err)
+		}
+		defer p.remove()
+		e := p.current.Load()
+		s.Cost = &cost{ResponseHeader: "x-cost", Estimate: 60, timeout: defaultTimeout}
+		first := asked(s, nil, "/chat")
+		if d := first.decide(e, nil); d != admitted {
+			t.Fatalf("the first request gets %d", d)
+		}
+		if d := asked(s, nil, "/chat").decide(e, nil); d != denied {
+			t.Errorf("while the first one runs, the second gets %d", d)
+		}
+		first.hold(e).end(withHeader("10"))
+		if d := asked(s, nil, "/chat").decide(e, nil); d != admitted {
+			t.Errorf("after the first one has cost 10, the second gets %d", d)
+		}
+	})
 }
 
 func TestACallFollowsTheSettingsOfEachRequest(t *testing.T) {
@@ -125,50 +130,54 @@ func TestALimitThatCannotBeChecked(t *testing.T) {
 }
 
 func TestRepeatedHeaders(t *testing.T) {
-	p, s := newTestProcess(t)
-	e := started(t, p, s)
-	for _, padding := range []int{0, 200} {
-		for name, want := range map[string]int{"x-user": http.StatusBadRequest, "x-other": http.StatusOK} {
-			c := asked(s, nil, "/chat")
-			for i := range padding {
-				c.addHeader("x-"+strconv.Itoa(i), "")
-			}
-			c.addHeader(name, "one")
-			c.addHeader(name, "two")
-			got := http.StatusOK
-			if c.decide(e, nil) == denied {
-				got = quotafields.Status(&c.Answer)
-			}
-			if got != want {
-				t.Errorf("a repeated %s after %d fields gets %d, want %d", name, padding, got, want)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		e := started(t, p, s)
+		for _, padding := range []int{0, 200} {
+			for name, want := range map[string]int{"x-user": http.StatusBadRequest, "x-other": http.StatusOK} {
+				c := asked(s, nil, "/chat")
+				for i := range padding {
+					c.addHeader("x-"+strconv.Itoa(i), "")
+				}
+				c.addHeader(name, "one")
+				c.addHeader(name, "two")
+				got := http.StatusOK
+				if c.decide(e, nil) == denied {
+					got = quotafields.Status(&c.Answer)
+				}
+				if got != want {
+					t.Errorf("a repeated %s after %d fields gets %d, want %d", name, padding, got, want)
+				}
 			}
 		}
-	}
-	c := asked(s, nil, "/")
-	c.addHeader("cookie", "a=1")
-	c.addHeader("cookie", "b=2")
-	if n := testing.AllocsPerRun(100, func() { c.headers.Conflicts() }); n > 0 {
-		t.Errorf("an ordinary request needs %v allocations", n)
-	}
+		c := asked(s, nil, "/")
+		c.addHeader("cookie", "a=1")
+		c.addHeader("cookie", "b=2")
+		if n := testing.AllocsPerRun(100, func() { c.headers.Conflicts() }); n > 0 {
+			t.Errorf("an ordinary request needs %v allocations", n)
+		}
+	})
 }
 
 func TestARequestThatWaitsIsNotAdmittedWhenTheEnforcerStops(t *testing.T) {
-	p, s := newTestProcess(t)
-	if err := p.add(s); err != nil {
-		t.Fatal(err)
-	}
-	e, first, second := p.current.Load(), asked(s, nil, "/queue"), asked(s, nil, "/queue")
-	if a, b := first.decide(e, &first.waiter), second.decide(e, &second.waiter); a != admitted || b != waits {
-		t.Errorf("the decisions are %d and %d", a, b)
-	}
-	woken := make(chan struct{})
-	wake := sync.OnceFunc(func() { close(woken) })
-	second.waiter.pause(time.Hour, func(bool) { wake() })
-	defer second.waiter.end(func() {})
-	p.remove()
-	<-woken
-	d := second.decide(e, &second.waiter)
-	if _, body := second.answer(d); d != denied || second.Status() != http.StatusServiceUnavailable || string(body) != failureBody {
-		t.Errorf("the decision is %d, with the status %d and the body %s", d, second.Status(), body)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		if err := p.add(s); err != nil {
+			t.Fatal(err)
+		}
+		e, first, second := p.current.Load(), asked(s, nil, "/queue"), asked(s, nil, "/queue")
+		if a, b := first.decide(e, &first.waiter), second.decide(e, &second.waiter); a != admitted || b != waits {
+			t.Errorf("the decisions are %d and %d", a, b)
+		}
+		woken := make(chan struct{})
+		wake := sync.OnceFunc(func() { close(woken) })
+		second.waiter.pause(time.Hour, func(bool) { wake() })
+		defer second.waiter.end(func() {})
+		p.remove()
+		<-woken
+		d := second.decide(e, &second.waiter)
+		if _, body := second.answer(d); d != denied || second.Status() != http.StatusServiceUnavailable || string(body) != failureBody {
+			t.Errorf("the decision is %d, with the status %d and the body %s", d, second.Status(), body)
+		}
+	})
 }

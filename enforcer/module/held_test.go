@@ -2,10 +2,11 @@ package main
 
 import (
 	"testing"
-	"time"
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // fakeResponse has the same value in each field, and in the metadata.
@@ -49,19 +50,8 @@ func started(t *testing.T, p *process, s *settings) *enforcer.Inline {
 		t.Fatal(err)
 	}
 	t.Cleanup(p.remove)
-	eventually(t, "the enforcer to be ready", p.ready)
+	wait.Until(t, "the enforcer to be ready", p.ready)
 	return p.current.Load()
-}
-
-func eventually(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for deadline := time.Now().Add(time.Minute); !done(); <-poll.C {
-		if time.Now().After(deadline) {
-			t.Fatal("waited a minute for " + what)
-		}
-	}
 }
 
 // admit decides a call that must be admitted, and returns the tokens that it leaves.
@@ -74,52 +64,56 @@ func admit(t *testing.T, e *enforcer.Inline, c *call) int64 {
 }
 
 func TestAClientThatLeavesPaysWhatRecentRequestsTook(t *testing.T) {
-	p, s := newTestProcess(t)
-	s.Cost = &cost{ResponseHeader: "x-cost", timeout: defaultTimeout}
-	e := started(t, p, s)
-	for _, r := range []response{withHeader("20"), fakeResponse{reason: "downstream_remote_disconnect"}, nil} {
-		c := asked(s, nil, "/chat")
-		admit(t, e, c)
-		if missing := c.hold(e).end(r); missing != (r != withHeader("20")) {
-			t.Errorf("with %+v, missing is %v", r, missing)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		s.Cost = &cost{ResponseHeader: "x-cost", timeout: defaultTimeout}
+		e := started(t, p, s)
+		for _, r := range []response{withHeader("20"), fakeResponse{reason: "downstream_remote_disconnect"}, nil} {
+			c := asked(s, nil, "/chat")
+			admit(t, e, c)
+			if missing := c.hold(e).end(r); missing != (r != withHeader("20")) {
+				t.Errorf("with %+v, missing is %v", r, missing)
+			}
 		}
-	}
-	if left := admit(t, e, asked(s, nil, "/chat")); left > 21 { // a token returns every 36 s
-		t.Errorf("%d of 100 tokens are left after four requests of 20", left)
-	}
+		if left := admit(t, e, asked(s, nil, "/chat")); left > 21 { // a token returns every 36 s
+			t.Errorf("%d of 100 tokens are left after four requests of 20", left)
+		}
+	})
 }
 
 func TestARedirectedRequestCountsOnceForEachLimit(t *testing.T) {
-	p, s := newTestProcess(t)
-	e := started(t, p, s)
-	redirect := func(from *call, route *routeSettings, path string) *call {
-		r := &redirected{held: from.hold(e), counted: make([]uint32, 8)}
-		r.counted = r.counted[:from.listCounted(r.counted)]
-		token, next := redirects.park(r), asked(s, route, path)
-		next.follow(redirects.claim(token))
-		if redirects.claim(token) != nil || redirects.any() {
-			t.Error("a token can be used twice")
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		e := started(t, p, s)
+		redirect := func(from *call, route *routeSettings, path string) *call {
+			r := &redirected{held: from.hold(e), counted: make([]uint32, 8)}
+			r.counted = r.counted[:from.listCounted(r.counted)]
+			token, next := redirects.park(r), asked(s, route, path)
+			next.follow(redirects.claim(token))
+			if redirects.claim(token) != nil || redirects.any() {
+				t.Error("a token can be used twice")
+			}
+			return next
 		}
-		return next
-	}
-	c := asked(s, nil, "/cart")
-	admit(t, e, c)
-	for range 3 { // the limit of /cart is 2
-		c = redirect(c, nil, "/cart")
+		c := asked(s, nil, "/cart")
 		admit(t, e, c)
-	}
-	if c = redirect(c, nil, "/chat"); admit(t, e, c) != 99 {
-		t.Errorf("the limit of the new path has the verdict %+v", c.Answer.Verdict)
-	}
+		for range 3 { // the limit of /cart is 2
+			c = redirect(c, nil, "/cart")
+			admit(t, e, c)
+		}
+		if c = redirect(c, nil, "/chat"); admit(t, e, c) != 99 {
+			t.Errorf("the limit of the new path has the verdict %+v", c.Answer.Verdict)
+		}
 
-	// The first route has no cost, so the limit must count again. It then settles across the next redirect.
-	priced := &routeSettings{Cost: &cost{ResponseHeader: "x-cost", Estimate: 10, timeout: defaultTimeout}}
-	for range 2 {
-		c = redirect(c, priced, "/chat")
-		admit(t, e, c)
-	}
-	c.hold(e).end(withHeader("50"))
-	if left := admit(t, e, asked(s, nil, "/chat")); left != 48 && left != 49 {
-		t.Errorf("%d tokens are left, want 100 - 1 - 50 - 1", left)
-	}
+		// The first route has no cost, so the limit must count again. It then settles across the next redirect.
+		priced := &routeSettings{Cost: &cost{ResponseHeader: "x-cost", Estimate: 10, timeout: defaultTimeout}}
+		for range 2 {
+			c = redirect(c, priced, "/chat")
+			admit(t, e, c)
+		}
+		c.hold(e).end(withHeader("50"))
+		if left := admit(t, e, asked(s, nil, "/chat")); left != 48 && left != 49 {
+			t.Errorf("%d tokens are left, want 100 - 1 - 50 - 1", left)
+		}
+	})
 }

@@ -3,14 +3,14 @@ package main
 import (
 	"errors"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 const testPolicies = `apiVersion: sluice.dev/v1alpha1
@@ -39,10 +39,7 @@ spec:
 // newTestProcess returns a process, and the settings of a filter for it.
 func newTestProcess(t *testing.T) (*process, *settings) {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "limits.yaml")
-	if err := os.WriteFile(path, []byte(testPolicies), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	path := enforcertest.PolicyFile(t, testPolicies)
 	return &process{log: slog.New(slog.DiscardHandler)}, &settings{
 		routeSettings: routeSettings{Domain: "shop"}, OnFailure: "Admit",
 		processSettings: processSettings{Policies: path, GossipListen: "127.0.0.1:0", MaxKeys: 1000},
@@ -50,53 +47,48 @@ func newTestProcess(t *testing.T) (*process, *settings) {
 }
 
 func TestFiltersShareOneEnforcer(t *testing.T) {
-	p, s := newTestProcess(t)
-	if err := p.add(s); err != nil {
-		t.Fatal(err)
-	}
-	first := p.current.Load()
-	if first == nil || !first.Ready() {
-		t.Fatal("the enforcer is not ready after the first filter")
-	}
-	if err := p.add(s); err != nil || p.current.Load() != first {
-		t.Errorf("the second filter has another enforcer, or the error %v", err)
-	}
-	other := *s
-	other.MaxKeys++
-	if err := p.add(&other); err == nil || !strings.Contains(err.Error(), "restart Envoy") {
-		t.Errorf("a filter with other settings gives the error %v", err)
-	}
-	p.remove()
-	if p.current.Load() == nil {
-		t.Error("the enforcer has stopped, although a filter is left")
-	}
-	p.remove()
-	if p.current.Load() != nil {
-		t.Error("the enforcer runs without a filter")
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		if err := p.add(s); err != nil {
+			t.Fatal(err)
+		}
+		first := p.current.Load()
+		if first == nil || !first.Ready() {
+			t.Fatal("the enforcer is not ready after the first filter")
+		}
+		if err := p.add(s); err != nil || p.current.Load() != first {
+			t.Errorf("the second filter has another enforcer, or the error %v", err)
+		}
+		other := *s
+		other.MaxKeys++
+		if err := p.add(&other); err == nil || !strings.Contains(err.Error(), "restart Envoy") {
+			t.Errorf("a filter with other settings gives the error %v", err)
+		}
+		p.remove()
+		if p.current.Load() == nil {
+			t.Error("the enforcer has stopped, although a filter is left")
+		}
+		p.remove()
+		if p.current.Load() != nil {
+			t.Error("the enforcer runs without a filter")
+		}
+	})
 }
 
 func TestAFailedEnforcerStartsAgain(t *testing.T) {
-	p, s := newTestProcess(t)
-	guard.OnPanic(p.fail)
-	if err := p.add(s); err != nil {
-		t.Fatal(err)
-	}
-	defer p.remove()
-	p.fail(errors.New("a panic"))
-	if p.ready() {
-		t.Error("a failed enforcer decides")
-	}
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	deadline := time.After(time.Minute)
-	for !p.ready() {
-		select {
-		case <-poll.C:
-		case <-deadline:
-			t.Fatal("no new enforcer is ready after a minute")
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		guard.OnPanic(p.fail)
+		if err := p.add(s); err != nil {
+			t.Fatal(err)
 		}
-	}
+		defer p.remove()
+		p.fail(errors.New("a panic"))
+		if p.ready() {
+			t.Error("a failed enforcer decides")
+		}
+		wait.Until(t, "a new enforcer", p.ready)
+	})
 }
 
 func TestWrongSettingsOfTheEnforcer(t *testing.T) {
@@ -111,40 +103,29 @@ func TestWrongSettingsOfTheEnforcer(t *testing.T) {
 }
 
 func TestLimitsWorkWhileThePoolIsAway(t *testing.T) {
-	if testing.Short() {
-		t.Skip("each enforcer waits 3 s for its pool")
-	}
-	for onFailure, want := range map[string]decision{"Admit": admitted, "Deny": denied} {
-		p, s := newTestProcess(t)
-		slots := testPolicies + "  - {name: parallel, inFlight: {requests: 5, timeout: 1m}}\n"
-		if err := os.WriteFile(s.Policies, []byte(slots), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		var silent []string // sockets that never answer
-		for range 2 {
-			conn, err := net.ListenPacket("udp", "127.0.0.1:0")
-			if err != nil {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		for onFailure, want := range map[string]decision{"Admit": admitted, "Deny": denied} {
+			p, s := newTestProcess(t)
+			slots := testPolicies + "  - {name: parallel, inFlight: {requests: 5, timeout: 1m}}\n"
+			if err := os.WriteFile(s.Policies, []byte(slots), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(func() { _ = conn.Close() })
-			silent = append(silent, conn.LocalAddr().String())
+			s.OnFailure = onFailure
+			s.Peers = enforcertest.FreeAddress(t) + "," + enforcertest.FreeAddress(t) // nobody answers there
+			if err := p.add(s); err != nil {
+				t.Fatal(err)
+			}
+			wait.Until(t, "the enforcer to be ready", p.ready)
+			c := asked(s, nil, "/")
+			if got := c.decide(p.current.Load(), nil); got != want || c.Answer.Unavailable() != (want == denied) {
+				t.Errorf("onFailure %s: decision %d with %+v, want %d", onFailure, got, c.Answer.Verdict, want)
+			}
+			if onFailure == "Admit" {
+				checkRealCosts(t, p, s)
+			}
+			p.remove()
 		}
-		s.OnFailure, s.Peers = onFailure, strings.Join(silent, ",")
-		if err := p.add(s); err != nil {
-			t.Fatal(err)
-		}
-		for deadline := time.Now().Add(time.Minute); !p.ready() && time.Now().Before(deadline); {
-			p.awaitReady()
-		}
-		c := asked(s, nil, "/")
-		if got := c.decide(p.current.Load(), nil); got != want || c.Answer.Unavailable() != (want == denied) {
-			t.Errorf("onFailure %s: decision %d with %+v, want %d", onFailure, got, c.Answer.Verdict, want)
-		}
-		if onFailure == "Admit" {
-			checkRealCosts(t, p, s)
-		}
-		p.remove()
-	}
+	})
 }
 
 // checkRealCosts spends a budget of 100 tokens in requests of 30, which reserve 1.

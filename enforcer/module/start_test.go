@@ -9,23 +9,27 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/gossipkey"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestTheModuleWaitsForItsKeys(t *testing.T) {
-	p, s := newTestProcess(t)
-	s.GossipKeyFile = filepath.Join(t.TempDir(), "keys")
-	if err := p.add(s); err != nil || p.ready() {
-		t.Fatalf("without keys, ready is %v: %v", p.ready(), err)
-	}
-	defer p.remove()
-	key, err := gossipkey.New(rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(s.GossipKeyFile, gossipkey.Format([]gossipkey.Key{key}), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the enforcer to use its keys", p.ready)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		s.GossipKeyFile = filepath.Join(t.TempDir(), "keys")
+		if err := p.add(s); err != nil || p.ready() {
+			t.Fatalf("without keys, ready is %v: %v", p.ready(), err)
+		}
+		defer p.remove()
+		key, err := gossipkey.New(rand.Reader)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(s.GossipKeyFile, gossipkey.Format([]gossipkey.Key{key}), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		wait.Until(t, "the enforcer to use its keys", p.ready)
+	})
 }
 
 func TestKeysPending(t *testing.T) {
@@ -51,7 +55,7 @@ func TestKeysPending(t *testing.T) {
 
 // In a hot restart, the old Envoy keeps its ports until it has drained.
 func TestTheAdminPortOpensWhenItIsFree(t *testing.T) {
-	old, err := net.Listen("tcp", "127.0.0.1:0")
+	old, err := net.Listen("tcp", enforcertest.FreeAddress(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +65,7 @@ func TestTheAdminPortOpensWhenItIsFree(t *testing.T) {
 	if err := old.Close(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the admin port", func() bool {
+	wait.Until(t, "the admin port", func() bool {
 		resp, err := http.Get("http://" + s.AdminListen + "/metrics")
 		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
 	})

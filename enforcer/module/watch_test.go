@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 )
 
 // answered is a response with a status. It has reached its end unless it is cut.
@@ -45,50 +46,54 @@ func (a fakeAttributes) routeName() string                 { return a.route }
 func (a fakeAttributes) filterState(string) (string, bool) { return a.state, a.state != "" }
 
 func TestAttributes(t *testing.T) {
-	p, s := newTestProcess(t)
-	e := started(t, p, s)
-	describe := func(domain string, a fakeAttributes) *request.HTTP {
-		c := asked(s, &routeSettings{Domain: domain}, "/")
-		c.addAttributes(e, a)
-		return c.Request.HTTP
-	}
-	all := fakeAttributes{"httproute/shop/cart/rule/0/match/0/*", `{"login": {"sub": "ann"}}`}
-	if h := describe("models", all); h.JWT.Claim("", "sub") != "ann" || h.Route.Namespace != "shop" || h.Route.Name != "cart" {
-		t.Errorf("the claims are %v, and the route is %+v", h.JWT, h.Route)
-	}
-	if h := describe("models", fakeAttributes{"plain", "-"}); h.JWT.Claim("", "sub") != "" || h.Route.Name != "plain" {
-		t.Errorf("without a token the claims are %v, and the route is %+v", h.JWT, h.Route)
-	}
-	for reason, h := range map[string]*request.HTTP{"no limit reads": describe("shop", all), "Envoy lacks": describe("models", fakeAttributes{})} {
-		if h.JWT != nil || h.Route != nil {
-			t.Errorf("the request has what %s: %+v", reason, h)
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		e := started(t, p, s)
+		describe := func(domain string, a fakeAttributes) *request.HTTP {
+			c := asked(s, &routeSettings{Domain: domain}, "/")
+			c.addAttributes(e, a)
+			return c.Request.HTTP
 		}
-	}
+		all := fakeAttributes{"httproute/shop/cart/rule/0/match/0/*", `{"login": {"sub": "ann"}}`}
+		if h := describe("models", all); h.JWT.Claim("", "sub") != "ann" || h.Route.Namespace != "shop" || h.Route.Name != "cart" {
+			t.Errorf("the claims are %v, and the route is %+v", h.JWT, h.Route)
+		}
+		if h := describe("models", fakeAttributes{"plain", "-"}); h.JWT.Claim("", "sub") != "" || h.Route.Name != "plain" {
+			t.Errorf("without a token the claims are %v, and the route is %+v", h.JWT, h.Route)
+		}
+		for reason, h := range map[string]*request.HTTP{"no limit reads": describe("shop", all), "Envoy lacks": describe("models", fakeAttributes{})} {
+			if h.JWT != nil || h.Route != nil {
+				t.Errorf("the request has what %s: %+v", reason, h)
+			}
+		}
+	})
 }
 
 func TestACostReadsTheRequestAndTheUsageAfterARedirect(t *testing.T) {
-	p, s := newTestProcess(t)
-	e, models := started(t, p, s), &routeSettings{Domain: "models"}
-	chat := func() *call {
-		c := asked(s, models, "/chat")
-		c.Request.Body = request.BodyAbsent
-		return c
-	}
-	first := chat()
-	admit(t, e, first)
-	next := asked(s, nil, "/unlimited")
-	next.follow(&redirected{held: first.hold(e)})
-	admit(t, e, next)
-	h, r := next.hold(e), answered{status: "200"}
-	if !first.kept || next.kept {
-		t.Error("the module must keep the first call, and only that one")
-	}
-	h.download.BeginResponse(200, r.headers())
-	h.download.Response([]byte(`{"usage": {"prompt_tokens": 60, "completion_tokens": 40}}`), true)
-	h.end(r)
-	if left := admit(t, e, chat()); left != 699 {
-		t.Errorf("%d tokens are left, want 1000 - 300, and 1 less for the next estimate", left)
-	}
+	enforcertest.InMemory(t, func(t *testing.T) {
+		p, s := newTestProcess(t)
+		e, models := started(t, p, s), &routeSettings{Domain: "models"}
+		chat := func() *call {
+			c := asked(s, models, "/chat")
+			c.Request.Body = request.BodyAbsent
+			return c
+		}
+		first := chat()
+		admit(t, e, first)
+		next := asked(s, nil, "/unlimited")
+		next.follow(&redirected{held: first.hold(e)})
+		admit(t, e, next)
+		h, r := next.hold(e), answered{status: "200"}
+		if !first.kept || next.kept {
+			t.Error("the module must keep the first call, and only that one")
+		}
+		h.download.BeginResponse(200, r.headers())
+		h.download.Response([]byte(`{"usage": {"prompt_tokens": 60, "completion_tokens": 40}}`), true)
+		h.end(r)
+		if left := admit(t, e, chat()); left != 699 {
+			t.Errorf("%d tokens are left, want 1000 - 300, and 1 less for the next estimate", left)
+		}
+	})
 }
 
 func TestAllCookieHeadersCount(t *testing.T) {
