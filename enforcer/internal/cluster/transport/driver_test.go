@@ -11,77 +11,87 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestTickFollowsRequestedInterval(t *testing.T) {
-	idle, busy, negative := sender().every(gossip.Idle), sender().every(gossip.Interval), sender().every(-1)
-	for _, n := range []*node{idle, busy, negative} {
-		run(t, n)
-	}
-	eventually(t, "5 ticks of the idle node", func() bool { return idle.tickCount() >= 5 })
-	if i, b := idle.tickCount(), busy.tickCount(); b < 2*i {
-		t.Errorf("%d ticks of an idle node, %d of a busy one, want at least twice as many of the busy one", i, b)
-	}
-	if b, n := busy.tickCount(), negative.tickCount(); n < b {
-		t.Errorf("%d ticks of a busy node, %d of one with a negative interval, want at least as many", b, n)
-	}
+	memnet.Test(t, func(t *testing.T) {
+		idle, busy, negative := sender().every(gossip.Idle), sender().every(gossip.Interval), sender().every(-1)
+		for _, n := range []*node{idle, busy, negative} {
+			run(t, n)
+		}
+		wait.Until(t, "5 ticks of the idle node", func() bool { return idle.tickCount() >= 5 })
+		if i, b := idle.tickCount(), busy.tickCount(); b < 2*i {
+			t.Errorf("%d ticks of an idle node, %d of a busy one, want at least twice as many of the busy one", i, b)
+		}
+		if b, n := busy.tickCount(), negative.tickCount(); n < b {
+			t.Errorf("%d ticks of a busy node, %d of one with a negative interval, want at least as many", b, n)
+		}
+	})
 }
 
 // The node of this test needs no regular Tick. So every Tick after the first one has another cause.
 func TestEventsThatCauseATick(t *testing.T) {
-	a := sender().every(never)
-	ta := run(t, a)
-	eventually(t, "the first tick", func() bool { return a.tickCount() == 1 })
+	memnet.Test(t, func(t *testing.T) {
+		a := sender().every(never)
+		ta := run(t, a)
+		wait.Until(t, "the first tick", func() bool { return a.tickCount() == 1 })
 
-	ta.SetPeers([]string{"127.0.0.1:9"})
-	eventually(t, "the list of peers", func() bool { list, _ := ta.Peers(); return len(list) == 1 })
-	if got := a.tickCount(); got != 1 {
-		t.Errorf("%d ticks after SetPeers, want only the first", got)
-	}
-	ta.RequestTick()
-	eventually(t, "a tick after RequestTick", func() bool { return a.tickCount() == 2 })
-	b := sender(8, transport.MaxFrame).every(never)
-	tb := open(t, b)
-	connect(ta, tb)
-	start(t, tb)
-	for _, size := range []int{8, transport.MaxFrame} {
-		eventually(t, "frames", func() bool { return a.receivedFrom(tb.Addr(), size) == 1 })
-	}
-	eventually(t, "a tick after a frame", func() bool { return a.tickCount() > 2 })
+		ta.SetPeers([]string{"127.0.0.1:9"})
+		wait.Until(t, "the list of peers", func() bool { list, _ := ta.Peers(); return len(list) == 1 })
+		if got := a.tickCount(); got != 1 {
+			t.Errorf("%d ticks after SetPeers, want only the first", got)
+		}
+		ta.RequestTick()
+		wait.Until(t, "a tick after RequestTick", func() bool { return a.tickCount() == 2 })
+		b := sender(8, transport.MaxFrame).every(never)
+		tb := open(t, b)
+		connect(ta, tb)
+		start(t, tb)
+		for _, size := range []int{8, transport.MaxFrame} {
+			wait.Until(t, "frames", func() bool { return a.receivedFrom(tb.Addr(), size) == 1 })
+		}
+		wait.Until(t, "a tick after a frame", func() bool { return a.tickCount() > 2 })
+	})
 }
 
 // If a Tick is due within gossip.Interval anyway, frames cause no additional ones.
 func TestFramesCauseNoTickOfABusyNode(t *testing.T) {
-	a, b := sender().every(gossip.Interval), sender(8).every(gossip.Urgent)
-	ta, tb := run(t, a), run(t, b)
-	connect(ta, tb)
-	eventually(t, "frames", func() bool { return a.receivedFrom(tb.Addr(), 8) > 200 })
-	if ticks, peerTicks := a.tickCount(), b.tickCount(); ticks > peerTicks {
-		t.Errorf("%d ticks, want fewer than the %d of the peer, whose interval is a fifth", ticks, peerTicks)
-	}
+	memnet.Test(t, func(t *testing.T) {
+		a, b := sender().every(gossip.Interval), sender(8).every(gossip.Urgent)
+		ta, tb := run(t, a), run(t, b)
+		connect(ta, tb)
+		wait.Until(t, "frames", func() bool { return a.receivedFrom(tb.Addr(), 8) > 200 })
+		if ticks, peerTicks := a.tickCount(), b.tickCount(); ticks > peerTicks {
+			t.Errorf("%d ticks, want fewer than the %d of the peer, whose interval is a fifth", ticks, peerTicks)
+		}
+	})
 }
 
 // The driver calls Flush after RequestFlush and after frames. It needs no Tick for that.
 func TestFlushBetweenTicks(t *testing.T) {
-	a, b := sender().every(gossip.Interval), sender(8).every(gossip.Interval)
-	ta, tb := run(t, a), run(t, b)
-	for range 60 {
+	memnet.Test(t, func(t *testing.T) {
+		a, b := sender().every(gossip.Interval), sender(8).every(gossip.Interval)
+		ta, tb := run(t, a), run(t, b)
+		for range 60 {
+			before := a.flushCount()
+			ta.RequestFlush()
+			wait.Until(t, "a flush; a tick may replace one", func() bool { ta.RequestFlush(); return a.flushCount() > before })
+		}
+		connect(ta, tb)
 		before := a.flushCount()
-		ta.RequestFlush()
-		eventually(t, "a flush; a tick may replace one", func() bool { ta.RequestFlush(); return a.flushCount() > before })
-	}
-	connect(ta, tb)
-	before := a.flushCount()
-	eventually(t, "flushes after frames", func() bool { return a.flushCount() > before+10 })
+		wait.Until(t, "flushes after frames", func() bool { return a.flushCount() > before+10 })
 
-	idle := sender().every(never)
-	ti := run(t, idle)
-	eventually(t, "the first tick", func() bool { return idle.tickCount() == 1 })
-	ti.RequestFlush()
-	eventually(t, "a flush", func() bool { return idle.flushCount() == 1 })
-	if got := idle.tickCount(); got != 1 {
-		t.Errorf("%d ticks after RequestFlush, want only the first", got)
-	}
+		idle := sender().every(never)
+		ti := run(t, idle)
+		wait.Until(t, "the first tick", func() bool { return idle.tickCount() == 1 })
+		ti.RequestFlush()
+		wait.Until(t, "a flush", func() bool { return idle.flushCount() == 1 })
+		if got := idle.tickCount(); got != 1 {
+			t.Errorf("%d ticks after RequestFlush, want only the first", got)
+		}
+	})
 }
 
 func TestConcurrentRequestTick(t *testing.T) {
@@ -101,7 +111,7 @@ func TestConcurrentRequestTick(t *testing.T) {
 				})
 			}
 			ta.RequestTick()
-			eventually(t, "a tick", func() bool { return a.tickCount() > before })
+			wait.Until(t, "a tick", func() bool { return a.tickCount() > before })
 		}
 		others.Wait()
 	}
@@ -126,9 +136,10 @@ func TestRequestTickWhileTheDriverBeginsToWait(t *testing.T) {
 	for range 5000 {
 		want := c.requested.Add(1)
 		tr.RequestTick()
-		for deadline := time.Now().Add(30 * time.Second); c.seen.Load() < want; runtime.Gosched() {
+		// This loop spins, because after any pause the driver would already wait.
+		for deadline := time.Now().Add(wait.Patience); c.seen.Load() < want; runtime.Gosched() {
 			if time.Now().After(deadline) {
-				t.Fatalf("no tick within 30 s after request %d", want)
+				t.Fatalf("no tick after request %d", want)
 			}
 		}
 	}
@@ -147,7 +158,7 @@ func TestDatagramsDroppedBySystemAreCounted(t *testing.T) {
 		write(t, conn, datagram)
 	}
 	close(a.block)
-	eventually(t, "the dropped datagrams in the statistics", func() bool {
+	wait.Until(t, "the dropped datagrams in the statistics", func() bool {
 		write(t, conn, datagram) // the system reports the number with the next datagram
 		s := ta.Stats()
 		return s.Dropped["socket_full"] > 0 && s.ReceivedUDP.Frames+s.Dropped["socket_full"] >= 20_000
@@ -155,18 +166,20 @@ func TestDatagramsDroppedBySystemAreCounted(t *testing.T) {
 }
 
 func TestRunSendsLastFrames(t *testing.T) {
-	a, b := sender(8, transport.MaxFrame), sender()
-	ta, tb := open(t, a), run(t, b)
-	stop := start(t, ta)
-	connect(ta, tb)
-	eventually(t, "frames from a at b", func() bool { return b.receivedFrom(ta.Addr(), transport.MaxFrame) > 2 })
-	stop()
-	// The last 3 ticks sent 6 frames. The long ones may still have been in the queue.
-	last := a.lastSent()
-	for number := last - 5; number <= last; number++ {
-		eventually(t, "the frames of the last ticks at b", func() bool { return b.hasFrame(ta.Addr(), number) })
-	}
-	if got := ta.Connections(); got != 0 {
-		t.Errorf("%d connections after Run, want none", got)
-	}
+	memnet.Test(t, func(t *testing.T) {
+		a, b := sender(8, transport.MaxFrame), sender()
+		ta, tb := open(t, a), run(t, b)
+		stop := start(t, ta)
+		connect(ta, tb)
+		wait.Until(t, "frames from a at b", func() bool { return b.receivedFrom(ta.Addr(), transport.MaxFrame) > 2 })
+		stop()
+		// The last 3 ticks sent 6 frames. The long ones may still have been in the queue.
+		last := a.lastSent()
+		for number := last - 5; number <= last; number++ {
+			wait.Until(t, "the frames of the last ticks at b", func() bool { return b.hasFrame(ta.Addr(), number) })
+		}
+		if got := ta.Connections(); got != 0 {
+			t.Errorf("%d connections after Run, want none", got)
+		}
+	})
 }

@@ -13,7 +13,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/gossipkey"
@@ -155,7 +154,8 @@ func (n *node) every(span limit.Span) *node {
 	return n
 }
 
-// open returns a transport with open sockets that does not run yet.
+// open returns a transport with open sockets that does not run yet. A test that counts ticks, or that a timeout of the
+// transport could fail, runs inside memnet.Test. The others use real sockets.
 func open(t testing.TB, n transport.Node, options ...func(*transport.Options)) *transport.Transport {
 	t.Helper()
 	o := transport.Options{Listen: "127.0.0.1:0", Node: n, Now: clock.New().Now, Log: slog.New(slog.DiscardHandler)}
@@ -285,19 +285,5 @@ func write(t testing.TB, conn net.Conn, b []byte) {
 	t.Helper()
 	if _, err := conn.Write(b); err != nil {
 		t.Fatal(err)
-	}
-}
-
-// eventually waits until ok returns true.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.After(30 * time.Second); !ok(); {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("timeout after 30 s, waiting for: %s", what)
-		}
 	}
 }

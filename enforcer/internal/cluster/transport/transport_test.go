@@ -14,6 +14,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/clock"
+	"github.com/sluice-dev/sluice/internal/testkit/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestFramesOfAllSizes(t *testing.T) {
@@ -22,32 +24,48 @@ func TestFramesOfAllSizes(t *testing.T) {
 		keys []byte
 	}{{"unencrypted", nil}, {"sealed", []byte{1, 2}}} {
 		t.Run(c.name, func(t *testing.T) {
-			sizes := []int{8, transport.MaxDatagram, transport.MaxDatagram + 1, transport.MaxFrame}
-			a, b := sender(sizes...), sender(sizes...)
-			ta, tb := run(t, a, keys(ring(t, c.keys...))), run(t, b, keys(ring(t, c.keys...)))
-			connect(ta, tb)
-			for _, size := range sizes {
-				eventually(t, fmt.Sprintf("frames of %d bytes on both sides, from the address in SetPeers", size), func() bool {
-					return a.receivedFrom(tb.Addr(), size) >= 5 && b.receivedFrom(ta.Addr(), size) >= 5
-				})
-			}
-			s := ta.Stats()
-			for name, traffic := range map[string]transport.Traffic{
-				"sent by UDP": s.SentUDP, "sent by TCP": s.SentTCP, "received by UDP": s.ReceivedUDP, "received by TCP": s.ReceivedTCP,
-			} {
-				if traffic.Frames == 0 || traffic.Bytes < traffic.Frames*8 {
-					t.Errorf("%s: %+v, want frames of at least 8 bytes", name, traffic)
+			memnet.Test(t, func(t *testing.T) {
+				sizes := []int{8, transport.MaxDatagram, transport.MaxDatagram + 1, transport.MaxFrame}
+				a, b := sender(sizes...), sender(sizes...)
+				ta, tb := run(t, a, keys(ring(t, c.keys...))), run(t, b, keys(ring(t, c.keys...)))
+				connect(ta, tb)
+				for _, size := range sizes {
+					wait.Until(t, fmt.Sprintf("frames of %d bytes on both sides, from the address in SetPeers", size), func() bool {
+						return a.receivedFrom(tb.Addr(), size) >= 5 && b.receivedFrom(ta.Addr(), size) >= 5
+					})
 				}
-			}
-			for reason, count := range s.Dropped {
-				if count > 0 {
-					t.Errorf("%d dropped as %s, want none", count, reason)
+				s := ta.Stats()
+				for name, traffic := range map[string]transport.Traffic{
+					"sent by UDP": s.SentUDP, "sent by TCP": s.SentTCP, "received by UDP": s.ReceivedUDP, "received by TCP": s.ReceivedTCP,
+				} {
+					if traffic.Frames == 0 || traffic.Bytes < traffic.Frames*8 {
+						t.Errorf("%s: %+v, want frames of at least 8 bytes", name, traffic)
+					}
 				}
-			}
-			if got := ta.Connections(); got != 2 {
-				t.Errorf("%d connections, want one for each direction", got)
-			}
+				for reason, count := range s.Dropped {
+					if count > 0 {
+						t.Errorf("%d dropped as %s, want none", count, reason)
+					}
+				}
+				if got := ta.Connections(); got != 2 {
+					t.Errorf("%d connections, want one for each direction", got)
+				}
+			})
 		})
+	}
+}
+
+func TestFramesOfAllSizesOverRealSockets(t *testing.T) {
+	sizes := []int{8, transport.MaxDatagram, transport.MaxDatagram + 1, transport.MaxFrame}
+	for _, bs := range [][]byte{nil, {1, 2}} {
+		a, b := sender(sizes...), sender(sizes...)
+		ta, tb := run(t, a, keys(ring(t, bs...))), run(t, b, keys(ring(t, bs...)))
+		connect(ta, tb)
+		for _, size := range sizes {
+			wait.Until(t, fmt.Sprintf("frames of %d bytes on both sides, from the address in SetPeers", size), func() bool {
+				return a.receivedFrom(tb.Addr(), size) >= 5 && b.receivedFrom(ta.Addr(), size) >= 5
+			})
+		}
 	}
 }
 
@@ -55,8 +73,8 @@ func TestTooLongFramesAreDropped(t *testing.T) {
 	a, b := sender(transport.MaxFrame+1, 8), sender(8)
 	ta, tb := run(t, a), run(t, b)
 	connect(ta, tb)
-	eventually(t, "the short frames at b", func() bool { return b.receivedFrom(ta.Addr(), 8) > 3 })
-	eventually(t, "the count of long frames", func() bool { return ta.Stats().Dropped["too_long"] > 0 })
+	wait.Until(t, "the short frames at b", func() bool { return b.receivedFrom(ta.Addr(), 8) > 3 })
+	wait.Until(t, "the count of long frames", func() bool { return ta.Stats().Dropped["too_long"] > 0 })
 	if got := ta.Stats().SentTCP.Frames; got > 0 {
 		t.Errorf("%d frames sent by TCP, want none", got)
 	}
@@ -92,10 +110,10 @@ func TestForeignDatagramsAreDropped(t *testing.T) {
 			for _, datagram := range c.sent {
 				write(t, conn, datagram)
 			}
-			eventually(t, "the count of dropped datagrams", func() bool { return ta.Stats().Dropped[c.reason] == c.dropped })
+			wait.Until(t, "the count of dropped datagrams", func() bool { return ta.Stats().Dropped[c.reason] == c.dropped })
 			// The next valid frame arrives.
 			write(t, conn, sealed(ring(t, c.keys...), "more"))
-			eventually(t, "the valid frame", func() bool { return a.receivedCount() == c.received+1 })
+			wait.Until(t, "the valid frame", func() bool { return a.receivedCount() == c.received+1 })
 			for reason, count := range ta.Stats().Dropped {
 				if reason != c.reason && count > 0 {
 					t.Errorf("%d dropped as %s, want none", count, reason)
@@ -111,7 +129,7 @@ func TestRejectedFramesAreCountedAndRarelyLogged(t *testing.T) {
 	a.err = errors.New("wrong pool")
 	ta := run(t, a, logTo(&log))
 	conn, sealer := udpClient(t, ta), seal.NewSealer(nil)
-	eventually(t, "20 rejected frames", func() bool {
+	wait.Until(t, "20 rejected frames", func() bool {
 		_, _ = conn.Write(sealer.Seal(nil, seal.Gossip, []byte("x")))
 		return ta.Stats().Refused >= 20
 	})
@@ -131,7 +149,7 @@ func TestMissingKeyIsLoggedOnce(t *testing.T) {
 		for i := range 5 {
 			list := []string{fmt.Sprintf("127.0.0.1:%d", i+1)}
 			ta.SetPeers(list)
-			eventually(t, "the new list", func() bool { got, _ := ta.Peers(); return slices.Equal(got, list) })
+			wait.Until(t, "the new list", func() bool { got, _ := ta.Peers(); return slices.Equal(got, list) })
 		}
 		if got := strings.Count(log.String(), "gossip is not authenticated"); got != c.want {
 			t.Errorf("%d keys: logged %d times, want %d:\n%s", len(c.keys), got, c.want, log.String())

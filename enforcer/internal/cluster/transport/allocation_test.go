@@ -1,15 +1,14 @@
-//go:build !race
-
 package transport_test
 
 import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-// The race detector itself allocates, so this file is not part of its builds.
 func TestFramesCauseNoAllocation(t *testing.T) {
+	suite.WithoutRace(t, "it allocates memory itself")
 	for _, bs := range [][]byte{nil, {1, 2}} {
 		n := &quiet{}
 		tr := open(t, n, keys(ring(t, bs...)))

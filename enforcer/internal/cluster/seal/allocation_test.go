@@ -1,15 +1,14 @@
-//go:build !race
-
 package seal_test
 
 import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-// The race detector allocates memory, so this test runs only without it.
 func TestADatagramAllocatesNothing(t *testing.T) {
+	suite.WithoutRace(t, "it allocates memory itself")
 	for _, r := range []*seal.Ring{nil, ring(t, 1, 2)} {
 		s, o := seal.NewSealer(r), seal.NewOpener(r)
 		payload := make([]byte, 1200)
