@@ -1,11 +1,13 @@
 package gate
 
 import (
+	"fmt"
 	"net"
-	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // stage is a gate with a backlog and a time that a test sets.
@@ -35,21 +37,18 @@ func (s *stage) queue(t *testing.T, calls int) []chan bool {
 	for i := range all {
 		all[i] = make(chan bool, 1)
 		go func() { all[i] <- s.late(measureEvery) }()
-		s.awaitWaiting(i + 1)
+		s.awaitWaiting(t, i+1)
 	}
 	return all
 }
 
-func (s *stage) awaitWaiting(n int) {
-	for {
+func (s *stage) awaitWaiting(t *testing.T, n int) {
+	t.Helper()
+	wait.Until(t, fmt.Sprintf("%d waiting calls", n), func() bool {
 		s.mu.Lock()
-		waiting := len(s.waiting)
-		s.mu.Unlock()
-		if waiting == n {
-			return
-		}
-		runtime.Gosched()
-	}
+		defer s.mu.Unlock()
+		return len(s.waiting) == n
+	})
 }
 
 func TestWithoutABacklogNothingWaits(t *testing.T) {
@@ -72,7 +71,7 @@ func TestCallsWaitUntilTheBacklogIsGone(t *testing.T) {
 			t.Errorf("call %d is late, though no time has passed", i)
 		}
 	}
-	s.awaitWaiting(0)
+	s.awaitWaiting(t, 0)
 	if s.behind.Load() {
 		t.Error("the gate is still closed")
 	}
@@ -86,7 +85,7 @@ func TestTheOldestCallsAreRefused(t *testing.T) {
 	s.passed.Add(int64(patience) + 1)
 	fresh := make(chan bool, 1)
 	go func() { fresh <- s.late(1) }()
-	s.awaitWaiting(5)
+	s.awaitWaiting(t, 5)
 	s.backlog.Store(0)
 	for i, refused := range []bool{true, true, false, false, false} {
 		if got := <-append(calls, fresh)[i]; got != refused {
@@ -122,9 +121,7 @@ func TestCallsThatWaitInTheSocketAreRefused(t *testing.T) {
 	if _, err := client.Write(make([]byte, 1000)); err != nil {
 		t.Fatal(err)
 	}
-	for unread(server.TCPConn) < 1000 {
-		runtime.Gosched()
-	}
+	wait.Until(t, "the data to arrive", func() bool { return unread(server.TCPConn) >= 1000 })
 	fallBehind := func() {
 		s.mu.Lock() // until the release of the last read has ended: it resets behind
 		defer s.mu.Unlock()

@@ -1,5 +1,3 @@
-//go:build !race
-
 package gate
 
 import (
@@ -9,7 +7,6 @@ import (
 	"os"
 	"sync"
 	"syscall"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -53,12 +50,12 @@ func newIO(c *net.TCPConn) io.ReadWriter {
 // call makes one system call for the rest of the buffer. It returns false if the socket is not ready.
 func (t *transfer) call(trap, fd uintptr) (ready bool) {
 	for {
-		n, _, errno := unix.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&t.buffer[t.done])), uintptr(len(t.buffer)-t.done))
+		n, errno := systemCall(trap, fd, t.buffer[t.done:])
 		switch t.errno = errno; errno {
 		case unix.EINTR:
 			continue
 		case 0:
-			t.done += int(n)
+			t.done += n
 		}
 		return errno != unix.EAGAIN
 	}

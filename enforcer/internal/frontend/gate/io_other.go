@@ -1,4 +1,4 @@
-//go:build !linux || race
+//go:build !linux
 
 package gate
 
@@ -7,6 +7,5 @@ import (
 	"net"
 )
 
-// newIO returns the connection itself. The race detector needs the usual system calls, because it learns from
-// them that a write happens before its read.
+// newIO returns the connection itself.
 func newIO(c *net.TCPConn) io.ReadWriter { return c }
