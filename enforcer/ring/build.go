@@ -73,8 +73,6 @@ func newTable(members []Member, quota int) *Table {
 }
 
 // newBuilder returns a builder whose partitions have no owners yet.
-//
-//go:norace
 func newBuilder(members []Member, quota int) *builder {
 	b := &builder{places: new([Partitions]place), unowned: Partitions}
 	for _, m := range members {
@@ -117,8 +115,6 @@ func (b *builder) requireOtherZones() {
 }
 
 // walk makes the members of a zone visit their next partition.
-//
-//go:norace
 func (b *builder) walk(z, step int) {
 	walkers := b.zones[z].walkers
 	for i := range walkers {
@@ -178,8 +174,6 @@ func (b *builder) mayFindBackup(z int) bool {
 }
 
 // table returns the result, with the members' numbers instead of their indexes.
-//
-//go:norace
 func (b *builder) table() *Table {
 	for i := range b.places {
 		p := &b.places[i]

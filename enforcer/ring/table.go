@@ -8,9 +8,6 @@ import (
 
 // Partitions is the number of partitions of a Table. Partitions and the function Partition must
 // stay the same in every version: nodes of different versions must agree on the owners.
-//
-// Each change of a pool loops over all partitions, and probes wait meanwhile. These loops are marked go:norace. The race
-// detector makes them thirty times slower, so on a busy machine each change would cause the next one.
 const Partitions = 1 << 16
 
 // Partition returns the partition of a key: the lowest 16 bits of its first half. Stores

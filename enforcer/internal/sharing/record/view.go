@@ -84,8 +84,6 @@ func (n *Node) peer(number int32) *peer {
 
 // planHandOvers notes which peers need the records of which partitions. Partitions that this node goes on
 // owning stay complete, unless a peer may bring other rows.
-//
-//go:norace // see ring.Partitions
 func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
 	var recent [64]*peer // by the last bits of the number: searching for each partition would take most of the time
 	for i := range ring.Partitions {
@@ -125,8 +123,6 @@ func (n *Node) greetFreshPeers() {
 
 // greetAgain repeats the greeting of new peers for the partitions that this node has gained. While a pool forms, each
 // enforcer may meet a peer in a view in which another one owns a record, so none would send it.
-//
-//go:norace // see ring.Partitions
 func (n *Node) greetAgain(now limit.Instant, old, next *view) {
 	for _, p := range n.peers {
 		if p.scan.fresh || now.Sub(p.scan.since) > formingTime {
