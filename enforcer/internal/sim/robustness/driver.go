@@ -15,18 +15,22 @@ type Driver struct {
 	script               string
 }
 
-// NewDriver defines the flags -seeds, -first, -script and -shrink, the last with the given default.
-func NewDriver(flags *flag.FlagSet, shrink int) *Driver {
-	d := &Driver{}
-	flags.IntVar(&d.seeds, "seeds", 0, "number of seeds to check")
-	flags.IntVar(&d.first, "first", 1, "first seed")
-	flags.StringVar(&d.script, "script", "", "check this script instead of seeds: the JSON that a failure printed")
-	flags.IntVar(&d.shrink, "shrink", shrink, "maximum number of runs to shrink a failing script")
-	return d
+// Defaults are the values of a Driver's flags.
+type Defaults struct {
+	Seeds  int // number of seeds
+	First  int // first seed
+	Shrink int // maximum number of runs to shrink a failing script
 }
 
-// HasScripts reports whether the flags select any script.
-func (d *Driver) HasScripts() bool { return d.seeds > 0 || d.script != "" }
+// NewDriver defines the flags -seeds, -first, -script and -shrink.
+func NewDriver(flags *flag.FlagSet, defaults Defaults) *Driver {
+	d := &Driver{}
+	flags.IntVar(&d.seeds, "seeds", defaults.Seeds, "number of seeds to check")
+	flags.IntVar(&d.first, "first", defaults.First, "first seed")
+	flags.StringVar(&d.script, "script", "", "check this script instead of seeds: the JSON that a failure printed")
+	flags.IntVar(&d.shrink, "shrink", defaults.Shrink, "maximum number of runs to shrink a failing script")
+	return d
+}
 
 // Result is the verdict on one run.
 type Result struct {
@@ -41,9 +45,6 @@ type Result struct {
 // Run checks each selected script in a parallel subtest. Generate makes the script of a seed, and play runs
 // a script on a new cluster.
 func (d *Driver) Run(t *testing.T, generate func(seed uint64) Script, play func(*testing.T, Script) Result) {
-	if !d.HasScripts() {
-		t.Skip("select runs with -seeds or -script")
-	}
 	scripts := d.scripts(t, generate)
 	progress := NewProgress(len(scripts), os.Stdout)
 	t.Cleanup(progress.Summarize)
@@ -66,6 +67,9 @@ func (d *Driver) scripts(t *testing.T, generate func(seed uint64) Script) (all [
 			t.Fatalf("-script: %v", err)
 		}
 		return []Script{s}
+	}
+	if d.seeds < 1 {
+		t.Fatalf("-seeds %d: use 1 or more", d.seeds)
 	}
 	for i := range d.seeds {
 		all = append(all, generate(uint64(d.first+i)))

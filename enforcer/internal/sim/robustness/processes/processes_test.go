@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness/processes"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const (
@@ -27,7 +28,7 @@ const (
 )
 
 var (
-	driver   = robustness.NewDriver(flag.CommandLine, 5)
+	driver   = robustness.NewDriver(flag.CommandLine, robustness.Defaults{Seeds: suite.Length(4, 20), First: 1, Shrink: 5})
 	enforcer = flag.String("enforcer", "", "absolute path of the enforcer to check (default: build the working tree)")
 	previous = flag.String("previous", "", "commit of the previous release (default: no mixed pools)")
 	database = flag.Bool("database", false, "give every seed a database, instead of two in five")
@@ -37,7 +38,8 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	if flag.Parse(); driver.HasScripts() {
+	flag.Parse()
+	if suite.Selected() == suite.Faults {
 		if err := prepare(context.Background()); err != nil {
 			log.Fatal(err)
 		}
@@ -65,7 +67,10 @@ func prepare(ctx context.Context) (err error) {
 	return os.MkdirAll(workDir, 0o755)
 }
 
-func TestSeeds(t *testing.T) { driver.Run(t, generate, play) }
+func TestSeeds(t *testing.T) {
+	suite.Only(t, suite.Faults)
+	driver.Run(t, generate, play)
+}
 
 // generate starts every fourth seed with the previous release. If no fault of the seed would start an
 // enforcer of this release, a crash comes first. Of five other seeds, one has only faults of a database, and one
@@ -87,7 +92,7 @@ func generate(seed uint64) robustness.Script {
 	return s
 }
 
-// CI runs only the first four seeds for each change.
+// At its usual length, the soak runs only the first four seeds.
 func TestTheFirstSeedsHaveTheFaultsOfTheDatabase(t *testing.T) {
 	var faults []robustness.Fault
 	for seed := range uint64(4) {

@@ -7,9 +7,10 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness/simulated"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-var driver = robustness.NewDriver(flag.CommandLine, 40)
+var driver = robustness.NewDriver(flag.CommandLine, robustness.Defaults{Seeds: 2000, First: 1, Shrink: 40})
 
 func run(t *testing.T, s robustness.Script) (h *robustness.History, trace uint64) {
 	c := simulated.New(t, s)
@@ -17,7 +18,10 @@ func run(t *testing.T, s robustness.Script) (h *robustness.History, trace uint64
 	return h, c.Trace()
 }
 
-func TestSeeds(t *testing.T) { driver.Run(t, robustness.Generate, play) }
+func TestSeeds(t *testing.T) {
+	suite.Only(t, suite.Long)
+	driver.Run(t, robustness.Generate, play)
+}
 
 func play(t *testing.T, s robustness.Script) robustness.Result {
 	h, trace := run(t, s)
