@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -107,10 +108,18 @@ func TestTheFirstSeedsHaveTheFaultsOfTheDatabase(t *testing.T) {
 	}
 }
 
+// release03 begins the commit of release 0.3.
+const release03 = "57c9df9"
+
 // adapt removes from a script what real processes cannot do.
 func adapt(s robustness.Script) robustness.Script {
-	s.Static, s.Slowdown, s.Limits = true, 0, slices.Clone(s.Limits)
-	for i := 0; s.Previous && i < len(s.Limits); i++ {
+	s.Static = true
+	s.Slowdown = 0
+	if !s.Previous || !strings.HasPrefix(*previous, release03) {
+		return s
+	}
+	s.Limits = slices.Clone(s.Limits)
+	for i := range s.Limits {
 		s.Limits[i].Pace = 0     // release 0.3 denies such clients, also without a fault
 		s.Limits[i].Wait = false // nor has it queues
 		s.Limits[i].Plans = ""   // or plans
