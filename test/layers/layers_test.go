@@ -76,6 +76,7 @@ var rows = []row{
 	{[]string{"internal/replay/page"}, "shows the result of a replay or a suggestion in a browser"},
 	{[]string{"plugin"}, "a client of enforcers"},
 	{[]string{"internal/testkit/..."}, "the product does not import the support for tests"},
+	{[]string{"enforcer/internal/sim/robustness/..."}, "the checker of histories judges stalls as other tests do"},
 	{[]string{"test/frontends"}, "one table of behaviour, for a test and for the check with a real Envoy"},
 	{[]string{"cmd/...", "hack/...", "test/...", "enforcer/internal/sim/robustness/processes"}, "programs and tests"},
 	{[]string{"enforcer/share"}, "deprecated names are only for other modules"},

@@ -11,7 +11,7 @@ import (
 )
 
 // A measurement is void if its stalls add up to more than Threshold within any Window. That is a tenth of the shortest
-// period for which a check judges a rate, and less than any timeout after which enforcers give up on each other.
+// period for which a check judges a rate, and well below the half second after which enforcers give up on a peer.
 const (
 	Threshold = 200 * time.Millisecond
 	Window    = 2 * time.Second

@@ -33,30 +33,36 @@ func offenders(newcomer time.Duration) map[string]behaviour {
 // checkBan checks that no call is admitted after the first denial, once all nodes can know of it.
 func (a *account) checkBan() string {
 	disturbed := func(c *Call) bool { // a ban that begins now may be lost, or stay on one side
+		if a.isExact() && a.stalled(c.Interval) > 0 { // its node may have decided without the owner
+			return true
+		}
 		return slices.ContainsFunc(a.Events, func(e Event) bool { return !e.planned() && e.widen(stored, aftermath).overlaps(c.Interval) })
 	}
 	first := slices.IndexFunc(a.calls, func(c *Call) bool { return c.Outcome == Denied && !disturbed(c) })
 	if first < 0 {
-		if a.clients[0].name == "offender" && len(a.Stalls) == 0 && !slices.ContainsFunc(a.calls, func(c *Call) bool { return c.Outcome == Denied }) {
+		if a.clients[0].name == "offender" && !slices.ContainsFunc(a.calls, func(c *Call) bool { return c.Outcome == Denied }) {
 			return "has never been denied"
 		}
 		return ""
 	}
 	since := a.calls[first].To + unsent
 	for _, c := range a.calls[first:] {
-		if c.Outcome == Admitted && c.From > since && !a.mayLackBan(since, c) {
+		if c.Outcome != Admitted || c.From <= since || a.mayLackBan(since, c) {
+			continue
+		}
+		if delay := a.stalled(Interval{a.calls[first].To, c.From}); c.From > since+min(delay, maxBanDelay) {
 			return fmt.Sprintf("was denied at %v, and admitted by node %d at %v", a.calls[first].To, c.Node, c.To)
 		}
+		a.explained.admissions++
 	}
 	return ""
 }
 
 // mayLackBan reports whether the node of a call need not know a ban that all nodes had at some time.
 func (a *account) mayLackBan(since time.Duration, c *Call) bool {
-	return slices.ContainsFunc(a.Stalls, func(s Interval) bool { return s.widen(0, unsent).contains(since) }) ||
-		slices.ContainsFunc(a.Events, func(e Event) bool {
-			unstored := e.missesDatabase() && e.unstored().widen(0, unsent).contains(since)
-			lost := e.stopsAll() && (a.losesRecords(&e) && e.To > since || unstored) && e.From < c.To
-			return lost || e.losesBoth() && e.Kind != Split && e.effect().overlaps(c.Interval)
-		})
+	return slices.ContainsFunc(a.Events, func(e Event) bool {
+		unstored := e.missesDatabase() && e.unstored().widen(0, unsent).contains(since)
+		lost := e.stopsAll() && (a.losesRecords(&e) && e.To > since || unstored) && e.From < c.To
+		return lost || e.losesBoth() && e.Kind != Split && e.effect().overlaps(c.Interval)
+	})
 }

@@ -1,6 +1,7 @@
 package robustness
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -139,4 +140,9 @@ type Call struct {
 	repeats  bool  // for Settle: an earlier one has been answered
 	drained  bool  // a stopping node has ended the wait, and a proxy would ask another one
 	audit    bool  // the call belongs to the final audit
+}
+
+// describe says how a call has ended.
+func (c *Call) describe() string {
+	return fmt.Sprintf("client %s: %v by node %d at %v, after %v", c.Client, c.Outcome, c.Node, c.To, c.To-c.From)
 }

@@ -16,9 +16,8 @@ const takeover = 2 * time.Second
 func (h *History) checkHonestClients() (all []Violation) {
 	for _, c := range h.clients {
 		if refused := h.wronglyRefused(c); len(refused) > 0 {
-			call := refused[0]
-			all = append(all, Violation{Denial, h.Script.Limits[c.limits[0]], len(refused), fmt.Sprintf(
-				"client %s: %v by node %d at %v, after %v; %d such calls until %v", c.name, call.Outcome, call.Node, call.To, call.To-call.From, len(refused), refused[len(refused)-1].To)})
+			detail := fmt.Sprintf("%s; %d such calls until %v", refused[0].describe(), len(refused), refused[len(refused)-1].To)
+			all = append(all, Violation{Denial, h.Script.Limits[c.limits[0]], len(refused), detail})
 		}
 	}
 	return all
@@ -32,6 +31,17 @@ func (h *History) wronglyRefused(c *client) []*Call {
 	refused := slices.DeleteFunc(slices.Clone(c.calls), func(call *Call) bool {
 		return call.Op == Settle || call.Op == Reset || call.audit || !h.isFalseDenial(call)
 	})
+	refused = h.withoutFaults(c, refused)
+	before := len(refused)
+	refused = slices.DeleteFunc(refused, h.stallsExplainRefusal)
+	if len(refused) < before { // the rest may now be few enough for a hand-over or a split
+		return h.withoutFaults(c, refused)
+	}
+	return refused
+}
+
+// withoutFaults returns the refused calls of a client that no hand-over and no split explains.
+func (h *History) withoutFaults(c *client, refused []*Call) []*Call {
 	for _, e := range h.Events {
 		missed := func(call *Call) bool { return call.Outcome == Unavailable && e.outlasts(call) }
 		if rest := slices.DeleteFunc(slices.Clone(refused), missed); time.Duration(len(refused)-len(rest)-1)*c.every < e.handOverTime() {
@@ -60,10 +70,9 @@ func (h *History) isFalseDenial(c *Call) bool {
 	return true
 }
 
-// mayLackOwner reports whether an event, or a stall of the machine, may have kept a call from the owner.
+// mayLackOwner reports whether an event may have kept a call from the owner.
 func (h *History) mayLackOwner(c *Call) bool {
-	return slices.ContainsFunc(h.Stalls, func(s Interval) bool { return s.widen(0, time.Second).overlaps(c.Interval) }) ||
-		slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(0) && e.ownerless(c.Node).overlaps(c.Interval) })
+	return slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(0) && e.ownerless(c.Node).overlaps(c.Interval) })
 }
 
 // ownerless returns when a node may lack an owner because of a fault: until the takeover, or while it is in a minority.

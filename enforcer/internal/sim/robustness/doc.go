@@ -3,7 +3,7 @@
 //
 //  1. A seed generates a Script: a pool, some limits, and a sequence of faults.
 //  2. Run plays the script on a Cluster, and records every call and fault in a History.
-//  3. History.Violations compares the history with the laws.
+//  3. History.Verdict compares the history with the laws.
 //  4. Shrink removes the parts of a failing script that the failure does not need.
 //
 // There are two clusters. Package simulated runs engines and a model of membership in virtual time, and package
@@ -20,6 +20,8 @@
 //	inTime     no request waits longer than its limit and its caller allow
 //	quiet      an idle pool sends only its heartbeats
 //	billed     the usage view of the database shows the admitted costs
+//
+// Real runs also have stalls of the machine. stalls.go has what they can explain.
 //
 // To add a kind of limit, give it a Kind, clients in clients.go, and bounds in bounds.go.
 package robustness

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -50,13 +51,18 @@ func (v Violation) Resembles(o Violation) bool {
 	return v.Law == o.Law && v.Limit.Kind == o.Limit.Kind && v.Limit.Sharing == o.Limit.Sharing
 }
 
-// Violations compares the history with the laws.
-func (h *History) Violations() (all []Violation) {
+// Violations returns the broken laws that fail the run.
+func (h *History) Violations() []Violation { return h.Verdict().Violations }
+
+func (h *History) checkLaws() (all []Violation) {
 	for _, problem := range h.problems {
 		all = append(all, Violation{Law: Completes, Detail: problem})
 	}
 	if h.IdleFrames > h.heartbeats()+h.fading() || h.LastFrames > h.heartbeats() {
-		all = append(all, Violation{Law: Quiet, Detail: fmt.Sprintf("%d idle nodes send %.0f frames a second, and later %.0f", h.Nodes, h.IdleFrames, h.LastFrames)})
+		miss := fmt.Sprintf("%d idle nodes send %.0f frames a second, and later %.0f", h.Nodes, h.IdleFrames, h.LastFrames)
+		if !h.voids(Quiet, Interval{h.Load.To + idleTime, forever}, miss) {
+			all = append(all, Violation{Law: Quiet, Detail: miss})
+		}
 	}
 	for a := range h.accounts {
 		for law, check := range a.laws {
@@ -144,27 +150,29 @@ func (a *account) checkRate() string {
 	for i := range a.Events {
 		excesses[&a.Events[i]] = a.excess(&a.Events[i])
 	}
+	excused := 0.0
 	for i := range cells {
 		for j := i + 1; j <= cells; j++ {
 			in := Interval{a.Load.From + time.Duration(i)*grid, a.Load.From + time.Duration(j)*grid}
 			bound := a.rateBound(in) + a.total(in, func(e *Event) float64 { return excesses[e] })
-			if got := ended[j] - began[i]; got > bound { // only calls that lie within the interval
-				return fmt.Sprintf("got %.0f tokens from %v to %v; the bound is %.0f", got, in.From, in.To, bound)
+			got := ended[j] - began[i] // only calls that lie within the interval
+			if got <= bound {
+				continue
 			}
+			if withStalls := bound + a.unreported(in); got > withStalls {
+				return fmt.Sprintf("got %.0f tokens from %v to %v; the bound is %.0f", got, in.From, in.To, withStalls)
+			}
+			excused = max(excused, got-bound)
 		}
 	}
+	a.explained.admissions += int(math.Ceil(excused)) // each has cost at least one token
 	return ""
 }
 
 // rateBound returns what a rate admits in an interval without faults.
 func (a *account) rateBound(in Interval) float64 {
 	size, periods := a.sizeAt(in.To), in.seconds()/a.period().Seconds()
-	for _, s := range a.Stalls { // late reports
-		if s.overlaps(in) && !a.isExact() {
-			periods += s.seconds() / a.period().Seconds() * a.maxNodes()
-		}
-	}
-	if a.Algorithm == policy.FixedWindow && a.PerMinute > 0 && len(a.Stalls) == 0 {
+	if a.Algorithm == policy.FixedWindow && a.PerMinute > 0 {
 		periods = a.windowsBegun(in)
 	} else if a.Algorithm == policy.FixedWindow || a.Algorithm == policy.SlidingWindow {
 		periods++ // the interval may touch one more window

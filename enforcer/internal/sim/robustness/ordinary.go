@@ -186,7 +186,10 @@ func (a *account) checkYield() string {
 		}
 	}
 	if bound := minYield*float64(want) - a.margin() - a.total(calm.widen(a.period()-time.Second, 0), a.overcharge); float64(got) < bound {
-		return fmt.Sprintf("got only %d tokens from %v to %v; a single counter admits %d", got, calm.From, calm.To, want)
+		miss := fmt.Sprintf("got only %d tokens from %v to %v; a single counter admits %d", got, calm.From, calm.To, want)
+		if !a.voids(Yield, calm, miss) {
+			return miss
+		}
 	}
 	return ""
 }

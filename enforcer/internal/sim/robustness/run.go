@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // The phases of a run.
@@ -24,7 +26,7 @@ const (
 type History struct {
 	Script Script
 	Events []Event
-	Stalls []Interval
+	Stalls stall.Stalls
 	Epoch  time.Time // all other times count from it
 	Load   Interval  // from the end of the lead-in to the last call of the clients
 
@@ -40,6 +42,8 @@ type History struct {
 	clients  []*client
 	crowd    []crowdMember
 	problems []string // of the run itself, such as a node that does not become ready
+
+	explained explained // by the last call of Verdict
 }
 
 // Event is a fault as it happened. It lasts until the pool has recovered.
@@ -117,7 +121,9 @@ func Run(s Script, c Cluster) *History {
 		r.readUsage()
 	}
 	r.audit()
-	r.Stalls = c.Stalls()
+	for _, s := range c.Stalls() {
+		r.Stalls = append(r.Stalls, stall.Interval(s))
+	}
 	return r.History
 }
 

@@ -48,28 +48,39 @@ func (a *account) checkSlotsInUse() string {
 	lacksOwner := func(c *Call) bool {
 		return a.mayLackOwner(c) || slices.ContainsFunc(a.Events, func(e Event) bool { return e.outlasts(c) })
 	}
+	lacksOwnerOrStalls := func(c *Call) bool { return lacksOwner(c) || a.followsStall(c) }
 	var open []slotUse
 	for _, u := range a.slotUses() {
 		open = append(slices.DeleteFunc(open, func(o slotUse) bool { return o.To <= u.From }), u)
 		size := a.sizeAt(u.From)
-		counted, withoutOwner := 0.0, 0.0
-		for _, o := range open {
-			switch {
-			case a.mayBeLost(o.reserve, u.From):
-			case a.onUnreachable() != "Deny" && lacksOwner(o.reserve):
-				withoutOwner++
-			default:
-				counted++
-			}
+		if a.countSlots(open, u.From, lacksOwner, len(a.Events)) <= size {
+			continue
 		}
-		if a.onUnreachable() == "LocalShare" { // in each event, each node may grant its share, or one slot
-			counted += max(0, withoutOwner-(size+a.maxNodes())*float64(len(a.Events)+len(a.Stalls)))
-		}
-		if counted > size {
+		pauses := min(len(a.Stalls), 1) // all stalls together count as one pause of an enforcer
+		if a.countSlots(open, u.From, lacksOwnerOrStalls, len(a.Events)+pauses) > size {
 			return fmt.Sprintf("had %d slots of %.0f at %v", len(open), size, u.From)
 		}
+		a.excuse(Bound, u.reserve)
 	}
 	return ""
+}
+
+// countSlots returns how many of the open slots count against the limit at a time, after some outages of the owner.
+func (a *account) countSlots(open []slotUse, at time.Duration, lacksOwner func(*Call) bool, outages int) float64 {
+	var counted, withoutOwner float64
+	for _, o := range open {
+		switch {
+		case a.mayBeLost(o.reserve, at):
+		case a.onUnreachable() != "Deny" && lacksOwner(o.reserve):
+			withoutOwner++
+		default:
+			counted++
+		}
+	}
+	if a.onUnreachable() == "LocalShare" { // in each outage, each node may grant its share, or one slot
+		counted += max(0, withoutOwner-(a.sizeAt(at)+a.maxNodes())*float64(outages))
+	}
+	return counted
 }
 
 // checkSettlements looks for holds that the pool did not know. A limit with records needs no hold to settle it.
@@ -133,7 +144,11 @@ func (a *account) checkStarvation() string {
 		case c.Outcome != Denied || slices.ContainsFunc(a.Events, disturbs):
 			denials = 0
 		case denials == maxDenials:
-			return fmt.Sprintf("denied client %s more than %d times in a row, until %v", starving, maxDenials, c.To)
+			miss := fmt.Sprintf("denied client %s more than %d times in a row, until %v", starving, maxDenials, c.To)
+			if !a.voids(Denial, c.Interval, miss) {
+				return miss
+			}
+			denials = 0
 		default:
 			denials++
 		}

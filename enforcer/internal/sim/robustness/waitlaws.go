@@ -63,23 +63,21 @@ func (h *History) checkWaits() (all []Violation) {
 			if slices.ContainsFunc(h.Events, func(e Event) bool { return e.effect().overlaps(call.Interval) }) {
 				bound += time.Second // for a hand-over of another limit, after its turn
 			}
-			return call.Wait > 0 && call.Outcome != NoAnswer && call.To-call.From > bound && !h.wasPaused(call)
+			isLate := call.Wait > 0 && call.Outcome != NoAnswer && call.To-call.From > bound
+			return isLate && !h.wasPaused(call) && !h.stallsExplainDelay(InTime, call, call.Interval, bound)
 		})
 		if at >= 0 {
-			call := c.calls[at]
-			all = append(all, Violation{Law: InTime, Limit: h.Script.Limits[c.limits[0]], Detail: fmt.Sprintf(
-				"client %s: %v by node %d at %v, after %v", c.name, call.Outcome, call.Node, call.To, call.To-call.From)})
+			all = append(all, Violation{Law: InTime, Limit: h.Script.Limits[c.limits[0]], Detail: c.calls[at].describe()})
 		}
 	}
 	return all
 }
 
-// wasPaused reports whether the node of a call may have had no CPU time.
+// wasPaused reports whether the script may have paused the node of a call.
 func (h *History) wasPaused(c *Call) bool {
-	return slices.ContainsFunc(h.Stalls, c.overlaps) ||
-		slices.ContainsFunc(h.Events, func(e Event) bool {
-			return e.Kind == Pause && slices.Contains(e.Nodes, c.Node) && e.effect().overlaps(c.Interval)
-		})
+	return slices.ContainsFunc(h.Events, func(e Event) bool {
+		return e.Kind == Pause && slices.Contains(e.Nodes, c.Node) && e.effect().overlaps(c.Interval)
+	})
 }
 
 // checkIdleSlots looks for a stretch of time in which one request waited, and in which the slots were never all in use.
@@ -93,7 +91,11 @@ func (a *account) checkIdleSlots() string {
 			continue
 		}
 		for _, s := range shortages {
-			if idle := (Interval{max(s.From, c.From), min(s.To, c.To)}); idle.To-idle.From > refillTime && idle.To-idle.From > a.allowedIdle(idle) {
+			idle := Interval{max(s.From, c.From), min(s.To, c.To)}
+			if idle.To-idle.From <= refillTime {
+				continue
+			}
+			if allowed := a.allowedIdle(idle); idle.To-idle.From > allowed && !a.stallsExplainDelay(Yield, c, idle, allowed) {
 				return fmt.Sprintf("had a free slot from %v to %v, while client %s waited at node %d", idle.From, idle.To, c.Client, c.Node)
 			}
 		}

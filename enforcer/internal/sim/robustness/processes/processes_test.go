@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
-	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness/processes"
@@ -22,10 +22,6 @@ import (
 const (
 	root    = "../../../../.."
 	workDir = root + "/bin/local/robustness" // for binaries and logs
-
-	// maxBaselines is how often the previous release may run a script alone to show a violation of a mixed
-	// pool. Many of its faults are races, or depend on which node owns a counter.
-	maxBaselines = 5
 )
 
 var (
@@ -70,7 +66,22 @@ func prepare(ctx context.Context) (err error) {
 
 func TestSeeds(t *testing.T) {
 	suite.Only(t, suite.Faults)
-	driver.Run(t, generate, play)
+	var excused total
+	t.Cleanup(func() { fmt.Println(excused.Excused) })
+	driver.Run(t, generate, func(t *testing.T, s robustness.Script) robustness.Result { return play(t, s, &excused) })
+}
+
+// total adds up the excused calls of parallel runs.
+type total struct {
+	mu sync.Mutex
+	stall.Excused
+}
+
+func (t *total) add(e stall.Excused) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.Calls += e.Calls
+	t.Of += e.Of
 }
 
 // generate starts every fourth seed with the previous release. If no fault of the seed would start an
@@ -127,7 +138,7 @@ func adapt(s robustness.Script) robustness.Script {
 	return s
 }
 
-func play(t *testing.T, s robustness.Script) robustness.Result {
+func play(t *testing.T, s robustness.Script, excused *total) robustness.Result {
 	if s = adapt(s); s.Previous && *previous == "" {
 		t.Fatal("the script starts with the previous release: name its commit with -previous")
 	}
@@ -135,14 +146,19 @@ func play(t *testing.T, s robustness.Script) robustness.Result {
 		t.Fatal(`a script with "database" can have neither "previous" nor "storage"`)
 	}
 	h, dir := run(t, s, binaries)
-	violations := h.Violations()
+	verdict := h.Verdict()
+	excused.add(verdict.Excused)
+	for _, v := range verdict.Voided {
+		v.Stalls.Missed(t, "seed %d: %s", s.Seed, v.Detail)
+	}
 	refused, calls := h.FalseDenials()
-	t.Logf("%d of %d calls of honest clients were not admitted; %.0f idle frames a second; %s", refused, calls, h.IdleFrames, describeStalls(h))
+	t.Logf("%d of %d calls of honest clients were not admitted; %.0f idle frames a second; %v", refused, calls, h.IdleFrames, h.Stalls)
+	violations := verdict.Violations
 	if s.Previous {
 		violations = withoutInherited(t, h, violations)
 	}
 	return robustness.Result{History: h, Violations: violations, Evidence: func() string {
-		return fmt.Sprintf("%s\nlogs and volumes: %s", describeStalls(h), dir)
+		return fmt.Sprintf("%v\nlogs and volumes: %s", h.Stalls, dir)
 	}}
 }
 
@@ -150,18 +166,19 @@ func play(t *testing.T, s robustness.Script) robustness.Result {
 // some calls wrongly, and the mixed pool may then refuse up to twice as many. Nothing excuses a wrong count.
 func withoutInherited(t *testing.T, mixed *robustness.History, violations []robustness.Violation) []robustness.Violation {
 	refuses := func(v robustness.Violation) bool { return v.Refused > 0 }
-	for i := 0; i < maxBaselines && slices.ContainsFunc(violations, refuses); i++ {
-		h, _ := run(t, mixed.Script, processes.Binaries{Current: binaries.Previous, Previous: binaries.Previous})
-		inherited := h.Violations()
-		violations = slices.DeleteFunc(violations, func(v robustness.Violation) bool {
-			excused := refuses(v) && slices.ContainsFunc(inherited, func(old robustness.Violation) bool { return v.Resembles(old) && v.Refused <= 2*old.Refused })
-			if excused {
-				t.Logf("the previous release does the same: %v", v)
-			}
-			return excused
-		})
+	if !slices.ContainsFunc(violations, refuses) {
+		return violations
 	}
-	return violations
+	alone, _ := run(t, mixed.Script, processes.Binaries{Current: binaries.Previous, Previous: binaries.Previous})
+	inherited := alone.Violations()
+	return slices.DeleteFunc(violations, func(v robustness.Violation) bool {
+		covers := func(old robustness.Violation) bool { return v.Resembles(old) && v.Refused <= 2*old.Refused }
+		if !refuses(v) || !slices.ContainsFunc(inherited, covers) {
+			return false
+		}
+		t.Logf("the previous release does the same: %v", v)
+		return true
+	})
 }
 
 // run plays a script. The folder with its logs remains only if the test fails.
@@ -181,12 +198,4 @@ func run(t *testing.T, s robustness.Script, b processes.Binaries) (h *robustness
 	c := processes.New(t, s, b, stalls, dir)
 	defer c.Close()
 	return robustness.Run(s, c), dir
-}
-
-func describeStalls(h *robustness.History) string {
-	var total, longest time.Duration
-	for _, s := range h.Stalls {
-		total, longest = total+s.To-s.From, max(longest, s.To-s.From)
-	}
-	return fmt.Sprintf("the machine stalled %d times, for %v in total and at most %v", len(h.Stalls), total.Round(time.Millisecond), longest.Round(time.Millisecond))
 }
