@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // newTestStage creates a stage that starts programs from /bin.
@@ -36,18 +36,15 @@ func start(t *testing.T, s *stage, script string) *program.Program {
 }
 
 // awaitOutput waits until the log of a program has a line a number of times.
-func awaitOutput(t *testing.T, s *stage, p *program.Program, line string, times int) {
+func awaitOutput(t *testing.T, p *program.Program, line string, times int) {
 	t.Helper()
-	_, err := s.Within(line, 20*time.Second, func() error {
+	wait.For(t, line, func() error {
 		text, err := os.ReadFile(p.Log)
 		if err == nil && strings.Count(string(text), line) < times {
 			err = os.ErrNotExist
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestAProgramThatEndsIsReportedWithItsLog(t *testing.T) {
@@ -68,22 +65,19 @@ func TestTheMemoryOfAProgram(t *testing.T) {
 	if _, err := os.Stat("/proc/self/status"); err != nil {
 		t.Skip("there is no /proc")
 	}
-	_, err := s.Within("it is loaded", 20*time.Second, func() error {
+	wait.For(t, "the program to be loaded", func() error {
 		now, most, err := memory(p)
 		if err == nil && (now < 100e3 || now > 100e6 || most < now) {
 			err = fmt.Errorf("%.0f bytes are resident, at most %.0f", now, most)
 		}
 		return err
 	})
-	if err != nil {
-		t.Error(err)
-	}
 }
 
 func TestRestartWritesTheNewProcessID(t *testing.T) {
 	s := newTestStage(t)
 	p := start(t, s, "echo up; exec sleep 60")
-	awaitOutput(t, s, p, "up", 1)
+	awaitOutput(t, p, "up", 1)
 	if err := p.Failed(); err != nil {
 		t.Errorf("it runs, but %v", err)
 	}
@@ -92,7 +86,7 @@ func TestRestartWritesTheNewProcessID(t *testing.T) {
 	if err := restart(p); err != nil {
 		t.Fatal(err)
 	}
-	awaitOutput(t, s, p, "up", 2)
+	awaitOutput(t, p, "up", 2)
 	text, err := os.ReadFile(pidFile(p))
 	if err != nil {
 		t.Fatal(err)
@@ -111,14 +105,14 @@ func TestCloseStopsAllPrograms(t *testing.T) {
 		start(t, s, "exit 0"),
 		start(t, s, "trap 'echo bye; exit 0' TERM; echo up; while :; do sleep 0.01; done"),
 	}
-	awaitOutput(t, s, all[2], "up", 1)
+	awaitOutput(t, all[2], "up", 1)
 	s.close()
 	for i, p := range all {
 		if p.Exit() == nil {
 			t.Errorf("program %d still runs", i)
 		}
 	}
-	awaitOutput(t, s, all[2], "bye", 1)
+	awaitOutput(t, all[2], "bye", 1)
 }
 
 func TestTrafficIsSpreadByItsShares(t *testing.T) {

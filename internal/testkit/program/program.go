@@ -1,6 +1,6 @@
 // Package program starts and stops the programs that a test or a benchmark needs, including pools of
-// enforcers. It depends only on the standard library and on enforcer/report, so the other modules of
-// this repository can use it.
+// enforcers. It depends only on the standard library, on enforcer/report and on the testkit, so the other
+// modules of this repository can use it.
 package program
 
 import (
@@ -12,13 +12,15 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // stopTime is the time that programs have to end before they are killed.
 const stopTime = 15 * time.Second
 
 // ErrEnded means that a program has ended, so waiting for it is useless.
-var ErrEnded = errors.New("has ended")
+var ErrEnded = wait.Final(errors.New("has ended"))
 
 // Program is a program that this process started. One goroutine at a time calls its methods.
 type Program struct {

@@ -2,7 +2,6 @@ package program
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -12,10 +11,8 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/loopback"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
-
-// eventuallyTime is how long Eventually waits.
-const eventuallyTime = time.Minute
 
 // Stage is one run of a test or a benchmark: its folder, its ports, and the programs that it starts and
 // stops.
@@ -58,30 +55,15 @@ func (s *Stage) Say(format string, args ...any) {
 	fmt.Fprintf(s.out, "%6.1fs  %s\n", time.Since(s.began).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// Eventually calls ok until it returns nil or ErrEnded, for at most a minute.
+// Eventually is wait.For for a stage. It gives up at once if ok reports that a program has ended.
 func (s *Stage) Eventually(what string, ok func() error) error {
-	_, err := s.Within(what, eventuallyTime, ok)
+	_, err := s.Within(what, wait.Patience, ok)
 	return err
 }
 
-// Within is Eventually with another timeout. It also returns how long it waited.
+// Within is wait.Within with the context of the stage.
 func (s *Stage) Within(what string, timeout time.Duration, ok func() error) (time.Duration, error) {
-	began := time.Now()
-	ctx, cancel := context.WithTimeout(s.Context, timeout)
-	defer cancel()
-	every := time.NewTicker(10 * time.Millisecond)
-	defer every.Stop()
-	for {
-		err := ok()
-		if err == nil || errors.Is(err, ErrEnded) {
-			return time.Since(began), err
-		}
-		select {
-		case <-ctx.Done():
-			return 0, fmt.Errorf("waiting up to %v for %s: %w", timeout, what, err)
-		case <-every.C:
-		}
-	}
+	return wait.Within(s.Context, what, timeout, ok)
 }
 
 // Start runs a program with its output in NAME.log.
