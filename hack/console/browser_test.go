@@ -15,6 +15,8 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
+
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // markup is text that must stay text.
@@ -90,7 +92,7 @@ func value[T any](p *page, expression string) T {
 // sees waits until an element shows all texts.
 func (p *page) sees(selector string, texts ...string) {
 	p.t.Helper()
-	eventually(p.t, selector, func() error {
+	wait.For(p.t, selector, func() error {
 		got := value[string](p, fmt.Sprintf("document.querySelector(%q).innerText", selector))
 		for _, want := range texts {
 			if !strings.Contains(got, want) {
@@ -132,7 +134,7 @@ func (p *page) point(selector string, part float64) string {
 // points waits until a plot shows a text under the pointer.
 func (p *page) points(selector string, part float64, want string) {
 	p.t.Helper()
-	eventually(p.t, selector, func() error {
+	wait.For(p.t, selector, func() error {
 		if got := p.point(selector, part); !strings.Contains(got, want) {
 			return fmt.Errorf("the plot says %q, want %q", got, want)
 		}

@@ -11,10 +11,13 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestThePageShowsTheWholePool(t *testing.T) {
-	chromium(t)
+	suite.Only(t, suite.Browser)
 	pool := startPool(t, "testdata/policies", 3)
 	load(t, pool)
 	p := open(t, "http://"+pool[0].Admin+"/")
@@ -39,7 +42,7 @@ func TestThePageShowsTheWholePool(t *testing.T) {
 	p.looks("hostile", 390, "light")
 
 	// The first step of the plots ends within 20 seconds after the start of the pool.
-	eventually(t, "the plot has a value", func() error {
+	wait.For(t, "a value in the plot", func() error {
 		if value[bool](p, fmt.Sprintf("document.querySelector(%q) === null", perCustomer)) {
 			return errors.New("there is no plot")
 		}
@@ -59,7 +62,7 @@ func TestThePageShowsTheWholePool(t *testing.T) {
 	if err := pool[0].Restart(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the page works again", func() error {
+	wait.For(t, "the page to work again", func() error {
 		if text := value[string](p, "document.querySelector('#status').innerText"); text != "" {
 			return fmt.Errorf("it says %q", text)
 		}
@@ -68,7 +71,7 @@ func TestThePageShowsTheWholePool(t *testing.T) {
 }
 
 func TestThePageShowsQueues(t *testing.T) {
-	chromium(t)
+	suite.Only(t, suite.Browser)
 	pool := startPool(t, "testdata/queue", 3)
 	p := open(t, "http://"+pool[0].Admin+"/")
 	p.sees("#summary", "Figures of all 3 enforcers") // so all of them sample
@@ -81,7 +84,7 @@ func TestThePageShowsQueues(t *testing.T) {
 		reserve(t, pool[i%len(pool)], "acme")
 	}
 	row := regexp.MustCompile(`acme\s+capacity\s+shop/search\s+3\s+7\s+[1-9][\d,.]*\w? ms`)
-	eventually(t, "acme has 3 slots and 7 waiting requests", func() error {
+	wait.For(t, "acme to have 3 slots and 7 waiting requests", func() error {
 		if text := value[string](p, "document.querySelector('#queues').innerText"); !row.MatchString(text) {
 			return fmt.Errorf("the table says %q", text)
 		}
@@ -93,7 +96,7 @@ func TestThePageShowsQueues(t *testing.T) {
 }
 
 func TestThePageWithoutPolicies(t *testing.T) {
-	chromium(t)
+	suite.Only(t, suite.Browser)
 	p := open(t, "http://"+startPool(t, t.TempDir(), 1)[0].Admin+"/")
 	p.sees("#figures", "No policy is in force, so all requests are admitted.", "No trial.", "No requests of single clients")
 	p.looks("empty", 1280, "light")

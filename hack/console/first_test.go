@@ -13,6 +13,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // startStandalone runs what make standalone runs. It returns the address of the console, and the commands that the user should try.
@@ -57,7 +60,7 @@ func (p *page) limits() []string {
 }
 
 func TestTheFirstViewOfStandalone(t *testing.T) {
-	chromium(t)
+	suite.Only(t, suite.Browser)
 	console, commands := startStandalone(t)
 	if out, err := exec.CommandContext(t.Context(), "bash", "-c", commands).CombinedOutput(); err != nil || !strings.Contains(string(out), "200 from") {
 		t.Fatalf("%s: %v: %s", commands, err, out)
@@ -72,7 +75,7 @@ func TestTheFirstViewOfStandalone(t *testing.T) {
 		t.Fatalf("the page shows the limits %q, want only the one with requests", got)
 	}
 
-	eventually(t, "the plot shows the requests", func() error {
+	wait.For(t, "the plot to show the requests", func() error {
 		if got := value[string](p, "document.querySelector('#limits .area')?.ariaLabel ?? ''"); got == "" || strings.Contains(got, "value is 0/s") {
 			return fmt.Errorf("it says %q", got)
 		}
@@ -93,7 +96,7 @@ func TestTheFirstViewOfStandalone(t *testing.T) {
 
 // The first answer of an enforcer has neither rates nor clients, because it only starts to measure them.
 func TestTheFirstViewDoesNotDenyTheTraffic(t *testing.T) {
-	chromium(t)
+	suite.Only(t, suite.Browser)
 	pool := startPool(t, "testdata/policies", 1)
 	ask(t.Context(), pool[0], "storefront", "/", "acme")
 	load(t, pool)

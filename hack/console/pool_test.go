@@ -15,7 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
-// timeout is how long a test waits for something that takes a moment.
+// timeout is how long the browser may take for an action.
 const timeout = 30 * time.Second
 
 // startPool starts enforcers with the policies of a folder, and waits until they are connected.
@@ -100,25 +100,12 @@ func reserve(t *testing.T, e *program.Enforcer, client string) {
 	})
 }
 
-func eventually(t *testing.T, what string, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v: %v", what, timeout, err)
-		}
-	}
-}
-
-// chromium returns the path of the browser that make console found. It skips the test without one.
+// chromium returns the path of the browser that make console found. It fails the test without one.
 func chromium(t *testing.T) string {
 	t.Helper()
 	path := os.Getenv("CHROMIUM")
 	if path == "" {
-		t.Skip("CHROMIUM is not the path of a browser: run make console, which finds or fetches one")
+		t.Fatal("CHROMIUM is not the path of a browser: run make console, which finds or fetches one")
 	}
 	return path
 }

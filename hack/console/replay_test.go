@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // dayOfAShop returns an access log in the combined format. Most requests come by day. A crawler comes at night, and
@@ -57,7 +59,7 @@ func openReplay(t *testing.T, log *bytes.Buffer, policies string) *page {
 }
 
 func TestThePageOfAReplay(t *testing.T) {
-	chromium(t)
+	suite.Only(t, suite.Browser)
 	p := openReplay(t, dayOfAShop(), "shop.yaml")
 	p.sees("#total", "requests would be denied", "Requests per 5 minutes", "Mar 9", "12:00")
 	p.sees("#limit-0", "storefront/per-address", "203.0.113.24")
@@ -70,7 +72,7 @@ func TestThePageOfAReplay(t *testing.T) {
 }
 
 func TestTextFromALogStaysText(t *testing.T) {
-	chromium(t)
+	suite.Only(t, suite.Browser)
 	const tag = `</script><svg/onload=document.title='ran'><img/src=x>`
 	line := `192.0.2.1 - - [09/Mar/2026:08:00:00 +0000] "GET /` + tag + strings.Repeat("W", 200) + ` HTTP/1.1" 200 512 "-" "curl/8"` + "\n"
 	log := bytes.NewBufferString(strings.Repeat(line, 200) + markup + "\n")

@@ -18,10 +18,8 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/testkit/loopback"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
-
-// timeout is how long a test waits for something that takes a moment.
-const timeout = 30 * time.Second
 
 // enforcer is a real enforcer on this machine.
 type enforcer struct {
@@ -59,7 +57,7 @@ func start(t *testing.T, binary, name string, flags []string) *enforcer {
 	if err := e.Start(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, name+" serves its metrics", func() error {
+	wait.For(t, name+" to serve its metrics", func() error {
 		_, err := e.Metrics()
 		return err
 	})
@@ -100,7 +98,7 @@ func get(url, apiKey string) (string, error) {
 	for name, value := range map[string]string{"X-Api-Key": apiKey, "X-Forwarded-For": "203.0.113.7", "X-Forwarded-Uri": "/"} {
 		req.Header.Set(name, value)
 	}
-	resp, err := (&http.Client{Timeout: timeout}).Do(req)
+	resp, err := (&http.Client{Timeout: wait.Patience}).Do(req)
 	if err != nil {
 		return "", err
 	}
@@ -110,20 +108,6 @@ func get(url, apiKey string) (string, error) {
 		err = errors.New(resp.Status + ": " + string(text))
 	}
 	return string(text), err
-}
-
-// eventually waits until check returns nil.
-func eventually(t *testing.T, what string, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(timeout); ; time.Sleep(20 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within %v: %v", what, timeout, err)
-		}
-	}
 }
 
 // free returns a free address.

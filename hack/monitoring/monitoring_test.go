@@ -12,6 +12,8 @@ import (
 
 	"github.com/prometheus/prometheus/promql/parser"
 	"sigs.k8s.io/yaml"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const root = "../../"
@@ -158,9 +160,10 @@ func TestEveryAlertHasARunbookSectionAndATest(t *testing.T) {
 
 // TestPromtool checks the rules and runs their tests. `make alerts` sets PROMTOOL.
 func TestPromtool(t *testing.T) {
+	suite.Only(t, suite.Monitoring)
 	promtool := os.Getenv("PROMTOOL")
 	if promtool == "" {
-		t.Skip("run make alerts, or set PROMTOOL to the path of promtool")
+		t.Fatal("run make alerts, or set PROMTOOL to the path of promtool")
 	}
 	dir := t.TempDir()
 	rules, err := yaml.Marshal(readRules(t))

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // problem is a mistake or a failure, which a test makes with real enforcers.
@@ -94,7 +96,7 @@ func (p *problem) observe(t *testing.T, program string) *history {
 	for _, e := range pool {
 		before := e.scrape(t)
 		after := before
-		eventually(t, p.metric+" shows the problem", func() error {
+		wait.For(t, p.metric+" to show the problem", func() error {
 			e.ask(t, p.domain, p.asking)
 			after = e.scrape(t)
 			if now := after.total(p.metric); now == 0 || strings.HasSuffix(p.metric, "_total") && now == before.total(p.metric) {
