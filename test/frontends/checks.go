@@ -6,16 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
-const (
-	trialTimeout = time.Minute
-	poll         = 50 * time.Millisecond
-
-	// maxStall is the longest pause of the machine after which a stream must still have its slot.
-	maxStall = time.Second
-)
+// streamProbe is the time between two attempts to take the slot of a stream.
+const streamProbe = 50 * time.Millisecond
 
 // trial is one check of one front end, with a client of its own.
 type trial struct {
@@ -35,43 +34,34 @@ func (t *trial) header(more ...string) http.Header {
 	return h
 }
 
-// expect sends a request, and compares its status. It repeats the request while a limit cannot be checked, because a busy
-// machine causes that.
+// expect sends a request, and compares its status.
 func (t *trial) expect(want int, path string, header http.Header) error {
-	for {
-		got, err := t.Call(t.ctx, path, header)
-		switch {
-		case err != nil:
-			return err
-		case got == want:
-			return nil
-		case got != http.StatusServiceUnavailable || !t.pause():
-			return fmt.Errorf("%s with %v gets %d, want %d", path, header, got, want)
-		}
+	got, err := t.decide(path, header)
+	if err == nil && got != want {
+		return fmt.Errorf("%s with %v gets %d, want %d", path, header, got, want)
 	}
+	return err
 }
 
-// pause waits before the next attempt, and reports whether there is time for one.
-func (t *trial) pause() bool {
-	select {
-	case <-t.ctx.Done():
-		return false
-	case <-time.After(poll):
-		return true
-	}
+// decide returns the status of a request. It waits while a limit cannot be checked, because such a request does not count.
+func (t *trial) decide(path string, header http.Header) (status int, err error) {
+	_, err = wait.Within(t.ctx, "a decision on "+path, wait.Patience, func() (err error) {
+		status, err = t.Call(t.ctx, path, header)
+		switch {
+		case err != nil:
+			return wait.Final(err)
+		case status == http.StatusServiceUnavailable:
+			return errors.New("the status is 503")
+		}
+		return nil
+	})
+	return status, err
 }
 
 // awaitSlot repeats a request until it is admitted.
 func (t *trial) awaitSlot(path string, header http.Header) error {
-	for {
-		err := t.expect(http.StatusOK, path, header)
-		if err == nil {
-			return nil
-		}
-		if !t.pause() {
-			return fmt.Errorf("the slot does not return: %w", err)
-		}
-	}
+	_, err := wait.Within(t.ctx, "the slot to return", wait.Patience, func() error { return t.expect(http.StatusOK, path, header) })
+	return err
 }
 
 // running is a request that the application works on. Each function ends it, and waits for its client.
@@ -189,25 +179,26 @@ func (t *trial) slotUntil(end func(running)) error {
 	return errors.Join(err, t.awaitSlot(slotPath, t.header()))
 }
 
-// longStream tries to take the slot of a stream all the time. If the machine stalls, no front end can renew the slot,
-// so the check starts again.
+// longStream tries to take the slot of a stream all the time. While the machine stalls, no front end can renew the slot
+// before its timeout, so the check may be void.
 func (t *trial) longStream() error {
-	last := time.Now()
+	meter := stall.Start()
 	r, err := t.start(streamPath)
 	if err != nil {
 		return err
 	}
 	defer r.finish()
-	stalled := false
-	for began := time.Now(); time.Since(began) < streamTime && t.pause(); {
-		err := t.expect(http.StatusTooManyRequests, streamPath, t.header())
-		stalled, last = stalled || time.Since(last) > maxStall, time.Now()
-		if err != nil && stalled {
-			return newTrial(t.ctx, t.Frontend).longStream()
-		}
-		if err != nil {
-			return fmt.Errorf("after %v: %w", time.Since(began).Round(poll), err)
+	probe := time.NewTicker(streamProbe)
+	defer probe.Stop()
+	for began := time.Now(); time.Since(began) < streamTime; <-probe.C {
+		switch got, err := t.decide(streamPath, t.header()); {
+		case err != nil:
+			return err
+		case got == http.StatusOK:
+			return meter.Judge(os.Stdout, fmt.Errorf("a stream has lost its slot after %v", time.Since(began).Round(streamProbe)))
+		case got != http.StatusTooManyRequests:
+			return fmt.Errorf("a request beside a stream gets %d, want 429", got)
 		}
 	}
-	return t.ctx.Err()
+	return nil
 }

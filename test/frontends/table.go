@@ -7,6 +7,8 @@ import (
 	"context"
 	"strings"
 	"sync"
+
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // Column is a front end in the table.
@@ -93,7 +95,7 @@ func (f *Frontend) Check(ctx context.Context, c Column) map[string]error {
 			continue
 		}
 		running.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, trialTimeout)
+			ctx, cancel := context.WithTimeout(ctx, wait.Patience)
 			defer cancel()
 			err := r.check(newTrial(ctx, f))
 			mu.Lock()
