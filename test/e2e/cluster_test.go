@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -25,6 +23,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // The tests find the objects of Sluice by these labels, so their names may differ between
@@ -106,27 +105,24 @@ func nodes(ctx context.Context, args ...string) error {
 	return err
 }
 
-// eventually calls ok until it returns nil, for at most 90 seconds. It returns how long that
-// took.
-func eventually(ctx context.Context, what string, ok func() error) (time.Duration, error) {
-	const within = 90 * time.Second
-	for began := time.Now(); ; {
-		err := ok()
-		switch {
-		case err == nil:
-			return time.Since(began), nil
-		case time.Since(began) > within:
-			return 0, fmt.Errorf("%s: not within %v: %w", what, within, err)
+// pollPause is the shortest time between two checks of a condition. Most checks start kubectl or call the API server, which
+// would otherwise take the CPU from the pool that is being measured.
+const pollPause = 40 * time.Millisecond
+
+// await waits for a condition of the cluster.
+func await(ctx context.Context, what string, check func() error) error {
+	_, err := wait.Within(ctx, what, wait.Patience, func() error {
+		if err := check(); err != nil {
+			return errors.Join(err, sleep(ctx, pollPause))
 		}
-		if err := wait(ctx, 50*time.Millisecond); err != nil {
-			return 0, err
-		}
-	}
+		return nil
+	})
+	return err
 }
 
-// wait blocks for a time, or until ctx ends. The scenarios use it to let load run, not to wait
+// sleep blocks for a time, or until ctx ends. The scenarios use it to let load run, not to wait
 // for a condition.
-func wait(ctx context.Context, d time.Duration) error {
+func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
@@ -173,14 +169,13 @@ func (c *cluster) settled(ctx context.Context, n int) error {
 }
 
 func (c *cluster) awaitSettled(ctx context.Context, n int) error {
-	_, err := eventually(ctx, fmt.Sprintf("%d connected enforcers", n), func() error { return c.settled(ctx, n) })
-	return err
+	return await(ctx, fmt.Sprintf("%d connected enforcers", n), func() error { return c.settled(ctx, n) })
 }
 
 // spread moves enforcers until each is on its own node. The scheduler does not guarantee that,
 // and after scaling down two may share a node.
 func (c *cluster) spread(ctx context.Context) error {
-	_, err := eventually(ctx, "each enforcer on its own node", func() error {
+	return await(ctx, "each enforcer on its own node", func() error {
 		pods, err := c.pods(ctx, pool)
 		if err != nil {
 			return err
@@ -196,7 +191,6 @@ func (c *cluster) spread(ctx context.Context) error {
 		}
 		return nil
 	})
-	return err
 }
 
 // stateOf returns the state that an enforcer reports at /v1/state.

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -69,7 +67,7 @@ func (db *database) awaitUsage(ctx context.Context, used *[clients]int) error {
 	}
 	defer conn.Close(ctx)
 	want := slices.Sorted(slices.Values(used[:]))
-	_, err = eventually(ctx, "the usage", func() error {
+	return await(ctx, "the usage", func() error {
 		rows, _ := conn.Query(ctx, "SELECT sum(tokens)::int FROM sluice.usage WHERE policy = 'global' GROUP BY client ORDER BY 1")
 		got, err := pgx.CollectRows(rows, pgx.RowTo[int])
 		if err == nil && !slices.Equal(got, want) {
@@ -77,7 +75,6 @@ func (db *database) awaitUsage(ctx context.Context, used *[clients]int) error {
 		}
 		return err
 	})
-	return err
 }
 
 // startStandalone runs a second pool of one enforcer with globalPolicy, outside the cluster, until the end of the test.

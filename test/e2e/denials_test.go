@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -13,7 +11,7 @@ import (
 func (c *cluster) askWhy(t *testing.T) {
 	setLog := func(value string) {
 		shell(t, `kubectl patch epool default -n `+system+` --type=merge -p '{"spec": {"denialLog": `+value+`}}'`)
-		if _, err := eventually(t.Context(), "the rollout", func() error {
+		if err := await(t.Context(), "the rollout", func() error {
 			pods, err := c.pods(t.Context(), pool)
 			for i := range pods {
 				if args := pods[i].Spec.Containers[0].Args; strings.Contains(fmt.Sprint(args), "--denial-log=100") == (value == "null") {
@@ -29,7 +27,7 @@ func (c *cluster) askWhy(t *testing.T) {
 	defer setLog("null")
 	check := `curl -s -o /dev/null -w '%{http_code} ' --json '{"headers": {"x-api-key": "carol"}, "cost": 1000}' http://` + c.anEnforcer(t).Status.PodIP + ":8080/v1/check/storefront"
 	shell(t, strings.Repeat(check+"; ", 3))
-	if _, err := eventually(t.Context(), "the denials are in the log", func() error {
+	if err := await(t.Context(), "the denials in the log", func() error {
 		out, err := command(t.Context(), "", "bash", "-c", "kubectl logs -n sluice-system -l sluice.dev/pool=default --tail=-1 | kubectl sluice why --key carol")
 		if err == nil && !strings.Contains(out, "shop/storefront/per-client denied 3 requests") {
 			return errors.New(out)

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -30,7 +28,7 @@ func killEnforcer(ctx context.Context, c *cluster) error {
 	}
 	// The endpoint may be unready for too short a time to be seen, so wait for the restart
 	// count.
-	if _, err := eventually(ctx, "the kubelet starts it again", func() error {
+	if err := await(ctx, "the kubelet to start it again", func() error {
 		now, err := c.CoreV1().Pods(system).Get(ctx, pods[0].Name, metav1.GetOptions{})
 		if err == nil && restarts(now) == restarts(&pods[0]) {
 			err = errors.New(now.Name + " has not ended")
@@ -52,13 +50,12 @@ func restarts(pod *corev1.Pod) (n int32) {
 
 // awaitReady waits until the load sees n ready enforcers.
 func (c *cluster) awaitReady(ctx context.Context, n int) error {
-	_, err := eventually(ctx, fmt.Sprintf("%d enforcers ready", n), func() error {
+	return await(ctx, fmt.Sprintf("%d ready enforcers", n), func() error {
 		if got := c.ready.count(); got != n {
 			return fmt.Errorf("%d are ready", got)
 		}
 		return nil
 	})
-	return err
 }
 
 // rollingRestart replaces every pod of the pool, like a new image.
@@ -74,7 +71,7 @@ func rollingRestart(ctx context.Context, c *cluster) error {
 	if err := kubectl(ctx, "rollout", "restart", "deployment", "-n", system, "-l", pool); err != nil {
 		return err
 	}
-	_, err = eventually(ctx, "every pod is a new one", func() error {
+	return await(ctx, "all pods to be replaced", func() error {
 		pods, err := c.pods(ctx, pool)
 		if err != nil {
 			return err
@@ -86,7 +83,6 @@ func rollingRestart(ctx context.Context, c *cluster) error {
 		}
 		return c.settled(ctx, poolSize)
 	})
-	return err
 }
 
 // scaleUpAndDown changes the number of enforcers, and ends with the original one.
@@ -119,7 +115,7 @@ func splitNetwork(ctx context.Context, c *cluster) error {
 	if err := each("cut"); err != nil {
 		return err
 	}
-	return errors.Join(wait(ctx, outage), each("heal"))
+	return errors.Join(sleep(ctx, outage), each("heal"))
 }
 
 // stopAPIServer kills the API server and starts it again.
@@ -127,11 +123,10 @@ func stopAPIServer(ctx context.Context, _ *cluster) error {
 	if err := nodes(ctx, "kill", "kube-apiserver"); err != nil {
 		return err
 	}
-	if err := errors.Join(wait(ctx, outage), nodes(ctx, "start", "kube-apiserver")); err != nil {
+	if err := errors.Join(sleep(ctx, outage), nodes(ctx, "start", "kube-apiserver")); err != nil {
 		return err
 	}
-	_, err := eventually(ctx, "the API server answers", func() error { return kubectl(ctx, "get", "--raw=/readyz") })
-	return err
+	return await(ctx, "the API server to answer", func() error { return kubectl(ctx, "get", "--raw=/readyz") })
 }
 
 // stopManager scales the manager to zero, and back after an outage.
@@ -142,7 +137,7 @@ func stopManager(ctx context.Context, c *cluster) error {
 	if err := scale("0"); err != nil {
 		return err
 	}
-	_, err := eventually(ctx, "no manager", func() error {
+	err := await(ctx, "the manager to stop", func() error {
 		pods, err := c.pods(ctx, manager)
 		if err == nil && len(pods) > 0 {
 			err = errors.New(pods[0].Name + " is still there")
@@ -152,7 +147,7 @@ func stopManager(ctx context.Context, c *cluster) error {
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(wait(ctx, outage), scale("1")); err != nil {
+	if err := errors.Join(sleep(ctx, outage), scale("1")); err != nil {
 		return err
 	}
 	return kubectl(ctx, "rollout", "status", "deployment", "-n", system, "-l", manager, "--timeout=90s")
@@ -177,7 +172,7 @@ func loseNode(ctx context.Context, c *cluster) error {
 	if err := nodes(ctx, "kill", node); err != nil {
 		return err
 	}
-	if _, err := eventually(ctx, "another node took over", func() error {
+	if err := await(ctx, "another node to take over", func() error {
 		if pods, err := c.pods(ctx, pool); err != nil || slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.UID == enforcers[lost].UID }) {
 			return errors.Join(err, errors.New("the pod of the dead node is still counted"))
 		}

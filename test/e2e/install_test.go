@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -61,7 +59,7 @@ func (c *cluster) install(t *testing.T) release {
 	if err := errors.Join(c.awaitSettled(t.Context(), poolSize), c.awaitDenied(t.Context(), "storefront", "bob")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := eventually(t.Context(), "each enforcer has the zones of the others", func() error { return c.zones(t.Context()) }); err != nil {
+	if err := await(t.Context(), "each enforcer to have the zones of the others", func() error { return c.zones(t.Context()) }); err != nil {
 		t.Error(err)
 	}
 	return releaseOf(t, root+"/bin")

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -77,7 +75,7 @@ func (c *cluster) uninstallHelm(t *testing.T) {
 	if err := errors.Join(documented(t, uninstall, ""), c.awaitDenied(ctx, "storefront", t.Name()), documented(t, deletePools, "")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := eventually(ctx, "nothing of the pool is left", func() error {
+	if err := await(ctx, "the objects of the pool to go", func() error {
 		pods, err := c.pods(ctx, ofPool)
 		if err != nil {
 			return err

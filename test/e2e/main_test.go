@@ -1,17 +1,20 @@
-//go:build e2e
-
 // Package e2e installs Sluice on a real cluster of three nodes. Under load it causes one
-// failure after another, and compares the admitted requests with the limit. `go test ./...`
-// skips it: `make e2e` starts the cluster and runs the test.
+// failure after another, and compares the admitted requests with the limit. `make e2e` starts the
+// cluster and runs the test.
 package e2e
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+)
 
 // TestSluiceOnACluster installs Sluice with the commands of the README. The scenarios use this
 // installation; the upgrade removes it and begins with the previous release. `make e2e
-// E2E='-test.run /kill'` runs only the scenarios whose name contains "kill". With -test.short it
+// TEST='-run /kill'` runs only the scenarios whose name contains "kill". At the usual length of the soak it
 // runs the installation with its protection, kubectl sluice, the kill of an enforcer, and the upgrade.
 func TestSluiceOnACluster(t *testing.T) {
+	suite.Only(t, suite.Cluster)
 	c := connect(t)
 	r := &results{}
 	defer r.print(t.Output())
@@ -20,8 +23,8 @@ func TestSluiceOnACluster(t *testing.T) {
 	t.Run("kubectl sluice", c.checkUserRights)
 	c.applyLimits(t)
 	expect(t, "owns the count", "sluice keys exact per-client -n shop --key alice")
-	t.Run(killed.name, func(t *testing.T) { c.run(t, &killed, r, nil) })
-	if !testing.Short() {
+	t.Run(killed.name, func(t *testing.T) { c.run(t, &killed, r) })
+	if suite.Length(false, true) {
 		c.runLongScenarios(t, r, current)
 	}
 	for _, previous := range previousReleases(t) {
@@ -39,10 +42,10 @@ func (c *cluster) runLongScenarios(t *testing.T, r *results, current release) {
 	t.Run("why", c.askWhy)
 	t.Run("installation", func(t *testing.T) { c.changeInstallation(t, current) })
 	for _, s := range scenarios {
-		t.Run(s.name, func(t *testing.T) { c.run(t, &s, r, nil) })
+		t.Run(s.name, func(t *testing.T) { c.run(t, &s, r) })
 	}
 	t.Run("storage", c.storeCounts)
 	t.Run("PostgreSQL", c.storeInPostgres)
 	t.Run("TLS", func(t *testing.T) { c.runWithTLS(t, r) })
-	t.Run("teams", c.shareThePool) // last, because it leaves the pool full
+	t.Run("teams", func(t *testing.T) { c.shareThePool(t, r) }) // last, because it leaves the pool full
 }

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -92,7 +90,7 @@ func trial(t *testing.T, c *cluster) {
 		t.Fatal(err)
 	}
 	defer c.remove(t, "rlp/checkout", "-n", "shop")
-	if _, err := eventually(t.Context(), "the column WOULD-DENY/S", func() error {
+	if err := await(t.Context(), "the column WOULD-DENY/S", func() error {
 		c.ask(t, "checkout", 20)
 		out, err := command(t.Context(), "", "kubectl", "get", "rlp", "checkout", "-n", "shop", "-o", "jsonpath={.status.wouldDenyPerSecond}")
 		if err == nil && (out == "" || out == "0") {

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -83,7 +81,7 @@ func (c *cluster) moveWithMistakes(t *testing.T, db *database) {
 
 	// Any change of a pod makes its kubelet update the Secret's files, which otherwise takes a minute.
 	c.apply(t, db.secret(rightPassword))
-	_, err := eventually(ctx, "the enforcers use the new password", func() error {
+	err := await(ctx, "the enforcers to use the new password", func() error {
 		return errors.Join(kubectl(ctx, "annotate", "pod", "-n", system, "-l", pool, "--overwrite", "e2e="+rand.Text()), poolHas(ctx, "GlobalLimitsShared", "True"))
 	})
 	must(t, err, awaitPool(ctx, "CountsStored", "False", "only 0 of 3 are in the pool"))
@@ -156,10 +154,9 @@ func poolHas(ctx context.Context, condition, status string, phrases ...string) e
 }
 
 func awaitPool(ctx context.Context, condition, status string, phrases ...string) error {
-	_, err := eventually(ctx, fmt.Sprintf("%s is %s with %q", condition, status, phrases), func() error {
+	return await(ctx, fmt.Sprintf("%s to be %s with %q", condition, status, phrases), func() error {
 		return poolHas(ctx, condition, status, phrases...)
 	})
-	return err
 }
 
 // must ends the test if one of some steps has failed.

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -19,6 +17,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // tokenHeader has the token of a ServiceAccount in calls of enforcers.
@@ -132,7 +131,7 @@ func (c *cluster) lockOutGuest(t *testing.T) {
 	c.patch(t, "epool/default", system, `{"spec": {"guests": [{"namespace": "edge"}]}}`)
 	const getKeys = "kubectl get secret sluice-gossip-keys -n edge -o jsonpath={.data.keys}"
 	file := filepath.Join(t.TempDir(), "keys")
-	if _, err := eventually(t.Context(), "the guest's key", func() error {
+	if err := await(t.Context(), "the guest's key", func() error {
 		out, err := command(t.Context(), "", "bash", "-c", getKeys)
 		keys, _ := base64.StdEncoding.DecodeString(out)
 		if err != nil || len(keys) == 0 {
@@ -152,10 +151,16 @@ func (c *cluster) lockOutGuest(t *testing.T) {
 	if keys := shell(t, getKeys); keys != "" {
 		t.Error("the removed namespace still has a key")
 	}
-	for began := time.Now(); strings.Contains(shell(t, "kubectl sluice members"), name); {
-		if err := wait(t.Context(), 20*time.Second); err != nil || time.Since(began) > 8*time.Minute {
-			t.Fatal("the removed guest is still a member")
+	const rotationTime = 8 * time.Minute // until all enforcers have dropped the old key
+	const pause = 20 * time.Second
+	_, err := wait.Within(t.Context(), "the removed guest to leave", rotationTime, func() error {
+		if strings.Contains(shell(t, "kubectl sluice members"), name) {
+			return errors.Join(errors.New("it is still a member"), sleep(t.Context(), pause))
 		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 	if err := c.awaitSettled(t.Context(), poolSize); err != nil {
 		t.Error(err)

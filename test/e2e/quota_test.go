@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -56,7 +54,7 @@ func (c *cluster) spend(ctx context.Context, domain, scenario string, requests i
 				used[i]++
 			}
 		}
-		if err := wait(ctx, pause); err != nil {
+		if err := sleep(ctx, pause); err != nil {
 			return err
 		}
 	}

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -32,7 +30,7 @@ var losses = []struct {
 		if err := errors.Join(kubectl(ctx, crds...), kubectl(ctx, "delete", "pod", "-n", system, "-l", manager)); err != nil {
 			return err
 		}
-		_, err := eventually(ctx, "the new manager waits", func() error {
+		err := await(ctx, "the new manager to wait", func() error {
 			return contains(ctx, "the API server has no kind EnforcerPool", "logs", "-n", system, "-l", manager)
 		})
 		return err
@@ -65,7 +63,7 @@ func (c *cluster) loseEach(t *testing.T, what release) {
 			if err := what.apply(ctx); err != nil {
 				t.Fatal(err)
 			}
-			if _, err := eventually(ctx, "kubectl knows the kinds again", func() error {
+			if err := await(ctx, "kubectl to know the kinds again", func() error {
 				return kubectl(ctx, "apply", "--server-side", "-f", "config/samples/per-client.yaml")
 			}); err != nil {
 				t.Fatal(err)
@@ -108,7 +106,7 @@ func (c *cluster) managerNeverFailed(t *testing.T) {
 
 // awaitDenied sends requests of a client to the pool's Service, until one is denied.
 func (c *cluster) awaitDenied(ctx context.Context, domain, client string) error {
-	_, err := eventually(ctx, "the first 429 of "+domain, func() error {
+	return await(ctx, "the first 429 of "+domain, func() error {
 		url, err := c.serviceURL(ctx) // a new pool has a new one
 		if err != nil {
 			return err
@@ -121,7 +119,6 @@ func (c *cluster) awaitDenied(ctx context.Context, domain, client string) error 
 		}
 		return fmt.Errorf("of 30 requests none was denied; the last answer is %d", code)
 	})
-	return err
 }
 
 // contains returns an error unless kubectl prints a text.

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -13,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/load"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // stretch is the period in which "worst" and "lowest" figures are measured. It is long enough
@@ -21,7 +20,8 @@ const stretch = 2 * time.Second
 
 // results has the measured figures, in the order of the tests.
 type results struct {
-	lines []line
+	lines   []line
+	excused stall.Excused
 }
 
 // line has the figures of one scenario.
@@ -31,11 +31,13 @@ type line struct {
 }
 
 // figures compares the admitted calls with those that one exact limiter admits of the same
-// load. Except for took and beyond, a figure is a part of 1; "worst client" is the one that
+// load. Except for beyond, a float is a part of 1; "worst client" is the one that
 // differs most from 1.
 type figures struct {
 	took    time.Duration // duration of the failure or change
-	stalled stalls        // of this machine
+	stalls  stall.Stalls  // of this machine
+	calls   int           // that were sent
+	unsent  int           // calls that this machine was too slow to send
 	failed  float64       // calls without an answer
 	average float64       // calls admitted of the worst client
 	above   float64       // admitted above a strict bucket, in the worst stretch, all clients
@@ -106,54 +108,95 @@ type part struct {
 	got, least, most float64
 	write            func(float64) string
 
-	// tolerance is the miss that is known, or that chance and the measured stalls explain. The table
-	// also lists misses within it.
-	tolerance float64
+	// tolerance is the miss that chance explains, and knownMiss a further one below least. The table also lists
+	// known misses.
+	tolerance, knownMiss float64
+
+	// A figure above most is a wrong count if countsAbove is set, and one below least if countsBelow is. Any other miss is
+	// one of rate or availability.
+	countsAbove, countsBelow bool
+
+	inStretch bool // the figure is that of one stretch
 }
 
 // resolution is the random error of a figure, which is based on a few thousand answers.
 const resolution = .01
 
-// maxStall is the largest miss that a stall excuses.
-const maxStall = .15
-
-// parts returns the figures with their goals. A stall shifts at most the calls of its duration,
-// and even a long one excuses only a limited miss. No stall excuses a wrong count.
+// parts returns the figures with their goals.
 func (f *figures) parts(g goal) []part {
-	overall, inStretch := resolution+f.stalled.mean, resolution+f.stalled.worst
 	knownMiss := g.least - cmp.Or(g.leastFloor, g.least)
 	return []part{
-		{"failed", f.failed, 0, g.failed, percent, min(f.stalled.long, .02)},
-		{"admitted", f.average, g.atLeast, g.atMost, percent, min(overall, maxStall)},
-		{"above in 2 s", f.above, 0, g.above, percent, min(inStretch, maxStall)},
-		{"least in 2 s", f.least, g.least, math.Inf(1), percent, knownMiss + min(inStretch, maxStall)},
-		{"last 2 s", f.last, .98, 1.02, percent, min(inStretch, maxStall)},
-		{"quota", f.quota, 1, g.quota, percent, 0},
-		{"exact", f.exact, g.exact.atLeast, g.exact.atMost, percent, min(overall, maxStall)},
-		{"calls beyond", f.beyond, 0, g.exact.beyond, calls, 0},
+		{what: "failed", got: f.failed, most: g.failed, write: percent},
+		{what: "admitted", got: f.average, least: g.atLeast, most: g.atMost, write: percent, tolerance: resolution, countsAbove: true},
+		{what: "above in 2 s", got: f.above, most: g.above, write: percent, tolerance: resolution, countsAbove: true, inStretch: true},
+		{what: "least in 2 s", got: f.least, least: g.least, most: math.Inf(1), write: percent, tolerance: resolution, knownMiss: knownMiss, inStretch: true},
+		{what: "last 2 s", got: f.last, least: .98, most: 1.02, write: percent, tolerance: resolution, inStretch: true},
+		{what: "quota", got: f.quota, least: 1, most: g.quota, write: percent, countsAbove: true, countsBelow: true},
+		{what: "exact", got: f.exact, least: g.exact.atLeast, most: g.exact.atMost, write: percent, tolerance: resolution, countsAbove: true},
+		{what: "calls beyond", got: f.beyond, most: g.exact.beyond, write: calls, countsAbove: true},
 	}
 }
 
-// spoiled reports whether calls failed or were late while the machine stalled for longer than the tolerances allow. Such a
-// run says nothing about the pool. A run that admitted too much or changed a quota is never spoiled: its result is final.
-func (f *figures) spoiled(g goal, unsent int) bool {
-	missed := unsent > 0
+// miss returns how far a figure is outside its bounds, beyond its tolerance and its known miss.
+func (p *part) miss() float64 {
+	switch {
+	case p.got > p.most+p.tolerance:
+		return p.got - p.most - p.tolerance
+	case p.got < p.least-p.tolerance-p.knownMiss:
+		return p.least - p.tolerance - p.knownMiss - p.got
+	}
+	return 0
+}
+
+// isWrongCount reports whether the miss of a figure is a wrong count.
+func (p *part) isWrongCount() bool {
+	return p.got > p.most && p.countsAbove || p.got < p.least && p.countsBelow
+}
+
+// excusable returns the largest miss of a figure that stalls explain. They shift at most the calls of their own length into
+// another stretch, and explain no more than stalls at the threshold do. They explain no failed call, and no error of a
+// quota or of an exact count.
+func (f *figures) excusable(p *part) float64 {
+	if p.tolerance == 0 {
+		return 0
+	}
+	if p.inStretch {
+		return min(f.stalls.Worst(), stall.Threshold).Seconds() / stretch.Seconds()
+	}
+	return min(f.stalls.Total().Seconds()/f.length().Seconds(), stall.MaxExcused)
+}
+
+// check gives the verdict on the figures of a scenario. It returns the number of calls that stalls have excused.
+func (f *figures) check(t stall.T, g goal) (excused int) {
+	t.Helper()
 	for _, p := range f.parts(g) {
-		if !p.beyond(p.tolerance) {
-			continue
-		}
-		missed = true
-		if late := p.what == "failed" || p.what == "last 2 s" || p.what != "quota" && p.got < p.least; !late {
-			return false
+		miss := fmt.Sprintf("%s: %s, and the goal is %s", p.what, p.write(p.got), p.goal())
+		switch {
+		case p.miss() <= f.excusable(&p):
+			excused = max(excused, f.callsOf(&p))
+		case p.isWrongCount():
+			t.Errorf("%s; %v", miss, f.stalls)
+		default:
+			f.stalls.Missed(t, "%s", miss)
 		}
 	}
-	return missed && f.stalled.worst > maxStall
+	if f.unsent > 0 {
+		f.stalls.Missed(t, "%d calls could not be sent", f.unsent)
+	}
+	return excused
 }
 
-// beyond reports whether a figure misses its bounds by more than a tolerance.
-func (p *part) beyond(tolerance float64) bool {
-	return p.got < p.least-tolerance || p.got > p.most+tolerance
+// callsOf returns the number of calls that the miss of a figure stands for, at most.
+func (f *figures) callsOf(p *part) int {
+	share := p.miss()
+	if p.inStretch {
+		share *= stretch.Seconds() / f.length().Seconds()
+	}
+	return int(math.Ceil(share * float64(f.calls)))
 }
+
+// length returns the time under load.
+func (f *figures) length() time.Duration { return warmUp + f.took + settle }
 
 // goal returns the bounds as text.
 func (p *part) goal() string {
@@ -170,29 +213,23 @@ func (p *part) goal() string {
 	return fmt.Sprintf("%.1f to %s", 100*p.least, percent(p.most))
 }
 
-// judge adds the figures of a scenario to the table. It fails the test if a figure misses its
-// goal by more than its tolerance.
-func (r *results) judge(t *testing.T, s *scenario, f *figures, unsent int) {
+// judge adds the figures of a scenario to the table, and gives their verdict.
+func (r *results) judge(t *testing.T, s *scenario, f *figures) {
+	t.Helper()
 	r.lines = append(r.lines, line{s, *f})
-	for _, p := range f.parts(s.goal) {
-		if p.beyond(p.tolerance) {
-			t.Errorf("%s: %s, and the goal is %s: the tolerance with the stalls of this machine is %s", p.what, p.write(p.got), p.goal(), p.write(p.tolerance))
-		}
-	}
-	if unsent > 0 {
-		t.Errorf("%d calls could not be made: the machine is too slow for this test", unsent)
-	}
+	r.excused.Calls += f.check(t, s.goal)
+	r.excused.Of += f.calls
 }
 
 // print writes the table.
 func (r *results) print(out io.Writer) {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for i, l := range r.lines {
-		head, line, missed := "scenario\ttook\tstalled\t", fmt.Sprintf("%s\t%.1f s\t%s\t", l.scenario.name, l.took.Seconds(), percent(l.stalled.worst)), []string(nil)
+		head, line, missed := "scenario\ttook\tstalled\t", fmt.Sprintf("%s\t%.1f s\t%s\t", l.scenario.name, l.took.Seconds(), percent(l.stalls.Worst().Seconds()/stall.Window.Seconds())), []string(nil)
 		for _, p := range l.parts(l.scenario.goal) {
 			head += p.what + "\tgoal\t"
 			line += p.write(p.got) + "\t" + p.goal() + "\t"
-			if p.beyond(min(resolution, p.tolerance)) {
+			if p.got < p.least-p.tolerance || p.got > p.most+p.tolerance {
 				missed = append(missed, p.what)
 			}
 		}
@@ -202,6 +239,7 @@ func (r *results) print(out io.Writer) {
 		fmt.Fprintln(t, line+cmp.Or(strings.Join(missed, ", "), "-"))
 	}
 	_ = t.Flush() // to the output of a test
+	fmt.Fprintln(out, r.excused)
 }
 
 func percent(part float64) string {
@@ -216,24 +254,4 @@ func calls(n float64) string {
 		return "-"
 	}
 	return fmt.Sprintf("%.0f", n)
-}
-
-func TestOnlyLateCallsInALongStallSpoilARun(t *testing.T) {
-	for name, c := range map[string]struct {
-		change  func(*figures)
-		spoiled bool
-	}{
-		"all goals are met":        {func(f *figures) { f.failed, f.least = 0, 1 }, false},
-		"calls were late":          {func(*figures) {}, true},
-		"the stall was short":      {func(f *figures) { f.stalled.worst = maxStall }, false},
-		"a quota was reset":        {func(f *figures) { f.quota = 1.4 }, false},
-		"usage counted twice":      {func(f *figures) { f.quota = .9 }, false},
-		"an exact limit escaped":   {func(f *figures) { f.beyond = 1 }, false},
-		"a gossiped limit escaped": {func(f *figures) { f.above = .2 }, false},
-	} {
-		f := figures{stalled: stalls{worst: .5}, failed: .009, average: 1, least: .55, last: 1, quota: 1, exact: 1}
-		if c.change(&f); f.spoiled(planned, 0) != c.spoiled {
-			t.Errorf("%s: spoiled is %v", name, !c.spoiled)
-		}
-	}
 }

@@ -1,11 +1,8 @@
-//go:build e2e
-
 package e2e
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"syscall"
@@ -13,6 +10,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/load"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // traffic is a load: a number of clients, each sending factor times the requests that its limit
@@ -93,12 +91,12 @@ var (
 	split = goal{failed: 0, atLeast: .98, atMost: 1 + 1./poolSize, above: (1 + noticed.Seconds()/stretch.Seconds()) / poolSize, least: 0, quota: 1, exact: standaloneShare}
 )
 
-// killed is the scenario that also runs with -test.short.
+// killed is the scenario that also runs at the usual length of the soak.
 var killed = scenario{"kill -9 of an enforcer", crashed, killEnforcer}
 
 // scenarios are the other ones, in the order in which they run. Each restores the pool at its end.
 var scenarios = []scenario{
-	{"nothing", unnoticed, func(ctx context.Context, _ *cluster) error { return wait(ctx, outage) }},
+	{"nothing", unnoticed, func(ctx context.Context, _ *cluster) error { return sleep(ctx, outage) }},
 	{"rolling restart", planned, rollingRestart},
 	{"scale 3, 6, 2, 3", planned, scaleUpAndDown},
 	{"network split, 1 from 2", split, splitNetwork},
@@ -107,35 +105,14 @@ var scenarios = []scenario{
 	{"node lost", crashed, loseNode},
 }
 
-// maxAttempts is how often a scenario runs if stalls of the machine spoil its figures.
-const maxAttempts = 3
-
-// run runs a scenario under load and compares the figures with its goal. If the scenario does not restore the pool by
-// itself, undo does that before another attempt.
-func (c *cluster) run(t *testing.T, s *scenario, r *results, undo func(context.Context, *cluster) error) {
-	f, unsent := c.measure(t, s)
-	for attempt, name := 2, s.name; attempt <= maxAttempts && f.spoiled(s.goal, unsent); attempt++ {
-		t.Logf("the machine stalled for %s of %v, so the scenario runs again", percent(f.stalled.worst), stretch)
-		r.lines = append(r.lines, line{s, f})
-		if undo != nil {
-			if err := undo(t.Context(), c); err != nil {
-				t.Fatal(err)
-			}
-		}
-		s = &scenario{fmt.Sprintf("%s, attempt %d", name, attempt), s.goal, s.happen} // the name selects new clients
-		f, unsent = c.measure(t, s)
-	}
-	r.judge(t, s, &f, unsent)
-}
-
-// measure runs a scenario once, between two checks of the quotas. Its results are those of during.
-func (c *cluster) measure(t *testing.T, s *scenario) (figures, int) {
+// run runs a scenario under load, between two checks of the quotas, and compares the figures with its goal.
+func (c *cluster) run(t *testing.T, s *scenario, r *results) {
 	syscall.Sync() // a virtual machine can stall while it writes the images of earlier steps to its disk
 	var used [clients]int
 	if err := errors.Join(c.awaitSettled(t.Context(), poolSize), c.spread(t.Context()), c.spend(t.Context(), "quota", s.name, spentBefore, pauseBefore, &used)); err != nil {
 		t.Fatal(err)
 	}
-	f, unsent := c.during(t, s, gossiped, exact)
+	f := c.during(t, s, gossiped, exact)
 	enforcers := c.ready.hosts()
 	if err := c.spend(t.Context(), "quota", s.name, requestedAfter, pauseAfter, &used); err != nil {
 		t.Fatal(err)
@@ -145,25 +122,27 @@ func (c *cluster) measure(t *testing.T, s *scenario) (figures, int) {
 	}
 	f.quota = worstQuota(used)
 	t.Logf("used of quotas of %d: %v", quota, used)
-	return f, unsent
+	r.judge(t, s, &f)
 }
 
 // during offers a load while a scenario runs, and optionally the exact load too. It returns the
-// figures and the number of calls that this machine could not send.
-func (c *cluster) during(t *testing.T, s *scenario, what traffic, beside ...traffic) (f figures, unsent int) {
+// figures.
+func (c *cluster) during(t *testing.T, s *scenario, what traffic, beside ...traffic) figures {
 	c.ready.takeFailures()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	loads := append([]traffic{what}, beside...)
-	offered, stalled, began := c.ready.offer(ctx, loads, s.name), watchMachine(ctx), time.Now()
-	err := wait(ctx, warmUp)
+	meter := stall.Start()
+	offered := c.ready.offer(ctx, loads, s.name)
+	began := time.Now()
+	err := sleep(ctx, warmUp)
 	from := time.Since(began)
 	if err == nil {
 		err = s.happen(ctx, c)
 	}
 	over := time.Since(began)
 	if err == nil {
-		err = wait(ctx, settle)
+		err = sleep(ctx, settle)
 	}
 	to := time.Since(began)
 	stop()
@@ -171,21 +150,24 @@ func (c *cluster) during(t *testing.T, s *scenario, what traffic, beside ...traf
 	if err != nil {
 		t.Fatal(err)
 	}
-	f = figure(&all[0], &what, from, to)
+	f := figure(&all[0], &what, from, to)
 	if len(beside) > 0 {
 		f.addExact(&all[1], from, to)
 	}
-	f.took, f.stalled = over-from, <-stalled
+	f.took = over - from
+	f.stalls = meter.Stalls()
 	t.Logf("it began at %.1f s and was over at %.1f s; failed calls: %v", from.Seconds(), over.Seconds(), c.ready.takeFailures())
-	called, failed := 0, 0
+	failed := 0
 	for i := range all {
 		o, l := &all[i], &loads[i]
 		t.Logf("%s: %.0f calls a second, latency p50 %v, p99 %v; admitted/exact in each second, for all clients and each client:\n%s",
 			l.domain, float64(len(o.Answers))/to.Seconds(), o.Latency(.5), o.Latency(.99), perSecond(o, l, to))
-		called, failed, unsent = called+o.Failed+len(o.Answers), failed+o.Failed, unsent+o.Unsent
+		failed += o.Failed
+		f.calls += o.Failed + len(o.Answers)
+		f.unsent += o.Unsent
 	}
-	f.failed = float64(failed) / float64(max(1, called))
-	return f, unsent
+	f.failed = float64(failed) / float64(max(1, f.calls))
+	return f
 }
 
 // offer starts the loads of a scenario. It sends their results once ctx has ended.

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -148,7 +146,7 @@ func (c *cluster) keepsQuotas(t *testing.T, event string, want keptQuota, happen
 // awaitEndpoints waits until proxies know the present addresses of all enforcers. Otherwise requests would go
 // to enforcers from before a restart, and get no answer.
 func (c *cluster) awaitEndpoints(ctx context.Context) error {
-	_, err := eventually(ctx, "the addresses of all enforcers", func() error {
+	return await(ctx, "the addresses of all enforcers", func() error {
 		pods, err := c.pods(ctx, pool)
 		if err != nil {
 			return err
@@ -163,7 +161,6 @@ func (c *cluster) awaitEndpoints(ctx context.Context) error {
 		}
 		return nil
 	})
-	return err
 }
 
 // spendStored sends a number of requests for each client of each of storedQuotas.

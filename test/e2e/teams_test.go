@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -11,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // neighbour has the limits of the team that the floods must not harm.
@@ -31,12 +31,12 @@ var neighbourCalls = []string{"/v1/check/shop.paid", "/v1/check/shop.free", "/v1
 
 // shareThePool lets another team flood the pool in each way, while a neighbour gets new clients. The floods add up. Then that
 // team deletes its policies.
-func (c *cluster) shareThePool(t *testing.T) {
+func (c *cluster) shareThePool(t *testing.T, r *results) {
 	c.apply(t, neighbour)
 	defer c.remove(t, "rlp/paid", "rlp/free", "rlp/parallel", "-n", "shop")
 	shell(t, "kubectl wait --for=condition=Ready rlp/paid rlp/free rlp/parallel -n shop --timeout=90s")
 	before := c.restarts(t)
-	n := &neighbourClients{url: c.mustServiceURL(t)}
+	n := &neighbourClients{url: c.mustServiceURL(t), excused: &r.excused}
 	for _, flood := range floods {
 		t.Run(flood.name, func(t *testing.T) { n.during(t, c, func() { flood.run(t, c) }) })
 	}
@@ -54,6 +54,7 @@ func (c *cluster) shareThePool(t *testing.T) {
 // neighbourClients are the clients of the neighbour.
 type neighbourClients struct {
 	url      string
+	excused  *stall.Excused
 	started  int
 	admitted [][2]string // the path and the body of their first calls
 }
@@ -61,10 +62,13 @@ type neighbourClients struct {
 // during adds clients while a flood runs, and at least 60. Then it checks that all clients so far have kept their usage.
 func (n *neighbourClients) during(t *testing.T, c *cluster, flood func()) {
 	ctx, stop := context.WithCancel(t.Context())
-	stalled, answers, done := watchMachine(ctx), map[int]int{}, make(chan struct{})
+	meter := stall.Start()
+	began := time.Now()
+	answers := map[int]int{}
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		for i := 0; (i < 60 || ctx.Err() == nil) && wait(t.Context(), 100*time.Millisecond) == nil; i++ {
+		for i := 0; (i < 60 || ctx.Err() == nil) && sleep(t.Context(), 100*time.Millisecond) == nil; i++ {
 			n.add(t.Context(), answers)
 		}
 	}()
@@ -72,18 +76,31 @@ func (n *neighbourClients) during(t *testing.T, c *cluster, flood func()) {
 		defer func() { stop(); <-done }()
 		flood()
 	}()
-	calls, s := answers[http.StatusOK]+answers[http.StatusServiceUnavailable], <-stalled
-	t.Logf("new clients by status: %v; the machine stalled for %.1f %% of the time; the enforcers use %.0f MB together",
-		answers, 100*s.mean, c.metric(t, "process_resident_memory_bytes", "")/1e6)
-	late := answers[http.StatusServiceUnavailable] // a call waits 50 ms for the owner, whose process may not run meanwhile
-	delete(answers, http.StatusOK)
-	if delete(answers, http.StatusServiceUnavailable); len(answers) > 0 || float64(late) > s.mean*float64(calls) {
-		t.Errorf("new clients are denied: %d with 503, and by other status %v", late, answers)
-	}
-	if err := wait(t.Context(), time.Second); err != nil { // Gossip shares a change within 250 ms
+	stalls := meter.Stalls()
+	t.Logf("new clients by status: %v; %v; the enforcers use %.0f MB together", answers, stalls, c.metric(t, "process_resident_memory_bytes", "")/1e6)
+	n.checkAnswers(t, answers, stalls, time.Since(began))
+	if err := sleep(t.Context(), time.Second); err != nil { // Gossip shares a change within 250 ms
 		t.Fatal(err)
 	}
 	n.checkUsage(t)
+}
+
+// checkAnswers checks that new clients were admitted. A call waits 50 ms for the owner, so stalls excuse a share of 503s
+// that is as large as their share of the time.
+func (n *neighbourClients) checkAnswers(t *testing.T, answers map[int]int, stalls stall.Stalls, took time.Duration) {
+	late := answers[http.StatusServiceUnavailable]
+	calls := answers[http.StatusOK] + late
+	n.excused.Of += calls
+	if float64(late) <= float64(calls)*min(stalls.Total().Seconds()/took.Seconds(), stall.MaxExcused) {
+		n.excused.Calls += late
+	} else {
+		stalls.Missed(t, "%d of %d calls of new clients get 503", late, calls)
+	}
+	delete(answers, http.StatusOK)
+	delete(answers, http.StatusServiceUnavailable)
+	if len(answers) > 0 {
+		t.Errorf("new clients are denied, by status: %v", answers)
+	}
 }
 
 // add makes the first calls of a new client, and counts their status codes.

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -88,7 +86,7 @@ func (c *cluster) runWithTLS(t *testing.T, r *results) {
 		if err := kubectl(ctx, "patch", "epool/tls", "-n", system, "--type=merge", "-p", `{"spec": {"gossipKeyRotation": "e2e"}}`); err != nil {
 			return err
 		}
-		_, err := eventually(ctx, "every enforcer has the new certificates", func() error {
+		err := await(ctx, "every enforcer to have the new certificates", func() error {
 			for i := range pods {
 				if _, err := overTLS(ctx, &pods[i], httpPort, decision, after.Client(tlsServerName, after.proxy)); err != nil {
 					return err
@@ -105,8 +103,8 @@ func (c *cluster) runWithTLS(t *testing.T, r *results) {
 	}
 	clientsOfTLS := gossiped
 	clientsOfTLS.domain = "tls"
-	f, unsent := proxies.during(t, &replace, clientsOfTLS)
-	r.judge(t, &replace, &f, unsent)
+	f := proxies.during(t, &replace, clientsOfTLS)
+	r.judge(t, &replace, &f)
 	c.unchanged(t, pods)
 	if err := errors.Join(kubectl(ctx, "delete", "epool/tls", "-n", system), kubectl(ctx, "delete", "rlp/tls", "-n", "shop")); err != nil {
 		t.Error(err)

@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -51,15 +49,14 @@ func (c *cluster) upgrade(t *testing.T, r *results, previous, current release) {
 		t.Fatal(err)
 	}
 	steps := []releases{
-		{"", previous, previous, "", len(before)},
 		{"upgrade", current, current, "", len(before)},
 		{"only the manager goes back", previous, current, current.enforcer, len(before)},
 		{"the enforcers go back, too", previous, previous, "", len(before)},
 		{"upgrade of the manager only", current, previous, previous.enforcer, len(before)},
 	}
-	for i, step := range steps[1:] {
+	for _, step := range steps {
 		s := scenario{previous.name() + ": " + step.name, planned, step.install}
-		t.Run(step.name, func(t *testing.T) { c.run(t, &s, r, steps[i].install) })
+		t.Run(step.name, func(t *testing.T) { c.run(t, &s, r) })
 	}
 	t.Run("kubectl sluice asks old enforcers", func(t *testing.T) { ask(t, "") })
 	t.Run("Helm", func(t *testing.T) { c.upgradeWithHelm(t, previous, current) })
@@ -87,7 +84,7 @@ func (to releases) install(ctx context.Context, c *cluster) error {
 
 // awaitLeader waits until a current pod of the manager leads. Until then, the one that it replaces may still put policies in force.
 func (c *cluster) awaitLeader(ctx context.Context) error {
-	_, err := eventually(ctx, "the new manager leads", func() error {
+	return await(ctx, "the new manager to lead", func() error {
 		pods, err := c.pods(ctx, manager)
 		if err != nil {
 			return err
@@ -98,7 +95,6 @@ func (c *cluster) awaitLeader(ctx context.Context) error {
 		}
 		return err
 	})
-	return err
 }
 
 // upgradeWithHelm installs the previous chart, and upgrades with its values. Helm must fail and
@@ -151,13 +147,12 @@ func (c *cluster) uninstall(t *testing.T, what release) {
 
 // awaitImages waits until manager and enforcers run these images, and no others.
 func (c *cluster) awaitImages(ctx context.Context, managers, enforcers string) error {
-	_, err := eventually(ctx, "manager "+managers+" and enforcers "+enforcers, func() error {
+	return await(ctx, "manager "+managers+" and enforcers "+enforcers, func() error {
 		if err := c.runImages(ctx, managers, enforcers); err != nil {
 			return err
 		}
 		return c.settled(ctx, poolSize)
 	})
-	return err
 }
 
 // runImages returns nil if manager and enforcers run these images, and no others.
@@ -192,7 +187,7 @@ func (c *cluster) awaitInForce(ctx context.Context, n int) error {
 	if err := kubectl(ctx, "patch", "rlp", "storefront", "-n", "shop", "--type=json", "-p", change); err != nil {
 		return err
 	}
-	_, err := eventually(ctx, "every policy is enforced", func() error {
+	return await(ctx, "every policy to be enforced", func() error {
 		all, err := policies(ctx)
 		if err != nil {
 			return err
@@ -202,7 +197,6 @@ func (c *cluster) awaitInForce(ctx context.Context, n int) error {
 		}
 		return c.enforced(ctx, all)
 	})
-	return err
 }
 
 func (c *cluster) enforced(ctx context.Context, all []v1alpha1.RateLimitPolicy) error {

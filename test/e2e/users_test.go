@@ -1,5 +1,3 @@
-//go:build e2e
-
 package e2e
 
 import (
@@ -49,7 +47,7 @@ func ask(t *testing.T, flags string) {
 // take a moment to apply.
 func expect(t *testing.T, want, line string) {
 	t.Helper()
-	if _, err := eventually(t.Context(), "kubectl "+line, func() error {
+	if err := await(t.Context(), "kubectl "+line, func() error {
 		out, err := command(t.Context(), "", "kubectl", strings.Fields(line)...)
 		if strings.Contains(out, want) || err != nil && strings.Contains(err.Error(), want) {
 			return nil
