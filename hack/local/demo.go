@@ -57,8 +57,8 @@ func demoChange(s *stage, w *product) error {
 		n := demoRate + demoChanges - 1 - i
 		rate, burst := fmt.Sprintf("requests: %d", n), fmt.Sprintf("burst: %d", n)
 		changed := strings.NewReplacer("requests: 10", rate, "burst: 10", burst).Replace(string(text))
-		if out, err := w.cluster.run(changed, "apply", "-f", "-"); err != nil {
-			return fmt.Errorf("change the rate: %w\n%s", err, out)
+		if _, err := w.cluster.Kubectl(changed, "apply", "-f", "-"); err != nil {
+			return fmt.Errorf("change the rate: %w", err)
 		}
 		generation := int64(i + 2)
 		first, err := s.awaitGeneration(w.pool, generation, 10*time.Second)
@@ -141,14 +141,14 @@ func demoRefusals(s *stage, w *product) error {
 	if err != nil {
 		return err
 	}
-	out, err := w.cluster.run(strings.Replace(string(text), "requests: 10", "requests: -1", 1), "apply", "-f", "-")
+	_, err = w.cluster.Kubectl(strings.Replace(string(text), "requests: 10", "requests: -1", 1), "apply", "-f", "-")
 	if err == nil {
 		return errors.New("a rate of -1 was accepted")
 	}
-	s.Say("kubectl refuses a rate of -1: %s", strings.TrimSpace(out))
+	s.Say("kubectl refuses a rate of -1: %v", err)
 
-	if out, err := w.cluster.run(strings.Replace(string(text), "request.headers", "request.hedaers", 1), "apply", "-f", "-"); err != nil {
-		return fmt.Errorf("apply a misspelt expression: %w\n%s", err, out)
+	if _, err := w.cluster.Kubectl(strings.Replace(string(text), "request.headers", "request.hedaers", 1), "apply", "-f", "-"); err != nil {
+		return fmt.Errorf("apply a misspelt expression: %w", err)
 	}
 	_, err = s.Within("Accepted=False", 5*time.Second, func() error {
 		policy, err := w.policy(s)
@@ -168,8 +168,8 @@ func demoRefusals(s *stage, w *product) error {
 	if _, err := s.awaitGeneration(w.pool, demoChanges+1, time.Second); err != nil {
 		return fmt.Errorf("the last good version did not stay in force: %w", err)
 	}
-	if out, err := w.cluster.run("", "apply", "-f", sampleFile); err != nil {
-		return fmt.Errorf("restore the sample: %w\n%s", err, out)
+	if _, err := w.cluster.Kubectl("", "apply", "-f", sampleFile); err != nil {
+		return fmt.Errorf("restore the sample: %w", err)
 	}
 	return w.awaitReady()
 }
@@ -208,7 +208,7 @@ func demoEnforcerDown(s *stage, w *product) error {
 // demoAPIServerDown stops the API server, and restarts an enforcer, which then loads its
 // policies from the journal.
 func demoAPIServerDown(s *stage, w *product) error {
-	if err := w.cluster.stopAPIServer(); err != nil {
+	if err := s.stopAPIServer(w.cluster); err != nil {
 		return err
 	}
 	if err := w.decides(s, "apiserver-down"); err != nil {

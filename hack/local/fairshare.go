@@ -10,13 +10,11 @@ import (
 // demoFairShare lets a greedy client meet a modest one at the capacity of a sample.
 func demoFairShare(s *stage, w *product) error {
 	const capacity, seconds = 200, 5
-	for _, command := range [][]string{
-		{"apply", "-f", "config/samples/fair-share.yaml"},
-		{"wait", "--for=condition=Ready", "rlp/search", "-n", sampleNamespace, "--timeout=30s"},
-	} {
-		if out, err := w.cluster.run("", command...); err != nil {
-			return fmt.Errorf("the sample of FairShare: %w\n%s", err, out)
-		}
+	if _, err := w.cluster.Kubectl("", "apply", "-f", "config/samples/fair-share.yaml"); err != nil {
+		return err
+	}
+	if err := w.cluster.AwaitReady(sampleNamespace, "search"); err != nil {
+		return err
 	}
 	var (
 		greedy, modest tally

@@ -31,15 +31,12 @@ func (s *stage) startProduct() (*product, error) {
 	if err != nil {
 		return nil, err
 	}
-	enforcerConfig, err := c.serviceAccount("sluice-enforcer")
+	flags, err := c.EnforcerFlags()
 	if err != nil {
 		return nil, err
 	}
 	pool, err := s.launchPool(func(name string) []string {
-		return []string{
-			"--kubeconfig", enforcerConfig, "--pool-namespace", namespace, "--pool-name", "default",
-			"--journal", filepath.Join(s.Dir, name+".journal"),
-		}
+		return append([]string{"--journal", filepath.Join(s.Dir, name+".journal")}, flags...)
 	})
 	if err != nil {
 		return nil, err
@@ -51,8 +48,8 @@ func (s *stage) startProduct() (*product, error) {
 	if err := s.awaitPool(pool); err != nil {
 		return nil, err
 	}
-	if out, err := c.run("", "apply", "-f", sampleFile); err != nil {
-		return nil, fmt.Errorf("kubectl apply -f %s: %w\n%s", sampleFile, err, out)
+	if _, err := c.Kubectl("", "apply", "-f", sampleFile); err != nil {
+		return nil, err
 	}
 	w := &product{cluster: c, manager: manager, pool: pool}
 	if err := w.awaitReady(); err != nil {
@@ -63,7 +60,7 @@ func (s *stage) startProduct() (*product, error) {
 }
 
 func (s *stage) startManager(c *cluster, pool program.Pool) (*program.Program, error) {
-	config, err := c.serviceAccount("sluice-manager")
+	flags, err := c.ManagerFlags(pool)
 	if err != nil {
 		return nil, err
 	}
@@ -75,20 +72,12 @@ func (s *stage) startManager(c *cluster, pool program.Pool) (*program.Program, e
 	if err != nil {
 		return nil, err
 	}
-	admins := strings.Join(pool.Each(func(e *program.Enforcer) string { return e.Admin }), ",")
-	return s.start("manager", "manager",
-		"--kubeconfig", config, "--namespace", namespace, "--enforcers", admins,
-		"--metrics-listen", metrics, "--health-listen", health, "--leader-elect=false")
+	flags = append(flags, "--metrics-listen", metrics, "--health-listen", health, "--leader-elect=false")
+	return s.start("manager", "manager", flags...)
 }
 
-// awaitReady waits for the sample with kubectl wait.
-func (w *product) awaitReady() error {
-	out, err := w.cluster.run("", "wait", "--for=condition=Ready", "rlp/"+sampleName, "-n", sampleNamespace, "--timeout=30s")
-	if err != nil {
-		return fmt.Errorf("%s is not Ready: %w\n%s", sampleName, err, out)
-	}
-	return nil
-}
+// awaitReady waits until the sample is Ready.
+func (w *product) awaitReady() error { return w.cluster.AwaitReady(sampleNamespace, sampleName) }
 
 // run runs the product until Ctrl-C. It restarts the manager and the enforcers when they end,
 // so that a user can kill them to see the effect.
@@ -153,8 +142,8 @@ func printGuide(s *stage, w *product) error {
 	}
 	fmt.Print(strings.NewReplacer(
 		"{root}", root,
-		"{kubeconfig}", w.cluster.admin,
-		"{kubectl}", filepath.Dir(w.cluster.kubectl),
+		"{kubeconfig}", w.cluster.Admin,
+		"{kubectl}", filepath.Dir(w.cluster.ControlPlane.KubectlPath),
 		"{policy}", sampleName,
 		"{namespace}", sampleNamespace,
 		"{domain}", sampleDomain,

@@ -24,11 +24,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const alice = "Authorization: alice"
 
 func TestTraefik(t *testing.T) {
+	suite.Only(t, suite.Gateway)
 	w := start(t)
 	w.await(200, "/catalog")
 	w.kubectl("wait", "-n", "sluice-system", "enforcerpool/default", "--for=condition=GatewaysProgrammed", "--timeout=1m")

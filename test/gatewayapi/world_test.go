@@ -14,16 +14,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/go-logr/logr"
 	authorizationv1 "k8s.io/api/authorization/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/envtest"
-	logf "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/kubetest"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
@@ -34,9 +31,8 @@ const root = "../.."
 type world struct {
 	t        *testing.T
 	stage    *program.Stage
-	cluster  *envtest.Environment
+	cluster  *kubetest.Cluster
 	enforcer *program.Enforcer
-	admin    string // path of a kubeconfig with all rights
 	api      client.Client
 	app      string // URL of the application
 	clients  int    // that have an address
@@ -48,7 +44,7 @@ type world struct {
 func start(t *testing.T) *world {
 	programs := os.Getenv("SLUICE_PROGRAMS")
 	if programs == "" {
-		t.Skip("run `make traefik`, which builds the programs for this test")
+		t.Fatal("SLUICE_PROGRAMS names no folder: run `make traefik`, which builds the programs for this test")
 	}
 	traefik, err := exec.LookPath("traefik")
 	if err != nil {
@@ -112,28 +108,18 @@ func application(w http.ResponseWriter, r *http.Request) {
 }
 
 func (w *world) startCluster() {
-	logf.SetLogger(logr.Discard()) // envtest returns its errors
-	w.cluster = &envtest.Environment{
-		CRDDirectoryPaths: []string{
-			filepath.Join(w.module(root, "sigs.k8s.io/gateway-api"), "config/crd/standard"),
-			filepath.Join(w.module(root+"/hack/schemas", "github.com/traefik/traefik/v3"), "docs/content/reference/dynamic-configuration/kubernetes-crd-definition-v1.yml"),
-			root + "/config/crd/bases",
-		},
-		CRDInstallOptions:        envtest.CRDInstallOptions{MaxTime: time.Minute},
-		ErrorIfCRDPathMissing:    true,
-		ControlPlaneStartTimeout: 2 * time.Minute,
-		ControlPlaneStopTimeout:  time.Second,
+	crds := []string{
+		filepath.Join(w.module(root, "sigs.k8s.io/gateway-api"), "config/crd/standard"),
+		filepath.Join(w.module(root+"/hack/schemas", "github.com/traefik/traefik/v3"), "docs/content/reference/dynamic-configuration/kubernetes-crd-definition-v1.yml"),
 	}
-	_, err := w.cluster.Start()
-	w.t.Cleanup(func() { _ = w.cluster.Stop() })
+	var err error
+	w.cluster, err = kubetest.Start(w.stage, kubetest.Options{Root: root, Assets: os.Getenv("KUBEBUILDER_ASSETS"), CRDs: crds})
 	w.must(err)
+	w.t.Cleanup(w.cluster.Close)
 	scheme := runtime.NewScheme()
 	w.must(errors.Join(v1alpha1.AddToScheme(scheme), authorizationv1.AddToScheme(scheme)))
 	w.api, err = client.New(w.cluster.Config, client.Options{Scheme: scheme})
 	w.must(err)
-	w.admin = filepath.Join(w.stage.Dir, "kubeconfig")
-	w.must(os.WriteFile(w.admin, w.cluster.KubeConfig, 0o600))
-	w.kubectl("apply", "--server-side", "--force-conflicts", "-k", root+"/hack/local/manifests")
 }
 
 // module returns the folder of a module that the Go module in dir requires.
@@ -153,32 +139,22 @@ func (w *world) startTraefik(path string) {
 	for gateway, address := range w.entryPoints {
 		flags = append(flags, "--entryPoints."+gateway+".address="+address)
 	}
-	_, err := w.stage.Start("traefik", []string{"KUBECONFIG=" + w.admin, "KUBERNETES_SERVICE_HOST="}, path, flags...)
+	_, err := w.stage.Start("traefik", []string{"KUBECONFIG=" + w.cluster.Admin, "KUBERNETES_SERVICE_HOST="}, path, flags...)
 	w.must(err)
 }
 
 func (w *world) startSluice(programs string) {
-	pool, err := w.stage.LaunchPool(program.PoolOptions{
-		Size: 1, Binary: filepath.Join(programs, "enforcer"),
-		Flags: []string{"--kubeconfig", w.serviceAccount("sluice-enforcer"), "--pool-namespace", "sluice-system", "--pool-name", "default"},
-	})
+	flags, err := w.cluster.EnforcerFlags()
 	w.must(err)
-	_, err = w.stage.Start("manager", nil, filepath.Join(programs, "manager"), "--kubeconfig", w.serviceAccount("sluice-manager"),
-		"--enforcers", pool[0].Admin, "--hook-http-address", pool[0].HTTP, "--metrics-listen", "0", "--health-listen", "0")
+	pool, err := w.stage.LaunchPool(program.PoolOptions{Size: 1, Binary: filepath.Join(programs, "enforcer"), Flags: flags})
+	w.must(err)
+	flags, err = w.cluster.ManagerFlags(pool)
+	w.must(err)
+	flags = append(flags, "--hook-http-address", pool[0].HTTP, "--metrics-listen", "0", "--health-listen", "0")
+	_, err = w.stage.Start("manager", nil, filepath.Join(programs, "manager"), flags...)
 	w.must(err)
 	w.must(pool.AwaitConnected())
 	w.enforcer = pool[0]
-}
-
-// serviceAccount returns the path of a kubeconfig with the rights of a service account.
-func (w *world) serviceAccount(name string) string {
-	user, err := w.cluster.AddUser(envtest.User{Name: "system:serviceaccount:sluice-system:" + name}, nil)
-	w.must(err)
-	text, err := user.KubeConfig()
-	w.must(err)
-	path := filepath.Join(w.stage.Dir, name+".kubeconfig")
-	w.must(os.WriteFile(path, text, 0o600))
-	return path
 }
 
 func (w *world) freeAddress() string {
@@ -209,7 +185,9 @@ func (w *world) applyText(name, text string) {
 
 func (w *world) kubectl(args ...string) string {
 	w.t.Helper()
-	return w.run(w.cluster.ControlPlane.KubectlPath, append([]string{"--kubeconfig", w.admin, "--cache-dir", filepath.Join(w.stage.Dir, "cache")}, args...)...)
+	out, err := w.cluster.Kubectl("", args...)
+	w.must(err)
+	return out
 }
 
 func (w *world) run(name string, args ...string) string {
