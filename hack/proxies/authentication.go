@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
 
 // credentials are those of the user ann, whose password is "secret".
@@ -31,16 +32,16 @@ func nginxWith(directives string) proxy {
 	return proxy{
 		program: "nginx", files: []string{"nginx.conf", "nginx-auth.conf"},
 		place: func(at site) []string {
-			return append(at.enforcerHTTP(), "listen 80;", "listen "+at.v4+";", "listen [::]:80;", "",
-				"server app:8080", "server "+at.inner, "127.0.0.1:8079", at.inner, "app:8080", at.app,
-				"auth_basic staff;", directives, "/etc/nginx", at.dir)
+			return append(at.EnforcerHTTP(), "listen 80;", "listen "+at.V4+";", "listen [::]:80;", "",
+				"server app:8080", "server "+at.Inner, "127.0.0.1:8079", at.Inner, "app:8080", at.App,
+				"auth_basic staff;", directives, "/etc/nginx", at.Dir)
 		},
-		command: nginxCommand,
+		command: proxytest.NginxCommand,
 		wrapper: func(at site, _ string) (string, error) {
-			if err := os.WriteFile(at.dir+"/users", []byte("ann:{PLAIN}secret\n"), 0o644); err != nil {
+			if err := os.WriteFile(at.Dir+"/users", []byte("ann:{PLAIN}secret\n"), 0o644); err != nil {
 				return "", err
 			}
-			return nginxMain(at, at.dir+"/nginx*.conf")
+			return proxytest.NginxMain(at, at.Dir+"/nginx*.conf")
 		},
 	}
 }
@@ -93,7 +94,7 @@ func (i instance) expectUntilLimited(ctx context.Context, status int, a ask) err
 // It does nothing if Caddy is not checked.
 func (s *stage) checkCaddysAuthentication(e *program.Enforcer) error {
 	i, err := s.startChanged("Caddy", "forward_auth", e, func(at site) []string {
-		return []string{"\n\timport app\n", "\n\tforward_auth " + at.inner + " {\n\t\turi /\n\t}\n\timport app\n"} // nothing listens there
+		return []string{"\n\timport app\n", "\n\tforward_auth " + at.Inner + " {\n\t\turi /\n\t}\n\timport app\n"} // nothing listens there
 	})
 	if i == nil {
 		return err

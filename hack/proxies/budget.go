@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
 
 // The budget of config/samples/budget.yaml, and what its client does.
@@ -36,13 +37,13 @@ func envoyWith(name, part string) proxy {
 	return proxy{
 		name: name, program: "envoy", files: []string{"envoy.yaml", part},
 		place:   placeEnvoy,
-		command: envoyCommand,
+		command: proxytest.EnvoyCommand,
 		wrapper: func(at site, file string) (string, error) {
 			envoy, err := os.ReadFile(file)
 			if err != nil {
 				return "", err
 			}
-			text, err := os.ReadFile(filepath.Join(at.dir, part))
+			text, err := os.ReadFile(filepath.Join(at.Dir, part))
 			if err != nil {
 				return "", err
 			}
@@ -116,7 +117,7 @@ func (i instance) spendBudget(ctx context.Context) (spent, admitted int, err err
 	defer client.CloseIdleConnections()
 	for range budgetAttempts {
 		cost := minCost + rand.IntN(maxCost-minCost+1)
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+i.v4+"/spend", http.NoBody)
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+i.V4+"/spend", http.NoBody)
 		if err != nil {
 			return 0, 0, err
 		}

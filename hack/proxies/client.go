@@ -53,15 +53,15 @@ func (i instance) send(ctx context.Context, a ask) (*answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	target.Scheme, target.Host = "http", i.v4
+	target.Scheme, target.Host = "http", i.V4
 	if a.v6 {
-		target.Host = i.v6
+		target.Host = i.V6
 	}
 	transport := &http.Transport{DisableKeepAlives: true, DialContext: (&net.Dialer{LocalAddr: localAddress(a.from)}).DialContext}
 	if a.h2 {
 		transport.Protocols = new(http.Protocols)
 		transport.Protocols.SetUnencryptedHTTP2(true)
-		target.Host = i.h2
+		target.Host = i.H2
 	}
 	defer transport.CloseIdleConnections()
 	ctx, cancel := context.WithTimeout(ctx, clientTimeout)
@@ -154,7 +154,7 @@ func (i instance) answers() error {
 
 // webSocket upgrades a connection through the proxy and exchanges a line.
 func webSocket(ctx context.Context, i instance) error {
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", i.v4)
+	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", i.V4)
 	if err != nil {
 		return err
 	}

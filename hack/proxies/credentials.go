@@ -114,7 +114,7 @@ func (s *stage) checkCaller(r *restricted, p proxy) map[string]error {
 	results[factCredentials] = err
 
 	if p.rotates && err == nil {
-		err = r.writeCredentials(i.dir, "bank")
+		err = r.writeCredentials(i.Dir, "bank")
 	} else {
 		i, err = start("bank")
 	}

@@ -97,7 +97,7 @@ func (i instance) useUp(ctx context.Context, a ask) error {
 // limited checks that a limit denies one client and admits another.
 func limited(request func(id string) ask) func(context.Context, instance) error {
 	return func(ctx context.Context, i instance) error {
-		if request("").v6 && i.v6 == "" {
+		if request("").v6 && i.V6 == "" {
 			return errSkipped
 		}
 		if err := i.useUp(ctx, request(newID())); err != nil {

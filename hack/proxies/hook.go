@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/hook"
 	"github.com/sluice-dev/sluice/internal/testkit/envoytest"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 	"github.com/sluice-dev/sluice/test/frontends"
 )
 
@@ -136,7 +137,7 @@ func (g *gateway) startEnvoy(name, envoy string, o hook.Options, listeners []obj
 	if err := os.WriteFile(config, text, 0o644); err != nil {
 		return err
 	}
-	if g.envoy, err = g.Start(name, nil, envoy, envoyCommand(site{}, config)...); err != nil {
+	if g.envoy, err = g.Start(name, nil, envoy, proxytest.EnvoyCommand(site{}, config)...); err != nil {
 		return err
 	}
 	return g.Eventually("the hook's Envoy to be ready", func() error { return g.envoy.Ready("http://" + g.admin + "/ready") })

@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"strings"
+
+	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
 
 // These facts are missing for some proxies.
@@ -26,32 +28,29 @@ const makesNoCall = "it makes no call: with the gossip key it is a member of the
 var proxies = []proxy{
 	{
 		name: "nginx", program: "nginx", files: []string{"nginx.conf"},
-		place: func(at site) []string {
-			listen := "listen " + at.v4 + "; listen " + at.h2 + " http2;"
-			return append(at.enforcerHTTP(), "server app:8080", "server "+at.app, "listen 80;", listen, "listen [::]:80;", ifAny("listen %s;", at.v6))
-		},
-		closed:  [2]string{"error_page 500 502 503 504 = @unanswered;", ""},
-		wrapper: nginxMain,
+		place:   proxytest.PlaceNginx,
+		closed:  [2]string{proxytest.NginxFailsOpen, ""},
+		wrapper: proxytest.NginxMain,
 		ownH2:   true,
-		command: nginxCommand,
+		command: proxytest.NginxCommand,
 		lacks:   map[string]string{factProblem: ownPage},
 	},
 	{
 		name: "ingress-nginx", program: "nginx", files: []string{"ingress-nginx.yaml"},
 		place: func(at site) []string {
-			return []string{"sluice.sluice-system.svc.cluster.local:8080", at.enforcers[0].HTTP}
+			return []string{"sluice.sluice-system.svc.cluster.local:8080", at.Enforcers[0].HTTP}
 		},
 		closed:  [2]string{"nginx.ingress.kubernetes.io/auth-snippet", "removed"},
 		wrapper: ingressMain,
 		ownH2:   true,
-		command: nginxCommand,
+		command: proxytest.NginxCommand,
 		lacks:   map[string]string{factProblem: ownPage, factRestart: "the controller knows one address; in a cluster its Service leads to an enforcer that is ready"},
 	},
 	{
 		name: "HAProxy", program: "haproxy", files: []string{"haproxy.cfg", "haproxy.lua"},
 		place: func(at site) []string {
-			return append(at.enforcerHTTP(), "app:8080", at.app, "/etc/haproxy", at.dir, "abns@sluice", "abns@sluice-"+at.port(),
-				"bind :::80 v4v6", "bind "+at.v4+ifAny(",%s", strings.NewReplacer("[", "", "]", "").Replace(at.v6)))
+			return append(at.EnforcerHTTP(), "app:8080", at.App, "/etc/haproxy", at.Dir, "abns@sluice", "abns@sluice-"+at.Port(),
+				"bind :::80 v4v6", "bind "+at.V4+ifAny(",%s", strings.NewReplacer("[", "", "]", "").Replace(at.V6)))
 		},
 		closed:  [2]string{"#http-request return status 503", "http-request return status 503"},
 		command: func(_ site, file string) []string { return []string{"-db", "-f", file} },
@@ -59,19 +58,19 @@ var proxies = []proxy{
 	{
 		name: "Caddy", program: "caddy", files: []string{"Caddyfile"},
 		place: func(at site) []string {
-			return append(at.enforcerHTTP(), "app:8080", at.app, "\n:80 {", "\n:"+at.port()+" {")
+			return append(at.EnforcerHTTP(), "app:8080", at.App, "\n:80 {", "\n:"+at.Port()+" {")
 		},
 		closed:  [2]string{"handle_errors 502 503 504 {", "handle_errors 599 {"},
 		rotates: true,
 		wrapper: func(at site, file string) (string, error) {
-			return fmt.Sprintf("{\n\tadmin off\n\tdefault_bind 127.0.0.1 %s\n\tservers {\n\t\tprotocols h1 h2c\n\t}\n}\nimport %s\n", ifAny("%.0s::1", at.v6), file), nil
+			return fmt.Sprintf("{\n\tadmin off\n\tdefault_bind 127.0.0.1 %s\n\tservers {\n\t\tprotocols h1 h2c\n\t}\n}\nimport %s\n", ifAny("%.0s::1", at.V6), file), nil
 		},
 		command: func(_ site, file string) []string { return []string{"run", "--adapter", "caddyfile", "--config", file} },
 	},
 	{
 		name: "Traefik", program: "traefik", files: []string{"traefik.yaml", "traefik-dynamic.yaml"},
 		place: func(at site) []string {
-			return append(at.enforcerHTTP(), "app:8080", at.app, ":80\"", at.v4+"\"", "127.0.0.1:8079", at.inner, "/etc/traefik", at.dir)
+			return append(at.EnforcerHTTP(), "app:8080", at.App, ":80\"", at.V4+"\"", "127.0.0.1:8079", at.Inner, "/etc/traefik", at.Dir)
 		},
 		closed:  [2]string{"middlewares: [open, again]", "middlewares: [again]"},
 		command: func(_ site, file string) []string { return []string{"--configFile=" + file} },
@@ -85,7 +84,7 @@ var proxies = []proxy{
 		place:   placeEnvoy,
 		closed:  [2]string{"failure_mode_deny: false", "failure_mode_deny: true"},
 		rotates: true, hidesRefusals: true,
-		command: envoyCommand,
+		command: proxytest.EnvoyCommand,
 		lacks: map[string]string{
 			factQuotaOn200: "Envoy's filter has fields of its own: enable_x_ratelimit_headers",
 			factRepeated:   "Envoy's filter sends one value",
@@ -96,22 +95,20 @@ var proxies = []proxy{
 		name: "Envoy-ext_authz", program: "envoy", files: []string{"envoy-ext-authz.yaml"},
 		place:   placeEnvoy,
 		closed:  [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
-		command: envoyCommand,
+		command: proxytest.EnvoyCommand,
 	},
 	{
 		name: "Envoy-ext_proc", program: "envoy", files: []string{"envoy-ext-proc.yaml"},
 		place:         placeEnvoy,
 		closed:        [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
 		hidesRefusals: true,
-		command:       envoyCommand,
+		command:       proxytest.EnvoyCommand,
 	},
 	{
 		name: "Envoy-module", program: "envoy", files: []string{"envoy-module.yaml"},
-		place: func(at site) []string { // its policies describe requests, not descriptors
-			return append([]string{"domain: shop", "domain: shop"}, placeEnvoy(at)...)
-		},
+		place:   proxytest.PlaceEnvoy, // its policies describe requests, not descriptors
 		closed:  [2]string{"onFailure: Admit", "onFailure: Deny"},
-		command: envoyCommand,
+		command: proxytest.EnvoyCommand,
 		lacks: map[string]string{
 			factHangClosed: decidesItself, factGoneClosed: decidesItself,
 			factCredentials: makesNoCall, factForeign: makesNoCall, factAnonymous: makesNoCall,
@@ -122,7 +119,7 @@ var proxies = []proxy{
 		place:   placeEnvoy,
 		closed:  [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
 		wrapper: istioMain,
-		command: envoyCommand,
+		command: proxytest.EnvoyCommand,
 		lacks:   map[string]string{factRestart: "Istio repeats no call; in a cluster it stops asking an enforcer before that ends"},
 	},
 	{
@@ -130,7 +127,7 @@ var proxies = []proxy{
 		place:   placeEnvoy,
 		closed:  [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
 		wrapper: gatewayMain,
-		command: envoyCommand,
+		command: proxytest.EnvoyCommand,
 	},
 }
 

@@ -72,7 +72,7 @@ func gatewayMain(at site, file string) (string, error) {
 
 // patched returns envoy-ext-authz.yaml with another filter, and another cluster for the enforcers.
 func patched(at site, filter object, change func(cluster object) object) (string, error) {
-	envoy, err := firstDocument(filepath.Join(at.dir, "envoy-ext-authz.yaml"))
+	envoy, err := firstDocument(filepath.Join(at.Dir, "envoy-ext-authz.yaml"))
 	if err != nil {
 		return "", err
 	}

@@ -11,30 +11,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
-
-func nginxCommand(at site, file string) []string {
-	return []string{"-p", at.dir, "-c", file, "-e", at.dir + "/error.log"}
-}
-
-// nginxMain returns a file like /etc/nginx/nginx.conf, which includes the configuration. All
-// paths are in the folder of this run.
-func nginxMain(at site, file string) (string, error) {
-	return strings.NewReplacer("DIR", at.dir, "FILE", file).Replace(`daemon off;
-worker_processes 1;
-pid DIR/nginx.pid;
-events { worker_connections 1024; }
-http {
-  access_log off;
-  client_body_temp_path DIR/body;
-  proxy_temp_path DIR/proxy;
-  fastcgi_temp_path DIR/fastcgi;
-  uwsgi_temp_path DIR/uwsgi;
-  scgi_temp_path DIR/scgi;
-  include FILE;
-}
-`), nil
-}
 
 // checkRedirects checks that a request counts once if try_files redirects it. It does nothing if nginx is
 // not checked.
@@ -42,7 +20,7 @@ func (s *stage) checkRedirects(e *program.Enforcer) error {
 	i, err := s.startChanged("nginx", "try_files", e, func(site) []string {
 		return []string{ // a redirect to the same location, as for a single-page application
 			"proxy_pass http://app;", "root /; try_files $uri/ /; proxy_pass http://app;",
-			"error_page 500 502 503 504 = @unanswered;", "",
+			proxytest.NginxFailsOpen, "",
 		}
 	})
 	if i == nil {
@@ -79,19 +57,19 @@ func ingressMain(at site, file string) (string, error) {
 	}
 	rendered := strings.NewReplacer(
 		"AUTH-HEADERS", setHeaders(&headers, ingress.Annotations[prefix+"auth-proxy-set-headers"]),
-		"LISTEN", "listen "+at.v4+"; listen "+at.h2+" http2; "+ifAny("listen %s;", at.v6),
+		"LISTEN", "listen "+at.V4+"; listen "+at.H2+" http2; "+ifAny("listen %s;", at.V6),
 		"HTTP-SNIPPET", config.Data["http-snippet"],
 		"SERVER-SNIPPET", config.Data["server-snippet"],
 		"LOCATION-SNIPPET", config.Data["location-snippet"],
 		"AUTH-SNIPPET", ingress.Annotations[prefix+"auth-snippet"],
 		"AUTH-URL", ingress.Annotations[prefix+"auth-url"],
-		"APP", at.app,
+		"APP", at.App,
 	).Replace(ingressTemplate)
 	server := strings.TrimSuffix(file, ".yaml") + "-server.conf"
 	if err := os.WriteFile(server, []byte(rendered), 0o644); err != nil {
 		return "", err
 	}
-	return nginxMain(at, server)
+	return proxytest.NginxMain(at, server)
 }
 
 // setHeaders returns the directives for a ConfigMap, if the annotation auth-proxy-set-headers names it.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
 
 // proxy is a kind of proxy with its configuration.
@@ -48,36 +49,7 @@ type proxy struct {
 	lacks map[string]string
 }
 
-// site is where one proxy process runs.
-type site struct {
-	dir       string // for its own files
-	v4, v6    string // addresses for clients; v6 is empty on machines without IPv6
-	h2        string // address for HTTP/2 without TLS
-	inner     string // address at which the proxy asks itself
-	app       string
-	enforcers program.Pool
-}
-
-// port returns the port of v4 and v6.
-func (at site) port() string {
-	_, port := split(at.v4)
-	return port
-}
-
-// split returns the host and the port of an address that this program chose.
-func split(address string) (host, port string) {
-	host, port, _ = net.SplitHostPort(address)
-	return host, port
-}
-
-// enforcerHTTP pairs enforcer-N:8080 with the HTTP address of an enforcer.
-func (at site) enforcerHTTP() []string {
-	var pairs []string
-	for i, e := range at.enforcers {
-		pairs = append(pairs, fmt.Sprintf("enforcer-%d:8080", i+1), e.HTTP)
-	}
-	return pairs
-}
+type site = proxytest.Site
 
 func names(all []proxy) []string {
 	var out []string
@@ -143,31 +115,31 @@ func (s *stage) startProxies(pool program.Pool, alone *program.Enforcer) ([]*lan
 
 // startProxy starts one process with free ports and files of its own.
 func (s *stage) startProxy(p proxy, path, name string, closed bool, enforcers program.Pool) (instance, error) {
-	i := instance{site: site{dir: filepath.Join(s.Dir, name), app: s.app.address, enforcers: enforcers}}
-	for _, address := range []*string{&i.v4, &i.h2, &i.inner} {
+	i := instance{site: site{Dir: filepath.Join(s.Dir, name), App: s.app.address, Enforcers: enforcers}}
+	for _, address := range []*string{&i.V4, &i.H2, &i.Inner} {
 		var err error
 		if *address, err = s.Ports.Free(s.Context); err != nil {
 			return i, err
 		}
 	}
 	if !p.ownH2 {
-		i.h2 = i.v4
+		i.H2 = i.V4
 	}
-	if v6 := net.JoinHostPort("::1", i.port()); canListen(v6) {
-		i.v6 = v6
+	if v6 := net.JoinHostPort("::1", i.Port()); canListen(v6) {
+		i.V6 = v6
 	}
 	file, err := p.configure(i.site, s.opts.config, closed)
 	if err != nil {
 		return i, err
 	}
-	i.Program, err = s.Start(name, environment(i.dir, path), path, p.command(i.site, file)...)
+	i.Program, err = s.Start(name, environment(i.site, path), path, p.command(i.site, file)...)
 	return i, err
 }
 
 // configure copies the proxy's files from a folder, with the names and ports of a site, and
 // returns the file that the program reads.
 func (p proxy) configure(at site, from string, closed bool) (string, error) {
-	if err := os.MkdirAll(at.dir, 0o755); err != nil {
+	if err := os.MkdirAll(at.Dir, 0o755); err != nil {
 		return "", err
 	}
 	place := strings.NewReplacer(p.place(at)...)
@@ -185,11 +157,11 @@ func (p proxy) configure(at site, from string, closed bool) (string, error) {
 		if closed {
 			changed = strings.ReplaceAll(changed, p.closed[0], p.closed[1])
 		}
-		if err := os.WriteFile(filepath.Join(at.dir, file), []byte(place.Replace(changed)), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(at.Dir, file), []byte(place.Replace(changed)), 0o644); err != nil {
 			return "", err
 		}
 	}
-	file := filepath.Join(at.dir, p.files[0])
+	file := filepath.Join(at.Dir, p.files[0])
 	if p.wrapper == nil {
 		return file, nil
 	}
@@ -197,20 +169,15 @@ func (p proxy) configure(at site, from string, closed bool) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	file = filepath.Join(at.dir, "main-"+p.files[0])
+	file = filepath.Join(at.Dir, "main-"+p.files[0])
 	return file, os.WriteFile(file, []byte(text), 0o644)
 }
 
-// environment keeps the files of a program in its folder, and finds the libraries that
-// hack/proxies/install.sh unpacked beside it.
-func environment(dir, program string) []string {
-	libraries, _ := filepath.Glob(filepath.Join(filepath.Dir(program), "../lib/*-linux-*"))
-	env := []string{"HOME=" + dir, "XDG_CONFIG_HOME=" + dir, "XDG_DATA_HOME=" + dir}
+// environment returns the variables for a proxy's program. Envoy finds the module by them.
+func environment(at site, path string) []string {
+	env := at.Environment(path)
 	if module, err := filepath.Abs("bin/module/" + runtime.GOARCH); err == nil {
 		env = append(env, "ENVOY_DYNAMIC_MODULES_SEARCH_PATH="+module)
-	}
-	if len(libraries) > 0 && strings.Contains(program, "bin/proxies/") {
-		env = append(env, "LD_LIBRARY_PATH="+strings.Join(libraries, ":"))
 	}
 	return env
 }

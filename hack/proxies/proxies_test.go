@@ -14,7 +14,7 @@ const config = "../../config/proxies"
 // TestEveryReplacementIsInTheFiles finds names that the program replaces, but no file
 // contains. The proxy would then ask a wrong address.
 func TestEveryReplacementIsInTheFiles(t *testing.T) {
-	at := site{v4: "127.0.0.1:1", h2: "127.0.0.1:2", inner: "127.0.0.1:3", app: "127.0.0.1:4", enforcers: program.Pool{{}, {}, {}}}
+	at := site{V4: "127.0.0.1:1", H2: "127.0.0.1:2", Inner: "127.0.0.1:3", App: "127.0.0.1:4", Enforcers: program.Pool{{}, {}, {}}}
 	for _, p := range proxies {
 		var all strings.Builder
 		for _, file := range p.files {

@@ -82,7 +82,7 @@ func (s *stage) sendTraffic(i *instance) (sent int, err error) {
 	defer pace.Stop()
 	for start := time.Now(); sent < minTraffic || time.Since(start) < trafficTime; sent++ {
 		<-pace.C
-		req, err := http.NewRequestWithContext(s.Context, http.MethodGet, "http://"+i.v4+targets[sent%len(targets)], nil)
+		req, err := http.NewRequestWithContext(s.Context, http.MethodGet, "http://"+i.V4+targets[sent%len(targets)], nil)
 		if err != nil {
 			return sent, err
 		}

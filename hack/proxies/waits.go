@@ -7,13 +7,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 )
 
 // checkDelay checks that nginx delays a burst if its address of Sluice declares a wait. It does nothing if nginx is not checked.
 func (s *stage) checkDelay(e *program.Enforcer) error {
 	const burst = 5
 	i, err := s.startChanged("nginx", "wait", e, func(site) []string {
-		return []string{"&hops=1;", "&hops=1&wait=10s;", "proxy_read_timeout 150ms", "proxy_read_timeout 10150ms", "error_page 500 502 503 504 = @unanswered;", ""}
+		return []string{"&hops=1;", "&hops=1&wait=10s;", "proxy_read_timeout 150ms", "proxy_read_timeout 10150ms", proxytest.NginxFailsOpen, ""}
 	})
 	if i == nil {
 		return err

@@ -1,0 +1,62 @@
+// Package proxytest runs real proxies with the files of config/proxies, on loopback addresses.
+package proxytest
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"github.com/sluice-dev/sluice/internal/testkit/program"
+)
+
+// Site is where one proxy process runs. The methods that return a list give pairs of old and new text for the proxy's files.
+type Site struct {
+	Dir       string // for its own files
+	V4, V6    string // addresses for clients; V6 may be empty
+	H2        string // address for HTTP/2 without TLS
+	Inner     string // address at which the proxy asks itself
+	App       string
+	Enforcers program.Pool
+}
+
+// Port returns the port of V4 and V6.
+func (at Site) Port() string {
+	_, port, _ := net.SplitHostPort(at.V4) // the proxy rejects a wrong one
+	return port
+}
+
+// EnforcerHTTP pairs enforcer-N:8080 with the HTTP address of an enforcer.
+func (at Site) EnforcerHTTP() []string {
+	var pairs []string
+	for i, e := range at.Enforcers {
+		pairs = append(pairs, fmt.Sprintf("enforcer-%d:8080", i+1), e.HTTP)
+	}
+	return pairs
+}
+
+// Environment keeps the files of a proxy in its folder, and finds the libraries that hack/proxies/install.sh unpacked beside
+// its program.
+func (at Site) Environment(path string) []string {
+	env := []string{"HOME=" + at.Dir, "XDG_CONFIG_HOME=" + at.Dir, "XDG_DATA_HOME=" + at.Dir}
+	libraries, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "../lib/*-linux-*"))
+	if len(libraries) > 0 && strings.Contains(path, "bin/proxies/") {
+		env = append(env, "LD_LIBRARY_PATH="+strings.Join(libraries, ":"))
+	}
+	return env
+}
+
+var (
+	// shortTimeout matches the timeouts of up to a second. In Envoy's rate limit filter, max_interval also limits each try.
+	shortTimeout = regexp.MustCompile(`((?i:timeout)(?: connect| server)?:? |max_interval: )(\d{1,3}ms|0\.\d+s|1s)\b`)
+
+	// luaTimeout matches the timeout of haproxy.lua, which is in milliseconds.
+	luaTimeout = regexp.MustCompile(`timeout = \d+`)
+)
+
+// Patient sets the short timeouts in a proxy's file to 10 s, so that a busy machine does not change what the proxy does.
+func Patient(text string) string {
+	text = shortTimeout.ReplaceAllString(text, "${1}10s")
+	return luaTimeout.ReplaceAllString(text, "timeout = 10000")
+}
