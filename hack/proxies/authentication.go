@@ -73,21 +73,16 @@ func (s *stage) checkAuthentication(e *program.Enforcer) error {
 	return nil
 }
 
-// expectUntilLimited checks that a new client gets only one status, and then 429. The number of
-// requests can differ from the quota, because nginx fails open after a late answer.
+// expectUntilLimited checks that a new client gets one status until its quota is used up, and then 429.
 func (i instance) expectUntilLimited(ctx context.Context, status int, a ask) error {
-	const attempts = 10 * quota
 	a.target = "/address/" + newID()
-	for n := range attempts {
-		got, err := i.expect(ctx, status, a)
-		if n > 0 && got != nil && got.StatusCode == http.StatusTooManyRequests {
-			return nil
-		}
-		if err != nil {
+	for range quota {
+		if _, err := i.expect(ctx, status, a); err != nil {
 			return err
 		}
 	}
-	return fmt.Errorf("none of %d requests was limited", attempts)
+	_, err := i.expect(ctx, http.StatusTooManyRequests, a)
+	return err
 }
 
 // checkCaddysAuthentication checks that failing open does not cover an authentication service that is down.

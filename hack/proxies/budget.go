@@ -17,6 +17,7 @@ import (
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // The budget of config/samples/budget.yaml, and what its client does.
@@ -148,6 +149,7 @@ const exportSlots = 20
 // checkInFlight sends twice as many parallel requests as a limit allows, and repeats that.
 func (s *stage) checkInFlight(i instance, _ program.Pool) error {
 	for range 3 {
+		meter := stall.Start()
 		var served atomic.Int64
 		var sending sync.WaitGroup
 		for range 2 * exportSlots {
@@ -160,8 +162,11 @@ func (s *stage) checkInFlight(i instance, _ program.Pool) error {
 		sending.Wait()
 		highest := s.app.count(0)
 		s.Say("%s: %d of %d parallel requests passed, at most %d at the same time", i.Name, served.Load(), 2*exportSlots, highest)
-		if highest > exportSlots || served.Load() < exportSlots {
-			return fmt.Errorf("%d requests passed, %d at the same time: want %d", served.Load(), highest, exportSlots)
+		if highest > exportSlots {
+			return fmt.Errorf("%d requests ran at the same time, want at most %d", highest, exportSlots)
+		}
+		if served.Load() < exportSlots {
+			return meter.Judge(os.Stdout, fmt.Errorf("only %d requests passed, want %d", served.Load(), exportSlots))
 		}
 	}
 	return nil

@@ -37,15 +37,8 @@ type answer struct {
 	text string // the body
 }
 
-// These errors can come from a busy machine.
-var (
-	// errUnanswered is a request that no enforcer decided, in a proxy that fails closed.
-	errUnanswered = errors.New("the enforcers did not answer in time")
-
-	// errDenied is a request that should pass. If an answer is late, some proxies ask again,
-	// and the request counts twice.
-	errDenied = errors.New("denied too early")
-)
+// errUnanswered is a request that no enforcer decided, in a proxy that fails closed.
+var errUnanswered = errors.New("the enforcers did not answer in time")
 
 // send sends a request to a proxy.
 func (i instance) send(ctx context.Context, a ask) (*answer, error) {
@@ -112,8 +105,6 @@ func (i instance) expect(ctx context.Context, status int, a ask) (*answer, error
 		return got, nil
 	case got.StatusCode >= http.StatusInternalServerError:
 		return got, fmt.Errorf("%w: %s for %s", errUnanswered, got.Status, a.target)
-	case got.StatusCode == http.StatusTooManyRequests:
-		return got, fmt.Errorf("%w: %s %s%s", errDenied, orGet(a.method), a.target, describe(a.header))
 	}
 	return got, fmt.Errorf("%s %s%s gets %s, not %d", orGet(a.method), a.target, describe(a.header), got.Status, status)
 }

@@ -107,9 +107,9 @@ func (s *stage) checkCaller(r *restricted, p proxy) map[string]error {
 		err = s.Eventually(i.Name+" to answer", i.answers)
 	}
 	if err == nil {
-		err = s.repeat(fact{factCredentials, limited(func(id string) ask {
+		err = limited(func(id string) ask {
 			return ask{target: "/", header: map[string]string{"X-Api-Key": id, "Sluice-Token": "from-a-client"}}
-		})}, i)
+		})(s.Context, i)
 	}
 	results[factCredentials] = err
 

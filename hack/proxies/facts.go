@@ -60,25 +60,12 @@ func (s *stage) checkRequests(lanes []*lane, t *table) {
 				if _, lacks := l.lacks[f.name]; lacks {
 					continue
 				}
-				t.set(f.name, l.name, s.repeat(f, l.exact))
+				t.set(f.name, l.name, f.check(s.Context, l.exact))
 			}
 			s.Say("%s: the requests are checked", l.name)
 		})
 	}
 	checking.Wait()
-}
-
-// repeat checks a fact again, with new counters, after an error that a busy machine may cause:
-// no answer, or a denial. A request that was wrongly admitted fails at once.
-func (s *stage) repeat(f fact, i instance) error {
-	var err error
-	for range 10 {
-		if err = f.check(s.Context, i); !errors.Is(err, errUnanswered) && !errors.Is(err, errDenied) {
-			return err
-		}
-		s.Say("checking %q again after: %v", f.name, err)
-	}
-	return err
 }
 
 // useUp sends as many requests as a limit admits, and one that it must deny.

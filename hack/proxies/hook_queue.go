@@ -17,6 +17,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/hook"
 	"github.com/sluice-dev/sluice/internal/testkit/envoytest"
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 	"github.com/sluice-dev/sluice/test/frontends"
 )
 
@@ -209,14 +210,24 @@ func (g *gateway) checkTurns(work *backend) error {
 		{"when the owner hangs", g.freezeOwner},
 		{"when the owner is killed", g.killOwner},
 	} {
+		meter := stall.Start()
 		retries, err := envoytest.Statistic(g.admin, `^cluster\.sluice\.upstream_rq_retry$`)
 		if err := errors.Join(err, phase.fault(), g.awaitProgress(c)); err != nil {
 			return fmt.Errorf("%s: %w", phase.name, err)
 		}
-		if highest := work.add(0); highest != capacity || c.failed.Load() > 0 {
+		highest := work.add(0)
+		if highest > capacity {
 			exhausted, err := envoytest.Statistic(g.admin, `^cluster\.sluice\.upstream_rq_retry_limit_exceeded$`)
-			return errors.Join(err, fmt.Errorf("%s: the backend had %d requests at once, want %d; Envoy has run out of retries %d times; %d modest requests have failed (last: %v)",
-				phase.name, highest, capacity, exhausted, c.failed.Load(), c.last.Load()))
+			return errors.Join(err, fmt.Errorf("%s: the backend had %d requests at once, want %d; Envoy has run out of retries %d times",
+				phase.name, highest, capacity, exhausted))
+		}
+		if failed := c.failed.Swap(0); highest < capacity || failed > 0 {
+			miss := fmt.Errorf("%s: the backend had %d of %d requests at once, and %d modest requests have failed (last: %v)",
+				phase.name, highest, capacity, failed, c.last.Load())
+			if err := meter.Judge(os.Stdout, miss); err != nil {
+				return err
+			}
+			continue
 		}
 		now, err := envoytest.Statistic(g.admin, `^cluster\.sluice\.upstream_rq_retry$`)
 		if err != nil {

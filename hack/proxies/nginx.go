@@ -27,7 +27,7 @@ func (s *stage) checkRedirects(e *program.Enforcer) error {
 		return err
 	}
 	for _, check := range []func(context.Context, instance) error{limited(func(id string) ask { return ask{target: "/path/" + id} }), fieldsOfSuccess} {
-		if err := s.repeat(fact{"try_files", check}, *i); err != nil {
+		if err := check(s.Context, *i); err != nil {
 			return fmt.Errorf("%s: %w", i.Name, err)
 		}
 	}

@@ -13,7 +13,7 @@ const factOnDeny = "onDeny sets the status and the body"
 func (i instance) secondAnswer(ctx context.Context, prefix string) (*answer, error) {
 	a := ask{target: prefix + newID()}
 	if _, err := i.expect(ctx, http.StatusOK, a); err != nil {
-		return nil, fmt.Errorf("%w: %w", errDenied, err) // a repeated call has counted twice
+		return nil, err
 	}
 	return i.send(ctx, a)
 }

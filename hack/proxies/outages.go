@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // The facts about enforcers that do not answer.
@@ -107,35 +109,12 @@ const (
 	// tolerated is the part of them that may fail, because a busy machine can delay any
 	// answer. With the proxies' defaults 4 to 25 % fail.
 	tolerated = 0.02
-
-	// restarts is the number of times that a proxy may try.
-	restarts = 3
 )
 
 // checkRestart restarts one enforcer after the other under load.
 func (s *stage) checkRestart(pool program.Pool, lanes []*lane, t *table) error {
-	left := slices.DeleteFunc(slices.Clone(lanes), func(l *lane) bool { return l.lacks[factRestart] != "" })
-	for range restarts {
-		results, err := s.restartUnderLoad(pool, left)
-		if err != nil {
-			return err
-		}
-		var again []*lane
-		for i, l := range left {
-			t.set(factRestart, l.name, results[i])
-			if results[i] != nil {
-				again = append(again, l)
-			}
-		}
-		if left = again; len(left) == 0 {
-			return nil
-		}
-	}
-	return nil
-}
-
-// restartUnderLoad returns the result of each lane.
-func (s *stage) restartUnderLoad(pool program.Pool, lanes []*lane) ([]error, error) {
+	lanes = slices.DeleteFunc(slices.Clone(lanes), func(l *lane) bool { return l.lacks[factRestart] != "" })
+	meter := stall.Start()
 	ctx, stop := context.WithCancel(s.Context)
 	defer stop()
 	loads := make([]load, len(lanes))
@@ -146,21 +125,25 @@ func (s *stage) restartUnderLoad(pool program.Pool, lanes []*lane) ([]error, err
 	for _, e := range pool {
 		program.Stop(e.Program)
 		if err := e.Restart(); err != nil {
-			return nil, err
+			return err
 		}
 		if err := e.AwaitReady(); err != nil {
-			return nil, err
+			return err
 		}
 		s.Say("%s has restarted", e.Name)
 	}
 	stop()
 	offering.Wait()
-	results := make([]error, len(lanes))
 	for i, l := range lanes {
-		results[i] = loads[i].result()
+		miss := loads[i].result(l.name)
+		err := meter.Judge(os.Stdout, miss)
+		if miss != nil && err == nil {
+			err = errVoid
+		}
+		t.set(factRestart, l.name, err)
 		s.Say("%s: %d of %d requests failed meanwhile", l.name, loads[i].failed.Load(), loads[i].sent.Load())
 	}
-	return results, nil
+	return nil
 }
 
 // load counts requests.
@@ -191,10 +174,11 @@ func (l *load) offer(ctx context.Context, i instance) {
 	}
 }
 
-func (l *load) result() error {
+// result returns the missed goal of a proxy, or nil.
+func (l *load) result(proxy string) error {
 	sent, failed := l.sent.Load(), l.failed.Load()
 	if float64(failed) <= tolerated*float64(sent) {
 		return nil
 	}
-	return fmt.Errorf("%d of %d requests failed, the last one with: %v", failed, sent, l.last.Load())
+	return fmt.Errorf("%d of %d requests failed at %s, the last one with: %v", failed, sent, proxy, l.last.Load())
 }

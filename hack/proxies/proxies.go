@@ -39,6 +39,9 @@ type proxy struct {
 	// edit, unless nil, changes the text of a file before place does.
 	edit func(file, text string) (string, error)
 
+	// hasty keeps the short timeouts of the files. Only the facts about outages need them.
+	hasty bool
+
 	// rotates means that the proxy follows the file of its token.
 	rotates bool
 
@@ -63,7 +66,7 @@ func names(all []proxy) []string {
 type lane struct {
 	proxy
 	open, closed instance // fail open and fail closed, and ask the pool
-	exact        instance // fails closed, and asks one enforcer, whose counts are exact at once
+	exact        instance // fails closed, has long timeouts, and asks one enforcer, whose counts are exact at once
 }
 
 // instance is a running proxy.
@@ -96,6 +99,7 @@ func (s *stage) startProxies(pool program.Pool, alone *program.Enforcer) ([]*lan
 		}{
 			{&l.open, "open", false, pool}, {&l.closed, "closed", true, pool}, {&l.exact, "exact", true, slices.Repeat(program.Pool{alone}, poolSize)},
 		} {
+			p.hasty = start.instance != &l.exact
 			if *start.instance, err = s.startProxy(p, programs[p.program], p.name+"-"+start.name, start.closed, start.enforcers); err != nil {
 				return nil, err
 			}
@@ -157,7 +161,11 @@ func (p proxy) configure(at site, from string, closed bool) (string, error) {
 		if closed {
 			changed = strings.ReplaceAll(changed, p.closed[0], p.closed[1])
 		}
-		if err := os.WriteFile(filepath.Join(at.Dir, file), []byte(place.Replace(changed)), 0o644); err != nil {
+		changed = place.Replace(changed)
+		if !p.hasty {
+			changed = proxytest.Patient(changed)
+		}
+		if err := os.WriteFile(filepath.Join(at.Dir, file), []byte(changed), 0o644); err != nil {
 			return "", err
 		}
 	}

@@ -12,6 +12,9 @@ import (
 // errSkipped is the result of a fact that this machine cannot check.
 var errSkipped = errors.New("this machine has no IPv6 on loopback")
 
+// errVoid is the result of a fact whose measurement is void.
+var errVoid = errors.New("the machine stalled, so the measurement is void")
+
 // cell is one fact of one proxy.
 type cell struct{ fact, proxy string }
 
@@ -87,7 +90,7 @@ func (t *table) mark(fact string, l *lane) (mark, note string) {
 		return "✗", "not checked"
 	case err == nil:
 		return "✓", ""
-	case errors.Is(err, errSkipped):
+	case errors.Is(err, errSkipped), errors.Is(err, errVoid):
 		return "–", err.Error()
 	default:
 		return "✗", err.Error()
