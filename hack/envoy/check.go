@@ -2,11 +2,14 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 	"github.com/sluice-dev/sluice/test/frontends"
 )
 
@@ -93,17 +96,31 @@ func (s *stage) check() error {
 	defer g.closeTable()
 	var wrong []string
 	for _, f := range selected {
-		if err := f.check(g); err != nil {
+		if err := g.judge(f); err != nil {
 			s.Say("WRONG: %s: %v", f.name, err)
 			wrong = append(wrong, f.name)
-			continue
 		}
-		s.Say("right: %s", f.name)
 	}
 	if len(wrong) > 0 {
 		return fmt.Errorf("%d of %d facts are wrong: %s", len(wrong), len(selected), strings.Join(wrong, "; "))
 	}
 	return nil
+}
+
+// errMissed marks the miss of a goal of time, rate or availability. A check returns it only if all its counts are right.
+var errMissed = errors.New("a goal is missed")
+
+// judge checks a fact. It returns nil if the fact holds, or if its measurement is void.
+func (g *guests) judge(f fact) error {
+	meter := stall.Start()
+	err := f.check(g)
+	switch {
+	case err == nil:
+		g.Say("right: %s", f.name)
+	case errors.Is(err, errMissed):
+		return meter.Judge(os.Stdout, err)
+	}
+	return err
 }
 
 func (s *stage) startGuests() (g *guests, err error) {

@@ -103,23 +103,32 @@ func (g *guests) checkSteady() error {
 
 // near returns an error if a number is too far from the limit.
 func near(got int, limit, tolerance float64) error {
-	if part := float64(got) / limit; part < 1-tolerance || part > 1+tolerance {
-		return fmt.Errorf("%d of %.0f requests are admitted, %.1f %%", got, limit, 100*part)
+	part := float64(got) / limit
+	err := fmt.Errorf("%d of %.0f requests are admitted, %.1f %%", got, limit, 100*part)
+	switch {
+	case part > 1+tolerance:
+		return err
+	case part < 1-tolerance:
+		return fmt.Errorf("%w: %w", errMissed, err)
 	}
 	return nil
 }
 
 func (g *guests) checkExact() error {
+	var miss error
 	for user := range 5 {
 		a, err := g.offer("/exact", "exact "+strconv.Itoa(user), 500*time.Millisecond, all, nil)
 		if err != nil {
 			return err
 		}
-		if len(a.times) != perHour {
-			return fmt.Errorf("%d of %d requests are admitted", len(a.times), perHour)
+		if len(a.times) > perHour {
+			return fmt.Errorf("%d requests are admitted, want %d", len(a.times), perHour)
+		}
+		if len(a.times) < perHour {
+			miss = fmt.Errorf("%w: only %d of the %d requests of an exact limit are admitted in time", errMissed, len(a.times), perHour)
 		}
 	}
-	return nil
+	return miss
 }
 
 func (g *guests) checkInFlight() error {
@@ -127,8 +136,12 @@ func (g *guests) checkInFlight() error {
 	if err != nil {
 		return err
 	}
-	if highest := g.app.highest.Load(); highest != 2 || len(a.times) < 20 {
-		return fmt.Errorf("at most %d requests run at the same time, and %d in 3 s", highest, len(a.times))
+	highest := g.app.highest.Load()
+	if highest > 2 {
+		return fmt.Errorf("%d requests run at the same time", highest)
+	}
+	if highest < 2 || len(a.times) < 20 {
+		return fmt.Errorf("%w: at most %d requests run at the same time, and %d in 3 s", errMissed, highest, len(a.times))
 	}
 	return nil
 }

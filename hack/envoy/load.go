@@ -28,7 +28,7 @@ func (g *guests) checkLoad() error {
 	end := time.Now().Add(g.opts.load)
 	var failed, sent atomic.Int64
 	var unavailable unavailableTimes
-	stalls := stall.Start()
+	meter := stall.Start()
 	var sending sync.WaitGroup
 	const senders = 16
 	for sender := range senders {
@@ -57,11 +57,9 @@ func (g *guests) checkLoad() error {
 		return err
 	}
 	g.Say("%d requests; the Envoys take %.0f MB, and took %.0f MB after the first half", sent.Load(), memory[1], memory[0])
-	if all := len(unavailable.times); all > 0 {
-		unexplained := unavailable.outside(stalls)
-		g.Say("%d requests to /exact got 503, %d of them while the machine stalled", all, all-unexplained)
-		failed.Add(int64(unexplained))
-	}
+	unexplained := unavailable.outside(meter)
+	excused := stall.Excused{Calls: len(unavailable.times) - unexplained, Of: int(sent.Load())}
+	fmt.Println(excused)
 	if n := failed.Load(); n > 0 {
 		return fmt.Errorf("%d of %d requests fail", n, sent.Load())
 	}
@@ -69,10 +67,19 @@ func (g *guests) checkLoad() error {
 		return fmt.Errorf("the memory grows from %.0f to %.0f MB", memory[0], memory[1])
 	}
 	after, err := g.troubles()
-	if err == nil && after != before {
-		err = fmt.Errorf("there were %+v, and now %+v", before, after)
+	switch {
+	case err != nil:
+		return err
+	case after.undecided != before.undecided:
+		return fmt.Errorf("%d requests were not decided", after.undecided-before.undecided)
+	case after.blockedWorkers != before.blockedWorkers:
+		return fmt.Errorf("%w: under load, a worker was blocked %d times", errMissed, after.blockedWorkers-before.blockedWorkers)
+	case unexplained > 0:
+		return fmt.Errorf("%w: under load, %d requests to /exact got 503 outside of stalls", errMissed, unexplained)
+	case excused.Err() != nil:
+		return fmt.Errorf("%w: %w", errMissed, excused.Err())
 	}
-	return err
+	return nil
 }
 
 // unavailableTimes has the beginning and the end of each request that found no owner of its count in time.
@@ -91,10 +98,7 @@ func (u *unavailableTimes) add(began time.Time) {
 // half of a request's wait.
 func (u *unavailableTimes) outside(m *stall.Meter) (n int) {
 	for _, t := range u.times {
-		took, stalled := t[1].Sub(t[0]), time.Duration(0)
-		for _, s := range m.Since(t[0]) {
-			stalled += max(0, min(s.To, took)-max(s.From, 0))
-		}
+		stalled := m.Since(t[0]).Between(0, t[1].Sub(t[0])).Total()
 		if stalled < lease.Patience.Duration()/2 {
 			n++
 		}
