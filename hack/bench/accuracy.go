@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/sluice-dev/sluice/internal/testkit/load"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // accuracy runs every scenario on pools of every size, and prints the table. It returns whether
@@ -63,40 +64,33 @@ func (s *stage) startAccuracyPool(size int) ([]*pod, error) {
 	return s.startPool(size, []quota{main, share, low, lowest})
 }
 
-// scenario runs one scenario, and prints its line. It repeats only an inconclusive run.
-// After a crash it starts a new pool.
-func (s *stage) scenario(t *tabwriter.Writer, pods *[]*pod, c *scenario) (met bool, err error) {
-	for try := 1; ; try++ {
-		f, err := s.try(*pods, c, try)
-		if err != nil {
+// scenario runs one scenario, and prints its line. It reports whether the scenario has passed or is void. After a crash it
+// starts a new pool.
+func (s *stage) scenario(t *tabwriter.Writer, pods *[]*pod, c *scenario) (ok bool, err error) {
+	meter := stall.Start()
+	f, err := s.offerScenario(*pods, c)
+	if err != nil {
+		return false, err
+	}
+	verdict := f.verdict(s.out, c, meter.Stalls())
+	s.Say("%d pods, %s: offered %.0f %%, to limit %s, to exact %s, worst window %s, beyond exact %d (by answers %.1f), refused %d, failed %d: %s",
+		len(*pods), c.name, 100*f.offered, percent(f.steady), percent(f.exact), percent(f.window), f.beyond, f.debt, f.refused, f.failed, verdict)
+	printLine(t, len(*pods), c, &f, verdict)
+	if c.crash > 0 {
+		stopPool(*pods)
+		if *pods, err = s.startAccuracyPool(len(*pods)); err != nil {
 			return false, err
 		}
-		met = f.met(c)
-		verdict := "ok"
-		if !met {
-			verdict = "MISSED"
-		}
-		s.Say("%d pods, %s: offered %.0f %%, to limit %s, to exact %s, worst window %s, beyond exact %d (by answers %.1f), refused %d, failed %d: %s",
-			len(*pods), c.name, 100*f.offered, percent(f.steady), percent(f.exact), percent(f.window), f.beyond, f.debt, f.refused, f.failed, verdict)
-		printLine(t, len(*pods), c, &f, try, verdict)
-		if c.crash > 0 {
-			stopPool(*pods)
-			if *pods, err = s.startAccuracyPool(len(*pods)); err != nil {
-				return false, err
-			}
-		}
-		if !f.inconclusive(c) || try >= s.opts.tries {
-			return met, nil
-		}
 	}
+	return verdict != missed, nil
 }
 
-// try offers the load once, with clients that the pool has no counters for.
-func (s *stage) try(pods []*pod, c *scenario, try int) (figures, error) {
+// offerScenario offers the load of a scenario, with clients of its own.
+func (s *stage) offerScenario(pods []*pod, c *scenario) (figures, error) {
 	warmUp := max(c.warmUp, s.opts.warmUp)
 	l := load.Load{Domain: c.quota.domain, Rate: c.factor * c.quota.perSecond() * float64(c.clients), Even: c.kind == under}
 	for i := range c.clients {
-		l.Clients = append(l.Clients, fmt.Sprintf("%s %d %d", c.name, try, i))
+		l.Clients = append(l.Clients, fmt.Sprintf("%s %d", c.name, i))
 	}
 	alive, from := pods, warmUp
 	l.To = func(r *rand.Rand, at time.Duration, client int) grpc.ClientConnInterface {
@@ -120,20 +114,16 @@ func (s *stage) try(pods []*pod, c *scenario, try int) (figures, error) {
 	return c.figure(&o, from, lasting), nil
 }
 
-func printLine(t *tabwriter.Writer, pods int, c *scenario, f *figures, try int, verdict string) {
+func printLine(t *tabwriter.Writer, pods int, c *scenario, f *figures, verdict string) {
 	g := c.goals()
 	steady, exact, goal, refused := percent(f.steady), percent(f.exact), g.steady(), "-"
 	if c.kind == under {
 		steady, exact, goal, refused = "-", "-", "-", strconv.Itoa(f.refused)
 	}
-	name := c.name
-	if try > 1 {
-		name += fmt.Sprintf(" (try %d)", try)
-	}
 	if c.kind == recovery {
 		verdict += fmt.Sprintf(", worst 2 s %s", percent(f.worstAfterKill))
 	}
-	fmt.Fprintf(t, "%d\t%s\t%.0f %%\t%s\t%s\t%s\t%s\t%.0f %%\t%d (%.1f)\t%s\t%s\t%s / %s\t%s\t%s\n", pods, name, 100*f.offered, steady, exact, goal,
+	fmt.Fprintf(t, "%d\t%s\t%.0f %%\t%s\t%s\t%s\t%s\t%.0f %%\t%d (%.1f)\t%s\t%s\t%s / %s\t%s\t%s\n", pods, c.name, 100*f.offered, steady, exact, goal,
 		percent(f.window), 100*g.window, f.beyond, f.debt, mostCalls(g.beyond), refused, millis(f.median), millis(f.slow), loadAverage(), verdict)
 }
 

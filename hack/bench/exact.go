@@ -28,7 +28,7 @@ func hotCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	}
 	began := time.Now()
 	c := scenario{name: "hot", quota: main, clients: 1, factor: 10, spread: uniform}
-	f, err := s.try(pods, &c, 1)
+	f, err := s.offerScenario(pods, &c)
 	if err != nil {
 		return false, err
 	}
@@ -167,7 +167,7 @@ func (s *stage) compareAccuracy(t *tabwriter.Writer, contenders []contender, sce
 			if r.goals != "" {
 				c.quota.sharing = exactSharing
 			}
-			f, err := s.try(r.pods, &c, 1)
+			f, err := s.offerScenario(r.pods, &c)
 			if err != nil {
 				return false, err
 			}

@@ -52,7 +52,6 @@ type options struct {
 	list            bool
 	rate            int
 	warmUp, measure time.Duration
-	tries           int
 
 	rounds         int
 	parts          []string
@@ -128,7 +127,6 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	set.IntVar(&opts.rate, "rate", 1000, "accuracy: requests per second of the main limit; 500 for a machine that cannot offer ten times 1000")
 	set.DurationVar(&opts.warmUp, "warm-up", 3*time.Second, "accuracy: time under load before the measurement")
 	set.DurationVar(&opts.measure, "measure", 15*time.Second, "accuracy: length of the measurement; at least 10s")
-	set.IntVar(&opts.tries, "tries", 2, "accuracy: highest number of runs of a scenario whose load the machine fails to offer")
 	set.IntVar(&opts.rounds, "rounds", 4, "cost, database: number of rounds, each with a run of every server")
 	set.StringSliceVar(&opts.parts, "parts", parts[:len(parts)-1], "cost: `parts` to measure; there is also quotas")
 	set.IntSliceVar(&opts.quotaClients, "quota-clients", []int{manyClients, 100_000}, "cost, part quotas: `numbers` of clients")
@@ -181,8 +179,8 @@ func (o *options) validate() error {
 		return errors.New("--gubernator-pids: give the addresses of those processes, too, in --gubernator")
 	case !o.selectsAny():
 		return fmt.Errorf("--only %q matches no scenario for --sizes %v: --list shows the names", o.only, o.sizes)
-	case o.tries < 1 || o.rounds < 1:
-		return errors.New("--tries and --rounds: use 1 or more")
+	case o.rounds < 1:
+		return errors.New("--rounds: use 1 or more")
 	case o.basePort < 1024 || o.basePort > 60000:
 		return fmt.Errorf("--base-port %d: use 1024 to 60000", o.basePort)
 	}

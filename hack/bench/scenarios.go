@@ -2,11 +2,13 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/load"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // scenario is a load on a pool. Its goals depend on the kind and the quota.
@@ -166,9 +168,23 @@ func (f *figures) exceeded(c *scenario) bool {
 	return f.window > g.window || f.beyond > g.beyond || c.kind != under && f.exact > g.most
 }
 
-// inconclusive reports whether a run may be repeated, because the machine failed to offer the load.
-// An exceeded limit is a result at any load.
-func (f *figures) inconclusive(c *scenario) bool { return f.offered < minOffered && !f.exceeded(c) }
+// The verdicts on a scenario.
+const (
+	passed = "ok"
+	void   = "void"
+	missed = "MISSED"
+)
+
+// verdict judges the figures. An exceeded limit is never void.
+func (f *figures) verdict(out io.Writer, c *scenario, stalls stall.Stalls) string {
+	switch {
+	case f.met(c):
+		return passed
+	case f.exceeded(c) || stalls.Judge(out, fmt.Errorf("%s misses a goal", c.name)) != nil:
+		return missed
+	}
+	return void
+}
 
 // figure computes the figures of a load, with the steady ones from [from, to).
 func (c *scenario) figure(o *load.Offered, from, to time.Duration) figures {

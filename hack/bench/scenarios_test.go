@@ -2,11 +2,13 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"math"
 	"testing"
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/load"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 func TestParseStat(t *testing.T) {
@@ -85,22 +87,25 @@ func TestALoadThatWasNotOfferedMeetsNoGoal(t *testing.T) {
 	}
 }
 
-func TestOnlyAnInconclusiveRunIsRepeated(t *testing.T) {
+func TestAnExceededLimitIsNeverVoid(t *testing.T) {
 	for _, tc := range []struct {
 		name, sharing string
 		figures
-		want bool
+		void bool // after a long stall
 	}{
 		{"slow machine", exactSharing, figures{offered: .8, exact: .9}, true},
 		{"one call too many", exactSharing, figures{offered: 1, exact: 1, beyond: 1}, false},
 		{"one call too many on a slow machine", exactSharing, figures{offered: .8, exact: 1, beyond: 1}, false},
 		{"a high window on a slow machine", "Gossip", figures{offered: .8, exact: 1, window: 1.1}, false},
 		{"a high rate on a slow machine", "Gossip", figures{offered: .8, exact: 1.1}, false},
-		{"a low rate", "Gossip", figures{offered: 1, exact: .9}, false},
+		{"a low rate", "Gossip", figures{offered: 1, exact: .9}, true},
 	} {
 		c := scenario{quota: quota{requests: 100, seconds: 1, sharing: tc.sharing}}
-		if got := tc.inconclusive(&c); got != tc.want || tc.met(&c) {
-			t.Errorf("%s: inconclusive %v, met %v; want %v, false", tc.name, got, tc.met(&c), tc.want)
+		if got := tc.verdict(io.Discard, &c, nil); got != missed {
+			t.Errorf("%s: without a stall, the verdict is %s", tc.name, got)
+		}
+		if got := tc.verdict(io.Discard, &c, stall.Stalls{{To: time.Second}}); (got == void) != tc.void || got == passed {
+			t.Errorf("%s: after a long stall, the verdict is %s", tc.name, got)
 		}
 	}
 }

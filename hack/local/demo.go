@@ -15,6 +15,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // The demo sends five times the limit of one client, and distributes the requests unevenly.
@@ -52,6 +54,7 @@ func demoChange(s *stage, w *product) error {
 	if err != nil {
 		return err
 	}
+	meter := stall.Start()
 	var enforced, acknowledged []time.Duration
 	for i := range demoChanges {
 		n := demoRate + demoChanges - 1 - i
@@ -61,11 +64,11 @@ func demoChange(s *stage, w *product) error {
 			return fmt.Errorf("change the rate: %w", err)
 		}
 		generation := int64(i + 2)
-		first, err := s.awaitGeneration(w.pool, generation, 10*time.Second)
+		first, err := s.awaitGeneration(w.pool, generation)
 		if err != nil {
 			return err
 		}
-		then, err := s.Within("Programmed", 10*time.Second, func() error { return w.programmed(s, generation) })
+		then, err := s.Within("Programmed", wait.Patience, func() error { return w.programmed(s, generation) })
 		if err != nil {
 			return err
 		}
@@ -77,7 +80,7 @@ func demoChange(s *stage, w *product) error {
 	s.Say("rate changed %d times with kubectl apply: on all enforcers after %v, condition Programmed after %v (median; worst %v)", demoChanges,
 		enforced[median].Round(time.Millisecond), acknowledged[median].Round(time.Millisecond), acknowledged[worst].Round(time.Millisecond))
 	if acknowledged[median] > time.Second {
-		return fmt.Errorf("condition Programmed was True %v after a change, want at most a second", acknowledged[median])
+		return meter.Judge(os.Stdout, fmt.Errorf("condition Programmed was True %v after a change, want at most a second", acknowledged[median]))
 	}
 	return nil
 }
@@ -105,6 +108,7 @@ func (w *product) policy(s *stage) (*v1alpha1.RateLimitPolicy, error) {
 func demoAccuracy(s *stage, w *product) error {
 	s.Say("one client sends %d/s for %v against %d/s, %v %% to each enforcer", demoOffer, demoLength, demoRate, demoShare)
 	load := traffic{domain: sampleDomain, apiKey: "demo-load", perSecond: demoOffer, length: demoLength, share: demoShare}
+	meter := stall.Start()
 	tallies, err := load.send(s.Context, w.pool)
 	if err != nil {
 		return err
@@ -129,8 +133,11 @@ func demoAccuracy(s *stage, w *product) error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	if percent < 95 || percent > 110 {
-		return fmt.Errorf("admitted %.1f %% of the limit, want 95 to 110 %%", percent)
+	switch {
+	case percent > 110:
+		return fmt.Errorf("admitted %.1f %% of the limit, want at most 110 %%", percent)
+	case percent < 95:
+		return meter.Judge(os.Stdout, fmt.Errorf("admitted %.1f %% of the limit, want at least 95 %%", percent))
 	}
 	return nil
 }
@@ -150,7 +157,7 @@ func demoRefusals(s *stage, w *product) error {
 	if _, err := w.cluster.Kubectl(strings.Replace(string(text), "request.headers", "request.hedaers", 1), "apply", "-f", "-"); err != nil {
 		return fmt.Errorf("apply a misspelt expression: %w", err)
 	}
-	_, err = s.Within("Accepted=False", 5*time.Second, func() error {
+	err = s.Eventually("Accepted=False", func() error {
 		policy, err := w.policy(s)
 		if err != nil {
 			return err
@@ -165,7 +172,7 @@ func demoRefusals(s *stage, w *product) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.awaitGeneration(w.pool, demoChanges+1, time.Second); err != nil {
+	if _, err := s.awaitGeneration(w.pool, demoChanges+1); err != nil {
 		return fmt.Errorf("the last good version did not stay in force: %w", err)
 	}
 	if _, err := w.cluster.Kubectl("", "apply", "-f", sampleFile); err != nil {
@@ -191,7 +198,7 @@ func demoEnforcerDown(s *stage, w *product) error {
 	if err := restart(victim.Program); err != nil {
 		return err
 	}
-	took, err := s.Within(victim.Name+" ready again", 10*time.Second, victim.Ready)
+	took, err := s.Within(victim.Name+" to be ready again", wait.Patience, victim.Ready)
 	if err != nil {
 		return err
 	}
@@ -219,7 +226,7 @@ func demoAPIServerDown(s *stage, w *product) error {
 	if err := restart(last.Program); err != nil {
 		return err
 	}
-	if _, err := s.Within(last.Name+" ready without the API server", 15*time.Second, last.Ready); err != nil {
+	if err := s.Eventually(last.Name+" to be ready without the API server", last.Ready); err != nil {
 		return err
 	}
 	if err := w.decides(s, "from-journal"); err != nil {
@@ -234,7 +241,7 @@ func demoAPIServerDown(s *stage, w *product) error {
 // reports only every few milliseconds, so slightly more than the burst may be admitted.
 func (w *product) decides(s *stage, apiKey string) error {
 	const burst, slack = 10, 20
-	client := &http.Client{Timeout: 2 * time.Second}
+	client := &http.Client{Timeout: wait.Patience}
 	admitted, limited := 0, 0
 	for i := range 60 {
 		code, err := ask(s.Context, w.pool[i%len(w.pool)], client, sampleDomain, apiKey)

@@ -3,8 +3,11 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // demoFairShare lets a greedy client meet a modest one at the capacity of a sample.
@@ -25,6 +28,7 @@ func demoFairShare(s *stage, w *product) error {
 		all, err := traffic{domain: "search", apiKey: apiKey, perSecond: perSecond, length: seconds * time.Second, share: demoShare}.send(s.Context, w.pool)
 		return sum(all), err
 	}
+	meter := stall.Start()
 	clients.Go(func() { greedy, errs[0] = send("greedy", 3*capacity) })
 	clients.Go(func() { modest, errs[1] = send("modest", capacity/5) })
 	clients.Wait()
@@ -33,8 +37,12 @@ func demoFairShare(s *stage, w *product) error {
 	}
 	s.Say("two clients share %d/s for %d s: the modest one gets %d of %d requests, the greedy one %d of %d",
 		capacity, seconds, modest.admitted, modest.total(), greedy.admitted, greedy.total())
-	if total := greedy.admitted + modest.admitted; modest.limited > 0 || total < capacity*seconds*9/10 || total > capacity*(seconds+2) {
-		return fmt.Errorf("want all requests of the modest client, and about %d together", capacity*seconds)
+	total := greedy.admitted + modest.admitted
+	switch {
+	case total > capacity*(seconds+2):
+		return fmt.Errorf("%d requests are admitted, want about %d", total, capacity*seconds)
+	case modest.limited > 0 || total < capacity*seconds*9/10:
+		return meter.Judge(os.Stdout, fmt.Errorf("want all requests of the modest client, and about %d together", capacity*seconds))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // The sample policy that run and demo apply.
@@ -159,8 +160,8 @@ func printGuide(s *stage, w *product) error {
 
 // awaitGeneration waits until every enforcer reports a generation of the sample, and returns
 // how long that took.
-func (s *stage) awaitGeneration(pool program.Pool, want int64, within time.Duration) (time.Duration, error) {
-	return s.Within(fmt.Sprintf("generation %d on every enforcer", want), within, func() error {
+func (s *stage) awaitGeneration(pool program.Pool, want int64) (time.Duration, error) {
+	return s.Within(fmt.Sprintf("generation %d on every enforcer", want), wait.Patience, func() error {
 		for _, e := range pool {
 			got, err := generation(e, sampleNamespace, sampleName)
 			if err != nil {

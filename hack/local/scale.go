@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // The sizes and the goals of scale.
@@ -86,15 +87,16 @@ func scale(s *stage) error {
 	return errors.Join(append(r.missed, r.table.Flush())...)
 }
 
-// figure adds a line to the table.
-func (r *scaling) figure(what, measured, goal string, met bool) {
+// figure adds a line to the table. It returns the miss, or nil.
+func (r *scaling) figure(what, measured, goal string, met bool) (miss error) {
 	verdict := "ok"
 	if !met {
 		verdict = "MISSED"
-		r.missed = append(r.missed, fmt.Errorf("%s: %s, want %s", what, measured, goal))
+		miss = fmt.Errorf("%s: %s, want %s", what, measured, goal)
 	}
 	r.Say("%s: %s", what, measured)
 	fmt.Fprintf(r.table, "%s\t%s\t%s\t%s\n", what, measured, goal, verdict)
+	return miss
 }
 
 // grow applies the policies from one number up to another, and waits until the enforcers use
@@ -141,7 +143,7 @@ func (r *scaling) apply(i int) error {
 func (r *scaling) awaitEnforced(i int) error {
 	want := strconv.Itoa(r.rates[i])
 	for _, e := range r.pool {
-		_, err := r.Within(fmt.Sprintf("policy %d enforced by %s", i, e.Name), time.Minute, func() error {
+		err := r.Eventually(fmt.Sprintf("policy %d enforced by %s", i, e.Name), func() error {
 			got, err := limitOf(r.Context, e, r.client, fmt.Sprintf("%s.policy-%05d", sampleNamespace, i))
 			if err == nil && got != want {
 				err = fmt.Errorf("its limit is %q, want %s", got, want)
@@ -158,6 +160,7 @@ func (r *scaling) awaitEnforced(i int) error {
 // change changes timedChanges policies, atOnce at a time. It checks the time from each change
 // until every enforcer uses the new rate.
 func (r *scaling) change(atOnce int) error {
+	meter := stall.Start()
 	took := make([]time.Duration, timedChanges)
 	for first := 0; first < timedChanges; first += atOnce {
 		var changing errgroup.Group
@@ -179,9 +182,10 @@ func (r *scaling) change(atOnce int) error {
 	}
 	slices.Sort(took)
 	p99 := took[len(took)*99/100-1]
-	r.figure(fmt.Sprintf("apply → enforced on %d enforcers, %d policies, %d changed at once", len(r.pool), somePolicies, atOnce),
+	miss := r.figure(fmt.Sprintf("apply → enforced on %d enforcers, %d policies, %d changed at once", len(r.pool), somePolicies, atOnce),
 		fmt.Sprintf("p99 %d ms, median %d ms", p99.Milliseconds(), took[len(took)/2].Milliseconds()),
 		fmt.Sprintf("p99 < %v", longestWait), p99 < longestWait)
+	r.missed = append(r.missed, meter.Judge(os.Stdout, miss))
 	return nil
 }
 
@@ -207,8 +211,9 @@ func (r *scaling) memory(of string) error {
 	if err != nil {
 		return err
 	}
-	r.figure(fmt.Sprintf("memory of a manager with %d policies, %s", manyPolicies, of),
+	miss := r.figure(fmt.Sprintf("memory of a manager with %d policies, %s", manyPolicies, of),
 		fmt.Sprintf("%.0f MB, at most %.0f MB", now/1e6, most/1e6), fmt.Sprintf("< %.0f MB", mostMemory/1e6), most < mostMemory)
+	r.missed = append(r.missed, miss)
 	return nil
 }
 

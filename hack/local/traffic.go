@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // traffic has the requests of one client as an open loop: the client sends at a constant rate
@@ -26,7 +27,7 @@ func (t tally) total() int { return t.admitted + t.limited + t.failed }
 
 // send sends the requests, and returns a tally for each enforcer.
 func (t traffic) send(ctx context.Context, pool program.Pool) ([]tally, error) {
-	client := &http.Client{Timeout: 2 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
+	client := &http.Client{Timeout: wait.Patience, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
 	defer client.CloseIdleConnections()
 
 	var (

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/spf13/pflag"
 
@@ -88,7 +87,6 @@ func measure(ctx context.Context, opts options) error {
 	if err != nil {
 		return err
 	}
-	stalls, began := stall.Start(), time.Now()
 	var results []*result
 	for round := range slices.Chunk(chosen, sideBySide) {
 		more, err := runRound(stage, round, contenders)
@@ -97,15 +95,14 @@ func measure(ctx context.Context, opts options) error {
 		}
 		results = append(results, more...)
 	}
-	missed := printTable(os.Stdout, results)
-	printStalls(stalls.Since(began))
+	printTable(os.Stdout, results)
 	if opts.picture != "" {
 		if err := os.WriteFile(opts.picture, picture(results), 0o644); err != nil {
 			return err
 		}
 	}
-	if missed > 0 {
-		return fmt.Errorf("%s misses %d goals; the logs are in %s", withWait, missed, stage.Dir)
+	if err := judge(os.Stdout, results); err != nil {
+		return fmt.Errorf("%w\nthe logs are in %s", err, stage.Dir)
 	}
 	return os.RemoveAll(stage.Dir)
 }
@@ -137,6 +134,7 @@ func startContenders(stage *program.Stage, opts options, chosen []scenario) ([]c
 func runRound(stage *program.Stage, round []scenario, contenders []contender) ([]*result, error) {
 	results := make([]*result, len(round)*len(contenders))
 	errs := make([]error, len(results))
+	meter := stall.Start()
 	var running sync.WaitGroup
 	for i := range round {
 		s := &round[i]
@@ -150,13 +148,13 @@ func runRound(stage *program.Stage, round []scenario, contenders []contender) ([
 	if err := stage.Context.Err(); err != nil {
 		return nil, err
 	}
-	return results, errors.Join(errs...)
-}
-
-func printStalls(stalls []stall.Interval) {
-	var sum, longest time.Duration
-	for _, s := range stalls {
-		sum, longest = sum+s.To-s.From, max(longest, s.To-s.From)
+	if err := errors.Join(errs...); err != nil {
+		return nil, err
 	}
-	fmt.Printf("\nThe machine stalled for %.1f s in total, and at most for %d ms.\n", sum.Seconds(), longest.Milliseconds())
+	stalls := meter.Stalls()
+	stage.Say("%v", stalls)
+	for _, r := range results {
+		r.stalls = stalls
+	}
+	return results, nil
 }

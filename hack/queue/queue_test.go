@@ -3,10 +3,14 @@ package main
 import (
 	"context"
 	"encoding/xml"
+	"io"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // simulate runs a scenario in virtual time.
@@ -24,8 +28,8 @@ func simulate(t *testing.T, name string, c contender) (r *result) {
 
 func TestTheIdealQueueMeetsAllGoals(t *testing.T) {
 	for _, s := range scenarios {
-		if missed := simulate(t, s.name, contender{ideal, newIdealQueue}).misses(); missed != nil {
-			t.Errorf("%s: %q", s.name, missed)
+		if err := judge(io.Discard, []*result{simulate(t, s.name, contender{withWait, newIdealQueue})}); err != nil {
+			t.Error(err)
 		}
 	}
 }
@@ -63,9 +67,16 @@ func TestEachGoalCanBeMissed(t *testing.T) {
 		{"long", unfair(workers, false), "shares differ"},
 		{"weights", unfair(workers, false), "want 75.0 ± 3 %"},
 	} {
-		var table strings.Builder
-		if printTable(&table, []*result{simulate(t, c.scenario, c.gate)}) == 0 || !strings.Contains(table.String(), c.want) {
-			t.Errorf("%s: want a miss with %q, got %s", c.scenario, c.want, &table)
+		r := simulate(t, c.scenario, c.gate)
+		if err := judge(io.Discard, []*result{r}); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s: want a miss with %q, got %v", c.scenario, c.want, err)
+		}
+
+		var out strings.Builder
+		r.stalls = stall.Stalls{{To: time.Second}}
+		err := judge(&out, []*result{r})
+		if wrongCount := r.peak > workers; (err != nil) != wrongCount || strings.Contains(out.String(), c.want) == wrongCount {
+			t.Errorf("%s: after a stall, %q prints %q and fails with %v; only a wrong count must fail", c.scenario, c.want, &out, err)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -8,6 +9,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
 // result is what one contender achieved in one scenario. Times count from the start of the run.
@@ -20,6 +23,7 @@ type result struct {
 	peak   int             // the most requests in the backend at once, in the whole run
 	waits  []time.Duration // of the admitted modest requests
 	denied int             // modest requests, for any reason
+	stalls stall.Stalls    // of the machine
 }
 
 // work is the time that a worker spent on a request.
@@ -72,7 +76,7 @@ func (r *result) p99() time.Duration {
 	return slices.Sorted(slices.Values(r.waits))[99*(len(r.waits)-1)/100]
 }
 
-// misses describes the goals of the scenario that the result misses.
+// misses describes the goals of time, rate and availability that the result misses.
 func (r *result) misses() (all []string) {
 	s := r.scenario
 	check := func(met bool, format string, args ...any) {
@@ -81,7 +85,6 @@ func (r *result) misses() (all []string) {
 		}
 	}
 	check(r.busy() >= leastBusy, "the workers are %.1f %% busy, want at least %d %%", r.busy(), leastBusy)
-	check(r.peak <= workers, "%d requests ran at once, want at most %d", r.peak, workers)
 	check(r.denied == 0, "%d modest requests were denied, want none", r.denied)
 	check(r.p99() <= s.p99, "modest requests waited %d ms (p99), want at most %d ms", r.p99().Milliseconds(), s.p99.Milliseconds())
 	for _, goal := range s.shares {
@@ -95,9 +98,25 @@ func (r *result) misses() (all []string) {
 	return all
 }
 
-// printTable prints all results, and then the goals that Sluice with wait misses. It returns their number.
-func printTable(out io.Writer, results []*result) int {
-	var missed []string
+// judge returns the wrong counts of Sluice with wait, and its missed goals. It prints those that are void instead.
+func judge(out io.Writer, results []*result) error {
+	var errs []error
+	for _, r := range results {
+		if r.contender != withWait {
+			continue
+		}
+		if r.peak > workers {
+			errs = append(errs, fmt.Errorf("%s: %d requests ran at once, want at most %d", r.scenario.name, r.peak, workers))
+		}
+		for _, miss := range r.misses() {
+			errs = append(errs, r.stalls.Judge(out, fmt.Errorf("%s: %s", r.scenario.name, miss)))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// printTable prints all results.
+func printTable(out io.Writer, results []*result) {
 	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(table, "\nSCENARIO\tTHROUGH\tBUSY\tMOST AT ONCE\tMODEST DENIED\tTHEIR WAIT, P99\tSHARES OF THE WORKERS' TIME, %")
 	for _, r := range results {
@@ -113,17 +132,6 @@ func printTable(out io.Writer, results []*result) int {
 			shares = append(shares, fmt.Sprintf("%s %.1f", client, r.share(client)))
 		}
 		fmt.Fprintf(table, "%s\t%s\t%.1f %%\t%d\t%s\t%s\t%s\n", r.scenario.name, r.contender, r.busy(), r.peak, denied, wait, strings.Join(shares, ", "))
-		if r.contender == withWait {
-			for _, miss := range r.misses() {
-				missed = append(missed, fmt.Sprintf("MISSED in %s: %s", r.scenario.name, miss))
-			}
-		}
 	}
 	_ = table.Flush() // a failed output has no one to read the error
-	if len(missed) == 0 {
-		fmt.Fprintf(out, "\n%s meets all goals.\n", withWait)
-	} else {
-		fmt.Fprintf(out, "\n%s\n", strings.Join(missed, "\n"))
-	}
-	return len(missed)
 }
