@@ -17,10 +17,13 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestCallersWithRealTokens checks the keys, the tokens and the reviews of a real API server.
 func TestCallersWithRealTokens(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	address := w.startRestricted()
 	status := func(token string) int {
@@ -34,7 +37,7 @@ func TestCallersWithRealTokens(t *testing.T) {
 		return resp.StatusCode
 	}
 	gets := func(what, token string, want int) {
-		w.eventually(what, func() error {
+		wait.For(w, what, func() error {
 			if got := status(token); got != want {
 				return fmt.Errorf("status %d, want %d", got, want)
 			}
@@ -52,7 +55,7 @@ func TestCallersWithRealTokens(t *testing.T) {
 	w.delete(account)
 	w.awaitRevocation(deleted)
 	gets("a token of a deleted ServiceAccount", deleted, http.StatusUnauthorized)
-	w.eventually("the enforcer has read the keys", func() error { // then a wrong signature needs no review
+	wait.For(w, "the enforcer has read the keys", func() error { // then a wrong signature needs no review
 		for n := range 20 { // more than the budget for reviews
 			if got := status(own[:len(own)-10] + fmt.Sprintf("%09dA", n)); got != http.StatusUnauthorized {
 				return fmt.Errorf("status %d", got)
@@ -66,7 +69,7 @@ func TestCallersWithRealTokens(t *testing.T) {
 // its ServiceAccount, and an enforcer would keep that verdict for five minutes.
 func (w *world) awaitRevocation(token string) {
 	w.Helper()
-	w.eventually("the API server rejects the token", func() error {
+	wait.For(w, "the API server rejects the token", func() error {
 		review := &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token, Audiences: []string{v1alpha1.CallerAudience}}}
 		if w.create(review); review.Status.Authenticated {
 			return errors.New("it is still valid")

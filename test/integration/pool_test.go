@@ -17,11 +17,14 @@ import (
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // TestFromApplyToADeniedRequest applies a policy and checks that real enforcers deny requests.
 // The enforcers have the rights that the operator grants to its own.
 func TestFromApplyToADeniedRequest(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	w := newEmptyWorld(t)
 	w.createPool("default")
 	pool := newPool(w, 3)
@@ -40,7 +43,7 @@ func TestFromApplyToADeniedRequest(t *testing.T) {
 		}
 	}
 	for i := range pool.members {
-		w.eventually("every enforcer has the usage", func() error { return pool.remains(i, "alice", 0) })
+		wait.For(w, "every enforcer has the usage", func() error { return pool.remains(i, "alice", 0) })
 		if code := pool.ask(i, "alice"); code != http.StatusTooManyRequests {
 			t.Errorf("enforcer %d answers %d to a client that used its quota elsewhere", i, code)
 		}
@@ -69,7 +72,7 @@ func TestFromApplyToADeniedRequest(t *testing.T) {
 	for range 7 { // use it all: far from the limit, enforcers do not report every token
 		pool.ask(0, "bob")
 	}
-	w.eventually("the others have the usage", func() error { return pool.remains(1, "bob", 0) })
+	wait.For(w, "the others have the usage", func() error { return pool.remains(1, "bob", 0) })
 	pool.restart(2)
 	if err := pool.remains(2, "bob", 0); err != nil {
 		t.Errorf("the enforcer that restarted: %v", err)
@@ -78,7 +81,7 @@ func TestFromApplyToADeniedRequest(t *testing.T) {
 	w.startManagerAs(config, false, controllers.Options{Discover: func(string, string) discovery.Source { return pool.admins() }})
 	w.delete(p)
 	for i := range pool.members {
-		w.eventually("the limit is gone", func() error {
+		wait.For(w, "the limit is gone", func() error {
 			if code := pool.ask(i, "alice"); code != http.StatusOK {
 				return fmt.Errorf("enforcer %d answers %d", i, code)
 			}
@@ -140,7 +143,7 @@ func (p *pool) restart(i int) {
 // answers every call with 503.
 func (p *pool) awaitReady(i int) {
 	p.w.Helper()
-	p.w.eventually("ready", func() error {
+	wait.For(p.w, "ready", func() error {
 		resp, err := http.Get("http://" + p.members[i].options.AdminListen + "/readyz")
 		if err != nil {
 			return err

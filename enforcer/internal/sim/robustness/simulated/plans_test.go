@@ -6,9 +6,11 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestPlansChangeDuringFaults(t *testing.T) {
+	suite.Only(t, suite.Checker)
 	for _, sharing := range []string{"", "Exact"} {
 		t.Run(fmt.Sprintf("sharing %q", sharing), func(t *testing.T) {
 			t.Parallel()

@@ -7,9 +7,11 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestAPacedClientIsNeverRefused(t *testing.T) {
+	suite.Only(t, suite.Checker)
 	for _, perMinute := range []int{0, 600} {
 		t.Run(fmt.Sprint(perMinute, " a minute"), func(t *testing.T) {
 			t.Parallel()
@@ -33,6 +35,7 @@ func TestAPacedClientIsNeverRefused(t *testing.T) {
 
 // Each script has failed once, and is rare among the seeds.
 func TestFormerFailures(t *testing.T) {
+	suite.Only(t, suite.Checker)
 	for name, script := range map[string]string{
 		"a pause overdraws a capacity slightly":        `{"seed":5,"enforcers":3,"limits":[{"kind":"fairRate"}],"faults":[{"kind":"pause","node":2,"count":1,"millis":3000},{"kind":"pause","count":1,"millis":3000}]}`,
 		"greedy clients take the bypass after a pause": `{"seed":110,"enforcers":3,"limits":[{"kind":"fairRate"}],"faults":[{"kind":"pause","node":2,"count":1,"millis":3000},{"kind":"pause","count":1,"millis":3000}]}`,
@@ -74,6 +77,7 @@ func TestFormerFailures(t *testing.T) {
 }
 
 func TestEnforcersReturnOneByOne(t *testing.T) {
+	suite.Only(t, suite.Checker)
 	limits := []robustness.Limit{
 		{Kind: robustness.Slots, OnUnreachable: "Deny"},
 		{Kind: robustness.FairSlots},

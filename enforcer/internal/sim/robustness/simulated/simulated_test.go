@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-var driver = robustness.NewDriver(flag.CommandLine, robustness.Defaults{Seeds: 2000, First: 1, Shrink: 40})
+var driver = robustness.NewDriver(flag.CommandLine, robustness.Defaults{Seeds: 1, First: 1, Shrink: 40})
 
 func run(t *testing.T, s robustness.Script) (h *robustness.History, trace uint64) {
 	c := simulated.New(t, s)
@@ -18,9 +18,20 @@ func run(t *testing.T, s robustness.Script) (h *robustness.History, trace uint64
 	return h, c.Trace()
 }
 
-func TestSeeds(t *testing.T) {
-	suite.Only(t, suite.Long)
-	driver.Run(t, robustness.Generate, play)
+// TestSeeds checks the seeds or the script that its flags select.
+func TestSeeds(t *testing.T) { driver.Run(t, robustness.Generate, play) }
+
+// The soak goes on from the next seed.
+func TestTheFirstFiftySeeds(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	for seed := uint64(1); seed <= 50; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			if result := play(t, robustness.Generate(seed)); len(result.Violations) > 0 {
+				t.Error(result.History.Describe(result.Violations))
+			}
+		})
+	}
 }
 
 func play(t *testing.T, s robustness.Script) robustness.Result {
@@ -30,6 +41,7 @@ func play(t *testing.T, s robustness.Script) robustness.Result {
 }
 
 func TestASeedDeterminesItsRun(t *testing.T) {
+	suite.Only(t, suite.Checker)
 	seen := map[uint64]bool{}
 	for seed := range uint64(4) {
 		_, first := run(t, robustness.Generate(seed+1))
