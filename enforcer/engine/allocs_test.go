@@ -1,7 +1,6 @@
 package engine_test
 
 import (
-	"sync"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"

@@ -2,7 +2,6 @@ package jsonbody
 
 import (
 	"slices"
-	"sync"
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
