@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/test/frontends"
 )
 
@@ -27,7 +28,14 @@ func TestTheDocsShowTheTable(t *testing.T) {
 	}
 }
 
-func TestFrontEnds(t *testing.T) {
+func TestFrontEnds(t *testing.T) { checkFrontEnds(t, true) }
+
+func TestFrontEndsInRealTime(t *testing.T) {
+	suite.Only(t, suite.Timing)
+	checkFrontEnds(t, false)
+}
+
+func checkFrontEnds(t *testing.T, untimed bool) {
 	at := enforcertest.Start(t, enforcer.Options{Node: "table", Policies: enforcertest.PolicyFile(t, frontends.AllPolicies)}).Addresses()
 	app := frontends.NewApplication()
 	c, err := client.New(client.Options{Target: at.RLS, Timeout: time.Minute, TrustedHops: frontends.TrustedHops})
@@ -50,6 +58,7 @@ func TestFrontEnds(t *testing.T) {
 		running.Go(func() {
 			t.Run(name, func(t *testing.T) {
 				f.Application = app
+				f.Untimed = untimed
 				for behaviour, err := range f.Check(t.Context(), f.column) {
 					if err != nil {
 						t.Errorf("%s: %v", behaviour, err)

@@ -40,6 +40,9 @@ type row struct {
 
 const yes = "yes"
 
+// renewsInTime is the only behaviour whose check judges real time.
+const renewsInTime = "a stream keeps its slot beyond `inFlight.timeout`"
+
 var table = []row{
 	{"a request counts although its client leaves", (*trial).leaverCounts, [columns]string{yes, yes, yes, yes, yes, yes, yes}},
 	{"a client that leaves before its cost is known pays the estimate", (*trial).leaverPaysEstimate, [columns]string{
@@ -65,7 +68,7 @@ var table = []row{
 		"yes, with `slot` and a second call", yes, "no: it never sees the end", yes, yes, yes, yes,
 	}},
 	{"the slot returns when the client leaves", (*trial).slotUntilLeaving, [columns]string{yes, yes, "no: it takes no slot", yes, yes, yes, yes}},
-	{"a stream keeps its slot beyond `inFlight.timeout`", (*trial).longStream, [columns]string{
+	{renewsInTime, (*trial).longStream, [columns]string{
 		"no: Envoy cannot renew it", yes, "no: it takes no slot", "yes, with `/v1/renew`", yes, yes, yes,
 	}},
 	{"a request can bring its [plan or number](plans.md)", (*trial).ownQuota, [columns]string{"in a descriptor", yes, yes, yes, yes, yes, yes}},
@@ -83,6 +86,9 @@ type Frontend struct {
 	Address     string // only for front ends that answer HTTP callers themselves
 	Call        Caller
 	CallGRPC    Caller // only for front ends that answer gRPC callers themselves
+
+	// Untimed leaves out the check that judges real time, for the gate.
+	Untimed bool
 }
 
 // Check checks the cells of a column at the same time, and returns the result for each behaviour.
@@ -91,7 +97,7 @@ func (f *Frontend) Check(ctx context.Context, c Column) map[string]error {
 	var mu sync.Mutex
 	var running sync.WaitGroup
 	for _, r := range table {
-		if !strings.HasPrefix(r.cells[c], yes) {
+		if !strings.HasPrefix(r.cells[c], yes) || f.Untimed && r.behaviour == renewsInTime {
 			continue
 		}
 		running.Go(func() {
