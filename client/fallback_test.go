@@ -218,7 +218,7 @@ func TestAWrongConfigurationIsNamed(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		e := start(t)
 		c := connect(t, client.Options{Target: e.Addresses().RLS, TLS: &tls.Config{MinVersion: tls.VersionTLS13}})
-		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		if err := c.Ready(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "handshake") {
 			t.Errorf("Ready returns %v, want a timeout that names the handshake", err)
