@@ -44,6 +44,7 @@
 //	         owner to the backup         changed rows
 //	         owner to all                changed rows, if the counter is Gossip and its level has changed much
 //	         owner to a writer           receipts for its holds
+//	         owner to some               changed rows, if their copies have open holds and all are now settled
 //	Ack      answer to a frame of Rows
 //	Query    to some or all enforcers    a receipt to keep, or a request for the whole record
 //	Answer   answer to a Query

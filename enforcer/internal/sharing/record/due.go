@@ -167,6 +167,7 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	if ownerNumber == self && r.holding {
 		n.queueReceipts(sh, r)
 	}
+	n.refreshCopies(now, sh, r)
 	r.sent, r.sentAt, r.unsent, r.asks, r.tellAll, r.resends = sh.stamp, now, 0, false, false, false
 	if r.inFlight == 0 {
 		r.delivered = r.sent

@@ -251,6 +251,7 @@ func (n *Node) deliver(now limit.Instant, sh *shard, p *peer, d delivery, out po
 			d.inFlight++
 		}
 	}
+	n.noteCopy(now, p, d)
 	d.asks = false // only the acknowledgement of a frame is an answer
 	d.release(true)
 }

@@ -43,7 +43,8 @@ func (n *Node) sweepActive(now limit.Instant, v *view, sh *shard) {
 			r.asks = true
 			n.markDirty(sh, r, now)
 		}
-		if !r.quiet() || r.index >= 0 && now.Sub(r.usedAt) < activeTime {
+		n.refreshCopies(now, sh, r) // the last open hold may have expired
+		if !r.quiet() || len(r.copies) > 0 || r.index >= 0 && now.Sub(r.usedAt) < activeTime {
 			return false
 		}
 		if r.activity = nil; r.index >= 0 && len(r.rows) == 0 {

@@ -59,6 +59,9 @@ type activity struct {
 	confirmation      *Query // see Confirmed
 
 	refund *pendingRefund
+
+	// copies are the nodes beside the keepers that have got open holds from this node, see stalecopies.go.
+	copies []staleCopy
 }
 
 // shard is a part of the records, with its own lock.

@@ -62,6 +62,7 @@ func TestFormerFailures(t *testing.T) {
 		"a crash follows a scale-down":                 `{"seed":655,"enforcers":3,"guests":1,"storage":true,"limits":[{"kind":"slots","onUnreachable":"Deny"}],"faults":[{"kind":"scale","node":1,"count":1},{"kind":"restart","node":2,"millis":100,"gap":2000}]}`,
 		"a copy arrives in the next window":            `{"seed":38,"enforcers":5,"static":true,"onlyPaced":true,"slowdown":60,"limits":[{"kind":"rate","sharing":"Exact","algorithm":"FixedWindow","pace":90},{"kind":"rate","sharing":"Exact","algorithm":"FixedWindow","pace":90},{"kind":"rate","sharing":"Exact","algorithm":"FixedWindow","pace":90},{"kind":"rate","sharing":"Exact","algorithm":"FixedWindow","pace":90}],"faults":[{"kind":"overrides"}]}`,
 		"an outage fills a line for tokens":            `{"seed":151,"enforcers":4,"limits":[{"kind":"rate","sharing":"Exact","algorithm":"TokenBucket","onUnreachable":"Deny","large":true,"pace":80,"wait":true},{"kind":"fairRate"},{"kind":"slots","onUnreachable":"Admit","wait":true}],"faults":[{"kind":"pause","node":3,"count":1,"millis":700},{"kind":"scale","count":6}]}`,
+		"a stale copy outlives both keepers":           `{"seed":944,"enforcers":3,"static":true,"limits":[{"kind":"rate","sharing":"Local","algorithm":"FixedWindow","perMinute":600,"pace":80,"override":true},{"kind":"budget","algorithm":"FixedWindow","zoned":true,"plans":"from"},{"kind":"slots"}],"faults":[{"kind":"kill","node":1,"count":2,"millis":100}]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

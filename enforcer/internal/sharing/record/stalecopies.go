@@ -1,0 +1,62 @@
+package record
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Nodes that do not keep a record get its changes only now and then. Their copies usually lack some usage, but one with an
+// open hold can count too much: the estimate instead of the real cost. If both keepers are lost, such a copy becomes the
+// record. So the owner sends these nodes the settlements.
+//
+// It waits until no hold is open. Otherwise each message would bring new holds, and cause another one.
+
+// staleCopy is a node whose copy of a record has open holds.
+type staleCopy struct {
+	node  int32
+	stamp uint64 // of the shard when the node got the first of them
+}
+
+// noteCopy remembers a peer that has just got the rows of a delivery, if they have open holds of other nodes. The lock of the
+// record must be held.
+func (n *Node) noteCopy(now limit.Instant, p *peer, d delivery) {
+	if !d.holding || d.activity == nil {
+		return
+	}
+	owner, backup := n.view.Load().table.Owner(d.key)
+	isPeer := func(c staleCopy) bool { return c.node == p.Number }
+	if owner != self || backup == p.Number || slices.ContainsFunc(d.copies, isPeer) {
+		return
+	}
+	for c, h := range d.rows.unsettled {
+		if now < h.deadline && c.writer != p.writer && c.isNews(p, d.after) { // a writer gets its receipts in any case
+			d.copies = append(d.copies, staleCopy{p.Number, n.shardOf(d.key).stamp})
+			return
+		}
+	}
+}
+
+// refreshCopies queues the changes of an active record for its stale copies, unless a hold is still open. The lock of the record
+// must be held.
+func (n *Node) refreshCopies(now limit.Instant, sh *shard, r *record) {
+	if len(r.copies) == 0 || r.rows.hasOpenHold(now) {
+		return
+	}
+	for _, c := range r.copies {
+		if p := n.peer(c.node); p != nil {
+			p.enqueue(sh, r, c.stamp, false)
+		}
+	}
+	r.copies = nil
+}
+
+// hasOpenHold reports whether any hold is neither settled nor expired.
+func (rs rows) hasOpenHold(now limit.Instant) bool {
+	for _, h := range rs.unsettled {
+		if now < h.deadline {
+			return true
+		}
+	}
+	return false
+}
