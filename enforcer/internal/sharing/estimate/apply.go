@@ -152,10 +152,12 @@ func (l *Ledger) applyUsage(rec *record, rep *Report, continues bool) {
 	age := rep.Age
 	if continues && rep.Register { // it reported to another owner since
 		age = max(age, l.now.Sub(rec.At)+rec.delay)
-		if !rec.active() && age > acceptHandOverTime && rep.Window.isRecent(l.params, l.now) {
+		wasAbsent := age > acceptHandOverTime || rep.Used-rep.Unreported > rec.Used
+		if wasAbsent && !rec.active() && rep.Window.isRecent(l.params, l.now) {
 			l.chargeAbsence(rec, next, rep, age)
 			return
 		}
+		l.skipAdopted(rec, rep)
 	}
 	l.correctForecast(rec, next, age, l.timeOfUse(rec, &rep.Window))
 }
@@ -184,7 +186,7 @@ func (l *Ledger) register(rep *Report, rate, demand float64) {
 // lowerTo takes the level of a report if that is lower.
 func (l *Ledger) lowerTo(rep *Report) {
 	if state, level := rep.Window.apply(l.params, l.state, rep.Level, l.now); level < l.level() {
-		l.setState(state, level)
+		l.adopt(state, level)
 	}
 }
 

@@ -33,6 +33,7 @@ type Estimate struct {
 	others            int32   // how many of them use the counter
 	ownerAnswered     bool
 	updatedAt         limit.Instant
+	timelyAt          limit.Instant // Window.At of the owner's last update that arrived in time, or 0
 
 	uncharged float64       // tokens used by others that State does not contain yet
 	settledAt limit.Instant // time up to which their usage is counted
@@ -331,7 +332,7 @@ func (e *Estimate) Receive(p *decide.Params, r *Rule, s decide.State, now limit.
 	if !u.KnowsNode {
 		unknown = max(0, float64(e.used)-e.reported.usedAt(now, e.integral))
 	}
-	s, level := u.Window.apply(p, s, u.Level, now)
+	s, level := e.applyWindow(p, s, u, now)
 	level = max(level-unknown, r.lowestLevel(level))
 	if u.KnowsNode {
 		e.noteRefunds(p, now, level)

@@ -63,6 +63,7 @@ type Ledger struct {
 	readyAt   limit.Instant // first updates
 	former    formerOwner
 	handOver  handOver
+	adopted   adopted
 
 	sentOthers  sentUpdate // last update to all nodes that do not use the counter
 	sentBackup  sentUpdate

@@ -64,14 +64,18 @@ func (c *Counter) Report(now limit.Instant) Report {
 	if v.used != v.reported.Used {
 		rep.Age = max(0, now.Sub(v.firstUnreportedAt))
 	}
-	if v.used > v.reported.Used && !v.rule.refill && !v.reported.active() {
+	if v.used > v.reported.Used && !v.rule.refill {
 		rep.Window.At = v.admittedAt
-		if v.near && c.Params.Slides() { // it may overtake the repetition of a lost report
+		if v.near && c.Params.Slides() && !v.reported.active() { // it may overtake the repetition of a lost report
 			rep.Window = windowOf(c.Params, v.own, v.admittedAt)
 		}
 	}
 	if (!v.ownerAnswered || v.mustReport) && !v.reported.active() { // the tokens that the owner lacks may be old
-		if own := windowOf(c.Params, v.own, now); own.State != [3]uint64{} {
+		switch own := windowOf(c.Params, v.own, now); {
+		case own.State == [3]uint64{}:
+		case c.Params.Used(v.own, now) == 0: // they have all left the window
+			rep.Window = Window{At: v.admittedAt}
+		default:
 			rep.Window = own
 		}
 	}
@@ -104,6 +108,7 @@ func (c *Counter) Raise(now limit.Instant, s decide.State) {
 func (e *Estimate) register(now limit.Instant) {
 	if !e.registering {
 		e.registering, e.usedAtMove = true, e.used
+		e.timelyAt = 0 // the next owner has another clock
 		e.unreportedAtMove = max(0, int64(math.Round(float64(e.used)-e.reported.usedAt(now, e.integral))))
 	}
 }

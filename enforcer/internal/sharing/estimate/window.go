@@ -77,6 +77,11 @@ func (w *Window) apply(p *decide.Params, s decide.State, level float64, now limi
 	if !ok {
 		return s, level
 	}
+	return w.advance(p, sent, s, level, now)
+}
+
+// advance is apply for a sender's state that this node can use.
+func (w *Window) advance(p *decide.Params, sent, s decide.State, level float64, now limit.Instant) (decide.State, float64) {
 	part := p.Level(sent, w.At) - level // of a token
 	if math.Abs(part) > 1 {             // one of the nodes does not know yet that the limit has changed
 		part = 0
@@ -87,15 +92,38 @@ func (w *Window) apply(p *decide.Params, s decide.State, level float64, now limi
 	return s, p.Level(sent, now) - part
 }
 
-// timedTokens returns the new tokens of a report, each at its time, if there are several and the report says when they
-// were used. Tokens that have left the window are missing.
+// applyWindow is Window.apply for an update. An old time means that the update has waited, for example while its sender was
+// paused, if the sender's clock was right shortly before. That trust lasts only for a period, because a clock can step back.
+func (e *Estimate) applyWindow(p *decide.Params, s decide.State, u *Update, now limit.Instant) (decide.State, float64) {
+	w := &u.Window
+	if w.isRecent(p, now) {
+		e.timelyAt = w.At
+		return w.apply(p, s, u.Level, now)
+	}
+	hasWaited := e.timelyAt != 0 && e.timelyAt <= w.At && w.At < min(now, e.timelyAt.Add(p.Per()))
+	if !hasWaited {
+		e.timelyAt = 0
+		return s, u.Level
+	}
+	sent, ok := w.state(p, w.At)
+	if !ok {
+		return s, u.Level
+	}
+	return w.advance(p, sent, s, u.Level, now)
+}
+
+// timedTokens returns the new tokens of a report, each at its time, if the report says when they were used and Window.At
+// is not enough. Tokens that have left the window are missing.
 func (l *Ledger) timedTokens(rec *record, rep *Report) (decide.State, bool) {
 	own, ok := rep.Window.state(l.params, l.now)
 	tokens, awaitsHandOver := rep.Used-rec.Used, rec.usedAtHandOver != 0 && l.now.Sub(l.createdAt) <= acceptHandOverTime
-	if !ok || tokens < 2 || rep.Register || rec.active() || awaitsHandOver {
+	if !ok || tokens < 1 || rep.Register || rec.active() || awaitsHandOver {
 		return decide.State{}, false
 	}
-	return l.params.Newest(own, rep.Window.At, limit.Amount(tokens)), true
+	p, at := l.params, rep.Window.At
+	used := p.Newest(own, at, limit.Amount(tokens))
+	isOlder := p.IdleAt(used) < p.IdleAt(p.Debit(decide.State{}, at, 1)) // a repeated report has the time of the repetition
+	return used, tokens > 1 || isOlder
 }
 
 // chargeTimed charges the tokens of a state, each at its time.
@@ -106,7 +134,7 @@ func (l *Ledger) chargeTimed(used decide.State) {
 }
 
 // chargeAbsence charges a window with the usage of a node that has reported to another owner for some
-// time, as in a network split. It assumes that the node has used its tokens evenly, so the older ones
+// time, as in a network split or while this node was paused. It assumes that the node has used its tokens evenly, so the older ones
 // no longer count. If they were recent after all, the node's own level shows that.
 func (l *Ledger) chargeAbsence(rec *record, next Forecast, rep *Report, absence limit.Span) {
 	p, tokens := l.params, float64(next.Used-rec.Used)
@@ -115,16 +143,19 @@ func (l *Ledger) chargeAbsence(rec *record, next Forecast, rep *Report, absence 
 		tokens = l.nodeReturned(tokens, &next)
 	}
 	var used decide.State
-	step, rest := min(absence, 2*p.Per())/absenceSteps, roundingError
+	step := min(absence, 2*p.Per()) / absenceSteps
+	rest := halfToken // so that each token is in the middle of its part of the time, and not at the end
 	for ago := limit.Span(absenceSteps); ago > 0; ago-- {
 		rest += max(0, tokens) * float64(step) / float64(absence)
 		used = chargeWhole(p, used, l.now.Add(step/2-ago*step), &rest)
 	}
+	adopted := l.takeAdopted(float64(p.Used(used, l.now) - limit.Amount(rep.Unreported)))
+	used = p.Move(used, l.now, -limit.Amount(adopted))
 	l.charge(min(0, tokens)) // a refund
 	before := l.level()
 	l.state = p.DebitAll(l.state, l.now, used)
 	if state, level := rep.Window.apply(p, l.state, rep.Level, l.now); level < l.level() {
-		l.setState(state, level)
+		l.adopt(state, level)
 	}
 	l.totalUsed += before - l.level()
 	l.setForecast(rec, next)
