@@ -29,9 +29,15 @@ func (c *Counter) Due(now limit.Instant) bool {
 		return true
 	}
 	if !v.predicts() {
-		return v.isForecastWrong() || v.reported.active() && now.Sub(v.reported.At) >= heartbeat
+		return v.isForecastWrong() || v.hasObsoleteForecast()
 	}
 	return v.isForecastWrong() || v.soon && v.isDemandWrong() || v.isHeartbeatDue() || v.mayHaveDrifted()
+}
+
+// hasObsoleteForecast reports whether a node that no longer predicts should end its last forecast. For a window it does so
+// at once, because an error of one token can deny a client just below the limit.
+func (v *view) hasObsoleteForecast() bool {
+	return v.reported.active() && (!v.rule.refill || v.now.Sub(v.reported.At) >= heartbeat)
 }
 
 // mayHaveDrifted reports whether the node has used so much since its last report that the owner should compare their levels.

@@ -46,7 +46,7 @@ type Estimate struct {
 	earned       float64 // credit from the last request, in tokens
 	credit       float64 // tokens; at 1 the next request is admitted
 
-	// contendedUntil is the time until which the client counts as above its limit. Each denial moves it.
+	// contendedUntil is the time until which the client counts as above its limit. See countContention.
 	contendedUntil limit.Instant
 
 	used              int64         // tokens admitted here
@@ -282,9 +282,21 @@ func (e *Estimate) countDemand(p *decide.Params, r *Rule, now limit.Instant, cos
 	}
 	if cost <= p.Burst() || p.ChargesAlways() { // otherwise it is never admitted, so others need not leave room for it
 		e.requested.observe(now, float64(cost))
-		if !admitted {
-			e.contendedUntil = min(max(e.contendedUntil, now.Add(-denialTime)).Add(denialTime), now.Add(contendedTime))
-		}
+		e.countContention(r, now, admitted)
+	}
+}
+
+// countContention moves contendedUntil after a request.
+//
+// A bucket denies only a client that has exceeded its rate. A window also denies one below its rate whose calls arrive
+// unevenly, and forecasts would cause further denials. So for a window, admitted requests make up for denied ones.
+func (e *Estimate) countContention(r *Rule, now limit.Instant, admitted bool) {
+	earliest := now.Add(-denialTime)
+	switch {
+	case !admitted:
+		e.contendedUntil = min(max(e.contendedUntil, earliest).Add(denialTime), now.Add(contendedTime))
+	case !r.refill:
+		e.contendedUntil = max(e.contendedUntil.Add(-admissionTime), earliest)
 	}
 }
 

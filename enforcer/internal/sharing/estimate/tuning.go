@@ -214,6 +214,11 @@ const (
 	denialTime    = 2 * limit.Second
 	contendedTime = 3 * limit.Second
 
+	// For a window, each admitted request subtracts admissionTime again. So two of them make up for a denial, which is
+	// their ratio at clearOverload. Larger: more messages for a client above its limit. Smaller: forecasts go on, and
+	// deny a client just below its limit.
+	admissionTime = denialTime / 2
+
 	// clearOverload is the demand, as a multiple of the refill, from which nodes predict before the first
 	// denial. It must be based on overloadRequests. Larger: a sudden load overdraws more. Smaller: errors
 	// of measurement look like an overload.
