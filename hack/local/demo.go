@@ -136,6 +136,8 @@ func demoAccuracy(s *stage, w *product) error {
 	switch {
 	case percent > 110:
 		return fmt.Errorf("admitted %.1f %% of the limit, want at most 110 %%", percent)
+	case total.failed > 0:
+		return meter.Judge(os.Stdout, fmt.Errorf("%d of %d requests got no decision", total.failed, total.total()))
 	case percent < 95:
 		return meter.Judge(os.Stdout, fmt.Errorf("admitted %.1f %% of the limit, want at least 95 %%", percent))
 	}

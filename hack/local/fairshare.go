@@ -41,6 +41,8 @@ func demoFairShare(s *stage, w *product) error {
 	switch {
 	case total > capacity*(seconds+2):
 		return fmt.Errorf("%d requests are admitted, want about %d", total, capacity*seconds)
+	case greedy.failed+modest.failed > 0:
+		return meter.Judge(os.Stdout, fmt.Errorf("%d requests got no decision", greedy.failed+modest.failed))
 	case modest.limited > 0 || total < capacity*seconds*9/10:
 		return meter.Judge(os.Stdout, fmt.Errorf("want all requests of the modest client, and about %d together", capacity*seconds))
 	}

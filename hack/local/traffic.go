@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"sync"
 	"time"
@@ -58,11 +57,6 @@ func (t traffic) send(ctx context.Context, pool program.Pool) ([]tally, error) {
 		})
 	}
 	asked.Wait()
-	for i, got := range tallies {
-		if got.failed > 0 {
-			return tallies, fmt.Errorf("%s failed to answer %d of %d requests", pool[i].Name, got.failed, got.total())
-		}
-	}
 	return tallies, nil
 }
 
