@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
@@ -17,7 +18,9 @@ import (
 const poolSize = 3
 
 // httpClient keeps a connection for each request that may wait, so that connecting adds nothing to the waits.
-var httpClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 1000}}
+// It drops idle ones early: after 5 s an enforcer closes a connection that has never had a request, and a POST that is sent
+// at that moment fails.
+var httpClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 1000, IdleConnTimeout: 2 * time.Second}}
 
 // policyText is a policy with a name and a number of slots. Further fields of its limit can follow.
 const policyText = `---
