@@ -171,18 +171,50 @@ func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 			w.observe(r.level, refunded, uses[i+1:])
 		}
 		if i+1 == len(uses) || uses[i+1].end != u.end {
-			r.finishSlice(u.end, refunded)
+			r.finishSlice(uses[:i+1], refunded)
 			refunded = 0
 		}
 	}
 }
 
-// finishSlice applies the refunds of a slice, which are negative, and forgives what is above Rule.mostUsed.
-func (r *reading) finishSlice(end limit.Instant, refunded limit.Amount) {
-	p := &r.rule.Params
+// finishSlice ends the slice of the last of some uses. It applies its refunds, which are negative, and forgives what is above
+// Rule.mostUsed.
+func (r *reading) finishSlice(uses []use, refunded limit.Amount) {
+	p, end := &r.rule.Params, uses[len(uses)-1].end
 	r.state = p.Move(r.state, r.at, refunded)
 	at := max(r.at, min(r.now, end-1))
-	if excess := p.Used(r.state, at).Sub(r.rule.mostUsed()); excess > 0 {
-		r.state = p.Move(r.state, at, -excess)
+	excess := p.Used(r.state, at).Sub(r.rule.mostUsed())
+	if excess <= 0 {
+		return
 	}
+	r.state = p.Move(r.state, at, -excess)
+	if wide := largerBucket(r.rule, uses); wide != nil {
+		r.setAside(excess, &wide.Params, at)
+	}
+}
+
+// largerBucket returns the largest bucket that was in force during the slice of the last of some uses, if it is larger than
+// that of an Exact rule. Otherwise it returns nil.
+//
+// When a smaller plan returns, its cell becomes the latest one. Its tokens then count after those of the larger plan, and look
+// like an excess. Windows avoid that with widest. In a bucket, that would also set aside tokens that refill has paid for.
+func largerBucket(rule *Rule, uses []use) (wide *Rule) {
+	if !rule.Exact || rule.Params.Algorithm() != decide.Bucket {
+		return nil
+	}
+	began, most := uses[len(uses)-1].since, rule.Params.Burst()
+	for _, u := range uses {
+		if p := &u.rule.Params; u.end > began && p.Algorithm() == decide.Bucket && p.Burst() > most {
+			wide, most = u.rule, p.Burst()
+		}
+	}
+	return wide
+}
+
+// setAside adds tokens to an empty bucket, as far as a larger one has room for them. They count when the limit is raised again.
+func (l *level) setAside(tokens limit.Amount, wide *decide.Params, at limit.Instant) {
+	s := decide.Rescale(l.state, at, &l.rule.Params, wide)
+	room := max(0, wide.Burst().Sub(wide.Used(s, at)))
+	s = wide.Debit(s, at, min(tokens, room))
+	l.state = decide.Rescale(s, at, wide, &l.rule.Params)
 }

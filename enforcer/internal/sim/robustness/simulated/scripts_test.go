@@ -67,6 +67,7 @@ func TestFormerFailures(t *testing.T) {
 		"a paused owner gets tokens twice":             `{"seed":32,"enforcers":3,"limits":[{"kind":"rate","algorithm":"SlidingWindow","pace":90}],"faults":[{"kind":"scale","node":2,"count":7},{"kind":"pause","node":2,"count":1,"millis":700},{"kind":"overrides"}]}`,
 		"uneven costs start forecasts":                 `{"seed":39,"enforcers":3,"limits":[{"kind":"rate","algorithm":"SlidingWindow","pace":90}],"faults":[{"kind":"scale","node":2,"count":7},{"kind":"pause","node":2,"count":1,"millis":700},{"kind":"overrides"}]}`,
 		"a stale copy outlives both keepers":           `{"seed":944,"enforcers":3,"static":true,"limits":[{"kind":"rate","sharing":"Local","algorithm":"FixedWindow","perMinute":600,"pace":80,"override":true},{"kind":"budget","algorithm":"FixedWindow","zoned":true,"plans":"from"},{"kind":"slots"}],"faults":[{"kind":"kill","node":1,"count":2,"millis":100}]}`,
+		"a smaller plan returns to a bucket":           `{"seed":302,"enforcers":3,"static":true,"crowd":4000,"crowdSlots":2000,"slowdown":10,"limits":[{"kind":"fairRate"},{"kind":"quota","sharing":"Exact","algorithm":"TokenBucket","plans":"when"}],"faults":[{"kind":"link","node":1,"count":1,"millis":400}]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
