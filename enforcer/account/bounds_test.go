@@ -219,7 +219,8 @@ func TestAMillionKeys(t *testing.T) {
 
 func TestTheUsageOfManyMetersTakesBoundedMemory(t *testing.T) {
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
-	const meters, rounds = 20_000, 40
+	const meters = 20_000
+	rounds := suite.Size[int64](2, 40)
 	s := newStore(t, account.Options{MaxKeys: 1024, Shards: 4})
 	all := make([]account.Meter, meters)
 	for i := range all {
