@@ -35,6 +35,7 @@ func InMemory(t *testing.T, test func(*testing.T)) {
 		// A handler of client-go pauses until just after the last error, whose time may be from another clock.
 		utilruntime.ErrorHandlers = nil
 		transport := Transport(nil)
+		transport.DisableCompression = true // saves CPU time
 		t.Cleanup(transport.CloseIdleConnections)
 		http.DefaultTransport = transport
 		test(t)
