@@ -16,6 +16,7 @@ import (
 
 	"github.com/sluice-dev/sluice/client"
 	"github.com/sluice-dev/sluice/client/outbox"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // receiver is a service that gets items.
@@ -64,9 +65,7 @@ func drain(t *testing.T, b *outbox.Outbox) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- b.Run(ctx) }()
-	for deadline := time.Now().Add(time.Minute); b.Len() > 0 && time.Now().Before(deadline); {
-		time.Sleep(time.Millisecond)
-	}
+	wait.Until(t, "an empty outbox", func() bool { return b.Len() == 0 })
 	cancel()
 	if err := errors.Join(<-done, b.Close()); err != nil {
 		t.Error(err)
@@ -116,9 +115,7 @@ func TestOrder(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- b.Run(ctx) }()
 		put(t, b, n/2, n)
-		for b.Len() > 0 {
-			time.Sleep(time.Millisecond)
-		}
+		wait.Until(t, "an empty outbox", func() bool { return b.Len() == 0 })
 		cancel()
 		if err := errors.Join(<-done, b.Close()); err != nil {
 			t.Error(err)
