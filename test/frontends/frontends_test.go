@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 	"github.com/sluice-dev/sluice/test/frontends"
 )
 
@@ -38,11 +38,14 @@ func TestFrontEndsInRealTime(t *testing.T) {
 func checkFrontEnds(t *testing.T, untimed bool) {
 	at := enforcertest.Start(t, enforcer.Options{Node: "table", Policies: enforcertest.PolicyFile(t, frontends.AllPolicies)}).Addresses()
 	app := frontends.NewApplication()
-	c, err := client.New(client.Options{Target: at.RLS, Timeout: time.Minute, TrustedHops: frontends.TrustedHops})
+	c, err := client.New(client.Options{Target: at.RLS, Timeout: wait.Patience, TrustedHops: frontends.TrustedHops})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+	if err := c.Ready(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	var running sync.WaitGroup // the columns mostly wait, so t.Parallel would allow too few of them
 	for name, f := range map[string]struct {
 		column frontends.Column
