@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // showOldGuest tells all nodes whether a guest of a release without records is in the pool.
@@ -21,6 +22,7 @@ func (p banningPool) showOldGuest(present bool) {
 }
 
 func TestABanOutlastsAnOldPeerAndARolloutBesideIt(t *testing.T) {
+	suite.Only(t, suite.Long)
 	forSharings(t, func(t *testing.T, l policy.Limit) {
 		p := newBanningPool(t, 1, 3, l)
 		p.useUp()

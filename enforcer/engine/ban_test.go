@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 var logins = policy.Name{Namespace: "shop", Policy: "web", Limit: "logins"}
@@ -197,6 +198,7 @@ func (p banningPool) expectBanned(want bool) {
 }
 
 func TestABanAppliesAtAllNodesAndOutlastsThem(t *testing.T) {
+	suite.Only(t, suite.Long)
 	forSharings(t, func(t *testing.T, l policy.Limit) {
 		forSeeds(t, 1, func(t *testing.T, seed uint64) {
 			p := newBanningPool(t, seed, 5, l)

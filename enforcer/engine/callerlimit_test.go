@@ -91,6 +91,7 @@ func TestCallerLimitsSurviveAPolicyChange(t *testing.T) {
 }
 
 func TestTooManyCallerLimitsAreDenied(t *testing.T) {
+	suite.Only(t, suite.Long)
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	const most = 4096
 	e := newEngine(t, compile(t, perClient("http", 1, "1s", 1)))

@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // idleRun is a pool with a capacity per year, whose clients have used a part of it and are idle since.
@@ -153,6 +154,7 @@ func checkIdleCounts(t *testing.T, nodes int, parts []float64, event func(r *idl
 
 // Counters with a tenth used have no backup. With a fifth used, a joining node does not pull them.
 func TestFairShareKeepsIdleCountsInAPoolOfOne(t *testing.T) {
+	suite.Only(t, suite.Long)
 	for name, then := range map[string]func(r *idleRun, node func(int) int){
 		"it stays alone": func(*idleRun, func(int) int) {},
 		"the pool grows": func(r *idleRun, node func(int) int) { r.add(node(1), node(2)) },
@@ -168,6 +170,7 @@ func TestFairShareKeepsIdleCountsInAPoolOfOne(t *testing.T) {
 }
 
 func TestFairShareKeepsIdleCountsThroughCrashes(t *testing.T) {
+	suite.Only(t, suite.Long)
 	for _, nodes := range []int{2, 3, 5} {
 		t.Run(fmt.Sprintf("each of %d nodes crashes in turn", nodes), func(t *testing.T) {
 			checkIdleCounts(t, nodes, []float64{.2}, func(r *idleRun, node func(int) int) {

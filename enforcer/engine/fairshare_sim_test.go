@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // capacity is the rate and the burst that the clients of these simulations share.
@@ -19,6 +20,7 @@ const capacity = 2000
 const trafficGoal, trafficCeiling = 1, 1.6
 
 func TestFairShareOfTwentyClients(t *testing.T) {
+	suite.Only(t, suite.Long)
 	for name, demands := range map[string][]float64{
 		"one is greedy": {1, .8, .5}, "several are greedy": {1, 3, .8, .2, 5}, "all are greedy": {2, 3, 1.5},
 	} {
@@ -127,6 +129,7 @@ func (p *pool) crowd(clients int, perSecond, seconds float64) (admitted float64)
 
 // The capacity holds even if a share is less than one request.
 func TestFairShareOfACrowd(t *testing.T) {
+	suite.Only(t, suite.Long)
 	g := newGoals(t)
 	for _, c := range [][2]int{{10, 3}, {500, 50}, {500, 200}, {500, 1000}, {500, 100_000}} {
 		total, clients := float64(c[0]), c[1]
@@ -140,6 +143,7 @@ func TestFairShareOfACrowd(t *testing.T) {
 
 // Each client may use 5 requests in 5 s, by a limit of its own or as its part of a capacity.
 func TestFairShareBesideAnOrdinaryLimit(t *testing.T) {
+	suite.Only(t, suite.Long)
 	g, clients := newGoals(t), *fairClients
 	shared := sharedRate(int64(5 * clients))
 	shared.Rate.Per = "5s"

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // Clients and operators see tokens, not prices. Of the 90 and 70 that are left, a client must leave 19
@@ -79,6 +80,7 @@ func (s *callers) loop(name string) {
 
 // Two greedy clients use all 100 slots. Then a modest one needs 10, and later the owner crashes.
 func TestFairShareOfRequestsInFlight(t *testing.T) {
+	suite.Only(t, suite.Long)
 	g, l := newGoals(t), sharedRate(0)
 	l.Rate, l.InFlight = policy.Rate{}, exports().InFlight
 	l.InFlight.Requests = 100

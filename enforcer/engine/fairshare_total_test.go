@@ -153,6 +153,7 @@ var arrivals = map[string]func(*capacityRun){
 }
 
 func TestFairShareKeepsItsCapacity(t *testing.T) {
+	suite.Only(t, suite.Long)
 	for _, nodes := range poolSizes() {
 		for _, l := range capacities {
 			t.Run(fmt.Sprintf("%d nodes, %d per %s, burst %d", nodes, l.Rate.Requests, l.Rate.Per, l.Burst), func(t *testing.T) {

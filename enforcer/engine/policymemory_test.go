@@ -29,6 +29,7 @@ func withOverrides(l policy.Limit, format string, o policy.Override) []policy.Li
 }
 
 func TestMemoryIsNotUnderestimated(t *testing.T) {
+	suite.Only(t, suite.Long)
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	rate, fair := &policy.Rate{Requests: 5, Per: "24h"}, perClient("fair", 100, "1s", 0)
 	fair.Algorithm = policy.FairShare

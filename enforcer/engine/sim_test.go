@@ -161,6 +161,7 @@ func (p *pool) offer(req *request.Request, perSecond float64, d limit.Span, weig
 // A client sends five times its limit for ten seconds, unevenly to the nodes. The pool admits 95
 // to 110 % of the requests that a single node admits.
 func TestAPoolAdmitsWhatOneNodeWould(t *testing.T) {
+	suite.Only(t, suite.Long)
 	uneven := []float64{80, 15, 5}
 	for _, c := range []struct {
 		algorithm string

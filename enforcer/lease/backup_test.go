@@ -5,10 +5,12 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // Clients use up their quotas and fall silent, so no request sends their ledgers to a new backup.
 func TestIdleCountersHaveABackupAfterAChangeOfThePool(t *testing.T) {
+	suite.Only(t, suite.Long)
 	const keys = 200
 	for name, change := range map[string]func(*pool){
 		"a node leaves":  func(p *pool) { p.nodes[3].leave() },

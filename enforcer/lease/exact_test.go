@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // exact fails if the pool admitted more than one limiter would have, or less than the fraction
@@ -28,6 +29,7 @@ func (p *pool) exact(t *testing.T, least float64) {
 }
 
 func TestAPoolAdmitsTheLimitAndNeverMore(t *testing.T) {
+	suite.Only(t, suite.Long)
 	second := func(rate, burst limit.Amount) decide.Params { return bucket(rate, sec, burst) }
 	sliding, _ := decide.SlidingWindow(1000, sec)
 	fixed, _ := decide.FixedWindow(1000, sec)
@@ -62,6 +64,7 @@ func TestAPoolAdmitsTheLimitAndNeverMore(t *testing.T) {
 
 // It does not matter which nodes receive the requests.
 func TestAnyDistributionOfRequests(t *testing.T) {
+	suite.Only(t, suite.Long)
 	for _, c := range []struct {
 		name  string
 		where func(p *pool, i int) *member
@@ -89,6 +92,7 @@ func TestAnyDistributionOfRequests(t *testing.T) {
 // A client below its limit may change between nodes. It is not denied because of its past
 // demand at other nodes.
 func TestAClientBelowItsLimitMayChangeNodes(t *testing.T) {
+	suite.Only(t, suite.Long)
 	for _, c := range []struct {
 		nodes  int
 		burst  limit.Amount

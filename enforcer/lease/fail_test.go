@@ -6,6 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // replication is the highest age of a copy: up to 5 ms until the next round, up to 5 ms until
@@ -50,6 +51,7 @@ func TestAnOwnerThatCrashes(t *testing.T) {
 // This limit has almost no refill, so a token that is granted twice is never compensated. Some
 // nodes learn of the crash much later than others, and admit their local shares until then.
 func TestACrashThatSomeNodesNoticeLate(t *testing.T) {
+	suite.Only(t, suite.Long)
 	for _, policy := range []lease.OnUnreachable{lease.Deny, lease.LocalShare} {
 		for _, lag := range []limit.Span{0, 50 * ms, 300 * ms} {
 			for seed := range uint64(4) {
@@ -92,6 +94,7 @@ func TestANodeWithLeasesThatCrashes(t *testing.T) {
 // as OnUnreachable says. After the network has healed, the whole pool keeps the exact limit
 // again.
 func TestASplitNetwork(t *testing.T) {
+	suite.Only(t, suite.Long)
 	const far = 10 * sec // long enough to measure a rate
 	for _, c := range []struct {
 		name   string

@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // openStage decides a request with a Stage at a node.
@@ -21,6 +22,7 @@ func (p *simulatedPool) openStage(node int, st engine.Stage) *Reserve {
 }
 
 func TestOfFortyRequestsThatStateTheirMaximumThreePass(t *testing.T) {
+	suite.Only(t, suite.Long)
 	quota := daily(10_500, "usage.total")
 	refilling := policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 10_500, Per: "1m"}, Burst: 10_500, Cost: quota.Cost}
 	for gap := range 60 { // between two arrivals, in milliseconds
@@ -52,6 +54,7 @@ func TestOfFortyRequestsThatStateTheirMaximumThreePass(t *testing.T) {
 }
 
 func TestAnyNodeSettlesABackgroundResponseOnce(t *testing.T) {
+	suite.Only(t, suite.Long)
 	forSharings(t, daily(10_000, "usage.output"), func(t *testing.T, l policy.Limit) {
 		p := newSimulatedPool(t, 5, compile(t, l))
 		estimate := request.Usage{Output: 4000, Estimated: true}

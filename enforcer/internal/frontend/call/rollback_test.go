@@ -9,6 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func (p *simulatedPool) reserve(estimate limit.Amount, timeout limit.Span) Holds {
@@ -46,6 +47,7 @@ func (p *simulatedPool) left() (tokens limit.Amount) {
 
 // A client has used 300 tokens, and reserved 200 for 20 s. Then a node of an earlier release joins.
 func TestAHoldSurvivesARollback(t *testing.T) {
+	suite.Only(t, suite.Long)
 	const older, cost = 1, 50
 	for name, tc := range map[string]struct {
 		events func(*simulatedPool, Holds)

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/memory"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // lockstep is a pool of three with a perfect network. It runs only when it is told to, so a month takes little time.
@@ -118,6 +119,7 @@ func (w *watched) measure(l *lockstep, k limit.Key) {
 // Without checkpoints, each counter would get over 400 cells. An abandoned hold keeps its cell for up to two days,
 // in which 7 rollouts make 21 writers.
 func TestAMonthWith100RolloutsKeepsRecordsSmall(t *testing.T) {
+	suite.Only(t, suite.Long)
 	t.Parallel()
 	const rollouts, stepsPerRollout = 100, 12
 	const pause = 30*day/(rollouts*stepsPerRollout) - sec

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const ms = limit.Millisecond
@@ -195,6 +196,7 @@ func TestOwnerCrashDoesNotExceedTheLimit(t *testing.T) {
 // During a split, each half predicts the usage of the other half, and later reserves a share for
 // it. In both cases the halves together must admit about the limit.
 func TestHalvesTogetherAdmitTheLimit(t *testing.T) {
+	suite.Only(t, suite.Long)
 	for _, spread := range []Spread{Uniform(), Zipf()} {
 		for seed := range uint64(3) {
 			s := Scenario{
