@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
@@ -21,7 +22,7 @@ const withoutRecords = `  - {name: local, when: ["request.headers['x-api-key'] =
 var slotClients = strings.Fields("a b c d e f g h i j k l")
 
 func reserveSlot(e *program.Enforcer, client string) (answer, error) {
-	return post(e, "/v1/reserve/web", fmt.Sprintf(`{"headers":{"x-api-key":%q}}`, client))
+	return post(e, "/v1/reserve/web", fmt.Sprintf(`{"headers":{"x-api-key":%q},"timeout":"1h"}`, client))
 }
 
 // fillSlots takes all slots of the slotClients, and returns one hold of each.
@@ -114,18 +115,27 @@ func TestEnforcersReturnOneByOne(t *testing.T) {
 			break
 		}
 		p.must(e.AwaitReady())
+		// Each call waits for its owner. One after the other, they would use up the 30 s for which the pool awaits its volumes.
+		var calls sync.WaitGroup
 		for j, client := range slotClients[:4] {
-			if _, err := reserveSlot(e, client); err == nil {
-				t.Errorf("%s gets a fourth slot from %d enforcers", client, i+1)
-			}
-			if _, err := post(e, "/v1/renew/"+holds[j], `{"timeout":"1h"}`); err != nil && !strings.Contains(err.Error(), "503") {
-				t.Errorf("with %d enforcers: %v", i+1, err)
-			}
+			calls.Go(func() {
+				if _, err := reserveSlot(e, client); err == nil {
+					t.Errorf("%s gets a fourth slot from %d enforcers", client, i+1)
+				}
+			})
+			calls.Go(func() {
+				if _, err := post(e, "/v1/renew/"+holds[j], `{"timeout":"1h"}`); err != nil && !strings.Contains(err.Error(), "503") {
+					t.Errorf("with %d enforcers: %v", i+1, err)
+				}
+			})
 		}
+		calls.Wait()
 	}
 	p.wantFullSlots("when all are back")
 	for _, hold := range holds {
-		_, err := post(p.enforcers[0], "/v1/settle/"+hold, `{"cost":0}`)
-		p.must(err)
+		p.must(p.stage.Eventually("the settlement", func() error {
+			_, err := post(p.enforcers[0], "/v1/settle/"+hold, `{"cost":0}`)
+			return err
+		}))
 	}
 }
