@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
@@ -67,6 +68,7 @@ var problems = map[string]problem{
 // TestAnOperatorFindsTheCause reads the metrics of enforcers with a problem. An alert fires, and the
 // section of the runbook that it links to names the cause.
 func TestAnOperatorFindsTheCause(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	program, runbook := buildEnforcer(t), read(t, root+"docs/runbook.md")
 	for name, p := range problems {
 		t.Run(name, func(t *testing.T) {
