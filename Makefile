@@ -137,7 +137,7 @@ integration: bin/local/suite kube ## Run the tests with a real API server, Postg
 	@KUBEBUILDER_ASSETS="$(ASSETS)" $(SUITE) integration $(PARALLEL) -parallel 4 -count 1 -timeout 1h $(TEST)
 
 .PHONY: race
-race: bin/local/suite ## Repeat make test with the race detector, in the packages with goroutines; needs a C compiler
+race: bin/local/suite ## Repeat make test with the race detector, where code has goroutines; needs a C compiler
 	@$(SUITE) -race quick $(PARALLEL) -timeout 1h $(TEST)
 
 .PHONY: checker

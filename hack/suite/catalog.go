@@ -27,7 +27,7 @@ type pkg struct {
 	repeatedIn []suite.Name
 
 	testBytes     int  // the size of its test files
-	hasGoroutines bool // in the package or its tests
+	hasGoroutines bool // outside of its tests
 	needsCgo      bool
 }
 
@@ -35,6 +35,8 @@ type pkg struct {
 type test struct {
 	name  string
 	suite suite.Name
+
+	hasGoroutines bool // anywhere in its file
 }
 
 // readPackages returns all packages with tests. It fails if a test is selected in another way than by its suite.
@@ -93,8 +95,9 @@ func (p *pkg) readFile(repository fs.FS, name string) error {
 	if err != nil {
 		return err
 	}
+	hasGoroutines := false
 	for node := range ast.Preorder(file) {
-		p.hasGoroutines = p.hasGoroutines || startsGoroutine(node)
+		hasGoroutines = hasGoroutines || startsGoroutine(node)
 		if isCall(node, "suite", "Size") {
 			p.repeatedIn = append(p.repeatedIn, suite.Long)
 		}
@@ -102,8 +105,11 @@ func (p *pkg) readFile(repository fs.FS, name string) error {
 			p.repeatedIn = append(p.repeatedIn, suiteOf(node.(*ast.CallExpr)))
 		}
 	}
-	if isTestFile(name) && isForThisSystem(repository, p.dir, name) {
-		p.tests = append(p.tests, testsOf(file)...)
+	switch {
+	case !isTestFile(name):
+		p.hasGoroutines = p.hasGoroutines || hasGoroutines
+	case isForThisSystem(repository, p.dir, name):
+		p.tests = append(p.tests, testsOf(file, hasGoroutines)...)
 		p.testBytes += len(source)
 	}
 	return checkSelection(positions, file, isTestFile(name))
@@ -119,13 +125,13 @@ func isForThisSystem(repository fs.FS, dir, name string) bool {
 }
 
 // testsOf returns the functions of a test file that go test runs.
-func testsOf(file *ast.File) (tests []test) {
+func testsOf(file *ast.File, hasGoroutines bool) (tests []test) {
 	for _, declaration := range file.Decls {
 		f, ok := declaration.(*ast.FuncDecl)
 		if !ok || !isTest(file, f) {
 			continue
 		}
-		t := test{name: f.Name.Name, suite: suite.Quick}
+		t := test{name: f.Name.Name, suite: suite.Quick, hasGoroutines: hasGoroutines}
 		if mark := markOf(f); mark != nil {
 			t.suite = suiteOf(mark)
 		}

@@ -18,7 +18,7 @@ import (
 type selection struct {
 	suite  suite.Name
 	race   bool
-	rest   bool   // with race: the quick tests of the packages without goroutines
+	rest   bool   // with race: all quick tests of the packages that start no goroutines
 	folder string // "" for all
 }
 
@@ -38,8 +38,10 @@ func (s selection) includes(p pkg, t test) bool {
 	switch {
 	case folder != "." && !strings.HasPrefix(p.dir+"/", folder+"/"):
 		return false
+	case s.race && s.suite == suite.Quick && s.rest:
+		return t.suite == suite.Quick && !p.hasGoroutines && !p.needsCgo
 	case s.race && s.suite == suite.Quick:
-		return t.suite == suite.Quick && s.rest != (p.hasGoroutines || p.needsCgo)
+		return t.suite == suite.Quick && (p.hasGoroutines || p.needsCgo || t.hasGoroutines)
 	case !s.race && p.needsCgo: // only the race detector's build has cgo
 		return false
 	case t.suite == suite.Quick && slices.Contains(p.repeatedIn, s.suite):
@@ -101,7 +103,7 @@ func (s selection) arguments(packages []pkg, goFlags []string) []string {
 		}
 	}
 	// Tests of other suites skip themselves, but quick tests do not.
-	if s.suite != suite.Quick {
+	if s.suite != suite.Quick || s.race && !s.rest {
 		args = append(args, "-run", "^("+strings.Join(names, "|")+")$")
 	}
 	return append(args, goFlags...)

@@ -89,6 +89,7 @@ func TestSelection(t *testing.T) {
 		"server/a_test.go": source(`package a
 			func TestQuick(t *testing.T) {}
 			func TestDatabase(t *testing.T) { suite.Only(t, suite.Integration) }`),
+		"store/b_test.go":  source(`package a; func TestConcurrent(t *testing.T) { all.Go(f) }`),
 		"store/a_test.go":  source(`package a; func TestBoth(t *testing.T) { t.Run("", func(t *testing.T) { suite.Part(t, suite.Integration) }) }`),
 		"module/a.c":       source(``),
 		"module/a_test.go": source(`package a; func TestC(t *testing.T) {}`),
@@ -97,11 +98,11 @@ func TestSelection(t *testing.T) {
 		t.Fatal(err)
 	}
 	for s, want := range map[selection]string{
-		{suite: suite.Quick}:                         "TestSized FuzzParse ExampleLoud TestQuick TestBoth",
+		{suite: suite.Quick}:                         "TestSized FuzzParse ExampleLoud TestQuick TestBoth TestConcurrent",
 		{suite: suite.Quick, folder: "./server/"}:    "TestQuick",
-		{suite: suite.Quick, race: true}:             "TestC TestQuick",
-		{suite: suite.Quick, race: true, rest: true}: "TestSized FuzzParse ExampleLoud TestBoth",
-		{suite: suite.Integration}:                   "TestDatabase TestBoth",
+		{suite: suite.Quick, race: true}:             "TestC TestQuick TestConcurrent",
+		{suite: suite.Quick, race: true, rest: true}: "TestSized FuzzParse ExampleLoud TestBoth TestConcurrent",
+		{suite: suite.Integration}:                   "TestDatabase TestBoth TestConcurrent",
 		{suite: suite.Long}:                          "TestSized TestLong FuzzParse ExampleLoud",
 	} {
 		var names []string
