@@ -170,8 +170,8 @@ func (c *comparison) forwardAuth() {
 	c.http("auth with two values of a header", "400", "GET /v1/auth/bucket", "", key, "X-Api-Key: other")
 	c.http("auth with a wrong setting", "400", "GET /v1/auth/bucket?hops=many", "", key)
 	c.http("auth in an unknown domain", "200", "GET /v1/auth/nothing", "", key)
-	c.http("a route", "200", "GET /v1/route/httproute/shop/cart?gateway=shop/public", "")
-	c.http("a route without policies", "200", "GET /v1/route/httproute/shop/cart?gateway=shop/other", "")
+	c.http("a route", "200", "GET /v1/route/httproute/shop/cart?gateway=shop/public", "", "X-Forwarded-Host: shop.example")
+	c.http("a route without policies", "200", "GET /v1/route/httproute/shop/cart?gateway=shop/other", "", "X-Forwarded-Host: shop.example")
 	c.http("a route of an unknown kind", "400", "GET /v1/route/tcproute/shop/cart?gateway=shop/public", "")
 }
 
