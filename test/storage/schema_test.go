@@ -35,7 +35,8 @@ func TestUpgradeWithATable(t *testing.T) {
 		url := pgtest.Database(t)
 		u := &upgrade{pool: launch(t, quotaFromTable, commit, store{url: url, name: "eu"})}
 		old := u.enforcers[0].Binary
-		u.awaitSharing(1)
+		u.must(u.enforcers.AwaitConnected())
+		u.awaitUsage(url, "limit_name", nil) // until the enforcers have created the schema
 		loadTable(t, plugin.LoadTable{Table: "shop/customers", PostgresURL: url}, "key,org,quota\nalice,acme,30\n", "Loaded 1 row")
 		left := int64(30)
 		u.awaitQuota(u.enforcers, "alice", left)
