@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
 	"github.com/sluice-dev/sluice/internal/testkit/memory"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // largePolicy returns a policy with 16 limits of 256 overrides, whose keys have a length.
@@ -44,6 +45,7 @@ func decoded(t testing.TB, d *policyDecoder, change watch.EventType, p *v1alpha1
 }
 
 func TestOnlyLargePoliciesThatAreNotAcceptedUseTheBudgets(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	d := &policyDecoder{}
 	fill := func(namespace string) (kept int) {
 		for !isOutline(decoded(t, d, watch.Added, largePolicy(namespace, kept, 200))) {
@@ -78,6 +80,7 @@ func TestOnlyLargePoliciesThatAreNotAcceptedUseTheBudgets(t *testing.T) {
 }
 
 func TestLimitsMemoryIsNotUnderestimated(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	for _, keyLength := range []int{0, 200} {
 		var kept []any
 		before, estimate := memory.Live(), int64(0)

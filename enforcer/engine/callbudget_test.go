@@ -122,6 +122,7 @@ func TestAnExpensiveCallTakesMilliseconds(t *testing.T) {
 }
 
 func TestOrdinaryCallsAreWithinTheBudget(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	req := large(2000, 256, 4)
 	req.HTTP.Path = "/api/v1/users/0123456789abcdef0123456789abcdef/orders/" + strings.Repeat("x", 100)
 	req.HTTP.Headers = request.Values{"x-api-key": "a", "user-agent": strings.Repeat("Mozilla/5.0 ", 20)}

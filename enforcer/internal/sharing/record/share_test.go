@@ -7,6 +7,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestKnownIsTrueOnlyWithAllRows(t *testing.T) {
@@ -154,6 +155,7 @@ func TestTheBackupGetsTheChangesWhileTheOwnerIsSilent(t *testing.T) {
 
 // The node never has a quiet moment: it charges just before each Tick.
 func TestTheCopyOfABusyCounterStaysSmall(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	c, rule := newCluster(t, 1, 3, goodLink), budget(fixed(1000, sec))
 	m := c.roles(key)[2]
 	c.Every(c.Now(), 2*ms, func() bool { m.take(c.Now(), rule, 3); return true })
