@@ -217,9 +217,9 @@ func (u *upgrade) goOn() {
 	u.awaitCounts("at the end")
 }
 
+// Without records, the counts are exact only if the enforcers answer each other in time.
 func TestRollingUpgrade(t *testing.T) {
-	suite.Only(t, suite.Integration)
-	t.Parallel()
+	suite.Only(t, suite.Timing)
 	u := startUpgrade(t, beforeRecords)
 	old := u.enforcers[0].Binary
 	for _, e := range u.enforcers {
