@@ -13,6 +13,7 @@ import (
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // budgetSize is the quota of budgets.
@@ -142,6 +143,7 @@ func awaitSum(pool []*running, metric string, want float64) {
 }
 
 func TestASettlementCountsOnce(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	const long, short = `"timeout":"1h"`, `"timeout":"1s"`
 	forEachSharing(t, func(t *testing.T, sharing string) {
 		pool := startPool(t, 3, enforcer.Options{Policies: budgets(t, yearlyBudget(sharing))})
@@ -197,6 +199,7 @@ func TestASettlementCountsInTheWindowOfItsReservation(t *testing.T) {
 }
 
 func TestHoldsLeaveTheBudgetUsable(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	forEachSharing(t, func(t *testing.T, sharing string) {
 		pool := startPool(t, 3, enforcer.Options{Policies: budgets(t, yearlyBudget(sharing))})
 		for i, e := range pool { // the owner of a client's count may be this enforcer or another one

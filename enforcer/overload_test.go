@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/load"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 var decidedCalls = regexp.MustCompile(`(?m)^sluice_limit_tokens_total\{.*\} [1-9]`)
@@ -22,6 +23,7 @@ var decidedCalls = regexp.MustCompile(`(?m)^sluice_limit_tokens_total\{.*\} [1-9
 // An overloaded enforcer counts the calls that it refuses, and still answers its probes.
 // Afterwards it answers all calls again.
 func TestOverload(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	path := enforcertest.PolicyFile(t, strings.Replace(perHour(1000), "descriptor['tenant']", "descriptor['client']", 1))
 	e := start(t, enforcer.Options{Node: "n", Policies: path})
 	crowd := load.Crowd{Callers: 1000, Calls: []*rlsv3.RateLimitRequest{load.Call("web", "a"), load.Call("web", "b")}}

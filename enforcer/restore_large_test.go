@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
@@ -46,6 +47,7 @@ func backupOf(t testing.TB, records int) string {
 
 // When a restore returns, each record has two keepers. So any two enforcers have all records.
 func TestARestoreOfManyPieces(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	enforcertest.InMemory(t, func(t *testing.T) {
 		file := backupOf(t, 30_000)
 		o := enforcer.Options{Node: "small", Policies: budgets(t, yearlyBudget("Gossip"))}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
@@ -47,6 +48,7 @@ func (r *running) spend(client string, cost int) {
 }
 
 func TestRestoreIntoANewPool(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	const clients = 20
 	forEachSharing(t, func(t *testing.T, sharing string) {
 		o, file := enforcer.Options{Policies: budgets(t, yearlyBudget(sharing))}, filepath.Join(t.TempDir(), "usage.backup")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // quotas is a policy with a quota for each way to share counts.
@@ -67,6 +68,7 @@ func restartAll(t *testing.T, pool []*running, apart bool) {
 
 // Package test/storage kills enforcers instead, and has limits with approximate sharing.
 func TestQuotasSurviveTheEndOfAllEnforcers(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	for name, tc := range map[string]struct {
 		size    int
 		apart   bool

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 	"github.com/sluice-dev/sluice/plugin"
 )
 
@@ -52,6 +53,7 @@ func inFolderWith(t *testing.T, files map[string]string) {
 var currentFolder = plugin.Test{Paths: []string{"."}}
 
 func TestEachRecipeIsListedAndPassesItsTests(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	page := textOfFile(t, "../docs/cookbook.md")
 	recipes, err := filepath.Glob("../config/cookbook/*.yaml")
 	if err != nil || len(recipes) == 0 {
@@ -72,6 +74,7 @@ func TestEachRecipeIsListedAndPassesItsTests(t *testing.T) {
 }
 
 func TestEveryKindOfLimitCanBeTested(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	if out, passed := runTests(t, plugin.Test{Paths: []string{"testdata/test"}}); !passed || out != "PASS: 10/10\n" {
 		t.Error(out)
 	}
@@ -129,6 +132,7 @@ not all tests passed`
 }
 
 func TestAWrongTestDoesNotPass(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	const paced, shadow = "request: {domain: kinds, path: /paced}, ", "request: {domain: kinds, path: /shadow}, "
 	const drained = paced + "expect: {status: 200}}, {"
 	const ok = ", expect: {status: 200}"

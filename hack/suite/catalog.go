@@ -28,6 +28,7 @@ type pkg struct {
 
 	testBytes     int  // the size of its test files
 	hasGoroutines bool // outside of its tests
+	doesIO        bool // it or its tests use packages that start goroutines for them, such as a server
 	needsCgo      bool
 }
 
@@ -95,6 +96,7 @@ func (p *pkg) readFile(repository fs.FS, name string) error {
 	if err != nil {
 		return err
 	}
+	p.doesIO = p.doesIO || slices.ContainsFunc(file.Imports, isForIO)
 	hasGoroutines := false
 	for node := range ast.Preorder(file) {
 		hasGoroutines = hasGoroutines || startsGoroutine(node)
@@ -113,6 +115,10 @@ func (p *pkg) readFile(repository fs.FS, name string) error {
 		p.testBytes += len(source)
 	}
 	return checkSelection(positions, file, isTestFile(name))
+}
+
+func isForIO(i *ast.ImportSpec) bool {
+	return slices.Contains([]string{`"context"`, `"net"`, `"net/http"`, `"testing/synctest"`}, i.Path.Value)
 }
 
 func isTestFile(name string) bool { return strings.HasSuffix(name, "_test.go") }

@@ -18,7 +18,7 @@ import (
 type selection struct {
 	suite  suite.Name
 	race   bool
-	rest   bool   // with race: all quick tests of the packages that start no goroutines
+	rest   bool   // with race: the quick tests of the packages that do I/O, but start no goroutines themselves
 	folder string // "" for all
 }
 
@@ -39,7 +39,7 @@ func (s selection) includes(p pkg, t test) bool {
 	case folder != "." && !strings.HasPrefix(p.dir+"/", folder+"/"):
 		return false
 	case s.race && s.suite == suite.Quick && s.rest:
-		return t.suite == suite.Quick && !p.hasGoroutines && !p.needsCgo
+		return t.suite == suite.Quick && p.doesIO && !p.hasGoroutines && !p.needsCgo
 	case s.race && s.suite == suite.Quick:
 		return t.suite == suite.Quick && (p.hasGoroutines || p.needsCgo || t.hasGoroutines)
 	case !s.race && p.needsCgo: // only the race detector's build has cgo

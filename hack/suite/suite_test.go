@@ -89,7 +89,7 @@ func TestSelection(t *testing.T) {
 		"server/a_test.go": source(`package a
 			func TestQuick(t *testing.T) {}
 			func TestDatabase(t *testing.T) { suite.Only(t, suite.Integration) }`),
-		"store/b_test.go":  source(`package a; func TestConcurrent(t *testing.T) { all.Go(f) }`),
+		"store/b_test.go":  source(`package a; import "net"; func TestConcurrent(t *testing.T) { all.Go(f) }`),
 		"store/a_test.go":  source(`package a; func TestBoth(t *testing.T) { t.Run("", func(t *testing.T) { suite.Part(t, suite.Integration) }) }`),
 		"module/a.c":       source(``),
 		"module/a_test.go": source(`package a; func TestC(t *testing.T) {}`),
@@ -101,7 +101,7 @@ func TestSelection(t *testing.T) {
 		{suite: suite.Quick}:                         "TestSized FuzzParse ExampleLoud TestQuick TestBoth TestConcurrent",
 		{suite: suite.Quick, folder: "./server/"}:    "TestQuick",
 		{suite: suite.Quick, race: true}:             "TestC TestQuick TestConcurrent",
-		{suite: suite.Quick, race: true, rest: true}: "TestSized FuzzParse ExampleLoud TestBoth TestConcurrent",
+		{suite: suite.Quick, race: true, rest: true}: "TestBoth TestConcurrent",
 		{suite: suite.Integration}:                   "TestDatabase TestBoth TestConcurrent",
 		{suite: suite.Long}:                          "TestSized TestLong FuzzParse ExampleLoud",
 	} {

@@ -16,6 +16,8 @@ import (
 	"testing/iotest"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const stamp = "2026-03-02T10:00:05.123456789Z "
@@ -134,6 +136,7 @@ func TestVariants(t *testing.T) {
 }
 
 func TestShortReadsAndLongLine(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and other tests use the same goroutines")
 	agent := strings.Repeat("a", 2*blockSize)
 	text := "\x00\x00" + common + "\n" + common + ` "-" "` + agent + "\"\n" + common
 	r, err := Open([]string{"-"}, Options{Stdin: iotest.OneByteReader(strings.NewReader(text))})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/testkit/memory"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const epoch = 1772445600 // seconds
@@ -128,6 +129,7 @@ func TestTemporaryFile(t *testing.T) {
 }
 
 func TestLinesDoNotAllocate(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and other tests use the same goroutines")
 	const few, many = 1000, 10_000
 	for _, name := range realLogs(t) {
 		measure := func(lines int) int64 {

@@ -18,6 +18,7 @@ const (
 	// Quick has the tests that need only Go.
 	Quick Name = "quick"
 	// Integration has the tests with an API server, PostgreSQL, a proxy, or programs of this or an earlier release.
+	// It also has the largest tests of whole pools, which take too long for the race detector of the gate.
 	Integration Name = "integration"
 	// Checker has the stored scripts and the fixed seeds of the checker of histories.
 	Checker Name = "checker"

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // olderVolume returns the volume of a stopped pool whose clients have used 600 tokens.
@@ -26,6 +27,7 @@ func (p *testPool) skip(d limit.Span) {
 }
 
 func TestAVolumeOfAnOlderPoolMeetsARunningOne(t *testing.T) {
+	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	for name, tc := range map[string]struct {
 		enforcers int
 		used      limit.Amount
