@@ -1,4 +1,4 @@
-# What the gate and the soak share. They read this file at the top of the repository.
+# The gate and the soak share these functions. They read this file at the top of the repository.
 # shellcheck shell=bash
 
 mkdir -p bin/ci

@@ -16,7 +16,7 @@ func (c *comparison) queue() {
 	const reserve = "POST /v1/reserve/queue"
 	c.http("a request that need not wait", "200", reserve, `{"wait": "1s"}`)
 	c.http("a request that may not wait", "429", reserve, `{}`)
-	c.step("HTTP a request that waits in vain", "429", func(s *side) answer { // its answer says how long it has waited
+	c.step("HTTP a request whose wait times out", "429", func(s *side) answer { // its answer says how long it has waited
 		return s.send(s.HTTP, reserve, `{"wait": "50ms"}`).shape("body").shape("header")
 	})
 	c.http("a wait that is no duration", "400", reserve, `{"wait": "soon"}`)

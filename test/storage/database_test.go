@@ -119,7 +119,7 @@ func (c *traveller) travel(t *testing.T, pools []*pool) {
 		}
 	}
 	t.Logf("%s: %d of the first %d requests are admitted, and %d in total; %v", c.name, usable, globalQuota, c.admitted, stalls.Stalls())
-	// Pools admit beyond the quota until they hear of each other's usage. That should take two seconds at most. If it
+	// Pools admit beyond the quota until they receive each other's usage. That should take two seconds at most. If it
 	// takes more than three, the count is wrong however the machine has stalled.
 	const goal, most = globalQuota + 2*globalRate, globalQuota + 3*globalRate
 	switch {

@@ -66,7 +66,7 @@ func (p *Ports) Free(ctx context.Context) (string, error) {
 	return "", fmt.Errorf("no port of %d to %d is free: %w", p.next-most, p.next-1, last)
 }
 
-// claimBlock moves into the block that begins at the next port, or past it if it belongs to somebody else.
+// claimBlock moves into the block that begins at the next port, or past it if it belongs to another user.
 func (p *Ports) claimBlock(ctx context.Context) error {
 	if p.next+blockSize > endPort {
 		p.next = firstPort

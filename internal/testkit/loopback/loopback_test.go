@@ -49,7 +49,7 @@ func TestGivenOutOnceToMany(t *testing.T) {
 	all.Wait()
 }
 
-// Nobody listens at these addresses, as when a test has killed its server.
+// No server listens at these addresses, as when a test has killed its server.
 func TestSeveralUsersGetDifferentPorts(t *testing.T) {
 	seen := map[string]bool{}
 	for range 50 {
@@ -57,7 +57,7 @@ func TestSeveralUsersGetDifferentPorts(t *testing.T) {
 		for range 40 {
 			address, err := ports.Free(t.Context())
 			if err != nil || seen[address] {
-				t.Fatalf("Free() = %s, %v, want an address that nobody else has", address, err)
+				t.Fatalf("Free() = %s, %v, want a new address", address, err)
 			}
 			seen[address] = true
 		}
