@@ -30,8 +30,6 @@ type Estimate struct {
 	othersUnthrottled float64 // their usage if nothing were denied
 	integral          float64 // admission integral, in seconds
 	integralAtRequest float64 // the same at the last request
-	others            int32   // how many of them use the counter
-	ownerAnswered     bool
 	updatedAt         limit.Instant
 	timelyAt          limit.Instant // Window.At of the owner's last update that arrived in time, or 0
 
@@ -56,22 +54,26 @@ type Estimate struct {
 	firstUnreportedAt limit.Instant // time of the first token that is not reported
 	reportingUntil    limit.Instant // until then, the node reports instead of using its allowance
 	preciseUntil      limit.Instant // until then, the owner wants every token reported
-	endsForecast      bool          // the next report ends the owner's prediction for this node
-	mustReport        bool          // the next report is due
-
-	// After the counter moved to another owner, until that owner has answered.
-	registering      bool
-	raising          bool  // it registers because of Counter.Raise
-	unreportedAtMove int64 // tokens that the old owner had not charged
-	usedAtMove       int64 // value of used when the counter moved
 
 	started limit.Instant
 
+	// After the counter moved to another owner, until that owner has answered.
+	unreportedAtMove int64 // tokens that the old owner had not charged
+	usedAtMove       int64 // value of used when the counter moved
+	registering      bool
+	raising          bool // it registers because of Counter.Raise
+
+	// The small fields are in an order that needs no padding, because account.BytesPerShared must keep its released value.
+	endsForecast  bool  // the next report ends the owner's prediction for this node
+	mustReport    bool  // the next report is due
+	others        int32 // how many other nodes use the counter, by the owner's last update
+	ownerAnswered bool
+
 	// These fields belong to the protocol.
-	Owner      OwnerRef
-	Generation uint16 // tells this Estimate from earlier ones of the same counter
 	Backup     bool   // this is the backup's copy, so it is kept
+	Generation uint16 // tells this Estimate from earlier ones of the same counter
 	Seq        uint32 // orders the owner's updates
+	Owner      OwnerRef
 }
 
 // OwnerRef is a counter's owner in one epoch of the membership view.
