@@ -12,6 +12,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // pool draws members with random names, in one to four zones of different sizes. If down is
@@ -156,6 +157,7 @@ func TestTheOrderOfMembersDoesNotMatter(t *testing.T) {
 // be down already. With several zones there is an exception: the member may own keys only
 // because their first owner is down. These keys may go to a member that was not its backup.
 func TestBackupsOwnTheKeysOfAMemberThatIsDown(t *testing.T) {
+	suite.Only(t, suite.Long)
 	rapid.Check(t, func(t *rapid.T) {
 		all := pool(t, 100, true)
 		before := ring.NewTable(all)

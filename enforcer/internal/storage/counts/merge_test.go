@@ -50,6 +50,7 @@ func (p *testPool) wantStored(when string, want limit.Amount) {
 
 // A cost of 3 stays within the allowances of Gossip, and one of 20 does so at the first enforcer.
 func TestRestartsLoseNoTokenAndCountNoneTwice(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	for _, sharing := range []string{"", "Exact"} {
 		for _, cost := range []limit.Amount{3, 20, 100} {

@@ -117,6 +117,7 @@ func survive(t *testing.T, fatalf func(string, ...any), d disk, steps []crashSte
 
 // The log does not grow for ever.
 func TestTheFileStaysSmall(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	eachStore(t, func(t *testing.T, newDisk func() disk) {
 		p, s := must(decide.CalendarWindow(1000, decide.Year)), openOn(t, newDisk())
 		keys := make([]int, 1000)
@@ -150,6 +151,7 @@ func TestEndedCountsAreRemoved(t *testing.T) {
 
 // A store keeps what is readable of a damaged file, and works with a new one.
 func TestADamagedFile(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	p := must(decide.CalendarWindow(1000, decide.Year))
 	dir := t.TempDir()
