@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"sync"
 
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
@@ -57,10 +58,15 @@ func run(ctx context.Context, s selection, goFlags []string) error {
 		return fmt.Errorf("the suite %s has no test in %s", s.suite, s.folder)
 	}
 	report := newReport(os.Stdout, slices.Contains(goFlags, "-v"))
-	var failures []error
-	for _, packages := range byModule(selected) {
-		failures = append(failures, goTest(ctx, s, packages, goFlags, report))
+	// The other modules have one package each, so by themselves they would leave cores idle.
+	modules := byModule(selected)
+	failures := make([]error, len(modules))
+	var first sync.WaitGroup
+	first.Go(func() { failures[0] = goTest(ctx, s, modules[0], goFlags, report) })
+	for i := 1; i < len(modules); i++ {
+		failures[i] = goTest(ctx, s, modules[i], goFlags, report)
 	}
+	first.Wait()
 	if !narrowsTests(goFlags) {
 		failures = append(failures, report.checkAllRan(selected))
 	}

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
@@ -38,6 +39,8 @@ type result struct {
 type report struct {
 	out     io.Writer
 	verbose bool
+
+	mu      sync.Mutex // lets several commands add events
 	results map[testID]*result
 }
 
@@ -59,6 +62,8 @@ func (r *report) read(events io.Reader) error {
 }
 
 func (r *report) add(e event) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if e.Action == "build-output" {
 		fmt.Fprint(r.out, e.Output)
 	}
