@@ -99,8 +99,8 @@ publish: need-REGISTRY bin/local/release bin/helm ## Upload the files of `make r
 # Properties get the same values in each run. With 0, each run draws new ones.
 export RAPID_SEED ?= $(call length,1,0)
 
-# Compiler, linker and simulations allocate much, and are a third faster if they collect less often.
-generated lint test race checker long race-all robustness-sim: export GOGC ?= 400
+# Compiler, linker and simulations allocate much, and are faster if they collect less often.
+generated lint test integration race checker long race-all robustness-sim: export GOGC ?= 400
 
 # $(SUITE) NAME runs a suite of internal/testkit/suite.
 SUITE = bin/local/suite -packages '$(IN)'

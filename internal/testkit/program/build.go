@@ -35,7 +35,10 @@ func compile(ctx context.Context, root, dir, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if out, err := exec.CommandContext(ctx, "go", "-C", root, "build", "-o", binary, "./cmd/"+name).CombinedOutput(); err != nil {
+	// Without symbols, linking takes half the time.
+	cmd := exec.CommandContext(ctx, "go", "-C", root, "build", "-ldflags", "-s -w", "-o", binary, "./cmd/"+name)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // the race detector turns it on, and Go would compile all dependencies again
+	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build cmd/%s: %w\n%s", name, err, out)
 	}
 	return binary, nil
