@@ -269,6 +269,7 @@ func TestAFastExactLimitBansOnlyAClientAboveIt(t *testing.T) {
 
 // A node may deny while the last tokens are leased to others.
 func TestLeasedTokensBeginNoBanOfALongLimit(t *testing.T) {
+	suite.Only(t, suite.Long)
 	denials := 0
 	for seed := range uint64(20) {
 		l := banning([]string{policy.TokenBucket, policy.FixedWindow}[seed%2], "Exact")

@@ -92,6 +92,7 @@ func TestFairShareOfANewGreedyClient(t *testing.T) {
 
 // The owner of the capacity crashes, and later joins again.
 func TestFairShareWhileThePoolChanges(t *testing.T) {
+	suite.Only(t, suite.Long)
 	g := newGoals(t)
 	for seed := range fairSeeds(3) {
 		p, tenants := newPool(t, seed, 10, lan, compile(t, sharedRate(capacity))), mixedTenants(capacity, 1, 3, .5, .5, 5)

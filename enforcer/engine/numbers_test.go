@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // ownNumbers returns a monthly quota of 100, unless the request has another number and day.
@@ -76,6 +77,7 @@ func (p *pool) reserveAndSettle(node int, req *request.Request, count *int) {
 }
 
 func TestAPoolFollowsTheNumberOfAClient(t *testing.T) {
+	suite.Only(t, suite.Long)
 	all := func(quota int) func(int) int { return func(int) int { return quota } }
 	for _, sharing := range []string{"Gossip", "Exact"} {
 		for _, holds := range []bool{false, true} {

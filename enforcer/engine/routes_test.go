@@ -121,6 +121,7 @@ func TestARouteNeedsNoAllocation(t *testing.T) {
 
 // A snapshot with many Gateways and routes stays within its estimate and its caches, whichever names callers send.
 func TestTheMemoryOfRoutesIsBounded(t *testing.T) {
+	suite.Only(t, suite.Long)
 	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	const gateways, routes, caches = 30, 1000, 12 << 20
 	var measurer policy.Measurer

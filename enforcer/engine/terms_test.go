@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // This file tests strict windows, time zones and large amounts in pools.
@@ -62,6 +63,7 @@ func fullest(times []limit.Instant, per limit.Span) (most int) {
 
 // A client sends for eight periods, each request to any node. The test logs how near the pool comes to the limit.
 func TestAStrictWindowInAPool(t *testing.T) {
+	suite.Only(t, suite.Long)
 	const periods = 8
 	for _, c := range []struct {
 		sharing         string

@@ -9,11 +9,13 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // The same seed gives the same frames and answers with every kind of limit. To check that a change
-// keeps the behaviour, compare the output of `go test -run SameTrace -v` before and after it.
+// keeps the behaviour, compare the output of `SLUICE_SUITE=long go test -run SameTrace -v` before and after it.
 func TestTheSameSeedGivesTheSameTrace(t *testing.T) {
+	suite.Only(t, suite.Long)
 	exact, always, shadow := perClient("exact", 30, "1s", 0), perClient("always", 40, "1s", 0), perClient("shadow", 5, "1s", 0)
 	exact.Sharing, always.Sharing, always.Charge, shadow.Mode = "Exact", "Exact", policy.Always, policy.Shadow
 	plain := perClient("plain", 35, "1s", 0)

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // setRevision makes all nodes see each other with a revision, within half a second.
@@ -114,6 +115,7 @@ func TestALimitKeepsItsUsageWhenItGetsOrLosesRecords(t *testing.T) {
 
 // A client sends ten times its budget to five nodes, for five periods.
 func TestABusyClientGetsItsBudget(t *testing.T) {
+	suite.Only(t, suite.Long)
 	const perSecond, period = 100, 4
 	for _, sharing := range []string{"Gossip", "Exact"} {
 		for _, algorithm := range []string{policy.TokenBucket, policy.FixedWindow} {

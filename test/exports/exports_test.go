@@ -24,6 +24,8 @@ import (
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/gcexportdata"
 	"golang.org/x/tools/go/packages"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const module = "github.com/sluice-dev/sluice"
@@ -45,6 +47,7 @@ var releases = map[string]map[string]string{
 }
 
 func TestGoProgramsStillCompile(t *testing.T) {
+	suite.Only(t, suite.Integration)
 	current := currentAPI(t)
 	for release, accepted := range releases {
 		t.Run(release, func(t *testing.T) {

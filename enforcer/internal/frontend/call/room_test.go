@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // kinds has a limit for each table of an enforcer. None refills noticeably during a test.
@@ -118,6 +119,7 @@ func (p *simulatedPool) short() []string {
 }
 
 func TestAFloodHarmsOnlyItsOwnLimit(t *testing.T) {
+	suite.Only(t, suite.Long)
 	for kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			p := newSimulatedPool(t, 3, teams(t, "shop", "other"))
