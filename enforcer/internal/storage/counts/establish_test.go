@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // olderVolume returns the volume of a stopped pool whose clients have used 600 tokens.
@@ -27,7 +26,6 @@ func (p *testPool) skip(d limit.Span) {
 }
 
 func TestAVolumeOfAnOlderPoolMeetsARunningOne(t *testing.T) {
-	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	for name, tc := range map[string]struct {
 		enforcers int
 		used      limit.Amount

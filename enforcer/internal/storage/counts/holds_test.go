@@ -8,7 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
-	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // holdCount holds are enough for each enforcer to be the owner of some, and the backup of others.
@@ -65,7 +64,6 @@ func TestAnOldVolumeRefundsNoSettledHold(t *testing.T) {
 }
 
 func TestAnOldVolumeReopensNoSettledHold(t *testing.T) {
-	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	for name, order := range map[string][]int{"it starts first": {0, 1, 2}, "it starts last": {2, 1, 0}} {
 		t.Run(name, func(t *testing.T) {
 			eachDisk(t, minutely, func(t *testing.T, p *testPool) {
@@ -101,7 +99,6 @@ func TestAStoredHoldIsSettledAndLeavesTheFile(t *testing.T) {
 
 // An enforcer owns holds as soon as it has joined, and merges its stored rows only when the pool is stable.
 func TestASettlementAtAStartingOwnerCountsOnce(t *testing.T) {
-	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	for delay := limit.Span(0); delay < limit.Second; delay += 100 * limit.Millisecond {
 		p, early, late := newPool(t, minutely), &MemoryDisk{}, &MemoryDisk{}
 		p.limit.Sharing = "Exact"

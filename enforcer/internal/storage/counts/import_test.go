@@ -6,7 +6,6 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
-	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // oldDisks gives each of two disks the file of an earlier release. Their clients have used 100 and 200 tokens of the pool's limit.
@@ -94,7 +93,6 @@ func TestALostFileOfRecordsRepeatsTheImport(t *testing.T) {
 }
 
 func TestARestartAfterACheckpointKeepsRefunds(t *testing.T) {
-	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	p := newPool(t, yearly)
 	disk, _ := oldVolumes(p)
 	n := p.boot("a", disk)

@@ -51,7 +51,6 @@ func (p *testPool) wantStored(when string, want limit.Amount) {
 // A cost of 3 stays within the allowances of Gossip, and one of 20 does so at the first enforcer.
 func TestRestartsLoseNoTokenAndCountNoneTwice(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	for _, sharing := range []string{"", "Exact"} {
 		for _, cost := range []limit.Amount{3, 20, 100} {
 			for _, revision := range []uint8{gossip.Revision, gossip.MaxRevision} {
@@ -91,7 +90,6 @@ func TestALevelIsSafeToMergeTwice(t *testing.T) {
 }
 
 func TestTheBackupHasTheLevelOfALostVolume(t *testing.T) {
-	suite.WithoutRace(t, "a simulated pool has only one goroutine")
 	for lost := range 3 {
 		p := newPool(t, minutely)
 		p.limit.Sharing = "Exact"

@@ -10,6 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const quota = 1000
@@ -43,6 +44,9 @@ type testNode struct {
 }
 
 func newPool(t *testing.T, l policy.Limit) *testPool {
+	if suite.Selected() == suite.Quick {
+		suite.WithoutRace(t, "a simulated pool is slow, and the soak repeats it with the suite integration")
+	}
 	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l, revision: gossip.MaxRevision}
 }
 

@@ -152,7 +152,6 @@ func TestEndedCountsAreRemoved(t *testing.T) {
 // A store keeps what is readable of a damaged file, and works with a new one.
 func TestADamagedFile(t *testing.T) {
 	suite.Only(t, suite.Integration)
-	suite.WithoutRace(t, "it is slow, and has only one goroutine")
 	p := must(decide.CalendarWindow(1000, decide.Year))
 	dir := t.TempDir()
 	s := open(t, dir)
