@@ -105,6 +105,9 @@ func (s *session) writeRows(ctx context.Context, c *postgres.Connection, rows []
 		return errChanged
 	}
 	s.noteExpiry(rows)
+	if err := s.storeFirstExpiry(ctx, c); err != nil {
+		return err
+	}
 	slices.SortFunc(rows, func(a, b record.Row) int {
 		if order := a.Compare(&b.RowID); order != 0 {
 			return order
@@ -132,6 +135,23 @@ func (s *session) noteExpiry(rows []record.Row) {
 	for old := s.expiresAt.Load(); expires > old && !s.expiresAt.CompareAndSwap(old, expires); {
 		old = s.expiresAt.Load()
 	}
+}
+
+const expirySQL = "UPDATE sluice.spaces SET expires_at = greatest(expires_at, $2) WHERE id = $1"
+
+// storeFirstExpiry tells the database that the pool has counts of long limits. Heartbeats do that too, but the first rows cannot
+// wait for one: after a crash, findSeed would take the space for empty, and the pool would ignore those rows.
+func (s *session) storeFirstExpiry(ctx context.Context, c *postgres.Connection) error {
+	now := int64(s.Now())
+	expires := s.expiresAt.Load()
+	if expires <= now || s.storedExpiry.Load() > now {
+		return nil
+	}
+	if err := c.Exec(ctx, expirySQL, s.own, limit.Instant(expires).Time()); err != nil {
+		return err
+	}
+	s.storedExpiry.Store(expires)
+	return nil
 }
 
 func column[R, T any](rows []R, value func(*R) T) []T {

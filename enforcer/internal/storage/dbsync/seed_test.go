@@ -50,6 +50,23 @@ func TestAPoolWithCountsJoinsOnlyOnRequest(t *testing.T) {
 	awaitBill(t, url, "* global alice 12, * global alice 30")
 }
 
+// A pool that starts takes the shared seed, unless its space has counts. After a crash, it would then ignore its own rows.
+func TestASpaceHasCountsAsSoonAsItHasRows(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	url := pgtest.Database(t)
+	conn := connect(t, url)
+	start(t, url, "eu").spend(perPool, "alice", 30)
+	var hasCounts bool
+	wait.For(t, "the rows", func() error {
+		const query = "SELECT bool_or(expires_at > now()) FROM sluice.spaces HAVING EXISTS (SELECT FROM sluice.records)"
+		return conn.QueryRow(t.Context(), query).Scan(&hasCounts)
+	})
+	if !hasCounts {
+		t.Error("the database has rows of the pool, but its space has no counts")
+	}
+}
+
 func TestAPoolWithoutCountsJoinsByItself(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()

@@ -30,6 +30,8 @@ type session struct {
 	// The times before which the loops have written and read all changes, and when the written rows of long limits expire.
 	wroteAt, polledAt, expiresAt atomic.Int64
 
+	storedExpiry atomic.Int64 // the value of expiresAt that storeFirstExpiry has written
+
 	compared atomic.Bool // the first comparison has ended
 
 	cursor string // of poll: the snapshot of the last one
