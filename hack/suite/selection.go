@@ -38,6 +38,8 @@ func (s selection) includes(p pkg, t test) bool {
 	switch {
 	case folder != "." && !strings.HasPrefix(p.dir+"/", folder+"/"):
 		return false
+	case s.race && p.module != ".": // the other modules have only tools and tests
+		return false
 	case s.race && s.suite == suite.Quick && s.rest:
 		return t.suite == suite.Quick && p.doesIO && !p.hasGoroutines && !p.needsCgo
 	case s.race && s.suite == suite.Quick:
