@@ -113,7 +113,7 @@ PARALLEL = -p $$(($(CORES) + 1))
 ALONE = -p 1 -count 1 -timeout 0 -v
 
 .PHONY: ci
-ci: ## Run the gate, which is the targets of this section, with .ci/run (20 minutes); STEP=NAME selects steps
+ci: ## Run the gate, which is the targets of this section, with .ci/run; STEP=NAME selects steps
 	@exec .ci/run $(STEP)
 
 .PHONY: generated
@@ -147,7 +147,7 @@ checker: bin/local/suite ## Check the guarantees under faults in virtual time, w
 ##@ The soak (NIGHTLY=1 gives a target its full length)
 
 .PHONY: soak
-soak: ## Run the checks that measure real time or take long (45 minutes); PART=NAME selects parts, PART=--list lists them
+soak: ## Run the checks that measure real time or take long; PART=NAME selects parts, PART=--list lists them
 	@exec .ci/soak $(PART)
 
 .PHONY: nightly
