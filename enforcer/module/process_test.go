@@ -111,7 +111,7 @@ func TestLimitsWorkWhileThePoolIsAway(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.OnFailure = onFailure
-			s.Peers = enforcertest.FreeAddress(t) + "," + enforcertest.FreeAddress(t) // nobody answers there
+			s.Peers = enforcertest.FreeAddress(t) + "," + enforcertest.FreeAddress(t) // no peer listens there
 			if err := p.add(s); err != nil {
 				t.Fatal(err)
 			}

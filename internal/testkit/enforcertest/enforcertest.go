@@ -118,7 +118,7 @@ func (e *Enforcer) Stop() {
 
 var ports = loopback.OfProcess()
 
-// FreeAddress returns a loopback address at which nobody listens. Use it only if the address must be known in advance.
+// FreeAddress returns a loopback address that is not in use. Use it only if the address must be known in advance.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
 	if n := Network(); n != nil {

@@ -52,7 +52,7 @@ func (in *inbox) put(p parcel) (added bool) {
 	return added
 }
 
-// close returns the parcels that nobody has taken.
+// close returns the parcels that are still in the inbox.
 func (in *inbox) close() (left []parcel) {
 	in.change(func() {
 		left = in.parcels

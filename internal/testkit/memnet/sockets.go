@@ -66,7 +66,7 @@ func (n *Network) bind(protocol, address string) (*port, error) {
 	return p, nil
 }
 
-// Close frees the address, and closes the connections that nobody has accepted.
+// Close frees the address, and closes the connections that still wait for Accept.
 func (p *port) Close() error {
 	p.network.mu.Lock()
 	if p.network.ports[p.key] == p {
