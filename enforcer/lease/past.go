@@ -109,7 +109,7 @@ func (past *pastUsage) state(p *decide.Params, used limit.Amount, now limit.Inst
 		return p.Debit(s, now, used)
 	}
 	length, left := subWindow(p, now)
-	tolerance := min(max(maxClockDifference, p.Per()/clockMargin), length/8)
+	tolerance := min(max(maxClockDifference, p.Per()/clockMargin), p.Per()/clockFraction)
 	oldest := limit.Span(subWindows) // age of the first entry of expiring, in sub-windows
 	switch passed := past.subWindowLeft - left; {
 	case passed > tolerance:
@@ -123,8 +123,9 @@ func (past *pastUsage) state(p *decide.Params, used limit.Amount, now limit.Inst
 		switch {
 		case age == subWindows && i == 0:
 			// Part of this sub-window had expired. Debit the whole, of which the same part
-			// expires.
-			expiring = limit.Amount(min(math.Ceil(float64(expiring)*float64(length)/float64(past.subWindowLeft)), float64(p.Burst())))
+			// expires. If less of it has expired here, that must not add tokens.
+			rest := max(past.subWindowLeft, left)
+			expiring = limit.Amount(min(math.Ceil(float64(expiring)*float64(length)/float64(rest)), float64(p.Burst())))
 		case age > subWindows: // all of it has expired
 			continue
 		}

@@ -29,7 +29,7 @@ func TestPastUsageExpiresAtTheNewOwner(t *testing.T) {
 		used, past := p.Used(old, now), pastUsageOf(&p, old, now)
 		quick := rapid.Bool().Draw(t, "quick")
 		if quick {
-			wait("delay", Interval)
+			wait("delay", Patience)
 		} else {
 			wait("delay", 2*per)
 		}
@@ -55,6 +55,22 @@ func TestPastUsageArrivesInTheNextSubWindow(t *testing.T) {
 	past := pastUsageOf(&p, old, sent)
 	if got := p.Used(past.state(&p, p.Used(old, sent), arrived), arrived); got != 2 {
 		t.Errorf("%d tokens are used at the new owner, want 2", got)
+	}
+}
+
+// After a delay above the tolerance, the new owner cannot tell that the sub-window has ended.
+func TestALateLedgerGainsNoTokens(t *testing.T) {
+	p, err := decide.SlidingWindow(20, limit.Second)
+	if err != nil {
+		t.Fatal(err)
+	}
+	boundary := limit.Instant(limit.Day)
+	sent, arrived := boundary.Add(-14*limit.Millisecond), boundary.Add(2*Patience)
+	old := p.Debit(decide.State{}, sent.Add(-limit.Second), 5)
+	old = p.Debit(old, sent, 4)
+	past, used := pastUsageOf(&p, old, sent), p.Used(old, sent)
+	if got := p.Used(past.state(&p, used, arrived), arrived); got > used+1 {
+		t.Errorf("%d tokens are used at the new owner, and %d were at the old one", got, used)
 	}
 }
 

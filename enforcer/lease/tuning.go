@@ -218,9 +218,13 @@ const (
 	maxKeptAsks = 1 << 16
 
 	// maxClockDifference is the difference between two clocks, plus the delay of a frame, up to
-	// which a sliding window goes on unchanged at its new owner, unless 1/100 of its period is more. Larger: tokens may expire that
-	// much too early. Smaller: tokens more often expire up to a third of the window late.
-	maxClockDifference = 2 * Interval
+	// which a sliding window goes on unchanged at its new owner, unless 1/100 of its period is more. Larger: if clocks
+	// differ, tokens may expire that much too early. Smaller than Patience: after a delay that requests tolerate,
+	// tokens expire a third of the window late, and clients below their rate are denied.
+	maxClockDifference = Patience
+
+	// clockFraction caps that difference at 1/16 of the period, which docs/sharing.md allows between clocks.
+	clockFraction = 16
 
 	// rescanBatch is how many ledgers of one shard a round checks after a change of the pool.
 	// Larger: requests wait longer for the lock of the shard. Smaller: hand-overs last longer.
