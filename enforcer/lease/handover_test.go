@@ -48,6 +48,20 @@ func TestWhichVersionOfALedgerANewOwnerKeeps(t *testing.T) {
 	}
 }
 
+// The owner of a counter with a record ends old leases between the report of an Ask and its Grant.
+func TestCarriedTokensStayLeasedAtANewOwner(t *testing.T) {
+	h := newHeir(t)
+	e := entry{kind: kindHandover, id: h.id, summary: summary{leased: 9}}
+	h.receiveLedger(h.now, h.view.Load(), h.view.Load().peers[1], 1, &e)
+	l := h.found()
+	l.activate(h.now)
+	l.report(h.now, 2, &Ask{Life: 1, Carried: 9, Granted: 9})
+	l.expireLeases(h.now)
+	if l.leased != 9 {
+		t.Errorf("%d tokens are leased, want 9", l.leased)
+	}
+}
+
 // heir is a node that awaits all partitions, because its two peers are leaving.
 type heir struct {
 	*Node

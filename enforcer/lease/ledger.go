@@ -174,6 +174,7 @@ func (l *ledger) register(now limit.Instant, node int32, a *Ask) *balance {
 		l.lapse(now, l.settle(b, uint64(b.leased())))
 	}
 	*b = balance{node: node, generation: a.Life, granted: a.Granted, settled: a.Settled, returned: a.Returned, refunded: a.Refunded, owed: a.Owed}
+	b.expiresAt = l.termEnd(now)
 	if isNew {
 		b.settled, b.returned, b.refunded, b.owed = 0, 0, 0, 0 // answer charges them
 		if carried > 0 && l.params.WindowEnd(l.startedAt) <= now {
@@ -227,8 +228,13 @@ func (l *ledger) respond(now limit.Instant, b *balance, a *Ask) Grant {
 	if b.leased() == 0 || l.rule != nil && a.Granted >= b.granted { // a long lease is over: each Ask after its Grant ends it
 		b.expiresAt = min(b.expiresAt, now.Add(Term))
 	}
-	b.expiresAt = max(b.expiresAt, min(now.Add(Term), l.params.WindowEnd(now)))
+	b.expiresAt = max(b.expiresAt, l.termEnd(now))
 	return l.grant(now, sinceLastAsk, b, a)
+}
+
+// termEnd returns the end of a lease that begins now.
+func (l *ledger) termEnd(now limit.Instant) limit.Instant {
+	return min(now.Add(Term), l.params.WindowEnd(now))
 }
 
 // summary is the content of a ledger that other nodes get. It has no balances: nodes register
