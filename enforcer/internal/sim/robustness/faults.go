@@ -120,6 +120,15 @@ func (r *runner) scale(e *Event) {
 	r.start(Enforcer, joining...)
 }
 
+// completePool starts the enforcers that a fixed list of peers still names. Until they answer, owners withhold the
+// tokens of leases that ended without a report, because such an enforcer might be cut off and have used them.
+func (r *runner) completePool() {
+	if r.Script.Static && len(r.enforcers) < r.Script.Enforcers {
+		r.scale(&Event{Fault: Fault{Kind: Scale, Count: r.Script.Enforcers}})
+		r.wait(recovery)
+	}
+}
+
 // crash kills nodes, and starts them again when the event has lasted long enough.
 func (r *runner) crash(e *Event, enforcers, guests []int) {
 	for _, node := range slices.Concat(enforcers, guests) {

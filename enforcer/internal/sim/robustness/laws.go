@@ -224,7 +224,7 @@ func (a *account) checkDoubled() string {
 			uncertain += float64(c.Cost)
 		}
 	}
-	if bound := a.sizeAt(forever) - used - uncertain - a.total(always, a.unsettled) - a.total(always, a.inTransit); rest < bound {
+	if bound := a.sizeAt(forever) - used - uncertain - a.total(always, a.unsettled); rest < bound {
 		return fmt.Sprintf("had used %.0f tokens, and got only %.0f more; the bound is %.0f", used, rest, bound)
 	}
 	return ""

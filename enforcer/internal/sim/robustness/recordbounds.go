@@ -1,9 +1,6 @@
 package robustness
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // This file has the bounds of docs/guarantees.md for limits with records. Change both together.
 
@@ -68,15 +65,6 @@ func (a *account) unseen(e *Event) (tokens float64) {
 		return a.sum(Interval{e.From, e.From + 2*time.Second}, nil)
 	}
 	return a.sum(Interval{e.From, e.From + unsent}, nil) + a.sum(Interval{e.To, e.To + unreplicated}, nil)
-}
-
-// inTransit returns the tokens of a lease that an event has handed over. They count until all listed enforcers have
-// sent their rows, so they stay in a pool that runs without one of them.
-func (a *account) inTransit(*Event) float64 {
-	if a.isExact() && a.Script.Static && slices.ContainsFunc(a.Events, func(e Event) bool { return e.Kind == Scale && e.Count < a.Script.Enforcers }) {
-		return 1
-	}
-	return 0
 }
 
 // auditExcess returns how many tokens the audit may get beyond those that are left.

@@ -120,6 +120,7 @@ func Run(s Script, c Cluster) *History {
 	if s.Database {
 		r.readUsage()
 	}
+	r.completePool()
 	r.audit()
 	for _, s := range c.Stalls() {
 		r.Stalls = append(r.Stalls, stall.Interval(s))

@@ -68,6 +68,8 @@ func TestFormerFailures(t *testing.T) {
 		"uneven costs start forecasts":                 `{"seed":39,"enforcers":3,"limits":[{"kind":"rate","algorithm":"SlidingWindow","pace":90}],"faults":[{"kind":"scale","node":2,"count":7},{"kind":"pause","node":2,"count":1,"millis":700},{"kind":"overrides"}]}`,
 		"a stale copy outlives both keepers":           `{"seed":944,"enforcers":3,"static":true,"limits":[{"kind":"rate","sharing":"Local","algorithm":"FixedWindow","perMinute":600,"pace":80,"override":true},{"kind":"budget","algorithm":"FixedWindow","zoned":true,"plans":"from"},{"kind":"slots"}],"faults":[{"kind":"kill","node":1,"count":2,"millis":100}]}`,
 		"a smaller plan returns to a bucket":           `{"seed":302,"enforcers":3,"static":true,"crowd":4000,"crowdSlots":2000,"slowdown":10,"limits":[{"kind":"fairRate"},{"kind":"quota","sharing":"Exact","algorithm":"TokenBucket","plans":"when"}],"faults":[{"kind":"link","node":1,"count":1,"millis":400}]}`,
+		"a ledger arrives in the next sub-window":      `{"seed":920,"enforcers":3,"static":true,"crowd":4000,"crowdSlots":2000,"slowdown":10,"limits":[{"kind":"slots","onUnreachable":"Deny"},{"kind":"rate","sharing":"Exact","algorithm":"SlidingWindow","onUnreachable":"LocalShare","pace":70},{"kind":"quota","sharing":"Exact","algorithm":"TokenBucket"}],"faults":[{"kind":"split","node":1,"count":1,"millis":6000},{"kind":"rollout"}]}`,
+		"leases are handed over while peers are down":  `{"seed":1155,"enforcers":7,"static":true,"limits":[{"kind":"quota","sharing":"Exact","algorithm":"FixedWindow","onUnreachable":"Deny","large":true,"zoned":true}],"faults":[{"kind":"scale","count":5},{"kind":"rollout"}]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
