@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
 	"github.com/sluice-dev/sluice/internal/testkit/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 func TestThreeEnforcersJoin(t *testing.T) {
@@ -73,6 +74,7 @@ func TestHalfOfAPoolDiesAtOnce(t *testing.T) {
 // An enforcer may pause for 300 ms, for example in a garbage collection, without being declared
 // dead. It does not declare the others dead either.
 func TestAPausedEnforcerStaysAlive(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and other tests use the same goroutines")
 	for _, size := range []int{2, 3, 10} {
 		t.Run(fmt.Sprintf("%d enforcers", size), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -89,6 +91,7 @@ func TestAPausedEnforcerStaysAlive(t *testing.T) {
 }
 
 func TestPacketLossDoesNotChangeTheView(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and other tests use the same goroutines")
 	synctest.Test(t, func(t *testing.T) {
 		n := memnet.New(t, 1)
 		peers, _ := form(t, n, 10)

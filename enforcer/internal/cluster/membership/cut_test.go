@@ -7,11 +7,13 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // Two enforcers that cannot reach each other still see each other as alive if a third one
 // reaches both. The same holds if only one direction is broken.
 func TestABrokenLinkDoesNotChangeTheView(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and other tests use the same goroutines")
 	for _, size := range []int{3, 10} {
 		for name, bothWays := range map[string]bool{"both ways": true, "one way": false} {
 			t.Run(fmt.Sprintf("%s of %d enforcers", name, size), func(t *testing.T) {

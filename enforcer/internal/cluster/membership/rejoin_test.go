@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
 	"github.com/sluice-dev/sluice/internal/testkit/memnet"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // These tests run in the virtual time of synctest, so Sleep takes no real time.
@@ -23,6 +24,9 @@ import (
 func TestASplitHeals(t *testing.T) {
 	for name, long := range map[string]time.Duration{"ten seconds": 10 * time.Second, "ten minutes": 10 * time.Minute} {
 		t.Run(name, func(t *testing.T) {
+			if long > time.Minute {
+				suite.WithoutRace(t, "it is slow, and other tests use the same goroutines")
+			}
 			synctest.Test(t, func(t *testing.T) {
 				n := memnet.New(t, 1)
 				peers, _ := form(t, n, 6)

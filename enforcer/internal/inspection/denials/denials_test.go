@@ -21,6 +21,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"
 	"github.com/sluice-dev/sluice/internal/denial"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 // node is an engine with a Log. Its clock is that of package time, so a test can make it virtual.
@@ -198,6 +199,7 @@ func flood(t *testing.T, flooded string) (answer denial.Answer) {
 }
 
 func TestAQuietClientIsFoundInAFloodOfAnotherLimit(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and other tests use the same goroutines")
 	a := flood(t, "other")
 	if len(a.Denials) != 1 || a.Denials[0].Count != 3 || a.Denials[0].Until.Sub(a.Denials[0].First) != time.Hour-5*time.Second || len(a.Omitted) > 0 {
 		t.Errorf("%+v", a)
@@ -205,6 +207,7 @@ func TestAQuietClientIsFoundInAFloodOfAnotherLimit(t *testing.T) {
 }
 
 func TestAFloodOfTheSameLimitIsReported(t *testing.T) {
+	suite.WithoutRace(t, "it is slow, and other tests use the same goroutines")
 	if a := flood(t, "quiet"); len(a.Omitted) != 1 || a.Omitted[0].Limit != "quiet" {
 		t.Errorf("%+v", a)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/configmap"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
 	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
 const namespace = "sluice-system"
@@ -81,10 +82,14 @@ func TestTheDocumentOfConfigMapsIsFollowed(t *testing.T) {
 		}
 	}
 
-	small, large := document(1, 1), document(2, 30_000)
+	policies := 30_000
+	if suite.Race { // compressing them would take half a minute
+		policies = 10
+	}
+	small, large := document(1, 1), document(2, policies)
 	index, _ := publish(t, client, small)
 	want("a small document", small, "")
-	if _, chunks := publish(t, client, large); chunks < 2 {
+	if _, chunks := publish(t, client, large); chunks < 2 && !suite.Race {
 		t.Fatalf("the large document has %d chunks, want several", chunks)
 	}
 	want("a large document", large, "")
