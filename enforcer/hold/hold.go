@@ -101,6 +101,8 @@ type Node struct {
 	byAddr   map[string]*peer
 	sorted   []*peer // by number, so that simulations are repeatable
 
+	firstPeerAt limit.Instant // when this node last got peers after it had none
+
 	takeover takeover
 	watchdog pool.Watchdog
 
@@ -171,6 +173,9 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	}
 	old, oldPeers, oldDigest, wasMinority := n.owners, n.peers, n.digest, n.minority
 	wasApart := n.minority || len(oldPeers) == 0 // other nodes may have decided meanwhile
+	if len(oldPeers) == 0 {
+		n.firstPeerAt = now
+	}
 	n.peers, n.byAddr, n.sorted = map[int32]*peer{}, map[string]*peer{}, nil
 	stayed := 0
 	for _, m := range v.Peers {

@@ -15,7 +15,7 @@ import (
 type searches map[uint64]limit.Instant
 
 // search answers a Renew of a hold that the owner does not have. The result is Unknown when all nodes have confirmed
-// since then that they keep no hold from the owner. It is Full while one of them does not answer.
+// since then that they keep no hold from the owner. It is Full while one of them does not answer, or may be missing.
 func (n *Node) search(now limit.Instant, a *Ask) Result {
 	began, known := n.searches[a.Number]
 	if !known && len(n.searches) < maxAsks {
@@ -23,6 +23,8 @@ func (n *Node) search(now limit.Instant, a *Ask) Result {
 	}
 	t := &n.takeover
 	switch {
+	case n.mayMeetGuests(now):
+		return Full
 	case len(n.sorted) == 0, began != 0 && t.confirmedAt >= began:
 		return Unknown
 	case now.Sub(began) > searchTime, slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.Reachable }):
@@ -32,6 +34,12 @@ func (n *Node) search(now limit.Instant, a *Ask) Result {
 		n.claim(now)
 	}
 	return Waiting
+}
+
+// mayMeetGuests reports whether further guests may be about to find this node. No list names them, so after a restart of all
+// enforcers each one has to come by itself.
+func (n *Node) mayMeetGuests(now limit.Instant) bool {
+	return now.Sub(n.firstPeerAt) < rejoinTime && slices.ContainsFunc(n.sorted, func(p *peer) bool { return p.Guest })
 }
 
 // forgetSearches removes the searches whose Asks have ended.

@@ -70,6 +70,7 @@ func TestFormerFailures(t *testing.T) {
 		"a smaller plan returns to a bucket":           `{"seed":302,"enforcers":3,"static":true,"crowd":4000,"crowdSlots":2000,"slowdown":10,"limits":[{"kind":"fairRate"},{"kind":"quota","sharing":"Exact","algorithm":"TokenBucket","plans":"when"}],"faults":[{"kind":"link","node":1,"count":1,"millis":400}]}`,
 		"a ledger arrives in the next sub-window":      `{"seed":920,"enforcers":3,"static":true,"crowd":4000,"crowdSlots":2000,"slowdown":10,"limits":[{"kind":"slots","onUnreachable":"Deny"},{"kind":"rate","sharing":"Exact","algorithm":"SlidingWindow","onUnreachable":"LocalShare","pace":70},{"kind":"quota","sharing":"Exact","algorithm":"TokenBucket"}],"faults":[{"kind":"split","node":1,"count":1,"millis":6000},{"kind":"rollout"}]}`,
 		"leases are handed over while peers are down":  `{"seed":1155,"enforcers":7,"static":true,"limits":[{"kind":"quota","sharing":"Exact","algorithm":"FixedWindow","onUnreachable":"Deny","large":true,"zoned":true}],"faults":[{"kind":"scale","count":5},{"kind":"rollout"}]}`,
+		"guests return one by one":                     `{"seed":1365,"enforcers":1,"guests":4,"storage":true,"limits":[{"kind":"slots","onUnreachable":"LocalShare","wait":true}],"faults":[{"kind":"rollout"}]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

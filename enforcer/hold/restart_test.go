@@ -1,0 +1,52 @@
+package hold_test
+
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	sharing "github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// A pool that returns from its storage has the same keys, but another seed tag.
+func TestAGuestKeepsItsOwnHoldsWhenThePoolReturns(t *testing.T) {
+	guest := hold.New(hold.Options{Life: 1, MaxHolds: 10})
+	view := sharing.View{Self: sharing.Member{Guest: true, Reachable: true}, SeedTag: 1, Expected: 2, Minority: true}
+	guest.SetView(start, &view)
+	slot := take(limit.Key{Hi: 1}, 1, 2)
+	guest.GrantAlone(start, slot)
+
+	returned := view
+	returned.SeedTag = 2
+	guest.SetView(start, &returned)
+	if got := guest.InUse(slot); got != 1 {
+		t.Errorf("%d slots are in use, want 1", got)
+	}
+}
+
+func TestAHoldIsNotUnknownWhileGuestsMayReturn(t *testing.T) {
+	enforcer := hold.New(hold.Options{Life: 1, MaxHolds: 10})
+	enforcer.SetView(start, &sharing.View{
+		Self:     sharing.Member{Name: "enforcer", Owns: true, Reachable: true},
+		Peers:    []sharing.Member{{Name: "guest", Number: 1, Address: "guest", Guest: true, Reachable: true}},
+		Expected: 2,
+	})
+	now := start
+	renewAfter := func(d limit.Span) hold.Result {
+		for until := now.Add(d); now < until; now = now.Add(10 * limit.Millisecond) {
+			enforcer.Tick(now, discard{})
+		}
+		return enforcer.Do(now, hold.Ask{Op: hold.Renew, Hold: hold.ID{Hi: 1, Lo: 1}, Number: uint64(now) | 2}, nil)
+	}
+	if got := renewAfter(2 * sec); got != hold.Full {
+		t.Errorf("2 s after the first guest: result %v, want Full", got)
+	}
+	if got := renewAfter(sec); got == hold.Full {
+		t.Error("3 s after the first guest, the caller still has to try again")
+	}
+}
+
+// discard is an Outbox that loses every frame.
+type discard struct{}
+
+func (discard) Send(string, []byte) {}
