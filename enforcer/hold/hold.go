@@ -101,7 +101,8 @@ type Node struct {
 	byAddr   map[string]*peer
 	sorted   []*peer // by number, so that simulations are repeatable
 
-	firstPeerAt limit.Instant // when this node last got peers after it had none
+	apartAt   limit.Instant // when this node was last without peers, or without some of them
+	hadGuests bool          // in any view
 
 	takeover takeover
 	watchdog pool.Watchdog
@@ -173,12 +174,13 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	}
 	old, oldPeers, oldDigest, wasMinority := n.owners, n.peers, n.digest, n.minority
 	wasApart := n.minority || len(oldPeers) == 0 // other nodes may have decided meanwhile
-	if len(oldPeers) == 0 {
-		n.firstPeerAt = now
+	if wasApart || n.hasUnreachablePeer() {
+		n.apartAt = now
 	}
 	n.peers, n.byAddr, n.sorted = map[int32]*peer{}, map[string]*peer{}, nil
 	stayed := 0
 	for _, m := range v.Peers {
+		n.hadGuests = n.hadGuests || m.Guest
 		p := cmp.Or(oldPeers[m.Number], &peer{})
 		if oldPeers[m.Number] != nil && p.Incarnation == m.Incarnation {
 			stayed++
@@ -213,7 +215,11 @@ func (n *Node) missesNodes(oldPeers map[int32]*peer) bool {
 			return true
 		}
 	}
-	return n.minority || slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.Reachable })
+	return n.minority || n.hasUnreachablePeer()
+}
+
+func (n *Node) hasUnreachablePeer() bool {
+	return slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.Reachable })
 }
 
 // TakeCorrections returns the corrections since its last call. Call it after each other method.

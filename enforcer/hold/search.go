@@ -2,7 +2,6 @@ package hold
 
 import (
 	"maps"
-	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -27,7 +26,7 @@ func (n *Node) search(now limit.Instant, a *Ask) Result {
 		return Full
 	case len(n.sorted) == 0, began != 0 && t.confirmedAt >= began:
 		return Unknown
-	case now.Sub(began) > searchTime, slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.Reachable }):
+	case now.Sub(began) > searchTime, n.hasUnreachablePeer():
 		return Full
 	case t.partitions == nil && now.Sub(t.changedAt) >= searchGap:
 		t.partitions, t.began = new(pool.Partitions), now
@@ -36,10 +35,10 @@ func (n *Node) search(now limit.Instant, a *Ask) Result {
 	return Waiting
 }
 
-// mayMeetGuests reports whether further guests may be about to find this node. No list names them, so after a restart of all
-// enforcers each one has to come by itself.
+// mayMeetGuests reports whether further guests may be about to find this node. No list names them, so after a split, or a
+// restart of all enforcers, each one has to come by itself.
 func (n *Node) mayMeetGuests(now limit.Instant) bool {
-	return now.Sub(n.firstPeerAt) < rejoinTime && slices.ContainsFunc(n.sorted, func(p *peer) bool { return p.Guest })
+	return n.hadGuests && now.Sub(n.apartAt) < rejoinTime
 }
 
 // forgetSearches removes the searches whose Asks have ended.

@@ -28,7 +28,7 @@ func (n *Node) chargeDone(now limit.Instant, sh *shard, h *holder, c *Charge) {
 	}
 	next, admitted := c.Params.Take(state, now, c.Cost)
 	c.Outcome, c.Reading = Denied, c.Params.Describe(next, now)
-	if admitted && now >= h.denyUntil {
+	if admitted && now >= h.denyUntil || h.standalone != nil && c.OnUnreachable == Admit {
 		c.Outcome = Admitted
 	} else {
 		c.Reading.RetryAfter = max(minDenial, c.Params.RetryAfter(next, now, c.Cost))

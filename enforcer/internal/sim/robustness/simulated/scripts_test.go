@@ -71,6 +71,8 @@ func TestFormerFailures(t *testing.T) {
 		"a ledger arrives in the next sub-window":      `{"seed":920,"enforcers":3,"static":true,"crowd":4000,"crowdSlots":2000,"slowdown":10,"limits":[{"kind":"slots","onUnreachable":"Deny"},{"kind":"rate","sharing":"Exact","algorithm":"SlidingWindow","onUnreachable":"LocalShare","pace":70},{"kind":"quota","sharing":"Exact","algorithm":"TokenBucket"}],"faults":[{"kind":"split","node":1,"count":1,"millis":6000},{"kind":"rollout"}]}`,
 		"leases are handed over while peers are down":  `{"seed":1155,"enforcers":7,"static":true,"limits":[{"kind":"quota","sharing":"Exact","algorithm":"FixedWindow","onUnreachable":"Deny","large":true,"zoned":true}],"faults":[{"kind":"scale","count":5},{"kind":"rollout"}]}`,
 		"guests return one by one":                     `{"seed":1365,"enforcers":1,"guests":4,"storage":true,"limits":[{"kind":"slots","onUnreachable":"LocalShare","wait":true}],"faults":[{"kind":"rollout"}]}`,
+		"a guest returns last after a split":           `{"seed":1507,"enforcers":2,"guests":1,"limits":[{"kind":"slots","onUnreachable":"LocalShare"},{"kind":"always","sharing":"Exact","algorithm":"FixedWindow","onUnreachable":"LocalShare","zoned":true,"huge":true,"plans":"from"}],"faults":[{"kind":"split","count":1,"millis":3000}]}`,
+		"a cost follows the work without an owner":     `{"seed":1550,"enforcers":4,"storage":true,"limits":[{"kind":"always","sharing":"Exact","onUnreachable":"Admit"}],"faults":[{"kind":"restart","node":1,"millis":100,"gap":2000}]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
