@@ -21,17 +21,18 @@ func (c *Charge) isDone() bool {
 // chargeDone charges the cost of work that is done. The outcome is what the node knew before it.
 func (n *Node) chargeDone(now limit.Instant, sh *shard, h *holder, c *Charge) {
 	left, _ := n.lastLeft(now, sh, h)
-	state := c.Params.Debit(decide.State{}, now, c.Params.Burst()-min(left, c.Params.Burst()))
-	if s := h.standalone; s != nil {
-		state = s.state
-		s.state = s.params.Debit(s.state, now, c.Cost)
+	params := c.Params
+	state := params.Debit(decide.State{}, now, params.Burst()-min(left, params.Burst()))
+	if s := h.standalone; s != nil { // a bucket, whatever the algorithm of the limit
+		params, state = &s.params, s.state
+		s.state = params.Debit(state, now, c.Cost)
 	}
-	next, admitted := c.Params.Take(state, now, c.Cost)
-	c.Outcome, c.Reading = Denied, c.Params.Describe(next, now)
+	next, admitted := params.Take(state, now, c.Cost)
+	c.Outcome, c.Reading = Denied, params.Describe(next, now)
 	if admitted && now >= h.denyUntil || h.standalone != nil && c.OnUnreachable == Admit {
 		c.Outcome = Admitted
 	} else {
-		c.Reading.RetryAfter = max(minDenial, c.Params.RetryAfter(next, now, c.Cost))
+		c.Reading.RetryAfter = max(minDenial, params.RetryAfter(next, now, c.Cost))
 	}
 	h.left = max(0, left.Sub(c.Cost))
 	h.usedAt = now

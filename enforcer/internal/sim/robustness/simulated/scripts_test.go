@@ -73,6 +73,7 @@ func TestFormerFailures(t *testing.T) {
 		"guests return one by one":                     `{"seed":1365,"enforcers":1,"guests":4,"storage":true,"limits":[{"kind":"slots","onUnreachable":"LocalShare","wait":true}],"faults":[{"kind":"rollout"}]}`,
 		"a guest returns last after a split":           `{"seed":1507,"enforcers":2,"guests":1,"limits":[{"kind":"slots","onUnreachable":"LocalShare"},{"kind":"always","sharing":"Exact","algorithm":"FixedWindow","onUnreachable":"LocalShare","zoned":true,"huge":true,"plans":"from"}],"faults":[{"kind":"split","count":1,"millis":3000}]}`,
 		"a cost follows the work without an owner":     `{"seed":1550,"enforcers":4,"storage":true,"limits":[{"kind":"always","sharing":"Exact","onUnreachable":"Admit"}],"faults":[{"kind":"restart","node":1,"millis":100,"gap":2000}]}`,
+		"the share of a window is a bucket":            `{"seed":1714,"enforcers":2,"limits":[{"kind":"slots","wait":true},{"kind":"always","sharing":"Exact","algorithm":"FixedWindow","zoned":true,"huge":true,"plans":"from"},{"kind":"priced","algorithm":"FixedWindow","zoned":true,"plans":"from"}],"faults":[{"kind":"split","count":1,"millis":3000},{"kind":"rollout"}]}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
