@@ -1,7 +1,7 @@
 // Package suite decides which tests a run includes. It is the only way to select tests: the project uses neither -short nor
 // build tags, flags or lists of packages for that.
 //
-// A test without a mark belongs to Quick. Any other test begins with a call of Only. `make test SUITE=NAME` runs one suite.
+// A test without a mark belongs to Quick. Any other test begins with a call of Only. Each suite has a target in the Makefile.
 package suite
 
 import (
