@@ -2,7 +2,6 @@ package lease
 
 import (
 	"cmp"
-	"math"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -82,13 +81,13 @@ func pastUsageOf(p *decide.Params, s decide.State, now limit.Instant) (past past
 	case used == 0:
 		return pastUsage{}
 	}
-	length, subWindowLeft := subWindow(p, now)
-	past.subWindowLeft = subWindowLeft
-	until := now.Add(subWindowLeft)
+	_, past.subWindowLeft = subWindow(p, now)
+	until := now
 	for i := range past.expiring {
+		_, toEnd := subWindow(p, until) // a nanosecond before that end, one more token would count
+		until = until.Add(toEnd)
 		left := p.Used(s, until)
 		past.expiring[i], used = used-left, left
-		until = until.Add(length)
 	}
 	return past
 }
@@ -123,9 +122,9 @@ func (past *pastUsage) state(p *decide.Params, used limit.Amount, now limit.Inst
 		switch {
 		case age == subWindows && i == 0:
 			// Part of this sub-window had expired. Debit the whole, of which the same part
-			// expires. If less of it has expired here, that must not add tokens.
+			// expires. If less of it has expired here, that must not add tokens. The sender has rounded up already.
 			rest := max(past.subWindowLeft, left)
-			expiring = limit.Amount(min(math.Ceil(float64(expiring)*float64(length)/float64(rest)), float64(p.Burst())))
+			expiring = limit.Amount(min(float64(expiring)*float64(length+1)/float64(rest), float64(p.Burst())))
 		case age > subWindows: // all of it has expired
 			continue
 		}

@@ -36,7 +36,7 @@ func TestPastUsageExpiresAtTheNewOwner(t *testing.T) {
 		moved := past.state(&p, used, now)
 		for range 20 {
 			got, want := p.Used(moved, now), p.Used(old, now)
-			if got < want || quick && got > want+3 {
+			if got < want || quick && got > want+1 {
 				t.Fatalf("%d tokens are used at the new owner, and %d at the old one", got, want)
 			}
 			now = now.Add(per / 13)
@@ -69,7 +69,7 @@ func TestALateLedgerGainsNoTokens(t *testing.T) {
 	old := p.Debit(decide.State{}, sent.Add(-limit.Second), 5)
 	old = p.Debit(old, sent, 4)
 	past, used := pastUsageOf(&p, old, sent), p.Used(old, sent)
-	if got := p.Used(past.state(&p, used, arrived), arrived); got > used+1 {
+	if got := p.Used(past.state(&p, used, arrived), arrived); got > used {
 		t.Errorf("%d tokens are used at the new owner, and %d were at the old one", got, used)
 	}
 }
