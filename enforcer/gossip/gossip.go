@@ -114,6 +114,7 @@ type Node struct {
 	guest       bool
 	keepsLevels bool
 	counters    Counters
+	pauses      pauses
 
 	keepsSeed, established, foundRunningPool bool // see seed.go
 
@@ -189,6 +190,7 @@ func (n *Node) Seed() Seed { return n.seed }
 // Tick does the work that is due: it reports counters, updates other nodes, and joins or leaves
 // the pool. It returns the longest time until the driver should call it again.
 func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
+	n.pauses.note(now)
 	next = n.nextTick()
 	n.unchanged = true
 	n.counters.Changed(now, maxChecks, func(c *estimate.Counter) bool {
@@ -238,6 +240,7 @@ func (n *Node) routine(now limit.Instant, out Outbox) {
 // Receive applies one frame from a peer. It returns ErrStranger, ErrMalformed or ErrNameTaken,
 // possibly wrapped, for a frame that it rejects.
 func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) error {
+	n.pauses.note(now)
 	n.stats.Frames++
 	n.tunneled.frame = nil
 	p := n.byAddr[from]
@@ -268,7 +271,7 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 	case kindPage:
 		n.applyPage(now, p, f)
 	case kindCounts:
-		if n.noteArrival(now, p, f, out) {
+		if !n.pauses.hasWaited(now, f) && n.noteArrival(now, p, f, out) {
 			n.applyEntries(now, p, f)
 		}
 	default:

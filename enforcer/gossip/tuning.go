@@ -181,3 +181,14 @@ const (
 	// link is noticed later. Smaller: each acknowledgement causes a probe.
 	answerTime = 20 * limit.Millisecond
 )
+
+// After a pause of this node, see pause.go.
+const (
+	// longPause is the time without a call of the driver after which waiting counts are too old to use. Larger: they
+	// make windows deny clients below their limit. Smaller: a busy machine causes more repeated frames.
+	longPause = limit.Second
+
+	// backlogTime is how long the node needs to read the frames that have waited. Larger: repeated reports of old
+	// tokens arrive later. Smaller: it takes the last of these frames for new.
+	backlogTime = 100 * limit.Millisecond
+)

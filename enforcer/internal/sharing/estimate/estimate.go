@@ -333,6 +333,11 @@ func (e *Estimate) Rescale(now limit.Instant, from, to *decide.Params) {
 func (e *Estimate) Receive(p *decide.Params, r *Rule, s decide.State, now limit.Instant, u *Update) decide.State {
 	e.decayUnreported(r, now)
 	e.Backup = e.Backup || u.Backup
+	if e.registering && u.Seen < min(e.usedAtMove, e.used) { // the owner remembers this node from before its last absence
+		stranger := *u
+		stranger.KnowsNode = false
+		u = &stranger
+	}
 	e.registering = e.registering && !u.KnowsNode
 	e.raising = e.raising && e.registering
 	e.predictOthers(r, u, now)

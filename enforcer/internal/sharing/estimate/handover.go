@@ -131,7 +131,9 @@ func (l *Ledger) applyHandOver(from Sender, rep *Report) {
 // makes up for forgotten usage. Call it after Apply.
 func (l *Ledger) Lower(from Sender, rep *Report) {
 	if ignored := !l.former.handedOver || l.former.sender.Node != from.Node; ignored && l.rule.lowRate && rep.Level < l.level() {
-		l.charge(l.level() - rep.Level)
+		before := l.level()
+		l.lowerTo(rep)
+		l.totalUsed += before - l.level()
 	}
 }
 

@@ -52,8 +52,7 @@ func (r *runner) play(e *Event) {
 		r.crash(e, nil, e.Nodes)
 	case Pause:
 		e.Nodes = r.selected(f.Node, 1)
-		r.cluster.Pause(e.Nodes[0], lasts)
-		r.wait(lasts)
+		r.pause(e, lasts)
 	case Split:
 		e.Nodes = r.selected(f.Node, min(f.Count, size/2))
 		r.cut(lasts, func(a, b int) bool { return slices.Contains(e.Nodes, a) != slices.Contains(e.Nodes, b) })
@@ -62,6 +61,16 @@ func (r *runner) play(e *Event) {
 		r.cut(lasts, func(a, b int) bool { return slices.Contains(e.Nodes, a) && slices.Contains(e.Nodes, b) })
 	}
 	e.To = r.cluster.Now()
+}
+
+func (r *runner) pause(e *Event, lasts time.Duration) {
+	if e.Avoided {
+		r.avoided = e.Nodes
+		r.wait(unreplicated) // for the calls that are on their way
+	}
+	r.cluster.Pause(e.Nodes[0], lasts)
+	r.wait(lasts)
+	r.avoided = nil
 }
 
 func (r *runner) changePolicy() {

@@ -17,6 +17,7 @@ type Limit struct {
 	Large         bool   `json:"large,omitempty"` // a Rate of largeRate or a Quota of largeQuota tokens, which is enough for long leases
 
 	PerMinute int  `json:"perMinute,omitempty"` // the tokens of a Rate or FairRate, if its period is a minute
+	Seconds   int  `json:"seconds,omitempty"`   // the period of those tokens, if it is not a minute
 	Pace      int  `json:"pace,omitempty"`      // the percentage of such a rate that some clients use, evenly spaced
 	Override  bool `json:"override,omitempty"`  // a Rate has an hourly override for an idle client, and so has records
 

@@ -52,7 +52,10 @@ func makeOrdinary(s *Script) {
 
 // period returns the time in which a rate refills.
 func (l Limit) period() time.Duration {
-	if l.PerMinute > 0 {
+	switch {
+	case l.Seconds > 0:
+		return time.Duration(l.Seconds) * time.Second
+	case l.PerMinute > 0:
 		return time.Minute
 	}
 	return time.Second

@@ -66,6 +66,7 @@ type runner struct {
 	rand     *rand.Rand
 
 	enforcers, guests []int // numbers of the nodes that the pool should have
+	avoided           []int // nodes that get no calls, although they are ready
 	numbers           int   // of nodes so far
 	factor            int   // by which the policy multiplies the limits
 	flipped           bool  // see policyOf
@@ -210,7 +211,7 @@ func (r *runner) sendRequests(now time.Duration, ready []int) {
 // ready returns the nodes that get calls.
 func (r *runner) ready() (nodes []int) {
 	for node := range r.numbers {
-		if r.cluster.State(node) == Ready {
+		if r.cluster.State(node) == Ready && !slices.Contains(r.avoided, node) {
 			nodes = append(nodes, node)
 		}
 	}

@@ -61,6 +61,9 @@ type Fault struct {
 	Volume Volume `json:"volume,omitempty"` // of the first enforcer, when it starts again
 	Gap    int    `json:"gap,omitempty"`    // milliseconds between the starts of two enforcers after a Restart
 
+	// Avoided makes clients use the other enforcers during a Pause, as after a failed health check.
+	Avoided bool `json:"avoided,omitempty"`
+
 	// Outage is a fault of the database that begins before this one, and ends after it.
 	Outage FaultKind `json:"outage,omitempty"`
 }

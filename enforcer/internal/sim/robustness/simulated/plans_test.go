@@ -21,9 +21,7 @@ func TestPlansChangeDuringFaults(t *testing.T) {
 			for _, kind := range []robustness.Kind{robustness.Quota, robustness.Budget, robustness.Priced} {
 				s.Limits = append(s.Limits, robustness.Limit{Kind: kind, Sharing: sharing, Algorithm: policy.FixedWindow, Zoned: true, Plans: robustness.From})
 			}
-			if result := play(t, s); len(result.Violations) > 0 {
-				t.Error(result.History.Describe(result.Violations))
-			}
+			check(t, s)
 		})
 	}
 }

@@ -81,9 +81,7 @@ func TestFormerFailures(t *testing.T) {
 			if err := json.Unmarshal([]byte(script), &s); err != nil {
 				t.Fatal(err)
 			}
-			if result := play(t, s); len(result.Violations) > 0 {
-				t.Error(result.History.Describe(result.Violations))
-			}
+			check(t, s)
 		})
 	}
 }
@@ -102,10 +100,7 @@ func TestEnforcersReturnOneByOne(t *testing.T) {
 			t.Run(fmt.Sprint("static ", static, ", volume ", volume), func(t *testing.T) {
 				t.Parallel()
 				restart := robustness.Fault{Kind: robustness.Restart, Millis: 100, Gap: 2000, Volume: volume}
-				result := play(t, robustness.Script{Seed: 1, Enforcers: 3, Storage: true, Static: static, Limits: limits, Faults: []robustness.Fault{restart}})
-				if len(result.Violations) > 0 {
-					t.Error(result.History.Describe(result.Violations))
-				}
+				check(t, robustness.Script{Seed: 1, Enforcers: 3, Storage: true, Static: static, Limits: limits, Faults: []robustness.Fault{restart}})
 			})
 		}
 	}

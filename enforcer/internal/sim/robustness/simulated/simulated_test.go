@@ -27,9 +27,7 @@ func TestTheFirstFiftySeeds(t *testing.T) {
 	for seed := uint64(1); seed <= 50; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
-			if result := play(t, robustness.Generate(seed)); len(result.Violations) > 0 {
-				t.Error(result.History.Describe(result.Violations))
-			}
+			check(t, robustness.Generate(seed))
 		})
 	}
 }
@@ -38,6 +36,14 @@ func play(t *testing.T, s robustness.Script) robustness.Result {
 	h, trace := run(t, s)
 	t.Logf("trace %016x", trace)
 	return robustness.Result{History: h, Violations: h.Violations(), Evidence: func() string { return fmt.Sprintf("its trace is %016x", trace) }}
+}
+
+// check fails the test if a script breaks a law.
+func check(t *testing.T, s robustness.Script) {
+	t.Helper()
+	if result := play(t, s); len(result.Violations) > 0 {
+		t.Error(result.History.Describe(result.Violations))
+	}
 }
 
 func TestASeedDeterminesItsRun(t *testing.T) {

@@ -1,0 +1,43 @@
+package simulated_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
+)
+
+// No call waits at the paused enforcer, but reports do. Some are the first ones of their node.
+func TestAPauseThatClientsAvoidDeniesNone(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	for _, algorithm := range []string{policy.FixedWindow, policy.SlidingWindow} {
+		for _, millis := range []int{3000, 7000, 12_000} {
+			t.Run(fmt.Sprint(algorithm, " ", millis), func(t *testing.T) {
+				t.Parallel()
+				window := robustness.Limit{Kind: robustness.Rate, Algorithm: algorithm, PerMinute: 60, Seconds: 10, Pace: 90}
+				s := robustness.Script{Seed: 1, Enforcers: 3, OnlyPaced: true, Limits: slices.Repeat([]robustness.Limit{window}, 30)}
+				for node := range s.Enforcers {
+					s.Faults = append(s.Faults, robustness.Fault{Kind: robustness.Pause, Node: node, Millis: millis, Avoided: true})
+				}
+				check(t, s)
+			})
+		}
+	}
+}
+
+func TestARolloutDeniesNoClientOfASmallWindow(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	for _, seconds := range []int{1, 2, 5} {
+		t.Run(fmt.Sprint(seconds), func(t *testing.T) {
+			t.Parallel()
+			window := robustness.Limit{Kind: robustness.Rate, Sharing: "Exact", Algorithm: policy.SlidingWindow, PerMinute: 10, Seconds: seconds, Pace: 86}
+			check(t, robustness.Script{
+				Seed: 1, Enforcers: 3, Static: true, OnlyPaced: true, Limits: slices.Repeat([]robustness.Limit{window}, 20),
+				Faults: []robustness.Fault{{Kind: robustness.Rollout}, {Kind: robustness.Rollout}},
+			})
+		})
+	}
+}
