@@ -30,6 +30,7 @@ type pkg struct {
 	hasGoroutines bool // outside of its tests
 	doesIO        bool // it or its tests use packages that start goroutines for them, such as a server
 	needsCgo      bool
+	avoidsRace    bool // a test calls suite.WithoutRace
 }
 
 // test is a top-level test, a fuzz target, or an example with an output.
@@ -73,6 +74,9 @@ func readPackage(repository fs.FS, dir string) (pkg, error) {
 			problems = append(problems, p.readFile(repository, entry.Name()))
 		}
 	}
+	if p.needsCgo && p.avoidsRace {
+		problems = append(problems, fmt.Errorf("%s: tests with cgo run only with the race detector: remove suite.WithoutRace", dir))
+	}
 	return p, errors.Join(problems...)
 }
 
@@ -99,6 +103,7 @@ func (p *pkg) readFile(repository fs.FS, name string) error {
 	p.doesIO = p.doesIO || slices.ContainsFunc(file.Imports, isForIO)
 	hasGoroutines := false
 	for node := range ast.Preorder(file) {
+		p.avoidsRace = p.avoidsRace || isCall(node, "suite", "WithoutRace")
 		hasGoroutines = hasGoroutines || startsGoroutine(node)
 		if isCall(node, "suite", "Size") {
 			p.repeatedIn = append(p.repeatedIn, suite.Long)
@@ -110,6 +115,8 @@ func (p *pkg) readFile(repository fs.FS, name string) error {
 	switch {
 	case !isTestFile(name):
 		p.hasGoroutines = p.hasGoroutines || hasGoroutines
+	case !hasNameForLinux(name):
+		return fmt.Errorf("%s: Go takes the end of this name for a system or a processor, so no run includes the file: rename it", path.Join(p.dir, name))
 	case isForThisSystem(repository, p.dir, name):
 		p.tests = append(p.tests, testsOf(file, hasGoroutines)...)
 		p.testBytes += len(source)
@@ -122,6 +129,14 @@ func isForIO(i *ast.ImportSpec) bool {
 }
 
 func isTestFile(name string) bool { return strings.HasSuffix(name, "_test.go") }
+
+// hasNameForLinux reports whether Linux on any processor builds a file with this name. It does not for sliding_windows_test.go.
+func hasNameForLinux(name string) bool {
+	linux := build.Context{GOOS: "linux", Compiler: "gc"}
+	linux.OpenFile = func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("package p")), nil }
+	matches, _ := linux.MatchFile(".", name) // only reading the file could fail
+	return matches
+}
 
 func isForThisSystem(repository fs.FS, dir, name string) bool {
 	system := build.Default

@@ -55,7 +55,7 @@ func run(ctx context.Context, s selection, goFlags []string) error {
 	}
 	selected := s.of(all)
 	if len(selected) == 0 {
-		return fmt.Errorf("the suite %s has no test in %s", s.suite, s.folder)
+		return s.explainEmpty(all)
 	}
 	report := newReport(os.Stdout, slices.Contains(goFlags, "-v"))
 	// The other modules have one package each, so by themselves they would leave cores idle.
@@ -67,9 +67,15 @@ func run(ctx context.Context, s selection, goFlags []string) error {
 		failures[i] = goTest(ctx, s, modules[i], goFlags, report)
 	}
 	first.Wait()
-	if !narrowsTests(goFlags) {
-		failures = append(failures, report.checkAllRan(selected))
+	if ctx.Err() != nil {
+		return errors.New("the run was interrupted")
 	}
 	report.summarize()
-	return errors.Join(failures...)
+	if err := errors.Join(failures...); err != nil {
+		return err
+	}
+	if narrowsTests(goFlags) {
+		return report.checkAnyRan()
+	}
+	return report.checkAllRan(selected)
 }

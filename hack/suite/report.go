@@ -33,6 +33,9 @@ type testID struct{ dir, name string }
 type result struct {
 	action string // pass, fail or skip; "" while it runs
 	output []string
+
+	skipped []string          // subtests
+	reasons map[string]string // suite.SkippedForRace or suite.SkippedPart, by the name of the test or subtest
 }
 
 // report prints a line for each package, and the output of the tests that fail.
@@ -73,14 +76,17 @@ func (r *report) add(e event) {
 	name, _, isSubtest := strings.Cut(e.Test, "/")
 	id := testID{dir: strings.TrimPrefix(e.Package, importPrefix), name: name}
 	if r.results[id] == nil {
-		r.results[id] = &result{}
+		r.results[id] = &result{reasons: map[string]string{}}
 	}
 	switch e.Action {
 	case "output":
 		r.addOutput(id, e.Output)
+		r.results[id].noteReason(e)
 	case "pass", "fail", "skip":
 		if !isSubtest {
 			r.end(id, e)
+		} else if e.Action == "skip" {
+			r.results[id].skipped = append(r.results[id].skipped, e.Test)
 		}
 	}
 }
@@ -135,29 +141,57 @@ func (r *report) sorted() []testID {
 	})
 }
 
-// checkAllRan returns an error for each selected test that has not run, unless its package has failed anyway.
+// checkAllRan returns an error for each selected test that has not run, or has left out a subtest that no run includes.
 // Linux runs every test. On other systems, some skip themselves.
 func (r *report) checkAllRan(selected []pkg) error {
 	var problems []error
 	for _, p := range selected {
-		if whole := r.results[testID{dir: p.dir}]; whole != nil && whole.action == "fail" {
-			continue
-		}
 		for _, t := range p.tests {
 			got := r.results[testID{dir: p.dir, name: t.name}]
 			switch {
 			case got == nil || got.action == "":
 				problems = append(problems, fmt.Errorf("%s of %s did not run", t.name, p.dir))
-			case got.action == "skip" && runtime.GOOS == "linux" && !got.isSkippedForRace():
-				problems = append(problems, fmt.Errorf("%s of %s skipped itself, so no run includes it:\n%s", t.name, p.dir, strings.Join(got.output, "")))
+			case runtime.GOOS == "linux":
+				for _, name := range got.neverRun(t) {
+					problems = append(problems, fmt.Errorf("%s of %s skipped itself, so no run includes it:\n%s", name, p.dir, strings.Join(got.output, "")))
+				}
 			}
 		}
 	}
 	return errors.Join(problems...)
 }
 
-func (r *result) isSkippedForRace() bool {
-	return slices.ContainsFunc(r.output, func(line string) bool { return strings.Contains(line, suite.SkippedForRace) })
+// noteReason remembers why package suite skips a test or a subtest.
+func (r *result) noteReason(e event) {
+	for _, reason := range []string{suite.SkippedForRace, suite.SkippedPart} {
+		if strings.Contains(e.Output, reason) {
+			r.reasons[e.Test] = reason
+		}
+	}
+}
+
+// neverRun returns what a test has skipped, unless another run includes it. Other suites repeat only quick tests.
+func (r *result) neverRun(t test) []string {
+	skipped := slices.Clone(r.skipped)
+	if strings.HasPrefix(t.name, "Fuzz") { // a target may skip inputs
+		skipped = nil
+	}
+	if r.action == "skip" {
+		skipped = []string{t.name}
+	}
+	return slices.DeleteFunc(skipped, func(name string) bool {
+		return r.reasons[name] == suite.SkippedForRace || r.reasons[name] == suite.SkippedPart && t.suite == suite.Quick
+	})
+}
+
+// checkAnyRan returns an error if the flags of go test have left out all tests.
+func (r *report) checkAnyRan() error {
+	for id, got := range r.results {
+		if id.name != "" && got.action == "pass" {
+			return nil
+		}
+	}
+	return errors.New("no test has run: check the name after -run, and the suite of that test")
 }
 
 // summarize names the tests that have failed, and counts all. Skipped ones belong to another run.

@@ -34,9 +34,8 @@ func (s selection) of(all []pkg) (selected []pkg) {
 }
 
 func (s selection) includes(p pkg, t test) bool {
-	folder := path.Clean(s.folder)
 	switch {
-	case folder != "." && !strings.HasPrefix(p.dir+"/", folder+"/"):
+	case !s.hasFolderOf(p):
 		return false
 	case s.race && p.module != ".": // the other modules have only tools and tests
 		return false
@@ -50,6 +49,25 @@ func (s selection) includes(p pkg, t test) bool {
 		return true
 	}
 	return t.suite == s.suite
+}
+
+// explainEmpty says why the selection has no test, and what to do instead.
+func (s selection) explainEmpty(all []pkg) error {
+	inFolder := slices.DeleteFunc(slices.Clone(all), func(p pkg) bool { return !s.hasFolderOf(p) })
+	switch {
+	case len(inFolder) == 0:
+		return fmt.Errorf("%s has no tests: name a folder from the top of the repository, such as enforcer/limit", s.folder)
+	case s.race:
+		return fmt.Errorf("no test of the suite %s in %s needs this run of the race detector", s.suite, s.folder)
+	case inFolder[0].needsCgo:
+		return fmt.Errorf("the tests of %s need cgo: use make race", s.folder)
+	}
+	return fmt.Errorf("the suite %s has no test in %s: that folder has the suites %v", s.suite, s.folder, suitesOf(inFolder))
+}
+
+func (s selection) hasFolderOf(p pkg) bool {
+	folder := path.Clean(s.folder)
+	return folder == "." || strings.HasPrefix(p.dir+"/", folder+"/")
 }
 
 // byModule groups packages by their Go module, because one command tests only one module. In each group, the packages
@@ -115,6 +133,6 @@ func (s selection) arguments(packages []pkg, goFlags []string) []string {
 func narrowsTests(goFlags []string) bool {
 	return slices.ContainsFunc(goFlags, func(flag string) bool {
 		name, _, _ := strings.Cut(strings.TrimLeft(flag, "-"), "=")
-		return slices.Contains([]string{"run", "skip", "list", "failfast"}, strings.TrimPrefix(name, "test."))
+		return slices.Contains([]string{"run", "skip"}, strings.TrimPrefix(name, "test."))
 	})
 }

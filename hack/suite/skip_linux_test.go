@@ -5,14 +5,36 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-func TestATestMayNotSkipItself(t *testing.T) {
-	r := newReport(io.Discard, false)
-	r.add(event{Action: "output", Package: "a", Test: "TestHidden", Output: "needs -million\n"})
-	r.add(event{Action: "skip", Package: "a", Test: "TestHidden"})
-	err := r.checkAllRan([]pkg{{dir: "a", tests: []test{{name: "TestHidden"}}}})
-	if got := fmt.Sprint(err); !strings.Contains(got, "TestHidden of a skipped itself") || !strings.Contains(got, "needs -million") {
-		t.Errorf("the error is %q, want one with the test and its reason", got)
+func TestEachSelectedTestMustRun(t *testing.T) {
+	skip := func(name, message string) []event {
+		return []event{{Action: "output", Test: name, Output: message}, {Action: "skip", Test: name}}
+	}
+	pass := event{Action: "pass", Test: "TestA"}
+	for name, c := range map[string]struct {
+		suite  suite.Name
+		events []event
+		want   string
+	}{
+		"it passes":               {suite.Quick, []event{pass}, ""},
+		"it is missing":           {suite.Quick, nil, "TestA of a did not run"},
+		"it skips itself":         {suite.Quick, skip("TestA", "later"), "TestA of a skipped itself, so no run includes it:\nlater"},
+		"it avoids the detector":  {suite.Quick, skip("TestA", suite.SkippedForRace), ""},
+		"a subtest skips itself":  {suite.Quick, append(skip("TestA/b", "later"), pass), "TestA/b of a skipped itself"},
+		"a quick test has a part": {suite.Quick, append(skip("TestA/b", suite.SkippedPart), pass), ""},
+		"another test has a part": {suite.Timing, append(skip("TestA/b", suite.SkippedPart), pass), "TestA/b of a skipped itself"},
+	} {
+		r := newReport(io.Discard, false)
+		for _, e := range c.events {
+			e.Package = "a"
+			r.add(e)
+		}
+		err := r.checkAllRan([]pkg{{dir: "a", tests: []test{{name: "TestA", suite: c.suite}}}})
+		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: the error is %v, want one with %q", name, err, c.want)
+		}
 	}
 }

@@ -83,7 +83,6 @@ func TestSelection(t *testing.T) {
 			func ExampleLoud() {
 				// Output: 1
 			}`),
-		"pure/a_plan9_test.go":  source(`package a; func TestElsewhere(t *testing.T) {}`),
 		"pure/testdata/test.go": source(`no Go`),
 		"server/a.go":           source(`package a; func f() { go f() }`),
 		"server/a_test.go": source(`package a
@@ -135,16 +134,26 @@ func TestOtherWaysToSelectTestsAreRefused(t *testing.T) {
 	}
 }
 
+func TestFilesThatNoRunIncludesAreRefused(t *testing.T) {
+	plain := source("package a")
+	for want, files := range map[string]fstest.MapFS{
+		"sliding_windows_test.go: Go takes": {"sliding_windows_test.go": plain},
+		"a_arm64_test.go: Go takes":         {"a_arm64_test.go": plain, "b_linux_test.go": plain},
+		"remove suite.WithoutRace":          {"a.c": plain, "a_test.go": source(`package a; func TestA(t *T) { suite.WithoutRace(t, "") }`)},
+	} {
+		if _, err := readPackages(files); !strings.Contains(fmt.Sprint(err), want) || strings.Contains(fmt.Sprint(err), "linux") {
+			t.Errorf("the error is %v, want only one with %q", err, want)
+		}
+	}
+}
+
 func TestReport(t *testing.T) {
 	var out bytes.Buffer
 	r := newReport(&out, false)
 	for _, e := range []event{
 		{Action: "output", Package: "a", Test: "TestPasses", Output: "noise\n"},
 		{Action: "output", Package: "a", Test: "TestPasses/sub", Output: "VOID: a stall\n"},
-		{Action: "skip", Package: "a", Test: "TestPasses/sub"},
 		{Action: "pass", Package: "a", Test: "TestPasses"},
-		{Action: "output", Package: "a", Test: "TestSlow", Output: suite.SkippedForRace + "it is slow\n"},
-		{Action: "skip", Package: "a", Test: "TestSlow"},
 		{Action: "pass", Package: "a", Elapsed: 1.5},
 		{Action: "output", Package: "b", Test: "TestFails/sub", Output: "got 1, want 2\n"},
 		{Action: "fail", Package: "b", Test: "TestFails"},
@@ -166,9 +175,5 @@ FAILED b TestFails
 `
 	if diff := cmp.Diff(want, out.String()); diff != "" {
 		t.Errorf("output (-want +got):\n%s", diff)
-	}
-	selected := []pkg{{dir: "a", tests: []test{{name: "TestPasses"}, {name: "TestSlow"}, {name: "TestMissing"}}}}
-	if got := fmt.Sprint(r.checkAllRan(selected)); got != "TestMissing of a did not run" {
-		t.Errorf("the problems are %q, want only that TestMissing did not run", got)
 	}
 }

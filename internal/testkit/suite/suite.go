@@ -7,6 +7,7 @@ package suite
 import (
 	"cmp"
 	"os"
+	"slices"
 	"testing"
 )
 
@@ -46,6 +47,8 @@ const (
 	Cluster Name = "cluster"
 )
 
+var all = []Name{Quick, Integration, Checker, Long, Timing, Faults, Scale, Gateway, Examples, Monitoring, Browser, Cluster}
+
 // Variable is the environment variable that names the suite of a run.
 const Variable = "SLUICE_SUITE"
 
@@ -56,7 +59,7 @@ func Selected() Name { return cmp.Or(Name(os.Getenv(Variable)), Quick) }
 // hack/suite reads it there.
 func Only(t testing.TB, name Name) {
 	t.Helper()
-	if Selected() != name {
+	if !isSelected(t, name) {
 		t.Skipf("belongs to the suite %s: set %s=%[1]s", name, Variable)
 	}
 }
@@ -64,9 +67,21 @@ func Only(t testing.TB, name Name) {
 // Part skips a subtest of a quick test unless a suite is selected. That suite repeats the quick tests of the package.
 func Part(t testing.TB, name Name) {
 	t.Helper()
-	if Selected() != name {
-		t.Skipf("this part belongs to the suite %s: set %s=%[1]s", name, Variable)
+	if !isSelected(t, name) {
+		t.Skipf(SkippedPart+"%s: set %s=%[1]s", name, Variable)
 	}
+}
+
+// SkippedPart begins the message of Part.
+const SkippedPart = "this part belongs to the suite "
+
+// isSelected fails the test if the variable is misspelled, because that would skip the tests of all suites.
+func isSelected(t testing.TB, name Name) bool {
+	t.Helper()
+	if !slices.Contains(all, Selected()) {
+		t.Fatalf("%s=%s: write one of %v", Variable, Selected(), all)
+	}
+	return Selected() == name
 }
 
 // Size returns the size of a quick test, such as its number of seeds. The suite Long repeats the quick tests of the package,

@@ -26,14 +26,14 @@ func glob(t *testing.T, patterns ...string) []string {
 // invalid policy with the same message. It ignores pools.
 func TestInvalidFilesGetTheMessagesOfTheAPIServer(t *testing.T) {
 	for _, file := range glob(t, "test/crd/invalid/*.yaml") {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(string(text), "kind: EnforcerPool") {
+			continue
+		}
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if strings.Contains(string(text), "kind: EnforcerPool") {
-				t.Skip("a pool")
-			}
 			first, _, _ := strings.Cut(string(text), "\n")
 			want, ok := strings.CutPrefix(first, "# want: ")
 			if !ok {
