@@ -105,7 +105,7 @@ func TestLimitsReturnSoonAfterTheCRDs(t *testing.T) {
 // deleteCRDs deletes the CRDs, and returns a function that applies them again.
 func (w *world) deleteCRDs() (applyAgain func()) {
 	w.Helper()
-	crds := envtest.CRDInstallOptions{Paths: []string{filepath.Join("..", "..", "config", "crd", "bases")}, ErrorIfPathMissing: true}
+	crds := envtest.CRDInstallOptions{Paths: []string{filepath.Join("..", "..", "config", "crd", "bases")}, ErrorIfPathMissing: true, MaxTime: wait.Patience}
 	applyAgain = func() {
 		w.Helper()
 		if _, err := envtest.InstallCRDs(config, crds); err != nil {

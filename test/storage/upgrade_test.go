@@ -124,14 +124,37 @@ func (u *upgrade) useUp() {
 			e = u.ownerOf(client)
 		}
 		u.must(u.stage.Eventually("the rest of the quota of "+client, func() error {
-			a, err := check(e, client, int(quota-used))
-			if err == nil && a.Remaining != 0 && strings.Contains(clients[client], "Exact") {
-				u.t.Errorf("%s has %d left after %d and %d tokens", client, a.Remaining, used, quota-used)
-			}
+			_, err := check(e, client, int(quota-used))
 			return err
 		}))
 		u.used[client] = quota
+		if strings.Contains(clients[client], "Exact") {
+			u.awaitDenial(e, client)
+		}
 	}
+}
+
+// awaitDenial waits until a client has no token left. It asks with a cost of 0, so waiting uses none.
+func (u *upgrade) awaitDenial(e *program.Enforcer, client string) {
+	u.t.Helper()
+	u.must(u.stage.Eventually("a denial of "+client, func() error {
+		a, err := check(e, client, 0)
+		if errors.Is(err, errDenied) {
+			return nil
+		}
+		return errors.Join(err, fmt.Errorf("%d tokens are left", a.Remaining))
+	}))
+}
+
+// reserve holds an estimate of the budget for an hour.
+func (u *upgrade) reserve(cost int64) (hold answer) {
+	u.t.Helper()
+	u.must(u.stage.Eventually("a reservation", func() (err error) { // on a busy machine, the owner may seem unreachable
+		hold, err = post(u.enforcers[0], "/v1/reserve/web", fmt.Sprintf(`{"headers":{"x-api-key":"budget"},"cost":%d,"timeout":"1h"}`, cost))
+		return err
+	}))
+	u.used["budget"] += cost
+	return hold
 }
 
 // ownerOf returns the enforcer that lists the counter of a client.
@@ -250,9 +273,7 @@ func TestUpgradeAfterAFullStop(t *testing.T) {
 	t.Parallel()
 	u := startUpgrade(t, beforeRecords)
 	old := u.enforcers[0].Binary
-	hold, err := post(u.enforcers[0], "/v1/reserve/web", `{"headers":{"x-api-key":"budget"},"cost":400,"timeout":"1h"}`)
-	u.must(err)
-	u.used["budget"] += 400
+	hold := u.reserve(400)
 	u.use()
 	u.awaitCounts("before the upgrade")
 	u.awaitFiles()
@@ -300,9 +321,7 @@ func upgradeWithRecords(t *testing.T, commit string) {
 	u := startUpgrade(t, commit)
 	old := u.enforcers[0].Binary
 	u.use()
-	hold, err := post(u.enforcers[0], "/v1/reserve/web", `{"headers":{"x-api-key":"budget"},"cost":400,"timeout":"1h"}`)
-	u.must(err)
-	u.used["budget"] += 400
+	hold := u.reserve(400)
 	for _, e := range u.enforcers {
 		u.replace(e, u.current)
 		u.use()
