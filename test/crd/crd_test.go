@@ -23,6 +23,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // server is a client of the API server that all tests share.
@@ -39,7 +40,12 @@ func TestMain(m *testing.M) {
 			return 1
 		}
 		logf.SetLogger(logr.Discard())
-		env := &envtest.Environment{CRDDirectoryPaths: []string{"../../config/crd/bases"}, ErrorIfCRDPathMissing: true}
+		env := &envtest.Environment{
+			CRDDirectoryPaths:        []string{"../../config/crd/bases"},
+			ErrorIfCRDPathMissing:    true,
+			CRDInstallOptions:        envtest.CRDInstallOptions{MaxTime: wait.Patience},
+			ControlPlaneStartTimeout: wait.Patience,
+		}
 		config, err := env.Start()
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "start the API server:", err)

@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 // controlPlane runs the API server of all tests.
@@ -42,8 +43,10 @@ func run(m *testing.M) int {
 	klog.SetLogger(log)
 
 	controlPlane = &envtest.Environment{
-		CRDDirectoryPaths:     []string{filepath.Join("..", "..", "config", "crd", "bases")},
-		ErrorIfCRDPathMissing: true,
+		CRDDirectoryPaths:        []string{filepath.Join("..", "..", "config", "crd", "bases")},
+		ErrorIfCRDPathMissing:    true,
+		CRDInstallOptions:        envtest.CRDInstallOptions{MaxTime: wait.Patience},
+		ControlPlaneStartTimeout: wait.Patience,
 	}
 	var err error
 	if config, err = controlPlane.Start(); err != nil {
