@@ -271,7 +271,9 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out Outbox) 
 	case kindPage:
 		n.applyPage(now, p, f)
 	case kindCounts:
-		if !n.pauses.hasWaited(now, f) && n.noteArrival(now, p, f, out) {
+		if n.pauses.hasWaited(now, f) {
+			n.expectReports(p, f)
+		} else if n.noteArrival(now, p, f, out) {
 			n.applyEntries(now, p, f)
 		}
 	default:

@@ -3,34 +3,44 @@ package gossip
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
 // pauses notices that the process has not run for a while. The counts that have waited in its socket meanwhile look new, so an
 // old level would deny clients for another period. The node treats these frames as lost, and their senders repeat what still counts.
 type pauses struct {
-	ranAt     limit.Instant // last call of the driver
-	resumedAt limit.Instant // end of the last long pause
+	ranAt               limit.Instant // last call of the driver
+	pausedAt, resumedAt limit.Instant // of the last long pause
 }
 
 // note records a call of the driver.
 func (p *pauses) note(now limit.Instant) {
 	if p.ranAt != 0 && now.Sub(p.ranAt) > longPause {
-		p.resumedAt = now
+		p.pausedAt, p.resumedAt = p.ranAt, now
 	}
 	p.ranAt = now
 }
 
-// hasWaited reports whether a frame has the state of a window from the last pause.
+// hasWaited reports whether a frame may be from the last pause. Nodes that return register first, so these reports pass, unless
+// they have an old time.
 func (p *pauses) hasWaited(now limit.Instant, f *frame) bool {
 	if p.resumedAt == 0 || now.Sub(p.resumedAt) > backlogTime {
 		return false
 	}
 	return slices.ContainsFunc(f.entries, func(e entry) bool {
 		at := e.report.Window.At
-		if e.isUpdate {
-			at = e.update.Window.At
-		}
-		return at != 0 && now.Sub(at) > longPause
+		return e.isUpdate || !e.report.Register || at != 0 && now.Sub(at) > longPause
 	})
+}
+
+// expectReports uses a frame that has waited only to learn which counters its sender has begun to use during the pause.
+func (n *Node) expectReports(p *peer, f *frame) {
+	from := estimate.Sender{Node: p.number, Incarnation: uint32(p.incarnation), Seq: f.seq}
+	for i := range f.entries {
+		e := &f.entries[i]
+		if l := n.ledgers.byKey[e.Key]; l != nil && !e.isUpdate && e.report.Fresh && !e.report.Register {
+			l.Expect(from, e.report.Generation, n.pauses.pausedAt)
+		}
+	}
 }

@@ -188,7 +188,7 @@ const (
 	// make windows deny clients below their limit. Smaller: a busy machine causes more repeated frames.
 	longPause = limit.Second
 
-	// backlogTime is how long the node needs to read the frames that have waited. Larger: repeated reports of old
-	// tokens arrive later. Smaller: it takes the last of these frames for new.
+	// backlogTime is how long the node needs to read the frames that have waited. Larger: new reports count later,
+	// because they look the same. Smaller: it takes the last of these frames for new.
 	backlogTime = 100 * limit.Millisecond
 )

@@ -32,6 +32,12 @@ func (a *adopted) recent(now limit.Instant) float64 {
 	return a.tokens
 }
 
+// leaveOut removes the tokens of the registering node itself from those that were added since the sum was before. Its record
+// has them, so no report brings them again.
+func (a *adopted) leaveOut(own, before float64) {
+	a.tokens = min(a.tokens, max(before, a.tokens-own))
+}
+
 // takeAdopted returns how many of the tokens that a node has reported to another owner are already in the level.
 func (l *Ledger) takeAdopted(reported float64) float64 {
 	tokens := max(0, math.Round(min(reported, l.adopted.recent(l.now))))

@@ -53,6 +53,15 @@ func (l *Ledger) Knows(node int32) bool {
 	return known
 }
 
+// Expect notes that a node has begun to count at about a time, although its report is not applied. All tokens of its next
+// report are then new. Otherwise that report would look like one whose usage the level already contains.
+func (l *Ledger) Expect(from Sender, generation uint16, since limit.Instant) {
+	if i, known := l.find(from.Node); !known {
+		first := record{Forecast: Forecast{At: since}, node: from.Node, incarnation: from.Incarnation, seq: from.Seq, generation: generation}
+		l.records = slices.Insert(l.records, i, first)
+	}
+}
+
 // Apply charges a report. It returns by how many tokens the level fell, and false if a newer
 // report has arrived before.
 func (l *Ledger) Apply(p *decide.Params, r *Rule, from Sender, rep *Report, now limit.Instant) (fell float64, ok bool) {
@@ -170,13 +179,16 @@ func (l *Ledger) register(rep *Report, rate, demand float64) {
 		l.uncharged += l.unreported.chargeable(float64(rep.Unreported))
 		l.chargeEarlier(usedAt)
 	} else {
+		before := l.adopted.recent(l.now)
 		l.lowerTo(rep)
+		l.adopted.leaveOut(float64(rep.Used), before)
 	}
 	l.former.unknown += float64(rep.Unreported)
 	l.noteUsage(float64(rep.Unreported), usedAt)
 	switch {
 	case !rep.Register:
 	case l.phase == collecting:
+		l.unreported.othersRate = max(l.unreported.othersRate, rep.OthersRate)
 		l.unreported.learn(l.rule, rep.OthersRate+rep.Rate, rep.OthersDemand+rep.Demand, rep.Level)
 	default:
 		l.subtractRegistered(rate, demand)

@@ -204,6 +204,7 @@ func (l *Ledger) SeedExcept(p *decide.Params, r *Rule, e *Estimate, s decide.Sta
 		}
 	}
 	rate, demand := e.othersRate, e.othersDemand
+	l.unreported.othersRate = max(l.unreported.othersRate, rate)
 	if e.reported.active() { // otherwise its own usage would look like that of a missing node
 		rate, demand = rate+e.currentAdmittedRate(now), demand+e.requested.rate(now)
 	}

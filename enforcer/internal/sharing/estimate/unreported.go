@@ -32,6 +32,9 @@ type unreported struct {
 	// nothing were denied.
 	poolRate, poolDemand float64 // tokens per second
 
+	// othersRate is the highest usage that any of these nodes has predicted for the other ones, in tokens per second.
+	othersRate float64
+
 	// Usage of the nodes that have returned from the other side of a partition.
 	returnedRate, returnedDemand float64 // tokens per second
 
@@ -141,12 +144,21 @@ func (l *Ledger) endUnreported(ownerSilentSince limit.Instant) {
 		_, probability := l.usageRate()
 		u.ended = Forecast{Rate: u.predictedRate(probability), Demand: u.Demand, At: l.now}
 		if ownerIsDown := ownerSilentSince > 0 && ownerSilentSince < l.createdAt; ownerIsDown {
-			u.ended.At = ownerSilentSince
-			l.charge(-u.ended.Rate * since(ownerSilentSince, l.now))
+			u.ended.At = l.createdAt.Add(-u.predictedPart(l.createdAt.Sub(ownerSilentSince)))
+			l.charge(-u.ended.Rate * since(u.ended.At, l.now))
 		}
 	}
 	l.setUnreported(0, 0, l.now)
 	u.Forecast, u.reason = Forecast{}, none
+}
+
+// predictedPart shortens the time before the ledger began, so that the ended prediction refunds only what nodes had charged in it.
+// That prediction may include the usage of a registered node, which nobody has predicted before.
+func (u *unreported) predictedPart(silence limit.Span) limit.Span {
+	if u.ended.Rate <= u.othersRate {
+		return silence
+	}
+	return limit.Span(float64(silence) * u.othersRate / u.ended.Rate)
 }
 
 // resumeUnregistered undoes endUnreported, as NodeNotDown undoes NodeDown. A node that is cut off

@@ -107,6 +107,19 @@ func TestRoundingErrorIsNoUnregisteredNode(t *testing.T) {
 	}
 }
 
+// The only node of a client has reported a rate, and registers without one. Nobody has predicted those tokens for the owner.
+func TestAStoppedOwnerRefundsNoUsageOfAnotherNode(t *testing.T) {
+	ready := start.Add(25 * limit.Millisecond)
+	o := newOwner(must(decide.FixedWindow(10_000, limit.Hour)), 3, ready)
+	o.apply(start, 1, 1, estimate.Report{Used: 100, Level: 800, Rate: 100, Generation: 1, Register: true})
+	o.apply(start, 1, 2, estimate.Report{Used: 100, Level: 800, Generation: 1})
+	pool := estimate.Pool{PredictFor: 300 * limit.Millisecond, Reachable: 2, OwnerSilentSince: start.Add(-limit.Second)}
+	o.checkIn(ready, pool, -1, -1)
+	later := ready.Add(pool.PredictFor)
+	o.checkIn(later, pool, -1, -1)
+	near(t, "the level", o.level(later), 800, 3)
+}
+
 // The former owner has stopped. Other nodes have charged its predicted usage of 30 tokens per
 // second since. The new owner refunds it when all nodes have registered, or had the time to.
 func TestUsageOfAStoppedOwnerIsRefunded(t *testing.T) {

@@ -28,6 +28,17 @@ func TestAPauseThatClientsAvoidDeniesNone(t *testing.T) {
 	}
 }
 
+// The bucket has refilled during the pause, so the tokens of that time no longer count.
+func TestAPauseDeniesNoClientOfAShortBucket(t *testing.T) {
+	suite.Only(t, suite.Checker)
+	bucket := robustness.Limit{Kind: robustness.Rate, Algorithm: policy.TokenBucket, PerMinute: 10, Seconds: 3, Pace: 85}
+	s := robustness.Script{Seed: 1, Enforcers: 3, OnlyPaced: true, Limits: slices.Repeat([]robustness.Limit{bucket}, 30)}
+	for node, millis := range []int{3000, 5000, 12_000} {
+		s.Faults = append(s.Faults, robustness.Fault{Kind: robustness.Pause, Node: node, Millis: millis, Avoided: true})
+	}
+	check(t, s)
+}
+
 func TestARolloutDeniesNoClientOfASmallWindow(t *testing.T) {
 	suite.Only(t, suite.Checker)
 	for _, seconds := range []int{1, 2, 5} {
