@@ -116,7 +116,7 @@ func (p *pkg) readFile(repository fs.FS, name string) error {
 	case !isTestFile(name):
 		p.hasGoroutines = p.hasGoroutines || hasGoroutines
 	case !hasNameForLinux(name):
-		return fmt.Errorf("%s: Go takes the end of this name for a system or a processor, so no run includes the file: rename it", path.Join(p.dir, name))
+		return fmt.Errorf("%s: Go leaves this file out on Linux: rename it, so that it neither begins with _ nor ends in a system or a processor", path.Join(p.dir, name))
 	case isForThisSystem(repository, p.dir, name):
 		p.tests = append(p.tests, testsOf(file, hasGoroutines)...)
 		p.testBytes += len(source)
@@ -212,7 +212,7 @@ func checkSelection(positions *token.FileSet, file *ast.File, isTestFile bool) e
 		case isCall(node, "testing", "Short"):
 			report(node, "no run passes -short: write suite.Only or suite.Size")
 		case isCall(node, "suite", "Only") && !marks[node]:
-			report(node, "suite.Only must be the first statement of a top-level test: in a subtest, write suite.Part")
+			report(node, "suite.Only must be the first statement of a top-level test, which has one suite: in a subtest, write suite.Part")
 		case (isCall(node, "suite", "Only") || isCall(node, "suite", "Part")) && suiteOf(node.(*ast.CallExpr)) == "":
 			report(node, "name the suite with its constant, such as suite.Integration")
 		}

@@ -137,9 +137,9 @@ func TestOtherWaysToSelectTestsAreRefused(t *testing.T) {
 func TestFilesThatNoRunIncludesAreRefused(t *testing.T) {
 	plain := source("package a")
 	for want, files := range map[string]fstest.MapFS{
-		"sliding_windows_test.go: Go takes": {"sliding_windows_test.go": plain},
-		"a_arm64_test.go: Go takes":         {"a_arm64_test.go": plain, "b_linux_test.go": plain},
-		"remove suite.WithoutRace":          {"a.c": plain, "a_test.go": source(`package a; func TestA(t *T) { suite.WithoutRace(t, "") }`)},
+		"sliding_windows_test.go: Go leaves": {"sliding_windows_test.go": plain},
+		"a_arm64_test.go: Go leaves":         {"a_arm64_test.go": plain, "b_linux_test.go": plain},
+		"remove suite.WithoutRace":           {"a.c": plain, "a_test.go": source(`package a; func TestA(t *T) { suite.WithoutRace(t, "") }`)},
 	} {
 		if _, err := readPackages(files); !strings.Contains(fmt.Sprint(err), want) || strings.Contains(fmt.Sprint(err), "linux") {
 			t.Errorf("the error is %v, want only one with %q", err, want)
