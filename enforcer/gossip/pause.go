@@ -22,8 +22,8 @@ func (p *pauses) note(now limit.Instant) {
 	p.ranAt = now
 }
 
-// hasWaited reports whether a frame may be from the last pause. Nodes that return register first, so these reports pass, unless
-// they have an old time.
+// hasWaited reports whether a frame may have waited during the last pause. Just after a pause, a frame counts as new only if
+// all its entries are registrations without an old time. Those are what nodes send first when they return to this owner.
 func (p *pauses) hasWaited(now limit.Instant, f *frame) bool {
 	if p.resumedAt == 0 || now.Sub(p.resumedAt) > backlogTime {
 		return false

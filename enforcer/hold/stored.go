@@ -28,8 +28,8 @@ func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 	clear(n.changes)
 }
 
-// unsavedHolds returns the holds that this node has granted alone, and not passed to TakeChanges. A guest passes none. No storage
-// could restore them after a change of the seed, which is usual while the enforcers of a pool return.
+// unsavedHolds returns the holds that this node has granted alone, and that no storage has. A guest has no storage at all.
+// These holds must outlast a change of the seed, which is usual while the enforcers of a pool return.
 func (n *Node) unsavedHolds() []*record {
 	return slices.DeleteFunc(slices.Clone(n.all), func(r *record) bool {
 		_, changed := n.changes[r.id]

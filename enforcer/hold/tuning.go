@@ -65,8 +65,8 @@ const (
 	// Smaller: a flood of such calls causes more frames to all nodes.
 	searchGap = 20 * limit.Millisecond
 
-	// rejoinTime is how long guests may need to find an enforcer again, see package membership. Larger: its callers
-	// wait longer to learn that a hold is unknown. Smaller: they hear that of a hold that a guest has granted.
+	// rejoinTime is how long guests may need to find an enforcer again, see package membership. Larger: callers
+	// wait longer to learn that a hold is unknown. Smaller: a hold that a guest has granted may count as unknown.
 	rejoinTime = 2500 * limit.Millisecond
 
 	// endedTime is how long a node remembers that a hold has ended. Larger: more memory. Smaller:

@@ -32,8 +32,8 @@ func (a *adopted) recent(now limit.Instant) float64 {
 	return a.tokens
 }
 
-// leaveOut removes the tokens of the registering node itself from those that were added since the sum was before. Its record
-// has them, so no report brings them again.
+// leaveOut subtracts a registering node's own tokens, because its record has them and no report brings them again. It keeps
+// the tokens that were adopted before this node registered.
 func (a *adopted) leaveOut(own, before float64) {
 	a.tokens = min(a.tokens, max(before, a.tokens-own))
 }

@@ -53,8 +53,8 @@ func (l *Ledger) Knows(node int32) bool {
 	return known
 }
 
-// Expect notes that a node has begun to count at about a time, although its report is not applied. All tokens of its next
-// report are then new. Otherwise that report would look like one whose usage the level already contains.
+// Expect adds an empty record for a node whose first report was dropped, so that its next report is charged in full.
+// Without a record, the ledger would assume that its level already contains those tokens.
 func (l *Ledger) Expect(from Sender, generation uint16, since limit.Instant) {
 	if i, known := l.find(from.Node); !known {
 		first := record{Forecast: Forecast{At: since}, node: from.Node, incarnation: from.Incarnation, seq: from.Seq, generation: generation}

@@ -152,8 +152,8 @@ func (l *Ledger) endUnreported(ownerSilentSince limit.Instant) {
 	u.Forecast, u.reason = Forecast{}, none
 }
 
-// predictedPart shortens the time before the ledger began, so that the ended prediction refunds only what nodes had charged in it.
-// That prediction may include the usage of a registered node, which nobody has predicted before.
+// predictedPart returns how much of the former owner's silence to refund. During that silence, nodes have charged at most
+// othersRate. The ended prediction can be higher, because it may include the usage of a registered node.
 func (u *unreported) predictedPart(silence limit.Span) limit.Span {
 	if u.ended.Rate <= u.othersRate {
 		return silence

@@ -107,7 +107,8 @@ func TestRoundingErrorIsNoUnregisteredNode(t *testing.T) {
 	}
 }
 
-// The only node of a client has reported a rate, and registers without one. Nobody has predicted those tokens for the owner.
+// A client uses only one node. That node registers with a rate, and then reports without one. The ledger takes the rate for
+// that of the stopped owner, but no node has charged it, so there is nothing to refund.
 func TestAStoppedOwnerRefundsNoUsageOfAnotherNode(t *testing.T) {
 	ready := start.Add(25 * limit.Millisecond)
 	o := newOwner(must(decide.FixedWindow(10_000, limit.Hour)), 3, ready)
