@@ -258,6 +258,20 @@ func TestRefundsAndCostsOfZero(t *testing.T) {
 	}
 }
 
+// The token that a node gets only to answer a cost of 0 is still among the remaining ones.
+func TestACostOfZeroShowsAllRemainingTokens(t *testing.T) {
+	p := newPool(t, 1, 3, bucket(1, limit.Hour, 20))
+	for _, m := range p.nodes {
+		for range 3 {
+			r := m.request(7, 0)
+			p.world.Run(100 * ms)
+			if c := r.charge; c.Outcome != lease.Admitted || c.Reading.Remaining != 20 {
+				t.Errorf("%s answers %v with %d remaining tokens, want an admission with 20", m.name, c.Outcome, c.Reading.Remaining)
+			}
+		}
+	}
+}
+
 // If another limit denies a request, its tokens are refunded and other requests can use them.
 func TestUndoneChargesCanBeUsedAgain(t *testing.T) {
 	p := newPool(t, 1, 10, bucket(1000, sec, 200))

@@ -117,6 +117,7 @@ func (h *holder) take(now limit.Instant, cost limit.Amount) Outcome {
 		h.settled += uint64(cost)
 		if cost == 0 && (h.params.ChargesAlways() || h.demand.rate(now) == 0) { // the owner granted the token only for this answer
 			h.returned++
+			h.left++ // so that the answer counts it as remaining
 			h.mustAsk = true
 		}
 		return Admitted
