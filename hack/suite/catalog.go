@@ -118,10 +118,19 @@ func (p *pkg) readFile(repository fs.FS, name string) error {
 	case !hasNameForLinux(name):
 		return fmt.Errorf("%s: Go leaves this file out on Linux: rename it, so that it neither begins with _ nor ends in a system or a processor", path.Join(p.dir, name))
 	case isForThisSystem(repository, p.dir, name):
-		p.tests = append(p.tests, testsOf(file, hasGoroutines)...)
+		p.tests = append(p.tests, testsOf(file, p.defaultSuite(), hasGoroutines)...)
 		p.testBytes += len(source)
 	}
 	return checkSelection(positions, file, isTestFile(name))
+}
+
+// defaultSuite returns the suite of the tests without a mark. The further Go modules exist because they link the tools of other
+// projects, such as Helm. Those take long to build, and some of these modules cannot import package suite.
+func (p *pkg) defaultSuite() suite.Name {
+	if p.module != "." {
+		return suite.Integration
+	}
+	return suite.Quick
 }
 
 func isForIO(i *ast.ImportSpec) bool {
@@ -146,13 +155,13 @@ func isForThisSystem(repository fs.FS, dir, name string) bool {
 }
 
 // testsOf returns the functions of a test file that go test runs.
-func testsOf(file *ast.File, hasGoroutines bool) (tests []test) {
+func testsOf(file *ast.File, unmarked suite.Name, hasGoroutines bool) (tests []test) {
 	for _, declaration := range file.Decls {
 		f, ok := declaration.(*ast.FuncDecl)
 		if !ok || !isTest(file, f) {
 			continue
 		}
-		t := test{name: f.Name.Name, suite: suite.Quick, hasGoroutines: hasGoroutines}
+		t := test{name: f.Name.Name, suite: unmarked, hasGoroutines: hasGoroutines}
 		if mark := markOf(f); mark != nil {
 			t.suite = suiteOf(mark)
 		}

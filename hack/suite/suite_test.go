@@ -92,6 +92,8 @@ func TestSelection(t *testing.T) {
 		"store/a_test.go":  source(`package a; func TestBoth(t *testing.T) { t.Run("", func(t *testing.T) { suite.Part(t, suite.Integration) }) }`),
 		"module/a.c":       source(``),
 		"module/a_test.go": source(`package a; func TestC(t *testing.T) {}`),
+		"tool/go.mod":      source(`module tool`),
+		"tool/a_test.go":   source(`package a; func TestChart(t *testing.T) {}`),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -101,7 +103,7 @@ func TestSelection(t *testing.T) {
 		{suite: suite.Quick, folder: "./server/"}:    "TestQuick",
 		{suite: suite.Quick, race: true}:             "TestC TestQuick TestConcurrent",
 		{suite: suite.Quick, race: true, rest: true}: "TestBoth TestConcurrent",
-		{suite: suite.Integration}:                   "TestDatabase TestBoth TestConcurrent",
+		{suite: suite.Integration}:                   "TestDatabase TestBoth TestConcurrent TestChart",
 		{suite: suite.Long}:                          "TestSized TestLong FuzzParse ExampleLoud",
 	} {
 		var names []string

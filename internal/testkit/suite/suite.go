@@ -1,7 +1,7 @@
 // Package suite decides which tests a run includes. It is the only way to select tests: the project uses neither -short nor
-// build tags, flags or lists of packages for that.
+// build tags, flags or lists of packages for that. Each suite has a target in the Makefile.
 //
-// A test without a mark belongs to Quick. Any other test begins with a call of Only. Each suite has a target in the Makefile.
+// A test without a mark belongs to Quick, or to Integration if it is in a further Go module. Any other test begins with a call of Only.
 package suite
 
 import (
