@@ -258,15 +258,22 @@ func TestRefundsAndCostsOfZero(t *testing.T) {
 	}
 }
 
-// The token that a node gets only to answer a cost of 0 is still among the remaining ones.
-func TestACostOfZeroShowsAllRemainingTokens(t *testing.T) {
-	p := newPool(t, 1, 3, bucket(1, limit.Hour, 20))
-	for _, m := range p.nodes {
-		for range 3 {
-			r := m.request(7, 0)
-			p.world.Run(100 * ms)
-			if c := r.charge; c.Outcome != lease.Admitted || c.Reading.Remaining != 20 {
-				t.Errorf("%s answers %v with %d remaining tokens, want an admission with 20", m.name, c.Outcome, c.Reading.Remaining)
+// A node borrows a token to answer a cost of 0. If the owner is slow, the node has repeated its Ask before the Grant arrives.
+// Neither may change the remaining tokens that a client sees.
+func TestAnAnswerShowsTheRemainingTokens(t *testing.T) {
+	for _, delay := range []limit.Span{ms, 15 * ms} {
+		p := newPool(t, 1, 3, bucket(1, limit.Hour, 20))
+		p.world.Link = func(string, string) sim.Link { return sim.Link{Min: delay, Max: delay} }
+		left := limit.Amount(20)
+		for _, m := range p.nodes {
+			for _, cost := range []limit.Amount{0, 0, 2, 1, 0} {
+				r := m.request(7, cost)
+				p.world.Run(sec)
+				left -= cost
+				if c := r.charge; c.Outcome != lease.Admitted || c.Reading.Remaining != left {
+					t.Errorf("with a delay of %v, %s answers a cost of %d with %d remaining tokens, want an admission with %d",
+						delay.Duration(), m.name, cost, c.Reading.Remaining, left)
+				}
 			}
 		}
 	}

@@ -70,6 +70,7 @@ type holder struct {
 	urgent    bool          // is in queues.urgent
 	active    bool          // is in queues.active
 
+	newBurst  bool   // an unanswered Ask may have had another burst than the last one
 	ownerFull bool   // the owner had no space for the counter, so denyUntil is set
 	forgone   uint8  // waiters that another limit has denied meanwhile, see Node.Forgo
 	retries   uint16 // requests that have waited, and will come again
@@ -138,6 +139,7 @@ func (h *holder) leftInAll() limit.Amount {
 // followBurst converts the last Grant to the burst of the next Ask. It returns the tokens that a lower burst does not allow.
 func (h *holder) followBurst() {
 	if above := h.aboveOwnBurst(); above != 0 && h.burst != 0 {
+		h.newBurst = true
 		h.returned += uint64(max(0, h.held()-h.leftInAll()))
 		if h.left = max(0, h.left-above); above < 0 && !h.ownerFull {
 			h.denyUntil = 0
@@ -300,6 +302,7 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 	h.expire(now)
 	h.carried = 0
 	askedAt := timeOf(g.Stamp, now)
+	bringsTokens := g.Granted > h.granted // so no newer Grant has arrived
 	h.granted = max(h.granted, g.Granted)
 	// The owner already counts these tokens as used or returned, so this node must not use
 	// them.
@@ -318,11 +321,14 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 		h.standalone, h.mustAsk = nil, true
 	}
 	if outdated {
+		if bringsTokens && !h.newBurst { // the waiting requests tell their clients what remains
+			h.left, h.resetAt = g.Left, now.Add(g.Reset)
+		}
 		h.wake()
 		return
 	}
 	h.unconfirmed, h.unconfirmedAsked, h.confirmed = h.unconfirmed-h.unconfirmedAsked, 0, h.reported
-	h.attempts, h.denyUntil, h.ownerFull = 0, 0, false
+	h.attempts, h.denyUntil, h.ownerFull, h.newBurst = 0, 0, false, false
 	if g.Deny > 0 {
 		h.denyUntil = max(askedAt.Add(g.Deny), now.Add(minDenial))
 	}
