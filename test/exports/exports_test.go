@@ -48,6 +48,7 @@ var releases = map[string]map[string]string{
 
 func TestGoProgramsStillCompile(t *testing.T) {
 	suite.Only(t, suite.Integration)
+	suite.WithoutRace(t, "it only compares types, and would compile all dependencies again with cgo")
 	current := currentAPI(t)
 	for release, accepted := range releases {
 		t.Run(release, func(t *testing.T) {

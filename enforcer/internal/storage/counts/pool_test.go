@@ -44,8 +44,8 @@ type testNode struct {
 }
 
 func newPool(t *testing.T, l policy.Limit) *testPool {
-	if suite.Selected() == suite.Quick {
-		suite.WithoutRace(t, "a simulated pool is slow, and the soak repeats it with the suite integration")
+	if isNightly := suite.Length(false, true); !isNightly || suite.Selected() == suite.Quick {
+		suite.WithoutRace(t, "a simulated pool is slow, so only the nightly run of the suite integration has it")
 	}
 	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l, revision: gossip.MaxRevision}
 }
