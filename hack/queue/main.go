@@ -32,7 +32,7 @@ Flags:
 `
 
 // sideBySide is the number of scenarios that run at once. With more, two cores would add to the waits.
-const sideBySide = 3
+const sideBySide = 2
 
 // options are the flags.
 type options struct {
