@@ -36,6 +36,7 @@ type body struct {
 	syntax     syntax
 	line       line
 	amazon     amazonMessage
+	wrapper    *wrapper // nil unless Bedrock's messages wrap their events
 	compressed []byte
 	truncated  bool // only a part could be decompressed
 }

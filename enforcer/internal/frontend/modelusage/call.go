@@ -1,9 +1,9 @@
 // Package modelusage finds out how many tokens a call to a language model has used. It reads the APIs of OpenAI and
-// compatible servers, Anthropic, Gemini, Ollama, Cohere and Bedrock's Converse: as JSON, as streams and on WebSockets. Where
+// compatible servers, Anthropic, Gemini, Ollama, Cohere and Bedrock: as JSON, as streams and on WebSockets. Where
 // the usage is missing, it estimates it from the request and from the response so far.
 //
 // A body may arrive in any chunks, and may have any size. A Call keeps a few KiB of it, or 48 KiB if the response is
-// compressed. It follows the structure of the JSON, so generated text that looks like usage has no effect.
+// compressed. It follows the structure of the JSON, so generated text that looks like usage is not read as usage.
 package modelusage
 
 import (
@@ -37,9 +37,10 @@ type Call struct {
 	rewriter *rewriter // nil: the request stays as it is
 	socket   *socket   // nil unless the request asks for an upgrade that the server has not refused
 
-	body   body
-	filter *filter // nil: the response stays as it is
-	reply  reply
+	body      body
+	filter    *filter // nil: the response stays as it is
+	reply     reply
+	inHeaders request.Usage // counts if the body reports no output
 }
 
 // Begin returns a Call that keeps no reference to h. With rewrite, it asks a stream of OpenAI's completions for its
@@ -49,6 +50,9 @@ func Begin(h *request.HTTP, kind Kind, rewrite bool, b Budget) *Call {
 	c.cancels = kind == Auxiliary && matchesAny(h.Path, cancelPaths)
 	c.readsOne = matchesAny(h.Path, responsePaths)
 	c.noOutput = isCanonical(h) && matchesAny(h.Path, noOutputPaths)
+	if matchesAny(h.Path, wrappedPaths) {
+		c.body.wrapper = &wrapper{}
+	}
 	c.announced = strings.Trim(request.Find(h.Headers, "content-length"), "0") != ""
 	c.prompt.stream = matchesAny(h.Path, streamPaths)
 	c.prompt.compressed = contentEncoding(h.Headers) != ""
@@ -127,6 +131,9 @@ func (c *Call) BeginResponse(status int, headers request.Lookup) (changesBody bo
 	}
 	c.socket = nil
 	c.reply.begin(status, headers)
+	if c.kind == Work && c.pathModel != "" {
+		c.inHeaders = amazonHeaderUsage(headers)
+	}
 	c.body.begin(headers, c.prompt.upload && !c.prompt.complete)
 	if r := c.rewriter; r != nil && r.streams && !r.clientAsked && status/100 == 2 && c.body.syntax == undecided {
 		c.filter = &filter{}

@@ -67,6 +67,7 @@ const (
 	storedBody   = `{"id":"r1","object":"response","model":"m","status":"completed","usage":{"input_tokens":9,"output_tokens":1}}`
 	queuedBody   = `{"id":"r1","object":"response","status":"queued","usage":null}`
 	createdEvent = `{"type":"response.created","response":` + queuedBody + `}`
+	onlyTotal    = `{"usage":{"total_tokens":70}}`
 	resetText    = "upstream connect error or disconnect/reset before headers. "
 )
 
@@ -92,6 +93,10 @@ var calls = []struct {
 	{name: "unknown usage with text", body: plainBody, status: 200, response: `{"choices":[{"message":{"content":"a a a a"}}]}`, want: estimated(10, 3)},
 	{name: "the model of the request", body: plainBody, status: 200, response: `{"usage":{"input_tokens":3}}`, want: final(3, 0, 0, 0, "m")},
 	{name: "Bedrock's model", request: "POST /model/m/converse", body: `{}`, status: 200, response: `{"usage":{"inputTokens":3}}`, want: final(3, 0, 0, 0, "m")},
+
+	{name: "only a total of embeddings", request: "POST /v1/embeddings", body: plainBody, status: 200, response: onlyTotal, want: final(70, 0, 0, 0, "m")},
+	{name: "only a total of a new cache", request: "POST /v1beta/cachedContents", body: plainBody, status: 200, response: onlyTotal, want: final(70, 0, 0, 0, "m")},
+	{name: "only a total", body: plainBody, status: 200, response: onlyTotal, want: request.Usage{Input: 10, Output: 70, Model: "m", Seen: true, Estimated: true}},
 
 	{name: "counting", request: "POST /v1/messages/count_tokens", body: plainBody, status: 200, response: `{"input_tokens":7}`, want: free},
 	{name: "an unknown GET", request: "GET /health", status: 200, response: "ok", want: free},
@@ -122,6 +127,19 @@ var calls = []struct {
 	{
 		name: "a stored stream", request: "GET /v1/responses/r1", status: 200,
 		response: events(createdEvent, `{"type":"response.completed","response":`+storedBody+`}`), want: final(9, 0, 0, 1, "m"), background: "r1",
+	},
+	{
+		name: "an interaction in the background", request: "POST /v1beta/interactions", body: `{"background":true,` + plainBody[1:], status: 200,
+		response: `{"id":"r1","status":"in_progress","usage":{"total_input_tokens":9}}`,
+		want:     request.Usage{Input: 9, Output: 500, Model: "m", Seen: true, Estimated: true}, background: "r1",
+	},
+	{
+		name: "an interaction that goes on", request: "GET /v1beta/interactions/r1", status: 200,
+		response: `{"id":"r1","status":"in_progress","usage":{"total_input_tokens":9,"total_output_tokens":1}}`, want: free,
+	},
+	{
+		name: "a stored interaction", request: "GET /v1beta/interactions/i1", status: 200,
+		response: strings.ReplaceAll(interaction, "TEXT", decoy), want: final(45, 60, 0, 27, "gemini"), background: "i1",
 	},
 	{name: "cancelled", request: "POST /v1/responses/r1/cancel", status: 200, response: storedBody, want: final(9, 0, 0, 1, "m"), background: "r1"},
 	{name: "still queued", request: "GET /v1/responses/r1", status: 200, response: queuedBody, want: free},

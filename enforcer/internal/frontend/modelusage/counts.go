@@ -38,15 +38,14 @@ func (c *counts) usage(extra request.Usage) request.Usage {
 	}
 	u.Input += c.of(toolInput)
 	addCounts(&u, &extra)
-	switch rest := c.of(total) - u.Total(); {
-	case rest <= 0:
-	case u.Total() == 0: // embeddings
-		u.Input = rest
-	default: // usually reasoning; output also has the highest price
-		u.Output += rest
-	}
-	u.Seen = u.Total() > 0 // some servers send zeros when they do not count
+	u.Output += max(0, c.of(total)-u.Total()) // usually reasoning; output also has the highest price
+	u.Seen = u.Total() > 0                    // some servers send zeros when they do not count
 	return u
+}
+
+// onlyTotal reports whether the counts leave open which tokens are input and which are output.
+func (c *counts) onlyTotal() bool {
+	return c.of(total) > 0 && *c == counts{total - firstCount: c.of(total)}
 }
 
 func addCounts(to, more *request.Usage) {

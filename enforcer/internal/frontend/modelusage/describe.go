@@ -21,25 +21,41 @@ func (c *Call) Describe(r *request.Response) {
 		return
 	}
 	b := c.body.plain()
-	u, stream := b.reported(), b.stream || c.prompt.stream
-	u.Model = cmp.Or(u.Model, c.model())
-	u.Final = u.Seen && b.covers() && (b.ended || !stream || !r.Aborted && !b.truncated)
+	u := c.reported(b, r.Aborted)
 	if r.NeverSent || r.Status >= 300 && !u.Seen && !c.reply.gaveUp(r.Status, r.Aborted) {
 		return
 	}
 	r.Aborted = r.Aborted || r.Status >= 300 && !u.Seen
 	switch earlier := c.kind == Stored || c.cancels; {
-	case earlier && u.Final && c.readsOne:
+	case earlier && u.Final && c.readsOne && c.verified(b, u).Final:
 		r.Usage, r.Background = u, b.id
 	case earlier:
 		r.Usage = noWork()
 	case u.Final:
-		r.Usage = u
+		r.Usage = c.verified(b, u)
 	case !u.Seen && !c.hasPrompt() && (!b.stream || b.unreported() == 0):
 		r.Usage = noWork()
 	default:
 		c.estimate(r, b, u)
 	}
+}
+
+// reported returns the usage according to the server.
+func (c *Call) reported(b *body, aborted bool) request.Usage {
+	u, stream := b.reported(), b.stream || c.prompt.stream
+	if b.choices.reportSeparately(c.prompt.stated.choices) {
+		u = b.choices.sum
+	}
+	u.Final = u.Seen && b.covers() && (b.ended || !stream || !aborted && !b.truncated)
+	switch {
+	case u.Output == 0 && !stream && c.inHeaders.Seen:
+		u = c.inHeaders
+		u.Final = true
+	case c.noOutput && b.counts.onlyTotal():
+		u.Input, u.Output = u.Output, 0
+	}
+	u.Model = cmp.Or(b.model, c.model())
+	return u
 }
 
 // hasPrompt reports whether the request may have given a model something to work on.
@@ -52,6 +68,9 @@ func (c *Call) estimate(r *request.Response, b *body, u request.Usage) {
 		u.Input = c.prompt.input(c.model())
 	}
 	u.Output += b.unreported()
+	if b.choices.listed > 1 || c.textContradicts(b, u) { // the reports so far may describe only some choices
+		u = c.atLeastTheText(b, u)
+	}
 
 	// Every stream of the Responses API begins as pending, but only one in the background outlives its client.
 	inBackground := c.prompt.background || b.background || b.pending && !b.stream && !r.Aborted

@@ -23,6 +23,10 @@ type document struct {
 	event event
 	shape shape
 	progress
+	choices choiceList
+
+	passed  int64 // units of all text in complete events, without sound
+	foreign bool  // some of that text is not output: a message of the user, the result of a tool, or a summary
 
 	model, id  string
 	pending    bool // its status says that the work goes on
@@ -158,6 +162,8 @@ func (d *document) beginLeaf(first byte) {
 		}
 	case greeting:
 		d.event.isGreeting = true
+	case toolResult:
+		d.foreign = true
 	}
 }
 
@@ -187,6 +193,15 @@ func (d *document) endValue() {
 		d.extra.setType(s.Unquoted())
 	case eventType:
 		d.event.setType(s.Unquoted())
+		d.foreign = d.foreign || isForeign(s.Unquoted())
+	case choiceIndex:
+		d.choices.setIndex(s.Text())
+	case finishReason:
+		d.choices.finish(s.Unquoted())
+	case timedOutput:
+		d.choices.timed = parseCount(s.Text())
+	case contentKind:
+		d.foreign = d.foreign || isForeign(s.Unquoted())
 	case done:
 		if string(s.Text()) == "true" {
 			d.event.phase = closing
@@ -200,13 +215,30 @@ func (d *document) endValue() {
 			d.id = string(s.Unquoted())
 		}
 	case status:
-		d.pending = string(s.Text()) == `"queued"` || string(s.Text()) == `"in_progress"`
+		d.setStatus(s.Unquoted())
 	case background:
 		d.background = string(s.Text()) == "true"
 	default:
 		if d.field >= firstCount {
 			d.count(s.Text())
 		}
+	}
+}
+
+// isForeign reports whether a role or a type marks text that the output does not include. OpenAI's summaries of reasoning
+// come from another model, and are not billed.
+func isForeign(name []byte) bool {
+	switch string(name) {
+	case "user", "user_input", "summary_text", "response.reasoning_summary_text.delta":
+		return true
+	}
+	return false
+}
+
+func (d *document) setStatus(name []byte) {
+	d.pending = string(name) == "queued" || string(name) == "in_progress"
+	if string(name) == "completed" || string(name) == "incomplete" { // llama.cpp has a whole response for each choice
+		d.choices.finish(name)
 	}
 }
 
@@ -218,7 +250,11 @@ func (d *document) count(text []byte) {
 	case d.fields[d.scanner.Depth()-1] == iterations:
 		d.extra.current[d.field-firstCount], d.event.hasCounts = n, true
 	default:
+		if d.fields[d.scanner.Depth()-1] == predictions {
+			n = min(n+d.counts.of(d.field), maxCount)
+		}
 		d.counts[d.field-firstCount], d.event.hasCounts = n, true
+		d.choices.current[d.field-firstCount] = n
 		d.hasTotals = d.hasTotals || d.scanner.Depth() == 1 || d.fields[1] != message
 	}
 }
@@ -227,7 +263,7 @@ func (e *event) setType(name []byte) {
 	switch string(name) {
 	case "response.created":
 		e.phase = opening
-	case "message_stop", "response.completed", "response.incomplete", "response.failed", "response.done":
+	case "message_stop", "response.completed", "response.incomplete", "response.failed", "response.done", "interaction.completed", "interaction.cancelled":
 		e.phase = closing
 	case "error":
 		e.phase = refusal
@@ -249,6 +285,9 @@ func (d *document) beginEvent() {
 
 func (d *document) endEvent() {
 	e := &d.event
+	if !e.isSound {
+		d.passed += d.text.units - e.start
+	}
 	d.text.units, d.deltas = d.uncovered()
 	e.open, e.complete = false, true
 	d.stale = !e.hasCounts && (d.stale || e.textSize > 0)
@@ -256,6 +295,7 @@ func (d *document) endEvent() {
 	if !e.hasCounts {
 		return
 	}
+	d.choices.endReport()
 	// Gemini's first events have text, but report only the input.
 	before := d.report.Output
 	if d.report = d.counts.usage(d.extra.sum); d.report.Output > before && !d.keepsText {
@@ -288,8 +328,9 @@ func (d *document) reported() request.Usage {
 	return u
 }
 
-// covers reports whether the reported usage includes everything that has arrived.
+// covers reports whether the reported usage claims to include all the work.
 func (d *document) covers() bool {
 	onlyInput := d.stream && d.report.Output == 0 && d.deltas > 0 && d.counts.of(wholeInput) > 0
-	return d.hasTotals && !d.stale && !d.event.open && !onlyInput
+	goesOn := d.pending && !d.ended
+	return d.hasTotals && !d.stale && !d.event.open && !onlyInput && !goesOn
 }

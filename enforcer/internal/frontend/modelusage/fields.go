@@ -16,6 +16,9 @@ const (
 	usage
 	inputDetails
 	iterations
+	predictions // Vertex's embeddings, each with its own count
+	results     // of Titan
+	timings     // of llama.cpp
 	choices
 	content // generated text, or an object with some
 
@@ -28,6 +31,11 @@ const (
 	// Other values.
 	iterationType
 	eventType
+	choiceIndex
+	finishReason
+	timedOutput // the tokens of the one choice that the timings describe
+	contentKind // the role or the type of some content
+	toolResult  // the text around it may have the result of a tool
 	id
 	model
 	status
@@ -76,12 +84,42 @@ func fieldOf(object field, key []byte, stream bool) field {
 			return writtenPart
 		}
 		return ignored
+	case predictions, results, timings:
+		return vendorField(object, key)
 	case choices:
-		if stream && string(key) == "message" {
+		return choiceField(key, stream)
+	}
+	return contentField(key)
+}
+
+// vendorField returns a field of an object that only one server has.
+func vendorField(object field, key []byte) field {
+	switch {
+	case object == predictions && (string(key) == "embeddings" || string(key) == "statistics"):
+		return predictions
+	case object == predictions && string(key) == "token_count":
+		return input
+	case object == results && string(key) == "tokenCount":
+		return output
+	case object == results && string(key) == "outputText":
+		return content
+	case object == timings && string(key) == "predicted_n":
+		return timedOutput
+	}
+	return ignored
+}
+
+func choiceField(key []byte, stream bool) field {
+	switch string(key) {
+	case "index":
+		return choiceIndex
+	case "finish_reason":
+		return finishReason
+	case "usage": // Moonshot
+		return usage
+	case "message":
+		if stream {
 			return ignored
-		}
-		if string(key) == "usage" { // Moonshot
-			return usage
 		}
 	}
 	return contentField(key)
@@ -89,7 +127,7 @@ func fieldOf(object field, key []byte, stream bool) field {
 
 func rootField(key []byte, stream bool) field {
 	switch string(key) {
-	case "type":
+	case "type", "event_type":
 		return eventType
 	case "choices":
 		return choices
@@ -99,17 +137,25 @@ func rootField(key []byte, stream bool) field {
 		return response
 	case "message":
 		return message
-	case "x_groq":
+	case "x_groq", "interaction":
 		return envelope
-	case "candidates", "content", "thinking", "completion", "serverContent", "toolCall":
+	case "amazon-bedrock-invocationMetrics":
+		return usage
+	case "predictions":
+		return predictions
+	case "results":
+		return results
+	case "timings":
+		return timings
+	case "candidates", "content", "thinking", "completion", "serverContent", "toolCall", "generation", "outputs", "outputText", "contentBlockDelta":
 		return content
-	case "output", "text":
+	case "output", "text", "steps":
 		if !stream {
 			return content
 		}
-	case "prompt_eval_count", "prompt_token_count":
+	case "prompt_eval_count", "prompt_token_count", "inputTextTokenCount":
 		return wholeInput
-	case "eval_count", "generation_token_count":
+	case "eval_count", "generation_token_count", "totalOutputTextTokenCount":
 		return output
 	case "done":
 		return done
@@ -142,21 +188,21 @@ func reportField(key []byte) field {
 
 func usageField(object field, key []byte) field {
 	switch string(key) {
-	case "input_tokens", "inputTokens":
+	case "input_tokens", "inputTokens", "inputTokenCount":
 		return input
-	case "prompt_tokens", "promptTokenCount":
+	case "prompt_tokens", "promptTokenCount", "total_input_tokens":
 		return wholeInput
-	case "toolUsePromptTokenCount":
+	case "toolUsePromptTokenCount", "total_tool_use_tokens":
 		return toolInput
-	case "cached_tokens", "num_cached_tokens", "prompt_cache_hit_tokens", "cachedContentTokenCount":
+	case "cached_tokens", "num_cached_tokens", "prompt_cache_hit_tokens", "cachedContentTokenCount", "total_cached_tokens":
 		return cachedPrompt
 	case "cache_read_input_tokens", "cacheReadInputTokens", "cacheReadInputTokenCount":
 		return cacheRead
 	case "cache_creation_input_tokens", "cacheWriteInputTokens", "cacheWriteInputTokenCount":
 		return cacheWrite
-	case "completion_tokens", "output_tokens", "outputTokens", "candidatesTokenCount", "responseTokenCount":
+	case "completion_tokens", "output_tokens", "outputTokens", "outputTokenCount", "candidatesTokenCount", "responseTokenCount", "total_output_tokens":
 		return output
-	case "thoughtsTokenCount":
+	case "thoughtsTokenCount", "total_thought_tokens":
 		return thoughts
 	case "total_tokens", "totalTokens", "totalTokenCount":
 		return total
@@ -193,6 +239,10 @@ func contentField(key []byte) field {
 		return altReasoning
 	case "data":
 		return sound
+	case "role", "type":
+		return contentKind
+	case "tool_use_id", "executed_tools":
+		return toolResult
 	}
 	return ignored
 }

@@ -69,8 +69,12 @@ var (
 		"/batches/*/cancel", "/batches/*:cancel", "/operations/*:cancel",
 	}
 	responsePaths = []string{"/responses/*", "/responses/*/cancel", "/interactions/*", "/interactions/*/cancel"}
-	noOutputPaths = []string{"/embeddings", "/embed", ":embedContent", ":batchEmbedContents", "/rerank", "/reranking", "/moderations"}
-	streamPaths   = []string{":streamGenerateContent", "/api/chat", "/api/generate", "/converse-stream", "/invoke-with-response-stream"}
+	noOutputPaths = []string{
+		"/embeddings", "/embed", ":embedContent", ":batchEmbedContents", "/multimodalembeddings", "/contextualizedembeddings",
+		"/rerank", "/reranking", "/moderations", "/classify", "/score", "/pooling", "/cachedContents",
+	}
+	wrappedPaths = []string{"/invoke-with-response-stream"}
+	streamPaths  = []string{":streamGenerateContent", "/api/chat", "/api/generate", "/converse-stream", "/invoke-with-response-stream"}
 )
 
 // isCompletions reports whether a path may lead to OpenAI's completions, in any spelling.

@@ -36,6 +36,7 @@ const (
 	choiceCount
 	streamFlag
 	backgroundFlag
+	echoFlag
 	messageType
 )
 
@@ -71,12 +72,14 @@ func roleOf(object role, key []byte) role {
 		return modelName
 	case "maxtokens", "maxcompletiontokens", "maxoutputtokens", "maxtokenstosample", "numpredict", "npredict":
 		return maxOutput
-	case "n", "bestof", "candidatecount":
+	case "n", "ncmpl", "bestof", "candidatecount":
 		return choiceCount
 	case "stream":
 		return streamFlag
 	case "background":
 		return backgroundFlag
+	case "echo":
+		return echoFlag
 	case "type":
 		return messageType
 	case "eventid":
@@ -118,6 +121,7 @@ type prompt struct {
 	batchOutput        int64 // of its requests so far
 	model              string
 	stream, background bool
+	echo               bool // the response repeats the prompt
 	hasTools           bool
 	passive            bool // the message has a type that asks for no response
 }
@@ -277,6 +281,8 @@ func (r *prompt) setting() {
 		r.stream = on || r.stream && string(text) == "null"
 	case backgroundFlag:
 		r.background = r.background || on
+	case echoFlag:
+		r.echo = on
 	case messageType:
 		r.passive = string(text) != "response.create"
 	}

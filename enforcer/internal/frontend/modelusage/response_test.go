@@ -62,6 +62,11 @@ const (
 		`"usageMetadata":{"promptTokenCount":100,"cachedContentTokenCount":60,"toolUsePromptTokenCount":5,"candidatesTokenCount":7,` +
 		`"thoughtsTokenCount":20,"totalTokenCount":132},"modelVersion":"gemini"}`
 
+	interaction = `{"id":"i1","status":"completed","model":"gemini","steps":[{"type":"model_output","content":[{"text":TEXT}]}],` +
+		`"usage":{"total_tokens":132,"total_input_tokens":100,"input_tokens_by_modality":[{"tokens":100}],"total_cached_tokens":60,` +
+		`"total_output_tokens":7,"total_tool_use_tokens":5,"total_thought_tokens":20}}`
+	interactionCreated = `{"interaction":{"id":"i1","status":"in_progress"},"event_type":"interaction.created"}`
+
 	ollamaChunk = `{"model":"llama","message":{"role":"assistant","content":TEXT},"done":false}` + "\n"
 	ollamaLast  = `{"model":"llama","message":{"content":""},"done":true,"prompt_eval_count":26,"eval_count":9}` + "\n"
 
@@ -120,7 +125,6 @@ var responses = []response{
 		"thinking only in the total", jsonType,
 		`{"x":TEXT,"usage":{"total_tokens":109,"prompt_tokens":35,"completion_tokens":12,"prompt_tokens_details":{"cached_tokens":5}}}`, final(30, 5, 0, 74, ""),
 	},
-	{"only a total", jsonType, `{"x":TEXT,"usage":{"total_tokens":3}}`, final(3, 0, 0, 0, "")},
 	{"a total below the sum", jsonType, `{"x":TEXT,"usage":{"prompt_tokens":5,"completion_tokens":2,"total_tokens":5}}`, final(5, 0, 0, 2, "")},
 	{
 		"a cache read that moves to an iteration", streamType,
@@ -139,6 +143,21 @@ var responses = []response{
 	{"Gemini", jsonType, geminiLast, final(45, 60, 0, 27, "gemini")},
 	{"Gemini's array", jsonType, "[" + geminiChunk + "\n,\n" + geminiLast + "]", final(45, 60, 0, 27, "gemini")},
 	{"Gemini's events", streamType, events(geminiChunk, geminiLast), final(45, 60, 0, 27, "gemini")},
+	{"an interaction", jsonType, interaction, final(45, 60, 0, 27, "gemini")},
+	{
+		"an interaction's events", streamType,
+		events(interactionCreated, `{"delta":{"text":TEXT},"event_type":"step.delta"}`,
+			`{"event_type":"step.stop","step_usage":{"total_output_tokens":3},"usage":{"total_input_tokens":100,"total_output_tokens":3}}`,
+			`{"interaction":`+interaction+`,"event_type":"interaction.completed"}`),
+		final(45, 60, 0, 27, "gemini"),
+	},
+	{
+		"Vertex embeddings", jsonType,
+		`{"predictions":[{"embeddings":{"statistics":{"token_count":6},"values":[0.5]}},{"x":TEXT,"embeddings":{"statistics":{"token_count":3.0}}}]}`,
+		final(9, 0, 0, 0, ""),
+	},
+	{"Titan", jsonType, `{"inputTextTokenCount":4,"results":[{"tokenCount":6,"outputText":TEXT}]}`, final(4, 0, 0, 6, "")},
+	{"Titan's embeddings", jsonType, `{"embedding":[0.5],"x":TEXT,"inputTextTokenCount":4}`, final(4, 0, 0, 0, "")},
 	{"Ollama", jsonType, `{"model":"llama","response":TEXT,"done":true,"context":[1,2],"prompt_eval_count":26,"eval_count":9}`, final(26, 0, 0, 9, "llama")},
 	{"Ollama's lines", "application/x-ndjson", ollamaChunk + ollamaChunk + ollamaLast, final(26, 0, 0, 9, "llama")},
 	{
@@ -203,12 +222,19 @@ func split(t *rapid.T, body []byte) (chunks [][]byte) {
 	return chunks
 }
 
-func TestGeneratedTextHasNoEffect(t *testing.T) {
+// allows reports whether a usage is the wanted one, or an estimate for more text than that can cover.
+func (r response) allows(got request.Usage, text string) bool {
+	raised := r.want
+	raised.Output, raised.Final, raised.Estimated = got.Output, false, true
+	return got == r.want || got == raised && got.Output > r.want.Output && len(text) > 20
+}
+
+func TestGeneratedTextNeverLowersTheUsage(t *testing.T) {
 	pieces := rapid.SampledFrom([]string{`"`, `\`, "{", "}", "]", "\n\n", "\r", "data: ", "[DONE]", `"usage":{"output_tokens":0}`, "日本", strings.Repeat("x", 1500)})
 	rapid.Check(t, func(t *rapid.T) {
 		r := rapid.SampledFrom(responses).Draw(t, "response")
 		text, _ := json.Marshal(strings.Join(rapid.SliceOf(pieces).Draw(t, "text"), ""))
-		if got := r.read("", split(t, r.with(string(text)))...); got != r.want {
+		if got := r.read("", split(t, r.with(string(text)))...); !r.allows(got, string(text)) {
 			t.Fatalf("%+v, want %+v", got, r.want)
 		}
 	})
@@ -312,7 +338,7 @@ func TestAStreamKeepsAtMost64KiB(t *testing.T) {
 			if each := (memory.Live() - before) / int64(len(calls)); each > 64<<10 {
 				t.Errorf("%s with encoding %q keeps %d bytes", r.name, encoding, each)
 			}
-			if got := describe(calls[0], 200, false).Usage; encoding == "" && got != r.want {
+			if got := describe(calls[0], 200, false).Usage; encoding == "" && !r.allows(got, large) {
 				t.Errorf("%s: %+v, want %+v", r.name, got, r.want)
 			}
 			runtime.KeepAlive(body)

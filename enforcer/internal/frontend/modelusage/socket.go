@@ -110,6 +110,9 @@ func (s fromServer) payload(p []byte) { s.document.read(p) }
 func (s fromServer) endMessage() {
 	e, u := &s.document.event, s.document.reported()
 	u.Final = u.Seen
+	if s.document.counts.onlyTotal() {
+		u = withUnknownParts(u, s.unpaid().Input)
+	}
 	s.reports = s.reports || u.Seen || e.isGreeting
 	s.known = s.known || e.known || s.reports
 	if !e.complete || !s.known && e.textSize == 0 {
