@@ -22,11 +22,11 @@ func (b *Bodies) Describe(resp *request.Response) {
 	case b.kind == modelusage.Socket && u.Estimated:
 		b.charge(&request.Response{Status: http.StatusOK, Usage: *u, Aborted: true})
 		*u = request.Usage{Final: true}
-	case b.kind != modelusage.Work && resp.Background != "": // an earlier request has caused the work
-		if u.Seen && u.Final {
-			b.settleDeferred(&request.Response{Status: resp.Status, Usage: *u, Background: resp.Background})
-		}
+	case b.kind != modelusage.Work && resp.Background != "" && u.Final: // an earlier request has caused the work
+		b.settleDeferred(&request.Response{Status: resp.Status, Usage: *u, Background: resp.Background})
 		*u, resp.Background = request.Usage{Final: true}, ""
+	case b.kind == modelusage.Stored && u.Total() > 0: // the server has run a model although the path promised otherwise
+		b.chargeSkipped(resp)
 	case b.kind == modelusage.Stored:
 		*u = request.Usage{Final: true}
 	case u.Estimated && !resp.Aborted && resp.Background == "":
@@ -55,6 +55,14 @@ func (b *Bodies) noteUnread() {
 func (b *Bodies) charge(resp *request.Response) {
 	f := b.first.frontend
 	for _, h := range b.usageHolds() {
+		f.Engine.ChargeResponse(f.Runner.now(), &h, b.req, resp)
+	}
+}
+
+// chargeSkipped charges the limits that have let a Stored request pass without a hold.
+func (b *Bodies) chargeSkipped(resp *request.Response) {
+	f := b.first.frontend
+	for _, h := range b.final.Stage.Skipped {
 		f.Engine.ChargeResponse(f.Runner.now(), &h, b.req, resp)
 	}
 }

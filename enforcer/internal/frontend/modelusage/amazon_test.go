@@ -80,6 +80,13 @@ func TestBedrocksInvokeStream(t *testing.T) {
 	}
 }
 
+func TestBedrocksMetricsDoNotLowerTheUsage(t *testing.T) {
+	body := invokeEvents("", `{"usage":{"input_tokens":3,"output_tokens":9}}`, `{`+invocationMetrics+`}`)
+	if got := describe(invokeStream(body), 200, false).Usage; got != final(4, 50, 8, 9, "m") {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestLeavingAnInvokeStreamPaysForTheTextSoFar(t *testing.T) {
 	const words = 100_000
 	for name, events := range invocations {

@@ -8,6 +8,7 @@ package modelusage
 
 import (
 	"cmp"
+	"path"
 	"slices"
 	"strings"
 
@@ -27,11 +28,12 @@ type Budget interface {
 type Call struct {
 	kind      Kind
 	pathModel string
-	cancels   bool // the request cancels an earlier one
-	readsOne  bool // it reads or cancels a response. Other stored things, such as files, may have what the client has written.
-	noOutput  bool // the model generates no text
-	connect   bool // the method is CONNECT
-	announced bool // the headers announce a body
+	revisits  bool   // it reads, cancels or changes earlier work, whose usage the response may repeat
+	target    string // the last segment of the path, if the request may only store metadata
+	readsOne  bool   // it reads or cancels a response. Other stored things, such as files, may have what the client has written.
+	noOutput  bool   // the model generates no text
+	connect   bool   // the method is CONNECT
+	announced bool   // the headers announce a body
 
 	prompt   prompt
 	rewriter *rewriter // nil: the request stays as it is
@@ -47,7 +49,10 @@ type Call struct {
 // usage. Only a Socket needs a Budget.
 func Begin(h *request.HTTP, kind Kind, rewrite bool, b Budget) *Call {
 	c := &Call{kind: kind, pathModel: modelInPath(h.Path), connect: h.Method == "CONNECT"}
-	c.cancels = kind == Auxiliary && matchesAny(h.Path, cancelPaths)
+	c.revisits = kind == Stored && h.Method != "POST" || kind == Auxiliary && (h.Method == "PATCH" || matchesOnly(h.Path, cancelPaths))
+	if kind == Work && h.Method == "POST" && isCanonical(h) && matchesOnly(h.Path, metadataPaths) {
+		c.target = strings.Clone(path.Base(h.Path))
+	}
 	c.readsOne = matchesAny(h.Path, responsePaths)
 	c.noOutput = isCanonical(h) && matchesAny(h.Path, noOutputPaths)
 	if matchesAny(h.Path, wrappedPaths) {
@@ -106,13 +111,16 @@ func (c *Call) upgraded() bool { return c.socket != nil && c.socket.upgraded }
 func (c *Call) RequestComplete() bool { return c.kind == Work && c.prompt.complete }
 
 // Expected returns the usage to reserve: the estimated input, and the maximum that the request states as the output. It is
-// zero unless the request is Work and has a body.
+// zero unless the request is Work and has a body for a model.
 func (c *Call) Expected() request.Usage {
-	if c.kind != Work || c.prompt.size == 0 {
+	if c.kind != Work || c.prompt.size == 0 || c.onlyStores() {
 		return request.Usage{}
 	}
 	return request.Usage{Input: c.prompt.input(c.model()), Output: c.expectedOutput(), Model: c.model()}
 }
+
+// onlyStores reports whether the body has shown that a request of the kind Work has nothing for a model.
+func (c *Call) onlyStores() bool { return c.target != "" && c.prompt.onlyMetadata() }
 
 func (c *Call) expectedOutput() int64 {
 	if c.noOutput || c.prompt.size == 0 {

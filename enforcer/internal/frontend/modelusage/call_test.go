@@ -32,19 +32,35 @@ func TestKinds(t *testing.T) {
 		modelusage.Stored: {
 			"GET /v1/models", "HEAD /openai/v1/models/gpt-4o", "GET /api/tags", "DELETE /v1/responses/r1", "GET /v1/chat/completions/c1",
 			"GET /v1/messages/batches/b1/results", "GET /v1beta/models/veo/operations/o1", "GET /v1/organization/usage/completions",
+			"GET /v1/vector_stores", "DELETE /v1/vector_stores/vs_1/files/f", "GET /v1/threads/t/messages", "GET /v1beta/files/f:download",
+			"GET /v1/models/llama:8b", "DELETE /api/delete body",
+			"POST /v1/messages/count_tokens", "POST /v1beta/models/gemini:countTokens", "POST /tokenize", "POST /api/show",
+			"POST /model/claude-v1%3A0/count-tokens", "POST /v1/publishers/anthropic/models/count-tokens:rawPredict",
 		},
 		modelusage.Auxiliary: {
-			"POST /v1/messages/count_tokens", "POST /v1beta/models/gemini:countTokens", "POST /tokenize", "POST /v1/uploads/u1/parts",
-			"POST /api/show", "POST /v1/responses/r1/cancel", "POST /v1beta/batches/b1:cancel",
+			"POST /v1/uploads/u1/parts", "POST /v1/responses/r1/cancel", "POST /v1beta/batches/b1:cancel", "POST /v1/messages/batches/b1/cancel",
+			"POST /api/pull", "POST /api/blobs/sha256:0a", "POST /v1/vector_stores/vs_1", "POST /v1/vector_stores/vs_1/file_batches",
+			"POST /v1/organization/projects/p/users", "PATCH /v1beta/cachedContents/c",
 		},
 		modelusage.Work: {
 			"POST /v1/models", "GET /v1/models body", "GET /v1/mymodels", "GET /v1/responses/", "GET /v1/responses", "GET /", "PUT /v1/files",
 			"POST /v1/batches", "POST /v1/Tokenize", "POST /v1/messages;/tokenize", "POST /v1/messages#/tokenize", "POST /v1/%74okenize",
+			"GET /v1/my_vector_stores/x", "GET /v1/vector_stores2", "GET /conversations/c/stream",
+
+			// These start work, now or later.
+			"POST /v1/threads/runs", "POST /v1/threads/thread_1/runs", "POST /v1/agents/completions", "POST /v1/agents/sessions", "POST /v1/sessions",
+			"POST /v1/skills/skill_1/run", "POST /v1/vector_stores/vs_1/search", "POST /v1/evals/eval_1/runs", "POST /v1/realtime/client_secrets", "POST /v1beta/cachedContents",
+
+			// A server may route these to a model, by a prefix or by a model's name with slashes.
+			"POST /v1/chat/completions/tokenize", "POST /v1/Messages/files", "POST /v1/responses/x/responses/r1/cancel",
+			"POST /v1beta/models/gemini:generateContent:countTokens", "POST /deployments/assistants/completions",
+			"POST /deployments/v1/organization/x/chat/completions", "POST /models/assistants/asst_1:generate",
+			"GET /v1beta/models/gemini:generateContent", "PATCH /v1beta/models/gemini:streamGenerateContent",
 		},
 	} {
 		for _, text := range requests {
 			parts := strings.Fields(text)
-			h := &request.HTTP{Method: parts[0], RawPath: parts[1], Path: strings.ReplaceAll(parts[1], "%74", "t")}
+			h := &request.HTTP{Method: parts[0], RawPath: parts[1], Path: strings.NewReplacer("%74", "t", "%3A", ":").Replace(parts[1])}
 			var got modelusage.Kind
 			if allocs := testing.AllocsPerRun(3, func() { got = modelusage.KindOf(h, len(parts) > 2) }); got != want || allocs > 0 {
 				t.Errorf("%s has kind %d with %g allocations, want %d", text, got, allocs, want)
@@ -99,9 +115,21 @@ var calls = []struct {
 	{name: "only a total", body: plainBody, status: 200, response: onlyTotal, want: request.Usage{Input: 10, Output: 70, Model: "m", Seen: true, Estimated: true}},
 
 	{name: "counting", request: "POST /v1/messages/count_tokens", body: plainBody, status: 200, response: `{"input_tokens":7}`, want: free},
+	{name: "a new conversation", request: "POST /v1/conversations", body: `{"items":[{"content":"a"}],"metadata":{}}`, status: 200, response: `{"id":"c"}`, want: free},
+	{name: "a conversation that starts a model", request: "POST /v1/conversations", body: `{"items":[],` + plainBody[1:], aborted: true, want: estimated(10, 500)},
+	{name: "an unreadable conversation", request: "POST /v1/conversations", body: `{}x`, aborted: true, want: request.Usage{Output: 1024, Estimated: true}},
+	{name: "new metadata", request: "POST /v1/chat/completions/r1", body: `{"metadata":{"a":"b"}}`, status: 200, response: storedBody, want: free},
+	{name: "metadata that starts a model", request: "POST /v1/chat/completions/x", body: `{"metadata":{}}`, status: 200, response: storedBody, want: final(9, 0, 0, 1, "m")},
+	{name: "a prompt for a chosen ID", request: "POST /v1/chat/completions/r1", body: plainBody, status: 200, response: storedBody, want: final(9, 0, 0, 1, "m")},
+	{name: "a cache's new lifetime", request: "PATCH /v1beta/cachedContents/c", body: `{"ttl":"9s"}`, status: 200, response: onlyTotal, want: free},
+	{name: "loading a model", request: "POST /api/generate", body: `{"model":"m"}`, status: 200, response: `{"response":"","done":true,"done_reason":"load"}`, want: free},
+	{name: "unloading it", request: "POST /api/chat", body: `{"model":"m"}`, status: 200, response: `{"done":true,"done_reason":"unload"}`, want: free},
+	{name: "an empty answer", request: "POST /api/generate", body: plainBody, status: 200, response: `{"done":true,"done_reason":"stop"}`, want: estimated(10, 500)},
+	{name: "pulling a model", request: "POST /api/pull", body: `{"model":"m"}`, status: 200, response: strings.Repeat(`{"status":"pulling","total":9}`, 2), want: free},
 	{name: "an unknown GET", request: "GET /health", status: 200, response: "ok", want: free},
 	{name: "an unknown GET with usage", request: "GET /ask", status: 200, response: storedBody, want: final(9, 0, 0, 1, "m")},
 	{name: "a spoofed path", request: "POST /x/tokenize", body: plainBody, status: 200, response: storedBody, want: final(9, 0, 0, 1, "m")},
+	{name: "a spoofed path without usage", request: "POST /x/files", body: plainBody, status: 200, response: `{"model":"m","choices":[{"index":0,"text":"a"}]}`, want: estimated(0, 1)},
 	{name: "a spoofed stream", request: "POST /x/tokenize", body: streamBody, status: 200, response: events(`{"model":"m","delta":"a"}`), want: estimated(0, 1)},
 
 	{name: "an error", body: plainBody, status: 429, response: `{"error":{}}`},

@@ -163,6 +163,7 @@ func TestUsageMustCoverWhatHasPassed(t *testing.T) {
 			name:     "a summary in a stream",
 			response: events(`{"type":"response.reasoning_summary_text.delta","delta":`+words(900)+`}`, completed), want: final(9, 0, 0, 1, "m"),
 		},
+		{name: "Gemini's summary", response: object(`"candidates":[{"text":`+words(900)+`,"thought":true}]`, report(9, 1)), want: final(9, 0, 0, 1, "m")},
 		{name: "an image", response: object(`"content":[{"data":"`+strings.Repeat("QUJD", 100_000)+`"}]`, report(10, 1)), want: final(10, 0, 0, 1, "m")},
 	} {
 		if got := answer(cmp.Or(tc.body, plainBody), false, []byte(tc.response)); got != tc.want {

@@ -12,8 +12,8 @@ func noWork() request.Usage { return request.Usage{Final: true} }
 // Describe completes a response that has Status, Aborted and NeverSent. It sets Usage and Background, and may set Aborted.
 // The usage stays zero for an error that reports none.
 //
-// For a Socket, the usage is only what Budget.Charge has not seen. For a Stored request or a cancellation, it belongs to
-// the earlier request that has the same Background.
+// For a Socket, the usage is only what Budget.Charge has not seen. A final usage with a Background
+// belongs to the earlier request that has the same Background.
 func (c *Call) Describe(r *request.Response) {
 	r.Usage, r.Background = request.Usage{}, ""
 	if c.upgraded() {
@@ -26,14 +26,14 @@ func (c *Call) Describe(r *request.Response) {
 		return
 	}
 	r.Aborted = r.Aborted || r.Status >= 300 && !u.Seen
-	switch earlier := c.kind == Stored || c.cancels; {
-	case earlier && u.Final && c.readsOne && c.verified(b, u).Final:
+	switch {
+	case c.revisits && u.Final && c.readsOne && c.verified(b, u).Final:
 		r.Usage, r.Background = u, b.id
-	case earlier:
+	case c.revisits, c.onlyStores() && b.id == c.target:
 		r.Usage = noWork()
 	case u.Final:
 		r.Usage = c.verified(b, u)
-	case !u.Seen && !c.hasPrompt() && (!b.stream || b.unreported() == 0):
+	case !u.Seen && (!c.hasPrompt() || b.onlyLoads) && !b.generates():
 		r.Usage = noWork()
 	default:
 		c.estimate(r, b, u)
@@ -59,7 +59,9 @@ func (c *Call) reported(b *body, aborted bool) request.Usage {
 }
 
 // hasPrompt reports whether the request may have given a model something to work on.
-func (c *Call) hasPrompt() bool { return c.kind != Auxiliary && (c.prompt.size > 0 || c.announced) }
+func (c *Call) hasPrompt() bool {
+	return (c.kind == Work || c.kind == Socket) && (c.prompt.size > 0 || c.announced) && !c.onlyStores()
+}
 
 // estimate adds to the reported usage what the model has probably processed.
 func (c *Call) estimate(r *request.Response, b *body, u request.Usage) {

@@ -32,6 +32,7 @@ type document struct {
 	pending    bool // its status says that the work goes on
 	background bool
 	failed     bool // it has an error
+	onlyLoads  bool // Ollama has loaded or unloaded a model, because the request had no prompt
 }
 
 // event describes the current or last JSON object.
@@ -162,7 +163,7 @@ func (d *document) beginLeaf(first byte) {
 		}
 	case greeting:
 		d.event.isGreeting = true
-	case toolResult:
+	case foreignMark:
 		d.foreign = true
 	}
 }
@@ -206,6 +207,8 @@ func (d *document) endValue() {
 		if string(s.Text()) == "true" {
 			d.event.phase = closing
 		}
+	case doneReason:
+		d.onlyLoads = string(s.Text()) == `"load"` || string(s.Text()) == `"unload"`
 	case model:
 		if name := s.Unquoted(); len(name) > 0 && string(name) != d.model {
 			d.model = string(name)
@@ -225,11 +228,11 @@ func (d *document) endValue() {
 	}
 }
 
-// isForeign reports whether a role or a type marks text that the output does not include. OpenAI's summaries of reasoning
+// isForeign reports whether a role or a type marks text that the output does not include. Summaries of reasoning
 // come from another model, and are not billed.
 func isForeign(name []byte) bool {
 	switch string(name) {
-	case "user", "user_input", "summary_text", "response.reasoning_summary_text.delta":
+	case "user", "user_input", "summary_text", "response.reasoning_summary_text.delta", "thought", "thought_summary":
 		return true
 	}
 	return false
@@ -250,8 +253,11 @@ func (d *document) count(text []byte) {
 	case d.fields[d.scanner.Depth()-1] == iterations:
 		d.extra.current[d.field-firstCount], d.event.hasCounts = n, true
 	default:
-		if d.fields[d.scanner.Depth()-1] == predictions {
+		switch d.fields[d.scanner.Depth()-1] {
+		case predictions:
 			n = min(n+d.counts.of(d.field), maxCount)
+		case metrics: // they can be below the model's own count if it calls a tool
+			n = max(n, d.counts.of(d.field))
 		}
 		d.counts[d.field-firstCount], d.event.hasCounts = n, true
 		d.choices.current[d.field-firstCount] = n
@@ -319,6 +325,11 @@ func (d *document) uncovered() (units, deltas int64) {
 func (d *document) unreported() int64 {
 	units, deltas := d.uncovered()
 	return max(roundUp(units), deltas)
+}
+
+// generates reports whether the response has text that a model has just written. Other JSON may have stored text.
+func (d *document) generates() bool {
+	return (d.stream || d.choices.listed > 0) && d.unreported() > 0
 }
 
 // reported returns the usage so far.

@@ -14,6 +14,7 @@ const (
 	delta    // text, or an object with text
 	envelope // an object around the usage
 	usage
+	metrics // Bedrock's own usage, beside that of the model
 	inputDetails
 	iterations
 	predictions // Vertex's embeddings, each with its own count
@@ -35,12 +36,13 @@ const (
 	finishReason
 	timedOutput // the tokens of the one choice that the timings describe
 	contentKind // the role or the type of some content
-	toolResult  // the text around it may have the result of a tool
+	foreignMark // the text around it may be the result of a tool, or a summary
 	id
 	model
 	status
 	background
 	done
+	doneReason
 	failure
 	greeting // Gemini Live's first message
 
@@ -74,7 +76,7 @@ func fieldOf(object field, key []byte, stream bool) field {
 		if string(key) == "usage" || string(key) == "model" {
 			return reportField(key)
 		}
-	case usage, iterations:
+	case usage, metrics, iterations:
 		return usageField(object, key)
 	case inputDetails:
 		switch string(key) {
@@ -140,7 +142,7 @@ func rootField(key []byte, stream bool) field {
 	case "x_groq", "interaction":
 		return envelope
 	case "amazon-bedrock-invocationMetrics":
-		return usage
+		return metrics
 	case "predictions":
 		return predictions
 	case "results":
@@ -159,6 +161,8 @@ func rootField(key []byte, stream bool) field {
 		return output
 	case "done":
 		return done
+	case "done_reason":
+		return doneReason
 	case "error":
 		return failure
 	case "setupComplete":
@@ -241,8 +245,8 @@ func contentField(key []byte) field {
 		return sound
 	case "role", "type":
 		return contentKind
-	case "tool_use_id", "executed_tools":
-		return toolResult
+	case "tool_use_id", "executed_tools", "thought":
+		return foreignMark
 	}
 	return ignored
 }

@@ -1,7 +1,7 @@
 package modelusage
 
 import (
-	"slices"
+	"cmp"
 	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/jsonscan"
@@ -14,8 +14,8 @@ type Kind uint8
 // The kinds of requests.
 const (
 	Work      Kind = iota // may make a model work; the default for anything unknown
-	Auxiliary             // a known call without model work, such as counting tokens; its body is not read
-	Stored                // reads or deletes something stored, whose usage belongs to an earlier request
+	Auxiliary             // a known call without model work, such as an upload; its body is not read
+	Stored                // counts tokens, or reads or deletes something stored; it needs no budget
 	Socket                // an upgrade to WebSocket
 )
 
@@ -27,55 +27,58 @@ func KindOf(h *request.HTTP, hasBody bool) Kind {
 			return Socket
 		}
 	}
+	if !isCanonical(h) {
+		return Work
+	}
 	switch h.Method {
 	case "GET", "HEAD", "DELETE":
-		if !hasBody && isCanonical(h) && matchesAny(h.Path, storedPaths) {
-			return Stored
-		}
+		return kindOfRead(h, hasBody)
 	case "POST":
-		if isCanonical(h) && (matchesAny(h.Path, auxiliaryPaths) || matchesAny(h.Path, cancelPaths)) {
+		return kindOfPost(h.Path)
+	case "PATCH":
+		if matchesOnly(h.Path, patchPaths) && !matchesAny(h.Path, modelMethods) {
 			return Auxiliary
 		}
 	}
 	return Work
 }
 
-func isCanonical(h *request.HTTP) bool {
-	return (h.RawPath == "" || h.RawPath == h.Path) && !strings.ContainsAny(h.Path, `;#\`)
+func kindOfRead(h *request.HTTP, hasBody bool) Kind {
+	switch {
+	case h.Method == "DELETE" && matchesOnly(h.Path, deletePaths):
+		return Stored
+	case hasBody || matchesAny(h.Path, modelMethods):
+		return Work
+	case matchesAny(h.Path, storedPaths) || matchesAny(h.Path, adminPaths):
+		return Stored
+	}
+	return Work
 }
 
-// These are the ends of paths. A * stands for a segment, or for its start before a colon.
-var (
-	storedPaths = []string{
-		"/models", "/models/*", "/api/tags", "/api/ps", "/api/version",
-		"/responses/*", "/responses/*/input_items", "/interactions/*",
-		"/chat/completions", "/chat/completions/*", "/chat/completions/*/messages",
-		"/conversations/*", "/conversations/*/items", "/conversations/*/items/*",
-		"/threads/*/runs", "/threads/*/runs/*", "/threads/*/runs/*/steps", "/threads/*/runs/*/steps/*",
-		"/batches", "/batches/*", "/batches/*/results", "/batch/jobs", "/batch/jobs/*", "/operations", "/operations/*",
-		"/files", "/files/*", "/files/*/content", "/cachedContents", "/cachedContents/*", "/videos", "/videos/*", "/videos/*/content",
-		"/usage", "/organization/usage/*", "/organization/costs", "/organizations/usage_report/*", "/organizations/cost_report",
+func kindOfPost(path string) Kind {
+	switch {
+	case matchesOnly(path, queryPaths):
+		return Stored
+	case matchesOnly(path, auxiliaryPaths) || matchesOnly(path, adminPaths) || matchesOnly(path, cancelPaths):
+		return Auxiliary
 	}
-	auxiliaryPaths = []string{
-		"/messages/count_tokens", "/responses/input_tokens", ":countTokens", ":computeTokens", "/model/*/count-tokens",
-		"/tokenize", "/detokenize", "/api/show",
-		"/files", "/uploads", "/uploads/*/parts", "/uploads/*/complete", "/api/blobs/*",
-		"/conversations/*/items", "/assistants", "/threads", "/threads/*/messages", "/vector_stores",
-		"/realtime/client_secrets", "/realtime/sessions", "/realtime/transcription_sessions",
+	return Work
+}
+
+// isCanonical allows one escape: that of a colon, which Amazon's SDKs send in the name of a model.
+func isCanonical(h *request.HTTP) bool {
+	raw, path := cmp.Or(h.RawPath, h.Path), h.Path
+	for {
+		before, after, found := strings.Cut(raw, "%3A")
+		if !found || raw == path {
+			return raw == path && !strings.ContainsAny(h.Path, `;#\`)
+		}
+		if !strings.HasPrefix(path, before) || !strings.HasPrefix(path[len(before):], ":") {
+			return false
+		}
+		raw, path = after, path[len(before)+1:]
 	}
-	// The usage in the answer to a cancellation belongs to an earlier request.
-	cancelPaths = []string{
-		"/responses/*/cancel", "/interactions/*/cancel", "/runs/*/cancel", "/uploads/*/cancel", "/jobs/*/cancel",
-		"/batches/*/cancel", "/batches/*:cancel", "/operations/*:cancel",
-	}
-	responsePaths = []string{"/responses/*", "/responses/*/cancel", "/interactions/*", "/interactions/*/cancel"}
-	noOutputPaths = []string{
-		"/embeddings", "/embed", ":embedContent", ":batchEmbedContents", "/multimodalembeddings", "/contextualizedembeddings",
-		"/rerank", "/reranking", "/moderations", "/classify", "/score", "/pooling", "/cachedContents",
-	}
-	wrappedPaths = []string{"/invoke-with-response-stream"}
-	streamPaths  = []string{":streamGenerateContent", "/api/chat", "/api/generate", "/converse-stream", "/invoke-with-response-stream"}
-)
+}
 
 // isCompletions reports whether a path may lead to OpenAI's completions, in any spelling.
 func isCompletions(path string) bool {
@@ -96,25 +99,4 @@ func modelInPath(path string) string {
 		return ""
 	}
 	return strings.Clone(rest[:end])
-}
-
-func matchesAny(path string, patterns []string) bool {
-	return slices.ContainsFunc(patterns, func(pattern string) bool { return matches(path, pattern) })
-}
-
-// matches reports whether a path ends with a pattern.
-func matches(path, pattern string) bool {
-	for i := len(pattern) - 1; i >= 0; i-- {
-		switch last := len(path) - 1; {
-		case last < 0:
-			return false
-		case pattern[i] == '*' && path[last] != '/':
-			path = path[:strings.LastIndexByte(path, '/')+1]
-		case pattern[i] == path[last]:
-			path = path[:last]
-		default:
-			return false
-		}
-	}
-	return true
 }

@@ -123,6 +123,7 @@ type prompt struct {
 	stream, background bool
 	echo               bool // the response repeats the prompt
 	hasTools           bool
+	beyondMetadata     bool // it has a key that a request without model work lacks
 	passive            bool // the message has a type that asks for no response
 }
 
@@ -161,6 +162,9 @@ func (r *prompt) endKey(last []byte) {
 	key := s.Unquoted()
 	r.role, r.isModel = roleOf(r.roles[s.Depth()-1], key), s.Depth() == 1 && string(key) == "model"
 	r.hasTools = r.hasTools || string(key) == "tools"
+	if s.Depth() == 1 && string(key) != "metadata" && string(key) != "items" && string(key) != "safety_identifier" {
+		r.beyondMetadata = true
+	}
 	if r.role == promptText && s.Depth() > 1 {
 		r.text.write(last)
 	} else {
@@ -180,6 +184,7 @@ func (r *prompt) beginValue(first byte) int {
 	switch depth := s.Depth(); {
 	case depth == 0:
 		r.role, r.notJSON = settings, first != '{' && first != '['
+		r.beyondMetadata = r.beyondMetadata || first != '{'
 	case s.InArray() && r.roles[depth-1] == batch && r.inItem == 0 && first == '{':
 		r.role, r.inItem = batchItem, depth+1
 	case s.InArray() && r.roles[depth-1] == media && first == '"':
@@ -287,6 +292,9 @@ func (r *prompt) setting() {
 		r.passive = string(text) != "response.create"
 	}
 }
+
+// onlyMetadata reports whether the whole body is an object with nothing but the metadata and the items of a conversation.
+func (r *prompt) onlyMetadata() bool { return r.complete && !r.notJSON && !r.beyondMetadata }
 
 // input returns the estimated tokens of the body so far.
 func (r *prompt) input(model string) int64 {

@@ -39,6 +39,9 @@ func TestExpectedOutput(t *testing.T) {
 			t.Errorf("%s: %+v", path, got)
 		}
 	}
+	if got := post("/v1/conversations", `{"items":["a"]}`).Expected(); got != (request.Usage{}) {
+		t.Errorf("a new conversation expects %+v", got)
+	}
 	if a, b := post("/tokenize", plainBody).Expected(), post(chatPath, "").Expected(); a != b || a != (request.Usage{}) {
 		t.Errorf("calls without model work expect %+v and %+v", a, b)
 	}

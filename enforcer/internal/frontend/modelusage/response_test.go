@@ -367,7 +367,7 @@ func FuzzResponse(f *testing.F) {
 func BenchmarkResponse(b *testing.B) {
 	chunk := strings.ReplaceAll(chatChunk, "TEXT", `" word"`)
 	for _, r := range []response{
-		{name: "stream of 1000 tokens", contentType: streamType, body: events(append(slices.Repeat([]string{chunk}, 1000), "{"+chatUsage+"}", "[DONE]")...)},
+		{name: "stream of 1000 tokens", contentType: streamType, body: events(append(slices.Repeat([]string{chunk}, 1000), object(report(125, 1000)), "[DONE]")...)},
 		{name: "embeddings", contentType: jsonType, body: `{"data":[{"embedding":[` + strings.Repeat("-0.0069292834,", 100_000) + `0]}],` + chatUsage + "}"},
 	} {
 		body := []byte(r.body)

@@ -1,0 +1,19 @@
+package extproc
+
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+func TestCountingTokensNeedsNoBudget(t *testing.T) {
+	run(t, "", []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
+		ok, generated := respond(false, ":status: 200", jsonType), download(`{"usage": {"output_tokens": 60}}`, true)
+		s.play(post("/v1/messages/count_tokens"), ok, generated) // a server that runs its model for any path
+		s.expectUsed(60)
+		s.play(post(chat), upload("{}", true), ok, generated)
+		s.expectStatus("a completion", s.play(post(chat)), 429)
+		s.expectStatus("counting", s.play(post("/v1/messages/count_tokens"), ok, download(`{"input_tokens": 7}`, true)), 200)
+		s.expectUsed(120)
+	})
+}
