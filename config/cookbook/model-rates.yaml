@@ -12,7 +12,7 @@ spec:
   - name: by-body
     when: # only calls that name a model, because a limit refuses a body that it cannot read, such as a file
     - request.method == 'POST'
-    - request.path.matches('(?i)/(completions|responses|messages|embed(dings)?|(audio|images)/[a-z]+|api/(chat|generate))/?$')
+    - request.path.matches('(?i)/(completions|responses|interactions|messages|embed(dings)?|(audio|images)/[a-z]+|api/(chat|generate))/?$')
     key:
     - jwt['org']
     - >-
@@ -24,7 +24,7 @@ spec:
     - {key: ["*", mini], rate: {requests: 600, per: 1m}}
     - {key: ["*", sonnet], rate: {requests: 100, per: 1m}}
     onDeny: {format: OpenAI}
-  - name: by-path # Gemini's own API names the model in the path
+  - name: by-path # Gemini's generateContent names the model in the path
     when: ["request.path.matches('(?i):(stream)?generateContent/?$')"]
     key: ["jwt['org']", "request.path.matches('/models/gemini-[.0-9]+-flash:[A-Za-z]+$') ? 'flash' : 'other'"]
     rate: {requests: 20, per: 1m}

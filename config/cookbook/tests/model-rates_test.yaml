@@ -12,6 +12,8 @@ tests:
   - expect: {status: 429, limit: by-body}
   - request: {method: POST, path: /v1/chat/completions, json: {model: ""}}
     expect: {status: 429, limit: by-body}
+  - request: {method: POST, path: /v1beta/interactions, json: {model: gemini-2.5-pro}}
+    expect: {status: 429, limit: by-body}
   # A dated name belongs to its family.
   - request: {method: POST, path: /v1/chat/completions, json: {model: claude-sonnet-4-5}}
     repeat: 50
