@@ -182,3 +182,21 @@ func FuzzMultipart(f *testing.F) {
 		}
 	})
 }
+
+func FuzzUnquote(f *testing.F) {
+	for _, text := range []string{`a\"\\\/\b\f\n\r\t`, `\u00e9\ud83d\ude00`, `\ud83d\u0041\ude00`, `\u+123`, `\u12`, `\x`, "\xff\n"} {
+		f.Add(text)
+	}
+	oneString := regexp.MustCompile(`(?s)^"([^"\\]|\\.)*"$`)
+	f.Fuzz(func(t *testing.T, text string) {
+		raw := []byte(`"` + text + `"`)
+		if !oneString.Match(raw) { // the grammar returns nothing else
+			return
+		}
+		var want string
+		err := json.Unmarshal(raw, &want)
+		if got, ok := appendUnquoted(nil, raw); ok != (err == nil) || ok && string(got) != want {
+			t.Fatalf("%s is %q, valid: %t; for a Go server it is %q, %v", raw, got, ok, want, err)
+		}
+	})
+}

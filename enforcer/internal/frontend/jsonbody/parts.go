@@ -18,6 +18,8 @@ type parts struct {
 	text      []byte // the current headers, or a value that is read
 	name      []byte // folded
 	wanted    bool
+	onlyASCII bool  // the current part has another charset than UTF-8
+	consumed  int64 // bytes of the body before the current step
 }
 
 type partState uint8
@@ -40,14 +42,25 @@ const (
 // extendedParameter matches the syntax of RFC 2231, which only some servers decode, on the parameters that matter here.
 var extendedParameter = regexp.MustCompile(`(?i);\s*(name|boundary|charset)\*`)
 
+func hasExtendedParameter(header string) bool {
+	return strings.Contains(header, "*") && extendedParameter.MatchString(header)
+}
+
 func newParts(v *values, boundary string) *parts {
 	// The first delimiter needs no line break before it.
-	return &parts{values: v, delimiter: []byte("--" + boundary), window: []byte(crlf)}
+	return &parts{values: v, delimiter: []byte("--" + boundary), window: []byte(crlf), consumed: -int64(len(crlf))}
 }
 
 func (m *parts) closed() bool { return m.state == inEpilogue }
 
 func (m *parts) end() {}
+
+func (m *parts) unread() int {
+	if m.state == inHeaders {
+		return len(m.window)
+	}
+	return 0
+}
 
 func (m *parts) write(p []byte) {
 	for len(p) > 0 && !m.values.failed {
@@ -60,6 +73,7 @@ func (m *parts) write(p []byte) {
 				break
 			}
 			rest = rest[consumed:]
+			m.consumed += int64(consumed)
 		}
 		m.window = append(m.window[:0], rest...)
 	}
@@ -87,8 +101,10 @@ func (m *parts) step(p []byte) int {
 	switch {
 	case !ownLine, m.state == inHeaders:
 		m.values.fail(http.StatusBadRequest, strayBoundary)
+	case m.wanted && m.onlyASCII && !isASCII(m.text):
+		m.values.endValue(m.name, m.rejectAsEncoded)
 	case m.wanted:
-		m.values.each(m.name, func(f *field) { m.values.set(f, string(m.text)) })
+		m.values.endValue(m.name, func(f *field) { m.values.set(f, string(m.text)) })
 	}
 	m.state = afterDelimiter
 	return at + len(m.delimiter)
@@ -125,50 +141,62 @@ func (m *parts) read(p []byte) {
 			}
 			return
 		}
-		m.endHeaders(string(m.text[:from+at]))
-		m.state, m.text, p = inContent, m.text[:0], p[from+at+len(blankLine)-before:]
+		n := from + at + len(blankLine) - before
+		m.endHeaders(string(m.text[:from+at]), m.consumed+int64(n))
+		m.state, m.text, p = inContent, m.text[:0], p[n:]
 	}
 	if m.wanted {
 		m.text = keep(m.text, p, MaxValue)
 	}
+	if m.wanted && len(m.text) > MaxValue {
+		m.values.each(m.name, m.values.rejectAsTooLong)
+	}
 }
 
-func (m *parts) endHeaders(headers string) {
-	name, encoded, ok := parseHeaders(headers)
+// endHeaders begins the content of a part, at an offset of the body.
+func (m *parts) endHeaders(headers string, at int64) {
+	name, encoding, ok := parseHeaders(headers)
 	if !ok {
 		m.values.fail(http.StatusBadRequest, `A part of the form has unclear headers. Send one Content-Disposition: form-data; name="…".`)
 		return
 	}
 	m.name = appendFolded(m.name[:0], []byte(name))
-	if m.wanted = !encoded && m.values.reads(m.name); encoded {
-		m.values.each(m.name, func(f *field) {
-			m.values.reject(f, "has a Content-Transfer-Encoding or another charset. Send it as plain UTF-8.")
-		})
+	if encoding == isForeign {
+		m.values.each(m.name, m.rejectAsEncoded)
+		return
 	}
+	m.wanted, m.onlyASCII = m.values.beginValue(m.name, at), encoding == extendsASCII
 }
 
-// parseHeaders returns the name of a part, and whether some servers would decode its content.
-func parseHeaders(headers string) (name string, encoded, ok bool) {
+func (m *parts) rejectAsEncoded(f *field) { m.values.reject(f, notPlain) }
+
+// parseHeaders returns the name of a part, and how some servers would decode its content.
+func parseHeaders(headers string) (name string, encoding charset, ok bool) {
 	for line := range strings.SplitSeq(headers, crlf) {
 		key, value, found := strings.Cut(line, ":")
 		if !found || strings.ContainsAny(key, " \t") || strings.ContainsAny(line, crlf) {
-			return "", false, false
+			return "", 0, false
 		}
 		switch strings.ToLower(key) {
 		case "content-disposition":
 			kind, params, err := mime.ParseMediaType(value)
-			if ok || err != nil || kind != "form-data" || extendedParameter.MatchString(value) || strings.Contains(params["name"], `\`) {
-				return "", false, false
+			if ok || err != nil || kind != "form-data" || hasExtendedParameter(value) || strings.Contains(params["name"], `\`) {
+				return "", 0, false
 			}
 			name, ok = params["name"], true
 		case "content-type":
 			_, params, err := mime.ParseMediaType(value)
-			encoded = encoded || err != nil || !isUTF8(params["charset"]) || extendedParameter.MatchString(value)
+			encoding = max(encoding, charsetOf(params["charset"]))
+			if err != nil || hasExtendedParameter(value) {
+				encoding = isForeign
+			}
 		case "content-transfer-encoding":
 			// Java's clients label plain text as 8bit or binary, which changes nothing.
 			value = strings.ToLower(strings.TrimSpace(value))
-			encoded = encoded || value != "7bit" && value != "8bit" && value != "binary"
+			if value != "7bit" && value != "8bit" && value != "binary" {
+				encoding = isForeign
+			}
 		}
 	}
-	return name, encoded, ok
+	return name, encoding, ok
 }

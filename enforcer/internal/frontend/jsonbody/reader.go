@@ -6,8 +6,10 @@
 package jsonbody
 
 import (
+	"encoding/json"
 	"mime"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,7 +21,14 @@ import (
 const (
 	MaxBody  = 1 << 30
 	MaxValue = 1 << 10 // of a field that is read
+
+	// MaxWithheld is how much of a form may wait for its further fields, see Reader.Withheld. Larger: slow clients take
+	// more memory. Smaller: more forms are refused because a field comes too late.
+	MaxWithheld = 64 << 10
 )
+
+// IDField is the field that identifies a call of JSON-RPC.
+const IDField = "id"
 
 // Field is a field that a limit reads. Dots in its name separate keys and positions, as in messages.0.role.
 type Field struct {
@@ -32,6 +41,7 @@ type Reader struct {
 	values       values
 	size, length int64 // written, and declared; a length of -1 is unknown
 	declaresJSON bool
+	needsASCII   bool // a byte of another charset could swallow a quote or a separator
 	begun, ended bool // begun: a byte other than white space has come
 
 	// Many servers ignore the content type, so a body can be both.
@@ -44,6 +54,9 @@ type form interface {
 	write(p []byte)
 	end()
 	closed() bool
+
+	// unread returns the number of last bytes in which a value may have begun unnoticed.
+	unread() int
 }
 
 // New returns a reader of some fields. It keeps no reference to the headers.
@@ -66,6 +79,38 @@ func New(fields []Field, headers request.Lookup) *Reader {
 	return r
 }
 
+// ReadQuery reads the raw query of the request. Call it before Write.
+//
+// Many servers merge the query with a form, and some prefer the query. So a field in the query must have the same value
+// in the body. Without a body, the value in the query counts.
+func (r *Reader) ReadQuery(query string) {
+	if query == "" {
+		return
+	}
+	inQuery := values{fields: slices.Clone(r.values.fields)}
+	parser := urlencoded{values: &inQuery}
+	parser.write([]byte(query))
+	parser.end()
+	if why := inQuery.refusal; why != nil {
+		r.values.fail(why.Status, why.Detail)
+	}
+	for i := range r.values.fields {
+		f := &r.values.fields[i]
+		f.query = inQuery.fields[i].value
+		f.value = f.query
+	}
+}
+
+// InQuery returns the name of an enforced field that the query has, or "".
+func (r *Reader) InQuery() string {
+	for i := range r.values.fields {
+		if f := &r.values.fields[i]; f.Enforced && f.query != "" {
+			return f.Name
+		}
+	}
+	return ""
+}
+
 const (
 	tooLarge = "The body is larger than 1 GiB. Send a smaller one."
 	notUTF8  = "The body is not in UTF-8. Send it in UTF-8."
@@ -76,10 +121,13 @@ func (r *Reader) declare(contentType string) {
 		return
 	}
 	media, params, err := mime.ParseMediaType(contentType)
+	encoding := charsetOf(params["charset"])
+	r.values.onlyASCII = encoding == extendsASCII
+	r.needsASCII = r.values.onlyASCII && media != "multipart/form-data" // servers split that before they decode it
 	switch {
-	case err != nil, extendedParameter.MatchString(contentType):
+	case err != nil, hasExtendedParameter(contentType):
 		r.values.fail(http.StatusUnsupportedMediaType, "The Content-Type is malformed. Send one type, such as application/json.")
-	case !isUTF8(params["charset"]):
+	case encoding == isForeign, r.values.onlyASCII && slices.ContainsFunc(r.values.fields, func(f field) bool { return !isASCII(f.Name) }):
 		r.values.fail(http.StatusUnsupportedMediaType, notUTF8)
 	case media == "application/x-www-form-urlencoded":
 		r.form = &urlencoded{values: &r.values}
@@ -95,14 +143,6 @@ func (r *Reader) declare(contentType string) {
 	}
 }
 
-func isUTF8(charset string) bool {
-	switch strings.ToLower(charset) {
-	case "", "utf-8", "utf8", "us-ascii", "ascii":
-		return true
-	}
-	return false
-}
-
 // Write reads the next chunk, and keeps no reference to it.
 func (r *Reader) Write(chunk []byte) {
 	offset := r.size
@@ -116,6 +156,9 @@ func (r *Reader) Write(chunk []byte) {
 	case r.ended, r.length > 0 && r.size > r.length:
 		r.values.fail(http.StatusBadRequest, "The body is longer than its Content-Length. Send the right length.")
 		return
+	case r.needsASCII && !isASCII(chunk):
+		r.values.fail(http.StatusUnsupportedMediaType, notUTF8)
+		return
 	}
 	text := chunk
 	if !r.begun {
@@ -126,8 +169,8 @@ func (r *Reader) Write(chunk []byte) {
 	}
 	if r.form != nil {
 		r.form.write(chunk)
-		r.compare()
 	}
+	r.compare()
 	if r.size == r.length { // the application does not wait for the end of the stream
 		r.End()
 	}
@@ -146,9 +189,9 @@ func (r *Reader) begin(p []byte, offset int64) []byte {
 	r.begun = true
 	switch c := p[0]; {
 	case c == '{':
-		r.object = &object{values: &r.values}
+		r.object = &object{values: &r.values, grammar: newGrammar()}
 	case c == '[':
-		r.values.fail(http.StatusBadRequest, "The body is a JSON array. Send one object in each request.")
+		r.values.fail(http.StatusBadRequest, "The body is a JSON array, such as a batch of JSON-RPC. Send one object in each request.")
 	case c == 0, c >= 0xfe: // UTF-16 or UTF-32, which some parsers detect by themselves
 		r.values.fail(http.StatusUnsupportedMediaType, notUTF8)
 	case r.declaresJSON, c == '/', c == '#': // a comment could hide an object in a form
@@ -159,14 +202,20 @@ func (r *Reader) begin(p []byte, offset int64) []byte {
 	return p
 }
 
-// compare refuses a JSON object that has further fields if it is read as a form.
+// compare refuses a complete body that lacks a field of the query, and a JSON object that has further fields if it is read
+// as a form.
 func (r *Reader) compare() {
-	if r.object == nil || !r.object.closed() {
-		return
-	}
+	const twoReadings = "differs between the body as JSON and as a form. Send the Content-Type application/json."
+	complete := r.begun && r.Complete()
 	for i := range r.values.fields {
-		if f := &r.values.fields[i]; f.value != "" && !f.inJSON {
-			r.values.reject(f, "differs between the body as JSON and as a form. Send the Content-Type application/json.")
+		switch f := &r.values.fields[i]; {
+		case f.value == "":
+		case complete && !f.seen:
+			r.values.reject(f, notQuery)
+		case r.object != nil && f.seen && f.first == 0 && complete:
+			r.values.reject(f, twoReadings)
+		case r.object != nil && f.seen && !complete && r.Withheld() > MaxWithheld: // the rest may change what the request costs
+			r.values.reject(f, twoReadings)
 		}
 	}
 }
@@ -182,23 +231,46 @@ func (r *Reader) End() {
 	}
 	if r.form != nil {
 		r.form.end()
-		r.compare()
 	}
 	switch {
-	case r.object != nil && !r.object.closed():
+	case r.object != nil && !r.object.closed:
 		r.values.fail(http.StatusBadRequest, "The JSON in the body is incomplete. Send a whole object.")
 	case r.object == nil && !r.form.closed():
 		r.values.fail(http.StatusBadRequest, "The form lacks its last boundary. Send the whole form.")
 	}
+	r.compare()
 }
 
 // Complete reports whether the application could act on what has been written: the JSON object has closed, the last
 // boundary of a form has come, the body has its declared length, or it has ended.
 func (r *Reader) Complete() bool {
 	if r.object != nil {
-		return r.ended || r.object.closed()
+		return r.ended || r.object.closed
 	}
 	return r.ended || r.form != nil && r.form.closed()
+}
+
+// HasAll reports whether each field has its value. The rest of the body can only repeat them, or be refused.
+func (r *Reader) HasAll() bool {
+	return !slices.ContainsFunc(r.values.fields, func(f field) bool { return !f.seen && f.query == "" })
+}
+
+// Withheld returns how many of the last bytes the application must not get yet, because many servers act on a form that
+// is cut short. Before Freeze, they begin with the first value of an enforced field. Later, they are a value that has not ended.
+func (r *Reader) Withheld() int {
+	from := r.values.firstAt
+	if r.values.frozen {
+		from = r.values.openAt
+	}
+	switch {
+	case r.form == nil, r.ended, r.values.failed:
+		return 0
+	case from > 0:
+		return int(r.size - from)
+	case r.values.enforces():
+		return r.form.unread()
+	}
+	return 0
 }
 
 // Freeze tells the reader that the limits have decided. A field that appears or changes from now on is refused.
@@ -212,6 +284,23 @@ func (r *Reader) Get(name string) string {
 	for i := range r.values.fields {
 		if f := &r.values.fields[i]; f.Name == name {
 			return f.value
+		}
+	}
+	return ""
+}
+
+// ID returns the field IDField as JSON, if it is a string or a number in a JSON object. Otherwise it returns "".
+func (r *Reader) ID() string {
+	for i := range r.values.fields {
+		switch f := &r.values.fields[i]; {
+		case f.Name != IDField, !f.seen:
+		case f.first == '"':
+			quoted, _ := json.Marshal(f.value) // never fails for a string
+			return string(quoted)
+		case f.first == '-', f.first >= '0' && f.first <= '9':
+			if json.Valid([]byte(f.value)) { // an earlier value of another type may have stayed
+				return f.value
+			}
 		}
 	}
 	return ""

@@ -77,6 +77,9 @@ func TestValues(t *testing.T) {
 		{"a name after a semicolon", formType, "x=1;a=2", fields{"a": "2"}},
 		{"an upload", multipartType, part("file", `; filename="ä.mp3"; filename*=utf-8''a`, "\r\n--Xy\x00") + part("Model", "", "x\r\ny") + part("b", "", "") + lastBoundary, fields{"model": "x\r\ny", "b": ""}},
 		{"an upload from Java", multipartType, part("a", "\r\nContent-Type: text/plain; charset=UTF-8\r\nContent-Transfer-Encoding: 8bit", "x") + lastBoundary, fields{"a": "x"}},
+		{"ASCII in a form of Latin-1", formType + "; charset=ISO-8859-1", "a=x&password=%E4", fields{"a": "x"}},
+		{"ASCII in JSON of Latin-1", "text/plain; charset=windows-1252", `{"a":"x"}`, fields{"a": "x"}},
+		{"ASCII in an upload of Latin-1", multipartType + "; charset=ISO-8859-1", part("file", "", "\xff") + part("a", "\r\nContent-Type: text/plain; charset=ISO-8859-1", "x") + lastBoundary, fields{"a": "x"}},
 		{"an encoded part that is not read", multipartType, part("x", "\r\nContent-Transfer-Encoding: base64", "eA==") + part("a", "", "1") + lastBoundary, fields{"a": "1"}},
 	} {
 		for _, size := range []int{1, 3, 1 << 20} {
@@ -131,6 +134,10 @@ var refused = []struct {
 	{"text/plain", "a=secret", 415, "neither"},
 	{"application/json; charset=utf-7", `{}`, 415, "UTF-8"},
 	{"application/json; charset=utf-8; charset=utf-7", `{}`, 415, "malformed"},
+	{formType + "; charset=iso-2022-jp", "a=1", 415, "UTF-8"},
+	{formType + "; charset=latin1", "a=secret%E4", 400, "plain UTF-8"},
+	{jsonType + "; charset=gbk", "{\"x\":\"\x81\\\",\"a\":1}", 415, "UTF-8"},
+	{multipartType, part("a", "\r\nContent-Type: text/plain; charset=latin1", "\xe4") + lastBoundary, 400, "plain UTF-8"},
 	{jsonType, "{\x00}\x00", 415, "UTF-8"},
 	{formType, "\x00{\x00}", 415, "UTF-8"},
 	{formType, "\xff\xfe{\x00}\x00", 415, "UTF-8"},
@@ -251,36 +258,6 @@ func TestAfterFreeze(t *testing.T) {
 		r.Write([]byte(c.after))
 		if r.End(); status(r) != c.status || r.Get("a") != decided {
 			t.Errorf("%q, then %q: status %d, want %d; a went from %q to %q", c.before, c.after, status(r), c.status, decided, r.Get("a"))
-		}
-	}
-}
-
-// large returns bodies of about a size, each with its type, whose field model comes last.
-func large(size int) map[string][2]string {
-	repeat := func(text string) string { return strings.Repeat(text, size/len(text)) }
-	return map[string][2]string{
-		"text":      {jsonType, `{"input":"` + repeat("Some words, and a line break.\\n") + `","model":"m"}`},
-		"messages":  {jsonType, `{"messages":[` + repeat(`{"role":"user","content":"How are you today?"},`) + `{}],"model":"m"}`},
-		"numbers":   {jsonType, `{"input":[` + repeat("12345,") + `1],"model":"m"}`},
-		"form":      {formType, "x=" + repeat("a+b%20") + "&model=m"},
-		"multipart": {multipartType, part("file", "", repeat("\x00\r\n-\xff sound")) + part("model", "", "m") + lastBoundary},
-	}
-}
-
-func BenchmarkReader(b *testing.B) {
-	fields := enforced("model", "messages.0.role")
-	for _, size := range []int{1 << 10, 1 << 20} {
-		for name, c := range large(size) {
-			body, headers := []byte(c[1]), request.Values{"content-type": c[0]}
-			b.Run(name+"/"+strconv.Itoa(size), func(b *testing.B) {
-				b.SetBytes(int64(len(body)))
-				b.ReportAllocs()
-				for b.Loop() {
-					r := New(fields, headers)
-					r.Write(body)
-					r.End()
-				}
-			})
 		}
 	}
 }

@@ -3,6 +3,7 @@ package jsonbody
 import (
 	"bytes"
 	"net/url"
+	"slices"
 )
 
 // urlencoded parses application/x-www-form-urlencoded. Some servers also split it at semicolons. So a name may follow
@@ -13,6 +14,7 @@ type urlencoded struct {
 	name            []byte // folded
 	inValue, wanted bool
 	ended           bool
+	read            int64 // bytes
 }
 
 // maxEscaped is the length of the longest text whose value can fit MaxValue.
@@ -27,6 +29,11 @@ func (u *urlencoded) write(p []byte) {
 		if !u.inValue || u.wanted {
 			u.text = keep(u.text, p[:n], maxEscaped)
 		}
+		if u.wanted && len(u.text) > maxEscaped {
+			u.values.each(u.name, u.values.rejectAsTooLong)
+			u.wanted = false
+		}
+		u.read += int64(min(n+1, len(p)))
 		if n == len(p) {
 			return
 		}
@@ -41,12 +48,12 @@ func (u *urlencoded) write(p []byte) {
 
 func (u *urlencoded) endName() {
 	name := u.text
-	if bytes.ContainsAny(name, "%+") {
+	if slices.ContainsFunc(name, func(c byte) bool { return c == '%' || c == '+' }) {
 		plain, _ := url.QueryUnescape(string(name)) // servers drop a malformed name, or leave its percent sign in place
 		name = []byte(plain)
 	}
 	u.name = appendFolded(u.name[:0], bytes.TrimSpace(name)) // PHP ignores leading spaces
-	u.text, u.inValue, u.wanted = u.text[:0], true, u.values.reads(u.name)
+	u.text, u.inValue, u.wanted = u.text[:0], true, u.values.beginValue(u.name, u.read)
 }
 
 func (u *urlencoded) endPair(semicolon bool) {
@@ -55,13 +62,10 @@ func (u *urlencoded) endPair(semicolon bool) {
 	}
 	if u.wanted {
 		value, err := url.QueryUnescape(string(u.text))
-		u.values.each(u.name, func(f *field) {
-			switch {
-			case len(u.text) > maxEscaped:
-				u.values.reject(f, tooLong)
-			case err != nil, semicolon:
+		u.values.endValue(u.name, func(f *field) {
+			if err != nil || semicolon {
 				u.values.reject(f, "has a stray percent sign or semicolon. Send them as %25 and %3B.")
-			default:
+			} else {
 				u.values.set(f, value)
 			}
 		})
@@ -75,3 +79,5 @@ func (u *urlencoded) end() {
 }
 
 func (u *urlencoded) closed() bool { return u.ended }
+
+func (u *urlencoded) unread() int { return 0 }
