@@ -51,7 +51,7 @@ func callProblemsOf(states map[string]*report.State) map[types.NamespacedName]ca
 			name := types.NamespacedName{Namespace: u.Namespace, Name: u.Policy}
 			p := all[name]
 			texts := &p.unsupplied
-			if u.IsAboutKey() || u.Value == report.FailedRate {
+			if u.IsAboutKey() || u.Value == report.FailedRate || u.Value == report.FailedCost {
 				texts = &p.mismatched
 			} else if u.Value == report.MaxWait {
 				texts = &p.impatient

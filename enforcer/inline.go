@@ -89,7 +89,7 @@ func (p *Inline) Decide(c *InlineCall, w lease.Waiter) (waits bool, err error) {
 func (c *InlineCall) Status() int {
 	switch {
 	case c.unavailableStatus != 0:
-		return c.unavailableStatus
+		return quotafields.ClientStatus(&c.Answer, c.unavailableStatus)
 	case c.Answer.Outcome == request.Abandoned:
 		return http.StatusServiceUnavailable
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"google.golang.org/grpc"
 
+	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/caller"
@@ -106,6 +107,7 @@ func (e *Enforcer) newExtProc() {
 	e.extProc = extproc.New(extproc.Options{
 		Frontend: e.frontend("extproc"), Callers: e.callers.Frontend("extproc"), OmitXRateLimit: e.opts.OmitXRateLimit,
 		Observe: e.observer.Latency.Observer("extproc"), Report: e.observer.WrongHook, Status: e.statusOf, NamesLimit: e.denials.On,
+		Overloaded: e.observer.Refused.Counter("extproc", admin.Overload).Inc, Undecided: e.observer.Undecided.Count,
 	})
 	e.extProc.Register(e.grpc)
 }

@@ -19,12 +19,16 @@ type OnDeny struct {
 	// +kubebuilder:validation:MaxLength=256
 	Message string `json:"message,omitempty"`
 
-	// Format is Problem, OpenAI or Anthropic. The default is Problem, a body of
-	// RFC 9457.
+	// Format is Problem, OpenAI, Anthropic or JSONRPC. The default is Problem, a
+	// body of RFC 9457.
 	//
 	// With OpenAI or Anthropic, a denial has the error body of that API, and tells
 	// its SDKs not to retry a long wait. Responses have that API's quota headers
 	// with the client's numbers, instead of those that the provider has sent.
+	//
+	// With JSONRPC, a denial is an error of JSON-RPC, as clients of MCP expect it.
+	// With ext_proc and the Envoy module it has the id of the request, and the
+	// default status is then 200. Such a limit cannot have wait.
 	//
 	// +optional
 	Format ErrorFormat `json:"format,omitempty"`
@@ -38,7 +42,7 @@ type OnDeny struct {
 
 // ErrorFormat is the API whose errors a client expects.
 //
-// +kubebuilder:validation:Enum=Problem;OpenAI;Anthropic
+// +kubebuilder:validation:Enum=Problem;OpenAI;Anthropic;JSONRPC
 type ErrorFormat string
 
 // The formats of errors.
@@ -46,6 +50,7 @@ const (
 	ErrorFormatProblem   ErrorFormat = "Problem"
 	ErrorFormatOpenAI    ErrorFormat = "OpenAI"
 	ErrorFormatAnthropic ErrorFormat = "Anthropic"
+	ErrorFormatJSONRPC   ErrorFormat = "JSONRPC"
 )
 
 // QuotaHeaders says whether clients see their quota.

@@ -21,7 +21,26 @@ type UsageSource struct {
 	//
 	// +required
 	Format UsageFormat `json:"format"`
+
+	// StreamOptions is IncludeUsage or Unchanged. The default is IncludeUsage:
+	// Sluice adds stream_options.include_usage to a request for a stream of
+	// completions. Choose Unchanged for a server that rejects this field. A stream
+	// that reports no usage then pays an estimate.
+	//
+	// +optional
+	StreamOptions StreamOptions `json:"streamOptions,omitempty"`
 }
+
+// StreamOptions says whether Sluice asks a stream of completions for its usage.
+//
+// +kubebuilder:validation:Enum=IncludeUsage;Unchanged
+type StreamOptions string
+
+// The values of StreamOptions.
+const (
+	StreamOptionsIncludeUsage StreamOptions = "IncludeUsage"
+	StreamOptionsUnchanged    StreamOptions = "Unchanged"
+)
 
 // UsageFormat is the API of a language model.
 //

@@ -7,6 +7,7 @@
 static_resources:
   listeners:
   - address: {socket_address: {address: "::", port_value: 80, ipv4_compat: true}}
+    per_connection_buffer_limit_bytes: 32768  # with larger buffers, a flood of uploads can stall Envoy beyond message_timeout
     filter_chains:
     - filters:
       - name: envoy.filters.network.http_connection_manager
@@ -14,6 +15,7 @@ static_resources:
           "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
           stat_prefix: ingress
           use_remote_address: true     # the client's address is that of the connection, not what X-Forwarded-For says
+          http2_protocol_options: {initial_stream_window_size: 65536, initial_connection_window_size: 1048576}  # the same for HTTP/2
           upgrade_configs: [{upgrade_type: websocket}]
           route_config:
             virtual_hosts:

@@ -239,3 +239,21 @@ func NewRefused(r prometheus.Registerer) (*Refused, error) {
 func (c *Refused) Counter(frontend string, reason Refusal) prometheus.Counter {
 	return c.calls.WithLabelValues(frontend, string(reason))
 }
+
+// Undecided counts the streams of ext_proc that end without a decision.
+type Undecided struct{ streams *prometheus.CounterVec }
+
+// NewUndecided registers the counter sluice_extproc_undecided_total, with a series for each reason.
+func NewUndecided(r prometheus.Registerer, reasons ...string) (*Undecided, error) {
+	c := &Undecided{prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "sluice_extproc_undecided_total",
+		Help: "Streams of ext_proc that ended before Envoy had the decision, by reason: unanswered (Envoy was waiting for an answer, and has timed out or lost its client), incomplete (the body never ended) or unreadable (a message could not be decoded).",
+	}, []string{"reason"})}
+	for _, reason := range reasons {
+		c.streams.WithLabelValues(reason)
+	}
+	return c, r.Register(c.streams)
+}
+
+// Count counts one stream.
+func (c *Undecided) Count(reason string) { c.streams.WithLabelValues(reason).Inc() }

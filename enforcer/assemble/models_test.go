@@ -39,3 +39,23 @@ func TestTheDocumentHasOnDeny(t *testing.T) {
 		t.Errorf("the document has %+v", got)
 	}
 }
+
+func TestPartsOfVersion13NeedNewEnforcers(t *testing.T) {
+	for part, change := range map[string]func(*v1alpha1.RateLimitPolicySpec){
+		"onDeny.format: JSONRPC": func(s *v1alpha1.RateLimitPolicySpec) {
+			s.Limits[0].OnDeny = &v1alpha1.OnDeny{Format: v1alpha1.ErrorFormatJSONRPC}
+		},
+		"spec.usage.streamOptions: Unchanged": func(s *v1alpha1.RateLimitPolicySpec) {
+			s.Usage = &v1alpha1.UsageSource{Format: v1alpha1.UsageFormatAuto, StreamOptions: v1alpha1.StreamOptionsUnchanged}
+		},
+	} {
+		p := resource("shop/p", 1, 0, "", good)
+		change(&p.Spec)
+		if _, o := only(Input{Oldest: Reader{MaxVersion: 13}}, p); !o.Accepted() {
+			t.Errorf("%s with new enforcers: %+v", part, o)
+		}
+		if _, o := only(Input{Oldest: Reader{MaxVersion: 12}}, p); o.Reason != v1alpha1.ReasonEnforcersTooOld || !strings.HasPrefix(o.Message, part+" needs") {
+			t.Errorf("%s with old enforcers: %+v", part, o)
+		}
+	}
+}

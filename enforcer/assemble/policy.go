@@ -45,6 +45,7 @@ func (s settings) policy(p *v1alpha1.RateLimitPolicy) *policy.Policy {
 	}
 	if p.Spec.Usage != nil {
 		out.Usage = string(p.Spec.Usage.Format)
+		out.KeepsStreamOptions = p.Spec.Usage.StreamOptions == v1alpha1.StreamOptionsUnchanged
 	}
 	if t := p.Spec.Table; t != nil {
 		out.Table = &policy.Table{Name: t.Name, Key: string(t.Key)}

@@ -75,6 +75,9 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 		e.failed.Add(uint64(failed))
 		e.withoutTable.Add(uint64(s.matcher.WithoutTable))
 		s.matcher.WithoutTable = 0
+		if refuseUnreadable(s.matcher.Unreadable(), ans) {
+			return false
+		}
 	}
 	if req.Counted != nil {
 		s.Matched = slices.DeleteFunc(s.Matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
@@ -132,7 +135,11 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 		return nil
 	}
 	s.matcher.Now = now
-	if s.Matched, _ = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched); len(s.Matched) > 0 {
+	s.Matched, _ = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched)
+	if refuseUnreadable(s.matcher.Unreadable(), ans) {
+		return nil
+	}
+	if len(s.Matched) > 0 {
 		allowed := e.peek(now, s)
 		if !allowed {
 			e.backends.Reread(now, &s.Scratch)
@@ -271,4 +278,16 @@ func refuseConflict(domain *policy.Domain, req *request.Request, ans *request.An
 		}
 	}
 	return false
+}
+
+// refuseUnreadable denies a request with a value that a cost cannot read. It reports whether it did.
+func refuseUnreadable(u match.Unreadable, ans *request.Answer) bool {
+	if u.Quota == nil {
+		return false
+	}
+	const badRequest = 400
+	detail := u.Value.Variable() + " has a value that the cost does not allow. Send a number as a plain integer, such as 50."
+	ans.Outcome, ans.Refusal = request.Denied, &request.Refusal{Status: badRequest, Detail: detail, OfCost: true}
+	ans.Verdict = request.Verdict{Quota: u.Quota, Denied: true, RetryAfter: limit.Forever}
+	return true
 }

@@ -23,7 +23,7 @@ type Stage struct {
 	// Expected is the usage to reserve. While it is nil, the limits that read the usage need the body.
 	Expected *request.Usage
 
-	// Stored means that the request only reads what a model server has stored. Limits that count only usage do not apply.
+	// Stored means that the request only counts tokens, or reads what a model server has stored. Limits that count only usage do not apply.
 	Stored bool
 
 	// Later has the limits for the second reservation, and Skipped the counters that Stored has left out. Reserve sets both.
@@ -89,7 +89,7 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 	l := s.Rules.Snapshot.BodyReaders[m.Limit]
 	switch {
 	case l == nil:
-	case st.BodyFollows && l.Reads.JSON:
+	case st.BodyFollows && (l.Reads.JSON || l.AnswersCalls()):
 		st.Later = append(st.Later, l)
 		return false
 	case l.Needs.Usage == "" || !s.awaitsResponse(m):

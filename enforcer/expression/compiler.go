@@ -65,11 +65,11 @@ func (c *Compiler) String(source string) (*String, error) {
 
 // Int compiles an expression whose value is a number. Only these can read the response. The error is an *Error.
 func (c *Compiler) Int(source string) (*Int, error) {
-	e, _, err := compile(c, source, cel.IntType, nativeArithmetic)
+	e, root, err := compile(c, source, cel.IntType, nativeArithmetic)
 	if err != nil {
 		return nil, err
 	}
-	return &Int{e}, nil
+	return &Int{compiled: e, numbers: numbersOf(root)}, nil
 }
 
 // compile checks and compiles the source. Common shapes become native functions, and others a

@@ -21,7 +21,7 @@ func (c *Compiler) ProperString(source string) (*String, bool, error) {
 // ProperInt is ProperBool for numbers.
 func (c *Compiler) ProperInt(source string) (*Int, bool, error) {
 	e, native, err := proper(c, source, cel.IntType, nativeArithmetic)
-	return &Int{e}, native, err
+	return &Int{compiled: e}, native, err
 }
 
 func proper[T any](c *Compiler, source string, want *cel.Type, native func(ast.Expr) func(*Input) T) (compiled[T], bool, error) {

@@ -127,7 +127,10 @@ type String struct{ compiled[string] }
 
 // Int is a compiled expression whose value is a number. It is immutable and safe for concurrent
 // use. Compile one with a Compiler.
-type Int struct{ compiled[int64] }
+type Int struct {
+	compiled[int64]
+	numbers Lookups // the texts that it converts
+}
 
 // Tokens returns the value as a cost. A negative value is 0. If the arithmetic overflows, the cost is the highest
 // number, so that huge amounts never make a request cheap. For other errors the caller chooses the cost.

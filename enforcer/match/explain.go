@@ -45,6 +45,9 @@ type Finding struct {
 	// Failures are those of the conditions of overrides, and of rate.from.
 	Failures []policy.Failure
 
+	// LacksCost means that a cost from the body has failed. Only Applied sets it.
+	LacksCost bool
+
 	// RowKey is the key of the row, or nil if the limit reads none. WithoutTable means that its table is missing.
 	RowKey                 *Value[string]
 	RowFound, WithoutTable bool
@@ -169,7 +172,7 @@ func (m *Matcher) keyOf(l *policy.CompiledLimit) (parts []Value[string]) {
 	return parts
 }
 
-// Applied returns Findings for the first limits that apply to a request, with only Limit, Descriptor, Key, Charge and Failures. Unlike
+// Applied returns Findings for the first limits that apply to a request, with only Limit, Descriptor, Key, Charge, Failures and LacksCost. Unlike
 // Explain it skips the limits that a call skips, so it can run for requests of clients.
 func Applied(domain *policy.Domain, req *request.Request) []Finding { return AppliedAt(0, domain, req) }
 
@@ -198,6 +201,10 @@ func AppliedAt(now limit.Instant, domain *policy.Domain, req *request.Request) (
 			m.failures = nil
 			m.selectRate(l, new(Charge))
 			f.Failures = m.failures
+		}
+		if l.Cost != nil && l.Cost.Reads().JSON {
+			_, err := l.Cost.Tokens(&m.in)
+			f.LacksCost = err != nil
 		}
 		out = append(out, f)
 	}

@@ -81,6 +81,8 @@ type Matcher struct {
 	keys      hasher
 	failed    int
 
+	unreadable Unreadable // of the last request
+
 	// Results of the last call of selectRate.
 	override int
 	failures []policy.Failure
@@ -108,7 +110,7 @@ type Matcher struct {
 // Within these they have the order of the policies' names, and of the limits in each policy.
 //
 // If an expression fails, the limit still applies: a condition counts as true, a part of a key
-// as "", and a cost as 1. Expressions also fail if the call has no budget for them, see expression.MaxCallCost.
+// as "", and a cost as 1, but see Unreadable. Expressions also fail if the call has no budget for them, see expression.MaxCallCost.
 //
 // In a request that returns a slot, negative costs apply only to slots, even if that slot is not held.
 func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, out []Charge) ([]Charge, int) {
@@ -120,6 +122,7 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 	}
 	m.failed, m.returnsSlot, m.first, m.parts = 0, false, len(out), m.parts[:0]
 	m.budget, m.spent, m.short = expression.Budget{}, 0, false
+	m.unreadable.Quota = nil
 	m.keys.begin(seed)
 	in := &m.in
 	in.HTTP, in.Descriptor = req.HTTP, nil
@@ -207,10 +210,16 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	}
 	// The cost of a descriptor replaces a response cost, because the caller means it for the limits of that descriptor.
 	responseCost, awaited := l.ResponseCost != nil && (in.Descriptor == nil || !in.Descriptor.HasCost), false
+	var unknown *expression.Int // a cost that has no value for the request alone
 	if responseCost {
-		cost, awaited = m.responseCostOf(l.ResponseCost, cost)
+		if cost, awaited = m.responseCostOf(l.ResponseCost, cost); awaited {
+			unknown = l.ResponseCost
+		}
 	} else if m.hasOwnCost(l, cost) {
-		cost = m.costOf(l.Cost)
+		var ok bool
+		if cost, ok = m.costOf(l.Cost); !ok {
+			unknown = l.Cost
+		}
 	}
 	// Set each field on its own: a composite literal would be built elsewhere and copied.
 	out, c := next(out)
@@ -223,6 +232,9 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	}
 	if !l.HasOneRate() && !m.complete(l, c) {
 		return out[:len(out)-1]
+	}
+	if unknown != nil {
+		m.checkReadable(l, unknown, c)
 	}
 	if c.Deny && descriptor == AllDescriptors {
 		c.Key = limit.Key{}
@@ -286,13 +298,13 @@ func (m *Matcher) hasOwnCost(l *policy.CompiledLimit, sent limit.Amount) bool {
 	return l.Cost != nil && (sent != 0 || m.Reserves)
 }
 
-func (m *Matcher) costOf(cost *expression.Int) limit.Amount {
+func (m *Matcher) costOf(cost *expression.Int) (_ limit.Amount, ok bool) {
 	n, err := cost.Tokens(&m.in)
 	if err != nil {
 		m.failed++
-		return 1
+		return 1, false
 	}
-	return limit.Amount(n)
+	return limit.Amount(n), true
 }
 
 // responseCostOf returns a response cost if the request alone decides it. Sent is the cost of the call.

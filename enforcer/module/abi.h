@@ -21,7 +21,7 @@ enum { received_request_body = 0, received_response_body = 2 };            // th
 enum { buffered_request_body = 1, no_body = -1 };                          // the parts that the filter has kept back, or none
 enum { dynamic_metadata = 0 };
 enum { go_on = 0, stop = 1, stop_all = 4 };              // results of the hooks for headers and trailers
-enum { keep_back = 2 };                                  // result of the hooks for bodies
+enum { keep_back = 2, drop_part = 3 };                   // results of the hooks for bodies
 
 CALLBACK(void, log)(int level, text message);
 CALLBACK(bool, log_enabled)(int level);
@@ -40,6 +40,7 @@ CALLBACK(bool, http_get_metadata_string)(void *filter, int source, text space, t
 CALLBACK(void, http_set_dynamic_metadata_string)(void *filter, text space, text key, text value);
 CALLBACK(bool, http_filter_get_attribute_string)(void *filter, int attribute, text *value);
 CALLBACK(bool, http_get_filter_state_bytes)(void *filter, text key, text *value);
+CALLBACK(size_t, http_get_body_size)(void *filter, int body);
 CALLBACK(size_t, http_get_body_chunks_size)(void *filter, int body);
 CALLBACK(bool, http_get_body_chunks)(void *filter, int body, text *out);
 CALLBACK(bool, http_drain_body)(void *filter, int body, size_t length);
@@ -75,7 +76,7 @@ typedef struct {
 
   // What the limits read. Go sets these with held.
   bool reads_request, reads_response, reads_usage; // the body of the request, the headers of the response, and its body
-  bool holds_headers;                              // the headers of the request wait for the first part of its body
+  bool holds_request;                              // its headers and its body wait for the decision at the body
 
   // The limits that have counted the request, for an internal redirect. See quotaID.
   uint32_t n_counted, counted[max_counted];
@@ -101,5 +102,5 @@ typedef struct {
   bool end; // the request has no body
 } received;
 
-enum { admitted = 0, denied = 1, waits = 2, failed = 3 }; // decisions
-enum { answered = 0, too_late = 1 };                      // events that resume a request
+enum { admitted = 0, denied = 1, waits = 2, failed = 3, discards = 4 }; // decisions
+enum { answered = 0, too_late = 1 };                                    // events that resume a request

@@ -209,11 +209,17 @@ func finish(c *call, p *enforcer.Inline, config *settings, d decision, s *C.stre
 		c.dropRedirect()
 		return undecided(config, s)
 	}
+	if s.held != 0 && heldOf(s).upload.Discards() {
+		s.holds_request = false
+		return C.discards
+	}
 	fields, body := c.answer(d)
 	write(s, c.Status(), fields, body, p.DeniedBy(&c.InlineCall))
 	s.replaces_quota = C.bool(c.replacesQuota())
 	if s.held == 0 { // otherwise this is the decision at the body
 		keep(s, c.hold(p))
+	} else {
+		s.holds_request = false
 	}
 	s.n_counted = C.uint32_t(c.listCounted(unsafe.Slice((*uint32)(&s.counted[0]), len(s.counted))))
 	if s.held == 0 || !heldOf(s).upload.Awaited() {
@@ -229,7 +235,7 @@ func keep(s *C.stream, h *held) {
 	}
 	s.held = C.uintptr_t(cgo.NewHandle(h))
 	s.reads_request, s.reads_response, s.reads_usage = h.upload != nil, h.download != nil, C.bool(h.readsUsage())
-	s.holds_headers = C.bool(h.upload != nil && h.upload.HoldsRequest())
+	s.holds_request = C.bool(h.upload != nil && h.upload.HoldsRequest())
 }
 
 // release lets another request use the call, unless a cost still has to read this one.
@@ -241,7 +247,7 @@ func (c *call) release() {
 
 // undecided writes the answer to a request that the enforcer cannot decide. Status 0 admits it.
 func undecided(config *settings, s *C.stream) C.int {
-	s.status, s.n = 0, 0
+	s.status, s.n, s.holds_request = 0, 0, false
 	if config.OnFailure == "Deny" {
 		write(s, http.StatusServiceUnavailable, failureFields(), []byte(failureBody), "")
 	}

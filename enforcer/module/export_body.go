@@ -13,12 +13,14 @@ static void replace_body(void *filter, int which, size_t length, text body) {
 static bool shares_buffer(void *filter, stream *s) {
 	return s->forwarded && envoy_dynamic_module_callback_http_get_body_chunks_size(filter, buffered_request_body);
 }
+static void set_header(void *filter, text name, text value) { envoy_dynamic_module_callback_http_set_header(filter, request_headers, name, value); }
 static void remove_header(void *filter, int set, text name) { envoy_dynamic_module_callback_http_set_header(filter, set, name, (text){NULL, 0}); }
 */
 import "C"
 
 import (
 	"runtime/cgo"
+	"strconv"
 	"unsafe"
 
 	core "github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
@@ -27,13 +29,17 @@ import (
 
 func heldOf(s *C.stream) *held { return cgo.Handle(s.held).Value().(*held) }
 
-// sluicePrepareRequest removes the headers that would hide the usage of a request, or no longer fit its body.
+// sluicePrepareRequest changes the headers that would hide the usage of a request, or no longer fit its body.
 //
 //export sluicePrepareRequest
 func sluicePrepareRequest(filter unsafe.Pointer, s *C.stream) {
 	defer guard.Recover()
-	if b := heldOf(s).upload; b != nil && b.Model != nil {
-		for _, name := range b.Model.RequestHeaders() {
+	h := heldOf(s)
+	if h.download.AsksForUsage() {
+		C.set_header(filter, viewOf("accept-encoding"), viewOf("identity"))
+	}
+	if h.upload.AsksForUsage() {
+		for _, name := range h.upload.RemovedHeaders() {
 			C.remove_header(filter, C.request_headers, viewOf(name))
 		}
 	}
@@ -46,17 +52,25 @@ func sluiceReadBody(filter unsafe.Pointer, s *C.stream, which C.int, chunks *C.t
 	h := heldOf(s)
 	defer recoverTo(&result, cgo.Handle(s.config.settings).Value().(*settings), s)
 	read := h.upload.Request
-	if which == C.received_response_body {
+	switch which {
+	case C.received_response_body:
 		read = h.download.Response
+	case C.no_body:
+		read = func([]byte, bool) ([]byte, bool, core.Action) { return nil, false, h.upload.Trailers() }
 	}
 	parts, length := make([][]byte, max(1, n)), 0
 	for i, chunk := range unsafe.Slice(chunks, n) {
 		parts[i] = unsafe.Slice((*byte)(unsafe.Pointer(chunk.at)), chunk.length)
 		length += len(parts[i])
 	}
-	out, changed, next := readParts(read, parts, bool(end))
-	if changed && next != core.Deny {
+	out, changed, next := core.ReadParts(read, parts, bool(end))
+	if changed && next < core.Discard {
 		C.replace_body(filter, which, C.size_t(length), viewOf(unsafe.String(unsafe.SliceData(out), len(out))))
+	}
+	if next == core.Decide {
+		if length, changed := h.upload.NewLength(); changed {
+			C.set_header(filter, viewOf("content-length"), viewOf(strconv.FormatInt(length, 10)))
+		}
 	}
 	if next == core.Decide && s.waiting == 0 && C.shares_buffer(filter, s) {
 		return finish(h.call, h.by, h.config, h.call.decideNow(h.by), s)
@@ -85,6 +99,8 @@ func (h *held) act(next core.Action, filter unsafe.Pointer, s *C.stream) C.int {
 	switch {
 	case next == core.Forward:
 		return C.admitted
+	case next == core.Discard:
+		return C.discards
 	case s.waiting != 0:
 		return C.waits
 	case next == core.Decide:

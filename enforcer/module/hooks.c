@@ -69,7 +69,7 @@ HOOK(const void *, http_filter_new)(const void *config, void *filter) {
   s->config = config, s->waiting = 0, s->held = 0, s->n_counted = 0, s->n = 0, s->more = NULL;
   s->fields = NULL, s->replaces_quota = false;
   s->responded = s->complete = s->uploaded = s->forwarded = s->response_waits = false;
-  s->reads_request = s->reads_response = s->reads_usage = s->holds_headers = false;
+  s->reads_request = s->reads_response = s->reads_usage = s->holds_request = false;
   return s;
 }
 HOOK(void, http_filter_destroy)(stream *s) {
@@ -111,10 +111,10 @@ static void reject(void *filter, stream *s) {
   envoy_dynamic_module_callback_http_send_response(filter, s->status, fields, n, s->body, TEXT("sluice_denied"));
 }
 
-// ask_for_usage prepares the headers of a request whose cost reads the body of the response.
-static void ask_for_usage(void *filter, stream *s) {
-  envoy_dynamic_module_callback_http_set_header(filter, request_headers, TEXT("accept-encoding"), TEXT("identity"));
-  sluicePrepareRequest(filter, s);
+// drop_kept_back empties the buffer of a request. While that is full, Envoy reads no more of the request.
+static void drop_kept_back(void *filter) {
+  size_t length = envoy_dynamic_module_callback_http_get_body_size(filter, buffered_request_body);
+  if (length) envoy_dynamic_module_callback_http_drain_body(filter, buffered_request_body, length);
 }
 
 // act returns the decision after the answer of a denied request.
@@ -123,6 +123,7 @@ static int act(void *filter, stream *s, int decision) {
   if (decision == denied) count(filter, s->config->denied);
   if (decision == failed) decision = s->status ? denied : admitted;
   if (decision == denied) reject(filter, s);
+  if (decision == discards) drop_kept_back(filter);
   return decision;
 }
 
@@ -139,8 +140,8 @@ HOOK(int, http_filter_request_headers)(void *filter, stream *s, bool end) {
   int decision = sluiceDecide(&r, s);
   if (fields != some) free(fields);
   if (act(filter, s, decision) != admitted) return stop;
-  if (s->reads_usage) ask_for_usage(filter, s);
-  return s->holds_headers ? stop : go_on;
+  if (s->reads_usage) sluicePrepareRequest(filter, s);
+  return s->holds_request ? stop : go_on;
 }
 
 static bool has_field(const field *fields, size_t n, text name) {
@@ -196,7 +197,9 @@ static int read_request(void *filter, stream *s, int which, bool end) {
 }
 
 HOOK(int, http_filter_request_body)(void *filter, stream *s, bool end) {
-  if (read_request(filter, s, received_request_body, end) != admitted) return keep_back;
+  int decision = read_request(filter, s, received_request_body, end);
+  if (decision == discards) return drop_part;
+  if (decision != admitted || s->holds_request) return keep_back;
   s->forwarded = true;
   return go_on;
 }
@@ -212,8 +215,9 @@ HOOK(int, http_filter_request_trailers)(void *filter, stream *s) {
 HOOK(void, http_filter_scheduled)(void *filter, stream *s, uint64_t event) {
   bool at_headers = !s->held;
   if (!s->waiting || act(filter, s, sluiceResume(s, event)) != admitted) return;
-  if (at_headers && s->reads_usage) ask_for_usage(filter, s);
+  if (at_headers && s->reads_usage) sluicePrepareRequest(filter, s);
   if (at_headers && s->reads_request && read_body(filter, s, buffered_request_body, s->uploaded) != admitted) return;
+  if (s->holds_request) return;
   s->forwarded = true;
   if (s->response_waits) {
     set_fields(filter, s);

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -38,20 +37,6 @@ func (c *call) beginWatch(own *core.Bodies) (w watch) {
 
 // readsUsage reports whether a limit reads the body of the response.
 func (w *watch) readsUsage() bool { return w.download != nil && w.download.Model != nil }
-
-// readParts passes the parts of one chunk to read. If it changes any, out replaces the whole chunk.
-func readParts(read func([]byte, bool) ([]byte, bool, core.Action), parts [][]byte, end bool) (out []byte, changed bool, next core.Action) {
-	for i := 0; i < len(parts) && next != core.Deny; i++ {
-		part, changes, action := read(parts[i], end && i == len(parts)-1)
-		if changes && !changed {
-			out, changed = slices.Concat(parts[:i]...), true
-		}
-		if next = max(next, action); changed {
-			out = append(out, part...)
-		}
-	}
-	return out, changed, next
-}
 
 // describe returns a response that has ended as costs read it.
 func (w *watch) describe(r response) *request.Response {

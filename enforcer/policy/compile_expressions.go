@@ -75,6 +75,7 @@ func (c *compiler) compileCost(f *faults, field string, out *CompiledLimit, p *P
 	out.ResponseCost, out.Needs = e, request.Needs{Headers: true, Trailers: e.Lookups().Uses(expression.ResponseTrailer)}
 	if reads.Usage {
 		out.Needs.Usage = p.Usage
+		out.AddsStreamOptions = p.Usage != Anthropic && !p.KeepsStreamOptions
 		checkUsage(f, field, p)
 	}
 	switch {

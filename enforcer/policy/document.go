@@ -30,7 +30,8 @@ import (
 // say that it knows inNetwork() and what HookVersion lists. Version 10 added Limit.Wait and Override.Priority.
 // Version 11 added Limit.OnDeny and the format Auto. Its readers also know request.json.
 // Version 12 added Policy.Table, Override.When, Rate.From, Limit.NotifyAt and sha256().
-func NewestVersion() int { return 12 }
+// Version 13 added Policy.KeepsStreamOptions and the format JSONRPC.
+func NewestVersion() int { return 13 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
 const MaxVersion = 8
@@ -68,7 +69,10 @@ type Policy struct {
 
 	Issuer string `json:"issuer,omitempty"` // of the token that jwt[…] reads; empty: any
 	Usage  string `json:"usage,omitempty"`  // Auto, OpenAI or Anthropic; empty: no response body is read
-	Table  *Table `json:"table,omitempty"`
+
+	// KeepsStreamOptions means that a stream of completions is not asked for its usage.
+	KeepsStreamOptions bool   `json:"keepsStreamOptions,omitempty"`
+	Table              *Table `json:"table,omitempty"`
 }
 
 // Table selects the row that row[…] reads.

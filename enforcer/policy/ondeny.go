@@ -11,13 +11,14 @@ import (
 type OnDeny struct {
 	Status       int32  `json:"status,omitempty"` // 0: 429
 	Message      string `json:"message,omitempty"`
-	Format       string `json:"format,omitempty"`       // Problem, OpenAI or Anthropic; empty: Problem
+	Format       string `json:"format,omitempty"`       // Problem, OpenAI, Anthropic or JSONRPC; empty: Problem
 	QuotaHeaders string `json:"quotaHeaders,omitempty"` // Show or Hide; empty: Show
 }
 
 // Values of the fields of OnDeny, beside OpenAI and Anthropic.
 const (
 	Problem = "Problem"
+	JSONRPC = "JSONRPC"
 
 	QuotaShow = "Show"
 	QuotaHide = "Hide"
@@ -40,8 +41,10 @@ func compileOnDeny(f *faults, field string, on *OnDeny) *request.OnDeny {
 		out.Format = request.FormatOpenAI
 	case Anthropic:
 		out.Format = request.FormatAnthropic
+	case JSONRPC:
+		out.Format = request.FormatJSONRPC
 	default:
-		f.add(field+".format", "%q: use Problem, OpenAI or Anthropic", on.Format)
+		f.add(field+".format", "%q: use Problem, OpenAI, Anthropic or JSONRPC", on.Format)
 	}
 	switch n := utf8.RuneCountInString(on.Message); {
 	case on.Status != 0 && (on.Status < 400 || on.Status > 599):

@@ -42,3 +42,11 @@ func TestOverridesHaveTheOnDenyOfTheirLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestALimitThatAnswersCallsCannotWait(t *testing.T) {
+	p := plain()
+	p.Limits[0].OnDeny, p.Limits[0].Wait = &policy.OnDeny{Format: policy.JSONRPC}, &policy.Wait{UpTo: "1s"}
+	if err := policy.CompilePolicy(&p); err == nil || !strings.Contains(err.Error(), "could not have its id") {
+		t.Errorf("the error is %v", err)
+	}
+}

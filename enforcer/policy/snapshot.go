@@ -232,6 +232,9 @@ type CompiledLimit struct {
 	ResponseCost *expression.Int
 	Needs        request.Needs
 
+	// AddsStreamOptions means that a stream of completions is asked for the usage that ResponseCost reads.
+	AddsStreamOptions bool
+
 	// Reads is what all its expressions read, except Slot. See also addRateReads.
 	Reads expression.Reads
 
@@ -244,7 +247,14 @@ type CompiledLimit struct {
 }
 
 // ReadsBody reports whether a proxy has to read the body of a request for the limit: for its fields, or to estimate its usage.
-func (l *CompiledLimit) ReadsBody() bool { return l.Reads.JSON || l.Needs.Usage != "" }
+func (l *CompiledLimit) ReadsBody() bool {
+	return l.Reads.JSON || l.AnswersCalls() || l.Needs.Usage != ""
+}
+
+// AnswersCalls reports whether the limit's denials are errors of JSON-RPC, which have the ID in the body of the request.
+func (l *CompiledLimit) AnswersCalls() bool {
+	return l.Quota.OnDeny != nil && l.Quota.OnDeny.Format == request.FormatJSONRPC
+}
 
 func (s *Snapshot) addBodyReader(l *CompiledLimit) {
 	if s.BodyReaders == nil {

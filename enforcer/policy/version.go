@@ -12,6 +12,7 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{bodiesVersion, "onDeny.format: JSONRPC", func(l *Limit) bool { return l.OnDeny != nil && l.OnDeny.Format == JSONRPC }},
 		{plansVersion, "overrides[].when", func(l *Limit) bool {
 			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return len(o.When) > 0 })
 		}},
@@ -60,6 +61,9 @@ const modelsVersion = 11
 // plansVersion is the same for those of Size.SHA256.
 const plansVersion = 12
 
+// bodiesVersion is the lowest version whose readers know the format JSONRPC, and Policy.KeepsStreamOptions.
+const bodiesVersion = 13
+
 // HookVersion is the lowest version whose readers know Route.Matches, trusted hops of a Gateway, and routes of Traefik with several Gateways.
 const HookVersion = 9
 
@@ -67,6 +71,8 @@ const HookVersion = 9
 func (p *Policy) newestFeature() feature {
 	newest := feature{version: 1}
 	switch {
+	case p.KeepsStreamOptions:
+		newest = feature{version: bodiesVersion, name: "spec.usage.streamOptions: Unchanged"}
 	case p.Table != nil:
 		newest = feature{version: plansVersion, name: "spec.table"}
 	case p.Usage == Auto:

@@ -69,6 +69,8 @@ func checkWait(f *faults, field string, out *CompiledLimit, l *Limit) {
 		f.add(field+".requests", "%d: use 1 to %d", l.Wait.Requests, MaxWaiting)
 	case out.Reads.JSON:
 		f.add(field, "a request waits before its body is read, so this limit cannot read request.json: remove wait, or use a header or the path")
+	case l.OnDeny != nil && l.OnDeny.Format == JSONRPC:
+		f.add(field, "a request waits before its body is read, so a denial could not have its id: remove wait, or use another onDeny.format")
 	case l.InFlight != nil:
 	case l.Algorithm != TokenBucket:
 		f.add(field, "a request can wait for a slot or for a token bucket, but not for a rate of algorithm %s: use inFlight or TokenBucket, or remove wait", l.Algorithm)

@@ -30,8 +30,12 @@ func Status(ans *request.Answer) int {
 
 // ClientStatus returns the HTTP status of a denial for the client that has sent the request. Status is the one without onDeny.
 func ClientStatus(ans *request.Answer, status int) int {
-	if on := ans.OnDeny(); on != nil && usedUp(ans) {
-		return cmp.Or(on.Status, status)
+	switch on := ans.OnDeny(); {
+	case on == nil:
+	case on.Status != 0 && usedUp(ans):
+		return on.Status
+	case on.Format == request.FormatJSONRPC && ans.CallID != "":
+		return http.StatusOK // clients take any other status for a failure of the connection
 	}
 	return status
 }
@@ -66,8 +70,26 @@ func AppendDenial(b []byte, ans *request.Answer, status int) []byte {
 	case on.Format == request.FormatAnthropic:
 		b = append(b, `{"type":"error","error":{"type":"`+kindOf(ans).anthropic+`","message":"`...)
 		return append(appendDetail(b, ans, clientView(on)), `"}}`...)
+	case on.Format == request.FormatJSONRPC:
+		return appendCallError(b, ans, clientView(on))
 	}
 	return appendProblem(b, ans, status, clientView(on))
+}
+
+// appendCallError appends the error of JSON-RPC for a denial.
+func appendCallError(b []byte, ans *request.Answer, show view) []byte {
+	const invalidRequest, limitExceeded = "-32600", "-32005" // the second is that of EIP-1474, and has no other meaning in MCP
+	code := limitExceeded
+	if invalid(ans) {
+		code = invalidRequest
+	}
+	b = append(b, `{"jsonrpc":"2.0","id":`+cmp.Or(ans.CallID, "null")+`,"error":{"code":`+code+`,"message":"`...)
+	b = append(appendDetail(b, ans, show), '"')
+	if v := &ans.Verdict; v.RetryAfter != limit.Forever {
+		b = strconv.AppendInt(append(b, `,"data":{"retryAfterSeconds":`...), WaitSeconds(v), 10)
+		b = append(b, '}')
+	}
+	return append(b, "}}"...)
 }
 
 // Explanation returns the sentence in the body that AppendDenial writes.
@@ -110,9 +132,11 @@ func kindOf(ans *request.Answer) errorKind {
 
 // appendInvalid is appendProblem for a request that a limit cannot read. No registered type fits it.
 func appendInvalid(b []byte, ans *request.Answer, status int, show view) []byte {
-	head := `{"title":"Conflicting headers","status":`
-	if ans.Conflict == "" {
-		head = `{"title":"Unreadable body","status":`
+	head := `{"title":"Unreadable body","status":`
+	if ans.Conflict != "" {
+		head = `{"title":"Conflicting headers","status":`
+	} else if ans.Refusal.OfCost {
+		head = `{"title":"Unreadable cost","status":`
 	}
 	b = strconv.AppendInt(append(b, head...), int64(status), 10)
 	b = append(appendDetail(append(b, `,"detail":"`...), ans, show), `","outcome":"denied"`...)
@@ -136,6 +160,8 @@ func appendDetail(b []byte, ans *request.Answer, show view) []byte {
 		b = append(b, "the rate limit"...)
 	}
 	switch {
+	case ans.Refusal != nil && ans.Refusal.OfCost:
+		return appendText(append(b, " cannot compute the cost: "...), ans.Refusal.Detail)
 	case ans.Refusal != nil:
 		return appendText(append(b, " reads the body: "...), ans.Refusal.Detail)
 	case ans.RefundRefused:

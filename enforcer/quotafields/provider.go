@@ -39,16 +39,24 @@ func Replaces(ans *request.Answer) bool {
 func formatOf(ans *request.Answer) request.ErrorFormat {
 	if ans.Outcome == request.Denied {
 		if on := ans.OnDeny(); on != nil {
-			return on.Format
+			return providerOf(on)
 		}
 		return request.FormatProblem
 	}
 	for i := range ans.Applied {
-		if q := ans.Applied[i].Quota; q.OnDeny != nil && q.OnDeny.Format != request.FormatProblem && !q.Shadow {
+		if q := ans.Applied[i].Quota; q.OnDeny != nil && providerOf(q.OnDeny) != request.FormatProblem && !q.Shadow {
 			return q.OnDeny.Format
 		}
 	}
 	return request.FormatProblem
+}
+
+// providerOf returns the format of a limit if it is that of a provider, and otherwise FormatProblem.
+func providerOf(on *request.OnDeny) request.ErrorFormat {
+	if on.Format == request.FormatJSONRPC {
+		return request.FormatProblem
+	}
+	return on.Format
 }
 
 // appendProvider appends the fields that the SDK of a provider reads.

@@ -36,6 +36,9 @@ const (
 // FailedRate is the Unsupplied.Value for an expression of overrides[].when or rate.from that fails.
 const FailedRate = "rate"
 
+// FailedCost is the Unsupplied.Value for a cost whose field is missing in the body.
+const FailedCost = "cost"
+
 // MaxWait is the Unsupplied.Value for requests that were denied at once, because their callers declared no time to wait.
 const MaxWait = "maxWait"
 

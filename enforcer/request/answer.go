@@ -57,8 +57,11 @@ type Answer struct {
 	// Verdict is that limit's, and nothing is charged.
 	Conflict string
 
-	// Refusal says why a limit cannot read the body of the request, or is nil. Outcome and Verdict are then as for a Conflict.
+	// Refusal says why a limit cannot read the body or a value of the request, or is nil. Outcome and Verdict are then as for a Conflict.
 	Refusal *Refusal
+
+	// CallID is the id of a denied call of JSON-RPC, as JSON. It is "" if that is unknown.
+	CallID string
 
 	// Waited is how long the request has waited its turn, see Request.MaxWait.
 	Waited limit.Span
@@ -87,7 +90,7 @@ type Answer struct {
 // Reset prepares a for a request with n descriptors. It keeps the memory of the slices.
 func (a *Answer) Reset(n int) {
 	a.Outcome, a.KnownDomain, a.RefundRefused, a.AwaitsResponse, a.Conflict = NotLimited, false, false, false, ""
-	a.Waited, a.Refusal = 0, nil
+	a.Waited, a.Refusal, a.CallID = 0, nil, ""
 	a.Verdict = Verdict{} // a separate statement, because a tuple assignment would copy it once more
 	a.Applied = a.Applied[:0]
 	a.Descriptors = a.Descriptors[:0]
@@ -101,10 +104,12 @@ func (a *Answer) Reset(n int) {
 // Quota of the Verdict is nil if no single limit is at fault.
 func (a *Answer) Unavailable() bool { return a.Outcome == Denied && a.Verdict.Unavailable }
 
-// Refusal is the answer to a request whose body a limit cannot read.
+// Refusal is the answer to a request whose body or cost a limit cannot read.
 type Refusal struct {
 	Status int    // 400, 413 or 415
 	Detail string // the cause, and what to send instead
+
+	OfCost bool // the cause is a value that the limit's cost reads, which need not be in the body
 }
 
 // Verdict is the decision of one limit about a request.

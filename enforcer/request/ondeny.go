@@ -18,6 +18,7 @@ const (
 	FormatProblem ErrorFormat = iota // RFC 9457
 	FormatOpenAI
 	FormatAnthropic
+	FormatJSONRPC
 )
 
 // Hidden reports whether HTTP clients must not learn the name and the numbers of the limit.

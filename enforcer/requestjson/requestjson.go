@@ -219,6 +219,9 @@ type parameters struct {
 	path  canonical.Query
 }
 
+// Raw returns all parameters as a query.
+func (p parameters) Raw() string { return canonical.QueryOf(p.query).Raw() + "&" + p.path.Raw() }
+
 // Get returns the value of a parameter.
 func (p parameters) Get(name string) string {
 	if value, ok := p.query[name]; ok {

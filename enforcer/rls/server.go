@@ -35,9 +35,15 @@ const DefaultMaxConnectionAge = 5 * time.Minute
 // fits in each of 256 descriptors.
 const maxMessage = 16 << 20
 
-// window is the flow control window of HTTP/2 in bytes. A larger call still fits: gRPC extends the window
-// while it reads a message.
-const window = 1 << 20
+// These are the flow control windows of HTTP/2 in bytes. A larger call still fits: gRPC extends the window of a
+// stream while it reads a message.
+//
+// Envoy sends all that one stream may send before it turns to the next. With a larger window for streams, or a smaller one
+// for connections, large bodies would keep the messages of other requests waiting in Envoy until they time out.
+const (
+	streamWindow     = 64 << 10
+	connectionWindow = 16 << 20
+)
 
 // handshakeTime is how long a new connection may take for the TLS handshake and the preface of
 // HTTP/2. Clients send them at once.
@@ -170,7 +176,7 @@ func (s *Server) GRPC() *grpc.Server {
 		// call.
 		grpc.NumStreamWorkers(workers),
 		// With dynamic windows, gRPC sends a ping and a window update for nearly each batch of calls.
-		grpc.StaticStreamWindowSize(window), grpc.StaticConnWindowSize(window),
+		grpc.StaticStreamWindowSize(streamWindow), grpc.StaticConnWindowSize(connectionWindow),
 		grpc.ConnectionTimeout(handshakeTime),
 		grpc.MaxRecvMsgSize(maxMessage),
 		grpc.ForceServerCodecV2(newCodec(s)),

@@ -51,6 +51,7 @@ func newDashboard() *dashboard.DashboardBuilder {
 			query(`sum(rate(sluice_unknown_domain_requests_total{pool=~"$pool"}[$__rate_interval]))`, "unknown domain"),
 			query(`sum by (problem) (rate(sluice_proxy_problems_total{pool=~"$pool"}[$__rate_interval]))`, "proxy: {{problem}}"),
 			query(`sum by (reason) (rate(sluice_requests_refused_total{pool=~"$pool"}[$__rate_interval]))`, "refused: {{reason}}"),
+			query(`sum by (reason) (rate(sluice_extproc_undecided_total{pool=~"$pool", reason!="incomplete"}[$__rate_interval]))`, "ext_proc: {{reason}}"),
 			query(`sum(rate(sluice_expression_errors_total{pool=~"$pool"}[$__rate_interval]))`, "expression errors")))
 
 	d.WithRow(dashboard.NewRowBuilder("Which policies limit?")).

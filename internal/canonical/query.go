@@ -12,6 +12,18 @@ import (
 // with which a client could hide one from limits.
 type Query string
 
+// QueryOf returns the query with some parameters.
+func QueryOf(parameters map[string]string) Query {
+	all := url.Values{}
+	for name, value := range parameters {
+		all.Set(name, value)
+	}
+	return Query(all.Encode())
+}
+
+// Raw returns the query as it is written.
+func (q Query) Raw() string { return string(q) }
+
 // Get returns the first value of a parameter, decoded. A parameter that does not parse is
 // ignored.
 func (q Query) Get(name string) string {

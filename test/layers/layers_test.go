@@ -50,7 +50,7 @@ var rows = []row{
 
 	// The edges of an enforcer.
 	{[]string{"enforcer/internal/process/...", "internal/heap", "internal/logging", "internal/version"}, "the clock, files and panics concern every edge"},
-	{[]string{"enforcer/internal/frontend/jsonscan"}, "all readers of bodies split JSON alike"},
+	{[]string{"enforcer/internal/frontend/jsonscan"}, "all readers of usage split JSON alike"},
 	{[]string{"enforcer/internal/frontend/jsonbody", "enforcer/internal/frontend/claims", "internal/accesslog"}, "readers of requests need no server"},
 	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
 	{[]string{"internal/testfile"}, "the format of a test does not depend on how it runs"},

@@ -398,16 +398,21 @@ spec:
                       properties:
                         format:
                           description: |-
-                            Format is Problem, OpenAI or Anthropic. The default is Problem, a body of
-                            RFC 9457.
+                            Format is Problem, OpenAI, Anthropic or JSONRPC. The default is Problem, a
+                            body of RFC 9457.
 
                             With OpenAI or Anthropic, a denial has the error body of that API, and tells
                             its SDKs not to retry a long wait. Responses have that API's quota headers
                             with the client's numbers, instead of those that the provider has sent.
+
+                            With JSONRPC, a denial is an error of JSON-RPC, as clients of MCP expect it.
+                            With ext_proc and the Envoy module it has the id of the request, and the
+                            default status is then 200. Such a limit cannot have wait.
                           enum:
                           - Problem
                           - OpenAI
                           - Anthropic
+                          - JSONRPC
                           type: string
                         message:
                           description: Message replaces the explanation in the body
@@ -1251,6 +1256,16 @@ spec:
                     - Auto
                     - OpenAI
                     - Anthropic
+                    type: string
+                  streamOptions:
+                    description: |-
+                      StreamOptions is IncludeUsage or Unchanged. The default is IncludeUsage:
+                      Sluice adds stream_options.include_usage to a request for a stream of
+                      completions. Choose Unchanged for a server that rejects this field. A stream
+                      that reports no usage then pays an estimate.
+                    enum:
+                    - IncludeUsage
+                    - Unchanged
                     type: string
                 required:
                 - format

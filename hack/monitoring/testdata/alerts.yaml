@@ -171,6 +171,17 @@ tests:
   - {series: 'sluice_limit_uncounted_tokens_total{pool="default", namespace="shop", policy="models", limit="good"}', values: 7x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceCostsNotCounted"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceCostsNotCounted", alertstate="firing", limit="bad", namespace="shop", policy="models", pool="default", severity="warning"}', value: 1}]}
+- name: SluiceRequestsUndecided
+  interval: 1m
+  input_series:
+  - {series: 'sluice_extproc_undecided_total{pool="bad", reason="unanswered"}', values: 0x15 60x5}
+  - {series: 'sluice_request_duration_seconds_count{pool="bad", frontend="extproc"}', values: 0+1000x20}
+  - {series: 'sluice_extproc_undecided_total{pool="large", reason="unanswered"}', values: 0x15 60x5}
+  - {series: 'sluice_request_duration_seconds_count{pool="large", frontend="extproc"}', values: 0+100000x20}
+  - {series: 'sluice_extproc_undecided_total{pool="good", reason="incomplete"}', values: 0+100x20}
+  - {series: 'sluice_request_duration_seconds_count{pool="good", frontend="extproc"}', values: 0+1000x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceRequestsUndecided"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceRequestsUndecided", alertstate="firing", pool="bad", severity="warning"}', value: 1}]}
 - name: SluiceOverload
   interval: 1m
   input_series:

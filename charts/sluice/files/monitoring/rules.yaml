@@ -154,6 +154,15 @@ spec:
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicecostsnotcounted
 
     # Is the pool large enough?
+    - alert: SluiceRequestsUndecided # some clients always leave just while Envoy waits
+      expr: |
+        sum by (pool) (increase(sluice_extproc_undecided_total{reason!="incomplete"}[10m]))
+          > 10 + sum by (pool) (increase(sluice_request_duration_seconds_count{frontend="extproc"}[10m])) / 1000
+      labels: {severity: warning}
+      annotations:
+        summary: Envoy gives up on pool {{ $labels.pool }} before it has a decision
+        description: In ten minutes, {{ $value | humanize }} requests got no decision. If Envoy fails open, they may have passed unchecked.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicerequestsundecided
     - alert: SluiceOverload
       expr: sum by (pool) (rate(sluice_requests_refused_total{reason="overload"}[5m])) > 0
       for: 10m

@@ -1,6 +1,7 @@
 package call
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -13,11 +14,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/canonical"
 )
-
-// maxHeldBody is the length in bytes up to which a proxy keeps a whole request until its second decision. Larger: Envoy
-// answers 413 if its buffer is smaller, and Envoy Gateway's has 32 KiB. Smaller: more denials reset a connection to the application.
-const maxHeldBody = 16 << 10
 
 // Action is what a front end does with a part of a request or response.
 type Action uint8
@@ -26,11 +24,12 @@ type Action uint8
 const (
 	Forward Action = iota
 	Decide         // keep the part back until the second decision has admitted the request
+	Discard        // drop the part, see Bodies.Discards
 	Deny           // send the Answer as a denial, or reset the stream if the response has begun
 )
 
 // Bodies follows the bodies of one request for ext_proc and the Envoy module, and makes the second decision that
-// engine.Stage describes. It keeps no body. It is not safe for concurrent use.
+// engine.Stage describes. It keeps at most jsonbody.MaxWithheld of a body. It is not safe for concurrent use.
 type Bodies struct {
 	first *Exchange
 	final engine.Reservation // of the first decision, for its refund
@@ -42,12 +41,18 @@ type Bodies struct {
 	kind   modelusage.Kind
 	budget *request.Quota // an enforced limit that reads usage.*, or nil
 
-	fields *jsonbody.Reader // nil unless a limit reads request.json
-	reader *request.Quota   // an enforced limit that reads request.json, or nil
-	left   int64            // bytes of the request that are still to come; negative if that is unknown
+	fields    *jsonbody.Reader // nil unless a limit reads request.json, or answers with the ID of a call
+	reader    *request.Quota   // an enforced limit that reads request.json, or nil
+	withheld  []byte           // the end of a form, which the application must not get yet
+	left      int64            // bytes of the request that are still to come; negative if that is unknown
+	toDiscard int64            // bytes of a denied request that are still read, see Discards
+	added     int64            // bytes by which Model has changed its length
 
-	awaited   bool // the second decision is still to come
-	deciding  bool // it has begun
+	later     *request.Quota // an enforced limit of the second decision, or nil
+	held      bool           // the proxy keeps the request until that decision
+	atHeaders bool           // that decision needs no body
+	awaited   bool           // the second decision is still to come
+	deciding  bool           // it has begun
 	responded bool
 	timing    Timing // of both decisions
 }
@@ -65,10 +70,26 @@ func (f *Frontend) stageOf(req *request.Request) (*engine.Stage, modelusage.Kind
 	if !st.BodyFollows || kind != modelusage.Work {
 		st.Expected = &request.Usage{}
 	}
-	if req.HTTP.JSON = nil; req.Body == request.BodyAbsent && kind != modelusage.Socket {
+	req.HTTP.JSON = nil
+	switch {
+	case req.Body != request.BodyAbsent || kind == modelusage.Socket:
+	case kind != modelusage.Stored && queryOf(req) != "":
+		st.BodyFollows = true // the query stands in for it
+	default:
 		req.HTTP.JSON = request.Values{}
 	}
 	return st, kind
+}
+
+// queryOf returns the raw query of a request.
+func queryOf(req *request.Request) string {
+	switch query := req.HTTP.Query.(type) {
+	case interface{ Raw() string }:
+		return query.Raw()
+	case request.Values:
+		return canonical.QueryOf(query).Raw()
+	}
+	return ""
 }
 
 // lengthOf returns the Content-Length of a request, or -1.
@@ -90,22 +111,29 @@ func newBodies(x *Exchange, op *Reserve) *Bodies {
 	for _, h := range slices.Concat(x.holds.responses, st.Skipped) {
 		limits = append(limits, h.Limit)
 	}
-	if b.readUsage(limits); b.Model == nil && !b.awaited {
+	b.prepareUsage(limits)
+	if b.Model == nil && !b.awaited {
 		return nil
 	}
-	b.readFields(st.Later)
+	if at := slices.IndexFunc(st.Later, func(l *policy.CompiledLimit) bool { return !l.Shadow() }); at >= 0 {
+		b.later = st.Later[at].Quota
+	}
+	b.held = b.awaited && canHold(b.left, b.req.HTTP.Headers)
+	b.prepareFields(st.Later)
 	return b
 }
 
-// readUsage prepares for the usage, if any of some limits reads it.
-func (b *Bodies) readUsage(limits []*policy.CompiledLimit) {
+// prepareUsage prepares for the usage, if any of some limits reads it.
+func (b *Bodies) prepareUsage(limits []*policy.CompiledLimit) {
 	reads, rewrite := false, false
 	for _, l := range limits {
 		if l.Needs.Usage == "" {
 			continue
 		}
-		if reads, rewrite = true, rewrite || l.Needs.Usage != policy.Anthropic; !l.Shadow() {
+		reads = true
+		if !l.Shadow() {
 			b.budget = l.Quota
+			rewrite = rewrite || l.AddsStreamOptions
 		}
 	}
 	if reads {
@@ -113,88 +141,72 @@ func (b *Bodies) readUsage(limits []*policy.CompiledLimit) {
 	}
 }
 
-// readFields prepares for the fields that some limits read.
-func (b *Bodies) readFields(limits []*policy.CompiledLimit) {
+// prepareFields prepares for the fields that some limits read.
+func (b *Bodies) prepareFields(limits []*policy.CompiledLimit) {
 	var fields []jsonbody.Field
+	add := func(name string, enforced bool) {
+		at := slices.IndexFunc(fields, func(f jsonbody.Field) bool { return f.Name == name })
+		if at < 0 {
+			at = len(fields)
+			fields = append(fields, jsonbody.Field{Name: name})
+		}
+		fields[at].Enforced = fields[at].Enforced || enforced
+	}
 	for _, l := range limits {
+		if l.AnswersCalls() {
+			add(jsonbody.IDField, false)
+		}
 		if !l.Reads.JSON {
 			continue
 		}
-		if b.reader == nil && !l.Shadow() {
-			b.reader = l.Quota
+		if !l.Shadow() {
+			b.reader = cmp.Or(b.reader, l.Quota)
 		}
 		names, _ := l.Lookups().Names(expression.JSON)
 		for _, name := range names {
-			if at := slices.IndexFunc(fields, func(f jsonbody.Field) bool { return f.Name == name }); at >= 0 {
-				fields[at].Enforced = fields[at].Enforced || !l.Shadow()
-			} else {
-				fields = append(fields, jsonbody.Field{Name: name, Enforced: !l.Shadow()})
-			}
+			add(name, !l.Shadow())
 		}
 	}
 	if fields != nil {
 		b.fields = jsonbody.New(fields, b.req.HTTP.Headers)
+		b.fields.ReadQuery(queryOf(b.req))
 	}
 }
 
 // Awaited reports whether the second decision is still to come. B may be nil.
 func (b *Bodies) Awaited() bool { return b != nil && b.awaited }
 
-// HoldsRequest reports whether the proxy should keep the headers and the whole body until the second decision.
-func (b *Bodies) HoldsRequest() bool {
-	// With Expect, the client may be waiting for the application.
-	return b.awaited && b.left > 0 && b.left <= maxHeldBody && request.Find(b.req.HTTP.Headers, "expect") == ""
-}
-
-// ReadsRequest reports whether the body of the request must pass through Request.
-func (b *Bodies) ReadsRequest() bool { return b.awaited || b.kind == modelusage.Socket }
-
 // KeepsBytes reports whether an admitted body would be damaged if the front end stopped following it now. B may be nil.
 func (b *Bodies) KeepsBytes() bool {
 	return b != nil && b.Model != nil && !b.awaited && b.kind != modelusage.Socket && b.Model.Holding()
 }
 
-// Stop is for a front end that cannot follow the request any longer. It denies a request that still lacks a decision, and
+// Enforces reports whether an enforced limit depends on the rest of the bodies. B may be nil.
+func (b *Bodies) Enforces() bool {
+	return b != nil && (b.budget != nil || b.unchecked() && b.later != nil)
+}
+
+// MayRespond reports whether a budget must be ready for a response, although the client is still sending.
+func (b *Bodies) MayRespond() bool {
+	return b.budget != nil && (b.kind == modelusage.Socket || !b.awaited && b.Model.RequestComplete())
+}
+
+// Stop is for a front end that cannot follow the request any longer. It denies a request whose body is still unchecked, and
 // a WebSocket, whose further responses would be free. Shadow limits deny nothing. B may be nil.
 func (b *Bodies) Stop() Action {
-	if b == nil || !b.awaited && b.kind != modelusage.Socket || b.reader == nil && b.budget == nil {
+	if !b.Enforces() || !b.ReadsRequest() {
 		return Forward
 	}
-	b.deny(request.Verdict{Unavailable: true, RetryAfter: limit.Second}, nil)
+	b.DenyAsUnavailable()
 	return Deny
 }
 
-// Request reads the next chunk of the request, and returns what to forward. Out is valid until the next call. With
-// trailers, pass an empty last chunk.
-//
-// The decision is due as soon as the application could act on the request, which may be before its end.
-func (b *Bodies) Request(chunk []byte, end bool) (out []byte, changed bool, next Action) {
-	out, complete := chunk, b.kind != modelusage.Work
-	if b.Model != nil {
-		out, changed = b.Model.Request(chunk)
-		if complete = complete || b.Model.RequestComplete(); b.Model.Closed() {
-			return nil, true, b.closeSocket()
-		}
+// DenyAsUnavailable denies a request whose bodies cannot be checked now.
+func (b *Bodies) DenyAsUnavailable() {
+	if b.isDenied() {
+		return
 	}
-	if b.left > 0 {
-		b.left = max(0, b.left-int64(len(chunk)))
-	}
-	end = end || b.left == 0
-	if b.fields != nil {
-		if b.fields.Write(chunk); end {
-			b.fields.End()
-		}
-		complete = b.fields.Complete()
-	}
-	switch {
-	case b.deciding:
-		return out, changed, Decide
-	case b.refuses():
-		return nil, true, Deny
-	case b.awaited && (complete || end):
-		return out, changed, Decide
-	}
-	return out, changed, Forward
+	b.deny(request.Verdict{Quota: cmp.Or(b.later, b.budget), Unavailable: true, RetryAfter: limit.Second}, nil)
 }
 
 // refuses denies the request if an enforced limit cannot read its body, and reports whether it did.
@@ -216,10 +228,18 @@ func (b *Bodies) deny(v request.Verdict, why *request.Refusal) {
 	b.ans.Reset(0)
 	b.ans.Outcome, b.ans.KnownDomain, b.ans.Waited, b.ans.Refusal = request.Denied, true, waited, why
 	v.Denied = true
+	b.noteCallID()
 	if b.ans.Verdict = v; b.awaited && !b.deciding {
 		b.decided()
 	} else if f := b.first.frontend; wasAdmitted && f.Explain != nil {
 		f.Explain(b.req, b.ans, Timing{})
+	}
+}
+
+// noteCallID lets a denial answer the request's call of JSON-RPC.
+func (b *Bodies) noteCallID() {
+	if b.fields != nil {
+		b.ans.CallID = b.fields.ID()
 	}
 }
 
@@ -228,6 +248,8 @@ func (b *Bodies) deny(v request.Verdict, why *request.Refusal) {
 // An application may answer a request whose body never ends. Unless it has failed, the limits decide by what has arrived.
 func (b *Bodies) BeginResponse(status int, headers request.Lookup) (changesBody bool, next Action) {
 	switch b.responded = true; {
+	case b.Discards():
+		return false, b.discard(0, true)
 	case status == http.StatusSwitchingProtocols && b.budget != nil && b.kind != modelusage.Socket && strings.EqualFold(request.Find(headers, "upgrade"), "websocket"):
 		b.refuse(b.budget, &request.Refusal{Status: http.StatusBadRequest, Detail: "The request opens a WebSocket. Send it as a GET without a body."})
 		return false, Deny
@@ -288,6 +310,10 @@ func (b *Bodies) secondDecision() Reserve {
 func (b *Bodies) endSecond(op *Reserve) {
 	b.ans.Waited, b.deciding = op.waited, false
 	b.timing.Peers += op.timing().Peers
+	if b.ans.Outcome == request.Denied {
+		b.noteCallID()
+		b.beginDiscarding()
+	}
 	if x := b.first.frontend.holdsOf(op); x != nil {
 		b.first.attach(x)
 	}

@@ -15,6 +15,13 @@ const (
 	returnDivisor = 4
 )
 
+// A request that waits beyond lease.Patience leaves a tenth of its caller's timeout instead, up to slowReturnTime. The pool
+// is busy then, so its answer is slow too, and a caller that gives up may admit the request.
+const (
+	slowReturnTime    = 100 * limit.Millisecond
+	slowReturnDivisor = 10
+)
+
 // handOverTimeout is the longest wait of a request while the pool hands over counters. Larger: requests
 // pile up behind an owner that fails just then. Smaller: large hand-overs deny requests.
 const handOverTimeout = limit.Second
@@ -103,7 +110,10 @@ func (c *Check) Timeout(now limit.Instant) limit.Span {
 	case c.Engine.OwnersAreBusy(now):
 		longest = busyTimeout
 	}
-	return min(c.remaining(now, longest), lease.Patience)
+	if timeout := c.Request.Patience; timeout > 0 {
+		longest = min(longest, timeout-min(slowReturnTime, timeout/slowReturnDivisor)-c.turn.Waited)
+	}
+	return min(c.remaining(now, max(0, longest)), lease.Patience)
 }
 
 // Expire implements Operation.

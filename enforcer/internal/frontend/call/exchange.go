@@ -69,6 +69,10 @@ func (f *Frontend) Open(req *request.Request, ans *request.Answer) *Exchange {
 		_ = f.Runner.Wait(&p.call)
 	}
 	x := f.exchangeOf(&p.op)
+	if b := x.Bodies(); b.Awaited() && b.atHeaders {
+		b.Decide()
+		x = x.unlessDenied()
+	}
 	if x != nil {
 		x.req = req
 		x.KeepAlive(nil)
@@ -95,10 +99,23 @@ func (f *Frontend) exchangeOf(op *Reserve) *Exchange {
 	}
 	if x == nil || !x.bodies.Awaited() {
 		f.record(op.Request, op.Answer, op.timing())
-	} else if x.bodies.refuses() { // its headers are enough to see that
+		return x
+	}
+	next := x.bodies.checkHeaders()
+	x.bodies.atHeaders = next == Decide
+	if next == Deny {
 		return nil
 	}
 	return x
+}
+
+// unlessDenied returns the Exchange after a second decision at the headers, or ends it and returns nil.
+func (x *Exchange) unlessDenied() *Exchange {
+	if !x.bodies.isDenied() {
+		return x
+	}
+	x.EndWithCost(0, x.bodies.req, &request.Response{NeverSent: true})
+	return nil
 }
 
 // holdsOf returns an Exchange with the holds of one decision, or nil if it has none.

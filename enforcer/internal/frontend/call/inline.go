@@ -41,17 +41,27 @@ func (f *Frontend) Step(c *Inline, req *request.Request, ans *request.Answer, re
 			c.op.Reservation.Stage, c.op.kind = stage, kind
 		}
 	}
-	if pending, err = f.Runner.Step(&c.Call, w); !pending {
-		f.endStep(c)
+	if pending, err = f.Runner.Step(&c.Call, w); pending {
+		return true, unlessCallerLeft(err)
 	}
-	return pending, unlessCallerLeft(err)
+	f.endStep(c)
+	if b := c.exchange.Bodies(); b.Awaited() && b.atHeaders {
+		return f.Step(c, req, ans, reserveFor, w)
+	}
+	return false, unlessCallerLeft(err)
 }
 
 func (f *Frontend) endStep(c *Inline) {
-	if c.exchange != nil {
-		c.exchange.bodies.endSecond(&c.op)
-	} else if c.exchange = f.exchangeOf(&c.op); c.exchange.Bodies().Awaited() {
-		c.Operation = nil
+	if c.exchange == nil {
+		c.exchange = f.exchangeOf(&c.op)
+		if c.exchange.Bodies().Awaited() {
+			c.Operation = nil
+		}
+		return
+	}
+	c.exchange.bodies.endSecond(&c.op)
+	if c.exchange.bodies.atHeaders {
+		c.exchange = c.exchange.unlessDenied()
 	}
 }
 

@@ -29,14 +29,19 @@ func (r *Reserve) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	r.Reservation.KeepsEstimate = r.Reservation.KeepsEstimate || r.Request.KeepEstimate
 	pending, err = r.Engine.Reserve(now, r.Request, r.Answer, &r.Reservation, w)
 	if err != nil && r.deniesAfter(err) {
-		r.Answer.Reset(len(r.Request.Descriptors))
-		r.Answer.Outcome, r.Answer.KnownDomain = request.Denied, true
-		r.Answer.Verdict = request.Verdict{Denied: true, Unavailable: true, RetryAfter: limit.Second}
+		SetUnavailable(r.Request, r.Answer)
 	}
 	r.noteAnswer(now, pending || w == nil)
 	r.endTurn(now, pending)
 	r.granted = !pending && err == nil && r.Answer.Outcome != request.Denied
 	return pending, err
+}
+
+// SetUnavailable sets the answer to a request that is denied because its limits cannot be checked now.
+func SetUnavailable(req *request.Request, ans *request.Answer) {
+	ans.Reset(len(req.Descriptors))
+	ans.Outcome, ans.KnownDomain = request.Denied, true
+	ans.Verdict = request.Verdict{Denied: true, Unavailable: true, RetryAfter: limit.Second}
 }
 
 // deniesAfter reports whether an error makes the answer unavailable. A front end may ignore the error, and admit a request

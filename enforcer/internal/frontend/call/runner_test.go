@@ -117,7 +117,7 @@ func TestARequestWaitsLongerDuringAHandOver(t *testing.T) {
 	}{
 		{0, time.Second},
 		{limit.Minute, time.Second},
-		{200 * limit.Millisecond, 195 * time.Millisecond},
+		{200 * limit.Millisecond, 180 * time.Millisecond},
 		{20 * limit.Millisecond, 15 * time.Millisecond},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -54,7 +54,6 @@ func (s *stage) expectStatus(what string, got, want int) {
 
 func TestALimitReadsTheBody(t *testing.T) {
 	type messages = []*extprocv3.ProcessingRequest
-	form := "content-type: application/x-www-form-urlencoded"
 	for name, c := range map[string]struct {
 		messages messages
 		want     int
@@ -62,7 +61,7 @@ func TestALimitReadsTheBody(t *testing.T) {
 		"another user":        {messages{post("/"), upload(`{"user": {"name": "bob"}}`, true)}, 200},
 		"the same user":       {messages{post("/"), upload(ann[:12], false), upload(ann[12:], true)}, 429},
 		"an end that is late": {messages{post("/"), upload(ann, false)}, 429},
-		"a full length":       {messages{post("/", form, "content-length: 13"), upload("user.name=ann", false)}, 429},
+		"a full length":       {messages{post("/", formType, "content-length: 13"), upload("user.name=ann", false)}, 429},
 		"an early answer":     {messages{post("/"), upload(ann[:len(ann)-1], false), respond(false, ":status: 200")}, 429},
 		"an early failure":    {messages{post("/"), upload(ann[:len(ann)-1], false), respond(true, ":status: 503")}, 200},
 		"a repeated field":    {messages{post("/"), upload(`{"user": {"name": "bob", "name": "ann"}}`, true)}, 400},
@@ -71,7 +70,8 @@ func TestALimitReadsTheBody(t *testing.T) {
 		"a false upgrade":     {messages{post("/", "upgrade: websocket"), upload(ann, false)}, 429},
 		"no body":             {messages{get("/", true)}, 200},
 	} {
-		run(t, name, []policy.Limit{daily(1, "", byUser)}, func(s *stage) {
+		// The second field never comes, so no decision is early.
+		run(t, name, []policy.Limit{daily(1, "", byUser, "request.json['team']")}, func(s *stage) {
 			s.expectStatus("the first request", s.play(post("/"), upload(ann, true)), 200)
 			s.expectStatus("the second one", s.play(c.messages...), c.want)
 		})

@@ -1,6 +1,9 @@
 package extproc
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"strconv"
 	"time"
 
@@ -9,12 +12,11 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// exchange follows an admitted request until its limits know enough of it and of the response. It keeps no part of a body.
+// exchange follows an admitted request until its limits know enough of it and of the response.
 type exchange struct {
 	server *Server
 	stream grpc.ServerStream
@@ -26,12 +28,16 @@ type exchange struct {
 	needs        request.Needs
 	uploading    bool // more of the request's body will arrive
 	response     request.Response
+	undecided    bool // Envoy has not been sent the second decision yet
 	ended        bool // the response has reached its end, or is a denial
 }
 
 func (s *Server) newExchange(stream grpc.ServerStream, w *scratch, open *call.Exchange, quotaHeaders bool) *exchange {
 	x := &exchange{server: s, stream: stream, w: w, open: open, bodies: open.Bodies(), quotaHeaders: quotaHeaders}
-	x.uploading = x.bodies != nil && x.bodies.ReadsRequest()
+	// Envoy 1.39 keeps the headers back until a streamed body begins, but the client of a WebSocket waits for the answer
+	// to them. So its messages are asked for only with that answer.
+	x.uploading = x.bodies != nil && x.bodies.ReadsRequest() && !x.bodies.IsSocket()
+	x.undecided = x.bodies.Awaited()
 	x.readNeeds()
 	return x
 }
@@ -50,7 +56,7 @@ func (x *exchange) follow() error {
 	if err := x.stream.SendMsg(x.admit()); err != nil {
 		return err
 	}
-	messages := receiveAll(x.stream)
+	arrivals := receiveAll(x.stream.Context(), &x.server.large)
 	for !x.ended && (x.uploading || x.needsEnd() || x.needs.Headers && x.response.Headers == nil) {
 		stop := x.server.stopping
 		if x.bodies.KeepsBytes() {
@@ -62,34 +68,34 @@ func (x *exchange) follow() error {
 				return x.stream.SendMsg(x.deny())
 			}
 			return nil
-		case m, open := <-messages:
-			if !open {
-				return nil
+		case a := <-arrivals:
+			if a == nil {
+				return x.fail(context.Canceled, false)
 			}
-			if err := x.answer(m); err != nil {
-				return err
+			if err := x.answer(a); err != nil {
+				return x.fail(err, !a.began.IsZero())
 			}
 		}
 	}
 	return nil
 }
 
-// receiveAll delivers the messages of a stream, and closes the channel at its end. Only the return of the handler
-// can interrupt RecvMsg, so RecvMsg needs a goroutine of its own.
-func receiveAll(stream grpc.ServerStream) <-chan *message {
-	messages := make(chan *message)
-	go func() {
-		defer guard.Recover()
-		defer close(messages)
-		for m := new(message); stream.RecvMsg(m) == nil; m = new(message) {
-			select {
-			case messages <- m:
-			case <-stream.Context().Done():
-				return
-			}
-		}
-	}()
-	return messages
+// fail ends the stream after an error. Owed means that Envoy has begun a message that has no answer.
+func (x *exchange) fail(err error, owed bool) error {
+	options := &x.server.options
+	switch open := x.stream.Context().Err() == nil; {
+	case open && errors.Is(err, errBacklog):
+		options.Overloaded()
+		return x.giveUp()
+	case open && errors.Is(err, errUnreadable):
+		options.Undecided(Unreadable)
+		return x.giveUp()
+	case x.undecided && owed:
+		options.Undecided(Unanswered)
+	case x.undecided:
+		options.Undecided(Incomplete)
+	}
+	return nil
 }
 
 // needsEnd reports whether the limits need more of the response than its headers.
@@ -98,12 +104,9 @@ func (x *exchange) needsEnd() bool { return x.needs.End || x.needs.Trailers || x
 // admit returns the answer to the request's headers, which asks for the parts that the limits need.
 func (x *exchange) admit() *extprocv3.ProcessingResponse {
 	var changes *extprocv3.CommonResponse
-	if x.needs.Usage != "" {
-		// Compression would hide the usage. Without the header, a server may choose any encoding.
+	if x.bodies.AsksForUsage() {
 		headers := setHeaders([]quotafields.Field{{Name: "Accept-Encoding", Value: "identity"}})
-		if x.bodies != nil && x.bodies.Model != nil {
-			headers.RemoveHeaders = x.bodies.Model.RequestHeaders()
-		}
+		headers.RemoveHeaders = x.bodies.RemovedHeaders()
 		changes = &extprocv3.CommonResponse{HeaderMutation: headers}
 	}
 	r := reply(requestHeaders, changes)
@@ -139,40 +142,55 @@ func (x *exchange) mode(responseBody bool) *filterv3.ProcessingMode {
 
 // answer reads a message, and answers it. After the last message it settles first, so that the client's next request
 // finds the real cost.
-func (x *exchange) answer(m *message) error {
-	r := reply(m.kind, nil)
-	switch m.kind {
-	case requestBody, requestTrailers:
-		if x.uploading {
-			x.uploading = !m.end
-			out, changed, next := x.bodies.Request(m.body, m.end)
-			r = x.unlessDenied(next, replyWithBody(m.kind, out, changed))
-		}
-	case responseHeaders:
-		r = x.readHeaders(m)
-	case responseBody:
-		if x.ended = m.end; x.bodies != nil {
-			out, changed, next := x.bodies.Response(m.body, m.end)
-			r = x.unlessDenied(next, replyWithBody(m.kind, out, changed))
-		}
-	case responseTrailers:
-		x.ended, x.response.Trailers = true, &m.headers
-	case requestHeaders:
-	default:
-		return nil // a later Envoy may send messages that need no answer
+func (x *exchange) answer(a *arrival) error {
+	defer a.release()
+	r, err := x.read(a)
+	if r == nil {
+		return err
 	}
 	if x.ended || !x.needsEnd() && x.response.Headers != nil && !x.bodies.Awaited() {
 		x.settle()
 	}
-	return x.stream.SendMsg(r)
+	if err := cmp.Or(x.stream.Context().Err(), x.stream.SendMsg(r)); err != nil {
+		return err
+	}
+	x.undecided = x.bodies.Awaited()
+	return nil
 }
 
-// unlessDenied does what the bodies ask for, and returns r or else the denial.
-func (x *exchange) unlessDenied(next call.Action, r *extprocv3.ProcessingResponse) *extprocv3.ProcessingResponse {
-	if !x.goesOn(next) {
-		return x.deny()
+// read returns the answer to a message, or nil if it needs none.
+func (x *exchange) read(a *arrival) (r *extprocv3.ProcessingResponse, err error) {
+	if a.err != nil {
+		return nil, a.err
 	}
-	return r
+	r = reply(a.kind, nil)
+	switch a.kind {
+	case requestBody:
+		if x.uploading {
+			x.uploading = !a.end
+			r, err = x.readBody(a)
+		}
+	case requestTrailers:
+		if x.uploading {
+			x.uploading = false
+			if !x.goesOn(x.bodies.Trailers()) {
+				r = x.deny()
+			}
+		}
+	case responseHeaders:
+		r = x.readHeaders(&a.message)
+	case responseBody:
+		if x.bodies != nil {
+			r, err = x.readBody(a)
+		}
+		x.ended = x.ended || a.end && err == nil
+	case responseTrailers:
+		x.ended, x.response.Trailers = true, &a.headers
+	case requestHeaders:
+	default:
+		r = nil // a later Envoy may send other messages
+	}
+	return r, err
 }
 
 // goesOn makes the second decision if it is due, and reports whether the request is still admitted.
@@ -212,7 +230,11 @@ func (x *exchange) readHeaders(m *message) *extprocv3.ProcessingResponse {
 		headers.RemoveHeaders = append(headers.RemoveHeaders, "content-length")
 	}
 	r := reply(responseHeaders, &extprocv3.CommonResponse{HeaderMutation: headers})
-	if x.needs.Trailers && !quotafields.IsGRPC(h.Get("content-type")) {
+	switch {
+	case x.bodies.IsSocket():
+		x.uploading = true
+		r.ModeOverride = x.mode(true)
+	case x.needs.Trailers && !quotafields.IsGRPC(h.Get("content-type")):
 		// This response may have no trailers. Then only its body shows whether it is complete.
 		r.ModeOverride = x.mode(true)
 	}

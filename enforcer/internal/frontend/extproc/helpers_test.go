@@ -42,6 +42,7 @@ type stage struct {
 	decided     request.HTTP
 	domain      string
 	corrections []string
+	lost        []string // why streams were refused or not decided
 	explained   []string // the outcomes, and whether they have a span
 }
 
@@ -55,10 +56,15 @@ var oneSlot = policy.Limit{InFlight: &policy.InFlight{Requests: 1, Timeout: "1m"
 // run runs a test with limits in the domain web.
 func run(t *testing.T, name string, limits []policy.Limit, test func(*stage)) {
 	t.Helper()
-	for i := range limits {
-		limits[i].Name = fmt.Sprint("limit-", i)
+	runPolicy(t, name, policy.Policy{Limits: limits}, test)
+}
+
+func runPolicy(t *testing.T, name string, web policy.Policy, test func(*stage)) {
+	t.Helper()
+	for i := range web.Limits {
+		web.Limits[i].Name = fmt.Sprint("limit-", i)
 	}
-	web := policy.Policy{Namespace: "shop", Name: "web", Domain: "web", Usage: policy.OpenAI, Limits: limits}
+	web.Namespace, web.Name, web.Domain, web.Usage = "shop", "web", "web", policy.OpenAI
 	snapshot, err := policy.Compile(&policy.Document{Version: policy.NewestVersion(), Pool: "default", Policies: []policy.Policy{web}})
 	if err != nil {
 		t.Fatal(err)
@@ -82,6 +88,7 @@ func newStage(t *testing.T, snapshot *policy.Snapshot) *stage {
 	}
 	s.Server = New(Options{
 		Frontend: &call.Frontend{Engine: e, Runner: call.NewRunner(now), Record: record, Explain: explain}, Observe: func(string, time.Duration) {},
+		Overloaded: func() { s.lost = append(s.lost, "overload") }, Undecided: func(reason string) { s.lost = append(s.lost, reason) },
 		Report: func(_ netip.Addr, correction string) { s.corrections = append(s.corrections, correction) },
 	})
 	s.Register(s.grpc)

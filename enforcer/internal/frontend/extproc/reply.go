@@ -33,14 +33,6 @@ func reply(k kind, changes *extprocv3.CommonResponse) *extprocv3.ProcessingRespo
 	return r
 }
 
-// replyWithBody returns the answer to a chunk of a body, which replaces it if it has changed.
-func replyWithBody(k kind, body []byte, changed bool) *extprocv3.ProcessingResponse {
-	if !changed {
-		return reply(k, nil)
-	}
-	return reply(k, &extprocv3.CommonResponse{BodyMutation: &extprocv3.BodyMutation{Mutation: &extprocv3.BodyMutation_Body{Body: body}}})
-}
-
 // denial returns the message with which Envoy answers the client itself.
 func denial(ans *request.Answer, status int, fields []quotafields.Field, isGRPC bool) *extprocv3.ProcessingResponse {
 	status = quotafields.ClientStatus(ans, status)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"net/netip"
+	"runtime"
 	"sync"
 	"time"
 
@@ -51,15 +52,32 @@ type Options struct {
 	// its turn. A wrong hook has the outcome "invalid".
 	Observe func(outcome string, took time.Duration)
 
+	// Overloaded is called for each stream whose body cannot be read in time.
+	Overloaded func()
+
+	// Undecided is called for each stream that ends before Envoy has the decision about its request.
+	Undecided func(reason string)
+
 	// Report is called for each stream of a wrong hook, with the address of its proxy and the correction.
 	Report func(proxy netip.Addr, correction string)
 }
+
+// These are the reasons why a stream ends without a decision. Envoy ends a stream in the same way after a timeout as when the client leaves.
+const (
+	Unanswered = "unanswered" // Envoy was waiting for an answer
+	Incomplete = "incomplete" // the enforcer was waiting for more of the body
+	Unreadable = "unreadable" // a message could not be decoded
+)
 
 // Server implements the service ExternalProcessor. Create one with New.
 type Server struct {
 	options Options
 	rules   ruleCache
 	scratch sync.Pool
+
+	// Bodies take turns, so that few goroutines are ever busy with them. Headers need no turn, and so come first.
+	reading queue
+	large   queue // for the memory of large messages
 
 	stopping chan struct{}
 	stop     func()
@@ -84,6 +102,7 @@ func New(o Options) *Server {
 		o.Status = quotafields.Status
 	}
 	s := &Server{options: o, stopping: make(chan struct{})}
+	s.reading.free, s.large.free = runtime.GOMAXPROCS(0), largeAtOnce
 	s.stop = sync.OnceFunc(func() { close(s.stopping) })
 	s.scratch.New = func() any { return &scratch{fields: quotafields.Writer{OmitXRateLimit: o.OmitXRateLimit}} }
 	return s
@@ -121,6 +140,10 @@ func (s *Server) process(stream grpc.ServerStream) error {
 	open := s.options.Frontend.Open(&w.req, &w.ans)
 	if !open.Bodies().Awaited() {
 		s.options.Observe(w.ans.Outcome.String(), time.Since(began)-w.ans.Waited.Duration())
+	}
+	// A client that is tired of waiting its turn is no sign of a timeout.
+	if stream.Context().Err() != nil && (w.ans.Waited == 0 || w.ans.Waited >= limit.Span(h.maxWait)) {
+		s.options.Undecided(Unanswered)
 	}
 	if open != nil || (h.quotaHeaders || quotafields.Replaces(&w.ans)) && w.ans.Outcome == request.Admitted {
 		return s.newExchange(stream, w, open, h.quotaHeaders).follow()
@@ -160,6 +183,7 @@ func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 	}
 	m := &w.first
 	if err := stream.RecvMsg(m); err != nil {
+		s.options.Undecided(reasonOf(err))
 		return h, err
 	}
 	if m.kind != requestHeaders || m.observes {
@@ -182,6 +206,14 @@ func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 	}
 	_, err = c.Domain(w.req.Domain)
 	return h, err
+}
+
+// reasonOf returns the reason for an error of RecvMsg.
+func reasonOf(err error) string {
+	if errors.Is(err, io.EOF) || status.Code(err) == codes.Canceled {
+		return Unanswered
+	}
+	return Unreadable
 }
 
 // invalid reports the error of a wrong hook, and returns it.

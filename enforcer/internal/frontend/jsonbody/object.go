@@ -44,7 +44,7 @@ func (o *object) write(p []byte) {
 		}
 		p = p[n:]
 	}
-	if o.closed && len(bytes.TrimLeft(p, " \t\r\n")) > 0 {
+	if o.closed && len(bytes.TrimLeft(p, space)) > 0 {
 		o.values.fail(http.StatusBadRequest, "The body has data after its JSON object. Send one object in each request.")
 	}
 }

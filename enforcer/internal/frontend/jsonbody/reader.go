@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/jsonscan"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
@@ -101,14 +100,18 @@ func (r *Reader) ReadQuery(query string) {
 	}
 }
 
-// InQuery returns the name of an enforced field that the query has, or "".
-func (r *Reader) InQuery() string {
+// InQuery returns the name of an enforced field that the query has, or "". All means that it has each of them.
+func (r *Reader) InQuery() (name string, all bool) {
+	all = true
 	for i := range r.values.fields {
-		if f := &r.values.fields[i]; f.Enforced && f.query != "" {
-			return f.Name
+		if f := &r.values.fields[i]; f.Enforced {
+			all = all && f.query != ""
+			if f.query != "" {
+				name = f.Name
+			}
 		}
 	}
-	return ""
+	return name, all
 }
 
 const (
@@ -180,7 +183,7 @@ func (r *Reader) Write(chunk []byte) {
 // chunk from that byte on.
 func (r *Reader) begin(p []byte, offset int64) []byte {
 	const mark = "\xef\xbb\xbf"
-	for len(p) > 0 && (jsonscan.IsSpace(p[0]) || offset < int64(len(mark)) && p[0] == mark[offset]) {
+	for len(p) > 0 && (strings.IndexByte(space, p[0]) >= 0 || offset < int64(len(mark)) && p[0] == mark[offset]) {
 		p, offset = p[1:], offset+1
 	}
 	if len(p) == 0 {

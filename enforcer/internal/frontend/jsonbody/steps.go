@@ -1,5 +1,7 @@
 package jsonbody
 
+const space = " \t\r\n"
+
 // state is a place in the syntax of JSON.
 type state uint8
 
@@ -50,7 +52,7 @@ var (
 // newSteps returns the steps within an object or an array. With watched, they stop at the end of a scalar.
 func newSteps(isArray, watched bool) *steps {
 	table := new(steps)
-	const space, digits = " \t\r\n", "0123456789"
+	const digits = "0123456789"
 	on := func(chars string, to state, from ...state) {
 		for _, s := range from {
 			for _, c := range []byte(chars) {

@@ -18,11 +18,12 @@ func TestNoPartOfAValuePassesUnchecked(t *testing.T) {
 			r, passed := New(enforced("a"), request.Values{"content-type": contentType}), ""
 			for i := range len(body) - 1 {
 				r.Write([]byte{body[i]})
-				if freezes && r.HasAll() {
+				decided := freezes && r.HasAll()
+				if decided {
 					r.Freeze()
 				}
 				passed = body[:i+1-r.Withheld()]
-				if n := strings.Count(passed, "@"); n%2 == 1 || n > 0 && !(freezes && r.HasAll()) {
+				if n := strings.Count(passed, "@"); n%2 == 1 || n > 0 && !decided {
 					t.Fatalf("%q has passed; frozen: %t", passed, freezes)
 				}
 			}

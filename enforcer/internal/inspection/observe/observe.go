@@ -18,6 +18,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/httpcheck"
 	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/extproc"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/recent"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -27,8 +28,9 @@ import (
 
 // Observer records calls. It is safe for concurrent use. Create one with New.
 type Observer struct {
-	Latency *admin.Latency
-	Refused *admin.Refused
+	Latency   *admin.Latency
+	Refused   *admin.Refused
+	Undecided *admin.Undecided
 
 	engine    *engine.Engine
 	now       func() limit.Instant
@@ -60,8 +62,9 @@ func New(e *engine.Engine, now func() limit.Instant, registry prometheus.Registe
 		string(rls.UnreadableDescriptor))
 	latency, latencyErr := admin.NewLatency(registry)
 	refused, refusedErr := admin.NewRefused(registry)
-	o := &Observer{Latency: latency, Refused: refused, engine: e, now: now, log: log, calls: calls, requests: recent.New(now)}
-	return o, errors.Join(callsErr, latencyErr, refusedErr)
+	undecided, undecidedErr := admin.NewUndecided(registry, extproc.Unanswered, extproc.Incomplete, extproc.Unreadable)
+	o := &Observer{Latency: latency, Refused: refused, Undecided: undecided, engine: e, now: now, log: log, calls: calls, requests: recent.New(now)}
+	return o, errors.Join(callsErr, latencyErr, refusedErr, undecidedErr)
 }
 
 // Recorder returns the function that records the requests of a front end.

@@ -1,0 +1,68 @@
+package expression
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/google/cel-go/common/ast"
+	"github.com/google/cel-go/common/overloads"
+
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// numbersOf returns the texts that an expression converts to numbers.
+func numbersOf(root ast.Expr) (numbers Lookups) {
+	collect := ast.NewExprVisitor(func(e ast.Expr) {
+		if l, ok := lookupOf(e); ok && !l.From.inResponse() {
+			numbers = append(numbers, l)
+		}
+	})
+	conversions := []string{overloads.TypeConvertInt, overloads.TypeConvertUint, overloads.TypeConvertDouble}
+	ast.PreOrderVisit(root, ast.NewExprVisitor(func(e ast.Expr) {
+		if e.Kind() == ast.CallKind && slices.Contains(conversions, e.AsCall().FunctionName()) {
+			ast.PreOrderVisit(e, collect)
+		}
+	}))
+	return NewLookups(numbers)
+}
+
+// Unreadable returns the client's value because of which a cost fails, or will fail when the response has come. An
+// application may well understand such a value, as some read "50.0" as an integer. A missing value is not unreadable.
+func (i *Int) Unreadable(in *Input) (_ Lookup, found bool) {
+	suspect, found := i.suspect(in)
+	if !found {
+		return Lookup{}, false
+	}
+	const success = 200
+	before := in.Response
+	in.Response = &request.Response{Status: success}
+	_, err := i.Tokens(in)
+	in.Response = before
+	return suspect, err != nil
+}
+
+// suspect returns the value to blame if the cost fails.
+func (i *Int) suspect(in *Input) (_ Lookup, found bool) {
+	explained := false
+	for _, l := range i.numbers {
+		text := l.in(in).Get(in)
+		in.failure = nil // of this read; the evaluation reports it again
+		if _, err := strconv.ParseInt(text, 10, 64); err == nil {
+			continue
+		}
+		if text != "" && l.From.fromClient() {
+			return l, true
+		}
+		explained = true
+	}
+	// A field of the body can also be a missing key of a map, or a divisor of 0.
+	for _, l := range i.lookups {
+		if !explained && !i.reads.AfterResponse() && l.From == JSON && l.Get(in) != "" {
+			return l, true
+		}
+	}
+	return Lookup{}, false
+}
+
+// fromClient reports whether a client chooses the values of a place freely.
+func (p Place) fromClient() bool { return p == Header || p == Query || p == Cookie || p == JSON }

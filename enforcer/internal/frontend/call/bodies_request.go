@@ -1,0 +1,187 @@
+package call
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/jsonbody"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/modelusage"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// maxHeldBody is the length in bytes up to which a proxy keeps a whole request until its second decision. Larger: Envoy
+// answers 413 if its buffer is smaller, and Envoy Gateway's has 32 KiB. Smaller: more denials reset a connection to the application.
+const maxHeldBody = 16 << 10
+
+// maxDiscarded is how many bytes of a request are read after its denial. Larger: a denied client takes more bandwidth.
+// Smaller: more clients see a broken connection instead of the denial.
+const maxDiscarded = 32 << 20
+
+// canHold reports whether a proxy can wait for all of a body with a length.
+func canHold(length int64, headers request.Lookup) bool {
+	// With Expect, the client may be waiting for the application. With Upgrade, Envoy never sees the end of the body.
+	return length > 0 && length <= maxHeldBody && request.Find(headers, "expect") == "" && request.Find(headers, "upgrade") == ""
+}
+
+// HoldsRequest reports whether the proxy must keep the headers and the body until the second decision.
+func (b *Bodies) HoldsRequest() bool { return b.awaited && b.held }
+
+// ReadsRequest reports whether the body of the request must pass through Request.
+func (b *Bodies) ReadsRequest() bool { return b.unchecked() || b.kind == modelusage.Socket }
+
+// IsSocket reports whether the request opens a WebSocket that a limit follows. B may be nil.
+func (b *Bodies) IsSocket() bool { return b != nil && b.kind == modelusage.Socket }
+
+// unchecked reports whether the rest of the request's body can still make a limit deny it.
+func (b *Bodies) unchecked() bool { return b.awaited || b.reader != nil && !b.fields.Complete() }
+
+// AsksForUsage reports whether the front end must set Accept-Encoding: identity, because compression would hide the usage.
+// Without the header, a server may choose any encoding. Shadow limits change no request. B may be nil.
+func (b *Bodies) AsksForUsage() bool { return b != nil && b.budget != nil }
+
+// RemovedHeaders returns the headers that a request must lose if AsksForUsage.
+func (b *Bodies) RemovedHeaders() []string {
+	return slices.DeleteFunc(b.Model.RequestHeaders(), func(name string) bool { return b.held && name == "content-length" })
+}
+
+// NewLength returns the Content-Length that a held request must get when its decision is due, if its body has changed.
+func (b *Bodies) NewLength() (length int64, changed bool) {
+	return lengthOf(b.req) + b.added, b.HoldsRequest() && b.added != 0
+}
+
+// checkHeaders does what the headers alone call for. It returns Decide if the second decision needs no body.
+//
+// The application gets the query with the headers, and may act on it although the body never comes. So a field in the
+// query cannot wait for a body that the proxy does not hold.
+func (b *Bodies) checkHeaders() Action {
+	if b.fields == nil {
+		return Forward
+	}
+	if b.req.Body == request.BodyAbsent {
+		b.fields.End()
+	}
+	switch name, all := b.fields.InQuery(); {
+	case b.refuses():
+		return Deny
+	case b.fields.Complete():
+		return Decide
+	case name == "" || b.held:
+		return Forward
+	case all && b.budget == nil:
+		return Decide
+	default:
+		b.refuse(b.reader, &request.Refusal{Status: http.StatusBadRequest, Detail: "The field '" + name + "' is in the query. Send it only in the body."})
+		return Deny
+	}
+}
+
+// Request reads the next chunk of the request, and returns what to forward. Out is valid until the next call.
+//
+// The decision is due as soon as the limits have their values, or the application could act on the request.
+func (b *Bodies) Request(chunk []byte, end bool) (out []byte, changed bool, next Action) {
+	if b.left > 0 {
+		b.left = max(0, b.left-int64(len(chunk)))
+	}
+	end = end || b.left == 0
+	if b.Discards() {
+		return nil, true, b.discard(len(chunk), end)
+	}
+	out = chunk
+	due := end || b.kind != modelusage.Work
+	if b.fields != nil {
+		due = b.readFields(chunk, end)
+		out, changed = b.withhold(chunk)
+	}
+	if b.Model != nil {
+		length := len(out)
+		var rewritten bool
+		out, rewritten = b.Model.Request(out)
+		b.added += int64(len(out) - length)
+		changed = changed || rewritten
+		due = due || b.fields == nil && b.Model.RequestComplete()
+	}
+	switch {
+	case b.Model != nil && b.Model.Closed():
+		return nil, true, b.closeSocket()
+	case b.deciding:
+		return out, changed, Decide
+	case b.refuses():
+		return nil, true, Deny
+	case b.awaited && due:
+		return out, changed, Decide
+	}
+	return out, changed, Forward
+}
+
+// Discards reports whether a denial must wait for the end of the request, because many clients read no answer before
+// they have sent all of it. Until then the front end forwards nothing, not even the part that was kept back. B may be nil.
+func (b *Bodies) Discards() bool { return b != nil && b.toDiscard > 0 }
+
+func (b *Bodies) beginDiscarding() {
+	if b.fields != nil && !b.fields.Complete() && !b.atHeaders && !b.responded && b.left <= maxDiscarded {
+		b.toDiscard, b.withheld = maxDiscarded, nil
+	}
+}
+
+func (b *Bodies) discard(n int, end bool) Action {
+	b.toDiscard -= int64(n)
+	if b.toDiscard > 0 && !end {
+		return Discard
+	}
+	b.toDiscard = 0
+	return Deny
+}
+
+// Trailers ends a request that has trailers.
+func (b *Bodies) Trailers() Action {
+	if len(b.withheld) > 0 && !b.deciding { // a proxy takes no more of the body now
+		b.refuse(b.reader, &request.Refusal{Status: http.StatusBadRequest, Detail: "The form has trailers. Send it without them."})
+		return Deny
+	}
+	_, _, next := b.Request(nil, true)
+	return next
+}
+
+// readFields passes a chunk to the reader of fields, and reports whether the decision is due.
+func (b *Bodies) readFields(chunk []byte, end bool) (due bool) {
+	b.fields.Write(chunk)
+	if end {
+		b.fields.End()
+	}
+	// A held request loses nothing by waiting for its end, and a budget needs the whole prompt.
+	early := !b.held && b.Model == nil && b.fields.HasAll()
+	due = end || early || b.fields.Complete() || b.fields.Withheld() > jsonbody.MaxWithheld
+	if due {
+		b.fields.Freeze()
+	}
+	return due
+}
+
+// withhold keeps back the end of a form that the application must not get yet. It returns the rest, with what it has kept before.
+func (b *Bodies) withhold(chunk []byte) (out []byte, changed bool) {
+	n := b.fields.Withheld()
+	if n == 0 && len(b.withheld) == 0 {
+		return chunk, false
+	}
+	all := append(b.withheld, chunk...) //nolint:gocritic // the next lines divide it
+	free := max(0, len(all)-n)
+	if b.withheld = all; free > 0 {
+		b.withheld = slices.Clone(all[free:])
+	}
+	return all[:free], true
+}
+
+// ReadParts passes the parts of one chunk to Bodies.Request or Bodies.Response. If that changes any, out replaces the whole chunk.
+func ReadParts(read func([]byte, bool) ([]byte, bool, Action), parts [][]byte, end bool) (out []byte, changed bool, next Action) {
+	for i := 0; i < len(parts) && next != Deny; i++ {
+		part, changes, action := read(parts[i], end && i == len(parts)-1)
+		if changes && !changed {
+			out, changed = slices.Concat(parts[:i]...), true
+		}
+		if changed {
+			out = append(out, part...)
+		}
+		next = max(next, action)
+	}
+	return out, changed, next
+}
