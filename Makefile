@@ -221,6 +221,13 @@ proxies: build module ## Check docs/proxies.md with real nginx, HAProxy, Caddy a
 models: build module ## Drive the SDKs of OpenAI and Anthropic through a real Envoy; needs pip; MODELS=--help lists the flags
 	@hack/models/run.sh $(MODELS)
 
+# Envoy Gateway 1.8 ships Envoy 1.38. Envoy Gateway 1.9 and Istio 1.31 ship 1.39.
+GATEWAY_ENVOYS := 1.38.3 1.39.1
+
+.PHONY: gateway-envoys
+gateway-envoys: build module ## Repeat the tests of bodies and WebSockets with the versions of Envoy that gateways ship
+	@for version in $(GATEWAY_ENVOYS); do echo "Envoy $$version"; ENVOY_VERSION=$$version hack/models/run.sh -k socket -k Bodies -k Forms || exit; done
+
 .PHONY: traefik
 traefik: bin/local/suite build kube ## Follow a policy with targetRefs to a 429 of the real Traefik, which must be in PATH
 	@KUBEBUILDER_ASSETS="$(ASSETS)" SLUICE_PROGRAMS="$(CURDIR)/bin" $(SUITE) gateway $(ALONE) $(TEST)

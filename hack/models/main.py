@@ -1,4 +1,4 @@
-"""Runs the tests on each stage. The stages run at the same time, each in a process of its own."""
+"""Runs the tests on each stage. Each has a process of its own, and a flood has the machine to itself."""
 
 import argparse
 import io
@@ -10,43 +10,55 @@ import test_bodies
 import test_cookbook
 import test_denials
 import test_estimates
+import test_flood
+import test_forms
 import test_usage
 from client import Case
 from stage import HERE, Stage
 
+TOGETHER = ["ext_proc", "module", "cookbook"]
+FLOODS = ["flood-ext_proc", "flood-module"]
 
-def run(name: str, pattern: str) -> None:
+
+def run(name: str, patterns: list[str]) -> None:
     loader = unittest.TestLoader()
-    loader.testNamePatterns = [f"*{pattern}*"]
+    loader.testNamePatterns = [f"*{pattern}*" for pattern in patterns or [""]]
+    front_end = "module" if name.endswith("module") else "ext_proc"
+    policies = (HERE / "policies.yaml").read_text()
+    modules = [test_estimates, test_usage, test_denials, test_bodies, test_forms]
     if name == "cookbook":
-        modules, front_end, policies = [test_cookbook], "ext_proc", test_cookbook.policies()
-    else:
-        modules = [test_estimates, test_usage, test_denials, test_bodies]
-        front_end, policies = name, (HERE / "policies.yaml").read_text()
+        modules, policies = [test_cookbook], test_cookbook.policies()
+    elif name in FLOODS:
+        modules = [test_flood]
     suite = unittest.TestSuite(map(loader.loadTestsFromModule, modules))
     if not suite.countTestCases():
         return
     report = io.StringIO()
-    with Stage(name, front_end, policies) as Case.stage:
+    with Stage(name, front_end, policies, tight=name in FLOODS) as Case.stage:
         passed = unittest.TextTestRunner(report, verbosity=2, descriptions=False).run(suite).wasSuccessful()
         print(f"==> {name}\n{report.getvalue()}", flush=True)
         if not passed:
             sys.exit(f"{name} failed; its files and logs are in {Case.stage.folder}")
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser()
-    parser.add_argument("stage", nargs="?", choices=["ext_proc", "module", "cookbook"])
-    parser.add_argument("-k", default="")
-    args = parser.parse_args()
+def run_together(names: list[str], patterns: list[str]) -> bool:
     fork = multiprocessing.get_context("fork")  # importing the SDKs again would take seconds
-    names = [args.stage] if args.stage else ["ext_proc", "module", "cookbook"]
-    processes = [fork.Process(target=run, args=(name, args.k)) for name in names]
+    processes = [fork.Process(target=run, args=(name, patterns)) for name in names]
     for process in processes:
         process.start()
     for process in processes:
         process.join()
-    sys.exit(any(process.exitcode for process in processes))
+    return not any(process.exitcode for process in processes)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser()
+    parser.add_argument("stage", nargs="?", choices=TOGETHER + FLOODS)
+    parser.add_argument("-k", action="append", default=[])
+    args = parser.parse_args()
+    rounds = [[args.stage]] if args.stage else [TOGETHER, *([name] for name in FLOODS)]
+    passed = [run_together(names, args.k) for names in rounds]
+    sys.exit(not all(passed))
 
 
 if __name__ == "__main__":

@@ -105,3 +105,18 @@ spec:
     algorithm: FixedWindow
     rate: {requests: 10, per: Year}
     sharing: Exact
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: logins, namespace: shop}
+spec:
+  domain: shop
+  limits:
+  - name: names
+    when: ["request.path.startsWith('/login/')"]
+    key: ["request.headers['authorization']", "request.json['username']"]
+    algorithm: FixedWindow
+    rate: {requests: 2, per: Year}
+    sharing: Exact
+    overrides:
+    - {key: ["*", mallory], deny: true}

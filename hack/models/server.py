@@ -29,6 +29,7 @@ class Account:
     finished: bool = False  # background responses are
 
     begun: list[str] = field(default_factory=list)  # paths
+    chunked: list[str] = field(default_factory=list)  # those without a Content-Length
     ended: list[str] = field(default_factory=list)
     received: list[Json] = field(default_factory=list)  # the requests that an application could act on
     stored: dict[str, tuple[Answer, bool]] = field(default_factory=dict)  # responses; True: in the background
@@ -69,6 +70,8 @@ class Handler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         self.account = self.server.accounts[self.headers.get("authorization", "")]
         self.account.begun.append(self.path)
+        if "content-length" not in self.headers:
+            self.account.chunked.append(self.path)
         try:
             body, whole = self.read_body()
             request = self.parse(body)

@@ -1,6 +1,7 @@
 """Starts a model server, three enforcers, and Envoy with a file of config/proxies."""
 
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -53,13 +54,15 @@ def replace(text: str, changes: dict[str, str]) -> str:
 
 
 class Stage:
-    def __init__(self, name: str, front_end: str, policies: str) -> None:
-        self.front_end, self.policies = front_end, policies
+    def __init__(self, name: str, front_end: str, policies: str, *, tight: bool = False) -> None:
+        """With tight, Envoy keeps the timeout of its file, and asks only one enforcer, which has one core."""
+        self.front_end, self.policies, self.tight = front_end, policies, tight
         self.folder = ROOT / "bin" / "local" / f"models-{name}-{os.getpid()}"
         self.server = ModelServer()
         self.http = httpx2.Client(timeout=PATIENCE)
         ports = free_ports()
         self.port, self.guest_port = next(ports), next(ports)
+        self.applications = {name: next(ports) for name in ("go", "python")}  # a test may start them
         self.enforcers = [{use: next(ports) for use in ("http", "rls", "gossip", "admin")} for _ in range(3)]
         self.peers = ",".join(f"127.0.0.1:{e['gossip']}" for e in self.enforcers)
         self.processes: list[subprocess.Popen[bytes]] = []
@@ -86,9 +89,17 @@ class Stage:
 
     def start(self, name: str, *command: str | Path) -> None:
         # An enforcer otherwise lets 32 MiB of garbage pile up, which would hide what a request needs.
-        env = os.environ | {"GOGC": "25"}
+        env = os.environ | ({"GOMAXPROCS": "1"} if self.tight else {"GOGC": "25"})
         with open(self.folder / f"{name}.log", "w") as log:
             self.processes.append(subprocess.Popen(command, stdout=log, stderr=log, env=env))
+
+    def start_login_server(self) -> Path:
+        """Returns the file in which the server notes its requests."""
+        ledger, address = self.folder / "logins.jsonl", f"127.0.0.1:{self.applications['go']}"
+        self.start("go", ROOT / "bin" / "local" / "loginserver", address, ledger)
+        url = f"http://127.0.0.1:{self.port}/login/go/"
+        eventually(lambda: self.http.get(url, headers={"authorization": str(time.time())}).raise_for_status())
+        return ledger
 
     def start_pool(self) -> None:
         policies = self.folder / "policies.yaml"
@@ -116,16 +127,28 @@ class Stage:
         app = self.server.server_port
         impatient = "- {match: {prefix: /auto/impatient/}, route: {cluster: app, timeout: 0.5s}}"
         retries = "- {match: {prefix: /model/retry/}, route: {cluster: app, retry_policy: {retry_on: 5xx}}}"
+        routes = [impatient, retries]
+        clusters = ""
+        for name, port in self.applications.items():
+            routes.append(f"- {{match: {{prefix: /login/{name}/}}, route: {{cluster: {name}}}}}")
+            host = {"endpoint": {"address": {"socket_address": {"address": "127.0.0.1", "port_value": port}}}}
+            hosts = {"cluster_name": name, "endpoints": [{"lb_endpoints": [host]}]}
+            clusters += f"  - {json.dumps({'name': name, 'load_assignment': hosts})}\n"
         changes = {
+            "  clusters:\n": "  clusters:\n" + clusters,
             '"::", port_value: 80, ipv4_compat: true': f"127.0.0.1, port_value: {self.port}",
             "address: app, port_value: 8080": f"address: 127.0.0.1, port_value: {app}",
-            "- match: {prefix: /}": f"\n{' ' * 14}".join([impatient, retries, "- match: {prefix: /}"]),
+            "- match: {prefix: /}": f"\n{' ' * 14}".join([*routes, "- match: {prefix: /}"]),
         }
         if self.front_end == "module":
             changes["dns:default-enforcers.sluice-system:7946"] = self.peers
             changes["gossipKeyFile: /etc/sluice/gossip/keys"] = (
                 f"gossipListen: 127.0.0.1:0\n{' ' * 18}adminListen: 127.0.0.1:{self.guest_port}"
             )
+        elif self.tight:
+            first = f"127.0.0.1, port_value: {self.enforcers[0]['rls']}"
+            for i in 1, 2, 3:
+                changes[f"enforcer-{i}, port_value: 8081"] = first
         else:
             for i, ports in enumerate(self.enforcers):
                 changes[f"enforcer-{i + 1}, port_value: 8081"] = f"127.0.0.1, port_value: {ports['rls']}"
@@ -136,9 +159,9 @@ class Stage:
         file = f"envoy-{self.front_end.replace('_', '-')}.yaml"
         return replace((ROOT / "config" / "proxies" / file).read_text(), changes)
 
-    def balances(self, path: str, authorization: str) -> dict[str, dict[str, Any]]:
+    def balances(self, path: str, authorization: str, **fields: str) -> dict[str, dict[str, Any]]:
         url = f"http://127.0.0.1:{self.enforcers[0]['http']}/v1/balance/shop"
-        call = {"method": "POST", "path": path, "headers": {"authorization": authorization}}
+        call = {"method": "POST", "path": path, "headers": {"authorization": authorization}, "json": fields}
         return {b["limit"]: b for b in self.http.post(url, json=call).raise_for_status().json()["limits"]}
 
     def waiting(self) -> float:

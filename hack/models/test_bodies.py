@@ -116,6 +116,13 @@ class Bodies(Case):
         growth = [after - earlier for after, earlier in zip(self.stage.peak_memory(), before, strict=True)]
         self.assertLess(max(growth), LARGE, growth)
 
+    def test_a_small_request_has_its_length(self) -> None:
+        c = self.client("/auto")
+        for stream in False, True:
+            self.assertEqual(c.post(CHAT, {"model": "small", "stream": stream}).status_code, 200)
+        self.assertEqual(c.account.chunked, [])
+        self.assertEqual(c.account.received[1]["stream_options"], {"include_usage": True})
+
     def test_a_queue_beside_a_limit_that_reads_the_body(self) -> None:
         c = self.client("/model/queue")
         c.account.gate = threading.Event()

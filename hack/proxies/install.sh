@@ -3,7 +3,7 @@
 # a line "NAME PATH" for each. It installs nothing on the machine and starts no service.
 #
 #   hack/proxies/install.sh           all of them
-#   hack/proxies/install.sh envoy     only Envoy, and only its path
+#   hack/proxies/install.sh envoy     only Envoy, and only its path; ENVOY_VERSION selects another one
 #   hack/proxies/install.sh nginx     only nginx, and only its path
 #
 # nginx and HAProxy are Debian's packages, unpacked. Elsewhere those on the PATH are used.
@@ -16,7 +16,7 @@ if [[ $# -gt 0 && $* != envoy && $* != nginx ]]; then
   exit 0
 fi
 
-envoy_version=1.40.0
+envoy_version=${ENVOY_VERSION:-1.40.0}
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 out=$(cd "$here/../.." && pwd)/bin/proxies
 mkdir -p "$out"
