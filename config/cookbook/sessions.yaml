@@ -1,4 +1,4 @@
-# 10 price look-ups in two minutes for each session. A client chooses its cookies, so limit its address too.
+# 10 price look-ups in two minutes for each session. A client chooses its cookies, so its address has a limit too.
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata:
@@ -11,3 +11,6 @@ spec:
   - name: per-session
     key: ["request.cookies['session']"]
     rate: {requests: 10, per: 2m}
+  - name: per-address
+    key: ["source.address.network(64)"]
+    rate: {requests: 30, per: 2m}

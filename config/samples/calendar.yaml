@@ -9,7 +9,7 @@ spec:
   domain: geocoding
   limits:
   - name: per-day
-    key: ["request.headers['x-api-key']"]
+    key: ["request.headers['x-api-key']"] # which your proxy has verified
     algorithm: FixedWindow
     rate: {requests: 2500, per: Day}
   - name: per-second

@@ -10,7 +10,7 @@ spec:
   limits:
   - name: capacity
     algorithm: FairShare
-    key: ["request.headers['x-api-key']"]
+    key: ["request.headers['x-api-key']"] # which your proxy has verified
     rate: {requests: 200, per: 1s}
     overrides:
     - {key: ["gold-*"], weight: 3}
