@@ -63,7 +63,8 @@ static_resources:
     typed_extension_protocol_options:
       envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
         "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
-        explicit_http_config: {http2_protocol_options: {}}
+        explicit_http_config:          # with http2_protocol_options: {}, a client's tiny chunks make Envoy close the connection
+          http2_protocol_options: {max_outbound_frames: 10000000, max_outbound_control_frames: 10000000}
     circuit_breakers:                  # by default, 1,024 open responses let all further requests pass unchecked
       thresholds:
       - {max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000, max_retries: 1000000}

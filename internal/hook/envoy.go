@@ -128,13 +128,17 @@ func Cluster(pool Pool, o Options) map[string]any {
 	return cluster
 }
 
-// http2Options lets Envoy notice that an enforcer hangs or that its node is gone, so that waiting requests move to another
-// one. Otherwise they would all be admitted after messageTimeout. Enforcers accept a ping every 10 s.
+// http2Options returns the options of the connections to enforcers.
 func http2Options(o Options) fields {
-	if o.MaxWait == 0 {
-		return fields{}
+	// Envoy closes a connection with too many queued frames, and its requests pass unchecked. Each chunk of a body is a
+	// frame, and so is each request that a client resets. The enforcer's window bounds their memory.
+	options := fields{"max_outbound_frames": unlimited, "max_outbound_control_frames": unlimited}
+	if o.MaxWait > 0 {
+		// So Envoy notices that an enforcer hangs or that its node is gone, and waiting requests move to another one.
+		// Otherwise they would all be admitted after messageTimeout. Enforcers accept a ping every 10 s.
+		options["connection_keepalive"] = fields{"interval": "10s", "timeout": "2s"}
 	}
-	return fields{"connection_keepalive": fields{"interval": "10s", "timeout": "2s"}}
+	return options
 }
 
 func endpoints(pool Pool) list {

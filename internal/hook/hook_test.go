@@ -145,3 +145,10 @@ func TestOnlyAHookWithAWaitGetsMoreRetriesAndPings(t *testing.T) {
 		}
 	}
 }
+
+func TestNoClientCanMakeEnvoyCloseItsConnection(t *testing.T) {
+	spec := fmt.Sprint(EnvoyFilter(gateway(), Pool{}, Options{}).Object)
+	if !strings.Contains(spec, "max_outbound_control_frames:2147483647 max_outbound_frames:2147483647") {
+		t.Errorf("the hook is %s", spec)
+	}
+}

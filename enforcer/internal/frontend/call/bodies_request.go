@@ -134,7 +134,7 @@ func (b *Bodies) discard(n int, end bool) Action {
 
 // Trailers ends a request that has trailers.
 func (b *Bodies) Trailers() Action {
-	if len(b.withheld) > 0 && !b.deciding { // a proxy takes no more of the body now
+	if len(b.withheld) > 0 && !b.deciding { // the proxy can no longer add to the body
 		b.refuse(b.reader, &request.Refusal{Status: http.StatusBadRequest, Detail: "The form has trailers. Send it without them."})
 		return Deny
 	}

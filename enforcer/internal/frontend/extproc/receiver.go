@@ -17,8 +17,8 @@ const (
 	// message_timeout of 1 s, after which Envoy lets the request pass unchecked.
 	bodyTimeout = 400 * time.Millisecond
 
-	// maxMessage is the size in bytes above which a message is refused unread. What Envoy has buffered during a wait comes
-	// as one message, which by default has up to envoyBuffer.
+	// maxMessage is the size in bytes above which a message is refused unread. After a wait, Envoy sends its whole
+	// buffer as one message. By default, that has up to envoyBuffer.
 	maxMessage  = 64 << 20
 	envoyBuffer = 17 << 20
 

@@ -11,8 +11,7 @@ const maxDepth = 128
 // grammar checks the syntax of one JSON value that arrives in chunks, because a lenient parser could find other fields
 // in anything else. It does not check within strings: all parsers agree where they end.
 //
-// It returns to its caller only for the parts that the caller watches. So a body costs about the same for each byte,
-// whatever its client puts into it.
+// It returns to its caller only for the parts that the caller watches. So each byte of any body costs about the same.
 type grammar struct {
 	state   state
 	escaped bool    // the last chunk has ended after a backslash in a string
@@ -21,7 +20,7 @@ type grammar struct {
 	// text is the last key or scalar that was returned, as it is written. It may be cut after maxText+1 bytes, and
 	// may be a part of the chunk.
 	text  []byte
-	begun []byte // what earlier chunks had of the next text
+	begun []byte // the start of the next text, from earlier chunks
 }
 
 type frame struct {

@@ -19,7 +19,7 @@ type values struct {
 	refusal   *request.Refusal
 
 	// These are offsets in a form, at which values of enforced fields begin: the first one, and one that has not ended.
-	// An offset of 0 means that there is none.
+	// They are 0 without such a value.
 	firstAt, openAt int64
 }
 

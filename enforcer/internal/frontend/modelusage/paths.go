@@ -76,7 +76,7 @@ var (
 		"/cachedContents/*", "/models/*", "/tunedModels/*", "/v1beta/agents/*", "/agents/templates/*", "/v1beta/credentials/*", "/v1beta/webhooks/*",
 	}
 
-	// POST that is free only if its body has nothing but metadata and items. Mistral's conversations have the same paths as
+	// POST that is free only if its body has only metadata and items. Mistral's conversations have the same paths as
 	// OpenAI's, and run a model.
 	metadataPaths = []string{"/conversations", "/conversations/*", "/chat/completions/*", "/threads/*/runs/*", "/v1/sessions/*"}
 )

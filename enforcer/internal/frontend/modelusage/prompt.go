@@ -293,7 +293,7 @@ func (r *prompt) setting() {
 	}
 }
 
-// onlyMetadata reports whether the whole body is an object with nothing but the metadata and the items of a conversation.
+// onlyMetadata reports whether the whole body is an object with only the metadata and the items of a conversation.
 func (r *prompt) onlyMetadata() bool { return r.complete && !r.notJSON && !r.beyondMetadata }
 
 // input returns the estimated tokens of the body so far.
