@@ -32,8 +32,10 @@ func (b *Bodies) ReadsRequest() bool { return b.unchecked() || b.kind == modelus
 // IsSocket reports whether the request opens a WebSocket that a limit follows. B may be nil.
 func (b *Bodies) IsSocket() bool { return b != nil && b.kind == modelusage.Socket }
 
-// unchecked reports whether the rest of the request's body can still make a limit deny it.
-func (b *Bodies) unchecked() bool { return b.awaited || b.reader != nil && !b.fields.Complete() }
+// unchecked reports whether the rest of the request's body must not pass unread.
+func (b *Bodies) unchecked() bool {
+	return b.awaited || b.Discards() || b.reader != nil && !b.fields.Complete()
+}
 
 // AsksForUsage reports whether the front end must set Accept-Encoding: identity, because compression would hide the usage.
 // Without the header, a server may choose any encoding. Shadow limits change no request. B may be nil.

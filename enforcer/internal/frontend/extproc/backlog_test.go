@@ -79,6 +79,23 @@ func TestAResponseThatCannotBeReadInTimeIsEnded(t *testing.T) {
 	})
 }
 
+// Each answer restarts Envoy's timeout.
+func TestASlowDecisionDoesNotMakeTheNextChunkLate(t *testing.T) {
+	run(t, "", []policy.Limit{daily(1, "", byName)}, func(s *stage) {
+		s.options.Observe = func(string, time.Duration) { <-time.After(2 * bodyTimeout) } // virtual time
+		one := s.open()
+		defer one.leave()
+		one.send(post("/"))
+		_ = one.Send(upload(`{"name": "ann",`, false))
+		_ = one.Send(upload(strings.Repeat(" ", pieceSize)+`"x": 1}`, true))
+		for range 2 {
+			if r, err := one.Recv(); r.GetRequestBody() == nil {
+				s.Fatalf("the answer is %v, %v", r, err)
+			}
+		}
+	})
+}
+
 // Each message is read within bodyTimeout, but a message of the server would wait for all of them.
 func TestASocketMustKeepUpWithItsClient(t *testing.T) {
 	run(t, "", []policy.Limit{daily(1e6, "usage.total")}, func(s *stage) {

@@ -50,13 +50,18 @@ func (x *exchange) readBody(a *arrival) (*extprocv3.ProcessingResponse, error) {
 
 // deadlineOf returns the time by which a chunk must be read.
 //
-// Envoy has a timeout for each direction. If the application can answer while the client is still sending, that answer
-// waits behind all that the client has sent. So then the stream must keep up with its client.
+// Envoy has a timeout for each direction, which ends with each answer in that direction. If the application can answer
+// while the client is still sending, that answer waits behind all that the client has sent. So then the stream must keep
+// up with its client.
 func (x *exchange) deadlineOf(a *arrival) time.Time {
-	if a.kind == requestBody && x.bodies.MayRespond() {
-		return a.behind.Add(bodyTimeout)
+	from := a.began
+	switch {
+	case a.kind == requestBody && x.bodies.MayRespond():
+		from = a.behind
+	case a.kind == x.answeredKind && x.answeredAt.After(from):
+		from = x.answeredAt
 	}
-	return a.began.Add(bodyTimeout)
+	return from.Add(bodyTimeout)
 }
 
 // changesOf returns what replaces a chunk, or nil if it has not changed.

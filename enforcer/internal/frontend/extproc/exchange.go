@@ -30,6 +30,10 @@ type exchange struct {
 	response     request.Response
 	undecided    bool // Envoy has not been sent the second decision yet
 	ended        bool // the response has reached its end, or is a denial
+
+	// These describe the last answer.
+	answeredKind kind
+	answeredAt   time.Time
 }
 
 func (s *Server) newExchange(stream grpc.ServerStream, w *scratch, open *call.Exchange, quotaHeaders bool) *exchange {
@@ -155,6 +159,7 @@ func (x *exchange) answer(a *arrival) error {
 		return err
 	}
 	x.undecided = x.bodies.Awaited()
+	x.answeredKind, x.answeredAt = a.kind, time.Now()
 	return nil
 }
 

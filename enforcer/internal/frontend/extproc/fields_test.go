@@ -57,6 +57,19 @@ func TestADenialWaitsForTheEndOfTheRequest(t *testing.T) {
 	})
 }
 
+func TestAStoppingEnforcerSendsTheDenialThatWaits(t *testing.T) {
+	calls := daily(1, "")
+	calls.OnDeny = &policy.OnDeny{Format: policy.JSONRPC, Status: 402}
+	run(t, "", []policy.Limit{calls}, func(s *stage) {
+		s.play(post("/"), upload("{}", true))
+		one := s.open()
+		one.play(post("/"), upload(`{"id": 1, `, false))
+		s.EndStreams()
+		r, _ := one.Recv()
+		s.expectStatus("the call", int(r.GetImmediateResponse().GetStatus().GetCode()), 402)
+	})
+}
+
 func TestTheApplicationGetsNoFieldBeforeItIsCharged(t *testing.T) {
 	file := strings.Repeat("x", jsonbody.MaxWithheld)
 	for name, c := range map[string]struct {
