@@ -7,7 +7,6 @@
 static_resources:
   listeners:
   - address: {socket_address: {address: "::", port_value: 80, ipv4_compat: true}}
-    per_connection_buffer_limit_bytes: 32768  # with larger buffers, a flood of uploads can stall Envoy beyond message_timeout
     filter_chains:
     - filters:
       - name: envoy.filters.network.http_connection_manager
@@ -15,7 +14,6 @@ static_resources:
           "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
           stat_prefix: ingress
           use_remote_address: true     # the client's address is that of the connection, not what X-Forwarded-For says
-          http2_protocol_options: {initial_stream_window_size: 65536, initial_connection_window_size: 1048576}  # the same for HTTP/2
           upgrade_configs: [{upgrade_type: websocket}]
           route_config:
             virtual_hosts:
@@ -29,7 +27,7 @@ static_resources:
             typed_config:
               "@type": type.googleapis.com/envoy.extensions.filters.http.ext_proc.v3.ExternalProcessor
               failure_mode_allow: true   # fail open; false: clients get 500 or 504
-              message_timeout: 1s        # for all tries; the default, 200 ms, is too short for sharing: Exact
+              message_timeout: 10s       # for all tries; with message_timeout: 1s, a burst that stalls Envoy passes unchecked
               allow_mode_override: true  # an enforcer asks for the response if a limit needs it
               processing_mode: {request_header_mode: SEND, response_header_mode: SKIP}
               request_attributes: [source.address]

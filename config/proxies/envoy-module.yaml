@@ -7,7 +7,6 @@
 static_resources:
   listeners:
   - address: {socket_address: {address: "::", port_value: 80, ipv4_compat: true}}
-    per_connection_buffer_limit_bytes: 32768  # with larger buffers, a flood of uploads delays other clients for longer
     filter_chains:
     - filters:
       - name: envoy.filters.network.http_connection_manager

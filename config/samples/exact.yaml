@@ -10,7 +10,7 @@ spec:
   domain: credits
   limits:
   - name: per-customer
-    key: ["request.headers['x-customer']"]
+    key: ["request.headers['x-customer']"] # your authentication must set this header
     algorithm: FixedWindow
     rate: {requests: 10000, per: Month}
     sharing: Exact

@@ -11,6 +11,6 @@ spec:
   limits:
   - name: per-device
     when: ["request.method == 'POST'", "request.path == '/sign-up'"]
-    key: ["request.headers['x-device']"]
+    key: ["request.headers['x-device']"] # your authentication must set this header
     rate: {requests: 300, per: 1m}
     firstBurst: Share

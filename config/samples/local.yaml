@@ -9,6 +9,6 @@ spec:
   domain: telemetry
   limits:
   - name: per-device
-    key: ["request.headers['x-device']"]
+    key: ["request.headers['x-device']"] # your authentication must set this header
     rate: {requests: 20, per: 1s}
     sharing: Local

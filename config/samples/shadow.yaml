@@ -9,7 +9,7 @@ spec:
   domain: checkout
   limits:
   - name: per-session
-    key: ["request.headers['x-session-id']"]
+    key: ["request.headers['x-session-id']"] # your authentication must set this header
     rate: {requests: 5, per: 1m}
     sharing: Exact
     mode: Shadow

@@ -75,7 +75,7 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 		e.failed.Add(uint64(failed))
 		e.withoutTable.Add(uint64(s.matcher.WithoutTable))
 		s.matcher.WithoutTable = 0
-		if refuseUnreadable(s.matcher.Unreadable(), ans) {
+		if refuseUnreadable(s.matcher.Unreadable(), req, ans) {
 			return false
 		}
 	}
@@ -136,7 +136,7 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 	}
 	s.matcher.Now = now
 	s.Matched, _ = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched)
-	if refuseUnreadable(s.matcher.Unreadable(), ans) {
+	if refuseUnreadable(s.matcher.Unreadable(), req, ans) {
 		return nil
 	}
 	if len(s.Matched) > 0 {
@@ -280,9 +280,10 @@ func refuseConflict(domain *policy.Domain, req *request.Request, ans *request.An
 	return false
 }
 
-// refuseUnreadable denies a request with a value that a cost cannot read. It reports whether it did.
-func refuseUnreadable(u match.Unreadable, ans *request.Answer) bool {
-	if u.Quota == nil {
+// refuseUnreadable denies a request with a value that a cost cannot read. It reports whether it did. Front ends that see no
+// bodies have always charged 1 for it, and their callers may take a refusal for an outage.
+func refuseUnreadable(u match.Unreadable, req *request.Request, ans *request.Answer) bool {
+	if u.Quota == nil || req.Body == request.BodyUnseen {
 		return false
 	}
 	const badRequest = 400

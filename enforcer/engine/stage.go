@@ -89,16 +89,16 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 	l := s.Rules.Snapshot.BodyReaders[m.Limit]
 	switch {
 	case l == nil:
-	case st.BodyFollows && (l.Reads.JSON || l.AnswersCalls()):
-		st.Later = append(st.Later, l)
-		return false
-	case l.Needs.Usage == "" || !s.awaitsResponse(m):
-	case st.Stored && !l.Reads.Response:
+	case st.Stored && l.Needs.Usage != "" && !l.Reads.Response && s.awaitsResponse(m):
 		st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: limitFor(l, m), Descriptor: m.Descriptor, part: s.partOf(m)})
 		if !m.Unlimited && s.Rules.BillRule(m) != nil {
 			st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: l, Descriptor: m.Descriptor, part: billPartOf(m)})
 		}
 		return false
+	case st.BodyFollows && (l.Reads.JSON || l.AnswersCalls()):
+		st.Later = append(st.Later, l)
+		return false
+	case l.Needs.Usage == "" || !s.awaitsResponse(m):
 	case st.BodyFollows && st.Expected == nil:
 		st.Later, m.Awaited = append(st.Later, limitFor(l, m)), false
 		return !l.Shadow() && e.backends.TokensLeft(now, s.Rules, m) <= 0

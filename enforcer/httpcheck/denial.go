@@ -36,7 +36,7 @@ func authStatus(ans *request.Answer) int {
 // a failure of the enforcer, and it drops the body. X-RateLimit-Status has only the two values that all configurations know.
 func describeForNginx(header http.Header, s *scratch, status int) {
 	known := "429"
-	if s.ans.Conflict != "" || s.ans.Refusal != nil {
+	if s.ans.Conflict != "" {
 		known = "400"
 	}
 	header.Set("X-RateLimit-Status", known)

@@ -526,16 +526,22 @@ components:
         contentType: {type: string}
         body:
           type: object
-          description: A Problem, or the error of OpenAI or Anthropic.
+          description: A Problem, or the error of OpenAI, Anthropic or JSON-RPC.
           additionalProperties: true
           properties:
+            jsonrpc: {type: string}
+            id: {type: "null", description: "Replace it with the id of the call, and then answer with the status 200."}
             error:
               type: object
               properties:
                 message: {type: string}
                 type: {type: string}
                 param: {type: [string, "null"]}
-                code: {type: string}
+                code: {type: [string, integer]}
+                data:
+                  type: object
+                  properties:
+                    retryAfterSeconds: {type: integer}
     Balances:
       type: object
       required: [limits]

@@ -43,6 +43,20 @@ class Flood(Case):
         lines = map(json.loads, self.ledger.read_text().splitlines())
         self.assertEqual(sum(len(n["names"]) for n in lines if n["client"] == c.authorization), 2)
 
+    def test_a_burst_of_large_headers(self) -> None:
+        c = self.used_up()
+        head = f"GET {c.prefix}{PATH}?username=eve HTTP/1.1\r\nhost: shop\r\nauthorization: {c.authorization}"
+        request = f"{head}\r\nx-padding: {'x' * 58_000}\r\n\r\n".encode()
+        with contextlib.ExitStack() as stack:
+            address = "127.0.0.1", self.stage.port
+            opened = (socket.create_connection(address, PATIENCE) for _ in range(900))
+            connections = list(map(stack.enter_context, opened))
+            for connection in connections:
+                connection.sendall(request)
+            for connection in connections:
+                connection.recv(1)
+        self.assert_only_the_quota_has_arrived(c)
+
     def test_bodies_in_tiny_frames(self) -> None:
         data, headers, settings, end_stream, end_headers = 0, 1, 4, 1, 4
         c, streams, encoder = self.used_up(), range(1, 41, 2), hpack.Encoder()

@@ -31,6 +31,10 @@ const (
 
 	// coveredWaits is the number of whole waits in Envoy's timeout: one, and one more for each of three enforcers that stop.
 	coveredWaits = 4
+
+	// minOpenTimeout is the shortest timeout of a hook that fails open. Envoy's timers also expire while Envoy itself is busy.
+	// Smaller: a client with a burst of requests gets them all past the limits. Larger: an enforcer that hangs holds requests for longer.
+	minOpenTimeout = 10 * time.Second
 )
 
 // Filter returns the ext_proc filter of a Gateway, which is given as NAMESPACE/NAME. The filter belongs just
@@ -57,7 +61,7 @@ func Filter(gateway string, o Options) map[string]any {
 				"retry_policy":     retryPolicy(o),
 			},
 			"failure_mode_allow":  o.OnFailure != Deny,
-			"message_timeout":     seconds(messageTimeout(o.MaxWait)),
+			"message_timeout":     seconds(messageTimeout(o)),
 			"allow_mode_override": true,
 			"processing_mode":     fields{"request_header_mode": "SEND", "response_header_mode": "SKIP"},
 			"request_attributes":  list{"xds.route_name", ruleAttribute, "source.address"},
@@ -71,7 +75,13 @@ func Filter(gateway string, o Options) map[string]any {
 //
 // An enforcer could extend the timeout with override_message_timeout instead. But Envoy does not retry after that answer,
 // so a crash would admit all requests that wait there.
-func messageTimeout(maxWait time.Duration) time.Duration { return coveredWaits*maxWait + time.Second }
+func messageTimeout(o Options) time.Duration {
+	timeout := coveredWaits*o.MaxWait + time.Second
+	if o.OnFailure == Deny {
+		return timeout
+	}
+	return max(timeout, minOpenTimeout)
+}
 
 // seconds formats a duration for Envoy, which knows no other unit.
 func seconds(d time.Duration) string {

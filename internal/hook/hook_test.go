@@ -130,7 +130,7 @@ func TestNamesAreValidAndDistinct(t *testing.T) {
 
 func TestEnvoyOutlastsTheWaitAtSeveralEnforcers(t *testing.T) {
 	for maxWait, want := range map[time.Duration]string{0: "1s []", 1500 * time.Millisecond: "7s [map[key:sluice-max-wait value:1.5s]]", time.Minute: "241s [map[key:sluice-max-wait value:60s]]"} {
-		config := Filter("edge/public", Options{MaxWait: maxWait})["typed_config"].(fields)
+		config := Filter("edge/public", Options{MaxWait: maxWait, OnFailure: Deny})["typed_config"].(fields)
 		if got := fmt.Sprint(config["message_timeout"], " ", config["grpc_service"].(fields)["initial_metadata"].(list)[1:]); got != want {
 			t.Errorf("%v: the timeout and the metadata are %s, want %s", maxWait, got, want)
 		}
@@ -142,6 +142,14 @@ func TestOnlyAHookWithAWaitGetsMoreRetriesAndPings(t *testing.T) {
 		spec := fmt.Sprint(EnvoyFilter(gateway(), Pool{}, Options{MaxWait: maxWait}).Object)
 		if strings.Contains(spec, "num_retries:12") != want || strings.Contains(spec, "connection_keepalive") != want {
 			t.Errorf("%v: the hook is %s", maxWait, spec)
+		}
+	}
+}
+
+func TestAHookThatFailsOpenOutlastsABurst(t *testing.T) {
+	for maxWait, want := range map[time.Duration]string{0: "10s", 5 * time.Second: "21s"} {
+		if got := Filter("edge/public", Options{MaxWait: maxWait})["typed_config"].(fields)["message_timeout"]; got != want {
+			t.Errorf("%v: the timeout is %s, want %s", maxWait, got, want)
 		}
 	}
 }

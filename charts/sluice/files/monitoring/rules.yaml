@@ -158,6 +158,7 @@ spec:
       expr: |
         sum by (pool) (increase(sluice_extproc_undecided_total{reason!="incomplete"}[10m]))
           > 10 + sum by (pool) (increase(sluice_request_duration_seconds_count{frontend="extproc"}[10m])) / 1000
+      for: 1m
       labels: {severity: warning}
       annotations:
         summary: Envoy gives up on pool {{ $labels.pool }} before it has a decision

@@ -72,10 +72,10 @@ func (f *Frontend) stageOf(req *request.Request) (*engine.Stage, modelusage.Kind
 	}
 	req.HTTP.JSON = nil
 	switch {
-	case req.Body != request.BodyAbsent || kind == modelusage.Socket:
-	case kind != modelusage.Stored && queryOf(req) != "":
+	case st.BodyFollows:
+	case queryOf(req) != "":
 		st.BodyFollows = true // the query stands in for it
-	default:
+	case kind != modelusage.Socket:
 		req.HTTP.JSON = request.Values{}
 	}
 	return st, kind
@@ -286,7 +286,9 @@ func (b *Bodies) isDenied() bool {
 // secondDecision returns the operation for the limits that need the body.
 func (b *Bodies) secondDecision() Reserve {
 	if b.fields != nil {
-		if b.fields.Freeze(); b.fields.Refusal() == nil {
+		b.fields.Freeze()
+		// The messages of a socket may have the fields, so they stay unknown unless its query has some.
+		if name, _ := b.fields.InQuery(); b.fields.Refusal() == nil && (b.kind != modelusage.Socket || name != "") {
 			b.req.HTTP.JSON = b.fields
 		}
 	}

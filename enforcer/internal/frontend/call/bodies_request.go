@@ -27,10 +27,10 @@ func canHold(length int64, headers request.Lookup) bool {
 func (b *Bodies) HoldsRequest() bool { return b.awaited && b.held }
 
 // ReadsRequest reports whether the body of the request must pass through Request.
-func (b *Bodies) ReadsRequest() bool { return b.unchecked() || b.kind == modelusage.Socket }
+func (b *Bodies) ReadsRequest() bool { return b.unchecked() || b.IsSocket() }
 
 // IsSocket reports whether the request opens a WebSocket that a limit follows. B may be nil.
-func (b *Bodies) IsSocket() bool { return b != nil && b.kind == modelusage.Socket }
+func (b *Bodies) IsSocket() bool { return b != nil && b.kind == modelusage.Socket && b.Model != nil }
 
 // unchecked reports whether the rest of the request's body must not pass unread.
 func (b *Bodies) unchecked() bool {
@@ -59,7 +59,7 @@ func (b *Bodies) checkHeaders() Action {
 	if b.fields == nil {
 		return Forward
 	}
-	if b.req.Body == request.BodyAbsent {
+	if b.req.Body == request.BodyAbsent || b.kind == modelusage.Socket {
 		b.fields.End()
 	}
 	switch name, all := b.fields.InQuery(); {
@@ -90,7 +90,7 @@ func (b *Bodies) Request(chunk []byte, end bool) (out []byte, changed bool, next
 	}
 	out = chunk
 	due := end || b.kind != modelusage.Work
-	if b.fields != nil {
+	if b.fields != nil && b.kind != modelusage.Socket {
 		due = b.readFields(chunk, end)
 		out, changed = b.withhold(chunk)
 	}

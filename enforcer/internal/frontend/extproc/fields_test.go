@@ -117,6 +117,8 @@ func TestTheQueryCannotHideAField(t *testing.T) {
 		"the same value":          {messages{post("/?name=ann", formType, short), upload("name=ann", true)}, 429},
 		"no body":                 {messages{get("/?name=ann", true)}, 429},
 		"no body, another name":   {messages{get("/?name=bob", true)}, 200},
+		"a socket":                {messages{get("/?name=ann", false, "upgrade: websocket")}, 429},
+		"a path that is stored":   {messages{get("/v1/files?name=ann", true)}, 429},
 		"no body, two names":      {messages{get("/?name=bob&name=ann", true)}, 400},
 		"a body that never comes": {messages{post("/?name=ann", formType)}, 429},
 		"a decoy in the query":    {messages{post("/?name=bob", formType), upload("name=ann&", false)}, 400},
@@ -132,6 +134,31 @@ func TestTheQueryCannotHideAField(t *testing.T) {
 	run(t, "with a budget", []policy.Limit{daily(1e6, "usage.total", byName)}, func(s *stage) {
 		s.expectStatus("a long request", s.play(post("/?name=ann")), 400)
 	})
+}
+
+func TestTheFieldsOfASocketAreUnknownUnlessItsQueryHasThem(t *testing.T) {
+	large := daily(1, "")
+	large.When = []string{"request.json['model'] == 'large'"}
+	run(t, "", []policy.Limit{large, daily(1e6, "usage.total")}, func(s *stage) {
+		open := func(query string) int {
+			return s.play(get("/v1/realtime?"+query, false, "upgrade: websocket"), respond(false, ":status: 101"), upload("\x89\x80mask", false))
+		}
+		s.expectStatus("the first socket", open("model=large"), 200)
+		s.expectStatus("another model", open("model=small"), 200)
+		s.expectStatus("an unknown model", open("x=1"), 429)
+	})
+}
+
+func TestAStreamThatCannotBeAskedForItsUsagePaysItsMaximum(t *testing.T) {
+	for name, request := range map[string][]*extprocv3.ProcessingRequest{
+		"gzip":   {post(chat, "content-encoding: gzip"), upload("\x1f\x8b", true)},
+		"UTF-16": {post(chat), upload("{\x00}\x00", true)},
+	} {
+		run(t, name, []policy.Limit{daily(1e6, "usage.output")}, func(s *stage) {
+			s.play(append(request, respond(false, ":status: 200", events), download(hello+done, true))...)
+			s.expectUsed(1024)
+		})
+	}
 }
 
 func TestACostThatCannotBeReadIsRefused(t *testing.T) {

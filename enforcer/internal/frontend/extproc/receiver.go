@@ -14,7 +14,7 @@ import (
 
 const (
 	// bodyTimeout is how long a message may take until its body is read. With decisionTimeout, it must stay below Envoy's
-	// message_timeout of 1 s, after which Envoy lets the request pass unchecked.
+	// message_timeout, which may be just 1 s. After that, Envoy lets the request pass unchecked.
 	bodyTimeout = 400 * time.Millisecond
 
 	// maxMessage is the size in bytes above which a message is refused unread. After a wait, Envoy sends its whole

@@ -28,7 +28,7 @@ import (
 )
 
 // decisionTimeout is how long a decision may wait for other enforcers. Envoy does not send its message_timeout,
-// which in the hook is 1 s beyond the declared waits, and also covers retries and the gate. Larger: Envoy may give up
+// which in the hook is at least 1 s beyond the declared waits, and also covers retries and the gate. Larger: Envoy may give up
 // first, and admit the request unchecked. Smaller: more requests are denied while the pool hands over counters.
 const decisionTimeout = 400 * limit.Millisecond
 

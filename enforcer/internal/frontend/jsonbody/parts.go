@@ -16,7 +16,7 @@ type parts struct {
 	state     partState
 	window    []byte // not yet consumed, because a delimiter may begin in it
 	text      []byte // the current headers, or a value that is read
-	name      []byte // folded
+	name      formName
 	wanted    bool
 	onlyASCII bool  // the current part has another charset than UTF-8
 	consumed  int64 // bytes of the body before the current step
@@ -56,7 +56,7 @@ func (m *parts) closed() bool { return m.state == inEpilogue }
 func (m *parts) end() {}
 
 func (m *parts) unread() int {
-	if m.state == inHeaders {
+	if m.state == inHeaders || m.state == inPreamble {
 		return len(m.window)
 	}
 	return 0
@@ -102,9 +102,9 @@ func (m *parts) step(p []byte) int {
 	case !ownLine, m.state == inHeaders:
 		m.values.fail(http.StatusBadRequest, strayBoundary)
 	case m.wanted && m.onlyASCII && !isASCII(m.text):
-		m.values.endValue(m.name, m.rejectAsEncoded)
+		m.values.endValue(&m.name, m.rejectAsEncoded)
 	case m.wanted:
-		m.values.endValue(m.name, func(f *field) { m.values.set(f, string(m.text)) })
+		m.values.endValue(&m.name, func(f *field) { m.values.set(f, string(m.text)) })
 	}
 	m.state = afterDelimiter
 	return at + len(m.delimiter)
@@ -129,6 +129,9 @@ func (m *parts) endDelimiter(p []byte) int {
 
 // read continues the current part.
 func (m *parts) read(p []byte) {
+	if m.state == inPreamble && bytes.IndexByte(p, ':') >= 0 { // Django reads it as a part
+		m.values.fail(http.StatusBadRequest, "The form has a header before its first boundary. Begin it with the boundary.")
+	}
 	if m.state == inHeaders {
 		const blankLine = crlf + crlf
 		before := len(m.text)
@@ -149,7 +152,7 @@ func (m *parts) read(p []byte) {
 		m.text = keep(m.text, p, MaxValue)
 	}
 	if m.wanted && len(m.text) > MaxValue {
-		m.values.each(m.name, m.values.rejectAsTooLong)
+		m.values.each(&m.name, m.values.rejectAsTooLong)
 	}
 }
 
@@ -160,12 +163,12 @@ func (m *parts) endHeaders(headers string, at int64) {
 		m.values.fail(http.StatusBadRequest, `A part of the form has unclear headers. Send one Content-Disposition: form-data; name="…".`)
 		return
 	}
-	m.name = appendFolded(m.name[:0], []byte(name))
+	m.name.set([]byte(name))
 	if encoding == isForeign {
-		m.values.each(m.name, m.rejectAsEncoded)
+		m.values.each(&m.name, m.rejectAsEncoded)
 		return
 	}
-	m.wanted, m.onlyASCII = m.values.beginValue(m.name, at), encoding == extendsASCII
+	m.wanted, m.onlyASCII = m.values.beginValue(&m.name, at), encoding == extendsASCII
 }
 
 func (m *parts) rejectAsEncoded(f *field) { m.values.reject(f, notPlain) }

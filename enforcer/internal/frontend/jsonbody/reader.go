@@ -271,7 +271,7 @@ func (r *Reader) Withheld() int {
 	case from > 0:
 		return int(r.size - from)
 	case r.values.enforces():
-		return r.form.unread()
+		return min(r.form.unread(), int(r.size))
 	}
 	return 0
 }

@@ -1,7 +1,6 @@
 package jsonbody
 
 import (
-	"bytes"
 	"net/url"
 	"slices"
 )
@@ -11,7 +10,7 @@ import (
 type urlencoded struct {
 	values          *values
 	text            []byte // of the current name, or of a value that is read
-	name            []byte // folded
+	name            formName
 	inValue, wanted bool
 	ended           bool
 	read            int64 // bytes
@@ -30,7 +29,7 @@ func (u *urlencoded) write(p []byte) {
 			u.text = keep(u.text, p[:n], maxEscaped)
 		}
 		if u.wanted && len(u.text) > maxEscaped {
-			u.values.each(u.name, u.values.rejectAsTooLong)
+			u.values.each(&u.name, u.values.rejectAsTooLong)
 			u.wanted = false
 		}
 		u.read += int64(min(n+1, len(p)))
@@ -52,8 +51,8 @@ func (u *urlencoded) endName() {
 		plain, _ := url.QueryUnescape(string(name)) // servers drop a malformed name, or leave its percent sign in place
 		name = []byte(plain)
 	}
-	u.name = appendFolded(u.name[:0], bytes.TrimSpace(name)) // PHP ignores leading spaces
-	u.text, u.inValue, u.wanted = u.text[:0], true, u.values.beginValue(u.name, u.read)
+	u.name.set(name)
+	u.text, u.inValue, u.wanted = u.text[:0], true, u.values.beginValue(&u.name, u.read)
 }
 
 func (u *urlencoded) endPair(semicolon bool) {
@@ -62,7 +61,7 @@ func (u *urlencoded) endPair(semicolon bool) {
 	}
 	if u.wanted {
 		value, err := url.QueryUnescape(string(u.text))
-		u.values.endValue(u.name, func(f *field) {
+		u.values.endValue(&u.name, func(f *field) {
 			if err != nil || semicolon {
 				u.values.reject(f, "has a stray percent sign or semicolon. Send them as %25 and %3B.")
 			} else {

@@ -26,6 +26,7 @@ type values struct {
 type field struct {
 	Field
 	folded string // the name
+	inForm string // the name as a formName
 	value  string
 	query  string // the value in the query
 	seen   bool   // in the body
@@ -39,8 +40,10 @@ type field struct {
 
 func newValues(fields []Field) values {
 	v := values{fields: make([]field, len(fields))}
+	var name formName
 	for i, f := range fields {
-		v.fields[i] = field{Field: f, folded: string(appendFolded(nil, []byte(f.Name)))}
+		name.set([]byte(f.Name))
+		v.fields[i] = field{Field: f, folded: string(appendFolded(nil, []byte(f.Name))), inForm: string(name.text)}
 	}
 	return v
 }
@@ -71,11 +74,11 @@ func appendFolded(to, key []byte) []byte {
 	return to
 }
 
-// beginValue notes that the value of a folded name begins at an offset of a form. It reports whether that is a field.
-func (v *values) beginValue(name []byte, at int64) (wanted bool) {
+// beginValue notes that the value of a name begins at an offset of a form. It reports whether that is a field.
+func (v *values) beginValue(name *formName, at int64) (wanted bool) {
 	for i := range v.fields {
 		f := &v.fields[i]
-		if f.folded != string(name) {
+		if !name.is(f) {
 			continue
 		}
 		wanted = true
@@ -86,16 +89,16 @@ func (v *values) beginValue(name []byte, at int64) (wanted bool) {
 	return wanted
 }
 
-// endValue visits the fields with the folded name of a form's value, which has ended.
-func (v *values) endValue(name []byte, visit func(*field)) {
+// endValue visits the fields with the name of a form's value, which has ended.
+func (v *values) endValue(name *formName, visit func(*field)) {
 	v.openAt = 0
 	v.each(name, visit)
 }
 
-// each visits the fields with a folded name.
-func (v *values) each(name []byte, visit func(*field)) {
+// each visits the fields with a name.
+func (v *values) each(name *formName, visit func(*field)) {
 	for i := range v.fields {
-		if f := &v.fields[i]; f.folded == string(name) {
+		if f := &v.fields[i]; name.is(f) {
 			visit(f)
 		}
 	}

@@ -35,6 +35,8 @@ type Call struct {
 	connect   bool   // the method is CONNECT
 	announced bool   // the headers announce a body
 
+	asksForUsage bool // a stream would have no usage unless its request is rewritten
+
 	prompt   prompt
 	rewriter *rewriter // nil: the request stays as it is
 	socket   *socket   // nil unless the request asks for an upgrade that the server has not refused
@@ -62,10 +64,11 @@ func Begin(h *request.HTTP, kind Kind, rewrite bool, b Budget) *Call {
 	c.prompt.stream = matchesAny(h.Path, streamPaths)
 	c.prompt.compressed = contentEncoding(h.Headers) != ""
 	c.prompt.upload = isUpload(request.Find(h.Headers, "content-type"))
+	c.asksForUsage = kind == Work && rewrite && h.Method == "POST" && isCompletions(h.Path)
 	switch {
 	case kind == Socket:
 		c.socket = newSocket(h, b)
-	case kind == Work && rewrite && h.Method == "POST" && isCompletions(h.Path) && !c.prompt.compressed:
+	case c.asksForUsage && !c.prompt.compressed:
 		c.rewriter = &rewriter{}
 	}
 	return c

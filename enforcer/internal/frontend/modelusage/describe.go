@@ -83,6 +83,8 @@ func (c *Call) estimate(r *request.Response, b *body, u request.Usage) {
 	switch {
 	case inBackground || b.truncated:
 		unseen = true
+	case c.asksForUsage && c.prompt.unreadable > 0 && b.stream && !u.Seen: // the client has kept the usage from being asked for
+		unseen = true
 	case r.Aborted:
 		unseen = !b.stream && !c.prompt.stream
 	default:
