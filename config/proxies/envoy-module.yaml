@@ -7,6 +7,7 @@
 static_resources:
   listeners:
   - address: {socket_address: {address: "::", port_value: 80, ipv4_compat: true}}
+    per_connection_buffer_limit_bytes: 32768  # with Envoy's default of 1 MiB, a flood of bodies delays other clients for seconds
     filter_chains:
     - filters:
       - name: envoy.filters.network.http_connection_manager
@@ -19,6 +20,7 @@ static_resources:
             virtual_hosts:
             - name: all
               domains: ["*"]
+              request_body_buffer_limit: 1048576  # for retries, which otherwise have only the connection's limit
               routes:                  # for a language model, add timeout: 0s to the route; the default is 15 s
               - match: {prefix: /}
                 route: {cluster: app}

@@ -75,7 +75,7 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 		e.failed.Add(uint64(failed))
 		e.withoutTable.Add(uint64(s.matcher.WithoutTable))
 		s.matcher.WithoutTable = 0
-		if refuseUnreadable(s.matcher.Unreadable(), req, ans) {
+		if refuseUnreadable(s.matcher.Unreadable(), ans) {
 			return false
 		}
 	}
@@ -136,7 +136,7 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 	}
 	s.matcher.Now = now
 	s.Matched, _ = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched)
-	if refuseUnreadable(s.matcher.Unreadable(), req, ans) {
+	if refuseUnreadable(s.matcher.Unreadable(), ans) {
 		return nil
 	}
 	if len(s.Matched) > 0 {
@@ -280,15 +280,17 @@ func refuseConflict(domain *policy.Domain, req *request.Request, ans *request.An
 	return false
 }
 
-// refuseUnreadable denies a request with a value that a cost cannot read. It reports whether it did. Front ends that see no
-// bodies have always charged 1 for it, and their callers may take a refusal for an outage.
-func refuseUnreadable(u match.Unreadable, req *request.Request, ans *request.Answer) bool {
-	if u.Quota == nil || req.Body == request.BodyUnseen {
+// refuseUnreadable denies a request with a value that a limit cannot read. It reports whether it did.
+func refuseUnreadable(u match.Unreadable, ans *request.Answer) bool {
+	if u.Quota == nil {
 		return false
 	}
 	const badRequest = 400
-	detail := u.Value.Variable() + " has a value that the cost does not allow. Send a number as a plain integer, such as 50."
-	ans.Outcome, ans.Refusal = request.Denied, &request.Refusal{Status: badRequest, Detail: detail, OfCost: true}
+	problem := " has a value that the cost does not allow. Send a number as a plain integer, such as 50."
+	if u.Repeated {
+		problem = " has several values, or a stray percent sign or semicolon. Send it once, and encode it."
+	}
+	ans.Outcome, ans.Refusal = request.Denied, &request.Refusal{Status: badRequest, Detail: u.Value.Variable() + problem, OfValue: true}
 	ans.Verdict = request.Verdict{Quota: u.Quota, Denied: true, RetryAfter: limit.Forever}
 	return true
 }

@@ -64,5 +64,21 @@ func (i *Int) suspect(in *Input) (_ Lookup, found bool) {
 	return Lookup{}, false
 }
 
+// NotPositive returns a number of the client that is 0 or less. Negative means that it makes the whole cost negative.
+func (i *Int) NotPositive(in *Input) (value Lookup, negative, found bool) {
+	for _, l := range i.numbers {
+		if !l.From.fromClient() {
+			continue
+		}
+		n, err := strconv.ParseInt(l.Get(in), 10, 64)
+		in.failure = nil
+		if err == nil && n <= 0 {
+			cost, _ := i.Eval(in)
+			return l, n < 0 && cost < 0, true
+		}
+	}
+	return Lookup{}, false, false
+}
+
 // fromClient reports whether a client chooses the values of a place freely.
 func (p Place) fromClient() bool { return p == Header || p == Query || p == Cookie || p == JSON }

@@ -81,6 +81,7 @@ type Matcher struct {
 	keys      hasher
 	failed    int
 
+	refuses    bool       // the front end of the request can refuse an Unreadable
 	unreadable Unreadable // of the last request
 
 	// Results of the last call of selectRate.
@@ -122,7 +123,7 @@ func (m *Matcher) Match(domain *policy.Domain, seed Seed, req *request.Request, 
 	}
 	m.failed, m.returnsSlot, m.first, m.parts = 0, false, len(out), m.parts[:0]
 	m.budget, m.spent, m.short = expression.Budget{}, 0, false
-	m.unreadable.Quota = nil
+	m.refuses, m.unreadable.Quota = req.Body != request.BodyUnseen && req.HTTP != nil, nil
 	m.keys.begin(seed)
 	in := &m.in
 	in.HTTP, in.Descriptor = req.HTTP, nil
@@ -210,16 +211,11 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	}
 	// The cost of a descriptor replaces a response cost, because the caller means it for the limits of that descriptor.
 	responseCost, awaited := l.ResponseCost != nil && (in.Descriptor == nil || !in.Descriptor.HasCost), false
-	var unknown *expression.Int // a cost that has no value for the request alone
+	failed := false
 	if responseCost {
-		if cost, awaited = m.responseCostOf(l.ResponseCost, cost); awaited {
-			unknown = l.ResponseCost
-		}
+		cost, awaited = m.responseCostOf(l.ResponseCost, cost)
 	} else if m.hasOwnCost(l, cost) {
-		var ok bool
-		if cost, ok = m.costOf(l.Cost); !ok {
-			unknown = l.Cost
-		}
+		cost, failed = m.costOf(l.Cost)
 	}
 	// Set each field on its own: a composite literal would be built elsewhere and copied.
 	out, c := next(out)
@@ -233,8 +229,8 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	if !l.HasOneRate() && !m.complete(l, c) {
 		return out[:len(out)-1]
 	}
-	if unknown != nil {
-		m.checkReadable(l, unknown, c)
+	if m.refuses && (l.Parameters != nil || failed || c.Cost == 0) {
+		m.checkValues(l, c, failed)
 	}
 	if c.Deny && descriptor == AllDescriptors {
 		c.Key = limit.Key{}
@@ -298,13 +294,13 @@ func (m *Matcher) hasOwnCost(l *policy.CompiledLimit, sent limit.Amount) bool {
 	return l.Cost != nil && (sent != 0 || m.Reserves)
 }
 
-func (m *Matcher) costOf(cost *expression.Int) (_ limit.Amount, ok bool) {
+func (m *Matcher) costOf(cost *expression.Int) (_ limit.Amount, failed bool) {
 	n, err := cost.Tokens(&m.in)
 	if err != nil {
 		m.failed++
-		return 1, false
+		return 1, true
 	}
-	return limit.Amount(n), true
+	return limit.Amount(n), false
 }
 
 // responseCostOf returns a response cost if the request alone decides it. Sent is the cost of the call.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/table"
 )
@@ -169,6 +170,7 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 		c.snapshot.addBodyReader(out)
 	}
 	out.Work = out.work()
+	out.Parameters, _ = out.Lookups().Names(expression.Query)
 	if warnings := mistakesIn(field, out, p, l); len(warnings) > 0 {
 		out.warnings, c.snapshot.warned = &warnings, append(c.snapshot.warned, out)
 	}

@@ -232,6 +232,9 @@ type CompiledLimit struct {
 	ResponseCost *expression.Int
 	Needs        request.Needs
 
+	// Parameters has the names of the query parameters that its expressions read, or is nil.
+	Parameters []string
+
 	// AddsStreamOptions means that a stream of completions is asked for the usage that ResponseCost reads.
 	AddsStreamOptions bool
 

@@ -135,8 +135,8 @@ func appendInvalid(b []byte, ans *request.Answer, status int, show view) []byte 
 	head := `{"title":"Unreadable body","status":`
 	if ans.Conflict != "" {
 		head = `{"title":"Conflicting headers","status":`
-	} else if ans.Refusal.OfCost {
-		head = `{"title":"Unreadable cost","status":`
+	} else if ans.Refusal.OfValue {
+		head = `{"title":"Unreadable value","status":`
 	}
 	b = strconv.AppendInt(append(b, head...), int64(status), 10)
 	b = append(appendDetail(append(b, `,"detail":"`...), ans, show), `","outcome":"denied"`...)
@@ -160,8 +160,8 @@ func appendDetail(b []byte, ans *request.Answer, show view) []byte {
 		b = append(b, "the rate limit"...)
 	}
 	switch {
-	case ans.Refusal != nil && ans.Refusal.OfCost:
-		return appendText(append(b, " cannot compute the cost: "...), ans.Refusal.Detail)
+	case ans.Refusal != nil && ans.Refusal.OfValue:
+		return appendText(append(b, " cannot read the request: "...), ans.Refusal.Detail)
 	case ans.Refusal != nil:
 		return appendText(append(b, " reads the body: "...), ans.Refusal.Detail)
 	case ans.RefundRefused:

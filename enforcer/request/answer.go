@@ -104,12 +104,12 @@ func (a *Answer) Reset(n int) {
 // Quota of the Verdict is nil if no single limit is at fault.
 func (a *Answer) Unavailable() bool { return a.Outcome == Denied && a.Verdict.Unavailable }
 
-// Refusal is the answer to a request whose body or cost a limit cannot read.
+// Refusal is the answer to a request whose body or values a limit cannot read.
 type Refusal struct {
 	Status int    // 400, 413 or 415
 	Detail string // the cause, and what to send instead
 
-	OfCost bool // the cause is a value that the limit's cost reads, which need not be in the body
+	OfValue bool // the cause is one value that the limit reads, which need not be in the body
 }
 
 // Verdict is the decision of one limit about a request.

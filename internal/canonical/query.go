@@ -44,6 +44,23 @@ func (q Query) Get(name string) string {
 	return ""
 }
 
+// Contradicts reports whether some server would find another value of a parameter than Get does. Some take the last
+// value, split at semicolons, or ignore spaces and [] around a name.
+func (q Query) Contradicts(name string) bool {
+	first := q.Get(name)
+	for parameter := range strings.FieldsFuncSeq(string(q), func(r rune) bool { return r == '&' || r == ';' }) {
+		key, value, _ := strings.Cut(parameter, "=")
+		key, _ = url.QueryUnescape(key)
+		if key != name && strings.TrimSuffix(strings.TrimSpace(key), "[]") != name {
+			continue
+		}
+		if value, err := url.QueryUnescape(value); err != nil || value != first {
+			return true
+		}
+	}
+	return false
+}
+
 // Len implements request.Scanner.
 func (q Query) Len() int { return len(q) }
 

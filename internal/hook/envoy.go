@@ -21,6 +21,9 @@ const (
 	ruleAttribute = "has(" + sectionName + ") ? " + sectionName + " : ''"
 	sectionName   = "xds.route_metadata.filter_metadata['envoy-gateway'].resources[0].sectionName"
 
+	// versionAttribute lets an enforcer avoid a bug of some versions of Envoy, which makes WebSockets hang.
+	versionAttribute = "string(xds.node.user_agent_build_version.version.minor_number)"
+
 	// unlimited is the threshold of all circuit breakers. A request holds a stream to an enforcer for as long as
 	// a limit waits for its response. With Envoy's default, 1,024 such requests would let all others pass unchecked.
 	unlimited int64 = math.MaxInt32
@@ -64,7 +67,7 @@ func Filter(gateway string, o Options) map[string]any {
 			"message_timeout":     seconds(messageTimeout(o)),
 			"allow_mode_override": true,
 			"processing_mode":     fields{"request_header_mode": "SEND", "response_header_mode": "SKIP"},
-			"request_attributes":  list{"xds.route_name", ruleAttribute, "source.address"},
+			"request_attributes":  list{"xds.route_name", ruleAttribute, "source.address", versionAttribute},
 			"metadata_options":    namespaces,
 		},
 	}

@@ -57,3 +57,4 @@ spec:
   limits:
   - {name: plain, key: [request.path], rate: {requests: 1, per: 1h}, overrides: [{key: [/plain], deny: true}], onDeny: {status: 402}}
   - {name: model, key: [request.path], rate: {requests: 1, per: 1h}, overrides: [{key: [/model], deny: true}], onDeny: {format: OpenAI, quotaHeaders: Hide}}
+  - {name: call, when: ["request.path == '/call'"], rate: {requests: 1, per: 24h}, onDeny: {format: JSONRPC}}

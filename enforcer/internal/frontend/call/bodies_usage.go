@@ -43,6 +43,13 @@ func (b *Bodies) usageHolds() []engine.ResponseHold {
 	return slices.DeleteFunc(all, func(h engine.ResponseHold) bool { return h.Limit.Needs.Usage == "" })
 }
 
+// ReadsResponseHeaders reports whether a cost reads more of the response than its usage.
+func (b *Bodies) ReadsResponseHeaders() bool {
+	reads := func(h engine.ResponseHold) bool { return h.Limit.Reads.Response }
+	second := b.first.second
+	return slices.ContainsFunc(b.first.holds.responses, reads) || second != nil && slices.ContainsFunc(second.holds.responses, reads)
+}
+
 func (b *Bodies) noteUnread() {
 	if note := b.first.frontend.NoteUnread; note != nil {
 		for _, h := range b.usageHolds() {

@@ -7,8 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	filterv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_proc/v3"
-
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -156,18 +154,5 @@ func TestStreamsWithoutADecisionAreCounted(t *testing.T) {
 		synctest.Wait()
 		one.leave()
 		s.expectLost(Incomplete, Unanswered)
-	})
-}
-
-// Envoy 1.39 would wait for the client's first message before it sends the headers on.
-func TestTheMessagesOfASocketAreAskedForAfterItsHandshake(t *testing.T) {
-	run(t, "", []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
-		one := s.open()
-		defer one.leave()
-		before := one.send(get("/v1/realtime", false, "upgrade: websocket")).GetModeOverride().GetRequestBodyMode()
-		after := one.send(respond(false, ":status: 101")).GetModeOverride().GetRequestBodyMode()
-		if before != filterv3.ProcessingMode_NONE || after != filterv3.ProcessingMode_STREAMED {
-			s.Errorf("the modes are %v and %v", before, after)
-		}
 	})
 }

@@ -26,6 +26,7 @@ type exchange struct {
 
 	quotaHeaders bool // the hook asks for them
 	needs        request.Needs
+	sight        sight
 	uploading    bool // more of the request's body will arrive
 	response     request.Response
 	undecided    bool // Envoy has not been sent the second decision yet
@@ -38,9 +39,8 @@ type exchange struct {
 
 func (s *Server) newExchange(stream grpc.ServerStream, w *scratch, open *call.Exchange, quotaHeaders bool) *exchange {
 	x := &exchange{server: s, stream: stream, w: w, open: open, bodies: open.Bodies(), quotaHeaders: quotaHeaders}
-	// Envoy 1.39 keeps the headers back until a streamed body begins, but the client of a WebSocket waits for the answer
-	// to them. So its messages are asked for only with that answer.
-	x.uploading = x.bodies != nil && x.bodies.ReadsRequest() && !x.bodies.IsSocket()
+	x.sight = x.sightOf(w.first.envoyMinor)
+	x.uploading = x.bodies != nil && x.bodies.ReadsRequest() && x.sight == seesAll
 	x.undecided = x.bodies.Awaited()
 	x.readNeeds()
 	return x
@@ -134,7 +134,7 @@ func (x *exchange) mode(responseBody bool) *filterv3.ProcessingMode {
 	}
 	m := &filterv3.ProcessingMode{
 		RequestBodyMode: streams(x.uploading), RequestTrailerMode: sends(x.uploading),
-		ResponseHeaderMode: sends(x.needs.Headers), ResponseBodyMode: streams(responseBody),
+		ResponseHeaderMode: sends(x.needs.Headers && x.sight != seesServer), ResponseBodyMode: streams(responseBody),
 		// Envoy keeps the stream for trailers until the response has ended, even if it has none.
 		ResponseTrailerMode: sends(x.needsEnd()),
 	}
@@ -185,6 +185,9 @@ func (x *exchange) read(a *arrival) (r *extprocv3.ProcessingResponse, err error)
 	case responseHeaders:
 		r = x.readHeaders(&a.message)
 	case responseBody:
+		if x.sight == seesServer && x.response.Headers == nil {
+			x.inferHandshake(a.body)
+		}
 		if x.bodies != nil {
 			r, err = x.readBody(a)
 		}
@@ -236,7 +239,7 @@ func (x *exchange) readHeaders(m *message) *extprocv3.ProcessingResponse {
 	}
 	r := reply(responseHeaders, &extprocv3.CommonResponse{HeaderMutation: headers})
 	switch {
-	case x.bodies.IsSocket():
+	case x.sight == seesLate:
 		x.uploading = true
 		r.ModeOverride = x.mode(true)
 	case x.needs.Trailers && !quotafields.IsGRPC(h.Get("content-type")):

@@ -167,11 +167,26 @@ func TestACostThatCannotBeReadIsRefused(t *testing.T) {
 		s.expectStatus("a number as text", s.play(post("/"), upload(`{"pages": "50.0"}`, true)), 400)
 		s.expectStatus("a number", s.play(post("/"), upload(`{"pages": 50.0}`, true)), 200)
 		s.expectStatus("no number", s.play(post("/"), upload(`{}`, true)), 200)
-		s.expectUsed(51)
+		s.expectStatus("a negative number", s.play(post("/"), upload(`{"pages": -1}`, true)), 400)
+		s.expectStatus("a zero that the application may not see", s.play(post("/"), upload(`{"PAGES": 0}`, true)), 200)
+		s.expectUsed(52)
 	})
 	pages.Mode = policy.Shadow
 	run(t, "shadow", []policy.Limit{pages}, func(s *stage) {
 		s.expectStatus("a number as text", s.play(post("/"), upload(`{"pages": "50.0"}`, true)), 200)
+	})
+}
+
+func TestAParameterMustHaveOneValue(t *testing.T) {
+	logins := daily(100, "", "request.query['name']")
+	logins.When = []string{"request.path == '/login'"}
+	run(t, "", []policy.Limit{logins}, func(s *stage) {
+		for target, want := range map[string]int{
+			"/login?name=a&x=1&x=2": 200, "/login?name=a&name=%61": 200, "/search?name=a&name=b": 200,
+			"/login?name=a&name=b": 400, "/login?name=&name=b": 400, "/login?+name=b": 400, "/login?x=1;name=b": 400, "/login?name[]=b": 400,
+		} {
+			s.expectStatus(target, s.play(get(target, true)), want)
+		}
 	})
 }
 

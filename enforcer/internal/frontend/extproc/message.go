@@ -1,6 +1,7 @@
 package extproc
 
 import (
+	"strconv"
 	"strings"
 	"unsafe"
 
@@ -37,6 +38,9 @@ const (
 // attributesKey is the name under which Envoy sends the attributes, whatever the name of the filter is.
 const attributesKey = "envoy.filters.http.ext_proc"
 
+// versionAttribute is the expression for the minor version of Envoy.
+const versionAttribute = "string(xds.node.user_agent_build_version.version.minor_number)"
+
 // message is a ProcessingRequest. The generated type needs about 60 allocations for the headers of a request. It
 // also rejects text that is not UTF-8, and Envoy would then admit the request.
 type message struct {
@@ -48,6 +52,7 @@ type message struct {
 	observes bool // Envoy ignores all answers
 
 	routeName, rule, source string // the attributes
+	envoyMinor              int    // the minor version of Envoy, or 0
 	tokens                  []byte // an encoded Struct
 }
 
@@ -106,6 +111,8 @@ func (m *message) decodeAttributes(d *decoder, data []byte) {
 				m.routeName = text(content)
 			case name == "source.address":
 				m.source = text(content)
+			case name == versionAttribute:
+				m.envoyMinor, _ = strconv.Atoi(text(content)) // or it stays unknown
 			case strings.Contains(name, ".sectionName"): // the name is an expression, which may differ between releases
 				m.rule = text(content)
 			}

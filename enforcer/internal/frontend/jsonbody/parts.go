@@ -173,6 +173,22 @@ func (m *parts) endHeaders(headers string, at int64) {
 
 func (m *parts) rejectAsEncoded(f *field) { m.values.reject(f, notPlain) }
 
+var nameParameter = regexp.MustCompile(`(?i)[;\s]name\s*=`)
+
+// isUnclear reports whether servers may find different names in a Content-Disposition. They differ in escapes, and PHP
+// also knows single quotes, which can hide another name.
+func isUnclear(name, header string) bool {
+	hides := strings.Contains(header, "'") && len(nameParameter.FindAllStringIndex(header, 2)) > 1
+	return hides || strings.Contains(name, `\`) || strings.HasPrefix(name, "'")
+}
+
+// isClearBoundary reports whether all servers find this boundary in a Content-Type. Some search the header for the first or
+// the last "boundary=", even within quotes. They also differ in the quotes, escapes and spaces that they remove.
+func isClearBoundary(boundary, header string) bool {
+	plain := !strings.ContainsAny(boundary, `%"'<`) && !strings.Contains(header, `\`) && strings.TrimSpace(boundary) == boundary
+	return plain && boundary != "" && len(boundary) <= maxBoundary && strings.Count(strings.ToLower(header), "boundary=") == 1
+}
+
 // parseHeaders returns the name of a part, and how some servers would decode its content.
 func parseHeaders(headers string) (name string, encoding charset, ok bool) {
 	for line := range strings.SplitSeq(headers, crlf) {
@@ -183,7 +199,7 @@ func parseHeaders(headers string) (name string, encoding charset, ok bool) {
 		switch strings.ToLower(key) {
 		case "content-disposition":
 			kind, params, err := mime.ParseMediaType(value)
-			if ok || err != nil || kind != "form-data" || hasExtendedParameter(value) || strings.Contains(params["name"], `\`) {
+			if ok || err != nil || kind != "form-data" || hasExtendedParameter(value) || isUnclear(params["name"], value) {
 				return "", 0, false
 			}
 			name, ok = params["name"], true

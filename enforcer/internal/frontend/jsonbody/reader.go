@@ -135,9 +135,8 @@ func (r *Reader) declare(contentType string) {
 	case media == "application/x-www-form-urlencoded":
 		r.form = &urlencoded{values: &r.values}
 	case media == "multipart/form-data":
-		// Some servers search the header for the first or the last "boundary=", even within quotes.
-		if params["boundary"] == "" || len(params["boundary"]) > maxBoundary || strings.Count(strings.ToLower(contentType), "boundary=") != 1 {
-			r.values.fail(http.StatusBadRequest, "The Content-Type has no clear boundary. Send one of up to 70 characters.")
+		if !isClearBoundary(params["boundary"], contentType) {
+			r.values.fail(http.StatusBadRequest, "The Content-Type has no clear boundary. Send one of up to 70 letters, digits and dashes.")
 			return
 		}
 		r.form = newParts(&r.values, params["boundary"])
