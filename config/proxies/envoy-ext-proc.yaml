@@ -32,7 +32,7 @@ static_resources:
               processing_mode: {request_header_mode: SEND, response_header_mode: SKIP}
               request_attributes:
               - source.address
-              - string(xds.node.user_agent_build_version.version.minor_number)  # WebSockets need it with Envoy 1.38 and 1.39
+              - xds.node.user_agent_build_version.version.minor_number  # WebSockets need it with Envoy 1.38 and 1.39
               metadata_options: {forwarding_namespaces: {untyped: [envoy.filters.http.jwt_authn]}}
               grpc_service:            # without a timeout, which would end the streams of long responses
                 envoy_grpc: {cluster_name: sluice}

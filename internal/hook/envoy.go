@@ -22,7 +22,7 @@ const (
 	sectionName   = "xds.route_metadata.filter_metadata['envoy-gateway'].resources[0].sectionName"
 
 	// versionAttribute lets an enforcer avoid a bug of some versions of Envoy, which makes WebSockets hang.
-	versionAttribute = "string(xds.node.user_agent_build_version.version.minor_number)"
+	versionAttribute = "xds.node.user_agent_build_version.version.minor_number"
 
 	// unlimited is the threshold of all circuit breakers. A request holds a stream to an enforcer for as long as
 	// a limit waits for its response. With Envoy's default, 1,024 such requests would let all others pass unchecked.

@@ -185,8 +185,8 @@ func (x *exchange) read(a *arrival) (r *extprocv3.ProcessingResponse, err error)
 	case responseHeaders:
 		r = x.readHeaders(&a.message)
 	case responseBody:
-		if x.sight == seesServer && x.response.Headers == nil {
-			x.inferHandshake(a.body)
+		if x.sight == seesServer && x.response.Headers == nil && len(a.body) > 0 { // an empty chunk comes first
+			x.inferHandshake(a.body[0])
 		}
 		if x.bodies != nil {
 			r, err = x.readBody(a)

@@ -1,7 +1,7 @@
 package extproc
 
 import (
-	"strconv"
+	"math"
 	"strings"
 	"unsafe"
 
@@ -32,14 +32,14 @@ const (
 	headerName, headerText, headerRaw                   = 1, 2, 3  // HeaderValue
 	firstField                                          = 1        // HeaderMap.headers, Metadata.filter_metadata and Struct.fields
 	entryKey, entryValue                                = 1, 2     // an entry of a map
-	valueString                                         = 3        // Value
+	valueNumber, valueString                            = 2, 3     // Value
 )
 
 // attributesKey is the name under which Envoy sends the attributes, whatever the name of the filter is.
 const attributesKey = "envoy.filters.http.ext_proc"
 
-// versionAttribute is the expression for the minor version of Envoy.
-const versionAttribute = "string(xds.node.user_agent_build_version.version.minor_number)"
+// versionAttribute is the attribute with the minor version of Envoy.
+const versionAttribute = "xds.node.user_agent_build_version.version.minor_number"
 
 // message is a ProcessingRequest. The generated type needs about 60 allocations for the headers of a request. It
 // also rejects text that is not UTF-8, and Envoy would then admit the request.
@@ -105,19 +105,30 @@ func (m *message) decodePart(d *decoder, k kind, data []byte) {
 func (m *message) decodeAttributes(d *decoder, data []byte) {
 	for entry := range d.repeated(data, firstField) {
 		name, value := d.entry(entry)
+		if name == versionAttribute {
+			m.envoyMinor = numberOf(value)
+		}
 		for content := range d.repeated(value, valueString) {
 			switch {
 			case name == "xds.route_name":
 				m.routeName = text(content)
 			case name == "source.address":
 				m.source = text(content)
-			case name == versionAttribute:
-				m.envoyMinor, _ = strconv.Atoi(text(content)) // or it stays unknown
 			case strings.Contains(name, ".sectionName"): // the name is an expression, which may differ between releases
 				m.rule = text(content)
 			}
 		}
 	}
+}
+
+// numberOf returns the number in an encoded Value, or 0.
+func numberOf(value []byte) int {
+	field, encoding, n := protowire.ConsumeTag(value)
+	if field != valueNumber || encoding != protowire.Fixed64Type {
+		return 0
+	}
+	bits, _ := protowire.ConsumeFixed64(value[n:])
+	return int(math.Float64frombits(bits))
 }
 
 // decoder reads encoded messages, and keeps the last error.

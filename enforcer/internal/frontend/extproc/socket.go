@@ -34,11 +34,11 @@ func (x *exchange) sightOf(minor int) sight {
 	return seesServer
 }
 
-// inferHandshake stands in for the headers of a response, by the first chunk of its body.
-func (x *exchange) inferHandshake(chunk []byte) {
+// inferHandshake stands in for the headers of a response, by the first byte of its body.
+func (x *exchange) inferHandshake(first byte) {
 	x.response.Status, x.response.Headers = http.StatusOK, new(canonical.Headers)
 	// A frame begins with its final bit, or else with the opcode 1 or 2. JSON, events and gzip begin otherwise.
-	if len(chunk) > 0 && (chunk[0] >= 0x80 || chunk[0] <= 2) {
+	if first >= 0x80 || first <= 2 {
 		x.response.Status = http.StatusSwitchingProtocols
 	}
 	x.bodies.BeginResponse(x.response.Status, x.response.Headers) // a socket has been decided

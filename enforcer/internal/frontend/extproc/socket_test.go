@@ -9,19 +9,22 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-func handshake(minor string) *extprocv3.ProcessingRequest {
+func handshake(minor any) *extprocv3.ProcessingRequest {
 	return withAttributes(get("/v1/realtime", false, "upgrade: websocket"), map[string]any{versionAttribute: minor})
 }
 
 func TestNoVersionOfEnvoyWaitsForAMessageBeforeTheHandshake(t *testing.T) {
-	for _, c := range []struct{ minor, cost, want string }{
-		{"40", "usage.total", "STREAMED SEND NONE"},
-		{"37", "usage.total", "STREAMED SEND NONE"},
-		{"39", "usage.total", "NONE SKIP"},
-		{"39", "response.status == 401 ? 100 : usage.total", "NONE SEND STREAMED"},
-		{"", "usage.total", "NONE SEND STREAMED"},
+	for _, c := range []struct {
+		minor      any
+		cost, want string
+	}{
+		{40, "usage.total", "STREAMED SEND NONE"},
+		{37, "usage.total", "STREAMED SEND NONE"},
+		{39, "usage.total", "NONE SKIP"},
+		{39, "response.status == 401 ? 100 : usage.total", "NONE SEND STREAMED"},
+		{nil, "usage.total", "NONE SEND STREAMED"},
 	} {
-		run(t, c.minor, []policy.Limit{daily(100, c.cost)}, func(s *stage) {
+		run(t, fmt.Sprint(c.minor), []policy.Limit{daily(100, c.cost)}, func(s *stage) {
 			one := s.open()
 			defer one.leave()
 			mode := one.send(handshake(c.minor)).GetModeOverride()
@@ -40,7 +43,7 @@ func TestASocketIsChargedWithoutItsHandshake(t *testing.T) {
 	const event = `{"type": "response.completed", "response": {"usage": {"output_tokens": 40}}}`
 	for name, body := range map[string]string{"a frame": string([]byte{0x81, byte(len(event))}) + event, "an ordinary response": event} {
 		run(t, name, []policy.Limit{daily(100, "usage.total")}, func(s *stage) {
-			s.play(handshake("39"), download(body, true))
+			s.play(handshake(39), download("", false), download(body, true))
 			s.expectUsed(40)
 		})
 	}
