@@ -9,14 +9,14 @@ import (
 // sight is how much an enforcer sees of a WebSocket.
 //
 // Envoy 1.39, and 1.38 from 1.38.4 on, keep headers that an enforcer has answered until their streamed body begins. But
-// neither side of a socket speaks before the handshake has reached the other one, and some servers wait for the client.
+// neither side of a socket sends a message before the handshake has reached the other one, and some servers wait for the client.
 type sight uint8
 
 const (
 	seesAll sight = iota
 
 	// seesLate asks for the client's messages only with the server's handshake. That opens a socket with each version of
-	// Envoy if its server speaks first.
+	// Envoy if its server sends the first message.
 	seesLate
 
 	// seesServer asks for the server's messages, and not even for its handshake.
