@@ -59,8 +59,8 @@ func checks(c *checker, url string) {
 	c.send(url, 403, call{route: check, body: `{"headers":{"x-api-key":"alice"},"cost":-1}`})
 	c.send(url, 200, call{route: "POST /v1/check/misspelled"})
 	c.send(url, 429, call{route: "POST /v1/check/paid", body: `{"path":"/model"}`})
-	c.send(url, 200, call{route: "POST /v1/check/paid", body: `{"path":"/call"}`})
-	c.send(url, 429, call{route: "POST /v1/check/paid", body: `{"path":"/call"}`})
+	c.send(url, 200, call{route: "POST /v1/check/calls"})
+	c.send(url, 429, call{route: "POST /v1/check/calls"})
 	for _, key := range []string{"alice", "banned", "partner"} {
 		c.send(url, 200, call{route: "POST /v1/balance/storefront", body: withKey(key)})
 	}

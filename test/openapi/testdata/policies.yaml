@@ -57,4 +57,11 @@ spec:
   limits:
   - {name: plain, key: [request.path], rate: {requests: 1, per: 1h}, overrides: [{key: [/plain], deny: true}], onDeny: {status: 402}}
   - {name: model, key: [request.path], rate: {requests: 1, per: 1h}, overrides: [{key: [/model], deny: true}], onDeny: {format: OpenAI, quotaHeaders: Hide}}
-  - {name: call, when: ["request.path == '/call'"], rate: {requests: 1, per: 24h}, onDeny: {format: JSONRPC}}
+---
+apiVersion: sluice.dev/v1alpha1
+kind: RateLimitPolicy
+metadata: {name: calls, namespace: shop}
+spec:
+  domain: calls
+  limits:
+  - {name: all, rate: {requests: 1, per: 1h}, onDeny: {format: JSONRPC}}
