@@ -10,8 +10,23 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
+// expectVersion checks that each part of a policy, which its function adds, needs enforcers of exactly one version.
+func expectVersion(t *testing.T, version int, parts map[string]func(*v1alpha1.RateLimitPolicySpec)) {
+	t.Helper()
+	for part, add := range parts {
+		p := resource("shop/p", 1, 0, "", good)
+		add(&p.Spec)
+		if _, o := only(Input{Oldest: Reader{MaxVersion: version}}, p); !o.Accepted() {
+			t.Errorf("%s with new enforcers: %+v", part, o)
+		}
+		if _, o := only(Input{Oldest: Reader{MaxVersion: version - 1}}, p); o.Reason != v1alpha1.ReasonEnforcersTooOld || !strings.HasPrefix(o.Message, part+" needs") {
+			t.Errorf("%s with old enforcers: %+v", part, o)
+		}
+	}
+}
+
 func TestPartsOfVersion11NeedNewEnforcers(t *testing.T) {
-	for part, change := range map[string]func(*v1alpha1.RateLimitPolicySpec){
+	expectVersion(t, 11, map[string]func(*v1alpha1.RateLimitPolicySpec){
 		"onDeny": func(s *v1alpha1.RateLimitPolicySpec) { s.Limits[0].OnDeny = &v1alpha1.OnDeny{} },
 		"request.json": func(s *v1alpha1.RateLimitPolicySpec) {
 			s.Limits[0].Key = []v1alpha1.Expression{"request.json['model']"}
@@ -19,16 +34,7 @@ func TestPartsOfVersion11NeedNewEnforcers(t *testing.T) {
 		"spec.usage.format: Auto": func(s *v1alpha1.RateLimitPolicySpec) {
 			s.Usage = &v1alpha1.UsageSource{Format: v1alpha1.UsageFormatAuto}
 		},
-	} {
-		p := resource("shop/p", 1, 0, "", good)
-		change(&p.Spec)
-		if _, o := only(Input{Oldest: Reader{MaxVersion: 11}}, p); !o.Accepted() {
-			t.Errorf("%s with new enforcers: %+v", part, o)
-		}
-		if _, o := only(Input{Oldest: Reader{MaxVersion: 10}}, p); o.Reason != v1alpha1.ReasonEnforcersTooOld || !strings.HasPrefix(o.Message, part+" needs") {
-			t.Errorf("%s with old enforcers: %+v", part, o)
-		}
-	}
+	})
 }
 
 func TestTheDocumentHasOnDeny(t *testing.T) {
@@ -41,21 +47,12 @@ func TestTheDocumentHasOnDeny(t *testing.T) {
 }
 
 func TestPartsOfVersion13NeedNewEnforcers(t *testing.T) {
-	for part, change := range map[string]func(*v1alpha1.RateLimitPolicySpec){
+	expectVersion(t, 13, map[string]func(*v1alpha1.RateLimitPolicySpec){
 		"onDeny.format: JSONRPC": func(s *v1alpha1.RateLimitPolicySpec) {
 			s.Limits[0].OnDeny = &v1alpha1.OnDeny{Format: v1alpha1.ErrorFormatJSONRPC}
 		},
 		"spec.usage.streamOptions: Unchanged": func(s *v1alpha1.RateLimitPolicySpec) {
 			s.Usage = &v1alpha1.UsageSource{Format: v1alpha1.UsageFormatAuto, StreamOptions: v1alpha1.StreamOptionsUnchanged}
 		},
-	} {
-		p := resource("shop/p", 1, 0, "", good)
-		change(&p.Spec)
-		if _, o := only(Input{Oldest: Reader{MaxVersion: 13}}, p); !o.Accepted() {
-			t.Errorf("%s with new enforcers: %+v", part, o)
-		}
-		if _, o := only(Input{Oldest: Reader{MaxVersion: 12}}, p); o.Reason != v1alpha1.ReasonEnforcersTooOld || !strings.HasPrefix(o.Message, part+" needs") {
-			t.Errorf("%s with old enforcers: %+v", part, o)
-		}
-	}
+	})
 }
