@@ -159,18 +159,19 @@ func (b *Bodies) readFields(chunk []byte, end bool) (due bool) {
 	return due
 }
 
-// withhold keeps back the end of a form that the application must not get yet. It returns the rest, with what it has kept before.
+// withhold keeps back the end of a form that the application must not get yet. It returns the bytes that may pass now.
 func (b *Bodies) withhold(chunk []byte) (out []byte, changed bool) {
 	n := b.fields.Withheld()
 	if n == 0 && len(b.withheld) == 0 {
 		return chunk, false
 	}
-	all := append(b.withheld, chunk...) //nolint:gocritic // the next lines divide it
-	free := max(0, len(all)-n)
-	if b.withheld = all; free > 0 {
-		b.withheld = slices.Clone(all[free:])
+	b.withheld = append(b.withheld, chunk...)
+	free := max(0, len(b.withheld)-n)
+	out = b.withheld[:free]
+	if free > 0 {
+		b.withheld = slices.Clone(b.withheld[free:]) // or a few bytes would keep the memory of a large chunk
 	}
-	return all[:free], true
+	return out, true
 }
 
 // ReadParts passes the parts of one chunk to Bodies.Request or Bodies.Response. If that changes any, out replaces the whole chunk.

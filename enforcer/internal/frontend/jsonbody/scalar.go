@@ -71,7 +71,7 @@ func unescape(p []byte) (r rune, n int) {
 	return r, n
 }
 
-// codeUnit is unescape for \uXXXX.
+// codeUnit returns the value of a \uXXXX at the start of p, and its length. The length is 0 if p begins otherwise.
 func codeUnit(p []byte) (r rune, n int) {
 	const length = len(`\u0000`)
 	if len(p) < length || p[0] != '\\' || p[1] != 'u' {
