@@ -134,7 +134,9 @@ type Limit struct {
 	// Cost is an integer expression: the number of tokens that a request takes.
 	// Without it, the caller sets the cost, with hits_addend in the Envoy rate
 	// limit protocol or cost in the HTTP check. The default is 1. A negative
-	// result counts as 0, which charges nothing.
+	// result counts as 0, which charges nothing. With ext_proc and the Envoy
+	// module, a client cannot cause that: its negative number gets 400, and its 0
+	// costs 1.
 	//
 	// A cost can read the response, as in "response.status == 401 ? 1 : 0" or
 	// "usage.output". The limit then reserves an estimate before the request,
