@@ -35,7 +35,7 @@ func (e *Enforcer) join() (err error) {
 	e.peers.Views.Forward, e.host = e.setView, e.newHost()
 	e.membership, err = membership.New(e.transport.Membership(), membership.Options{
 		Name: e.opts.Node, Listen: e.transport.Addr(), Source: &e.peers, Port: lifecycle.GossipPort,
-		Revision: gossip.MaxRevision, Guest: e.opts.PoliciesFromPeers,
+		Revision: gossip.NewestRevision(), Guest: e.opts.PoliciesFromPeers,
 		Changed: e.peers.Views.Changed, Message: e.receive, Log: e.opts.Log,
 		Report: func(err error) { e.opts.Log.Error("the pool has a problem that you must fix", "error", err) },
 	})

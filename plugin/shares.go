@@ -28,7 +28,7 @@ const shownClients = 30
 type capacity struct {
 	inspect.Name
 	*report.Shares                 // nil without FairShare
-	Queued         bool            `json:"queued,omitempty"` // the limit has inFlight and wait
+	Queued         bool            `json:"queued,omitempty"` // the limit has wait
 	Clients        []inspect.Share `json:"clients"`
 }
 
@@ -136,6 +136,8 @@ func clientsOf(name inspect.Name, samples []*inspect.Shares) []inspect.Share {
 	return all
 }
 
+func (c *capacity) queuesForSlots() bool { return c.Queued && (c.Shares == nil || c.InFlight) }
+
 func (c *capacity) table() string {
 	var out strings.Builder
 	summary, columns := "requests wait for slots", "GUARANTEED\tSHARE"
@@ -143,7 +145,10 @@ func (c *capacity) table() string {
 		summary = sharesText(c.Shares, c.Used)
 	}
 	if c.Queued {
-		columns = "SLOTS\tWAITING\tLONGEST WAIT"
+		columns = "WAITING\tLONGEST WAIT"
+	}
+	if c.queuesForSlots() {
+		columns = "SLOTS\t" + columns
 	}
 	fmt.Fprintf(&out, "%s: %s\n", c.Name, summary)
 	table := tabwriter.NewWriter(&out, 0, 0, 3, ' ', 0)
@@ -174,8 +179,11 @@ func (c *capacity) row(client *inspect.Share) string {
 		weight = fmt.Sprintf("%.0f", client.Weight)
 	}
 	cells := []string{key, override, weight}
+	if c.queuesForSlots() {
+		cells = append(cells, fmt.Sprint(client.Slots))
+	}
 	if c.Queued {
-		cells = append(cells, fmt.Sprint(client.Slots), fmt.Sprint(client.Waiting), fmt.Sprintf("%.0fms", 1000*client.WaitSeconds))
+		cells = append(cells, fmt.Sprint(client.Waiting), fmt.Sprintf("%.0fms", 1000*client.WaitSeconds))
 	} else {
 		share := func(level float64) string { return figure(min(c.Capacity, max(client.Minimum, client.Weight*level))) }
 		cells = append(cells, share(c.Guaranteed), share(c.Share))

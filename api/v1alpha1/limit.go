@@ -8,7 +8,7 @@ package v1alpha1
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.inFlight) && self.algorithm != 'FairShare' || self.overrides.all(o, !has(o.inFlight))",message="inFlight of an override needs a limit with inFlight and without algorithm FairShare: use rate, or with FairShare use weight or minimum"
 // +kubebuilder:validation:XValidation:rule="!has(self.rate) || !(self.rate.per in ['Day', 'Week', 'Month', 'Year']) || self.algorithm == 'FixedWindow'",message="a rate per Day, Week, Month or Year needs algorithm FixedWindow: use it, or a duration such as 24h",fieldPath=".rate.per"
 // +kubebuilder:validation:XValidation:rule="!has(self.firstBurst) || !has(self.sharing) || self.sharing == 'Gossip'",message="firstBurst belongs to sharing Gossip: remove it, or use Gossip"
-// +kubebuilder:validation:XValidation:rule="!has(self.onUnreachable) || has(self.inFlight) || has(self.sharing) && self.sharing == 'Exact'",message="onUnreachable belongs to sharing Exact and to inFlight: set sharing: Exact, or remove onUnreachable"
+// +kubebuilder:validation:XValidation:rule="!has(self.onUnreachable) || has(self.inFlight) || has(self.sharing) && self.sharing == 'Exact' || self.algorithm == 'FairShare' && has(self.wait)",message="onUnreachable belongs to sharing Exact, to inFlight, and to FairShare with wait: set sharing: Exact, or remove onUnreachable"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.key) || self.overrides.all(o, !has(o.key))",message="overrides pick clients by their key: add key expressions, or remove overrides"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || !has(self.key) || self.overrides.all(o, !has(o.key) || size(o.key) == size(self.key))",message="the key of each override needs one pattern for each key expression of the limit: use '*' for a part that does not matter"
 // +kubebuilder:validation:XValidation:rule="!has(self.overrides) || self.algorithm == 'TokenBucket' || self.overrides.all(o, !has(o.burst))",message="burst belongs to algorithm TokenBucket: remove it from the overrides, or use TokenBucket"
@@ -25,10 +25,10 @@ package v1alpha1
 // +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.sharing) || self.sharing != 'Local'",message="with sharing Local each enforcer counts for itself: use Gossip or Exact, or remove scope",fieldPath=".scope"
 // +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.rate) || self.algorithm == 'FairShare' || self.rate.per in ['Day', 'Week', 'Month', 'Year'] || double(int(duration(self.rate.per))) * double(has(self.burst) ? self.burst : self.rate.requests) > 6e10 * double(self.rate.requests)",message="scope Global needs a rate that takes more than a minute to refill, because pools sync only about once a second: use a longer rate.per or a larger burst, or remove scope",fieldPath=".scope"
 // +kubebuilder:validation:XValidation:rule="!has(self.scope) || self.scope != 'Global' || !has(self.overrides) || self.overrides.all(o, !has(o.rate) || o.rate.per in ['Day', 'Week', 'Month', 'Year'] || double(int(duration(o.rate.per))) * double(has(o.burst) ? o.burst : o.rate.requests) > 6e10 * double(o.rate.requests))",message="with scope Global the rate of each override must take more than a minute to refill too: use a longer rate.per, a larger burst or unlimited: true, or remove scope",fieldPath=".scope"
-// +kubebuilder:validation:XValidation:rule="!has(self.wait) || has(self.inFlight) || self.algorithm == 'TokenBucket'",message="a request can wait for a slot or for a token bucket, but not for the rate of another algorithm: use inFlight or TokenBucket, or remove wait",fieldPath=".wait"
+// +kubebuilder:validation:XValidation:rule="!has(self.wait) || has(self.inFlight) || self.algorithm in ['TokenBucket', 'FairShare']",message="a request can wait for a slot or for a token bucket, but not for a window: use inFlight, TokenBucket or FairShare, or remove wait",fieldPath=".wait"
 // +kubebuilder:validation:XValidation:rule="!has(self.wait) || !has(self.ban)",message="a client that has used up its rate either waits or is banned: remove wait or ban",fieldPath=".wait"
 // +kubebuilder:validation:XValidation:rule="!has(self.wait) || !has(self.charge) || self.charge != 'Always'",message="charge Always counts work that is already done, so waiting cannot slow it down: remove wait or charge",fieldPath=".wait"
-// +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.wait) && self.algorithm == 'FairShare' || self.overrides.all(o, !has(o.priority))",message="a priority orders the clients that wait for a shared slot: give the limit algorithm FairShare, inFlight and wait, or remove priority"
+// +kubebuilder:validation:XValidation:rule="!has(self.overrides) || has(self.wait) && self.algorithm == 'FairShare' || self.overrides.all(o, !has(o.priority))",message="a priority orders the clients that wait for a shared capacity: give the limit algorithm FairShare and wait, or remove priority"
 // +kubebuilder:validation:XValidation:rule="self.algorithm == 'FixedWindow' || (!has(self.rate) || !has(self.rate.from)) && (!has(self.overrides) || self.overrides.all(o, !has(o.rate) || !has(o.rate.from)))",message="rate.from needs algorithm FixedWindow: use it, or select a rate with overrides[].when"
 // +kubebuilder:validation:XValidation:rule="!has(self.notifyAt) || self.algorithm == 'FixedWindow'",message="notifyAt needs the periods of algorithm FixedWindow: use it, or remove notifyAt",fieldPath=".notifyAt"
 type Limit struct {
@@ -115,9 +115,10 @@ type Limit struct {
 	InFlight *InFlight `json:"inFlight,omitempty"`
 
 	// Wait lets requests wait for a slot of inFlight, or for the tokens of a
-	// TokenBucket. Without it, they are denied at once. It does not go with ban,
-	// charge Always, or a cost that reads the response. In mode Shadow, no
-	// request waits.
+	// TokenBucket or FairShare. Without it, they are denied at once. It does not
+	// go with ban, charge Always, or a cost that reads the response. In mode
+	// Shadow no request waits, but those that the queue would have served count
+	// as admitted.
 	//
 	// +optional
 	Wait *Wait `json:"wait,omitempty"`
@@ -241,8 +242,9 @@ type Limit struct {
 	Sharing Sharing `json:"sharing,omitempty"`
 
 	// OnUnreachable is what an enforcer does while it cannot reach the owner of a
-	// client's count. It needs sharing Exact, or inFlight. The owner is
-	// unreachable if the network is split, or for at most 2 s after it crashed.
+	// client's count. It needs sharing Exact, inFlight, or FairShare with wait.
+	// The owner is unreachable if the network is split, or for at most 2 s after
+	// it crashed.
 	//
 	// LocalShare: admit 1/N of the rate in a pool of N enforcers, in addition to
 	// the owner's grants. So a split pool can exceed the limit, but only by a small

@@ -20,8 +20,9 @@ type LimitDefaults struct {
 	// +optional
 	Sharing Sharing `json:"sharing,omitempty"`
 
-	// OnUnreachable of limits with sharing Exact and without onUnreachable. The
-	// default is LocalShare. It does not apply to limits with inFlight.
+	// OnUnreachable of limits with sharing Exact, or with FairShare and wait, that
+	// have no onUnreachable. The default is LocalShare. It does not apply to limits
+	// with inFlight.
 	//
 	// +optional
 	OnUnreachable OnUnreachable `json:"onUnreachable,omitempty"`
@@ -52,7 +53,7 @@ func (d *LimitDefaults) SharingOf(l *Limit) Sharing {
 }
 
 // OnUnreachableOf returns the onUnreachable of a limit: its own or the default.
-// It is empty if the limit's sharing is not Exact. A limit with inFlight has only
+// It is empty unless the limit has sharing Exact, or FairShare and wait. A limit with inFlight has only
 // its own value. D may be nil.
 func (d *LimitDefaults) OnUnreachableOf(l *Limit) OnUnreachable {
 	if l.InFlight != nil {
@@ -61,7 +62,8 @@ func (d *LimitDefaults) OnUnreachableOf(l *Limit) OnUnreachable {
 	if d == nil {
 		d = &LimitDefaults{}
 	}
-	if l.OnUnreachable == "" && d.SharingOf(l) != SharingExact {
+	isExact := d.SharingOf(l) == SharingExact || l.Algorithm == AlgorithmFairShare && l.Wait != nil
+	if l.OnUnreachable == "" && !isExact {
 		return ""
 	}
 	return cmp.Or(l.OnUnreachable, d.OnUnreachable, OnUnreachableLocalShare)

@@ -70,7 +70,7 @@ type Override struct {
 	Minimum *int64 `json:"minimum,omitempty"`
 
 	// Priority is High, Normal or Low. The default is Normal. It needs algorithm
-	// FairShare and wait. A free slot goes to a waiting client that is below its
+	// FairShare and wait. The next turn goes to a waiting client that is below its
 	// minimum, and otherwise to one with the highest priority. So a Low client
 	// gets its minimum, and beyond that only what the others leave.
 	//

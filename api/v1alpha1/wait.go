@@ -22,7 +22,7 @@ type Wait struct {
 	Requests *int64 `json:"requests,omitempty"`
 }
 
-// Priority ranks the clients that wait for a slot.
+// Priority ranks the clients that wait for a shared capacity.
 //
 // +kubebuilder:validation:Enum=High;Normal;Low
 type Priority string

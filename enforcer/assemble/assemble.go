@@ -265,7 +265,7 @@ func (in *Input) taken(p *v1alpha1.RateLimitPolicy) string {
 		return hasSharing(l) && l.Sharing == "" && l.FirstBurst == "" && d.SharingOf(&l) == d.Sharing
 	})
 	add("onUnreachable", string(d.OnUnreachable), func(l v1alpha1.Limit) bool {
-		return hasSharing(l) && l.OnUnreachable == "" && d.OnUnreachableOf(&l) != ""
+		return l.InFlight == nil && l.OnUnreachable == "" && d.OnUnreachableOf(&l) != ""
 	})
 	add("firstBurst", string(d.FirstBurst), func(l v1alpha1.Limit) bool {
 		return hasSharing(l) && l.FirstBurst == "" && d.FirstBurstOf(&l) != ""

@@ -45,9 +45,15 @@ func (p holdProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
 	return next
 }
 
-func (p holdProtocol) Flush(now limit.Instant, out pool.Outbox) { p.Node.Flush(now, out) }
-func (p holdProtocol) HasWaiters(now limit.Instant) bool        { return p.Prompt(now) }
-func (p holdProtocol) Status() pool.Status                      { return pool.Status{Joined: true, Drained: p.Left()} }
+func (p holdProtocol) Flush(now limit.Instant, out pool.Outbox) {
+	p.Node.Flush(now, out)
+	if p.NeedsTick() {
+		p.engine.requestTick()
+	}
+}
+
+func (p holdProtocol) HasWaiters(now limit.Instant) bool { return p.Prompt(now) }
+func (p holdProtocol) Status() pool.Status               { return pool.Status{Joined: true, Drained: p.Left()} }
 
 // fairProtocol also passes new water levels to the store.
 type fairProtocol struct {

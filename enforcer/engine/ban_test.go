@@ -170,7 +170,7 @@ type banningPool struct{ *pool }
 
 func newBanningPool(t *testing.T, seed uint64, nodes int, l policy.Limit) banningPool {
 	p := newPoolFor(t, 2000, seed, nodes, lan, compile(t, l))
-	p.revision = gossip.MaxRevision
+	p.revision = gossip.NewestRevision()
 	for i, e := range p.nodes {
 		e.SetView(p.Now(), p.view(i))
 	}

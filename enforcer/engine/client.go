@@ -57,7 +57,7 @@ func (e *Engine) Kept(now limit.Instant, name policy.Name, key []string) (k Keep
 	if c, ok := rules.Client(name, key); ok {
 		k.By = e.backends.Owner(rules, &c)
 		if k.By != "" {
-			k.Lent = e.lease.Leased(now, c.Key)
+			k.Lent = e.lease.Leased(now, meters.CounterOf(c.Key, &rules.Snapshot.Meters[c.Meter]).Key)
 		}
 	}
 	return k

@@ -8,7 +8,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
@@ -102,11 +101,11 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 		return true
 	}
 	allowed = outcome == backend.Admitted
-	if s.Rules.Queues {
-		if !allowed && e.lines.WaitsAgain(now, &s.Scratch, w) {
+	if s.Rules.Queues || s.Turn != nil {
+		if !allowed && e.queues.WaitsAgain(now, &s.Scratch, w) {
 			return true
 		}
-		e.lines.End(now, &s.Scratch)
+		e.queues.End(now, &s.Scratch, allowed)
 	}
 	if s.Rules.Bans != nil {
 		ban.Apply(&s.State)
@@ -186,8 +185,8 @@ func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
 		if s.Rules.Bans != nil && e.bans.Check(now, &s.State, m, r) {
 			allowed = allowed && m.Quota.Shadow
 		}
-		if s.RefusedFor > 0 && i == s.Refused {
-			r.Kind, r.Rule, r.BanLeft = ruleset.Banned, nil, s.RefusedFor
+		if len(s.Refusals) > 0 {
+			s.applyRefusal(i)
 		}
 		switch r.Kind {
 		case ruleset.Banned, ruleset.RefusedRefund:
@@ -233,31 +232,44 @@ func (e *Engine) limitRef(m *match.Charge) account.Ref {
 	return decision.NoRef
 }
 
-// gatherInTurn is gather for a request that may have to wait. If waits is true, it cannot be decided yet. Otherwise
-// it may still wait for a slot, in the backend.
+// gatherInTurn is gather for a request that may have to wait. If waits is true, it cannot be decided yet.
 func (e *Engine) gatherInTurn(now limit.Instant, s *scratch, w lease.Waiter) (allowed, waits bool) {
-	s.MayWaitAgain = false
-	if allowed = e.gather(now, s); !allowed || !s.Rules.Queues || s.Turn == nil {
+	allowed = e.gather(now, s)
+	if !allowed || !s.Rules.Queues && s.Turn == nil {
 		return allowed, false
 	}
-	if driver.Waiter(w) != nil && !s.Turn.Refused {
-		switch e.lines.LineUp(now, &s.Scratch, w) {
-		case backend.Pending:
-			return false, true
-		case backend.Denied:
-			s.Turn.Refused = true
-		}
+	defer func() { s.Refusals = s.Refusals[:0] }()
+	if e.queues.JudgeShadows(now, &s.Scratch) {
+		e.gather(now, s)
 	}
-	if s.RefusedFor > 0 {
-		allowed, s.RefusedFor = e.gather(now, s), 0
+	if s.Turn == nil {
+		return true, false
 	}
-	s.AwaitSlot(now)
-	return allowed, false
+	switch e.queues.Await(now, &s.Scratch, w) {
+	case backend.Pending:
+		return false, true
+	case backend.Denied:
+		return e.gather(now, s), false
+	}
+	return true, false
+}
+
+// applyRefusal makes a match deny without its counter, if it is among the refusals.
+func (s *scratch) applyRefusal(i int) {
+	at := slices.IndexFunc(s.Refusals, func(r decision.Refusal) bool { return r.Match == i })
+	if at < 0 {
+		return
+	}
+	r := &s.Results[i]
+	if r.Kind == ruleset.InFlight {
+		r.Tokens = 1
+	}
+	r.Kind, r.Rule, r.BanLeft = ruleset.Banned, nil, s.Refusals[at].RetryAfter
 }
 
 // EndTurn ends the wait of a request that will not be decided again.
 func (e *Engine) EndTurn(now limit.Instant, t *waiting.Turn, end waiting.End) {
-	e.lines.Leave(now, t, end)
+	e.queues.Leave(now, t, end)
 }
 
 // refuseConflict denies a request with different values for a header that an enforced limit of its domain reads.

@@ -21,8 +21,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/turn"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/upgrade"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/wait"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
@@ -31,6 +31,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
 const (
@@ -115,7 +116,7 @@ type Engine struct {
 
 	balances balance.Reader
 	bans     ban.Keeper
-	lines    turn.Lines
+	queues   wait.Queues
 	names    *names.Table
 	noteName func(uint64, limit.Key, []string) // adds to names; nil without Options.KeepNames
 
@@ -182,11 +183,12 @@ func New(o Options) (*Engine, error) {
 	if e.names = names.New(store.Stats().MaxKeys, plan); o.KeepNames {
 		e.noteName = e.names.Note
 	}
-	turns := waiting.NewTable(plan)
+	e.holds.SetBuckets(e.lease)
+	table := waiting.NewTable(plan, ring.Hash(limit.NodeID(fmt.Sprint(o.Node, "/", e.gossip.Life()))))
 	e.backends = backend.New(backend.Parts{
-		Meters: e.meters, Store: store, Lease: e.lease, Records: e.records, Holds: e.holds, Turns: turns, FailOpen: o.FailOpen, SavesRecords: o.KeepRecords,
+		Meters: e.meters, Store: store, Lease: e.lease, Records: e.records, Holds: e.holds, Waiting: table, FailOpen: o.FailOpen, SavesRecords: o.KeepRecords,
 	})
-	e.lines = turn.Lines{Table: turns, Backends: e.backends, Store: store, RequestTick: e.requestTick}
+	e.queues = wait.Queues{Table: table, Backends: e.backends, Store: store, RequestTick: e.requestTick}
 	e.registerProtocols()
 	if o.Tallies {
 		e.protocols.Start(o.Born, tally.Version)

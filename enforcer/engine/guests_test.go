@@ -19,7 +19,7 @@ func withGuests(t testing.TB) (e *engine.Engine, join func(guests int)) {
 		v := p.view(0)
 		for i := range guests {
 			name := fmt.Sprint("envoy-", i)
-			v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: gossip.Alive, Revision: gossip.MaxRevision, Guest: true})
+			v.Members = append(v.Members, gossip.Member{Name: limit.NodeID(name), Address: name, State: gossip.Alive, Revision: gossip.NewestRevision(), Guest: true})
 		}
 		p.nodes[0].SetView(p.Now(), v)
 	}

@@ -58,8 +58,6 @@ type Reservation struct {
 	limit   uint64      // a hold without parts takes the room of this limit; 0 in an unknown domain
 	waited  bool        // an attempt to decide it was pending
 
-	awaited hold.ID // the slot that it waits or has waited for, see backend.Set.FollowAwaited
-
 	responses []ResponseHold
 	kept      int // the first responses, which their owners have
 }
@@ -195,11 +193,9 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		s.Matched = s.Matched[:0] // they and their charges may be from an earlier request
 		s.Reset()
 	}
-	if r.Turn != nil {
-		r.awaited = e.backends.FollowAwaited(now, &s.Scratch, r.awaited)
-	}
 	if waits {
-		if r.waited = !s.SlotsReturned; s.SlotsReturned {
+		r.waited = !s.SlotsReturned
+		if s.SlotsReturned {
 			r.Hold.Lo = driver.AskNumber(hold.Take, r.Hold)
 		}
 		return true, nil

@@ -71,7 +71,7 @@ func TestASlowClientOfAnExactQuotaRarelyWaits(t *testing.T) {
 	for _, c := range []struct {
 		revision    uint8
 		least, most int
-	}{{gossip.MaxRevision, 0, 20}, {6, 120, 120}} {
+	}{{gossip.NewestRevision(), 0, 20}, {6, 120, 120}} {
 		q, waits := newSlowQuota(t, 1, c.revision), 0
 		for i := range 180 {
 			if _, waited := q.spend(i%3, 1); waited {
@@ -90,7 +90,7 @@ func TestLongLeasesWithholdNothingFromASuddenClient(t *testing.T) {
 	for node := range 3 {
 		for _, cost := range []limit.Amount{1, 300, dailyQuota} {
 			t.Run(fmt.Sprintf("cost %d at node %d", cost, node), func(t *testing.T) {
-				q := newSlowQuota(t, 1, gossip.MaxRevision)
+				q := newSlowQuota(t, 1, gossip.NewestRevision())
 				for q.admitted < dailyQuota {
 					if admitted, _ := q.spend(node, min(cost, dailyQuota-q.admitted)); !admitted {
 						t.Fatalf("denied after %d tokens", q.admitted)
@@ -103,7 +103,7 @@ func TestLongLeasesWithholdNothingFromASuddenClient(t *testing.T) {
 }
 
 func TestALostRecallIsRepeated(t *testing.T) {
-	q := newSlowQuota(t, 1, gossip.MaxRevision)
+	q := newSlowQuota(t, 1, gossip.NewestRevision())
 	q.Split([]string{q.addrs[q.others[0]]})
 	q.At(q.Now().Add(lease.Patience/3), q.Heal)
 	q.spend(q.owner, dailyQuota-q.admitted)
@@ -112,7 +112,7 @@ func TestALostRecallIsRepeated(t *testing.T) {
 
 func TestACrashLosesNoOlderUsageOfALongLease(t *testing.T) {
 	for i := range 2 {
-		q := newSlowQuota(t, 1, gossip.MaxRevision)
+		q := newSlowQuota(t, 1, gossip.NewestRevision())
 		if _, waited := q.spend(q.others[i], 1); waited {
 			t.Fatal("the node has no long lease")
 		}
@@ -128,7 +128,7 @@ func TestACrashLosesNoOlderUsageOfALongLease(t *testing.T) {
 
 // Membership does not notice that the node is cut off, so it goes on using its lease.
 func TestALongLeaseThatCannotBeRecalledStaysWithheld(t *testing.T) {
-	q := newSlowQuota(t, 1, gossip.MaxRevision)
+	q := newSlowQuota(t, 1, gossip.NewestRevision())
 	q.Split([]string{q.addrs[q.others[0]]})
 	q.send(3*limit.Second, q.owner, q.others[1])
 	q.send(100*limit.Millisecond, q.others[0])
@@ -139,7 +139,7 @@ func TestALongLeaseThatCannotBeRecalledStaysWithheld(t *testing.T) {
 
 func TestLongLeasesWithANewOwner(t *testing.T) {
 	forSeeds(t, 3, func(t *testing.T, seed uint64) {
-		q := newSlowQuota(t, seed, gossip.MaxRevision)
+		q := newSlowQuota(t, seed, gossip.NewestRevision())
 		q.kill(q.owner)
 		q.send(2*limit.Second, q.others...)
 		q.boot(q.owner)
@@ -151,7 +151,7 @@ func TestLongLeasesWithANewOwner(t *testing.T) {
 // A settlement or another pool can use up a quota without any request for the owner.
 func TestUsageThatOnlyTheRecordShowsEndsLongLeases(t *testing.T) {
 	for node := range 3 {
-		q := newSlowQuota(t, 1, gossip.MaxRevision)
+		q := newSlowQuota(t, 1, gossip.NewestRevision())
 		q.nodes[node].Records().Add(q.Now(), q.key, q.rule, dailyQuota-q.admitted)
 		q.admitted = dailyQuota
 		q.Run(100 * limit.Millisecond)

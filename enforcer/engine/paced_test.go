@@ -28,7 +28,7 @@ type livePool struct {
 // newLivePool returns a pool of three nodes, with addresses for three more.
 func newLivePool(t testing.TB, seed uint64, snapshot *policy.Snapshot) *livePool {
 	p := &livePool{pool: newPool(t, seed, 3, sim.Link{Min: 100_000, Max: 2 * limit.Millisecond}, snapshot), alone: newEngine(t, snapshot)}
-	p.revision, p.serving = gossip.MaxRevision, []int{0, 1, 2}
+	p.revision, p.serving = gossip.NewestRevision(), []int{0, 1, 2}
 	p.states = []gossip.MemberState{gossip.Alive, gossip.Alive, gossip.Alive, 0, 0, 0}
 	for i := 3; i < len(p.states); i++ {
 		p.addrs, p.nodes = append(p.addrs, fmt.Sprintf("10.0.0.%d:7946", i+1)), append(p.nodes, nil)

@@ -36,7 +36,7 @@ func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
 	if rules.MayWait {
 		e.protocols.Start(now, lease.Version)
 	}
-	if rules.Slots {
+	if rules.Slots || rules.Queues && rules.MayWait {
 		e.protocols.Start(now, hold.Version)
 	}
 	if rules.Capacities != nil {
@@ -49,7 +49,7 @@ func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
 func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	next = min(e.gossip.Tick(now, out), e.lines.Table.Tick(now))
+	next = min(e.gossip.Tick(now, out), e.queues.Table.Tick(now))
 	e.updateViewLocked(now)
 	for _, p := range e.protocols.Started {
 		next = min(next, p.Tick(now, e.carry(now, out)))

@@ -81,7 +81,7 @@ func (e *Engine) Report() Report {
 	r := Report{
 		Snapshot: rules.Snapshot, Since: rules.Since,
 		Usage: map[uint64]account.Usage{}, Store: e.store.Stats(), Failed: e.failed.Load(), WithoutTable: e.withoutTable.Load(),
-		Refunds: map[uint64]Refunds{}, Shortages: e.room.Shortages(), Queues: e.lines.Table.Stats(),
+		Refunds: map[uint64]Refunds{}, Shortages: e.room.Shortages(), Queues: e.queues.Table.Stats(),
 	}
 	ban.AddShortages(r.Shortages, rules.Bans)
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })
@@ -143,7 +143,7 @@ func (e *Engine) Report() Report {
 	return r
 }
 
-// SlotClients describes the busiest clients of a limit on requests in flight, as far as this node owns their slots.
+// SlotClients describes the busiest clients of a limit with a queue, as far as this node owns their slots or tokens.
 func (e *Engine) SlotClients(now limit.Instant, limitID uint64, most int) []waiting.Client {
 	e.mu.Lock()
 	all := e.holds.Clients(now, limitID)

@@ -45,7 +45,7 @@ func eachSharingWithRecords(t *testing.T, test func(t *testing.T, p *pool)) {
 			link := lan
 			link.Loss = 0 // or onUnreachable would admit some requests
 			p := newPoolFor(t, crowdedKeys, 1, 3, link, compileAll(t, oncePer("Month", sharing), oncePer("1h", sharing)))
-			p.revision = gossip.MaxRevision
+			p.revision = gossip.NewestRevision()
 			p.announce()
 			p.Run(15 * limit.Second)
 			test(t, p)

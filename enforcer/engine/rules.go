@@ -47,7 +47,7 @@ func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
 }
 
 // setCapacitiesLocked passes the limits with algorithm FairShare to their protocols. It returns those
-// with a rate, or nil without any.
+// that count prices, or nil without any.
 func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capacity {
 	rates, slots := map[uint64]*fair.Rule{}, map[uint64]*fair.Rule{}
 	for i := range s.Meters {
@@ -55,7 +55,7 @@ func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capaci
 		case m.Fair == nil:
 		case m.InFlight:
 			slots[m.Limit] = m.Fair
-		default:
+		case m.CountsPrices():
 			rates[m.Limit] = m.Fair
 		}
 	}
@@ -69,19 +69,30 @@ func (e *Engine) setCapacitiesLocked(s *policy.Snapshot) map[uint64]*fair.Capaci
 
 // setQueuesLocked passes the limits with a queue to the parts that keep it.
 func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
-	slots := map[uint64]hold.QueueRule{}
+	atOwners := map[uint64]hold.QueueRule{}
 	for i := range s.Meters {
 		m := &s.Meters[i]
-		if !m.Waits || !m.InFlight {
-			continue
+		switch {
+		case m.InFlight && m.HasQueue():
+			if m.Variant == 0 {
+				atOwners[m.Limit] = slotQueueOf(s, m)
+			}
+			atOwners[m.Limit].Most[m.Variant] = m.Params.Burst()
+		case m.Waits && m.Sharing == policy.Exact:
+			atOwners[m.Limit] = hold.QueueRule{Rule: s.Queues[m.Limit], SharedRate: m.Fair}
 		}
-		if m.Variant == 0 {
-			slots[m.Limit] = hold.QueueRule{Rule: s.Queues[m.Limit], Most: map[uint16]limit.Amount{}}
-		}
-		slots[m.Limit].Most[m.Variant] = m.Params.Burst()
 	}
-	e.lines.Table.SetRules(s.Queues)
-	e.holds.SetQueues(now, slots)
+	e.queues.Table.SetRules(s.Queues)
+	e.holds.SetQueues(now, atOwners)
+}
+
+// slotQueueOf returns the rule for the queue of a limit on requests in flight, without the numbers of slots.
+func slotQueueOf(s *policy.Snapshot, m *policy.Meter) hold.QueueRule {
+	rule := hold.QueueRule{Rule: s.Queues[m.Limit], Most: map[uint16]limit.Amount{}}
+	if m.Shadow != nil {
+		rule.Rule, rule.Shadow = m.Shadow.Rule, true
+	}
+	return rule
 }
 
 // setNamedLimitsLocked tells the table of names which limits have keyVisibility: Plain.

@@ -26,7 +26,7 @@ func newCurrentPool(t *testing.T, nodes int, l policy.Limit) *pool {
 
 // useCurrentRevision makes all nodes announce this release, and waits until they use its protocols.
 func (p *pool) useCurrentRevision() {
-	p.revision = gossip.MaxRevision
+	p.revision = gossip.NewestRevision()
 	for i, e := range p.nodes {
 		e.SetView(p.Now(), p.view(i))
 	}

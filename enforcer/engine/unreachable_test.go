@@ -27,7 +27,7 @@ func newRevisedPool(t *testing.T, n int, l policy.Limit) *pool {
 func (p *pool) seePeersAs(node int, state gossip.MemberState) {
 	v := p.view(node)
 	for i := range v.Members {
-		v.Members[i].Revision, v.Members[i].State = gossip.MaxRevision, state
+		v.Members[i].Revision, v.Members[i].State = gossip.NewestRevision(), state
 	}
 	p.nodes[node].SetView(p.Now(), v)
 }

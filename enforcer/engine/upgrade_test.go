@@ -45,10 +45,10 @@ func TestAnUpgradeAndARollbackKeepTheCounts(t *testing.T) {
 						used[name] += p.offerPatiently(client(name), perSecond, d)
 					}
 					use("idle", 300, 2*limit.Second)
-					for _, revision := range []uint8{gossip.MaxRevision, 1, gossip.MaxRevision} {
+					for _, revision := range []uint8{gossip.NewestRevision(), 1, gossip.NewestRevision()} {
 						p.setRevision(revision)
 						use("busy", 50, 5*limit.Second)
-						p.wantRecording(revision == gossip.MaxRevision)
+						p.wantRecording(revision == gossip.NewestRevision())
 					}
 					p.Run(3 * limit.Second)
 					before := p.Frames
@@ -97,7 +97,7 @@ func TestALimitKeepsItsUsageWhenItGetsOrLosesRecords(t *testing.T) {
 			return compile(t, l)
 		}
 		p := newPool(t, 1, 3, lan, windowOf("1m"))
-		p.setRevision(gossip.MaxRevision)
+		p.setRevision(gossip.NewestRevision())
 		p.Run(4 * limit.Second)
 		used := 0
 		for _, per := range []string{"1h", "1m", "1h"} {
@@ -122,7 +122,7 @@ func TestABusyClientGetsItsBudget(t *testing.T) {
 			l := perClient("budget", perSecond*period, fmt.Sprint(period, "s"), 0)
 			l.Sharing, l.Algorithm, l.Charge = sharing, algorithm, policy.Always
 			p := newPool(t, 1, 5, lan, compile(t, l))
-			p.setRevision(gossip.MaxRevision)
+			p.setRevision(gossip.NewestRevision())
 			p.Run(4 * limit.Second)
 			served := 0
 			for i := range 6 * period * 10 * perSecond {
@@ -152,7 +152,7 @@ func TestALongLimitOfTheCallerHasARecord(t *testing.T) {
 	req := own("alice", quota, 30*limit.Day, "")
 	p := newPool(t, 1, 3, lan, compile(t, total("all", 1_000_000, "1s")))
 	used := 0
-	for _, revision := range []uint8{gossip.MaxRevision, 1, gossip.MaxRevision} {
+	for _, revision := range []uint8{gossip.NewestRevision(), 1, gossip.NewestRevision()} {
 		p.setRevision(revision)
 		used += p.offerPatiently(req, 30, 5*limit.Second)
 	}
@@ -173,7 +173,7 @@ func TestARecordSurvivesAChangeOfSharing(t *testing.T) {
 		return compile(t, l)
 	}
 	p := newPool(t, 1, 3, lan, shared("Gossip"))
-	p.setRevision(gossip.MaxRevision)
+	p.setRevision(gossip.NewestRevision())
 	p.Run(4 * limit.Second)
 	used := 0
 	for _, sharing := range []string{"Exact", "Gossip", "Exact"} {
@@ -224,7 +224,7 @@ func TestARollbackGivesNoConcurrentRequestANewQuota(t *testing.T) {
 func TestARollbackJustAfterAStartLosesNoCount(t *testing.T) {
 	const clients = 40
 	p := newPool(t, 1, 2, sim.Link{Max: limit.Millisecond}, compile(t, yearly("quota", 10, "Gossip")))
-	p.revision = gossip.MaxRevision
+	p.revision = gossip.NewestRevision()
 	p.boot(0)
 	p.boot(1)
 	p.join()

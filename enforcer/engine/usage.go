@@ -5,6 +5,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -38,9 +39,17 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 		}
 		e.store.TallyCall(r.Ref, takes, tokens, m.Group != 0)
 		if r.Kind.CountsTokens() && takes {
-			e.backends.KeepOwn(m.Key, r.Ref, r.Rule, r.Tokens, m.Quota.Burst-r.Reading.Remaining, backend.Settled)
+			e.backends.KeepOwn(s.counterKey(m, r), r.Ref, r.Rule, r.Tokens, m.Quota.Burst-r.Reading.Remaining, backend.Settled)
 		}
 	}
+}
+
+// counterKey returns the key of the counter that a match has charged.
+func (s *scratch) counterKey(m *match.Charge, r *decision.Result) limit.Key {
+	if r.Kind == ruleset.Exact {
+		return meters.CounterOf(m.Key, s.MeterOf(m)).Key
+	}
+	return m.Key
 }
 
 // A refund is a negative cost in a request. Settlements, expired holds, resets and the rollback of a denied

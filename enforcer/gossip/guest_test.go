@@ -49,7 +49,7 @@ func TestGuestsOwnUntilThePoolIsUpgraded(t *testing.T) {
 				}
 			}
 		}
-		p.revisions[0] = gossip.MaxRevision
+		p.revisions[0] = gossip.NewestRevision()
 		p.updateViews()
 	}
 }

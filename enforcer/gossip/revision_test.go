@@ -32,7 +32,7 @@ func newRevisedPool(t *testing.T, seed uint64, n int, guests map[int]bool, old .
 	p.revisions, p.guests, p.trace = map[int]uint8{}, guests, &bytes.Buffer{}
 	for i := range n {
 		if !slices.Contains(old, i) {
-			p.revisions[i] = gossip.MaxRevision
+			p.revisions[i] = gossip.NewestRevision()
 		}
 	}
 	for i := range n {
@@ -69,8 +69,8 @@ func (p *pool) takeTrace() (all []tracedFrame) {
 
 // revisedView has two peers of the present revision.
 var revisedView = gossip.View{Members: []gossip.Member{
-	{Name: "node-b", Address: "b", State: gossip.Alive, Revision: gossip.MaxRevision},
-	{Name: "node-c", Address: "c", State: gossip.Alive, Revision: gossip.MaxRevision},
+	{Name: "node-b", Address: "b", State: gossip.Alive, Revision: gossip.NewestRevision()},
+	{Name: "node-c", Address: "c", State: gossip.Alive, Revision: gossip.NewestRevision()},
 }}
 
 // newRevisedNode returns node-a, which is joining and has heard from its peers.

@@ -176,8 +176,8 @@ func TestAnEstablishedNodeMeetsAnOlderSeed(t *testing.T) {
 		tag      uint32
 		adopts   bool
 	}{
-		"of this release":       {gossip.MaxRevision, older.Tag(), false},
-		"that is established":   {gossip.MaxRevision, ^older.Tag(), true},
+		"of this release":       {gossip.NewestRevision(), older.Tag(), false},
+		"that is established":   {gossip.NewestRevision(), ^older.Tag(), true},
 		"of an earlier release": {1, older.Tag(), true}, // that node would never give way
 	} {
 		n := newJoining(t)

@@ -15,7 +15,7 @@ func (n *Node) PoolView() *pool.View {
 	allLeave := n.otherOwners == 0 && (n.leaving || !n.mayOwn())
 	v := &pool.View{
 		Self: pool.Member{
-			Name: n.name, Zone: n.zone, Incarnation: n.incarnation, Revision: MaxRevision, Guest: n.guest, Reachable: true,
+			Name: n.name, Zone: n.zone, Incarnation: n.incarnation, Revision: NewestRevision(), Guest: n.guest, Reachable: true,
 			Owns: n.mayOwn() && (!n.leaving || allLeave),
 		},
 		SeedTag: n.seed.tag(), Expected: n.expected, Minority: n.maybeMinority || n.cutOff || n.volumes.missing,

@@ -29,16 +29,23 @@ type Ask struct {
 	Most    limit.Amount // slots, for a Take or Count; with 0 none can be free, so the Ask only learns InUse
 	Parts   []Part       // at most MaxParts
 
-	// Wait is how long a Take may wait in the queue of its limit, see SetQueues. The ID of such a slot must be random.
+	// Wait is how long a Take, Count or Reserve may wait in the queue of its limit, see the package comment. The first half
+	// of Hold must be that of the counter, and the second half random.
 	Wait limit.Span
 
-	// Only for such a Take. The round grows whenever the asker has to repeat a Take that was queued. So the owner and the
+	// Only for such an Ask. The round grows whenever the asker has to repeat one that was queued. So the owner and the
 	// asker can tell each other's late messages from new ones.
 	round uint32
 	age   limit.Span
 
+	couldWait limit.Span // see CouldWait
+
 	keepsEstimate, leavesNoTrace bool // see KeepEstimate and WithoutMemory
 }
+
+// CouldWait says how long the request of a Take would wait, if its limit were not in mode Shadow. An owner of an earlier
+// release ignores it.
+func (a *Ask) CouldWait(d limit.Span) { a.couldWait = d }
 
 // KeepEstimate returns a Settle that ends a hold, and leaves its reserved tokens charged. Set its Hold and Number.
 // An owner of an earlier release charges Cost instead, which is right for a limit that counts requests.
@@ -64,8 +71,8 @@ const (
 	Expired                 // it was not settled in time, so the Ask had no effect
 	Unknown                 // it never existed, or ended long ago
 	NoAnswer                // no owner can be reached
-	Queued                  // the caller has given up a Take that was waiting in the owner's queue
-	PushedOut               // the queue has no place for the Take
+	Queued                  // the caller has given up an Ask that was waiting in the owner's queue
+	PushedOut               // the queue has no place for the Ask
 )
 
 // pendingAsk is an Ask of this node.
@@ -80,7 +87,7 @@ type pendingAsk struct {
 	result  Result
 	inUse   int // slots, according to the answer
 
-	// Only for a Take that may wait.
+	// Only for an Ask that may wait.
 	parkedIn  map[uint64]*pendingAsk // nil unless it is in the owner's queue
 	unlisted  bool                   // it is not in asks.list
 	wasQueued bool
@@ -164,7 +171,7 @@ func (n *Node) Drop(number uint64) {
 	}
 }
 
-// Cancel undoes a Take of a request that is not admitted after all. Result is what Do has returned for it, and
+// Cancel undoes a Take, or an Ask that may wait, of a request that is not admitted after all. Result is what Do has returned for it, and
 // number that of the Settle. Even after Full the owner may have granted the slot, to a repeated frame.
 // For a request that has waited, an earlier call of Do may have returned Done: pass that.
 func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64) {
@@ -227,6 +234,8 @@ func (n *Node) sendAsks(now limit.Instant) {
 			n.finish(now, a, NoAnswer, 0)
 		case n.owns(a.Hold):
 			n.applyOwn(now, a)
+		case p != nil && p.Revision < keepRevision && a.needsKeepRevision():
+			n.finish(now, a, Full, 0)
 		case p != nil && !n.minority && a.sentTo == nil && p.asks < askWindow:
 			a.sentTo, a.sentAt, a.sends = p, now, a.sends+1
 			p.asks++

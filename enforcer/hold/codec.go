@@ -24,7 +24,7 @@ import (
 //	Answer:  kind 1 | number 8 | result 1 | slots in use
 //	Claim:   kind 1 | epoch 4 | digest of the owners 8
 //	Confirm: kind 1 | epoch 4
-//	Wait:    as Ask | round | age
+//	Wait:    as Ask | round | age | unless it is a Take: how long it may wait
 //	Queued:  kind 1 | number 8 | round | epoch 4
 //	Turn:    kind 1 | number 8 | round
 //	Poll:    kind 1
@@ -32,11 +32,11 @@ import (
 // Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens.
 //
 // A Settle has no timeout, so one above 0 stands for KeepEstimate. A Settle or Renew has no most, so one above 0 stands for
-// WithoutMemory. Earlier releases ignore both marks.
+// WithoutMemory. A Take has no cost, so that field has the time of CouldWait. Earlier releases ignore these marks.
 //
 // Fields without a size are varints, and times are in milliseconds. A node rejects the whole frame
 // if any part of it does not have this form. So Claim and Confirm go only to nodes of revision 1 or later,
-// and the last four entries and the result PushedOut only to those of waitRevision.
+// and the last four entries and the result PushedOut only to those of waitRevision. A Wait that is no Take needs keepRevision.
 const (
 	// Version is the first byte of a frame. Nodes that do not know it drop the frame.
 	Version = 130
@@ -119,6 +119,30 @@ func (r *reader) parts() (all []Part) {
 	return all
 }
 
+func (r *reader) ask(waits bool) Ask {
+	a := Ask{Hold: ID(r.Key()), Number: r.Uint64(), Op: Op(r.Byte()), Cost: r.cost(), Timeout: r.span(), Most: r.cost(), Parts: r.parts()}
+	r.Require(a.Number > expired && a.Op >= Reserve && a.Op <= Count)
+	if a.Op == Settle {
+		a.keepsEstimate, a.Timeout = a.Timeout > 0, 0
+	}
+	if a.Op == Settle || a.Op == Renew {
+		a.leavesNoTrace, a.Most = a.Most > 0, 0
+	}
+	if a.Op == Take {
+		a.couldWait, a.Cost = limit.Span(min(uint64(a.Cost), maxMillis))*limit.Millisecond, 0
+	}
+	if !waits {
+		return a
+	}
+	a.round, a.age = r.revision(), r.span()
+	a.Wait = limit.Forever // the asker ends the wait of a Take, so the owner only needs to know that there is one
+	if a.Op != Take {
+		a.Wait = r.span()
+	}
+	r.Require(a.Op != Settle && a.Op != Renew && a.Wait > 0)
+	return a
+}
+
 func (r *reader) entry() (e entry) {
 	e.kind = kind(r.Byte())
 	switch e.kind {
@@ -129,18 +153,7 @@ func (r *reader) entry() (e entry) {
 	case kindAck:
 		e.id, e.revision = ID(r.Key()), r.revision()
 	case kindAsk, kindWait:
-		e.ask = Ask{Hold: ID(r.Key()), Number: r.Uint64(), Op: Op(r.Byte()), Cost: r.cost(), Timeout: r.span(), Most: r.cost(), Parts: r.parts()}
-		if e.ask.Op == Settle {
-			e.ask.keepsEstimate, e.ask.Timeout = e.ask.Timeout > 0, 0
-		}
-		if e.ask.Op == Settle || e.ask.Op == Renew {
-			e.ask.leavesNoTrace, e.ask.Most = e.ask.Most > 0, 0
-		}
-		r.Require(e.ask.Number > expired && e.ask.Op >= Reserve && e.ask.Op <= Count)
-		if e.kind == kindWait { // the asker ends the wait, so the owner only needs to know that there is one
-			e.ask.Wait, e.ask.round, e.ask.age = limit.Forever, r.revision(), r.span()
-			r.Require(e.ask.Op == Take)
-		}
+		e.ask = r.ask(e.kind == kindWait)
 	case kindQueued:
 		e.ask.Number, e.ask.round, e.epoch = r.Uint64(), r.revision(), r.Uint32()
 	case kindTurn:
@@ -189,22 +202,29 @@ func appendAck(b []byte, id ID, revision uint32) []byte {
 }
 
 func appendAsk(b []byte, a *Ask, waits bool) []byte {
-	k, timeout, most := kindAsk, millis(a.Timeout), uint64(a.Most)
+	k, cost, timeout, most := kindAsk, uint64(a.Cost), millis(a.Timeout), uint64(a.Most)
 	if a.Op == Settle {
 		timeout = bit(a.keepsEstimate)
 	}
 	if a.Op == Settle || a.Op == Renew {
 		most = bit(a.leavesNoTrace)
 	}
+	if a.couldWait > 0 {
+		cost = millis(a.couldWait)
+	}
 	if waits {
 		k = kindWait
 	}
 	b = wire.AppendKey(append(b, byte(k)), limit.Key(a.Hold))
 	b = binary.BigEndian.AppendUint64(b, a.Number)
-	b = binary.AppendUvarint(append(b, byte(a.Op)), uint64(a.Cost))
+	b = binary.AppendUvarint(append(b, byte(a.Op)), cost)
 	b = binary.AppendUvarint(b, timeout)
-	if b = appendParts(binary.AppendUvarint(b, most), a.Parts); waits {
+	b = appendParts(binary.AppendUvarint(b, most), a.Parts)
+	if waits {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(a.round)), millis(a.age))
+	}
+	if waits && a.Op != Take {
+		b = binary.AppendUvarint(b, millis(a.Wait))
 	}
 	return b
 }

@@ -25,11 +25,15 @@ func TestTheBytesOnTheWire(t *testing.T) {
 		got  []byte
 		want string
 	}{
-		"header":    {newHeader(0x0102030405060708, 0x21222324), "82" + "0102030405060708" + "21222324"},
-		"a Put":     {appendPut(nil, now, &put), "01" + hold + "02" + "0102030405060708" + "01" + "ac02" + "01" + counter + "f403"},
-		"an Ack":    {appendAck(nil, id, 300), "02" + hold + "ac02"},
-		"an Ask":    {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Cost: 500, Timeout: limit.Second, Most: 3, Parts: parts}, false), "03" + hold + "0000000000000009" + "04" + "f403" + "e807" + "03" + "01" + counter + "f403"},
-		"a Wait":    {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Most: 3, round: 2, age: limit.Second}, true), "07" + hold + "0000000000000009" + "04" + "00" + "00" + "03" + "00" + "02" + "e807"},
+		"header": {newHeader(0x0102030405060708, 0x21222324), "82" + "0102030405060708" + "21222324"},
+		"a Put":  {appendPut(nil, now, &put), "01" + hold + "02" + "0102030405060708" + "01" + "ac02" + "01" + counter + "f403"},
+		"an Ack": {appendAck(nil, id, 300), "02" + hold + "ac02"},
+		"an Ask": {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Cost: 500, Timeout: limit.Second, Most: 3, Parts: parts}, false), "03" + hold + "0000000000000009" + "04" + "f403" + "e807" + "03" + "01" + counter + "f403"},
+		"a Wait": {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Most: 3, round: 2, age: limit.Second}, true), "07" + hold + "0000000000000009" + "04" + "00" + "00" + "03" + "00" + "02" + "e807"},
+		"a Wait for tokens": {
+			appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Reserve, Parts: parts, Wait: limit.Second, round: 2}, true),
+			"07" + hold + "0000000000000009" + "01" + "00" + "00" + "00" + "01" + counter + "f403" + "02" + "00" + "e807",
+		},
 		"a Queued":  {appendQueued(nil, 9, 300, 7), "08" + "0000000000000009" + "ac02" + "00000007"},
 		"a Turn":    {appendTurn(nil, 9, 300), "09" + "0000000000000009" + "ac02"},
 		"a Claim":   {appendClaim(nil, 7, 9), "05" + "00000007" + "0000000000000009"},
@@ -49,6 +53,7 @@ func TestTheMarksOfAnAskOnTheWire(t *testing.T) {
 		"02" + "01" + "01" + "00" + "00":   keep,
 		"02" + "01" + "01" + "01" + "00":   keep.WithoutMemory(),
 		"03" + "00" + "e807" + "00" + "00": renew,
+		"04" + "e807" + "00" + "03" + "00": {Op: Take, Most: 3, couldWait: limit.Second},
 		"03" + "00" + "e807" + "01" + "00": renew.WithoutMemory(),
 	} {
 		a.Hold, a.Number = ID{Hi: 1, Lo: 2}, 9

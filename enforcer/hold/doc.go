@@ -30,15 +30,25 @@
 // remembers the Ask that ended it. The owner grants a hold when the backup has confirmed it. So a
 // crash neither loses a hold, nor leads to more requests in flight than a limit allows.
 //
-// # Waiting for a slot
+// # Waiting
 //
-//	Wait    any node to the owner  a Take that may wait
-//	Queued  answer to Wait, Poll   "It has a place", and an epoch that grows when the owner forgets the node's Takes
-//	Turn    owner to that node     "Ask again": a slot is kept for the Take, or it has lost its place
-//	Poll    node to the owner      one message for all its queued Takes
+// The owner of slots, or of a token bucket with exact sharing, also has their queue. Package waiting explains its parts.
+// Three kinds of Ask may wait there:
 //
-// The owner grants a slot only to a Take that has asked again. So a node that has crashed gets none. The queue is neither
-// copied nor stored: after a change of the pool or of the epoch, the nodes repeat their Takes. A Settle removes one.
+//	Take     for a slot
+//	Reserve  for tokens, which the owner takes from its Buckets; the short hold lets a Settle refund them
+//	Count    for either; the owner keeps them for a later Take or Reserve with the same ID
+//
+// A request uses Count if it still has to wait at another limit. Kept tokens are not charged yet, and no refill replaces
+// them. So the rate holds when the requests pass, however long they are held up. These are the messages:
+//
+//	Wait    any node to the owner  an Ask that may wait
+//	Queued  answer to Wait, Poll   "It has a place", and an epoch that grows when the owner forgets the node's Asks
+//	Turn    owner to that node     "Ask again": its turn has come, or it has lost its place
+//	Poll    node to the owner      one message for all its queued Asks
+//
+// The owner serves only an Ask that has come again. So a node that has crashed gets nothing. A queue is neither copied nor
+// stored: after a change of the pool or of the epoch, the nodes repeat their Asks. A Settle removes one.
 //
 // # Changes of the owner
 //

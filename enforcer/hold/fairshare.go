@@ -8,8 +8,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Capacity returns the counter that has the slots of all clients of a limit with algorithm FairShare.
-// So one node owns them all. The first Part of each slot names its client.
+// Capacity returns the counter that has the slots of all clients of a limit with algorithm FairShare, or the tokens of
+// a QueueRule.SharedRate. So one node owns them all. The first Part of each hold names its client.
 func Capacity(limitID uint64) limit.Key { return limit.Key{Hi: limitID, Lo: limitID} }
 
 // clientOf returns the client of a slot. It returns false if the slot is not part of a Capacity.
@@ -33,7 +33,8 @@ func (n *Node) sharesOf(limitID uint64) *fair.Slots {
 // admits reports whether a slot is free for an Ask.
 func (n *Node) admits(a Ask) bool {
 	if len(n.byLimit) > 0 && len(a.Parts) > 0 {
-		if c := a.Parts[0].Counter; n.byLimit[c.Limit] != nil && n.isContended(n.byLimit[c.Limit], c) {
+		client := a.Parts[0].Counter
+		if q := n.byLimit[client.Limit]; q != nil && n.isContended(q, client) {
 			n.denied = a.Number
 			return false
 		}
@@ -76,6 +77,11 @@ func (n *Node) Statuses(f func(limit uint64, s fair.Status)) {
 	for id, rule := range n.capacities {
 		if n.owns(ID(Capacity(id))) {
 			f(id, n.withQueue(id, n.sharesOf(id).Status(rule)))
+		}
+	}
+	for id, rule := range n.queueRules {
+		if rule.SharedRate != nil && n.owns(ID(Capacity(id))) {
+			f(id, n.queueOf(id).rateStatus())
 		}
 	}
 }

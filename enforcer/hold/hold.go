@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
@@ -104,6 +105,8 @@ type Node struct {
 	apartAt   limit.Instant // when this node was last without peers, or without some of them
 	hadGuests bool          // in any view
 
+	hasOlderPeer atomic.Bool // see AllKeep
+
 	takeover takeover
 	watchdog pool.Watchdog
 
@@ -112,6 +115,7 @@ type Node struct {
 	searches  searches
 	asks      asks
 	idle      bool          // the last Tick returned idle
+	tickAt    limit.Instant // when the next Tick is due
 	lastAsk   limit.Instant // when an Ask began here, or arrived
 	corrected []Correction
 
@@ -134,7 +138,7 @@ type peer struct {
 	pool.Packer
 	outbound
 	claims
-	turns
+	waits
 	asks    int // in its window
 	backoff pool.Backoff
 }
@@ -187,6 +191,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		}
 		p.Member, n.peers[m.Number], n.byAddr[m.Address], n.sorted = m, p, p, append(n.sorted, p)
 	}
+	n.hasOlderPeer.Store(slices.ContainsFunc(n.sorted, func(p *peer) bool { return p.Reachable && p.Revision < keepRevision }))
 	n.owners, n.digest, n.minority, n.poolSize = pool.Alone().Table(), v.Digest(), v.Minority, limit.Amount(max(1, v.Expected))
 	if len(v.Peers) > 0 {
 		n.owners = v.Table()
@@ -195,7 +200,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 		n.recountOwned()
 	}
 	if n.digest != oldDigest || n.minority != wasMinority || stayed < len(oldPeers) {
-		n.restartTurns(oldPeers)
+		n.restartWaits(oldPeers)
 	}
 	if n.missesNodes(oldPeers) {
 		for _, r := range n.expiries {
@@ -231,7 +236,9 @@ func (n *Node) TakeCorrections() []Correction {
 
 // Prompt reports whether callers may be waiting for frames that are on their way. The driver then
 // handles each frame at once.
-func (n *Node) Prompt(now limit.Instant) bool { return now.Sub(n.lastAsk) < promptTime }
+func (n *Node) Prompt(now limit.Instant) bool {
+	return now.Sub(n.lastAsk) < promptTime || n.nextRefill() != limit.Never
+}
 
 // Len returns the number of holds that the node knows, including those that have ended.
 func (n *Node) Len() int { return len(n.records) }
@@ -255,16 +262,19 @@ func (n *Node) Tick(now limit.Instant, out Outbox) (next limit.Span) {
 	n.forgetAsks(now)
 	n.forgetSearches(now)
 	n.sweepQueues(now)
+	n.noteRefills(now)
 	for _, p := range n.sorted {
 		n.repeatCalls(now, p)
 		n.poll(now, p)
 	}
 	n.Flush(now, out)
 	n.idle = !n.busy()
+	next = interval
 	if n.idle {
-		return idle
+		next = idle
 	}
-	return interval
+	n.tickAt = min(now.Add(next), n.nextRefill())
+	return n.tickAt.Sub(now)
 }
 
 // busy reports whether there is something to send or to repeat.
@@ -276,8 +286,10 @@ func (n *Node) busy() bool {
 // NeedsTick reports whether the driver has to call Tick now, although the last Tick returned a
 // longer time.
 func (n *Node) NeedsTick() bool {
-	needs := n.idle && n.busy()
-	n.idle = n.idle && !needs
+	needs := n.idle && n.busy() || n.nextRefill() < n.tickAt
+	if needs {
+		n.idle, n.tickAt = false, 0
+	}
 	return needs
 }
 

@@ -14,15 +14,15 @@ import (
 func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 	r := n.records[a.Hold]
 	if a.Op == Settle || r != nil {
-		n.giveUp(now, a.Hold)
+		n.giveUp(a.Hold)
 	}
 	switch {
+	case n.concernsQueue(a):
+		return n.applyInQueue(now, a, from)
 	case a.Op == Reserve && (r == nil || r.endedBy == unknown):
 		return n.grant(now, a, from)
 	case a.Op == Count || a.Op == Take && r == nil:
 		return n.takeSlot(now, a, from)
-	case a.Op == Take && !r.open() && a.Wait > 0:
-		return PushedOut // a late frame, because its ID is not used again
 	case a.Op == Take && !r.open():
 		// Callers may repeat a request with its ID. But the Take may also be a late frame of the last one.
 		if now.Sub(r.endedAt) < lateTime {
@@ -104,9 +104,7 @@ func (n *Node) takeSlot(now limit.Instant, a *Ask, from int32) Result {
 	switch {
 	case !n.decides(now, a.Hold):
 		return Waiting
-	case a.Op == Take && a.Wait > 0 && !late && n.queueOf(a) != nil:
-		return n.takeInTurn(now, n.queueOf(a), a, from)
-	case a.Op == Count && a.Most == 0, !n.admits(*a): // asking for no slot is no demand for a share
+	case a.Op == Count && a.Most == 0, !n.wouldBeServed(now, a) && !n.admits(*a): // asking for no slot is no demand for a share
 		return Full
 	case a.Op == Count:
 		return Done

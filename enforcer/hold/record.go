@@ -25,7 +25,7 @@ type record struct {
 	// The room that the hold takes while it is open.
 	room       *room.Limit
 	weight     uint8
-	withTokens bool // hasTokens when it was opened
+	withTokens bool // awaitsSettlement when it was opened
 
 	// The node that has to have the record, see Node.target.
 	sentTo     int32
@@ -57,6 +57,9 @@ func (r *record) open() bool { return r.endedBy == 0 }
 
 // hasTokens reports whether r is an open reservation that has charged a counter.
 func (r *record) hasTokens() bool { return !r.slot && len(r.parts) > 0 && !r.parts[0].isOfLimit() }
+
+// awaitsSettlement is hasTokens for a reservation that a caller has made. One from a queue only allows a refund.
+func (r *record) awaitsSettlement() bool { return r.hasTokens() && !isFromQueue(r.parts) }
 
 // table has the records of a node. Open and ended ones each have their own bound, so finished requests never
 // take the place of new ones.
@@ -164,11 +167,11 @@ func (n *Node) settle(now limit.Instant, r *record, a *Ask) {
 // end ends a hold with its real cost, and corrects the counters.
 func (n *Node) end(now limit.Instant, r *record, cost limit.Amount, by uint64) {
 	for i := 0; r.hasTokens() && i < len(r.parts); i++ {
-		if p := r.parts[i]; p != StaysCharged() {
+		if p := r.parts[i]; p != StaysCharged() && p != fromQueue() {
 			n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost, r.since})
 		}
 	}
-	n.chargeSlot(now, r)
+	n.noteEnd(now, r)
 	forgetAt := now.Add(endedTime)
 	if r.stray && r.endsAt > now { // until that copy has expired too
 		forgetAt = r.endsAt.Add(endedTime)
@@ -182,7 +185,7 @@ func (n *Node) expire(now limit.Instant) {
 	for len(n.expiries) > 0 && n.expiries[0].endsAt <= now {
 		switch r := n.expiries[0]; {
 		case n.decides(now, r.id), r.alone && !r.offered:
-			if r.hasTokens() {
+			if r.awaitsSettlement() {
 				n.expiredHolds++
 			}
 			if r.hasTokens() && slices.Contains(r.parts, StaysCharged()) {

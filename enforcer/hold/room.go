@@ -36,7 +36,7 @@ func (n *Node) roomOf(parts []Part) *room.Limit {
 
 // occupy counts a record that is being opened.
 func (n *Node) occupy(r *record) {
-	r.withTokens = r.hasTokens()
+	r.withTokens = r.awaitsSettlement()
 	n.countReservation(r, 1)
 	r.room, r.weight = n.roomOf(r.parts), uint8(1+len(r.parts)/partsPerHold)
 	r.room.Add(int(r.weight))

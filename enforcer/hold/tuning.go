@@ -73,13 +73,30 @@ const (
 	// callers that settle it again or too late get Unknown, and not the reason.
 	endedTime = limit.Minute
 
-	// pollTime is the time between two Polls. Larger: Takes that an owner has forgotten return later, and a silent owner is
+	// pollTime is the time between two Polls. Larger: Asks that an owner has forgotten return later, and a silent owner is
 	// noticed later. Smaller: more frames.
 	pollTime = 250 * limit.Millisecond
 
-	// callTime is how long the owner keeps a slot for a Take that it has called. Larger: a node that crashes keeps slots idle
-	// for longer. Smaller: the Takes of a slow node lose their places.
+	// callTime is how long the owner sets a slot or tokens aside for an Ask that it has called. Larger: a node that crashes keeps slots idle
+	// for longer. Smaller: the Asks of a slow node lose their places.
 	callTime = 250 * limit.Millisecond
+
+	// keepTime is how long the owner keeps a slot or tokens for a request that waits at another limit. It must be above the
+	// longest wait. It matters only if the Settle of such a request never arrives, and its node stays reachable.
+	keepTime = limit.Minute + askTime
+
+	// refundTime is how long the hold of tokens from a queue lasts. Larger: more memory. Smaller than the longest decision:
+	// a request that another limit denies keeps its charge.
+	refundTime = askTime
+
+	// catchUpTime is by how much the owner may date back the tokens of a request that has waited, see Buckets.Charge. Larger:
+	// two such requests can pass closer together. Smaller than a timer's delay and a round trip: a bucket of one token loses
+	// a part of its rate.
+	catchUpTime = 20 * limit.Millisecond
+
+	// refillCheckTime is the longest time between two looks at a bucket with a line. Larger: refunded tokens reach the line
+	// later. Smaller: more CPU for slow buckets.
+	refillCheckTime = 250 * limit.Millisecond
 
 	// sweepTime is the time between two passes over the clients of a queue. Larger: more memory. Smaller: more CPU.
 	sweepTime = limit.Second

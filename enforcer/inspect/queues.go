@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Queue describes a limit with inFlight and wait. An enforcer lists the busiest clients whose slots it owns. It knows
-// them only by their CounterID, so their keys come from the samples of all enforcers: see JoinQueues.
+// Queue describes a limit with wait, and with inFlight or FairShare. An enforcer lists the busiest clients whose counters it owns.
+// It knows them only by their CounterID, so their keys come from the samples of all enforcers: see JoinQueues.
 type Queue struct {
 	Name
 	Clients []Share `json:"clients"`

@@ -40,7 +40,8 @@
 //     began in the meantime has that much more.
 //   - A node does not confirm a new owner within a second, or a paused one within ten (see below).
 //
-// Long limits keep their used tokens in a record instead of the ledger, see recorded.go.
+// Long limits keep their used tokens in a record instead of the ledger, see recorded.go. Requests that
+// wait their turn get their tokens from the ledger itself, see wait.go.
 //
 // # Messages
 //

@@ -23,7 +23,7 @@ func (p *pool) makeGuest(guest *member) {
 		v := view.View(limit.NodeID(m.name))
 		v.Self.Guest = m == guest
 		for i := range v.Peers {
-			v.Peers[i].Revision, v.Peers[i].Guest = gossip.MaxRevision, v.Peers[i].Number == guest.number
+			v.Peers[i].Revision, v.Peers[i].Guest = gossip.NewestRevision(), v.Peers[i].Number == guest.number
 		}
 		m.node.SetView(m.sim.Now(), v)
 	}

@@ -33,6 +33,9 @@ type ledger struct {
 	balances []balance
 	leased   limit.Amount // tokens that other nodes hold, not known to be used
 
+	promised limit.Amount // tokens that waiting requests want, see wait.go
+	spent    limit.Amount // all tokens that charge has counted
+
 	localDemand demandMeter // of requests at the owner itself
 	throttle    throttle    // limits these requests
 	usedAt      limit.Instant
@@ -83,20 +86,28 @@ func (b *balance) leased() limit.Amount { return limit.Amount(b.granted - b.gone
 func (l *ledger) chargeOwed(now limit.Instant, owed uint64) {
 	tokens := limit.Amount(owed)
 	if !l.params.ChargesAlways() {
-		tokens = min(tokens, max(0, l.left(now)))
+		tokens = min(tokens, max(0, l.unleased(now)))
 	}
 	l.charge(now, tokens)
 }
 
-// left returns the tokens that are neither used nor leased. It is negative when the limit
+// unleased returns the tokens that are neither used nor leased. It is negative when the limit
 // was lowered, or when a charge was larger than the level.
-func (l *ledger) left(now limit.Instant) limit.Amount {
+func (l *ledger) unleased(now limit.Instant) limit.Amount {
 	return l.params.Burst().Sub(l.params.Used(l.state, now)).Sub(l.leased)
 }
 
-// visibleState returns the state with the leased tokens counted as used. Clients see it.
-func (l *ledger) visibleState(now limit.Instant) decide.State {
+// left returns the tokens for requests that are not in the queue. It may be negative.
+func (l *ledger) left(now limit.Instant) limit.Amount { return l.unleased(now).Sub(l.promised) }
+
+// leasedState returns the state with the leased tokens counted as used.
+func (l *ledger) leasedState(now limit.Instant) decide.State {
 	return l.params.Move(l.state, now, l.leased)
+}
+
+// visibleState is leasedState with the promised tokens counted too. Clients see it.
+func (l *ledger) visibleState(now limit.Instant) decide.State {
+	return l.params.Move(l.state, now, l.leased.Add(l.promised))
 }
 
 // take charges a request at the owner itself, and reports whether it was admitted.
@@ -116,6 +127,7 @@ func (l *ledger) take(now limit.Instant, cost limit.Amount) bool {
 func (l *ledger) charge(now limit.Instant, cost limit.Amount) {
 	if cost != 0 {
 		l.state = l.params.Move(l.state, now, cost)
+		l.spent += cost
 		l.changed, l.pureCopy = l.changed || l.rule == nil, false
 	}
 }

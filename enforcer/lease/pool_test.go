@@ -65,7 +65,7 @@ func newPool(t testing.TB, seed uint64, nodes int, p decide.Params) *pool {
 	}
 	w := sim.New(seed, start)
 	w.Link = func(string, string) sim.Link { return sim.Link{Min: ms / 2, Max: 3 * ms / 2} }
-	pl := &pool{t: t, world: w, params: p, keys: 1_000_000, revision: gossip.MaxRevision}
+	pl := &pool{t: t, world: w, params: p, keys: 1_000_000, revision: gossip.NewestRevision()}
 	for range nodes {
 		pl.join()
 	}

@@ -26,7 +26,7 @@ func (n *Node) TakeLevels(now limit.Instant, all bool, f func(estimate.ID, *deci
 		for _, k := range sh.unsaved {
 			if l := sh.ledgers.find(k); l != nil {
 				if l.unsaved = false; l.rule == nil {
-					f(l.id, l.params, l.visibleState(now))
+					f(l.id, l.params, l.leasedState(now))
 				}
 			}
 		}
@@ -45,7 +45,7 @@ func (n *Node) Raise(now limit.Instant, id estimate.ID, p *decide.Params, s deci
 	if l == nil {
 		return
 	}
-	if p.Level(s, now) < p.Level(l.visibleState(now), now) {
+	if p.Level(s, now) < p.Level(l.leasedState(now), now) {
 		l.state, l.pureCopy = p.Move(s, now, -l.leased), false
 	}
 	if v, partition := n.view.Load(), ring.Partition(id.Key); !v.minority && n.ownership(v, partition) == foreign {

@@ -231,6 +231,10 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 	if l.Charge == Always {
 		params = params.ChargeAlways()
 	}
+	shadow := shadowQueueOf(l, params)
+	if shadow != nil && l.InFlight == nil {
+		params = shadow.bucket()
+	}
 	q := quota(p, l, &params)
 	s := c.snapshot
 	sharing, _ := sharingOf(l.Sharing)
@@ -243,18 +247,22 @@ func (c *compiler) meter(p *Policy, l *Limit, variant uint16, params decide.Para
 		Sharing: sharing, OnUnreachable: onUnreachable, OnUnreachableUnset: l.OnUnreachable == "",
 		Cautious: l.FirstBurst == Share, OwnCost: l.Cost != "", InFlight: l.InFlight != nil, Quota: q,
 		RefusesRefunds: l.Refunds == RefundsDeny, Ban: banOf(l), Global: l.Scope == ScopeGlobal, PlainKey: l.KeyVisibility == KeyPlain,
-		Waits: l.waits(),
+		Waits: l.waits(), Shadow: shadow, ForAll: len(l.Key) == 0 || l.Algorithm == FairShare,
 	})
 	return len(s.Meters) - 1, q
 }
 
 // LimitID returns the ID of a limit, as in Meter.Limit. It is the same for all versions of the
-// limit, on every enforcer. Only algorithm FairShare changes it, because its counters have another unit.
+// limit, on every enforcer. Only algorithm FairShare changes it, and a queue for its rate, because their counters
+// have other units.
 func LimitID(p *Policy, l *Limit) uint64 {
 	var text []byte
 	text = joinParts(text, []string{p.Namespace, p.Name, l.Name})
 	if l.Algorithm == FairShare {
 		text = append(text, FairShare...)
+	}
+	if l.QueuesForSharedRate() {
+		text = append(text, " with a queue"...)
 	}
 	sum := sha256.Sum256(text)
 	return binary.BigEndian.Uint64(sum[:])

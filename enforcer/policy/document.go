@@ -30,8 +30,8 @@ import (
 // say that it knows inNetwork() and what HookVersion lists. Version 10 added Limit.Wait and Override.Priority.
 // Version 11 added Limit.OnDeny and the format Auto. Its readers also know request.json.
 // Version 12 added Policy.Table, Override.When, Rate.From, Limit.NotifyAt and sha256().
-// Version 13 added Policy.KeepsStreamOptions and the format JSONRPC.
-func NewestVersion() int { return 13 }
+// Version 13 added Policy.KeepsStreamOptions and the format JSONRPC. Version 14 added Limit.Wait for a rate of FairShare.
+func NewestVersion() int { return 14 }
 
 // MaxVersion is the highest version of release 0.3. It stays at 8 for programs that depend on its value.
 const MaxVersion = 8

@@ -17,8 +17,12 @@ const maxWeight = 1_000_000
 // hasShare reports whether the override sets the share of its clients.
 func (o *Override) hasShare() bool { return o.Weight != 0 || o.Minimum != 0 || o.Priority != "" }
 
-// divide turns the meter of a limit's total into the meter of its clients. For a rate, it adds the meter of
-// the total bucket.
+// CountsPrices reports whether a meter is for the clients of a FairShare rate without a queue. Its Params then count prices
+// instead of tokens.
+func (m *Meter) CountsPrices() bool { return m.Fair != nil && !m.InFlight && m.Sharing != Exact }
+
+// divide turns the meter of a limit's total into the meter of its clients. For a rate without a queue, it adds the meter
+// of the total bucket.
 func (c *compiler) divide(f *faults, field string, l *Limit, index int) {
 	m := &c.snapshot.Meters[index]
 	total := m.Params
@@ -32,17 +36,20 @@ func (c *compiler) divide(f *faults, field string, l *Limit, index int) {
 		per = total.Per().Duration().Seconds()
 		burstTime := float64(total.Per()) * float64(total.Burst()) / float64(total.Requests())
 		m.Fair.BurstTime = limit.Span(min(max(burstTime, float64(decide.MinPer)), float64(decide.MaxPer)))
-		m.Params, _ = decide.TokenBucket(fair.BucketSize, m.Fair.BurstTime, fair.BucketSize) // all within their bounds
-		if total.ChargesAlways() {
-			m.Params = m.Params.ChargeAlways()
-		}
+	}
+	if l.QueuesForSharedRate() {
+		m.Sharing = Exact
 	}
 	m.Fair.Total = float64(total.Requests()) / per
 	for _, o := range l.Overrides {
 		priority, _ := priorityOf(o.Priority) // checkWait reports an error
 		m.Fair.Classes = append(m.Fair.Classes, fair.Class{Weight: float64(max(1, o.Weight)), Minimum: float64(o.Minimum) / per, Priority: priority})
 	}
-	if !m.InFlight {
+	if m.CountsPrices() {
+		m.Params, _ = decide.TokenBucket(fair.BucketSize, m.Fair.BurstTime, fair.BucketSize) // all within their bounds
+		if total.ChargesAlways() {
+			m.Params = m.Params.ChargeAlways()
+		}
 		bucket := totalMeter(m, &total)
 		m.Fair.Burst, m.TotalMeter = float64(bucket.Params.Burst()), len(c.snapshot.Meters)
 		c.snapshot.Meters = append(c.snapshot.Meters, bucket)

@@ -107,7 +107,7 @@ func TestErrorsNameTheirField(t *testing.T) {
 		},
 		"onUnreachable with sharing Gossip": {
 			func(p *policy.Policy) { p.Limits[0].OnUnreachable = "Deny" },
-			[]string{"spec.limits[0].onUnreachable: onUnreachable belongs to sharing Exact and to inFlight: set sharing: Exact, or remove onUnreachable"},
+			[]string{"spec.limits[0].onUnreachable: onUnreachable belongs to sharing Exact, to inFlight, and to FairShare with wait: set sharing: Exact, or remove onUnreachable"},
 		},
 		"an unknown algorithm": {
 			func(p *policy.Policy) { p.Limits[0].Algorithm = "Magic" }, []string{`spec.limits[0].algorithm: "Magic": use TokenBucket, SlidingWindow, FixedWindow or FairShare`},

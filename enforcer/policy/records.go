@@ -38,7 +38,7 @@ func (s *Snapshot) Records() map[uint64]Records {
 		}
 	}
 	for i := range s.Meters {
-		if m := &s.Meters[i]; m.Fair != nil && !m.InFlight {
+		if m := &s.Meters[i]; m.CountsPrices() {
 			all[s.Meters[m.TotalMeter].Limit] = m.records()
 		}
 	}
@@ -71,7 +71,7 @@ func (m *Meter) records() Records {
 		return Records{Reason: "it has sharing Local"}
 	case m.Ban > 0:
 		return Records{true, "it has a ban"}
-	case !record.Covers(&m.Params):
+	case !record.Covers(&m.Params), m.Shadow != nil && !record.Covers(&m.Shadow.Params):
 		return Records{Reason: "it refills within a minute"}
 	case m.Variant > 0:
 		return Records{true, fmt.Sprintf("overrides[%d] %s, which gives records to all clients", m.Variant-1, m.whyCovered())}

@@ -123,8 +123,13 @@ type Meter struct {
 	// Waits means that the limit is in Snapshot.Queues.
 	Waits bool
 
-	// Fair is the capacity of a limit with algorithm FairShare, and otherwise nil. With a rate, Params
-	// then count prices instead of tokens.
+	// Shadow is nil unless the limit has wait and mode Shadow.
+	Shadow *ShadowQueue
+
+	// ForAll means that all clients use one counter or capacity: the limit has no key, or algorithm FairShare.
+	ForAll bool
+
+	// Fair is the capacity of a limit with algorithm FairShare, and otherwise nil. See CountsPrices.
 	Fair *fair.Rule
 
 	// TotalMeter is the index in Snapshot.Meters of the bucket that all clients of a FairShare rate charge

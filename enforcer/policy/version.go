@@ -12,6 +12,7 @@ type feature struct {
 // features returns all of them, from the newest to the oldest.
 func features() []feature {
 	return []feature{
+		{14, "wait with a rate of algorithm FairShare", (*Limit).sharesRateWithWait},
 		{bodiesVersion, "onDeny.format: JSONRPC", func(l *Limit) bool { return l.OnDeny != nil && l.OnDeny.Format == JSONRPC }},
 		{plansVersion, "overrides[].when", func(l *Limit) bool {
 			return slices.ContainsFunc(l.Overrides, func(o Override) bool { return len(o.When) > 0 })

@@ -3,7 +3,9 @@ package policy
 import (
 	"cmp"
 	"fmt"
+	"math"
 
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -43,6 +45,53 @@ func priorityOf(text string) (_ fair.Priority, known bool) {
 // waits reports whether requests wait at a limit. A shadow limit never delays one.
 func (l *Limit) waits() bool { return l.Wait != nil && l.Mode != Shadow }
 
+// sharesRateWithWait reports whether a limit has algorithm FairShare, a rate and wait.
+func (l *Limit) sharesRateWithWait() bool {
+	return l.Algorithm == FairShare && l.InFlight == nil && l.Wait != nil
+}
+
+// QueuesForSharedRate reports whether all clients of a limit wait for one token bucket. It is counted like one with
+// sharing Exact.
+func (l *Limit) QueuesForSharedRate() bool { return l.sharesRateWithWait() && l.waits() }
+
+// rule returns the compiled form. An invalid upTo becomes 0; checkWait reports it.
+func (w *Wait) rule() waiting.Rule {
+	upTo, _, _ := ParsePer(w.UpTo)
+	return waiting.Rule{UpTo: upTo, Requests: int(cmp.Or(w.Requests, DefaultWaiting))}
+}
+
+// ShadowQueue is the queue of a limit in mode Shadow. No request waits in it, but the limit counts as admitted what the
+// queue would have served.
+type ShadowQueue struct {
+	waiting.Rule
+
+	// Params are those that the policy states. The Meter has a larger bucket.
+	Params decide.Params
+}
+
+// shadowQueueOf returns the ShadowQueue for one rate of a limit, or nil.
+func shadowQueueOf(l *Limit, params decide.Params) *ShadowQueue {
+	if l.Wait == nil || l.waits() || params == (decide.Params{}) {
+		return nil
+	}
+	return &ShadowQueue{Rule: l.Wait.rule(), Params: params}
+}
+
+// bucket returns the rate with a burst that also has the tokens for which requests would wait.
+func (q *ShadowQueue) bucket() decide.Params {
+	p := &q.Params
+	awaited := math.Ceil(float64(p.Requests()) * float64(q.UpTo) / float64(p.Per()))
+	burst := min(float64(p.Burst())+awaited, float64(decide.MaxRequests))
+	larger, err := decide.TokenBucket(p.Requests(), p.Per(), limit.Amount(burst))
+	if err != nil {
+		return *p
+	}
+	return larger
+}
+
+// HasQueue reports whether the limit of a meter has the field wait, in any mode.
+func (m *Meter) HasQueue() bool { return m.Waits || m.Shadow != nil }
+
 // addQueue adds the queue of a limit, if it has one.
 func (s *Snapshot) addQueue(id uint64, l *Limit) {
 	if !l.waits() {
@@ -51,8 +100,7 @@ func (s *Snapshot) addQueue(id uint64, l *Limit) {
 	if s.Queues == nil {
 		s.Queues = map[uint64]waiting.Rule{}
 	}
-	upTo, _, _ := ParsePer(l.Wait.UpTo) // checkWait reports an error
-	s.Queues[id] = waiting.Rule{UpTo: upTo, Requests: int(cmp.Or(l.Wait.Requests, DefaultWaiting))}
+	s.Queues[id] = l.Wait.rule()
 }
 
 // checkWait reports errors in the wait of a limit. Out has its expressions.
@@ -72,8 +120,8 @@ func checkWait(f *faults, field string, out *CompiledLimit, l *Limit) {
 	case l.OnDeny != nil && l.OnDeny.Format == JSONRPC:
 		f.add(field, "a request waits before its body is read, so a denial could not have its id: remove wait, or use another onDeny.format")
 	case l.InFlight != nil:
-	case l.Algorithm != TokenBucket:
-		f.add(field, "a request can wait for a slot or for a token bucket, but not for a rate of algorithm %s: use inFlight or TokenBucket, or remove wait", l.Algorithm)
+	case l.Algorithm != TokenBucket && l.Algorithm != FairShare:
+		f.add(field, "a request can wait for a slot or for a token bucket, but not for a window of algorithm %s: use inFlight, TokenBucket or FairShare, or remove wait", l.Algorithm)
 	case l.Ban != "":
 		f.add(field, "a client that has used up its rate either waits or is banned: remove wait or ban")
 	case l.Charge == Always || out.Reads.AfterResponse():

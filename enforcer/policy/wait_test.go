@@ -12,7 +12,7 @@ func TestErrorsInAWait(t *testing.T) {
 		`wait.upTo: "Day"`:          func(l *Limit) { l.Wait.UpTo = "Day" },
 		"wait.requests: 10001":      func(l *Limit) { l.Wait.Requests = 10_001 },
 		"algorithm FixedWindow":     func(l *Limit) { l.Algorithm = FixedWindow },
-		"algorithm FairShare":       func(l *Limit) { l.Algorithm = FairShare },
+		"FairShare with wait":           func(l *Limit) { l.Algorithm, l.Wait, l.OnUnreachable = FairShare, nil, "Deny" },
 		"either waits or is banned": func(l *Limit) { l.Ban = "1m" },
 		"waiting cannot slow it":    func(l *Limit) { l.Charge = Always },
 		"work that is already done": func(l *Limit) { l.Cost = "response.status" },
@@ -37,5 +37,30 @@ func TestOnlyAnEnforcedLimitHasAQueue(t *testing.T) {
 		if s, err := Compile(d); err != nil || len(s.Queues) != want || s.Meters[0].Waits != (want > 0) || d.Version != 10 {
 			t.Errorf("%s: version %d, error %v", mode, d.Version, err)
 		}
+	}
+}
+
+// The counts of a FairShare without a queue are prices. As tokens, they would overdraw the bucket for years.
+func TestAQueueGivesASharedRateOtherCounters(t *testing.T) {
+	p := &Policy{Namespace: "shop", Name: "web"}
+	priced := Limit{Name: "l", Algorithm: FairShare, Rate: Rate{Requests: 1, Per: "1s"}}
+	queued := priced
+	queued.Wait = &Wait{UpTo: "1s"}
+	shadow := queued
+	shadow.Mode = Shadow
+	if LimitID(p, &queued) == LimitID(p, &priced) || LimitID(p, &shadow) != LimitID(p, &priced) {
+		t.Errorf("the IDs are %x without wait, %x with it, and %x in mode Shadow", LimitID(p, &priced), LimitID(p, &queued), LimitID(p, &shadow))
+	}
+}
+
+// An enforcer of release 0.4 does not enlarge the bucket, and all enforcers must agree on the records.
+func TestAShadowsQueueGivesItNoRecords(t *testing.T) {
+	l := Limit{Name: "l", Mode: Shadow, Algorithm: TokenBucket, Rate: Rate{Requests: 60, Per: "1m"}, Wait: &Wait{UpTo: "30s"}}
+	s, err := Compile(New("default", []Policy{{Namespace: "shop", Name: "web", Domain: "web", Limits: []Limit{l}}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if m := &s.Meters[0]; m.Params.Burst() != 90 || s.Records()[m.Limit].Kept {
+		t.Errorf("the burst is %d, and the records are %+v", m.Params.Burst(), s.Records()[m.Limit])
 	}
 }

@@ -68,6 +68,35 @@ type Request struct {
 	Caller Caller
 }
 
+// Size returns the number of bytes in the path, the headers and the descriptors. It includes the query and the headers only
+// if their Lookup is a Scanner or a Lister.
+func (r *Request) Size() (bytes int) {
+	for i := range r.Descriptors {
+		for _, e := range r.Descriptors[i].Entries {
+			bytes += len(e.Key) + len(e.Value)
+		}
+	}
+	if r.HTTP != nil {
+		bytes += len(r.HTTP.RawPath) + len(r.HTTP.Host) + sizeOf(r.HTTP.Query) + sizeOf(r.HTTP.Headers)
+	}
+	return bytes
+}
+
+// fieldBytes is about the memory that a header takes beside its name and value, as HTTP/2 counts it.
+const fieldBytes = 32
+
+func sizeOf(l Lookup) (bytes int) {
+	switch l := l.(type) {
+	case Scanner:
+		return l.Len()
+	case Lister:
+		for name, value := range l.All() {
+			bytes += len(name) + len(value) + fieldBytes
+		}
+	}
+	return bytes
+}
+
 // Body is what a front end sees of the body of a request.
 type Body uint8
 

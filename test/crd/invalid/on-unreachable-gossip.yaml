@@ -1,4 +1,4 @@
-# want: onUnreachable belongs to sharing Exact and to inFlight: set sharing: Exact, or remove onUnreachable
+# want: onUnreachable belongs to sharing Exact, to inFlight, and to FairShare with wait: set sharing: Exact, or remove onUnreachable
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
 metadata: {name: invalid}

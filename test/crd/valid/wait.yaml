@@ -13,3 +13,10 @@ spec:
     - {key: [reindex], priority: Low, minimum: 2, weight: 3}
   - {name: slots, inFlight: {requests: 8, timeout: 10m}, wait: {upTo: 1ms, requests: 1}}
   - {name: tokens, rate: {requests: 10, per: 1s}, charge: WhenAdmitted, wait: {upTo: 5s}}
+  - name: vendor
+    algorithm: FairShare
+    key: [request.path]
+    rate: {requests: 10, per: 1s}
+    wait: {upTo: 5s}
+    onUnreachable: Deny
+    overrides: [{key: [reindex], priority: Low, minimum: 2, weight: 3}]

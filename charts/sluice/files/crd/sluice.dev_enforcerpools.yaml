@@ -1517,8 +1517,9 @@ spec:
                     type: string
                   onUnreachable:
                     description: |-
-                      OnUnreachable of limits with sharing Exact and without onUnreachable. The
-                      default is LocalShare. It does not apply to limits with inFlight.
+                      OnUnreachable of limits with sharing Exact, or with FairShare and wait, that
+                      have no onUnreachable. The default is LocalShare. It does not apply to limits
+                      with inFlight.
                     enum:
                     - LocalShare
                     - Deny

@@ -443,8 +443,9 @@ spec:
                     onUnreachable:
                       description: |-
                         OnUnreachable is what an enforcer does while it cannot reach the owner of a
-                        client's count. It needs sharing Exact, or inFlight. The owner is
-                        unreachable if the network is split, or for at most 2 s after it crashed.
+                        client's count. It needs sharing Exact, inFlight, or FairShare with wait.
+                        The owner is unreachable if the network is split, or for at most 2 s after
+                        it crashed.
 
                         LocalShare: admit 1/N of the rate in a pool of N enforcers, in addition to
                         the owner's grants. So a split pool can exceed the limit, but only by a small
@@ -533,7 +534,7 @@ spec:
                           priority:
                             description: |-
                               Priority is High, Normal or Low. The default is Normal. It needs algorithm
-                              FairShare and wait. A free slot goes to a waiting client that is below its
+                              FairShare and wait. The next turn goes to a waiting client that is below its
                               minimum, and otherwise to one with the highest priority. So a Low client
                               gets its minimum, and beyond that only what the others leave.
                             enum:
@@ -900,9 +901,10 @@ spec:
                     wait:
                       description: |-
                         Wait lets requests wait for a slot of inFlight, or for the tokens of a
-                        TokenBucket. Without it, they are denied at once. It does not go with ban,
-                        charge Always, or a cost that reads the response. In mode Shadow, no
-                        request waits.
+                        TokenBucket or FairShare. Without it, they are denied at once. It does not
+                        go with ban, charge Always, or a cost that reads the response. In mode
+                        Shadow no request waits, but those that the queue would have served count
+                        as admitted.
                       properties:
                         requests:
                           description: |-
@@ -1013,10 +1015,11 @@ spec:
                       use Gossip'
                     rule: '!has(self.firstBurst) || !has(self.sharing) || self.sharing
                       == ''Gossip'''
-                  - message: 'onUnreachable belongs to sharing Exact and to inFlight:
-                      set sharing: Exact, or remove onUnreachable'
+                  - message: 'onUnreachable belongs to sharing Exact, to inFlight,
+                      and to FairShare with wait: set sharing: Exact, or remove onUnreachable'
                     rule: '!has(self.onUnreachable) || has(self.inFlight) || has(self.sharing)
-                      && self.sharing == ''Exact'''
+                      && self.sharing == ''Exact'' || self.algorithm == ''FairShare''
+                      && has(self.wait)'
                   - message: 'overrides pick clients by their key: add key expressions,
                       or remove overrides'
                     rule: '!has(self.overrides) || has(self.key) || self.overrides.all(o,
@@ -1094,10 +1097,10 @@ spec:
                       double(o.rate.requests))'
                   - fieldPath: .wait
                     message: 'a request can wait for a slot or for a token bucket,
-                      but not for the rate of another algorithm: use inFlight or TokenBucket,
+                      but not for a window: use inFlight, TokenBucket or FairShare,
                       or remove wait'
                     rule: '!has(self.wait) || has(self.inFlight) || self.algorithm
-                      == ''TokenBucket'''
+                      in [''TokenBucket'', ''FairShare'']'
                   - fieldPath: .wait
                     message: 'a client that has used up its rate either waits or is
                       banned: remove wait or ban'
@@ -1108,8 +1111,8 @@ spec:
                     rule: '!has(self.wait) || !has(self.charge) || self.charge !=
                       ''Always'''
                   - message: 'a priority orders the clients that wait for a shared
-                      slot: give the limit algorithm FairShare, inFlight and wait,
-                      or remove priority'
+                      capacity: give the limit algorithm FairShare and wait, or remove
+                      priority'
                     rule: '!has(self.overrides) || has(self.wait) && self.algorithm
                       == ''FairShare'' || self.overrides.all(o, !has(o.priority))'
                   - message: 'rate.from needs algorithm FixedWindow: use it, or select

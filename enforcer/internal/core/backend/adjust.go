@@ -68,7 +68,7 @@ func (b *Set) tokenParamsLocked(now limit.Instant, id estimate.ID, ref account.R
 	if rule := b.Records.LastKnown(now, id.Key, rules.RuleOf(id.Limit, id.Variant)); rule != nil {
 		return &rule.Params
 	}
-	if m := rules.ByRef[ref]; m != nil && m.Fair != nil && !m.InFlight {
+	if m := rules.ByRef[ref]; m != nil && m.CountsPrices() {
 		ref = rules.Refs[m.TotalMeter]
 	}
 	params, _ := b.Store.Rule(ref)

@@ -24,7 +24,7 @@ type Parts struct {
 	Lease   *lease.Node
 	Records *record.Node
 	Holds   *driver.Holds
-	Turns   *waiting.Table
+	Waiting *waiting.Table
 
 	FailOpen     bool // slots are granted in a minority, unless their policy sets onUnreachable
 	SavesRecords bool // so KeepOwn omits their counters
@@ -164,6 +164,9 @@ func (b *Set) ProbeRates(now limit.Instant, s *Scratch, w lease.Waiter) (waits b
 	}
 	return waits
 }
+
+// PeekRates is Peek for the limits that count tokens.
+func (b *Set) PeekRates(now limit.Instant, s *Scratch) { peek(now, s, true, b.all[ruleset.Exact:]) }
 
 // Owner returns the only node that knows the count of a match, or "" if there is none.
 func (b *Set) Owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {

@@ -18,7 +18,7 @@ type exactCharge struct {
 	lease.Charge
 	match  int // in Scratch.Matched
 	shadow bool
-	exempt bool // its cost was 0, because another limit denies
+	exempt bool // it has taken no tokens: another limit denies, or they come from a queue
 }
 
 // incurred reports whether the cost is already incurred. It counts in any case, and cannot be undone.
@@ -30,7 +30,7 @@ func leaseCharge(key limit.Key, meter *policy.Meter, rule *record.Rule, cost lim
 	if rule != nil {
 		params = &rule.Params // the client may have its own number
 	}
-	return lease.Charge{ID: meters.IDOf(key, meter), Params: params, Rule: rule, OnUnreachable: onUnreachable(meter.OnUnreachable), Cost: cost}
+	return lease.Charge{ID: meters.CounterOf(key, meter), Params: params, Rule: rule, OnUnreachable: onUnreachable(meter.OnUnreachable), Cost: cost}
 }
 
 func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
@@ -55,7 +55,14 @@ func (b exactBackend) take(now limit.Instant, s *Scratch, so standing, w lease.W
 	admits, waits := so.allowed, false
 	for i := range s.exact {
 		x := &s.exact[i]
-		if x.Hold = s.Results[x.match].Hold; x.incurred() {
+		r := &s.Results[x.match]
+		if r.FromQueue {
+			r.Hold = nil // the owner has recorded the tokens, so they cannot become a ticket of this node
+			b.lookAfterQueue(now, x)
+			continue
+		}
+		x.Hold = r.Hold
+		if x.incurred() {
 			continue
 		}
 		cost, waiter := x.Cost, w
@@ -83,6 +90,14 @@ func (b exactBackend) take(now limit.Instant, s *Scratch, so standing, w lease.W
 		b.undo(now, s)
 	}
 	return outcomeOf(admits)
+}
+
+// lookAfterQueue completes a charge whose tokens come from the owner's queue. If the request is denied, its stop returns them.
+func (b exactBackend) lookAfterQueue(now limit.Instant, x *exactCharge) {
+	look := x.Charge
+	look.Cost = 0
+	b.Lease.Look(now, &look)
+	x.Outcome, x.Reading, x.exempt = lease.Admitted, look.Reading, true
 }
 
 // write writes the result of the charge.
@@ -130,11 +145,14 @@ func (b exactBackend) probe(now limit.Instant, s *Scratch, w lease.Waiter) (wait
 		if x.incurred() || x.Cost < 0 {
 			x.Cost = 0
 		}
-		if x.shadow {
+		r := &s.Results[x.match]
+		r.Admits = r.FromQueue
+		if x.shadow || r.FromQueue {
 			continue
 		}
 		b.Lease.Take(now, &x.Charge, w)
-		if x.write(s); x.Outcome == lease.Admitted {
+		x.write(s)
+		if x.Outcome == lease.Admitted {
 			b.Lease.Undo(now, &x.Charge)
 		}
 		waits = waits || x.Outcome == lease.Pending
@@ -146,6 +164,8 @@ func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, 
 	charge := leaseCharge(c.Key, c.meter, c.rule, tokens)
 	charge.Done = true
 	switch {
+	case why == Reset && c.meter.Fair != nil: // one client's reset gives nothing back to the capacity
+		return
 	case why == Reset && c.rule != nil:
 		b.Records.Reset(now, c.Key, c.rule)
 		b.Lease.Refresh(c.Key)
@@ -156,10 +176,10 @@ func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, 
 		b.Lease.Take(now, &charge, nil)
 	}
 	if why != Restored {
-		b.KeepOwn(c.Key, c.ref, c.rule, tokens, charge.Params.Burst()-charge.Reading.Remaining, why)
+		b.KeepOwn(charge.ID.Key, c.ref, c.rule, tokens, charge.Params.Burst()-charge.Reading.Remaining, why)
 	}
 }
 
-func (b exactBackend) owner(_ *ruleset.Rules, m *match.Charge) limit.NodeID {
-	return b.Lease.Owner(m.Key)
+func (b exactBackend) owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
+	return b.Lease.Owner(meters.CounterOf(m.Key, &rules.Snapshot.Meters[m.Meter]).Key)
 }

@@ -2,23 +2,21 @@ package backend
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// retryWhenFull is when a client should try again while all slots are in use. Only their callers
+// RetryWhenFull is when a client should try again while all slots are in use. Only their callers
 // know when they return.
-const retryWhenFull = limit.Second
+const RetryWhenFull = limit.Second
 
 // slotBackend decides limits on requests in flight, see package hold.
 type slotBackend struct{ *Set }
@@ -45,6 +43,9 @@ func (slotBackend) add(s *Scratch, i int) int32 {
 		a.Op, a.Hold.Lo = hold.Take, a.Hold.Lo^m.Slot
 	case m.Slot != 0 && m.Cost < 0:
 		a.Op, a.Hold.Lo, tokens = hold.Settle, a.Hold.Lo^m.Slot, 0
+	}
+	if a.Op == hold.Take && meter.Shadow != nil && s.Turn != nil && s.Hold != (hold.ID{}) {
+		a.CouldWait(min(s.Turn.MaxWait, meter.Shadow.UpTo))
 	}
 	a.Number, s.Results[i].Tokens = driver.AskNumber(a.Op, a.Hold), tokens
 	s.slots = append(s.slots, slotCharge{ask: a, meter: meter, match: i, shadow: m.Quota.Shadow})
@@ -79,20 +80,10 @@ func (b slotBackend) take(now limit.Instant, s *Scratch, so standing, w lease.Wa
 	}
 	b.Holds.Open(now)
 	defer b.Holds.Close()
-	var awaited *slotCharge
-	if so.allowed && s.Turn != nil {
-		if awaited = b.awaitLocked(now, s, w); awaited != nil && awaited.result == hold.Waiting {
-			return Pending
-		}
-	}
 	admits, waits := so.allowed, false
-	allowed := so.allowed && (awaited == nil || awaited.result == hold.Done)
 	for i := range s.slots {
 		c, free := &s.slots[i], true
-		switch {
-		case c == awaited:
-			free = c.result == hold.Done
-		case allowed || c.shadow: // otherwise another limit denies, so this one is not asked
+		if so.allowed || c.shadow { // otherwise another limit denies, so this one is not asked
 			c.result = b.askLocked(now, c, driver.Waiter(w))
 			waits, free = waits || c.result == hold.Waiting, c.result == hold.Done || c.ask.Op == hold.Settle
 		}
@@ -108,45 +99,28 @@ func (b slotBackend) take(now limit.Instant, s *Scratch, so standing, w lease.Wa
 	return outcomeOf(admits)
 }
 
-// awaitLocked asks for the slot that a request waits for, if there is one. It has to come before all others.
-func (b slotBackend) awaitLocked(now limit.Instant, s *Scratch, w lease.Waiter) *slotCharge {
-	at := slices.IndexFunc(s.slots, func(c slotCharge) bool { return c.ask.Wait > 0 })
-	if at < 0 {
-		return nil
-	}
-	c := &s.slots[at]
-	if b.Holds.Protocols.View.Minority && b.onUnreachable(c) != policy.Deny {
-		w = nil // no owner would ever call it
-	}
-	switch c.result = b.askLocked(now, c, driver.Waiter(w)); c.result {
-	case hold.Waiting:
-	case hold.Done:
-		b.Turns.EndSlot(now, s.Turn, waiting.Served)
-	case hold.Queued, hold.NoAnswer:
-		b.Turns.EndSlot(now, s.Turn, waiting.TimedOut)
-	default:
-		b.Turns.EndSlot(now, s.Turn, waiting.Full)
-	}
-	return c
-}
-
-// ProbeSlots is Peek for the enforced limits on requests in flight, but asks their owners. While it has to wait for them, it returns true.
+// ProbeSlots is Peek for the enforced limits on requests in flight at which a request cannot wait, but asks their owners.
+// While it has to wait for them, it returns true.
 func (b *Set) ProbeSlots(now limit.Instant, s *Scratch, w lease.Waiter) (waits bool) {
-	b.Holds.Lock()
-	defer b.Holds.Close()
 	for _, c := range s.slots {
-		if c.shadow {
+		if c.shadow || c.meter.Waits && s.Hold != (hold.ID{}) {
 			continue
 		}
-		c.ask = countAsk(s.Matched[c.match].Key, c.meter)
-		c.ask.Number = driver.AskNumber(hold.Count, c.ask.Hold)
-		result := hold.NoAnswer
-		if !b.Holds.Unreachable(now, c.ask.Hold) {
-			result = b.Holds.Do(now, c.ask, w)
-		}
-		s.Results[c.match].Admits, waits = result != hold.Full, waits || result == hold.Waiting
+		result := b.probeSlot(now, countAsk(s.Matched[c.match].Key, c.meter), w)
+		s.Results[c.match].Admits = result != hold.Full || c.ask.Op == hold.Settle
+		waits = waits || result == hold.Waiting
 	}
 	return waits
+}
+
+func (b *Set) probeSlot(now limit.Instant, a hold.Ask, w lease.Waiter) hold.Result {
+	b.Holds.Lock()
+	defer b.Holds.Close()
+	if b.Holds.Unreachable(now, a.Hold) {
+		return hold.NoAnswer
+	}
+	a.Number = driver.AskNumber(hold.Count, a.Hold)
+	return b.Holds.Do(now, a, w)
 }
 
 // onUnreachable returns what a limit does without the owner.
@@ -178,7 +152,7 @@ func (c *slotCharge) write(s *Scratch, free bool, inUse limit.Amount) {
 	r := &s.Results[c.match]
 	r.Admits, r.Reading = free, decide.Reading{Remaining: max(0, c.ask.Most-inUse)}
 	if !free {
-		r.Reading = decide.Reading{RetryAfter: retryWhenFull}
+		r.Reading = decide.Reading{RetryAfter: RetryWhenFull}
 		r.Unavailable = c.result == hold.NoAnswer || c.result == hold.Full && inUse < c.ask.Most // or the owner has no memory
 	}
 }
@@ -232,32 +206,6 @@ func (b slotBackend) owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
 
 // ReturnSlots gives up the slots that earlier attempts of a request may have got.
 func (b *Set) ReturnSlots(now limit.Instant, s *Scratch) { slotBackend{b}.undo(now, s) }
-
-// AwaitSlot lets a request wait in the owner's queue, at the limit that its Turn names.
-func (s *Scratch) AwaitSlot(now limit.Instant) {
-	for i := range s.slots {
-		if c := &s.slots[i]; c.meter.Limit == s.Turn.SlotLimit && s.Turn.WaitsForSlot() {
-			c.ask.Wait = max(1, s.Turn.Left(now))
-		}
-	}
-}
-
-// FollowAwaited returns the slot that a reservation waits or has waited for. Before is its result in the last attempt. If a
-// new policy has freed the request from that limit, it gives up the slot, which the owner would grant in any case.
-func (b *Set) FollowAwaited(now limit.Instant, s *Scratch, before hold.ID) (awaited hold.ID) {
-	for i := range s.slots {
-		if a := &s.slots[i].ask; a.Hold == before || a.Wait > 0 {
-			awaited = a.Hold
-		}
-	}
-	if before != awaited && before != (hold.ID{}) {
-		b.Holds.Lock()
-		defer b.Holds.Close()
-		take := hold.Ask{Op: hold.Take, Hold: before, Number: driver.AskNumber(hold.Take, before)}
-		b.Holds.Cancel(now, take, hold.Done, driver.AskNumber(hold.Settle, before))
-	}
-	return awaited
-}
 
 // AppendSlots appends the slots that an admitted request has taken, as in hold.Handle.
 func (s *Scratch) AppendSlots(to []uint64) []uint64 {

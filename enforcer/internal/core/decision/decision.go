@@ -45,12 +45,22 @@ type State struct {
 	MaxDuration limit.Span // of the request; limit.Forever if unknown
 	Waited      bool       // an earlier attempt was pending
 
-	// See package turn.
+	// See package wait.
 	Turn          *waiting.Turn // nil unless the request may wait
-	MayWaitAgain  bool          // for tokens
+	Plan          []int         // the matches at whose owners it stops
 	SlotsReturned bool          // so the next attempt needs other IDs for them
-	Refused       int           // the match whose line has no place for the request
-	RefusedFor    limit.Span    // until it may have one; 0: there is no such match
+	Refusals      []Refusal
+}
+
+// Refusal is a match that denies whatever its counter has, because the request has not had its turn there.
+type Refusal struct {
+	Match      int
+	RetryAfter limit.Span
+}
+
+// Refuse adds a Refusal.
+func (s *State) Refuse(i int, retryAfter limit.Span) {
+	s.Refusals = append(s.Refusals, Refusal{i, retryAfter})
 }
 
 // TypicalLimits is the number of limits for which a decision does not allocate memory.
@@ -68,6 +78,7 @@ type Result struct {
 	// Hold is nil unless the charge is to become a ticket. The backend fills it in.
 	Hold *record.Hold
 
+	FromQueue   bool // the owner's queue charges the tokens, see package wait
 	BillsHold   bool // a settlement replaces what Bill gets
 	Admits      bool // the limit has room for the request
 	Unavailable bool // it does not admit, because it could not be checked

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/callerrate"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
@@ -105,6 +106,14 @@ func (t *Table) SuccessorLocked(now limit.Instant, key limit.Key, rule *record.R
 	}
 	m := t.Rules().ByRef[ref]
 	return id, ref, ok && (m == nil || !m.InFlight && m.Fair == nil)
+}
+
+// CounterOf is IDOf for a limit with exact sharing. With algorithm FairShare, all its clients have one counter.
+func CounterOf(key limit.Key, m *policy.Meter) estimate.ID {
+	if m.Fair != nil {
+		return estimate.ID{Key: hold.Capacity(m.Limit), Limit: m.Limit}
+	}
+	return IDOf(key, m)
 }
 
 // IDOf returns the ID of a client's counter.

@@ -26,7 +26,7 @@ type Rules struct {
 	Plain     []bool           // the same: the store decides alone
 	ByRef     map[account.Ref]*policy.Meter
 	MayWait   bool // some limit needs the owner of its counters
-	Queues    bool // some limit lets requests wait their turn
+	Queues    bool // some limit has the field wait
 	Slots     bool // some limit is on requests in flight
 	Uncounted limitstats.Uncounted
 	Seed      match.Seed
@@ -81,10 +81,11 @@ func (rules *Rules) KindOf(m *policy.Meter) Kind {
 
 // New returns the rules of a snapshot. Call SetRefs and ChooseBackends before they are in force.
 func New(now limit.Instant, s *policy.Snapshot, seed match.Seed) *Rules {
-	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Queues: len(s.Queues) > 0, Meters: make([]account.Meter, 0, len(s.Meters))}
+	rules := &Rules{Snapshot: s, Seed: seed, Since: now, Meters: make([]account.Meter, 0, len(s.Meters))}
 	for i := range s.Meters {
 		m := &s.Meters[i]
 		rules.MayWait, rules.Slots = rules.MayWait || m.InFlight || m.Sharing == policy.Exact, rules.Slots || m.InFlight
+		rules.Queues = rules.Queues || m.HasQueue()
 		rules.Meters = append(rules.Meters, account.Meter{
 			Limit: m.Limit, Variant: m.Variant, Params: m.Params, Local: m.Sharing == policy.Local, Cautious: m.Cautious,
 		})
@@ -118,7 +119,7 @@ func (rules *Rules) ChooseBackends(recording bool) {
 			rules.recordRuleOf[meterID{m.Limit, m.Variant}] = rules.RecordRules[i]
 		}
 		k := rules.KindOf(m)
-		rules.Kinds, rules.Plain = append(rules.Kinds, k), append(rules.Plain, k == InStore && m.Fair == nil && rules.Bans[m.Limit] == nil && !m.Waits)
+		rules.Kinds, rules.Plain = append(rules.Kinds, k), append(rules.Plain, k == InStore && m.Fair == nil && rules.Bans[m.Limit] == nil && !m.HasQueue())
 	}
 }
 
@@ -232,7 +233,7 @@ func (rules *Rules) GlobalRules() *record.OwnRules {
 func (rules *Rules) Prices(yield func(account.Ref, float64) bool) {
 	for i := range rules.Snapshot.Meters {
 		m := &rules.Snapshot.Meters[i]
-		if m.Fair != nil && !m.InFlight && !yield(rules.Refs[i], rules.Capacities[m.Limit].TokenPrice(m.Variant)) {
+		if m.CountsPrices() && !yield(rules.Refs[i], rules.Capacities[m.Limit].TokenPrice(m.Variant)) {
 			return
 		}
 	}

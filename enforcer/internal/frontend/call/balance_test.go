@@ -25,7 +25,7 @@ func addSilentPeer(f *Frontend, revision uint8) {
 func TestNoBalanceWithoutAnAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, req := alone(t, perYear(100))
-		addSilentPeer(f, gossip.MaxRevision)
+		addSilentPeer(f, gossip.NewestRevision())
 		began := time.Now()
 		if all, err := f.Balances(req); !errors.Is(err, ErrNoBalance) || time.Since(began) != updateTimeout.Duration() {
 			t.Errorf("%v, %v after %v", all, err, time.Since(began))
@@ -36,7 +36,7 @@ func TestNoBalanceWithoutAnAnswer(t *testing.T) {
 func TestNoBalanceOfSlotsWithoutTheirOwner(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, req := alone(t, slices.Repeat([]policy.Limit{oneSlot("1h")}, hold.MaxSlots)...) // the peer owns some
-		addSilentPeer(f, gossip.MaxRevision)
+		addSilentPeer(f, gossip.NewestRevision())
 		began := time.Now()
 		if all, err := f.Balances(req); !errors.Is(err, ErrNoBalance) || time.Since(began) > updateTimeout.Duration() {
 			t.Errorf("%v, %v after %v", all, err, time.Since(began))

@@ -56,7 +56,7 @@ func TestFiveFailedLoginsBanAClientAtEveryNode(t *testing.T) {
 			p.Run(limit.Minute) // the quota has reset
 			p.add(snapshot)
 			p.add(snapshot)
-			p.announce(gossip.MaxRevision, limit.Second)
+			p.announce(gossip.NewestRevision(), limit.Second)
 			if banned := p.logIn(p.nodes, 100, 200); failed != 5 || banned != 0 {
 				t.Errorf("%d wrong passwords were tried, and %d logins during the ban; want 5 and 0", failed, banned)
 			}

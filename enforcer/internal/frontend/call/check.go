@@ -61,6 +61,7 @@ func (c *Check) start(now limit.Instant) *waiting.Turn {
 	if c.Request.MaxWait > 0 && !c.watch.running {
 		timeout := c.callerTimeout()
 		c.turn.Began, c.turn.MaxWait = now, min(c.Request.MaxWait, timeout-min(lease.Patience, timeout/returnDivisor))
+		c.turn.Bytes = c.Request.Size()
 	}
 	c.stepped = now
 	if c.watch.start(now); c.turn.MaxWait <= 0 {
@@ -97,7 +98,7 @@ func (c *Check) noteAnswer(now limit.Instant, pending bool) {
 // busyTimeout. The time in which it waits its turn comes on top. It never waits beyond its caller's deadline.
 func (c *Check) Timeout(now limit.Instant) limit.Span {
 	if c.turn.Waits() {
-		return max(c.turn.Left(now), c.watch.remaining(now, min(lease.Patience, c.callerTimeout())))
+		return max(c.turn.Left(now), c.remaining(now, lease.Patience))
 	}
 	if left := c.remaining(now, lease.Patience); left > 0 {
 		return left

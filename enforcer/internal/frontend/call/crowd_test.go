@@ -14,6 +14,7 @@ import (
 type crowd struct {
 	*simulatedPool
 	maxWait limit.Span
+	costs   map[string]limit.Amount // by client; the default is 1
 
 	inUse, mostInUse int
 	work             map[string]limit.Span // of the admitted requests, by client
@@ -44,7 +45,7 @@ func (c *crowd) send(client string, node int, length limit.Span, then func()) *v
 	if node < 0 {
 		node = c.Rand().IntN(len(c.nodes))
 	}
-	req := &request.Request{Domain: "web", Cost: 1, MaxWait: c.maxWait, HTTP: &request.HTTP{Headers: request.Values{"client": client}}}
+	req := &request.Request{Domain: "web", Cost: max(1, c.costs[client]), MaxWait: c.maxWait, HTTP: &request.HTTP{Headers: request.Values{"client": client}}}
 	v := &visit{crowd: c, client: client, node: node, length: length, then: then, began: c.Now()}
 	v.Check = Check{Engine: c.nodes[node], Request: req, Answer: new(request.Answer)}
 	v.Reservation = engine.Reservation{Hold: hold.ID{Hi: c.Rand().Uint64(), Lo: c.Rand().Uint64()}, SlotsOnly: true}

@@ -61,7 +61,7 @@ func (p *simulatedPool) setPolicy(limits ...policy.Limit) {
 // crashLast stops the last node, and lets the others notice that.
 func (p *simulatedPool) crashLast() {
 	p.nodes = p.nodes[:len(p.nodes)-1]
-	p.announce(gossip.MaxRevision, 4*limit.Second)
+	p.announce(gossip.NewestRevision(), 4*limit.Second)
 }
 
 // expectUsed compares the balances at the first node. No hold may be open.
@@ -197,7 +197,7 @@ func TestARequestEndsAfterThePoolHasChanged(t *testing.T) {
 		"more nodes": func(p *simulatedPool, _ policy.Limit) {
 			for range 3 {
 				p.add(p.nodes[0].Snapshot())
-				p.announce(gossip.MaxRevision, 2*limit.Second)
+				p.announce(gossip.NewestRevision(), 2*limit.Second)
 			}
 		},
 		"another cost": func(p *simulatedPool, l policy.Limit) {
@@ -211,7 +211,7 @@ func TestARequestEndsAfterThePoolHasChanged(t *testing.T) {
 		"another limit loses its records": func(p *simulatedPool, l policy.Limit) { p.setPolicy(l, short) },
 		"a rollback and an upgrade": func(p *simulatedPool, _ policy.Limit) {
 			p.announce(1, limit.Second)
-			p.announce(gossip.MaxRevision, 4*limit.Second)
+			p.announce(gossip.NewestRevision(), 4*limit.Second)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

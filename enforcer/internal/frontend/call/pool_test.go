@@ -29,7 +29,7 @@ func newSimulatedPool(t *testing.T, size int, snapshot *policy.Snapshot) *simula
 	for range size {
 		p.add(snapshot)
 	}
-	p.announce(gossip.MaxRevision, 4*limit.Second)
+	p.announce(gossip.NewestRevision(), 4*limit.Second)
 	return p
 }
 

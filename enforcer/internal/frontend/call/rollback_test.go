@@ -77,9 +77,9 @@ func TestAHoldSurvivesARollback(t *testing.T) {
 		}, 650},
 		"settled at a node that has started after the next upgrade": {func(p *simulatedPool, h Holds) {
 			p.announce(older, limit.Second)
-			p.announce(gossip.MaxRevision, 4*limit.Second)
+			p.announce(gossip.NewestRevision(), 4*limit.Second)
 			p.add(p.nodes[0].Snapshot())
-			p.announce(gossip.MaxRevision, 4*limit.Second)
+			p.announce(gossip.NewestRevision(), 4*limit.Second)
 			for range 2 {
 				if err := p.run(NewSettle(p.nodes[5], h, cost, p.Rand().Uint64())); err != nil {
 					p.t.Error(err)
@@ -89,7 +89,7 @@ func TestAHoldSurvivesARollback(t *testing.T) {
 		}, 650},
 		"settled after the next upgrade, and rolled back again": {func(p *simulatedPool, h Holds) {
 			p.announce(older, limit.Second)
-			p.announce(gossip.MaxRevision, 4*limit.Second)
+			p.announce(gossip.NewestRevision(), 4*limit.Second)
 			p.settleEverywhere(h, cost, nil)
 			p.Run(limit.Second)
 			p.announce(older, 20*limit.Second)

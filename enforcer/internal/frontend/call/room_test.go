@@ -158,7 +158,7 @@ func TestAFullPoolHandsOverTheCountsOfOthers(t *testing.T) {
 		p.flood("other." + kind)
 	}
 	p.add(p.nodes[0].Snapshot())
-	p.announce(gossip.MaxRevision, 5*limit.Second)
+	p.announce(gossip.NewestRevision(), 5*limit.Second)
 	p.wantUsedUp("shop", "old")
 	p.use("shop", "new")
 }

@@ -20,13 +20,20 @@ func (c *crowd) modest(client string) {
 	})
 }
 
+// crowdWhoseLastNodeOwns returns a pool with a capacity that its last node owns, or with false another one.
+func crowdWhoseLastNodeOwns(t *testing.T, owns bool, l policy.Limit) *crowd {
+	unused := policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"}, When: []string{"false"}}
+	for i := 0; ; i++ { // the position of a limit changes its owner
+		c := waitingCrowd(t, append(slices.Repeat([]policy.Limit{unused}, i), l)...)
+		if (c.owner() == 2) == owns {
+			return c
+		}
+	}
+}
+
 func TestWaitingRequestsSurviveACrash(t *testing.T) {
 	for _, ownerCrashes := range []bool{true, false} {
-		var c *crowd
-		unused := policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"}, When: []string{"false"}}
-		for i := 0; c == nil || (c.owner() == 2) != ownerCrashes; i++ { // the position of a limit changes its owner
-			c = waitingCrowd(t, append(slices.Repeat([]policy.Limit{unused}, i), capacity(20))...)
-		}
+		c := crowdWhoseLastNodeOwns(t, ownerCrashes, capacity(20))
 		c.loops("greedy", 0, 30, shortWork)
 		c.loops("doomed", 2, 30, shortWork)
 		c.modest("modest")
@@ -39,7 +46,7 @@ func TestWaitingRequestsSurviveACrash(t *testing.T) {
 		}
 		c.nodes = c.nodes[:2]
 		c.Run(2 * limit.Second)
-		c.announce(gossip.MaxRevision, 0)
+		c.announce(gossip.NewestRevision(), 0)
 		parts := c.measure(10*limit.Second, 20)
 		if busy := 20 * (parts["greedy"] + parts["modest"]); busy < float64(20-lost)-1.5 || c.mostInUse > 20 || len(c.denied("modest")) > 0 {
 			t.Errorf("owner crashes: %v: %.1f slots are busy after %d were lost, %d at most, and %d modest requests failed",
@@ -48,9 +55,9 @@ func TestWaitingRequestsSurviveACrash(t *testing.T) {
 	}
 }
 
-func TestLostFramesLeakNoSlotAndStrandNoRequest(t *testing.T) {
-	c := waitingCrowd(t, capacity(20))
-	c.Link = func(string, string) sim.Link { return sim.Link{Loss: .1, Repeat: .1, Min: ms / 5, Max: 3 * ms} }
+// sendAndSometimesLeave keeps some requests of five clients going for a while, and lets the last ones end. A quarter of the
+// callers leave early.
+func (c *crowd) sendAndSometimesLeave(parallel int, d limit.Span) {
 	running := true
 	var again func()
 	again = func() {
@@ -67,12 +74,18 @@ func TestLostFramesLeakNoSlotAndStrandNoRequest(t *testing.T) {
 			})
 		}
 	}
-	for range 40 {
+	for range parallel {
 		again()
 	}
-	c.Run(limit.Minute)
+	c.Run(d)
 	running = false
 	c.Run(10 * limit.Second)
+}
+
+func TestLostFramesLeakNoSlotAndStrandNoRequest(t *testing.T) {
+	c := waitingCrowd(t, capacity(20))
+	c.Link = func(string, string) sim.Link { return sim.Link{Loss: .1, Repeat: .1, Min: ms / 5, Max: 3 * ms} }
+	c.sendAndSometimesLeave(40, limit.Minute)
 	for _, v := range c.ended {
 		if !v.granted {
 			t.Fatalf("a request got %+v after %v", v.Answer.Verdict, v.took)

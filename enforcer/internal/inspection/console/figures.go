@@ -34,7 +34,7 @@ type Figures struct {
 	Warnings   []string   `json:"warnings"`
 	History    History    `json:"history"`
 
-	// Queues has the limits with inFlight and wait whose slots are in use.
+	// Queues has the queues whose slots are in use, or in which requests wait.
 	Queues []inspect.Queue `json:"queues,omitempty"`
 }
 
@@ -68,7 +68,7 @@ type Limit struct {
 	// PerClient reports whether each client has its own counter.
 	PerClient bool `json:"perClient"`
 
-	// Queued reports whether requests can wait for the limit's slots.
+	// Queued reports whether requests can wait for the limit's slots or shared rate.
 	Queued bool `json:"queued,omitempty"`
 
 	// Capacity is the rate of a token bucket whose clients share one counter, in tokens per

@@ -67,7 +67,7 @@ func chosenFor(l *policy.CompiledLimit, b *recent.Busy) recent.Chosen {
 	return recent.Chosen{Override: at, Uncounted: e.Deny || e.Unlimited}
 }
 
-// Queues returns all limits with inFlight and wait, with the clients whose slots this enforcer owns.
+// Queues returns all limits with wait and with inFlight or FairShare, with the clients whose counters this enforcer owns.
 func (o *Observer) Queues() (all []inspect.Queue) {
 	snapshot := o.engine.Snapshot()
 	if snapshot == nil {
@@ -103,7 +103,7 @@ func (o *Observer) queueOf(name inspect.Name, meter *policy.Meter) inspect.Queue
 
 func hasQueue(s *policy.Snapshot, l *policy.CompiledLimit) bool {
 	meter := &s.Meters[l.Meter]
-	return meter.InFlight && meter.Waits && !l.Quota.Shadow
+	return meter.Waits && (meter.InFlight || meter.Fair != nil)
 }
 
 // counterID returns inspect.Share.CounterID. It hashes the key again, because the key decides where a client's counter

@@ -190,7 +190,7 @@ func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
 			id := policy.LimitID(p, &p.Limits[j])
 			u := r.Usage[id]
 			entry.Limits = append(entry.Limits, report.Usage{
-				Name: p.Limits[j].Name, ActiveKeys: u.Active, Apart: p.Limits[j].Sharing == policy.Exact.String() || p.Limits[j].InFlight != nil, Admitted: u.Admitted, Limited: u.Limited,
+				Name: p.Limits[j].Name, ActiveKeys: u.Active, Apart: hasOneOwner(&p.Limits[j]), Admitted: u.Admitted, Limited: u.Limited,
 				Calls:        &report.Calls{Admitted: u.AdmittedCalls, Limited: u.LimitedCalls},
 				OverAdmitted: thousandths(r.Gossip.Over[id]), Uncounted: int64(r.Uncounted[id]), Capacity: capacityOf(&p.Limits[j]),
 				Shares: sharesOf(r, id, &p.Limits[j]), Full: isFull(now, r, id), Resets: resets[id] != nil,
@@ -200,6 +200,11 @@ func policiesOf(now limit.Instant, r *engine.Report) []report.Policy {
 		all = append(all, entry)
 	}
 	return all
+}
+
+// hasOneOwner reports whether only one enforcer has each counter of a limit.
+func hasOneOwner(l *policy.Limit) bool {
+	return l.Sharing == policy.Exact.String() || l.InFlight != nil || l.QueuesForSharedRate()
 }
 
 // capacityOf returns the rate of a limit whose clients all share it, in thousandths of

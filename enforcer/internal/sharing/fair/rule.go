@@ -15,7 +15,7 @@ type Class struct {
 	Priority Priority // only for requests that wait
 }
 
-// Priority ranks the clients that wait for a slot.
+// Priority ranks the clients that wait.
 type Priority int8
 
 // The priorities.
@@ -36,6 +36,9 @@ type Rule struct {
 func (r *Rule) equal(o *Rule) bool {
 	return r.Total == o.Total && r.Burst == o.Burst && r.BurstTime == o.BurstTime && slices.Equal(r.Classes, o.Classes)
 }
+
+// IsRate reports whether the capacity has tokens, and not slots.
+func (r *Rule) IsRate() bool { return r.BurstTime > 0 }
 
 // Class returns the class of a variant. Another node may name one that this node's policy does not have yet.
 func (r *Rule) Class(variant uint16) Class {

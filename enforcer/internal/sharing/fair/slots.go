@@ -171,6 +171,11 @@ func (s *Slots) Free(r *Rule, key limit.Key, variant uint16) int {
 // InUse returns the slots of a client.
 func (s *Slots) InUse(key limit.Key) int { return int(s.clients[key].inUse) }
 
+// IsBelowPart reports whether a client could take another slot within what it is guaranteed.
+func (s *Slots) IsBelowPart(r *Rule, key limit.Key, variant uint16) bool {
+	return s.clients[key].inUse < wholeSlots(s.part(r, variant))
+}
+
 // Unavailable returns the slots that a client cannot take: those in use, and those that belong to the shares of others.
 func (s *Slots) Unavailable(r *Rule, key limit.Key, variant uint16) int {
 	return int(r.Total) - s.Free(r, key, variant)

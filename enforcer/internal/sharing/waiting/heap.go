@@ -2,56 +2,66 @@ package waiting
 
 import "container/heap"
 
-// ranking is a heap whose members know their position, so that any of them can change or leave.
-type ranking[T any] struct {
-	members  []T
-	before   func(a, b T) bool // a total order, so that simulations are repeatable
-	position func(T) *int      // from 1; 0: no member
+// Ranking is a heap whose members know their position, so that any of them can change or leave.
+type Ranking[T any] struct{ sorted members[T] }
+
+// NewRanking returns an empty Ranking. Position returns the field in which it notes where a member is; 0 means nowhere.
+func NewRanking[T any](before func(a, b T) bool, position func(T) *int) Ranking[T] {
+	return Ranking[T]{members[T]{before: before, position: position}}
 }
 
-// put adds a member, or moves it after a change.
-func (r *ranking[T]) put(x T) {
-	if at := *r.position(x); at > 0 {
-		heap.Fix(r, at-1)
+// Put adds a member, or moves it after a change.
+func (r *Ranking[T]) Put(x T) {
+	if at := *r.sorted.position(x); at > 0 {
+		heap.Fix(&r.sorted, at-1)
 	} else {
-		heap.Push(r, x)
+		heap.Push(&r.sorted, x)
 	}
 }
 
-// drop removes x, if it is a member.
-func (r *ranking[T]) drop(x T) {
-	if at := *r.position(x); at > 0 {
-		heap.Remove(r, at-1)
+// Drop removes x, if it is a member.
+func (r *Ranking[T]) Drop(x T) {
+	if at := *r.sorted.position(x); at > 0 {
+		heap.Remove(&r.sorted, at-1)
 	}
 }
 
-// first returns the first member, or the zero value.
-func (r *ranking[T]) first() (x T) {
-	if len(r.members) > 0 {
-		x = r.members[0]
+// First returns the first member, or the zero value.
+func (r *Ranking[T]) First() (x T) {
+	if len(r.sorted.all) > 0 {
+		x = r.sorted.all[0]
 	}
 	return x
 }
 
-func (r *ranking[T]) Len() int           { return len(r.members) }
-func (r *ranking[T]) Less(i, j int) bool { return r.before(r.members[i], r.members[j]) }
+// members implements heap.Interface.
+type members[T any] struct {
+	all      []T
+	before   func(a, b T) bool
+	position func(T) *int // from 1
+}
 
-func (r *ranking[T]) Swap(i, j int) {
-	r.members[i], r.members[j] = r.members[j], r.members[i]
-	*r.position(r.members[i]), *r.position(r.members[j]) = i+1, j+1
+func (m *members[T]) Len() int           { return len(m.all) }
+func (m *members[T]) Less(i, j int) bool { return m.before(m.all[i], m.all[j]) }
+
+func (m *members[T]) Swap(i, j int) {
+	m.all[i], m.all[j] = m.all[j], m.all[i]
+	*m.position(m.all[i]) = i + 1
+	*m.position(m.all[j]) = j + 1
 }
 
 // Push implements heap.Interface.
-func (r *ranking[T]) Push(x any) {
-	r.members = append(r.members, x.(T))
-	*r.position(x.(T)) = len(r.members)
+func (m *members[T]) Push(x any) {
+	m.all = append(m.all, x.(T))
+	*m.position(x.(T)) = len(m.all)
 }
 
 // Pop implements heap.Interface.
-func (r *ranking[T]) Pop() any {
-	var none T
-	end := len(r.members) - 1
-	last := r.members[end]
-	r.members[end], r.members, *r.position(last) = none, r.members[:end], 0
+func (m *members[T]) Pop() any {
+	end := len(m.all) - 1
+	last := m.all[end]
+	*m.position(last) = 0
+	clear(m.all[end:])
+	m.all = m.all[:end]
 	return last
 }

@@ -11,7 +11,7 @@ import (
 // with NewLines.
 type Lines[T any] struct {
 	byClient map[limit.Key]*Line[T]
-	longest  ranking[*Line[T]]
+	longest  Ranking[*Line[T]]
 	len      int
 }
 
@@ -36,10 +36,8 @@ type Place[T any] struct {
 
 // NewLines returns Lines without a request.
 func NewLines[T any]() *Lines[T] {
-	return &Lines[T]{byClient: map[limit.Key]*Line[T]{}, longest: ranking[*Line[T]]{
-		before:   func(a, b *Line[T]) bool { return cmp.Or(a.compare(b), compareKeys(a.client, b.client)) < 0 },
-		position: func(l *Line[T]) *int { return &l.position },
-	}}
+	before := func(a, b *Line[T]) bool { return cmp.Or(a.compare(b), compareKeys(a.client, b.client)) < 0 }
+	return &Lines[T]{byClient: map[limit.Key]*Line[T]{}, longest: NewRanking(before, func(l *Line[T]) *int { return &l.position })}
 }
 
 // compare is negative if l gives up a request before o does.
@@ -52,12 +50,15 @@ func compareKeys(a, b limit.Key) int { return cmp.Or(cmp.Compare(a.Hi, b.Hi), cm
 // Len returns the number of requests of all clients.
 func (q *Lines[T]) Len() int { return q.len }
 
+// Clients returns the number of lines.
+func (q *Lines[T]) Clients() int { return len(q.byClient) }
+
 // Of returns the line of a client, or nil.
 func (q *Lines[T]) Of(client limit.Key) *Line[T] { return q.byClient[client] }
 
 // All yields the lines, the longest one first.
 func (q *Lines[T]) All(yield func(limit.Key, *Line[T]) bool) {
-	for _, l := range q.longest.members {
+	for _, l := range q.longest.sorted.all {
 		if !yield(l.client, l) {
 			return
 		}
@@ -76,7 +77,7 @@ func (q *Lines[T]) Push(client limit.Key, priority fair.Priority, p *Place[T]) {
 	p.line, p.older, p.newer = l, l.Newest, nil
 	l.Newest, l.Len, l.priority = p, l.Len+1, priority
 	q.len++
-	q.longest.put(l)
+	q.longest.Put(l)
 }
 
 // Remove takes a request out of its line, if it is in one.
@@ -97,11 +98,12 @@ func (q *Lines[T]) Remove(p *Place[T]) {
 	}
 	p.line, p.older, p.newer = nil, nil, nil
 	q.len--
-	if l.Len--; l.Len > 0 {
-		q.longest.put(l)
+	l.Len--
+	if l.Len > 0 {
+		q.longest.Put(l)
 		return
 	}
-	q.longest.drop(l)
+	q.longest.Drop(l)
 	delete(q.byClient, l.client)
 }
 
@@ -116,20 +118,22 @@ func (q *Lines[T]) NoteGivenUp(client limit.Key) {
 	}
 }
 
-// Next selects the request to serve. That is the oldest one. But a client whose requests time out has too many, and the
+// Next returns the request to serve. That is the oldest one. But a client whose requests time out has too many, and the
 // callers of its oldest ones are about to leave too. So its newest ones go first.
 func (l *Line[T]) Next() *Place[T] {
 	if l.jumps == 0 {
 		return l.Oldest
 	}
-	l.jumps--
 	return l.Newest
 }
+
+// NoteServed notes that the request from Next is served.
+func (l *Line[T]) NoteServed() { l.jumps = max(0, l.jumps-1) }
 
 // Yielding returns the line that gives up a request if the last one, p, is one too many. That is the longest line, so a
 // flood pushes out only its own requests. Of equally long lines it is one of the lowest priority, and that of p if possible.
 func (q *Lines[T]) Yielding(p *Place[T]) *Line[T] {
-	if longest := q.longest.first(); longest.compare(p.line) < 0 {
+	if longest := q.longest.First(); longest.compare(p.line) < 0 {
 		return longest
 	}
 	return p.line

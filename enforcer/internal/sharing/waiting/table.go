@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
@@ -14,36 +15,62 @@ import (
 // Other namespaces still find room, see package room.
 const MaxRequests = 10_000
 
+// A request takes memory for its headers too, about twice their size. So the Table also bounds the bytes that requests have
+// beyond ordinaryBytes, to maxBytes for one namespace. A request must leave room for spareRequests of its own size. So a
+// flood of large ones does not keep smaller ones from waiting.
+const ordinaryBytes, maxBytes, spareRequests = 2 << 10, 24 << 20, 64
+
 // minSleep is the shortest time between two attempts of a request to get tokens.
 const minSleep = limit.Millisecond
 
 // Table has the requests that wait at one node. It is safe for concurrent use. Make one with NewTable.
 //
-// The owner of the slots orders the requests that wait for them. For tokens, the Table has one line for each client, and only
-// the oldest request of a line asks. Clients have separate buckets, so they need no order across the pool.
+// Most of them are in a queue at the owner of their counter, and the Table only counts them. A bucket with sharing Gossip or
+// Local has no such owner. For it, the Table has one line for each client, and only the oldest request of a line asks.
 type Table struct {
-	mu      sync.Mutex
-	room    *room.Table
-	waiting int
-	queues  map[uint64]*queue // by limit
-	alarms  ranking[*Turn]    // the oldest of each line, while it sleeps
+	number atomic.Uint64 // see NewNumber
+
+	mu              sync.Mutex
+	requests, bytes budget
+	queues          map[uint64]*queue // by limit
+	alarms          Ranking[*Turn]    // the oldest of each line, while it sleeps
+}
+
+// budget is a bounded amount that namespaces share.
+type budget struct {
+	room       *room.Table
+	used, most int
+}
+
+func (b *budget) admits(now limit.Instant, part *room.Limit, amount int) bool {
+	return b.used+amount <= b.most || b.room.Admits(now, part, b.used, b.most-amount)
+}
+
+func (b *budget) add(part *room.Limit, amount int) {
+	part.Add(amount)
+	b.used += amount
 }
 
 // queue is the part of one limit.
 type queue struct {
 	Rule
 	Stats
-	room  *room.Limit
-	lines *Lines[*Turn]
+	requests, bytes *room.Limit
+	lines           *Lines[*Turn]
 }
 
-// NewTable returns an empty Table.
-func NewTable(plan *room.Plan) *Table {
-	return &Table{room: plan.NewTable(), queues: map[uint64]*queue{}, alarms: ranking[*Turn]{
-		before:   func(a, b *Turn) bool { return a.wakeAt < b.wakeAt },
-		position: func(t *Turn) *int { return &t.position },
-	}}
+// NewTable returns an empty Table. Its numbers follow the first one, which must be a hash of this node and its start.
+func NewTable(plan *room.Plan, firstNumber uint64) *Table {
+	alarms := NewRanking(func(a, b *Turn) bool { return a.wakeAt < b.wakeAt }, func(t *Turn) *int { return &t.position })
+	t := &Table{queues: map[uint64]*queue{}, alarms: alarms}
+	t.requests = budget{room: plan.NewTable(), most: MaxRequests}
+	t.bytes = budget{room: plan.NewTable(), most: maxBytes}
+	t.number.Store(firstNumber)
+	return t
 }
+
+// NewNumber returns a number that no other request in the pool has.
+func (t *Table) NewNumber() uint64 { return t.number.Add(1) }
 
 // SetRules replaces the limits with a queue. Requests that wait for other limits go on until they are decided.
 func (t *Table) SetRules(rules map[uint64]Rule) {
@@ -52,7 +79,7 @@ func (t *Table) SetRules(rules map[uint64]Rule) {
 	maps.DeleteFunc(t.queues, func(id uint64, _ *queue) bool { return rules[id].UpTo == 0 })
 	for id, rule := range rules {
 		if t.queues[id] == nil {
-			t.queues[id] = &queue{room: t.room.Of(id, 0), lines: NewLines[*Turn]()}
+			t.queues[id] = &queue{requests: t.requests.room.Of(id, 0), bytes: t.bytes.room.Of(id, 0), lines: NewLines[*Turn]()}
 		}
 		t.queues[id].Rule = rule
 	}
@@ -78,16 +105,20 @@ func (t *Table) NoteCouldNotWait(id uint64) {
 	}
 }
 
+// extraBytes returns what a request takes of maxBytes.
+func (t *Turn) extraBytes() int { return max(0, t.Bytes-ordinaryBytes) }
+
 // take gives a request a seat, unless its namespace has no room.
-func (t *Table) take(now limit.Instant, s *seat, q *queue, deadline limit.Instant) bool {
-	if t.waiting >= MaxRequests && !t.room.Admits(now, q.room, t.waiting, MaxRequests) {
+func (t *Table) take(now limit.Instant, turn *Turn, s *seat, q *queue) bool {
+	extra := turn.extraBytes()
+	if !t.requests.admits(now, q.requests, 1) || extra > 0 && !t.bytes.admits(now, q.bytes, min(spareRequests*extra, maxBytes/2)) {
 		q.Ended[Full]++
 		return false
 	}
-	s.queue, s.deadline = q, deadline
-	q.room.Add(1)
+	s.queue, s.deadline = q, turn.deadline(q.Rule)
+	t.requests.add(q.requests, 1)
+	t.bytes.add(q.bytes, extra)
 	q.Waiting++
-	t.waiting++
 	return true
 }
 
@@ -98,36 +129,35 @@ func (t *Table) vacate(now limit.Instant, turn *Turn, s *seat, end End) {
 		return
 	}
 	s.queue, turn.Waited = nil, now.Sub(turn.Began)
-	q.room.Add(-1)
+	t.requests.add(q.requests, -1)
+	t.bytes.add(q.bytes, -turn.extraBytes())
 	q.Waiting--
-	t.waiting--
 	q.count(end, turn.Waited)
 }
 
 func (s *Stats) count(end End, waited limit.Span) {
-	if s.Ended[end]++; end == Served {
+	s.Ended[end]++
+	if end == Served {
 		at, _ := slices.BinarySearch(Bounds[:], waited)
 		s.Waits[min(at, len(Bounds)-1)]++
 		s.WaitTime += waited
 	}
 }
 
-// AwaitSlot notes that a request is going to wait for a slot of a limit. It does not if there is no room for it.
-func (t *Table) AwaitSlot(now limit.Instant, turn *Turn, id uint64) {
+// Arrive notes that a request is going to wait at the owner of a limit. It returns false if there is no room for it.
+func (t *Table) Arrive(now limit.Instant, turn *Turn, id uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	turn.SlotLimit = id
-	if q := t.queues[id]; q != nil {
-		t.take(now, &turn.slot, q, turn.deadline(q.Rule))
-	}
+	q := t.queues[id]
+	return q != nil && t.take(now, turn, &turn.atStop, q)
 }
 
-// EndSlot ends the wait of AwaitSlot, if there is one.
-func (t *Table) EndSlot(now limit.Instant, turn *Turn, end End) {
-	if turn.slot.queue != nil {
+// Depart ends the wait of Arrive, if there is one.
+func (t *Table) Depart(now limit.Instant, turn *Turn, end End) {
+	if turn.atStop.queue != nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.vacate(now, turn, &turn.slot, end)
+		t.vacate(now, turn, &turn.atStop, end)
 	}
 }
 
@@ -149,21 +179,21 @@ func (t *Table) AwaitTokens(now limit.Instant, turn *Turn, b *Bucket, w Waiter) 
 	if q == nil {
 		return false, false
 	}
-	line, seated := q.lines.Of(b.Counter), turn.tokens.queue == q && turn.counter == b.Counter
+	line, seated := q.lines.Of(b.Counter), turn.inLine.queue == q && turn.counter == b.Counter
 	leads, sleep := line == nil || line.Oldest.Value == turn, max(b.Retry, minSleep)
 	if !leads {
 		sleep = max(0, line.Oldest.Value.wakeAt.Sub(now)) + limit.Span(line.Len)*b.Refill
 	}
 	switch late := sleep > turn.deadline(q.Rule).Sub(now); {
 	case seated && turn.pushedOut:
-		t.endTokens(now, turn, Full)
+		t.leaveLine(now, turn, Full)
 		return false, true
-	case b.Admits && (leads || !seated && turn.tokens.queue != nil): // or it has had its turn in another line
+	case b.Admits && (leads || !seated && turn.inLine.queue != nil): // or it has had its turn in another line
 		return false, false
 	case seated && !leads:
 		return true, false
 	case seated && late:
-		t.endTokens(now, turn, TimedOut)
+		t.leaveLine(now, turn, TimedOut)
 		return false, true
 	case late:
 		q.Ended[Full]++
@@ -171,9 +201,10 @@ func (t *Table) AwaitTokens(now limit.Instant, turn *Turn, b *Bucket, w Waiter) 
 	case !seated && !t.join(now, turn, q, b):
 		return false, true
 	}
-	if turn.waiter = w; leads {
+	turn.waiter = w
+	if leads {
 		turn.wakeAt = now.Add(sleep)
-		t.alarms.put(turn)
+		t.alarms.Put(turn)
 	}
 	return true, false
 }
@@ -181,17 +212,18 @@ func (t *Table) AwaitTokens(now limit.Instant, turn *Turn, b *Bucket, w Waiter) 
 // join appends a request to the line of a bucket. If the queue is full, the newest request of the longest line has to go.
 // It returns false if that is this one.
 func (t *Table) join(now limit.Instant, turn *Turn, q *queue, b *Bucket) bool {
-	t.endTokens(now, turn, Served) // by another bucket
-	if !t.take(now, &turn.tokens, q, turn.deadline(q.Rule)) {
+	t.leaveLine(now, turn, Served) // by another bucket
+	if !t.take(now, turn, &turn.inLine, q) {
 		return false
 	}
 	turn.place.Value, turn.counter = turn, b.Counter
-	if q.lines.Push(b.Counter, fair.Normal, &turn.place); q.lines.Len() <= q.Requests {
+	q.lines.Push(b.Counter, fair.Normal, &turn.place)
+	if q.lines.Len() <= q.Requests {
 		return true
 	}
 	last := q.lines.Yielding(&turn.place).Newest.Value
 	if last == turn {
-		t.endTokens(now, turn, Full)
+		t.leaveLine(now, turn, Full)
 		return false
 	}
 	q.lines.Remove(&last.place)
@@ -200,17 +232,17 @@ func (t *Table) join(now limit.Instant, turn *Turn, q *queue, b *Bucket) bool {
 	return true
 }
 
-// EndTokens takes a request out of the line of its bucket, if it is in one.
-func (t *Table) EndTokens(now limit.Instant, turn *Turn, end End) {
-	if turn.tokens.queue != nil {
+// LeaveLine takes a request out of the line of its bucket, if it is in one.
+func (t *Table) LeaveLine(now limit.Instant, turn *Turn, end End) {
+	if turn.inLine.queue != nil {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		t.endTokens(now, turn, end)
+		t.leaveLine(now, turn, end)
 	}
 }
 
-func (t *Table) endTokens(now limit.Instant, turn *Turn, end End) {
-	q := turn.tokens.queue
+func (t *Table) leaveLine(now limit.Instant, turn *Turn, end End) {
+	q := turn.inLine.queue
 	if q == nil {
 		return
 	}
@@ -218,20 +250,20 @@ func (t *Table) endTokens(now limit.Instant, turn *Turn, end End) {
 		p.newer.Value.waiter.Wake()
 	}
 	q.lines.Remove(&turn.place)
-	t.alarms.drop(turn)
+	t.alarms.Drop(turn)
 	turn.sleeper = sleeper{}
-	t.vacate(now, turn, &turn.tokens, end)
+	t.vacate(now, turn, &turn.inLine, end)
 }
 
 // Tick wakes the requests whose tokens are due. It returns the time until the next one is.
 func (t *Table) Tick(now limit.Instant) limit.Span {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for turn := t.alarms.first(); turn != nil; turn = t.alarms.first() {
+	for turn := t.alarms.First(); turn != nil; turn = t.alarms.First() {
 		if turn.wakeAt > now {
 			return turn.wakeAt.Sub(now)
 		}
-		t.alarms.drop(turn)
+		t.alarms.Drop(turn)
 		turn.waiter.Wake()
 	}
 	return limit.Forever

@@ -5,23 +5,50 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // Waiter is woken when its request should be decided again. Wake must not block, and must not call the Table.
 type Waiter interface{ Wake() }
 
-// Turn is what one request remembers while it waits. Only the goroutine that decides the request may use it.
+// Turn is what one request remembers while it waits, see package wait. Only the goroutine that decides the request may use it.
 type Turn struct {
 	// Began is when the request arrived, and MaxWait how long its caller lets it wait from then on.
 	Began   limit.Instant
 	MaxWait limit.Span
 
-	// SlotLimit is the limit at which the request waits, or has waited, for a slot. It is 0 before that.
-	SlotLimit uint64
-
-	// Refused means that waiting cannot help the request, so it does not begin to.
-	Refused bool
+	// Bytes is the size of the request's headers and other texts.
+	Bytes int
 
 	// Waited is the time from Began to the end of the last wait.
 	Waited limit.Span
 
-	slot, tokens seat
+	Stage      Stage
+	Stops      []Stop // those that it has reached
+	Beginnings int    // how often it has given up all stops, and begun again
+
+	StopsForTokens bool   // a bucket with exact sharing has denied it
+	FullLimit      uint64 // the limit on requests in flight that has last denied it, or 0
+
+	atStop, inLine seat
 	sleeper
+}
+
+// Stage is how far a request has come.
+type Stage uint8
+
+// The stages.
+const (
+	Arriving Stage = iota // it may have to wait
+	Passed                // it has had its turn at all limits, and is being decided
+	Refused               // waiting cannot help it any more
+)
+
+// Stop is a request in the queue at the owner of a counter.
+type Stop struct {
+	Client limit.Key
+	Hold   limit.Key
+
+	ForSlot bool // otherwise it is for tokens
+	IsLast  bool // so the request takes at once what it gets
+
+	HadTurn   bool
+	Charged   bool // the tokens that were kept for it
+	PushedOut bool
 }
 
 // seat is the room that a request takes in the queue of a limit.
@@ -30,7 +57,7 @@ type seat struct {
 	deadline limit.Instant
 }
 
-// sleeper is a request in the line of a token bucket. Table.mu guards it.
+// sleeper is a request in the line of a token bucket at this node. Table.mu guards it.
 type sleeper struct {
 	place     Place[*Turn]
 	counter   limit.Key
@@ -41,17 +68,14 @@ type sleeper struct {
 }
 
 // Waits reports whether the request has a place in a queue.
-func (t *Turn) Waits() bool { return t.slot.queue != nil || t.tokens.queue != nil }
-
-// WaitsForSlot reports whether that place is in the queue of SlotLimit.
-func (t *Turn) WaitsForSlot() bool { return t.slot.queue != nil }
+func (t *Turn) Waits() bool { return t.atStop.queue != nil || t.inLine.queue != nil }
 
 // Left returns how much longer a request that Waits may do so.
 func (t *Turn) Left(now limit.Instant) limit.Span {
-	if t.slot.queue != nil {
-		return max(0, t.slot.deadline.Sub(now))
+	if t.atStop.queue != nil {
+		return max(0, t.atStop.deadline.Sub(now))
 	}
-	return max(0, t.tokens.deadline.Sub(now))
+	return max(0, t.inLine.deadline.Sub(now))
 }
 
 func (t *Turn) deadline(r Rule) limit.Instant { return t.Began.Add(min(t.MaxWait, r.UpTo)) }

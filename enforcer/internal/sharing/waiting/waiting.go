@@ -1,5 +1,32 @@
-// Package waiting has the requests that wait at one node, for a slot or for tokens. It bounds their memory, and counts
-// how their waits end. The order in which slots are granted is in package fair.
+// Package waiting has the queues of the limits with the field wait. It is one of three parts:
+//
+//   - Package wait leads a request through the queues of its limits, one after another.
+//   - Package hold keeps each queue at the owner of its slots or tokens, and carries the messages.
+//   - This package has what they are made of. A queue has a Line for each client, and with algorithm FairShare an Order
+//     among them. The Table has the requests that wait at one node, and a Turn is the state of one of them.
+//
+// # The order
+//
+// A free slot goes to the waiting client that comes first by these rules:
+//
+//  1. It is below its minimum.
+//  2. It has the higher priority.
+//  3. It has fewer slots than its share. Shares follow the weights, and what one client does not want goes to the others.
+//  4. It has had less service: its slot time divided by its weight. Running requests count, unless no other client
+//     was waiting when they began.
+//  5. It has waited longer.
+//
+// Rule 3 keeps a client with long requests from taking many slots before their length shows. Rule 4 decides if there are
+// more clients than slots. For a rate, the service is the cost of the requests, and rule 3 holds for every client.
+//
+// A client that begins to wait is raised to the floor, which is the least service of the waiting clients at the last
+// grant. So a pause earns no credit.
+//
+// That alone would starve regular clients in a crowd: each visitor would begin at the floor, leave after one request, and
+// so never raise it. Therefore a newcomer begins at the door, which is never below the floor. The first request of each
+// newcomer raises the door as if all newcomers were one client with the sum of their weights. So a crowd pays for itself.
+// Rare newcomers go first, because together they count for at least 30 % of the weight. A newcomer of weight 10
+// begins at a tenth of the way from the floor to the door.
 package waiting
 
 import "github.com/sluice-dev/sluice/enforcer/limit"
@@ -35,7 +62,7 @@ type Stats struct {
 	Ended   [Ends]uint64 // since the start of the node
 
 	// Waits counts the Served requests by their first bound that is not below their wait. WaitTime is the sum of these waits.
-	// They include the requests that could have waited for a slot, and got one at once.
+	// They include the requests that could have waited at an owner, and were served at once.
 	Waits    [len(Bounds)]uint64
 	WaitTime limit.Span
 
@@ -43,7 +70,7 @@ type Stats struct {
 	CouldNotWait uint64
 }
 
-// Client describes one client of a limit with slots, as their owner sees it.
+// Client describes one client of a limit, as the owner of its counter sees it.
 type Client struct {
 	Key            limit.Key
 	Variant        uint16

@@ -53,7 +53,7 @@ func TestRestartsLoseNoTokenAndCountNoneTwice(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	for _, sharing := range []string{"", "Exact"} {
 		for _, cost := range []limit.Amount{3, 20, 100} {
-			for _, revision := range []uint8{gossip.Revision, gossip.MaxRevision} {
+			for _, revision := range []uint8{gossip.Revision, gossip.NewestRevision()} {
 				t.Run(fmt.Sprint(sharing, " cost ", cost, " revision ", revision), func(t *testing.T) {
 					eachDisk(t, minutely, func(t *testing.T, p *testPool) {
 						p.limit.Sharing, p.revision = sharing, revision
@@ -128,7 +128,7 @@ func TestRowsWithOwnUsageBecomeLevelsAfterAnUpgrade(t *testing.T) {
 		p.nodes[0].spend(-100)
 		p.crash(p.nodes[0], p.nodes[1])
 		n := p.bootAll(disks)
-		p.revision = gossip.MaxRevision
+		p.revision = gossip.NewestRevision()
 		p.updateViews()
 		p.run(settleTime + limit.Second)
 		if p.wantStored("after the upgrade", 200); n.hasOwnCounts() {

@@ -47,7 +47,7 @@ func newPool(t *testing.T, l policy.Limit) *testPool {
 	if isNightly := suite.Length(false, true); !isNightly || suite.Selected() == suite.Quick {
 		suite.WithoutRace(t, "a simulated pool is slow, so only the nightly run of the suite integration has it")
 	}
-	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l, revision: gossip.MaxRevision}
+	return &testPool{t: t, now: start - start%limit.Instant(limit.Minute), limit: l, revision: gossip.NewestRevision()}
 }
 
 func (n *testNode) Send(to string, frame []byte) {

@@ -8,46 +8,50 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// This file has the messages of Takes that wait, see the package comment.
+// This file has the messages of Asks that wait, see the package comment.
 
-// waitRevision is the first revision of the protocols whose nodes know these messages, see pool.Member.
-const waitRevision = 6
+// The first revisions of the protocols whose nodes let a Take wait, and also a Count or Reserve. See pool.Member.
+const waitRevision, keepRevision = 6, 10
 
-// turns is the state of the waiting Takes between this node and one peer.
-type turns struct {
+// AllKeep reports whether all reachable nodes let a Count or Reserve wait. It is safe for concurrent use.
+func (n *Node) AllKeep() bool { return !n.hasOlderPeer.Load() }
+
+// needsKeepRevision reports whether an older owner would reject or misread an Ask.
+func (a *Ask) needsKeepRevision() bool {
+	return a.Op == Count && a.Wait > 0 || isFromQueue(a.Parts)
+}
+
+// waits is the state of the waiting Asks between this node and one peer.
+type waits struct {
 	// As the owner.
-	queueEpoch uint32    // grows when this node forgets the peer's Takes
+	queueEpoch uint32    // grows when this node forgets the peer's Asks
 	calls      []*queued // that it has not answered, the oldest first
 
 	// As the asker.
-	parked   map[uint64]*pendingAsk // Takes in the peer's queues, by number
+	parked   map[uint64]*pendingAsk // Asks in the peer's queues, by number
 	heard    uint32                 // the peer's queueEpoch
 	polledAt limit.Instant
 	polling  bool // the last Poll has no answer yet
 }
 
-// call tells the asker of a Take to ask again: it has a slot now, or no place.
+// call tells an asker to ask again: its turn has come, or it has lost its place.
 func (n *Node) call(now limit.Instant, e *queued, why status) {
-	q, c := e.queue, e.client()
-	q.lines.Remove(&e.place)
-	if e.status, e.calledAt = why, now; why == called {
-		q.keep(c.Key, 1)
-	}
-	n.rank(now, q, c)
+	n.setStatus(e, why)
+	e.calledAt = now
 	if p := n.peers[e.asker]; p != nil {
 		p.calls, e.sentAt = append(p.calls, e), now
 		n.send(p, appendTurn(n.message[:0], e.ask.Number, e.round))
 	} else if !n.receiveTurn(e.ask.Number, e.round) {
-		n.dequeue(now, e)
+		n.dequeue(e)
 	}
 }
 
-// repeatCalls repeats the lost Turns for a peer. If it does not answer, its Takes lose their places. So a node that has
-// crashed keeps slots idle only for callTime, and gets none.
+// repeatCalls repeats the lost Turns for a peer. If it does not answer, its Asks lose their places. So a node that has
+// crashed keeps slots or tokens idle only for callTime, and gets none.
 func (n *Node) repeatCalls(now limit.Instant, p *peer) {
 	p.calls = slices.DeleteFunc(p.calls, func(e *queued) bool { return e.status == gone })
 	if len(p.calls) > 0 && now.Sub(p.calls[0].calledAt) > callTime {
-		n.dropTakesOf(now, p.Number)
+		n.dropAsksOf(p.Number)
 		return
 	}
 	for _, e := range p.calls {
@@ -58,8 +62,8 @@ func (n *Node) repeatCalls(now limit.Instant, p *peer) {
 	}
 }
 
-// dropTakesOf forgets the waiting Takes of one asker, which repeats them if it still can.
-func (n *Node) dropTakesOf(now limit.Instant, asker int32) {
+// dropAsksOf forgets the waiting Asks of one asker, which repeats them if it still can.
+func (n *Node) dropAsksOf(asker int32) {
 	var all []*queued
 	for _, e := range n.byHold {
 		if e.asker == asker {
@@ -68,7 +72,7 @@ func (n *Node) dropTakesOf(now limit.Instant, asker int32) {
 	}
 	slices.SortFunc(all, func(a, b *queued) int { return cmp.Compare(a.ask.Number, b.ask.Number) }) // for repeatable simulations
 	for _, e := range all {
-		n.dequeue(now, e)
+		n.dequeue(e)
 	}
 	if p := n.peers[asker]; p != nil {
 		n.beginEpoch(p)
@@ -77,8 +81,9 @@ func (n *Node) dropTakesOf(now limit.Instant, asker int32) {
 	}
 }
 
-// dropQueues forgets all waiting Takes, which their askers then repeat.
+// dropQueues forgets all waiting Asks, which their askers then repeat.
 func (n *Node) dropQueues() {
+	n.withdrawPromises()
 	n.byLimit, n.byHold, n.changed = map[uint64]*queue{}, map[ID]*queued{}, nil
 	n.unpark(n.asks.parked)
 	for _, p := range n.sorted {
@@ -86,10 +91,10 @@ func (n *Node) dropQueues() {
 	}
 }
 
-// beginEpoch sends a peer a new epoch, so that it repeats its Takes. The answer to its next Poll has that epoch too.
+// beginEpoch sends a peer a new epoch, so that it repeats its Asks. The answer to its next Poll has that epoch too.
 func (n *Node) beginEpoch(p *peer) {
-	hadTakes := p.queueEpoch > 0
-	if p.calls = nil; hadTakes {
+	p.calls = nil
+	if p.queueEpoch > 0 {
 		p.queueEpoch = 0
 		n.send(p, appendQueued(n.message[:0], 0, 0, n.epochOf(p)))
 	}
@@ -104,8 +109,8 @@ func (n *Node) epochOf(p *peer) uint32 {
 	return p.queueEpoch
 }
 
-// restartTurns begins again after a change of the pool: the askers repeat their Takes at the present owners.
-func (n *Node) restartTurns(oldPeers map[int32]*peer) {
+// restartWaits begins again after a change of the pool: the askers repeat their Asks at the present owners.
+func (n *Node) restartWaits(oldPeers map[int32]*peer) {
 	n.dropQueues()
 	for _, number := range slices.Sorted(maps.Keys(oldPeers)) {
 		p := oldPeers[number]
@@ -117,7 +122,7 @@ func (n *Node) restartTurns(oldPeers map[int32]*peer) {
 	}
 }
 
-// park stops repeating a Take that is in the queue of its owner. The peer is nil if that is this node.
+// park stops repeating an Ask that is in the queue of its owner. The peer is nil if that is this node.
 func (n *Node) park(a *pendingAsk, p *peer) {
 	in := &n.asks.parked
 	if p != nil {
@@ -131,7 +136,7 @@ func (n *Node) park(a *pendingAsk, p *peer) {
 	a.parkedIn[a.Number] = a
 }
 
-// unpark repeats Takes, the oldest first.
+// unpark repeats Asks, the oldest first.
 func (n *Node) unpark(parked map[uint64]*pendingAsk) {
 	for _, a := range slices.SortedFunc(maps.Values(parked), func(a, b *pendingAsk) int {
 		return cmp.Or(cmp.Compare(a.began, b.began), cmp.Compare(a.Number, b.Number))
@@ -140,14 +145,14 @@ func (n *Node) unpark(parked map[uint64]*pendingAsk) {
 	}
 }
 
-// askAgain begins the next round of a Take.
+// askAgain begins the next round of an Ask.
 func (n *Node) askAgain(a *pendingAsk) {
 	a.leaveWindow()
 	a.round++
 	n.asks.relist(a)
 }
 
-// receiveTurn repeats a Take that its owner has called. It returns false if the Take no longer waits.
+// receiveTurn repeats an Ask that its owner has called. It returns false if the Ask no longer waits.
 func (n *Node) receiveTurn(number uint64, round uint32) bool {
 	a := n.asks.byNumber[number]
 	if a == nil || a.result != Waiting {
@@ -159,7 +164,7 @@ func (n *Node) receiveTurn(number uint64, round uint32) bool {
 	return true
 }
 
-// receiveQueued handles the answer to a Take that has to wait, or with the number 0 the answer to a Poll.
+// receiveQueued handles the answer to an Ask that has to wait, or with the number 0 the answer to a Poll.
 func (n *Node) receiveQueued(now limit.Instant, p *peer, e *entry) {
 	if e.epoch > p.heard {
 		p.heard = e.epoch
@@ -179,7 +184,7 @@ func (n *Node) receiveQueued(now limit.Instant, p *peer, e *entry) {
 	}
 }
 
-// poll asks a peer whether it still has the Takes of this node. One message does that for all of them.
+// poll asks a peer whether it still has the Asks of this node. One message does that for all of them.
 func (n *Node) poll(now limit.Instant, p *peer) {
 	pause := pollTime
 	if p.polling {

@@ -5,7 +5,7 @@ metadata: {name: invalid}
 spec:
   limits:
   - name: one
-    algorithm: FairShare
+    algorithm: FixedWindow
     key: [request.path]
     rate: {requests: 1, per: 1s}
     wait: {upTo: 5s}

@@ -1,0 +1,320 @@
+package hold
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file has the owner's queues: how an Ask joins and leaves one. wait_supply.go decides when its turn has come.
+
+// QueueRule describes a limit whose Asks may wait.
+type QueueRule struct {
+	waiting.Rule
+
+	// Most has the slots of a counter, by variant. Without an entry, that of variant 0 applies. It is nil for a token bucket.
+	Most map[uint16]limit.Amount
+
+	// SharedRate is nil unless all clients share one token bucket, whose key is the limit's Capacity.
+	SharedRate *fair.Rule
+
+	// Shadow means that no Ask waits. The owner only estimates whether it would have been served, see Ask.CouldWait.
+	Shadow bool
+}
+
+// queue has the waiting Asks of one limit, for the counters that this node owns.
+type queue struct {
+	QueueRule
+	limit    uint64
+	lines    *waiting.Lines[*queued]
+	supplies map[limit.Key]*supply // by counter
+	keeping  []*queued             // with the status kept; some have left since
+
+	// Only if the clients share a capacity.
+	order    *waiting.Order
+	setAside map[limit.Key]int // slots, by client
+
+	usage   usage   // of a SharedRate
+	lengths lengths // of the requests of a Shadow
+}
+
+// queued is an Ask in a queue.
+type queued struct {
+	place  waiting.Place[*queued]
+	supply *supply
+	ask    Ask
+	asker  int32
+	round  uint32 // of the asker, see pendingAsk
+	status status
+
+	since                      limit.Instant // when the asker began to ask
+	joinedAt, calledAt, sentAt limit.Instant
+}
+
+type status uint8
+
+const (
+	inLine    status = iota
+	called           // its slot or its tokens are set aside until it asks again
+	kept             // they stay set aside while its request waits at another limit
+	pushedOut        // it learns that when it asks again
+	gone
+)
+
+func (e *queued) client() estimate.ID { return e.ask.Parts[0].Counter }
+
+// queues are those of a node.
+type queues struct {
+	queueRules map[uint64]QueueRule // by limit
+	byLimit    map[uint64]*queue
+	byHold     map[ID]*queued
+	changed    []estimate.ID            // clients whose line or counter has changed since the last dispatch
+	refills    waiting.Ranking[*supply] // buckets with a line, by the time of their next turn
+	buckets    Buckets
+	sweptAt    limit.Instant
+}
+
+// SetQueues replaces the rules of the limits whose Asks may wait. Call it after SetCapacities.
+func (n *Node) SetQueues(now limit.Instant, rules map[uint64]QueueRule) {
+	n.queueRules = rules
+	for _, id := range slices.Sorted(maps.Keys(n.byLimit)) {
+		q, rule := n.byLimit[id], rules[id]
+		if rule.UpTo == 0 || rule.Shadow != q.Shadow || rule.hasSlots() != q.hasSlots() {
+			n.dropQueues()
+			return
+		}
+		q.QueueRule = rule
+		if q.order != nil {
+			q.order.SetRule(now, n.capacityOf(q))
+		}
+		for _, line := range q.lines.All {
+			n.changed = append(n.changed, line.Oldest.Value.client())
+		}
+	}
+}
+
+func (r *QueueRule) hasSlots() bool { return r.Most != nil }
+
+// capacityOf returns the capacity that the clients of a queue share, or nil.
+func (n *Node) capacityOf(q *queue) *fair.Rule { return cmp.Or(q.SharedRate, n.capacities[q.limit]) }
+
+// queueOf returns the queue of a limit, or nil if it has none.
+func (n *Node) queueOf(id uint64) *queue {
+	if q := n.byLimit[id]; q != nil {
+		return q
+	}
+	rule, ok := n.queueRules[id]
+	if !ok {
+		return nil
+	}
+	q := &queue{QueueRule: rule, limit: id, lines: waiting.NewLines[*queued](), supplies: map[limit.Key]*supply{}}
+	if capacity := n.capacityOf(q); capacity != nil && !rule.Shadow {
+		q.order, q.setAside = waiting.NewOrder(capacity), map[limit.Key]int{}
+	}
+	n.byLimit[id] = q
+	return q
+}
+
+// concernsQueue reports whether an Ask is for applyInQueue: it may wait, or it takes what a queue has kept or can give.
+func (n *Node) concernsQueue(a *Ask) bool {
+	if len(a.Parts) == 0 {
+		return false
+	}
+	switch a.Op {
+	case Take:
+		return a.Wait > 0 || n.byHold[a.Hold] != nil
+	case Count:
+		return a.Wait > 0
+	default:
+		return a.Op == Reserve && isFromQueue(a.Parts)
+	}
+}
+
+// ForTokens returns a copy of a Count or Reserve that wants the tokens of a client from the queue of its limit.
+func (a *Ask) ForTokens(client estimate.ID, cost limit.Amount) Ask {
+	marked := *a
+	marked.Timeout = refundTime
+	marked.Parts = []Part{{Counter: client, Tokens: cost}, StaysCharged(), fromQueue()}
+	return marked
+}
+
+// fromQueue is the last Part of a reservation whose tokens the owner charges. Like StaysCharged, it names no limit.
+func fromQueue() Part { return Part{Counter: estimate.ID{Key: limit.Key{Lo: 3}}} }
+
+func isFromQueue(parts []Part) bool { return len(parts) > 0 && parts[len(parts)-1] == fromQueue() }
+
+// applyInQueue is apply for an Ask that concerns a queue. The result is Queued while it waits.
+func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
+	r, q := n.records[a.Hold], n.queueOf(a.Parts[0].Counter.Limit)
+	switch {
+	case r != nil && r.open():
+		return n.granted(r)
+	case r != nil:
+		return PushedOut // a late frame, because the ID is not used again
+	case !n.decides(now, a.Hold), from != self && n.canceled.has(now, a.Hold):
+		return Waiting
+	case q != nil && !q.Shadow && q.hasSlots() == (a.Parts[0].Tokens == 0):
+		return n.advance(now, q, a, from)
+	case a.Op == Take: // the asker has another policy
+		return n.takeSlot(now, a, from)
+	}
+	return Full
+}
+
+// advance takes an Ask one step further through its queue.
+func (n *Node) advance(now limit.Instant, q *queue, a *Ask, from int32) Result {
+	e := n.byHold[a.Hold]
+	switch {
+	case e == nil && n.isContended(q, a.Parts[0].Counter):
+		return n.enqueue(now, q, a, from)
+	case e == nil:
+		return n.serve(now, q, a, from, now)
+	case e.status == kept && a.Op == Count: // repeated
+		return Done
+	case e.status == kept:
+		n.dequeue(e)
+		return n.serve(now, q, a, from, now)
+	case e.ask.Number != a.Number: // its request has stopped waiting
+		return Full
+	case e.status == inLine:
+		e.round = max(e.round, a.round)
+		return Queued
+	case a.round <= e.round: // its Turn is on the way
+		return Queued
+	case e.status == pushedOut:
+		n.dequeue(e)
+		return PushedOut
+	}
+	n.dequeue(e)
+	return n.serve(now, q, a, from, e.joinedAt)
+}
+
+// serve gives an Ask what it wants, or else a place in its line. Even a called Ask can be unlucky: the limit may have shrunk,
+// or a node may have granted slots alone. Since is when it began to wait at this node.
+func (n *Node) serve(now limit.Instant, q *queue, a *Ask, from int32, since limit.Instant) Result {
+	client, amount := a.Parts[0].Counter, q.amountOf(a)
+	switch {
+	case n.timeUntil(now, q, client, amount) > 0:
+	case a.Op == Count:
+		e := n.newQueued(now, q, a, from)
+		n.setStatus(e, kept)
+		q.keeping = append(q.keeping, e)
+		return Done
+	case q.hasSlots():
+		return n.grant(now, a, from)
+	case !n.mayGrant(now, a):
+		return Full
+	case n.buckets.Charge(now, q.counterOf(client), q.asideOf(client), amount, max(since, now.Add(-catchUpTime))):
+		return n.grant(now, a, from)
+	}
+	return n.enqueue(now, q, a, from)
+}
+
+// enqueue adds an Ask to the line of its client. If the queue is full, the longest line loses one.
+func (n *Node) enqueue(now limit.Instant, q *queue, a *Ask, from int32) Result {
+	if a.Wait == 0 {
+		return Full
+	}
+	if n.comesTooLate(now, q, a) {
+		return PushedOut
+	}
+	e := n.newQueued(now, q, a, from)
+	priority := fair.Normal
+	if q.order != nil {
+		priority = n.capacityOf(q).Class(e.client().Variant).Priority
+	}
+	q.lines.Push(e.client().Key, priority, &e.place)
+	n.setStatus(e, inLine)
+	if q.lines.Len() <= q.Requests {
+		return Queued
+	}
+	line := q.lines.Yielding(&e.place)
+	loser := line.Oldest.Value // its caller is the first to leave
+	if q.keepsArrivalOrder() {
+		loser = line.Newest.Value
+	}
+	if loser == e {
+		n.dequeue(e)
+		return PushedOut
+	}
+	n.call(now, loser, pushedOut)
+	return Queued
+}
+
+// keepsArrivalOrder reports whether each client has its own token bucket. The owner then knows when each turn will come, and
+// refuses the requests at the end of a line.
+func (q *queue) keepsArrivalOrder() bool { return !q.hasSlots() && q.order == nil }
+
+func (n *Node) newQueued(now limit.Instant, q *queue, a *Ask, from int32) *queued {
+	e := &queued{supply: q.supplyOf(a.Parts[0].Counter), ask: *a, asker: from, round: a.round, status: gone, since: now.Add(-a.age), joinedAt: now}
+	e.place.Value = e
+	n.byHold[a.Hold] = e
+	return e
+}
+
+// setStatus changes the status of an Ask, and the sums that depend on it.
+func (n *Node) setStatus(e *queued, to status) {
+	e.supply.count(e, -1)
+	e.status = to
+	e.supply.count(e, 1)
+	if to != inLine {
+		e.supply.queue.lines.Remove(&e.place)
+	}
+	n.noteClient(e.client())
+}
+
+// dequeue forgets an Ask.
+func (n *Node) dequeue(e *queued) {
+	n.setStatus(e, gone)
+	delete(n.byHold, e.ask.Hold)
+}
+
+// giveUp removes an Ask whose caller has left, or that has timed out.
+func (n *Node) giveUp(id ID) {
+	e := n.byHold[id]
+	if e == nil {
+		return
+	}
+	if q := e.supply.queue; !q.keepsArrivalOrder() {
+		q.lines.NoteGivenUp(e.client().Key)
+	}
+	n.dequeue(e)
+}
+
+// sweepQueues does the periodic work of the queues.
+func (n *Node) sweepQueues(now limit.Instant) {
+	if now.Sub(n.sweptAt) < sweepTime {
+		return
+	}
+	n.sweptAt = now
+	for _, id := range slices.Sorted(maps.Keys(n.queueRules)) {
+		q := n.byLimit[id]
+		if n.queueRules[id].SharedRate != nil && n.owns(ID(Capacity(id))) {
+			q = n.queueOf(id)
+			q.usage.update(now, n.buckets.Spent(Capacity(id)))
+		}
+		if q == nil {
+			continue
+		}
+		n.expireKept(now, q)
+		if q.order != nil {
+			q.order.Forget(now)
+		}
+	}
+}
+
+// expireKept takes back what was kept for askers that will not come for it.
+func (n *Node) expireKept(now limit.Instant, q *queue) {
+	for _, e := range q.keeping {
+		asker := n.peers[e.asker]
+		if e.status == kept && (now.Sub(e.joinedAt) > keepTime || asker != nil && !asker.Reachable) {
+			n.dequeue(e)
+		}
+	}
+	q.keeping = slices.DeleteFunc(q.keeping, func(e *queued) bool { return e.status != kept })
+}

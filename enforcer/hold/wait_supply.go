@@ -1,0 +1,275 @@
+package hold
+
+import (
+	"cmp"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file hands the slots and tokens of a counter to the Asks in its queue.
+
+// Buckets are the token buckets that this node owns. Aside is the number of tokens that are set aside for other Asks.
+type Buckets interface {
+	// TimeUntil returns when a bucket has the tokens for a cost: 0 if it has them now, and limit.Forever if it never will.
+	TimeUntil(now limit.Instant, id estimate.ID, aside, cost limit.Amount) limit.Span
+
+	// Charge takes a cost from a bucket, and reports whether it had the tokens. The refill counts from the time at.
+	Charge(now limit.Instant, id estimate.ID, aside, cost limit.Amount, at limit.Instant) bool
+
+	// Promise makes a bucket give other requests only what it has beyond some tokens.
+	Promise(key limit.Key, tokens limit.Amount)
+
+	// Spent returns how many tokens a bucket has given out. The count may begin again at 0.
+	Spent(key limit.Key) limit.Amount
+}
+
+// SetBuckets connects the queues of token buckets with their tokens. Call it before SetQueues.
+func (n *Node) SetBuckets(b Buckets) { n.buckets = b }
+
+// supply is a counter for which Asks wait: the slots or the bucket of one client, or the capacity of all.
+type supply struct {
+	queue  *queue
+	client estimate.ID // one of those that wait for it
+
+	wanted, aside limit.Amount // slots or tokens of the Asks in line, and of those that are called or kept
+
+	refillAt limit.Instant
+	position int // in queues.refills
+}
+
+// counterOf returns the counter from which a client gets slots or tokens.
+func (q *queue) counterOf(client estimate.ID) estimate.ID {
+	if q.order != nil {
+		return estimate.ID{Key: Capacity(q.limit), Limit: q.limit}
+	}
+	return client
+}
+
+// supplyOf returns the supply of a client's counter. The next dispatch removes it if no Ask needs it.
+func (q *queue) supplyOf(client estimate.ID) *supply {
+	key := q.counterOf(client).Key
+	s := q.supplies[key]
+	if s == nil {
+		s = &supply{queue: q, client: client}
+		q.supplies[key] = s
+	}
+	return s
+}
+
+// asideOf returns how much of a client's counter is set aside.
+func (q *queue) asideOf(client estimate.ID) limit.Amount {
+	if s := q.supplies[q.counterOf(client).Key]; s != nil {
+		return s.aside
+	}
+	return 0
+}
+
+// amountOf returns the slots or tokens that an Ask wants.
+func (q *queue) amountOf(a *Ask) limit.Amount {
+	if q.hasSlots() {
+		return 1
+	}
+	return a.Parts[0].Tokens
+}
+
+// count adds an Ask to the sums of its status, or subtracts it.
+func (s *supply) count(e *queued, sign int) {
+	q := s.queue
+	amount := limit.Amount(sign) * q.amountOf(&e.ask)
+	switch e.status {
+	case inLine:
+		s.wanted += amount
+	case called, kept:
+		s.aside += amount
+		if q.order != nil && q.hasSlots() {
+			addTo(q.setAside, e.client().Key, sign)
+		}
+	}
+}
+
+// freeSlots returns how many slots of a client's counter are neither in use nor set aside.
+func (n *Node) freeSlots(q *queue, client estimate.ID) limit.Amount {
+	counter := q.counterOf(client)
+	most := cmp.Or(q.Most[counter.Variant], q.Most[0])
+	return most - limit.Amount(n.slots[counter.Key.Hi].inUse) - q.asideOf(client)
+}
+
+// timeUntil returns when a client's counter has some slots or tokens: 0 if it has them now. Only the end of a request
+// returns a slot, so without a free one the result is limit.Forever.
+func (n *Node) timeUntil(now limit.Instant, q *queue, client estimate.ID, amount limit.Amount) limit.Span {
+	switch {
+	case !q.hasSlots():
+		return n.buckets.TimeUntil(now, q.counterOf(client), q.asideOf(client), amount)
+	case n.freeSlots(q, client) < amount:
+		return limit.Forever
+	}
+	return 0
+}
+
+// isContended reports whether the Asks in a queue need all that a client could get.
+func (n *Node) isContended(q *queue, client estimate.ID) bool {
+	s := q.supplies[q.counterOf(client).Key]
+	return s != nil && (s.wanted > 0 || s.aside > 0 && q.hasSlots() && n.freeSlots(q, client) <= 0)
+}
+
+// comesTooLate reports whether an Ask at the end of its line would not get its tokens in time.
+func (n *Node) comesTooLate(now limit.Instant, q *queue, a *Ask) bool {
+	if !q.keepsArrivalOrder() {
+		return false
+	}
+	client, ahead := a.Parts[0].Counter, limit.Amount(0)
+	if s := q.supplies[client.Key]; s != nil {
+		ahead = s.wanted + s.aside
+	}
+	return n.buckets.TimeUntil(now, client, ahead, q.amountOf(a)) > a.Wait-a.age
+}
+
+// noteClient makes the next dispatch look at a client and its counter.
+func (n *Node) noteClient(client estimate.ID) {
+	if last := len(n.changed) - 1; last < 0 || n.changed[last] != client {
+		n.changed = append(n.changed, client)
+	}
+}
+
+// noteSlot notes that a slot was taken or has returned.
+func (n *Node) noteSlot(r *record) {
+	if len(n.byLimit) > 0 && len(r.parts) > 0 && n.byLimit[r.parts[0].Counter.Limit] != nil {
+		n.noteClient(r.parts[0].Counter)
+	}
+}
+
+// noteEnd tells the queue of a slot how long its request has taken.
+func (n *Node) noteEnd(now limit.Instant, r *record) {
+	if len(n.byLimit) == 0 || !r.slot || len(r.parts) == 0 {
+		return
+	}
+	client := r.parts[0].Counter
+	switch q := n.byLimit[client.Limit]; {
+	case q == nil || !q.hasSlots():
+	case q.Shadow:
+		q.lengths.add(now, now.Sub(r.since))
+	case q.order != nil:
+		q.order.EndSlot(now, client.Key, now.Sub(r.since))
+	}
+}
+
+// noteRefills makes the next dispatch look at the buckets whose tokens are due.
+func (n *Node) noteRefills(now limit.Instant) {
+	for s := n.refills.First(); s != nil && s.refillAt <= now; s = n.refills.First() {
+		n.refills.Drop(s)
+		n.noteClient(s.client)
+	}
+}
+
+// nextRefill returns when the next tokens are due, or limit.Never.
+func (n *Node) nextRefill() limit.Instant {
+	if s := n.refills.First(); s != nil {
+		return s.refillAt
+	}
+	return limit.Never
+}
+
+// dispatch calls the next Asks for all counters that have changed.
+func (n *Node) dispatch(now limit.Instant) {
+	for _, client := range n.changed {
+		if q := n.byLimit[client.Limit]; q != nil {
+			n.tellOrder(now, q, client)
+		}
+	}
+	for _, client := range n.changed { // without those that its own calls add
+		if q := n.byLimit[client.Limit]; q != nil {
+			n.dispatchCounter(now, q, client)
+		}
+	}
+	n.changed = n.changed[:0]
+}
+
+// tellOrder tells the order of a capacity what a client has and wants.
+func (n *Node) tellOrder(now limit.Instant, q *queue, client estimate.ID) {
+	if q.order == nil {
+		return
+	}
+	d := waiting.Demand{Variant: client.Variant}
+	if q.hasSlots() {
+		d.InUse = n.sharesOf(q.limit).InUse(client.Key) + q.setAside[client.Key]
+	}
+	if line := q.lines.Of(client.Key); line != nil {
+		d.Waits, d.Since, d.Variant = true, line.Oldest.Value.since, line.Newest.Value.client().Variant
+	}
+	q.order.Set(now, client.Key, d)
+}
+
+// dispatchCounter calls as many Asks as the counter of a client can serve.
+func (n *Node) dispatchCounter(now limit.Instant, q *queue, client estimate.ID) {
+	key := q.counterOf(client).Key
+	s := q.supplies[key]
+	if s == nil {
+		return
+	}
+	for s.wanted > 0 && n.callNext(now, s) {
+	}
+	if !q.hasSlots() {
+		n.buckets.Promise(key, s.wanted+s.aside)
+	}
+	if s.wanted == 0 {
+		n.refills.Drop(s)
+	}
+	if s.wanted+s.aside == 0 {
+		delete(q.supplies, key)
+	}
+}
+
+// callNext calls the Ask that is next for a supply. It returns false if that one has to go on waiting.
+func (n *Node) callNext(now limit.Instant, s *supply) bool {
+	q, key := s.queue, s.client.Key
+	if q.order != nil {
+		if q.hasSlots() && n.freeSlots(q, s.client) <= 0 { // saves the search
+			return false
+		}
+		key, _ = q.order.First(now)
+	}
+	line := q.lines.Of(key)
+	e := line.Next().Value
+	amount := q.amountOf(&e.ask)
+	switch left := n.timeUntil(now, q, e.client(), amount); {
+	case left == 0:
+		q.tellGrant(now, key, amount)
+		line.NoteServed()
+		n.call(now, e, called)
+	case q.hasSlots():
+		return false
+	case left == limit.Forever:
+		n.call(now, e, pushedOut)
+	default:
+		s.refillAt = now.Add(min(left, refillCheckTime))
+		n.refills.Put(s)
+		return false
+	}
+	n.tellOrder(now, q, e.client())
+	return true
+}
+
+// tellGrant tells the order of a capacity that its first client is served.
+func (q *queue) tellGrant(now limit.Instant, client limit.Key, amount limit.Amount) {
+	switch {
+	case q.order == nil:
+	case q.hasSlots():
+		q.order.GrantSlot(now, client)
+	default:
+		q.order.GrantTokens(now, client, amount)
+	}
+}
+
+// withdrawPromises gives the buckets back what the queues have claimed.
+func (n *Node) withdrawPromises() {
+	for _, q := range n.byLimit {
+		for key := range q.supplies {
+			if !q.hasSlots() {
+				n.buckets.Promise(key, 0)
+			}
+		}
+	}
+	n.refills = waiting.NewRanking(func(a, b *supply) bool { return a.refillAt < b.refillAt }, func(s *supply) *int { return &s.position })
+}

@@ -1,0 +1,92 @@
+package lease
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/ring"
+)
+
+// The owner of a token bucket also has its queue, see package hold. The queue takes its tokens from the ledger. All other
+// requests and nodes get only the tokens that the queue does not want. These methods implement hold.Buckets.
+
+// TimeUntil returns when a bucket has the tokens for a cost, beside some that are set aside. The result is 0 if it has them
+// now, and limit.Forever if it never will.
+func (n *Node) TimeUntil(now limit.Instant, id estimate.ID, aside, cost limit.Amount) limit.Span {
+	sh := n.shardOf(id.Key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if !n.decidesOn(now, id) {
+		return Interval
+	}
+	l := n.currentLedger(now, sh, id)
+	switch {
+	case l == nil || cost > l.params.Burst():
+		return limit.Forever
+	case aside.Add(cost) <= l.unleased(now):
+		return 0
+	}
+	n.recall(now, n.view.Load(), sh, l)
+	return max(1, l.params.RetryAfter(l.params.Debit(l.leasedState(now), now, aside), now, cost))
+}
+
+// Charge takes a cost from a bucket, and reports whether it had the tokens beside those that are set aside.
+//
+// The refill counts from the time at, when the request was already waiting. Otherwise a small bucket would overflow while
+// the request is being called, and lose that much of its rate.
+func (n *Node) Charge(now limit.Instant, id estimate.ID, aside, cost limit.Amount, at limit.Instant) bool {
+	sh := n.shardOf(id.Key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if !n.decidesOn(now, id) {
+		return false
+	}
+	l := n.currentLedger(now, sh, id)
+	if l == nil || aside.Add(cost) > l.unleased(now) {
+		return false
+	}
+	l.charge(at, cost)
+	n.queueCopy(sh, l)
+	n.record(now, &Charge{ID: id, Rule: l.rule, Cost: cost, Outcome: Admitted, chargedTo: toLedger})
+	return true
+}
+
+// Promise makes a bucket give other requests only what it has beyond some tokens.
+func (n *Node) Promise(key limit.Key, tokens limit.Amount) {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if l := sh.ledgers.find(key); l != nil {
+		l.promised = tokens
+	}
+}
+
+// Spent returns how many tokens a bucket has given out since this node made its ledger.
+func (n *Node) Spent(key limit.Key) limit.Amount {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if l := sh.ledgers.find(key); l != nil {
+		return l.spent
+	}
+	return 0
+}
+
+// decidesOn reports whether this node owns a counter, and knows its count. The lock of its shard must be held, see takeLocked.
+func (n *Node) decidesOn(now limit.Instant, id estimate.ID) bool {
+	return n.view.Load().owned.Has(ring.Partition(id.Key)) && !n.watchdog.Paused(now) && n.knows(now, id.Key, n.ruleOf(id))
+}
+
+// currentLedger returns the ledger of a counter under the present policy. It returns nil if the limit is gone, or has no room.
+func (n *Node) currentLedger(now limit.Instant, sh *shard, id estimate.ID) *ledger {
+	params, rule := n.rateOf(now, id, nil)
+	if params == nil {
+		return nil
+	}
+	l := n.ledger(now, sh, id, params, rule)
+	if l != nil {
+		l.activate(now)
+		l.expireLeases(now)
+		l.usedAt = now
+	}
+	return l
+}
