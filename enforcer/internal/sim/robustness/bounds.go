@@ -229,7 +229,7 @@ func (a *account) excess(e *Event) float64 {
 // withoutOwner returns what the nodes may admit by onUnreachable during an event, with so much refill in it.
 func (a *account) withoutOwner(e *Event, size, refill float64) float64 {
 	switch {
-	case !e.hidesOwner(a.clients[0].deadline) || a.onUnreachable() == "Deny":
+	case !slices.ContainsFunc(a.clients, func(c *client) bool { return e.hidesOwner(c.deadline) }) || a.onUnreachable() == "Deny":
 		return 0
 	case a.onUnreachable() == "Admit":
 		return a.sum(e.effect(), nil)

@@ -43,6 +43,7 @@ type behaviour struct {
 	keeps     time.Duration // time from a reservation to its settlement
 	timeout   time.Duration // of its reservations; 0: holdTimeout
 	impatient bool          // it waits only briefly, if its limit has a queue
+	visits    bool          // each request has a new key, so the client stands for a crowd
 	quits     quitting
 	adjusts   adjusting
 	changes   changing
@@ -78,6 +79,9 @@ const (
 func behaviours(l Limit) map[string]behaviour {
 	const ms = time.Millisecond
 	newcomer := warmUp + 1500*ms // during the first fault
+	if l.isSharedQueue() {
+		return waitingClients(l)
+	}
 	switch l.Kind {
 	case Rate:
 		all := map[string]behaviour{"greedy": {every: 20 * ms}, "greedier": {every: 10 * ms}, "honest": {honest: true, every: max(500*ms, 10*l.period()/time.Duration(l.size()))}}
@@ -98,9 +102,6 @@ func behaviours(l Limit) map[string]behaviour {
 			"full": {every: 200 * ms, parallel: 4 * slots, keeps: forever}, "also-full": {every: 200 * ms, parallel: 4 * slots, keeps: forever},
 		}
 	case FairSlots:
-		if l.Wait {
-			return waitingClients()
-		}
 		all := map[string]behaviour{starving: {every: time.Second, parallel: 1, keeps: 200 * ms, begins: time.Second}}
 		for i := range slots {
 			all[fmt.Sprint("busy-", i)] = behaviour{every: 10 * ms, parallel: 1, keeps: 300 * ms}
@@ -162,7 +163,7 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 	all = slices.DeleteFunc(all, func(c *client) bool { return s.OnlyPaced && (!c.paced || c.mixesCosts) })
 	for _, c := range all {
 		c.routing, c.node = pick(r, random, random, roundRobin, sticky), -1
-		if l := s.Limits[c.limits[0]]; r.IntN(5) == 0 && !s.OnlyPaced && (l.Kind != FairSlots || !l.Wait || !c.honest) { // it has to wait for its share
+		if l := s.Limits[c.limits[0]]; r.IntN(5) == 0 && !s.OnlyPaced && (!l.isSharedQueue() || !c.honest) { // it has to wait for its share
 			c.deadline = envoyDeadline
 		}
 	}
@@ -173,7 +174,7 @@ func clientsOf(s *Script, r *rand.Rand) (all []*client) {
 			all = append(all, &client{name: fmt.Sprint("honest-", n), limits: []int{i}, behaviour: b, node: -1})
 		}
 	}
-	return all
+	return append(all, pairedClients(s)...)
 }
 
 // route selects the node for the next call.

@@ -60,7 +60,7 @@ func (h *History) isFalseDenial(c *Call) bool {
 	switch {
 	case c.Outcome != Denied:
 		return c.Outcome == Unavailable && !c.drained && !h.mayLackOwner(c)
-	case l.hasSlots() && c.Wait > 0 && c.To-c.From >= upTo: // the owner may have returned too late for it
+	case (l.hasSlots() || l.isSharedQueue()) && c.Wait > 0 && c.To-c.From >= upTo: // the owner may have returned too late for it
 		return !h.mayLackOwner(c) && !h.mayHaveLeakedAll(c.Limits[0])
 	case c.client.paced && l.Kind == Rate:
 		return !a.followsBurst(c) && !a.isNearLimit(c)
@@ -103,7 +103,7 @@ func (c *Call) waitedOut() bool { return c.Deadline > 0 && c.To-c.From >= c.Dead
 func (h *History) repaysSplit(c *client, refused []*Call) bool {
 	isShortGossip := func(position int) bool {
 		l := h.Script.Limits[position]
-		return l.Kind == FairRate || l.Kind == Rate && l.Sharing == ""
+		return l.Kind == FairRate && !l.Wait || l.Kind == Rate && l.Sharing == ""
 	}
 	splits := slices.DeleteFunc(slices.Clone(h.Events), func(e Event) bool { return e.Kind != Split })
 	for _, call := range refused {

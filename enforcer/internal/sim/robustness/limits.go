@@ -25,7 +25,10 @@ type Limit struct {
 	Zoned  bool `json:"zoned,omitempty"`  // a long FixedWindow is a month with a time zone and a start day
 	Huge   bool `json:"huge,omitempty"`   // a long FixedWindow counts hugeUnit for each token
 
-	Wait bool `json:"wait,omitempty"` // a TokenBucket or a limit with slots has a queue
+	Wait bool `json:"wait,omitempty"` // a TokenBucket, a FairRate or a limit with slots has a queue
+
+	// Paired means that further clients wait both at this limit and at the first capacity with a queue.
+	Paired bool `json:"paired,omitempty"`
 
 	Global bool `json:"global,omitempty"` // a long limit has scope Global
 
@@ -82,7 +85,7 @@ func (l Limit) isLong() bool   { return l.Kind == Quota || l.Kind == Always || l
 func (l Limit) isRate() bool   { return l.Kind == Rate || l.Kind == FairRate }
 func (l Limit) hasSlots() bool { return l.Kind == Slots || l.Kind == FairSlots }
 func (l Limit) isFair() bool   { return l.Kind == FairRate || l.Kind == FairSlots }
-func (l Limit) isExact() bool  { return l.Sharing == "Exact" }
+func (l Limit) isExact() bool  { return l.Sharing == "Exact" || l.Kind == FairRate && l.Wait }
 
 // onUnreachable returns the value in force.
 func (l Limit) onUnreachable() string {
@@ -139,7 +142,10 @@ func policyOf(s *Script, factor int, flipped bool) (all []policy.Limit) {
 			out.Overrides = billedOverrides(l, factor > 1)
 		}
 		if l.Wait {
-			out.Wait = &policy.Wait{UpTo: upTo.String(), Requests: queueLength}
+			out.Wait = &policy.Wait{UpTo: upTo.String(), Requests: l.queueLength()}
+		}
+		if l.isSharedQueue() {
+			out.Overrides = []policy.Override{{Key: []string{patient}, Weight: patientWeight}}
 		}
 		if l.Kind == Banning {
 			out.Ban = "1h"

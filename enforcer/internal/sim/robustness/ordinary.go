@@ -175,6 +175,8 @@ func (a *account) checkYield() string {
 			next.state, c = decide.Rescale(c.state, c.instant(call.To), &c.Params, &next.Params), next
 		}
 		switch {
+		case call.Op == Reserve && a.isSharedQueue() && call.To <= calm.To:
+			c.charge(call.To, a.tokens(call))
 		case call.Op != Check || call.To > calm.To:
 		case call.Outcome == NoAnswer:
 			c.charge(call.To, call.Cost)

@@ -221,6 +221,9 @@ func (r *runner) ready() (nodes []int) {
 // request sends one request of a client, in the way that its limits need.
 func (r *runner) request(c *client, node, cost int) {
 	call := &Call{Node: node, Client: c.name, Limits: c.limits, Cost: cost, Deadline: c.deadline, Wait: r.Script.maxWaitOf(c), client: c}
+	if c.visits {
+		call.Client = fmt.Sprint(c.name, "-", c.sent)
+	}
 	switch kind := r.Script.Limits[c.limits[0]].Kind; {
 	case kind == Always:
 		call.Cost = 0

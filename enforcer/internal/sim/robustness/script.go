@@ -117,6 +117,7 @@ func Generate(seed uint64) Script {
 	addQueues(&s)
 	addGaps(&s)
 	addPlans(seed, s.Limits)
+	addSharedQueues(&s)
 	return s
 }
 

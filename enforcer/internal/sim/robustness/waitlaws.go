@@ -13,8 +13,16 @@ import (
 // This file has the clients and the laws of limits with a queue. Change it together with docs/guarantees.md.
 
 const (
-	// upTo is the longest wait of these limits, and queueLength their wait.requests.
-	upTo, queueLength = 3 * time.Second, 20
+	// upTo is the longest wait of these limits.
+	upTo = 3 * time.Second
+
+	// These are their wait.requests. That of a capacity has room for the lines of all clients but the greedy ones, and that
+	// of a Paired limit for all.
+	ownQueueLength, sharedQueueLength, pairedQueueLength = 20, 40, 400
+
+	// patient is the client of a Paired limit that must never be denied. Its weight lets it wait twice within upTo, as it has
+	// to after a change of the pool.
+	patient, patientWeight = "paired-patient", 4
 
 	// answerTime is how long a decision may take beside the wait.
 	answerTime = 100 * time.Millisecond
@@ -34,14 +42,69 @@ func addQueues(s *Script) {
 	}
 }
 
-// waitingClients returns the clients of a capacity with a queue.
-func waitingClients() map[string]behaviour {
-	const ms = time.Millisecond
-	return map[string]behaviour{
-		"greedy": {every: 10 * ms, parallel: 2 * queueLength, keeps: 150 * ms}, "slow": {every: 10 * ms, parallel: 4, keeps: 600 * ms},
-		"impatient": {every: 10 * ms, parallel: 4, keeps: 150 * ms, impatient: true},
-		"honest":    {honest: true, every: 300 * ms, parallel: 1, keeps: 100 * ms, begins: time.Second},
+// addSharedQueues gives half of the shared rates a queue. Half of the seeds with a shared queue get a Paired limit.
+func addSharedQueues(s *Script) {
+	const stream = 0x736861726564
+	r := rand.New(rand.NewPCG(s.Seed, stream))
+	for i := range s.Limits {
+		if l := &s.Limits[i]; l.Kind == FairRate && r.IntN(2) == 0 {
+			l.Wait, l.OnUnreachable, l.Pace = true, pick(r, "", "Deny", "Admit"), 0
+		}
 	}
+	if slices.ContainsFunc(s.Limits, Limit.isSharedQueue) && r.IntN(2) == 0 {
+		own := pick(r, Limit{Kind: Slots}, Limit{Kind: Rate, Sharing: "Exact", Algorithm: policy.TokenBucket})
+		own.Wait, own.Paired = true, true
+		s.Limits = append(s.Limits, own)
+	}
+}
+
+func (l Limit) isSharedQueue() bool { return l.isFair() && l.Wait }
+
+func (l Limit) queueLength() int64 {
+	switch {
+	case l.isFair():
+		return sharedQueueLength
+	case l.Paired:
+		return pairedQueueLength
+	}
+	return ownQueueLength
+}
+
+// waitingClients returns the clients of a capacity with a queue.
+func waitingClients(l Limit) map[string]behaviour {
+	const ms = time.Millisecond
+	honest := behaviour{honest: true, every: 300 * ms, begins: time.Second}
+	if !l.hasSlots() { // only a reservation can be limited to some at a time
+		return map[string]behaviour{
+			"greedy": {every: 10 * ms}, "impatient": {every: 20 * ms, impatient: true}, "honest": honest,
+			"visitors": {every: 10 * ms, parallel: 8, keeps: 10 * ms, visits: true},
+		}
+	}
+	honest.parallel, honest.keeps = 1, 100*ms
+	return map[string]behaviour{
+		"greedy": {every: 10 * ms, parallel: sharedQueueLength + 20, keeps: 150 * ms}, "slow": {every: 10 * ms, parallel: 4, keeps: 600 * ms},
+		"impatient": {every: 10 * ms, parallel: 4, keeps: 150 * ms, impatient: true}, "honest": honest,
+		"visitors": {every: 10 * ms, parallel: 8, keeps: 50 * ms, visits: true},
+	}
+}
+
+// pairedClients returns the clients that wait at two limits. One of them has more requests than its own slots, and yet
+// none may be denied: each gets its turn in time at both limits.
+func pairedClients(s *Script) (all []*client) {
+	const ms = time.Millisecond
+	shared := slices.IndexFunc(s.Limits, Limit.isSharedQueue)
+	for own, l := range s.Limits {
+		if l.Paired && shared >= 0 {
+			limits := []int{shared, own}
+			all = append(all,
+				&client{name: "paired-greedy", limits: limits, behaviour: behaviour{every: 10 * ms, parallel: 4 * slots, keeps: 50 * ms}},
+				&client{name: patient, limits: limits, behaviour: behaviour{honest: true, every: 10 * ms, parallel: slots + 1, keeps: 20 * ms}})
+		}
+	}
+	for _, c := range all {
+		c.node = -1
+	}
+	return all
 }
 
 // maxWaitOf returns the wait that a client declares. One with Envoy's short deadline declares none.
@@ -82,12 +145,12 @@ func (h *History) wasPaused(c *Call) bool {
 
 // checkIdleSlots looks for a stretch of time in which one request waited, and in which the slots were never all in use.
 func (a *account) checkIdleSlots() string {
-	if !a.Wait || len(a.clients[0].limits) > 1 { // such a client may wait for another limit
+	if !a.Wait {
 		return ""
 	}
 	shortages := a.shortages()
-	for _, c := range a.calls {
-		if c.Op != Reserve || c.Wait == 0 || c.Outcome == NoAnswer || c.Outcome == Unavailable || a.wasPaused(c) {
+	for _, c := range a.calls { // one with several limits may wait for another
+		if c.Op != Reserve || c.Wait == 0 || len(c.Limits) > 1 || c.Outcome == NoAnswer || c.Outcome == Unavailable || a.wasPaused(c) {
 			continue
 		}
 		for _, s := range shortages {

@@ -126,11 +126,17 @@ const release03 = "57c9df9"
 func adapt(s robustness.Script) robustness.Script {
 	s.Static = true
 	s.Slowdown = 0
-	if !s.Previous || !strings.HasPrefix(*previous, release03) {
+	if !s.Previous {
 		return s
 	}
 	s.Limits = slices.Clone(s.Limits)
 	for i := range s.Limits {
+		if l := &s.Limits[i]; l.Kind == robustness.FairRate { // up to release 0.4, it has no queue
+			l.Wait, l.OnUnreachable = false, ""
+		}
+		if !strings.HasPrefix(*previous, release03) {
+			continue
+		}
 		s.Limits[i].Pace = 0     // release 0.3 denies such clients, also without a fault
 		s.Limits[i].Wait = false // nor has it queues
 		s.Limits[i].Plans = ""   // or plans
