@@ -178,6 +178,7 @@ func (e *Engine) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) h
 // decideHold decides a request, and notes what it has charged. If the request keeps nothing, it does not allocate memory.
 func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (waits bool, err error) {
 	ans.Reset(len(req.Descriptors))
+	ans.Reserves = true
 	s, kept := ans.Work.(*scratch)
 	if !kept {
 		if s, kept = e.scratchFor(ans); !kept {

@@ -49,6 +49,9 @@ type Answer struct {
 	// Outcome is then Denied, and Verdict is that limit's. Repeating the request does not help.
 	RefundRefused bool
 
+	// Reserves reports that the request was a reservation of any kind, so it takes a slot of each limit on requests in flight.
+	Reserves bool
+
 	// AwaitsResponse reports that the request was a reservation, whose settlement can bring a cost from the response.
 	AwaitsResponse bool
 
@@ -90,7 +93,7 @@ type Answer struct {
 // Reset prepares a for a request with n descriptors. It keeps the memory of the slices.
 func (a *Answer) Reset(n int) {
 	a.Outcome, a.KnownDomain, a.RefundRefused, a.AwaitsResponse, a.Conflict = NotLimited, false, false, false, ""
-	a.Waited, a.Refusal, a.CallID = 0, nil, ""
+	a.Waited, a.Refusal, a.CallID, a.Reserves = 0, nil, "", false
 	a.Verdict = Verdict{} // a separate statement, because a tuple assignment would copy it once more
 	a.Applied = a.Applied[:0]
 	a.Descriptors = a.Descriptors[:0]
