@@ -161,7 +161,8 @@ const (
 	ReasonGatewayNotInPool = "GatewayNotInPool"
 
 	// ReasonUnsupported: the Gateway's implementation cannot do what the policy or
-	// the pool needs. The message names the field.
+	// the pool needs, or the callers of a limit with inFlight take no slots. The
+	// message names the field.
 	ReasonUnsupported = "Unsupported"
 
 	// ReasonReconciling: the hook is not in place yet.
