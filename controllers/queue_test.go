@@ -29,3 +29,14 @@ func TestCallersThatCannotWaitAreNoMissingValue(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestALimitIsSlotlessOnlyIfNoEnforcerHasSeenASlotTaken(t *testing.T) {
+	checked := &report.State{Unsupplied: []report.Unsupplied{{Namespace: "shop", Policy: "web", Limit: "l", Value: report.Slot, Message: "write rate"}}}
+	for taken, want := range map[string]callProblems{"shop/web/other": {slotless: []string{"write rate"}}, "shop/web/l": {}} {
+		states := map[string]*report.State{"a": checked, "b": {SlotsTaken: []string{taken}}}
+		got := callProblemsOf(states)[types.NamespacedName{Namespace: "shop", Name: "web"}]
+		if !got.equal(want) || got.equal(callProblems{}) != (want.slotless == nil) {
+			t.Errorf("with slots taken of %s, got %+v, want %+v", taken, got, want)
+		}
+	}
+}

@@ -24,6 +24,7 @@ func (f *policyFacts) setWarning(conditions *[]metav1.Condition) []metav1.Condit
 	for _, p := range f.following.problems {
 		add(p.Reason, p.Message)
 	}
+	add(v1alpha1.ReasonUnsupported, enumerate(f.slotless))
 	add(v1alpha1.ReasonSuspectLimit, f.outcome.Mistakes)
 	add(v1alpha1.ReasonNoDatabase, f.outcome.Unnotified)
 	add(v1alpha1.ReasonTrafficMismatch, enumerate(f.mismatched))

@@ -17,6 +17,7 @@ func TestAWarningHasAConditionAndOneEvent(t *testing.T) {
 		v1alpha1.ReasonSuspectLimit:     func(f *policyFacts) { f.outcome.Mistakes = "write 'POST'" },
 		v1alpha1.ReasonTrafficMismatch:  func(f *policyFacts) { f.mismatched = []string{"the key is empty"} },
 		v1alpha1.ReasonCannotWait:       func(f *policyFacts) { f.impatient = []string{"set maxWait"} },
+		v1alpha1.ReasonUnsupported:      func(f *policyFacts) { f.slotless = []string{"write rate"} },
 		v1alpha1.ReasonAmbiguousRoute:   func(f *policyFacts) { f.ancestors = []attach.Ancestor{{Ambiguous: "rename a rule"}} },
 		v1alpha1.ReasonTooManyAncestors: func(f *policyFacts) { f.ancestors = make([]attach.Ancestor, maxAncestors+1) },
 	} {

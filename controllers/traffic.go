@@ -37,24 +37,36 @@ type callProblems struct {
 	unsupplied []string // values that its limits read and front ends lack
 	mismatched []string // keys that the traffic contradicts
 	impatient  []string // limits whose callers cannot wait
+	slotless   []string // limits whose callers take no slots
 }
 
 func (p callProblems) equal(other callProblems) bool {
-	return slices.Equal(p.unsupplied, other.unsupplied) && slices.Equal(p.mismatched, other.mismatched) && slices.Equal(p.impatient, other.impatient)
+	return slices.Equal(p.unsupplied, other.unsupplied) && slices.Equal(p.mismatched, other.mismatched) &&
+		slices.Equal(p.impatient, other.impatient) && slices.Equal(p.slotless, other.slotless)
 }
 
 // callProblemsOf returns the problems of each policy that has any.
 func callProblemsOf(states map[string]*report.State) map[types.NamespacedName]callProblems {
+	var slotsTaken []string // callers that take slots may reach other enforcers than those that only check
+	for _, s := range states {
+		slotsTaken = append(slotsTaken, s.SlotsTaken...)
+	}
 	all := map[types.NamespacedName]callProblems{}
 	for _, s := range states {
 		for _, u := range s.Unsupplied {
+			if u.IsRefutedBy(slotsTaken) {
+				continue
+			}
 			name := types.NamespacedName{Namespace: u.Namespace, Name: u.Policy}
 			p := all[name]
 			texts := &p.unsupplied
-			if u.IsAboutKey() || u.Value == report.FailedRate || u.Value == report.FailedCost {
+			switch {
+			case u.IsAboutKey() || u.Value == report.FailedRate || u.Value == report.FailedCost:
 				texts = &p.mismatched
-			} else if u.Value == report.MaxWait {
+			case u.Value == report.MaxWait:
 				texts = &p.impatient
+			case u.Value == report.Slot:
+				texts = &p.slotless
 			}
 			if i, found := slices.BinarySearch(*texts, u.Message); !found {
 				*texts = slices.Insert(*texts, i, u.Message)

@@ -56,6 +56,10 @@ type State struct {
 	Traffic    []Traffic    `json:"traffic,omitempty"`
 	Unsupplied []Unsupplied `json:"unsupplied,omitempty"`
 
+	// SlotsTaken has the LimitName of each limit whose slots were taken in the last ten minutes, as far as this enforcer and its
+	// guests have seen. Releases up to 0.4 do not report it.
+	SlotsTaken []string `json:"slotsTaken,omitempty"`
+
 	// Policies are the policies of the document. It is nil if the caller knows the document, see
 	// Known.
 	Policies []Policy `json:"policies"`
@@ -279,9 +283,10 @@ type Guest struct {
 	// MaxVersion is as in State. For an older guest, its host may report a lower bound.
 	MaxVersion int `json:"maxVersion,omitempty"`
 
-	// Traffic and Unsupplied are only for its host, which adds them to its own State. Traffic may be a sample.
+	// These lists are only for its host, which adds them to its own State. Traffic and SlotsTaken may be samples.
 	Traffic    []Traffic    `json:"traffic,omitempty"`
 	Unsupplied []Unsupplied `json:"unsupplied,omitempty"`
+	SlotsTaken []string     `json:"slotsTaken,omitempty"`
 
 	// LastHeard is the time of its last message to the enforcer that reports it.
 	LastHeard time.Time `json:"lastHeard,omitzero"`

@@ -44,6 +44,7 @@ type Observer struct {
 	supplies  supplies
 	keys      mismatches
 	impatient impatience
+	slots     slotUses
 	unread    unreadUsage
 
 	unavailable atomic.Int64
@@ -87,6 +88,9 @@ func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Ans
 		}
 		if kept && ans.KnownDomain {
 			o.noteSupplies(frontend, req, ans)
+		}
+		if kept || ans.Reserves { // a sample could miss the few calls that take slots
+			o.noteSlots(req, ans)
 		}
 		if len(ans.Applied) > 0 && o.requests.Sample(req.Domain) {
 			o.noteKeys(req)

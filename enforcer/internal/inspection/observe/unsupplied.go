@@ -120,11 +120,13 @@ func (s *supplies) pruneLocked(now limit.Instant) {
 
 // Unsupplied returns the values that limits in force read, and that the recent calls of a front end have all lacked. It has
 // one limit of each policy for each value and front end, in any order. It also has the keys that the traffic contradicts,
-// the limits whose callers cannot wait, and those whose usage was not understood.
+// the limits whose callers cannot wait or take no slots, and those whose usage was not understood.
 func (o *Observer) Unsupplied() (all []report.Unsupplied) {
 	s, lacking := o.engine.Snapshot(), o.supplies.lacking(o.now())
 	all = append(o.keys.current(o.now(), s), waitWarnings(s, o.impatient.current(o.now()))...)
 	all = append(all, o.unread.current(o.now(), s)...)
+	_, onlyChecked := o.slots.current(o.now())
+	all = append(all, slotWarnings(s, onlyChecked...)...)
 	for i := 0; len(lacking) > 0 && i < len(s.Document.Policies); i++ {
 		p := &s.Document.Policies[i]
 		for key, e := range lacking[policy.Name{Namespace: p.Namespace, Policy: p.Name}] {

@@ -119,6 +119,7 @@ func (e *Reporter) Guest() report.Guest {
 		g.Document = s.Digest
 	}
 	g.Traffic, g.Unsupplied = someOf(e.Observer.Traffic()), firstOfEachNamespace(e.Observer.Unsupplied())
+	g.SlotsTaken = someOf(e.Observer.SlotsTaken())
 	return g
 }
 

@@ -8,17 +8,22 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
 
-// maxListed bounds the unsupplied values in a state, and both lists of a guest.
+// maxListed bounds the unsupplied values in a state, and each list of a guest.
 const maxListed = 256
 
-// addObserved adds what this enforcer and its guests have seen of targets and missing values, and removes it from the guests.
+// addObserved adds what this enforcer and its guests have seen of targets, missing values and slots, and removes it from the guests.
 func (e *Reporter) addObserved(s *report.State) {
 	s.Traffic, s.Unsupplied = e.Observer.Traffic(), e.Observer.Unsupplied()
+	s.SlotsTaken = e.Observer.SlotsTaken()
 	for i := range s.Guests {
 		g := &s.Guests[i]
 		s.Traffic, s.Unsupplied = append(s.Traffic, g.Traffic...), append(s.Unsupplied, g.Unsupplied...)
-		g.Traffic, g.Unsupplied = nil, nil
+		s.SlotsTaken = append(s.SlotsTaken, g.SlotsTaken...)
+		g.Traffic, g.Unsupplied, g.SlotsTaken = nil, nil, nil
 	}
+	slices.Sort(s.SlotsTaken)
+	s.SlotsTaken = slices.Compact(s.SlotsTaken)
+	s.Unsupplied = slices.DeleteFunc(s.Unsupplied, func(u report.Unsupplied) bool { return u.IsRefutedBy(s.SlotsTaken) })
 	slices.SortFunc(s.Traffic, func(a, b report.Traffic) int {
 		return slices.Compare([]string{a.Namespace, a.Name, a.Kind, a.Rule, a.Gateway}, []string{b.Namespace, b.Name, b.Kind, b.Rule, b.Gateway})
 	})
@@ -44,7 +49,7 @@ func firstOfEachNamespace(all []report.Unsupplied) []report.Unsupplied {
 }
 
 // someOf returns at most maxListed random entries of a list. So a guest reports each of them in time.
-func someOf(all []report.Traffic) []report.Traffic {
+func someOf[T any](all []T) []T {
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	return all[:min(len(all), maxListed)]
 }

@@ -1,0 +1,137 @@
+package observe
+
+import (
+	"fmt"
+	"maps"
+	"sync"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// slotGrace is how long checks must keep arriving without a slot being taken before their limit gets a warning. So neither a
+// check by hand raises one, nor a proxy that asks just before the application reserves.
+const slotGrace = 5 * limit.Second
+
+// slotUses finds the limits on requests in flight that limit nothing, because their callers only check whether a slot is free.
+// It is safe for concurrent use. The zero value is ready.
+type slotUses struct {
+	mu      sync.Mutex
+	limits  map[policy.Name]slotUse // guarded by mu
+	pruneAt limit.Instant           // guarded by mu
+}
+
+// slotUse describes the calls of a limit since one of its slots was last known to be taken.
+type slotUse struct {
+	until limit.Instant // the entry expires then
+	taken bool          // otherwise all calls were checks
+
+	firstCheck limit.Instant
+	warned     bool
+}
+
+// noteSlots notes whether a decided request shows that slots are taken, and logs the warnings that begin.
+func (o *Observer) noteSlots(req *request.Request, ans *request.Answer) {
+	for i := range ans.Applied {
+		v := &ans.Applied[i]
+		if !v.Quota.InFlight || v.Quota.Per == 0 || v.Unavailable {
+			continue
+		}
+		name := nameOf(v.Quota)
+		switch {
+		case ans.Reserves || showsSlotsInUse(v):
+			o.slots.noteTaken(o.now(), name)
+		case req.Cost > 0 && o.slots.noteCheck(o.now(), name):
+			for _, u := range slotWarnings(o.engine.Snapshot(), name) {
+				o.warn(u.String())
+			}
+		}
+	}
+}
+
+// showsSlotsInUse reports whether a check has found slots in use, which callers of other enforcers may have taken. The verdict
+// of a FairShare does not tell, because it also withholds the idle slots that it keeps for other clients.
+func showsSlotsInUse(v *request.Verdict) bool {
+	return !v.Quota.FairShare && v.Remaining < v.Quota.Requests
+}
+
+func (s *slotUses) noteTaken(now limit.Instant, name policy.Name) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pruneLocked(now)
+	s.limits[name] = slotUse{until: now.Add(suppliedFor), taken: true}
+}
+
+// noteCheck notes a call that has neither taken a slot nor found one in use. It reports whether a warning begins.
+func (s *slotUses) noteCheck(now limit.Instant, name policy.Name) (begins bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.pruneLocked(now)
+	use := s.limits[name]
+	if use.until <= now {
+		use = slotUse{firstCheck: now}
+	}
+	if use.taken {
+		return false
+	}
+	begins = !use.warned && now.Sub(use.firstCheck) >= slotGrace
+	use.warned = use.warned || begins
+	use.until = now.Add(suppliedFor)
+	s.limits[name] = use
+	return begins
+}
+
+func (s *slotUses) pruneLocked(now limit.Instant) {
+	if s.limits == nil {
+		s.limits = map[policy.Name]slotUse{}
+	}
+	if now >= s.pruneAt {
+		s.pruneAt = now.Add(suppliedFor)
+		maps.DeleteFunc(s.limits, func(_ policy.Name, use slotUse) bool { return use.until <= now })
+	}
+}
+
+// current returns the limits whose slots are taken, and those that are only checked.
+func (s *slotUses) current(now limit.Instant) (taken, onlyChecked []policy.Name) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, use := range s.limits {
+		switch {
+		case use.until <= now:
+		case use.taken:
+			taken = append(taken, name)
+		case use.warned:
+			onlyChecked = append(onlyChecked, name)
+		}
+	}
+	return taken, onlyChecked
+}
+
+// SlotsTaken returns the limits for report.State.SlotsTaken, in any order.
+func (o *Observer) SlotsTaken() (all []string) {
+	taken, _ := o.slots.current(o.now())
+	for _, name := range taken {
+		all = append(all, report.LimitName(name.Namespace, name.Policy, name.Limit))
+	}
+	return all
+}
+
+// slotWarnings returns the warning for each of some limits that still has slots. A limit that identifies its slots gets none,
+// because plain checks can take them.
+func slotWarnings(s *policy.Snapshot, names ...policy.Name) (all []report.Unsupplied) {
+	for _, name := range names {
+		l := s.Limit(name)
+		if l == nil || !l.Quota.InFlight || l.Slot != nil {
+			continue
+		}
+		all = append(all, report.Unsupplied{
+			Namespace: name.Namespace, Policy: name.Policy, Limit: name.Limit, Value: report.Slot,
+			Message: fmt.Sprintf("limit %s has inFlight, but its callers take no slots, so it limits nothing: "+
+				"forward auth, the rate limit protocol and plain checks never see the end of a request, "+
+				"so write rate instead of inFlight, or use ext_proc, the Envoy module, the Go middleware or /v1/reserve", name.Limit),
+		})
+	}
+	return all
+}
