@@ -198,6 +198,17 @@ spec:
         summary: Limit {{ $labels.limit }} of {{ $labels.namespace }}/{{ $labels.policy }} has no room for more clients or holds
         description: The limit forgets the usage of some clients, or denies their requests.
         runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicelimitfull
+    - alert: SluiceQueueDropsRequests # the histogram counts the requests that got their turn
+      expr: |
+        sum by (pool, namespace, policy, limit) (rate(sluice_queue_dropped_total[5m])) / (
+          sum by (pool, namespace, policy, limit) (rate(sluice_queue_dropped_total[5m]))
+            + sum by (pool, namespace, policy, limit) (rate(sluice_queue_wait_seconds_count[5m]))) > 0.1
+      for: 10m
+      labels: {severity: warning}
+      annotations:
+        summary: The queue of {{ $labels.namespace }}/{{ $labels.policy }}/{{ $labels.limit }} drops {{ $value | humanizePercentage }} of its requests
+        description: They time out, find the queue full, or their callers leave before they get a slot or tokens.
+        runbook_url: https://github.com/sluice-dev/sluice/blob/main/docs/runbook.md#sluicequeuedropsrequests
 
     # Do the enforcers count together?
     - alert: SluiceLimitExceeded

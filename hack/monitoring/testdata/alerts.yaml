@@ -218,6 +218,23 @@ tests:
   - {series: 'sluice_limit_full{namespace="shop", policy="web", limit="good", pod="a"}', values: 1x10 0x9}
   promql_expr_test:
   - {eval_time: 20m, expr: 'ALERTS{alertname="SluiceLimitFull"}', exp_samples: [{labels: 'ALERTS{alertname="SluiceLimitFull", alertstate="firing", namespace="shop", policy="web", limit="bad", severity="warning"}', value: 1}]}
+- name: SluiceQueueDropsRequests, for any reason, but not for a few requests, a short peak or an idle queue
+  interval: 1m
+  input_series:
+  - {series: 'sluice_queue_dropped_total{namespace="shop", policy="web", limit="slow", pod="a", reason="timeout"}', values: 0+60x20}
+  - {series: 'sluice_queue_dropped_total{namespace="shop", policy="web", limit="slow", pod="b", reason="caller_gone"}', values: 0+60x20}
+  - {series: 'sluice_queue_wait_seconds_count{namespace="shop", policy="web", limit="slow", pod="a"}', values: 0+1000x20}
+  - {series: 'sluice_queue_dropped_total{namespace="shop", policy="web", limit="stuck", pod="a", reason="full"}', values: 0+5x20}
+  - {series: 'sluice_queue_wait_seconds_count{namespace="shop", policy="web", limit="stuck", pod="a"}', values: 0x20}
+  - {series: 'sluice_queue_dropped_total{namespace="shop", policy="web", limit="good", pod="a", reason="timeout"}', values: 0+105x20}
+  - {series: 'sluice_queue_wait_seconds_count{namespace="shop", policy="web", limit="good", pod="a"}', values: 0+100x20}
+  - {series: 'sluice_queue_wait_seconds_count{namespace="shop", policy="web", limit="good", pod="b"}', values: 0+900x20}
+  - {series: 'sluice_queue_dropped_total{namespace="shop", policy="web", limit="peak", pod="a", reason="full"}', values: 0x15 0+900x4}
+  - {series: 'sluice_queue_wait_seconds_count{namespace="shop", policy="web", limit="peak", pod="a"}', values: 0+100x20}
+  - {series: 'sluice_queue_dropped_total{namespace="shop", policy="web", limit="idle", pod="a", reason="timeout"}', values: 0x20}
+  - {series: 'sluice_queue_wait_seconds_count{namespace="shop", policy="web", limit="idle", pod="a"}', values: 0x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'sum by (limit) (ALERTS{alertname="SluiceQueueDropsRequests", alertstate="firing"})', exp_samples: [{labels: '{limit="slow"}', value: 1}, {labels: '{limit="stuck"}', value: 1}]}
 - name: SluiceLimitExceeded
   interval: 1m
   input_series:
