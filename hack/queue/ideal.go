@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -14,7 +15,7 @@ type idealQueue struct {
 
 	mu      sync.Mutex
 	busy    int            // guarded by mu
-	inUse   map[string]int // by client; guarded by mu
+	inUse   map[string]int // by client, without zeros; guarded by mu
 	waiting []*ticket      // oldest first; guarded by mu
 }
 
@@ -23,6 +24,38 @@ type ticket struct {
 	override
 	client  string
 	granted chan struct{}
+	start   float64 // only for idealRate
+}
+
+func newTicket(client string, overrides []override) *ticket {
+	return &ticket{override: overrideOf(client, overrides), client: client, granted: make(chan struct{})}
+}
+
+// await returns when the request is granted, or has waited long enough.
+func (t *ticket) await(ctx context.Context) {
+	select {
+	case <-t.granted:
+	case <-time.After(maxWait):
+	case <-ctx.Done():
+	}
+}
+
+// overrideOf returns the override of a client, or a zero one.
+func overrideOf(client string, overrides []override) override {
+	if i := slices.IndexFunc(overrides, func(o override) bool { return o.Key[0] == client }); i >= 0 {
+		return overrides[i]
+	}
+	return override{}
+}
+
+func (o override) weight() float64 { return float64(max(1, o.Weight)) }
+
+// rank puts clients with priority Low last.
+func (o override) rank() int {
+	if o.Priority == "Low" {
+		return 1
+	}
+	return 0
 }
 
 func newIdealQueue(s *scenario) gate {
@@ -30,16 +63,9 @@ func newIdealQueue(s *scenario) gate {
 }
 
 func (q *idealQueue) pass(ctx context.Context, client string, _ int, work func()) (bool, error) {
-	t := &ticket{client: client, granted: make(chan struct{})}
-	if i := slices.IndexFunc(q.overrides, func(o override) bool { return o.Key[0] == client }); i >= 0 {
-		t.override = q.overrides[i]
-	}
+	t := newTicket(client, q.overrides)
 	q.change(func() { q.waiting = append(q.waiting, t) })
-	select {
-	case <-t.granted:
-	case <-time.After(maxWait):
-	case <-ctx.Done():
-	}
+	t.await(ctx)
 	granted := true
 	q.change(func() {
 		if i := slices.Index(q.waiting, t); i >= 0 {
@@ -48,7 +74,13 @@ func (q *idealQueue) pass(ctx context.Context, client string, _ int, work func()
 	})
 	if granted {
 		work()
-		q.change(func() { q.busy, q.inUse[client] = q.busy-1, q.inUse[client]-1 })
+		q.change(func() {
+			q.busy--
+			q.inUse[client]--
+			if q.inUse[client] == 0 {
+				delete(q.inUse, client)
+			}
+		})
 	}
 	return granted, nil
 }
@@ -58,8 +90,10 @@ func (q *idealQueue) change(f func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for f(); q.busy < workers && len(q.waiting) > 0; q.busy++ {
+		perWeight := workers / q.weightsLocked()
+		surplus := func(t *ticket) float64 { return float64(q.inUse[t.client]) - perWeight*t.weight() } // slots above its part
 		next := slices.MinFunc(q.waiting, func(a, b *ticket) int {
-			return cmp.Or(cmp.Compare(q.rankLocked(a), q.rankLocked(b)), cmp.Compare(q.loadLocked(a), q.loadLocked(b)))
+			return cmp.Or(cmp.Compare(q.rankLocked(a), q.rankLocked(b)), cmp.Compare(surplus(a), surplus(b)))
 		})
 		q.waiting = slices.DeleteFunc(q.waiting, func(t *ticket) bool { return t == next })
 		q.inUse[next.client]++
@@ -67,17 +101,22 @@ func (q *idealQueue) change(f func()) {
 	}
 }
 
-// rankLocked puts clients below their minimum first, and those with priority Low last.
+// rankLocked puts clients below their minimum first.
 func (q *idealQueue) rankLocked(t *ticket) int {
-	switch {
-	case q.inUse[t.client] < t.Minimum:
+	if q.inUse[t.client] < t.Minimum {
 		return -1
-	case t.Priority == "Low":
-		return 1
 	}
-	return 0
+	return t.rank()
 }
 
-func (q *idealQueue) loadLocked(t *ticket) float64 {
-	return float64(q.inUse[t.client]) / float64(max(1, t.Weight))
+// weightsLocked returns the sum of the weights of all clients with a running or waiting request.
+func (q *idealQueue) weightsLocked() (sum float64) {
+	present := maps.Clone(q.inUse)
+	for _, t := range q.waiting {
+		present[t.client]++
+	}
+	for client := range present {
+		sum += overrideOf(client, q.overrides).weight()
+	}
+	return sum
 }

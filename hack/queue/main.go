@@ -1,5 +1,6 @@
 // Command queue measures how a backend's workers are shared: by three real enforcers with and without wait, by the
-// real HAProxy with maxconn, and by an ideal queue. All programs listen on loopback addresses only.
+// real HAProxy with maxconn, and by an ideal queue. It also measures how they share a rate, with and without the real nginx.
+// All programs listen on loopback addresses only.
 package main
 
 import (
@@ -21,10 +22,11 @@ import (
 )
 
 const usage = `Send the same clients to a backend of 20 workers through Sluice, HAProxy and an ideal queue.
-Prints a table, and exits non-zero if Sluice with wait misses a goal. It needs a quiet machine.
+Two scenarios share a rate instead; one of them needs nginx.
+Prints tables, and exits non-zero if Sluice with wait misses a goal. It needs a quiet machine.
 
 Usage:
-  make queue                                          all scenarios (2 minutes)
+  make queue                                          all scenarios (4 minutes)
   make queue QUEUE='--only greedy,long'               some
   make queue QUEUE='--picture docs/images/queue.svg'  also draw the picture of the README
 
@@ -36,8 +38,8 @@ const sideBySide = 2
 
 // options are the flags.
 type options struct {
-	bin, haproxy, picture string
-	only                  []string
+	bin, haproxy, nginx, picture string
+	only                         []string
 }
 
 func main() {
@@ -49,6 +51,7 @@ func main() {
 	}
 	flags.StringVar(&opts.bin, "bin", "bin", "folder of the enforcer binary (make build)")
 	flags.StringVar(&opts.haproxy, "haproxy", "", "path of HAProxy; the default is the one in PATH, or the one that make proxies has unpacked")
+	flags.StringVar(&opts.nginx, "nginx", "", "path of nginx; the default is as for HAProxy")
 	flags.StringVar(&opts.picture, "picture", "", "SVG file for a picture of the scenario "+pictured)
 	flags.StringSliceVar(&opts.only, "only", known, "names of the scenarios, separated by commas")
 	flags.Usage = func() { fmt.Fprint(os.Stderr, usage, flags.FlagUsages()) }
@@ -95,7 +98,7 @@ func measure(ctx context.Context, opts options) error {
 		}
 		results = append(results, more...)
 	}
-	printTable(os.Stdout, results)
+	printTables(os.Stdout, results)
 	if opts.picture != "" {
 		if err := os.WriteFile(opts.picture, picture(results), 0o644); err != nil {
 			return err
@@ -107,18 +110,43 @@ func measure(ctx context.Context, opts options) error {
 	return os.RemoveAll(stage.Dir)
 }
 
-// startContenders starts the programs, and returns the contenders in the order of the table.
-func startContenders(stage *program.Stage, opts options, chosen []scenario) ([]contender, error) {
+// startContenders starts the programs, and returns the contenders of each scenario by its name, in the order of the table.
+func startContenders(stage *program.Stage, opts options, chosen []scenario) (map[string][]contender, error) {
 	pool, err := startPool(stage, filepath.Join(opts.bin, "enforcer"), chosen)
 	if err != nil {
 		return nil, err
 	}
+	forSlots, err := startSlotContenders(stage, opts, pool, chosen)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string][]contender{}
+	for i := range chosen {
+		s := &chosen[i]
+		if s.rate == nil {
+			all[s.name] = forSlots
+			continue
+		}
+		var g gate = checks{pool: pool, domain: domainOf(s, true)}
+		if s.rate.nginx {
+			g, err = startNginx(stage, opts, pool, s)
+			if err != nil {
+				return nil, err
+			}
+		}
+		all[s.name] = []contender{{ideal, newIdealRate}, {withWait, func(*scenario) gate { return g }}}
+	}
+	return all, nil
+}
+
+// startSlotContenders starts HAProxy, and returns the contenders of the scenarios with slots.
+func startSlotContenders(stage *program.Stage, opts options, pool program.Pool, chosen []scenario) ([]contender, error) {
 	all := []contender{
 		{ideal, newIdealQueue},
 		{withWait, func(s *scenario) gate { return &sluice{pool: pool, domain: domainOf(s, true), wait: true} }},
 		{withoutWait, func(s *scenario) gate { return &sluice{pool: pool, domain: domainOf(s, false)} }},
 	}
-	path, env := findHAProxy(opts)
+	path, env := findProxy("haproxy", opts.haproxy, opts.bin)
 	if path == "" {
 		stage.Say("NOT RUN: HAProxy is missing. Install it, or on Debian run hack/proxies/install.sh.")
 		return all, nil
@@ -131,16 +159,21 @@ func startContenders(stage *program.Stage, opts options, chosen []scenario) ([]c
 }
 
 // runRound runs some scenarios with all contenders at once.
-func runRound(stage *program.Stage, round []scenario, contenders []contender) ([]*result, error) {
-	results := make([]*result, len(round)*len(contenders))
-	errs := make([]error, len(results))
+func runRound(stage *program.Stage, round []scenario, contenders map[string][]contender) ([]*result, error) {
+	runs := 0
+	for i := range round {
+		runs += len(contenders[round[i].name])
+	}
+	results, errs := make([]*result, runs), make([]error, runs)
+	started := 0
 	meter := stall.Start()
 	var running sync.WaitGroup
 	for i := range round {
 		s := &round[i]
 		stage.Say("%s, for %v: %s", s.name, runTime, s.about)
-		for j, c := range contenders {
-			at := i*len(contenders) + j
+		for _, c := range contenders[s.name] {
+			at := started
+			started++
 			running.Go(func() { results[at], errs[at] = runScenario(stage.Context, s, c) })
 		}
 	}

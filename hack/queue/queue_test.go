@@ -4,12 +4,14 @@ import (
 	"context"
 	"encoding/xml"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/sluice-dev/sluice/internal/testkit/proxytest"
 	"github.com/sluice-dev/sluice/internal/testkit/stall"
 )
 
@@ -22,13 +24,18 @@ func simulate(t *testing.T, name string, c contender) (r *result) {
 		if r, err = runScenario(t.Context(), s, c); err != nil {
 			t.Fatal(err)
 		}
+		time.Sleep(time.Second) // in virtual time, for the last timer of idealRate
 	})
 	return r
 }
 
 func TestTheIdealQueueMeetsAllGoals(t *testing.T) {
 	for _, s := range scenarios {
-		if err := judge(io.Discard, []*result{simulate(t, s.name, contender{withWait, newIdealQueue})}); err != nil {
+		c := contender{withWait, newIdealQueue}
+		if s.rate != nil {
+			c.gateOf = newIdealRate
+		}
+		if err := judge(io.Discard, []*result{simulate(t, s.name, c)}); err != nil {
 			t.Error(err)
 		}
 	}
@@ -54,6 +61,30 @@ func unfair(slots int, denies bool) contender {
 	return contender{withWait, func(*scenario) gate { return semaphore{make(chan struct{}, slots), denies} }}
 }
 
+// changedRate is an ideal queue without the overrides, whose rate is a percentage of the right one.
+func changedRate(percent int) contender {
+	return contender{withWait, func(s *scenario) gate {
+		return newIdealRate(&scenario{rate: &rate{perSecond: s.rate.perSecond * percent / 100}})
+	}}
+}
+
+// starving is a gate that denies the clients with a prefix.
+type starving struct {
+	gate
+	prefix string
+}
+
+func (s starving) pass(ctx context.Context, client string, enforcer int, work func()) (bool, error) {
+	if strings.HasPrefix(client, s.prefix) {
+		return false, nil
+	}
+	return s.gate.pass(ctx, client, enforcer, work)
+}
+
+func starves(prefix string, gateOf func(*scenario) gate) contender {
+	return contender{withWait, func(s *scenario) gate { return starving{gateOf(s), prefix} }}
+}
+
 func TestEachGoalCanBeMissed(t *testing.T) {
 	for _, c := range []struct {
 		scenario string
@@ -66,6 +97,14 @@ func TestEachGoalCanBeMissed(t *testing.T) {
 		{"greedy", unfair(workers, false), "want at most 100 ms"},
 		{"long", unfair(workers, false), "shares differ"},
 		{"weights", unfair(workers, false), "want 75.0 ± 3 %"},
+		{"visitors", starves(modestName, newIdealQueue), "modest clients got 0.0 % of their requests and new ones 100.0 %"},
+		{"visitors", starves("gold", newIdealQueue), "want 15.0 ± 4 %"},
+		{"nginx", changedRate(90), "90.0 % of the rate is used"},
+		{"nginx", changedRate(101), "requests were admitted in the first"},
+		{"nginx", changedRate(100), "want 67.5 ± 3 %"},
+		{"nginx", changedRate(100), "want 0.0 ± 1 %"},
+		{"vendor", changedRate(130), "want at most 11"},
+		{"vendor", starves("f", newIdealRate), "got 100.0 % less than another"},
 	} {
 		r := simulate(t, c.scenario, c.gate)
 		if err := judge(io.Discard, []*result{r}); err == nil || !strings.Contains(err.Error(), c.want) {
@@ -75,9 +114,24 @@ func TestEachGoalCanBeMissed(t *testing.T) {
 		var out strings.Builder
 		r.stalls = stall.Stalls{{To: time.Second}}
 		err := judge(&out, []*result{r})
-		if wrongCount := r.peak > workers; (err != nil) != wrongCount || strings.Contains(out.String(), c.want) == wrongCount {
+		wrong := r.wrongCount()
+		neverVoid := wrong != nil && strings.Contains(wrong.Error(), c.want)
+		if (err != nil) != (wrong != nil) || strings.Contains(out.String(), c.want) == neverVoid {
 			t.Errorf("%s: after a stall, %q prints %q and fails with %v; only a wrong count must fail", c.scenario, c.want, &out, err)
 		}
+	}
+}
+
+func TestTheShippedNginxFileHasTheTextsToEdit(t *testing.T) {
+	shipped, err := os.ReadFile("../../" + nginxFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := editNginx(string(shipped), proxytest.Site{}, "web"); err != nil {
+		t.Error(err)
+	}
+	if _, err := editNginx("", proxytest.Site{}, "web"); err == nil {
+		t.Error("an empty file is accepted")
 	}
 }
 

@@ -24,11 +24,13 @@ type result struct {
 	waits  []time.Duration // of the admitted modest requests
 	denied int             // modest requests, for any reason
 	stalls stall.Stalls    // of the machine
+
+	probesDenied int // there are as many probes as modest requests
 }
 
 // work is the time that a worker spent on a request.
 type work struct {
-	client   string // of a greedy one, or modestName
+	client   string // of a greedy one, or modestName or probeName
 	from, to time.Duration
 }
 
@@ -42,8 +44,22 @@ func (r *result) addModest(sent, waited time.Duration, admitted bool) {
 	}
 }
 
-// used returns the part of the workers' time between from and to that some clients got, in percent.
+func (r *result) addProbe(sent time.Duration, admitted bool) {
+	if sent >= r.from && sent < r.to && !admitted {
+		r.probesDenied++
+	}
+}
+
+// served returns the part of the modest requests or of their probes that was admitted, in percent.
+func (r *result) served(denied int) float64 {
+	return 100 * (1 - float64(denied)/float64(len(r.waits)+r.denied))
+}
+
+// used returns the part of the workers' time or of the rate between from and to that some clients got, in percent.
 func (r *result) used(from, to time.Duration, clients ...string) float64 {
+	if rate := r.scenario.rate; rate != nil {
+		return 100 * float64(len(r.admissions(from, to, clients...))) / (to - from).Seconds() / float64(rate.perSecond)
+	}
 	var sum time.Duration
 	for _, w := range r.work {
 		if slices.Contains(clients, w.client) {
@@ -57,6 +73,9 @@ func (r *result) used(from, to time.Duration, clients ...string) float64 {
 func (r *result) clients() (names []string) {
 	if r.scenario.modest.clients > 0 {
 		names = append(names, modestName)
+	}
+	if r.scenario.modest.probed {
+		names = append(names, probeName)
 	}
 	for _, g := range r.scenario.greedy {
 		names = append(names, g.name)
@@ -84,9 +103,20 @@ func (r *result) misses() (all []string) {
 			all = append(all, fmt.Sprintf(format, args...))
 		}
 	}
-	check(r.busy() >= leastBusy, "the workers are %.1f %% busy, want at least %d %%", r.busy(), leastBusy)
-	check(r.denied == 0, "%d modest requests were denied, want none", r.denied)
-	check(r.p99() <= s.p99, "modest requests waited %d ms (p99), want at most %d ms", r.p99().Milliseconds(), s.p99.Milliseconds())
+	if s.rate == nil {
+		check(r.busy() >= leastBusy, "the workers are %.1f %% busy, want at least %d %%", r.busy(), leastBusy)
+	} else {
+		most := s.rate.perSecond + s.rate.burst // no wrong count: a stall can move admissions into the next second
+		check(r.busy() >= leastBusy, "%.1f %% of the rate is used, want at least %d %%", r.busy(), leastBusy)
+		check(r.busiestSecond() <= most, "one second had %d requests, want at most %d", r.busiestSecond(), most)
+	}
+	if s.modest.probed {
+		returning, fresh := r.served(r.denied), r.served(r.probesDenied)
+		check(math.Abs(returning-fresh) <= s.served, "modest clients got %.1f %% of their requests and new ones %.1f %%, want at most %v points between them", returning, fresh, s.served)
+	} else {
+		check(r.denied == 0, "%d modest requests were denied, want none", r.denied)
+		check(r.p99() <= s.p99, "modest requests waited %d ms (p99), want at most %d ms", r.p99().Milliseconds(), s.p99.Milliseconds())
+	}
 	for _, goal := range s.shares {
 		got := r.share(goal.client)
 		check(math.Abs(got-goal.want) <= goal.within, "%s got %.1f %%, want %.1f ± %v %%", goal.client, got, goal.want, goal.within)
@@ -95,7 +125,21 @@ func (r *result) misses() (all []string) {
 		gap := math.Abs(r.share(s.greedy[0].name) - r.share(s.greedy[1].name))
 		check(gap <= s.gap, "the greedy clients' shares differ by %.1f points, want at most %v", gap, s.gap)
 	}
+	if s.spread > 0 {
+		check(r.spread() <= s.spread, "one greedy client got %.1f %% less than another, want at most %v %%", r.spread(), s.spread)
+	}
 	return all
+}
+
+// wrongCount returns an error if the limit was exceeded.
+func (r *result) wrongCount() error {
+	if r.scenario.rate != nil {
+		return r.excess()
+	}
+	if r.peak > workers {
+		return fmt.Errorf("%d requests ran at once, want at most %d", r.peak, workers)
+	}
+	return nil
 }
 
 // judge returns the wrong counts of Sluice with wait, and its missed goals. It prints those that are void instead.
@@ -105,8 +149,8 @@ func judge(out io.Writer, results []*result) error {
 		if r.contender != withWait {
 			continue
 		}
-		if r.peak > workers {
-			errs = append(errs, fmt.Errorf("%s: %d requests ran at once, want at most %d", r.scenario.name, r.peak, workers))
+		if err := r.wrongCount(); err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", r.scenario.name, err))
 		}
 		for _, miss := range r.misses() {
 			errs = append(errs, r.stalls.Judge(out, fmt.Errorf("%s: %s", r.scenario.name, miss)))
@@ -115,14 +159,34 @@ func judge(out io.Writer, results []*result) error {
 	return errors.Join(errs...)
 }
 
-// printTable prints all results.
-func printTable(out io.Writer, results []*result) {
+// printTables prints the results of the scenarios with slots, and then those with a rate.
+func printTables(out io.Writer, results []*result) {
+	var slots, rates []*result
+	for _, r := range results {
+		if r.scenario.rate == nil {
+			slots = append(slots, r)
+		} else {
+			rates = append(rates, r)
+		}
+	}
+	printTable(out, slots, "BUSY\tMOST AT ONCE", "THE WORKERS' TIME", func(r *result) int { return r.peak })
+	printTable(out, rates, "USED\tMOST IN A SECOND", "THE RATE", (*result).busiestSecond)
+}
+
+// printTable prints some results, if there are any. Usage has the titles of the columns for result.busy and for most.
+func printTable(out io.Writer, results []*result, usage, capacity string, most func(*result) int) {
+	if len(results) == 0 {
+		return
+	}
 	table := tabwriter.NewWriter(out, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(table, "\nSCENARIO\tTHROUGH\tBUSY\tMOST AT ONCE\tMODEST DENIED\tTHEIR WAIT, P99\tSHARES OF THE WORKERS' TIME, %")
+	fmt.Fprintf(table, "\nSCENARIO\tTHROUGH\t%s\tMODEST DENIED\tTHEIR WAIT, P99\tSHARES OF %s, %%\n", usage, capacity)
 	for _, r := range results {
 		denied, wait := "-", "-"
 		if sent := len(r.waits) + r.denied; sent > 0 {
 			denied = fmt.Sprintf("%d of %d", r.denied, sent)
+		}
+		if r.scenario.modest.probed {
+			denied += fmt.Sprintf(", and %d probes", r.probesDenied)
 		}
 		if len(r.waits) > 0 {
 			wait = fmt.Sprintf("%d ms", r.p99().Milliseconds())
@@ -131,7 +195,7 @@ func printTable(out io.Writer, results []*result) {
 		for _, client := range r.clients() {
 			shares = append(shares, fmt.Sprintf("%s %.1f", client, r.share(client)))
 		}
-		fmt.Fprintf(table, "%s\t%s\t%.1f %%\t%d\t%s\t%s\t%s\n", r.scenario.name, r.contender, r.busy(), r.peak, denied, wait, strings.Join(shares, ", "))
+		fmt.Fprintf(table, "%s\t%s\t%.1f %%\t%d\t%s\t%s\t%s\n", r.scenario.name, r.contender, r.busy(), most(r), denied, wait, strings.Join(shares, ", "))
 	}
 	_ = table.Flush() // a failed output has no one to read the error
 }

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -23,8 +24,8 @@ const (
 	// retryAfter is how long a greedy client pauses after a denial, on average.
 	retryAfter = 100 * time.Millisecond
 
-	// modestName stands for all modest clients in the results.
-	modestName = "modest"
+	// These stand for all modest clients in the results, and for their probes.
+	modestName, probeName = "modest", "probes"
 )
 
 // contender is a way to protect a backend.
@@ -45,6 +46,7 @@ type run struct {
 	gate  gate
 	began time.Time
 	stop  context.CancelCauseFunc
+	keys  atomic.Int64 // the number of new keys so far
 
 	mu     sync.Mutex
 	busy   int     // guarded by mu
@@ -73,7 +75,7 @@ func runScenario(ctx context.Context, s *scenario, c contender) (*result, error)
 	return r.finish(), nil
 }
 
-// finish returns a copy of the result. The backend of HAProxy may still be ending abandoned requests.
+// finish returns a copy of the result. The backend of a proxy may still be ending abandoned requests.
 func (r *run) finish() *result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -89,11 +91,18 @@ func (r *run) greedy(ctx context.Context, g *greedy, random *rand.Rand) {
 		if g.enforcers != nil {
 			enforcer = g.enforcers[turn%len(g.enforcers)]
 		}
-		if _, admitted := r.request(ctx, g.name, g.name, enforcer, lengthAround(g.length, random)); !admitted {
+		client := g.name
+		if g.visitors {
+			client = r.newKey()
+		}
+		if _, admitted := r.request(ctx, g.name, client, enforcer, lengthAround(g.length, random)); !admitted {
 			sleep(ctx, retryAfter/2+time.Duration(random.Int64N(int64(retryAfter))))
 		}
 	}
 }
+
+// newKey returns the key of a client that has never been seen.
+func (r *run) newKey() string { return fmt.Sprint("new", r.keys.Add(1)) }
 
 // modest sends the requests of the modest clients, and waits until they have ended.
 func (r *run) modest(ctx context.Context, m *modest) {
@@ -109,6 +118,12 @@ func (r *run) modest(ctx context.Context, m *modest) {
 				waited, admitted := r.request(ctx, modestName, client, enforcer, length)
 				r.record(func(res *result) { res.addModest(sent, waited, admitted) })
 			})
+			if m.probed {
+				requests.Go(func() {
+					_, admitted := r.request(ctx, probeName, r.newKey(), enforcer, length)
+					r.record(func(res *result) { res.addProbe(sent, admitted) })
+				})
+			}
 		}
 		if at += m.every; m.perSecond > 0 {
 			at += time.Duration(random.ExpFloat64() / m.perSecond * float64(time.Second))

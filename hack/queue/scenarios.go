@@ -5,17 +5,19 @@ import "time"
 const (
 	workers = 20                     // of the backend
 	short   = 200 * time.Millisecond // the mean length of an ordinary request
+	brief   = 10 * time.Millisecond  // of a greedy request that only needs a token
 	maxWait = 5 * time.Second        // in each queue
 
 	runTime, warmUp = 40 * time.Second, 4 * time.Second
 
-	// leastBusy is the goal for the part of the workers' time that is used, in percent.
+	// leastBusy is the goal for the part of the workers' time or of the rate that is used, in percent.
 	leastBusy = 95
 )
 
 // scenario describes the clients of a backend, and what Sluice with wait must achieve for them.
 type scenario struct {
 	name, about string
+	rate        *rate // what the clients share; by default the workers
 	greedy      []greedy
 	modest      modest
 	overrides   []override
@@ -25,6 +27,15 @@ type scenario struct {
 	p99    time.Duration // the goal for the wait of modest requests
 	shares []share
 	gap    float64 // the goal for the difference between the shares of the first two greedy clients, in points
+	spread float64 // the goal for result.spread, in percent
+	served float64 // the goal for the difference between the served parts of modest requests and probes, in points
+}
+
+// rate is a limit on the requests that may begin, however long they take.
+type rate struct {
+	perSecond, burst int
+	fair             bool // a FairShare; otherwise one Exact token bucket
+	nginx            bool // the clients reach the backend through nginx; otherwise they call /v1/check
 }
 
 // greedy is a client that always has requests to send.
@@ -33,6 +44,7 @@ type greedy struct {
 	loops     int           // each sends one request after another
 	length    time.Duration // the mean of its requests
 	enforcers []int         // it calls these in turn; by default all
+	visitors  bool          // each request has a new key, so the loops are a crowd of one-time clients
 }
 
 // modest describes clients that stay within their parts on average. They send short requests, and never retry.
@@ -43,6 +55,8 @@ type modest struct {
 
 	burst int // instead of perSecond: so many at once
 	every time.Duration
+
+	probed bool // each request has a twin, the probe, which is sent at the same time under a new key
 }
 
 // override has the fields of an override in a policy.
@@ -53,7 +67,7 @@ type override struct {
 	Priority string   `json:"priority,omitempty"`
 }
 
-// share is the goal for a client's part of the workers' time, in percent.
+// share is the goal for a client's part of the workers' time or of the rate, in percent.
 type share struct {
 	client       string
 	want, within float64
@@ -107,4 +121,30 @@ var scenarios = []scenario{{
 		{name: "c", loops: 30, length: short, enforcers: []int{2}},
 	},
 	shares: []share{{"a", 100. / 3, 3}, {"b", 100. / 3, 3}, {"c", 100. / 3, 3}},
+}, {
+	// The crowd has a fixed size, so the shares are known: with the probes and the modest clients, about 56 clients of weight 1
+	// are present. Each gets a turn within a second, so a fair queue denies none of the 180 modest requests, and chance cannot
+	// cost 3 points. A modest client asks for a third of its share, so it takes ten of them to send that many.
+	name: "visitors", about: "50 one-time visitors at a time, a greedy client of weight 10, and ten modest ones that return",
+	greedy:    []greedy{{name: "visitors", loops: 50, length: short, visitors: true}, {name: "gold", loops: 10, length: short}},
+	modest:    modest{clients: 10, perSecond: 5, probed: true},
+	overrides: []override{{Key: []string{"gold"}, Weight: 10}},
+	shares:    []share{{"gold", 15, 4}}, served: 3,
+}, {
+	name: "nginx", about: "100 requests a second behind nginx, for greedy clients with weights of 3 and 1, a Low one, and ten modest ones",
+	rate:      &rate{perSecond: 100, burst: 10, fair: true, nginx: true},
+	greedy:    []greedy{{name: "gold", loops: 15, length: brief}, {name: "plain", loops: 15, length: brief}, {name: "batch", loops: 15, length: brief}},
+	modest:    modest{clients: 10, perSecond: 10},
+	overrides: []override{{Key: []string{"gold"}, Weight: 3}, {Key: []string{"batch"}, Priority: "Low"}},
+	p99:       100 * time.Millisecond, shares: []share{{"gold", 67.5, 3}, {"plain", 22.5, 3}, {"batch", 0, 1}},
+}, {
+	name: "vendor", about: "six workers, two at each enforcer, that share 10 calls a second with a burst of 1",
+	rate:   &rate{perSecond: 10, burst: 1},
+	greedy: []greedy{caller("a", 0), caller("b", 0), caller("c", 1), caller("d", 1), caller("e", 2), caller("f", 2)},
+	spread: 10,
 }}
+
+// caller returns a client that sends one request after another to one enforcer.
+func caller(name string, enforcer int) greedy {
+	return greedy{name: name, loops: 1, length: brief, enforcers: []int{enforcer}}
+}

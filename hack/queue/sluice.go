@@ -22,7 +22,7 @@ const poolSize = 3
 // at that moment fails.
 var httpClient = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 1000, IdleConnTimeout: 2 * time.Second}}
 
-// policyText is a policy with a name and a number of slots. Further fields of its limit can follow.
+// policyText is a policy with a name. The fields of its limit follow.
 const policyText = `---
 apiVersion: sluice.dev/v1alpha1
 kind: RateLimitPolicy
@@ -31,15 +31,19 @@ spec:
   domain: %[1]s
   limits:
   - name: capacity
-    algorithm: FairShare
+`
+
+// fairText has the fields of a limit that divides its capacity among clients.
+const fairText = `    algorithm: FairShare
     key: ["request.headers['client']"]
-    inFlight: {requests: %[2]d, timeout: 1m}
 `
 
 func domainOf(s *scenario, wait bool) string { return fmt.Sprintf("%s-%t", s.name, wait) }
 
 func policyOf(s *scenario, wait bool) []byte {
-	text, overrides := fmt.Appendf(nil, policyText, domainOf(s, wait), workers), slices.Clone(s.overrides)
+	text := fmt.Appendf(nil, policyText, domainOf(s, wait))
+	text = append(text, capacityOf(s)...)
+	overrides := slices.Clone(s.overrides)
 	if wait {
 		text = fmt.Appendf(text, "    wait: {upTo: %v}\n", maxWait)
 	} else {
@@ -54,11 +58,26 @@ func policyOf(s *scenario, wait bool) []byte {
 	return text
 }
 
-// startPool starts enforcers that have two policies for each scenario: with wait, and without it.
+// capacityOf returns the fields of the limit that say what the clients of a scenario share.
+func capacityOf(s *scenario) string {
+	if s.rate == nil {
+		return fairText + fmt.Sprintf("    inFlight: {requests: %d, timeout: 1m}\n", workers)
+	}
+	text := fmt.Sprintf("    rate: {requests: %d, per: 1s}\n    burst: %d\n", s.rate.perSecond, s.rate.burst)
+	if s.rate.fair {
+		return fairText + text
+	}
+	return text + "    sharing: Exact\n"
+}
+
+// startPool starts enforcers that have a policy with wait for each scenario, and one without it for each scenario with slots.
 func startPool(stage *program.Stage, binary string, chosen []scenario) (program.Pool, error) {
 	var text []byte
 	for i := range chosen {
-		text = slices.Concat(text, policyOf(&chosen[i], true), policyOf(&chosen[i], false))
+		text = append(text, policyOf(&chosen[i], true)...)
+		if chosen[i].rate == nil {
+			text = append(text, policyOf(&chosen[i], false)...)
+		}
 	}
 	file := filepath.Join(stage.Dir, "policies.yaml")
 	if err := os.WriteFile(file, text, 0o644); err != nil {
@@ -79,7 +98,7 @@ func (s *sluice) pass(ctx context.Context, client string, enforcer int, work fun
 	if s.wait {
 		wait = fmt.Sprintf(`, "wait": "%v"`, maxWait)
 	}
-	status, body, err := post(ctx, api+"reserve/"+s.domain, fmt.Sprintf(`{"headers": {"client": %q}, "cost": 1%s}`, client, wait))
+	status, body, err := post(ctx, api+"reserve/"+s.domain, "", fmt.Sprintf(`{"headers": {"client": %q}, "cost": 1%s}`, client, wait))
 	if err != nil || status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 		return false, err
 	}
@@ -89,7 +108,7 @@ func (s *sluice) pass(ctx context.Context, client string, enforcer int, work fun
 	}
 	work()
 	for {
-		switch status, body, err := post(ctx, api+"settle/"+answer.Hold, `{"cost": 0}`); {
+		switch status, body, err := post(ctx, api+"settle/"+answer.Hold, "", `{"cost": 0}`); {
 		case err != nil || status < http.StatusMultipleChoices || status == http.StatusGone:
 			return true, err
 		case status != http.StatusServiceUnavailable:
@@ -98,12 +117,35 @@ func (s *sluice) pass(ctx context.Context, client string, enforcer int, work fun
 	}
 }
 
-func post(ctx context.Context, url, text string) (status int, body []byte, err error) {
+// checks is a gate that waits for a token before each request, as a worker does that calls a vendor.
+type checks struct {
+	pool   program.Pool
+	domain string
+}
+
+func (c checks) pass(ctx context.Context, client string, enforcer int, work func()) (bool, error) {
+	url := "http://" + c.pool[enforcer].HTTP + "/v1/check/" + c.domain
+	status, body, err := post(ctx, url, "", fmt.Sprintf(`{"headers": {"client": %q}, "wait": "%v"}`, client, maxWait))
+	if err != nil || status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
+		return false, err
+	}
+	if status != http.StatusOK {
+		return false, fmt.Errorf("a check got %d: %s", status, body)
+	}
+	work()
+	return true, nil
+}
+
+// post sends JSON. Unless client is empty, it goes into the header that the policies read.
+func post(ctx context.Context, url, client, text string) (status int, body []byte, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, strings.NewReader(text))
 	if err != nil {
 		return 0, nil, err
 	}
 	req.Header.Set("Content-Type", "application/json")
+	if client != "" {
+		req.Header.Set("Client", client)
+	}
 	resp, err := httpClient.Do(req)
 	if err != nil {
 		return 0, nil, err
