@@ -26,7 +26,7 @@ Two scenarios share a rate instead; one of them needs nginx.
 Prints tables, and exits non-zero if Sluice with wait misses a goal. It needs a quiet machine.
 
 Usage:
-  make queue                                          all scenarios (4 minutes)
+  make queue                                          all scenarios (5 minutes)
   make queue QUEUE='--only greedy,long'               some
   make queue QUEUE='--picture docs/images/queue.svg'  also draw the picture of the README
 

@@ -17,12 +17,13 @@ import (
 // nginxFile is the shipped configuration, relative to the root of the repository.
 const nginxFile = "config/proxies/nginx.conf"
 
-// nginxEdits returns pairs of old and new text for nginxFile: the domain, and the edit that docs/proxies.md gives for waiting.
+// nginxEdits returns pairs of old and new text for nginxFile: the domain, and the documented changes for waiting.
 func nginxEdits(domain string) []string {
 	return []string{
 		"/v1/auth/shop?", "/v1/auth/" + domain + "?",
 		"&hops=1;", fmt.Sprintf("&hops=1&wait=%v;", maxWait),
-		"proxy_read_timeout 150ms;", fmt.Sprintf("proxy_read_timeout %dms;", (maxWait + 150*time.Millisecond).Milliseconds()),
+		"proxy_read_timeout 150ms;", fmt.Sprintf("proxy_read_timeout %v;", maxWait+time.Second),
+		"proxy_next_upstream_tries 2;", "proxy_next_upstream_tries 6;",
 	}
 }
 

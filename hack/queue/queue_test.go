@@ -99,6 +99,7 @@ func TestEachGoalCanBeMissed(t *testing.T) {
 		{"weights", unfair(workers, false), "want 75.0 ± 3 %"},
 		{"visitors", starves(modestName, newIdealQueue), "modest clients got 0.0 % of their requests and new ones 100.0 %"},
 		{"visitors", starves("gold", newIdealQueue), "want 15.0 ± 4 %"},
+		{"visitors", unfair(workers, false), "want 15.0 ± 4 %"},
 		{"nginx", changedRate(90), "90.0 % of the rate is used"},
 		{"nginx", changedRate(101), "requests were admitted in the first"},
 		{"nginx", changedRate(100), "want 67.5 ± 3 %"},

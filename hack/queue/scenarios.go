@@ -123,10 +123,10 @@ var scenarios = []scenario{{
 	shares: []share{{"a", 100. / 3, 3}, {"b", 100. / 3, 3}, {"c", 100. / 3, 3}},
 }, {
 	// The crowd has a fixed size, so the shares are known: with the probes and the modest clients, about 56 clients of weight 1
-	// are present. Each gets a turn within a second, so a fair queue denies none of the 180 modest requests, and chance cannot
+	// are present. Each gets a turn within a second, so a fair queue denies none of about 180 modest requests, and chance cannot
 	// cost 3 points. A modest client asks for a third of its share, so it takes ten of them to send that many.
 	name: "visitors", about: "50 one-time visitors at a time, a greedy client of weight 10, and ten modest ones that return",
-	greedy:    []greedy{{name: "visitors", loops: 50, length: short, visitors: true}, {name: "gold", loops: 10, length: short}},
+	greedy:    []greedy{{name: "visitors", loops: 50, length: short, visitors: true}, {name: "gold", loops: 30, length: short}},
 	modest:    modest{clients: 10, perSecond: 5, probed: true},
 	overrides: []override{{Key: []string{"gold"}, Weight: 10}},
 	shares:    []share{{"gold", 15, 4}}, served: 3,
