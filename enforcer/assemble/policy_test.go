@@ -18,7 +18,7 @@ func TestDefaultsForSharingDoNotApplyToInFlight(t *testing.T) {
 func TestASharedRateWithAQueueTakesTheDefaultOfOnUnreachable(t *testing.T) {
 	defaults := &v1alpha1.LimitDefaults{OnUnreachable: v1alpha1.OnUnreachableDeny}
 	for wait, want := range map[*v1alpha1.Wait]string{nil: "", {UpTo: "5s"}: "Deny"} {
-		got := limitOf(&v1alpha1.Limit{Algorithm: v1alpha1.AlgorithmFairShare, Rate: &v1alpha1.Rate{Requests: 1, Per: "1s"}, Wait: wait}, defaults)
+		got := limitOf(&v1alpha1.Limit{Algorithm: v1alpha1.AlgorithmFairShare, Rate: v1alpha1.Rate{Requests: 1, Per: "1s"}, Wait: wait}, defaults)
 		if got.Sharing != "" || got.OnUnreachable != want {
 			t.Errorf("with the wait %v, sharing is %q and onUnreachable %q, want none and %q", wait, got.Sharing, got.OnUnreachable, want)
 		}

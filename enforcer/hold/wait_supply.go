@@ -243,6 +243,9 @@ func (n *Node) callNext(now limit.Instant, s *supply) bool {
 	case left == limit.Forever:
 		n.call(now, e, pushedOut)
 	default:
+		if s.aside > 0 { // no refill replaces those tokens, so it may be of no use to look soon
+			left = max(left, interval)
+		}
 		s.refillAt = now.Add(min(left, refillCheckTime))
 		n.refills.Put(s)
 		return false

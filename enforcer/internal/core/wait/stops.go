@@ -13,30 +13,36 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// planStops lists in s.Plan the matches at whose owners a request stops, in their order.
+// planStops lists in s.Plan the matches at whose owners a request stops, in their order. It tells the backends which tokens
+// come from there.
 func (q *Queues) planStops(s *backend.Scratch) {
 	s.Plan = s.Plan[:0]
 	for i, r := range s.Counters {
+		r.FromQueue = false
 		if q.placeOf(s, i) == atOwner && (r.Kind == ruleset.InFlight || s.Turn.StopsForTokens) {
 			s.Plan = append(s.Plan, i)
 		}
-	}
-	if len(s.Plan) < 2 {
-		return
 	}
 	slices.SortFunc(s.Plan, func(i, j int) int {
 		a, b := &s.Matched[i], &s.Matched[j]
 		return cmp.Or(cmp.Compare(rankOf(s, i), rankOf(s, j)), cmp.Compare(a.Limit, b.Limit), cmp.Compare(a.Key.Hi, b.Key.Hi))
 	})
-	if q.Backends.Holds.AllKeep() {
-		return
+	if len(s.Plan) > 1 && !q.Backends.Holds.AllKeep() {
+		s.Plan = append(s.Plan[:0], onlyStop(s))
 	}
-	// An owner of an earlier release keeps nothing, so the request has only one stop.
-	only := slices.IndexFunc(s.Plan, func(i int) bool { return s.Matched[i].Limit == s.Turn.FullLimit })
-	if only < 0 {
-		only = len(s.Plan) - 1
+	for _, i := range s.Plan {
+		s.Results[i].FromQueue = s.Results[i].Kind == ruleset.Exact
 	}
-	s.Plan = append(s.Plan[:0], s.Plan[only])
+}
+
+// onlyStop selects one stop of the plan, for a pool with an earlier release: such an owner keeps nothing for a request.
+func onlyStop(s *backend.Scratch) int {
+	for _, i := range s.Plan {
+		if s.Matched[i].Limit == s.Turn.FullLimit {
+			return i
+		}
+	}
+	return s.Plan[len(s.Plan)-1]
 }
 
 // rankOf orders the stops. Tokens come before slots, because they lose nothing while they are kept.

@@ -73,7 +73,6 @@ func (q *Queues) Await(now limit.Instant, s *backend.Scratch, w lease.Waiter) ba
 	switch outcome {
 	case backend.Admitted:
 		turn.Stage = waiting.Passed
-		q.markCharged(s)
 	case backend.Denied:
 		turn.Stage = waiting.Refused
 		q.stopAsking(now, turn)
@@ -115,7 +114,7 @@ func (q *Queues) hasPlace(s *backend.Scratch) bool {
 // queue denies, or a bucket that cannot be checked. Otherwise an outage would fill the line of a client within its rate.
 func (q *Queues) checkLimits(now limit.Instant, s *backend.Scratch, w lease.Waiter) backend.Outcome {
 	turn := s.Turn
-	q.markCharged(s) // a bucket at which it stops need not be asked
+	q.planStops(s) // a bucket at which it stops need not be asked
 	pending := q.Backends.ProbeRates(now, s, w)
 	if len(turn.Stops) == 0 {
 		pending = q.Backends.ProbeSlots(now, s, w) || pending
@@ -134,13 +133,6 @@ func (q *Queues) checkLimits(now limit.Instant, s *backend.Scratch, w lease.Wait
 		}
 	}
 	return backend.Admitted
-}
-
-// markCharged tells the backends about the buckets whose tokens come from a stop.
-func (q *Queues) markCharged(s *backend.Scratch) {
-	for i, r := range s.Counters {
-		r.FromQueue = s.Turn.StopsForTokens && r.Kind == ruleset.Exact && q.placeOf(s, i) == atOwner
-	}
 }
 
 // maxBeginnings bounds how often a request begins again. Only the first time is usual; the others need a change of the pool

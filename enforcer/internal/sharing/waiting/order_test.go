@@ -54,9 +54,13 @@ func randomService(t *testing.T, seed uint64, crowd bool) *service {
 		}
 		s.groups = append(s.groups, g)
 	}
-	for _, invents := range []bool{true, false} {
-		s.groups = append(s.groups, &group{clients: 20, length: shortest, spread: .5, load: 40 * shortest / s.end, invents: invents, class: fair.Class{Weight: 1}})
+	newcomers := &group{clients: 20, length: shortest, spread: .5, load: 40 * shortest / s.end, class: fair.Class{Weight: 1}}
+	returning := new(*newcomers)
+	newcomers.invents = true
+	if crowd {
+		returning.twin, newcomers.load = newcomers, 0
 	}
+	s.groups = append(s.groups, newcomers, returning)
 	return s.run(t, seed)
 }
 

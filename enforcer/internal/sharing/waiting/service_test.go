@@ -37,6 +37,7 @@ type group struct {
 	length, spread float64 // the mean of the requests, and the sigma of their logarithms
 	begin, end     float64 // end 0: never
 	invents        bool    // each request has a new key
+	twin           *group  // sends a request whenever this group does, so that chance affects both alike
 
 	variant          uint16
 	got, due         float64 // slots on average, by the Order and by the oracle
@@ -143,6 +144,9 @@ func (s *service) loop(c *customer) {
 func (s *service) arrive(all []*customer) {
 	c := pick(s.random, all...)
 	s.send(c, func() {})
+	if c.twin != nil {
+		s.send(s.newCustomer(c.twin), func() {})
+	}
 	if s.now < c.end {
 		s.at(s.now+s.random.ExpFloat64()*c.length/c.load, func() { s.arrive(all) })
 	}
