@@ -55,6 +55,8 @@ func (q *Queues) placeOf(s *backend.Scratch, i int) place {
 		return atOwner
 	case kind == ruleset.InFlight || m.Cost <= 0: // only a request that takes something can wait for it
 		return nowhere
+	case m.Cost > m.Quota.Burst:
+		return nowhere
 	case kind == ruleset.Exact && q.Backends.Holds.AllKeep():
 		return atOwner
 	}
@@ -114,8 +116,7 @@ func (q *Queues) hasPlace(s *backend.Scratch) bool {
 // queue denies, or a bucket that cannot be checked. Otherwise an outage would fill the line of a client within its rate.
 func (q *Queues) checkLimits(now limit.Instant, s *backend.Scratch, w lease.Waiter) backend.Outcome {
 	turn := s.Turn
-	q.planStops(s) // a bucket at which it stops need not be asked
-	pending := q.Backends.ProbeRates(now, s, w)
+	pending := q.probeRates(now, s, w)
 	if len(turn.Stops) == 0 {
 		pending = q.Backends.ProbeSlots(now, s, w) || pending
 	}
@@ -126,13 +127,28 @@ func (q *Queues) checkLimits(now limit.Instant, s *backend.Scratch, w lease.Wait
 		switch place := q.placeOf(s, i); {
 		case r.Admits || s.Matched[i].Quota.Shadow || r.Kind >= ruleset.Backends:
 		case r.Kind == ruleset.InFlight && (place == atOwner || len(turn.Stops) > 0): // it has not been asked
-		case place == nowhere || r.Unavailable || r.Reading.RetryAfter == limit.Forever:
+		case place == nowhere || r.Unavailable:
 			return backend.Denied
-		case place == atOwner:
-			turn.StopsForTokens = true
 		}
 	}
 	return backend.Admitted
+}
+
+// probeRates writes the results of the limits that count tokens, and reports whether an owner has to answer first. As soon
+// as one bucket makes the request stop for tokens, the buckets of its other stops need no answer.
+func (q *Queues) probeRates(now limit.Instant, s *backend.Scratch, w lease.Waiter) (pending bool) {
+	q.planStops(s)
+	pending = q.Backends.ProbeRates(now, s, w)
+	if s.Turn.StopsForTokens {
+		return pending
+	}
+	for i, r := range s.Counters {
+		if r.Kind == ruleset.Exact && !r.Admits && !r.Unavailable && q.placeOf(s, i) == atOwner {
+			s.Turn.StopsForTokens = true
+			return q.probeRates(now, s, w)
+		}
+	}
+	return pending
 }
 
 // maxBeginnings bounds how often a request begins again. Only the first time is usual; the others need a change of the pool
@@ -210,6 +226,7 @@ func (q *Queues) End(now limit.Instant, s *backend.Scratch, admitted bool) {
 		m := &s.Matched[i]
 		switch {
 		case r.Admits || r.Kind >= ruleset.Backends || r.Unavailable && s.Turn == nil || !hasQueue(s, m):
+		case r.Reading.RetryAfter == limit.Forever: // no wait would have helped
 		case s.Turn == nil || q.placeOf(s, i) == nowhere:
 			q.Table.NoteCouldNotWait(m.Limit)
 		case r.Kind != ruleset.InFlight:

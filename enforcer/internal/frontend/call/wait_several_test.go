@@ -140,3 +140,21 @@ func TestNothingStaysKeptAfterLostFramesAndCallersThatLeave(t *testing.T) {
 		}
 	}
 }
+
+// A request that has to wait for one bucket stops at the other too. So it need not hear from that one within lease.Patience.
+func TestASlowOwnerDoesNotDenyARequestThatHasToWait(t *testing.T) {
+	c := waitingCrowd(t, sharedRate(20, 1), bucket("Exact"))
+	c.loops("greedy", anyNode, 6, ms)
+	c.Run(2 * limit.Second)
+	c.Link = func(string, string) sim.Link { return sim.Link{Min: 28 * ms, Max: 29 * ms} }
+	var all []*visit
+	for i := range 6 {
+		all = append(all, c.send(fmt.Sprint("new", i), c.owner(), ms, nil))
+	}
+	c.Run(60 * ms)
+	for _, v := range all {
+		if v.over && !v.granted {
+			t.Errorf("client %s got %+v after %v", v.client, v.Answer.Verdict, v.took)
+		}
+	}
+}

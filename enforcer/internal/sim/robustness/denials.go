@@ -60,6 +60,8 @@ func (h *History) isFalseDenial(c *Call) bool {
 	switch {
 	case c.Outcome != Denied:
 		return c.Outcome == Unavailable && !c.drained && !h.mayLackOwner(c)
+	case c.Client == patient: // it is always at its limit, and does not wait for a bucket that cannot be checked
+		return !slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(0) && e.effect().overlaps(c.Interval) })
 	case (l.hasSlots() || l.isSharedQueue()) && c.Wait > 0 && c.To-c.From >= upTo: // the owner may have returned too late for it
 		return !h.mayLackOwner(c) && !h.mayHaveLeakedAll(c.Limits[0])
 	case c.client.paced && l.Kind == Rate:

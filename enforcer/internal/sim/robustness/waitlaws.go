@@ -20,7 +20,7 @@ const (
 	// of a Paired limit for all.
 	ownQueueLength, sharedQueueLength, pairedQueueLength = 20, 40, 400
 
-	// patient is the client of a Paired limit that must never be denied. Its weight lets it wait twice within upTo, as it has
+	// patient is the client of a Paired limit that only a failure may deny. Its weight lets it wait twice within upTo, as it has
 	// to after a change of the pool.
 	patient, patientWeight = "paired-patient", 4
 
