@@ -34,6 +34,10 @@ type InlineCall struct {
 	// then charges the real cost. With 0, the cost of Request is final.
 	ReserveFor time.Duration
 
+	// KeptAlive promises that the proxy calls Inline.KeepAlive as soon as the request is admitted. Its slots then return
+	// within 30 s if this process dies or freezes. Otherwise that takes the timeout of their limit.
+	KeptAlive bool
+
 	state call.Inline
 	began limit.Instant
 
@@ -73,6 +77,7 @@ func (p *Inline) Decide(c *InlineCall, w lease.Waiter) (waits bool, err error) {
 	if p.observe != nil && c.began == 0 {
 		c.began = p.clock.Now()
 	}
+	c.state.Leased = c.KeptAlive
 	waits, err = p.frontend.Step(&c.state, &c.Request, &c.Answer, c.ReserveFor, w)
 	if !waits && c.state.Exchange().Bodies().Awaited() {
 		c.began = 0 // the decision at the body is the one that counts

@@ -79,3 +79,38 @@ func TestInlineHasMetricsWithAnAdminPort(t *testing.T) {
 		r.hasMetric(`sluice_request_duration_seconds_count{frontend="envoy",outcome="admitted"} 1`)
 	})
 }
+
+// A frozen or killed proxy renews nothing. Programs that never renew must keep the timeout of the limit.
+func TestInlineSlotsAreLeases(t *testing.T) {
+	for name, c := range map[string]struct {
+		keptAlive, renews bool
+		reserveFor        time.Duration
+		want              request.Outcome // of another request after 31 s
+	}{
+		"a running proxy":                    {keptAlive: true, renews: true, want: request.Denied},
+		"a running proxy that reserves":      {keptAlive: true, renews: true, reserveFor: time.Hour, want: request.Denied},
+		"a frozen proxy":                     {keptAlive: true, want: request.Admitted},
+		"a frozen proxy that reserves":       {keptAlive: true, reserveFor: time.Hour, want: request.Admitted},
+		"a program that promises no renewal": {want: request.Denied},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enforcertest.InMemory(t, func(t *testing.T) {
+				p := inline(t, inlinePolicy)
+				first := &enforcer.InlineCall{KeptAlive: c.keptAlive, ReserveFor: c.reserveFor}
+				first.Request = request.Request{Domain: "web", Cost: 1, HTTP: &request.HTTP{Path: "/export", Headers: request.Values{"x-api-key": "a"}}}
+				if _, err := p.Decide(first, nil); err != nil {
+					t.Fatal(err)
+				}
+				held := first.Held()
+				defer p.End(held, 0)
+				if c.renews {
+					p.KeepAlive(held)
+				}
+				time.Sleep(31 * time.Second)
+				if got := call(t, p, "/export", 0).Answer.Outcome; got != c.want {
+					t.Errorf("another request is %v, want %v", got, c.want)
+				}
+			})
+		})
+	}
+}

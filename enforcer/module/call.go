@@ -90,6 +90,7 @@ func (c *call) describe(s *settings, route *routeSettings, client string) {
 		c.Request.Cost, c.Request.UnknownCost = limit.Amount(max(1, c.cost.Estimate)), c.cost.Estimate == 0
 		c.ReserveFor, c.Request.KeepEstimate = c.cost.timeout, c.cost.KeepEstimate
 	}
+	c.KeptAlive = true // see hold
 	c.writer.OmitXRateLimit = s.OmitXRateLimit
 }
 

@@ -32,6 +32,9 @@ func TestDescribe(t *testing.T) {
 	if r.Domain != "shop" || r.Cost != 1 || r.HTTP.Method != "GET" || r.HTTP.Headers.Get("host") != "shop.example" || c.ReserveFor != 0 {
 		t.Errorf("the request is %+v with %+v", r, r.HTTP)
 	}
+	if !c.KeptAlive {
+		t.Error("the slots of a killed Envoy would stay in use for the timeout of their limit")
+	}
 	if r.HTTP.Query.Get("x") != "1" {
 		t.Errorf("the parameter x is %q", r.HTTP.Query.Get("x"))
 	}

@@ -11,6 +11,10 @@ import (
 // is ready to use.
 type Inline struct {
 	Call
+
+	// Leased limits the slots to slotLease, for a proxy that calls Exchange.KeepAlive. Otherwise they have the timeout of their limit.
+	Leased bool
+
 	op Reserve // only its Check runs if the request has nothing to hold
 
 	exchange *Exchange
@@ -39,6 +43,9 @@ func (f *Frontend) Step(c *Inline, req *request.Request, ans *request.Answer, re
 		if reserves {
 			c.op.Reservation, c.Operation = newExchangeReservation(reserveFor), &c.op
 			c.op.Reservation.Stage, c.op.kind = stage, kind
+			if c.Leased {
+				c.op.Reservation.MaxSlotTimeout = slotLease
+			}
 		}
 	}
 	if pending, err = f.Runner.Step(&c.Call, w); pending {
