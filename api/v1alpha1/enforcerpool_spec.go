@@ -1,12 +1,19 @@
 package v1alpha1
 
-import corev1 "k8s.io/api/core/v1"
+import (
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+)
+
+// DefaultDrainTime is the default of EnforcerPoolSpec.DrainTime.
+const DefaultDrainTime = 5 * time.Minute
 
 // EnforcerPoolSpec describes the enforcers of a pool. An empty spec gives three
 // enforcers with default settings. With serviceName, you run the enforcers
 // yourself.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling) || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets) || has(self.resources) || has(self.nodeSelector) || has(self.tolerations) || has(self.affinity) || has(self.topologySpreadConstraints) || has(self.priorityClassName) || has(self.podLabels) || has(self.podAnnotations) || has(self.serviceMesh) || has(self.podSecurityContext) || has(self.securityContext) || has(self.env) || has(self.maxKeys) || has(self.trustedProxies) || has(self.unavailableStatus) || has(self.gossipKeyRotation) || has(self.allowedClients) || has(self.guests) || has(self.callers) || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation) || has(self.tls.mode))))",message="serviceName means that you run the enforcers yourself, so only allowedNamespaces, domains, gateways, protection, defaults, denialLog and tls.secretName may stand beside it: remove serviceName, or the other fields"
+// +kubebuilder:validation:XValidation:rule="!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling) || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets) || has(self.resources) || has(self.nodeSelector) || has(self.tolerations) || has(self.affinity) || has(self.topologySpreadConstraints) || has(self.priorityClassName) || has(self.podLabels) || has(self.podAnnotations) || has(self.serviceMesh) || has(self.podSecurityContext) || has(self.securityContext) || has(self.env) || has(self.maxKeys) || has(self.trustedProxies) || has(self.unavailableStatus) || has(self.drainTime) || has(self.gossipKeyRotation) || has(self.allowedClients) || has(self.guests) || has(self.callers) || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation) || has(self.tls.mode))))",message="serviceName means that you run the enforcers yourself, so only allowedNamespaces, domains, gateways, protection, defaults, denialLog and tls.secretName may stand beside it: remove serviceName, or the other fields"
 // +kubebuilder:validation:XValidation:rule="!(has(self.replicas) && has(self.autoscaling))",message="replicas and autoscaling exclude each other: remove replicas, and set autoscaling.minReplicas and maxReplicas"
 // +kubebuilder:validation:XValidation:rule="!has(self.autoscaling) || !has(self.resources) || (has(self.resources.requests) && 'cpu' in self.resources.requests) || (has(self.resources.limits) && 'cpu' in self.resources.limits)",message="autoscaling compares the used CPU with the requested CPU: set resources.requests.cpu, such as 500m, or remove resources"
 // +kubebuilder:validation:XValidation:rule="!has(self.callers) || (has(self.tls) && has(self.tls.clientValidation)) || !self.callers.exists(c, has(c.certificateName))",message="certificateName in callers needs tls.clientValidation, which says whose certificates are valid: set it, or use serviceAccount"
@@ -244,6 +251,7 @@ type EnforcerPoolSpec struct {
 	// +kubebuilder:validation:MaxItems=64
 	// +kubebuilder:validation:XValidation:rule="!self.exists(v, v.name in ['GOMAXPROCS', 'GOMEMLIMIT'])",message="the operator computes GOMAXPROCS and GOMEMLIMIT: set resources.requests.cpu and resources.limits.memory instead"
 	// +kubebuilder:validation:XValidation:rule="!self.exists(v, v.name in ['SLUICE_NODE_NAME', 'SLUICE_POOL_NAME', 'SLUICE_POOL_NAMESPACE', 'SLUICE_PEERS', 'SLUICE_JOURNAL', 'SLUICE_GOSSIP_KEY_FILE', 'SLUICE_GOSSIP_LISTEN', 'SLUICE_ADMIN_LISTEN'])",message="the operator controls SLUICE_NODE_NAME, SLUICE_POOL_NAME, SLUICE_POOL_NAMESPACE, SLUICE_PEERS, SLUICE_JOURNAL, SLUICE_GOSSIP_KEY_FILE, SLUICE_GOSSIP_LISTEN and SLUICE_ADMIN_LISTEN: remove them"
+	// +kubebuilder:validation:XValidation:rule="!self.exists(v, v.name == 'SLUICE_DRAIN_TIME')",message="the grace period of the pods must cover SLUICE_DRAIN_TIME: set drainTime instead"
 	Env []corev1.EnvVar `json:"env,omitempty"`
 
 	// MaxKeys is the number of clients that an enforcer can count at the same
@@ -306,6 +314,21 @@ type EnforcerPoolSpec struct {
 	// +optional
 	// +kubebuilder:validation:Enum=429;503
 	UnavailableStatus int32 `json:"unavailableStatus,omitempty"`
+
+	// DrainTime is how long a stopping enforcer waits for requests that have a
+	// slot through Envoy's ext_proc filter, such as streams and WebSockets behind
+	// a Gateway. It exits as soon as the last one ends. After this time, Envoy
+	// cuts them, or lets them run without a slot if it fails open.
+	//
+	// It is from 1s to 1h, and the default is 5m. The grace period of the pods
+	// is 30s longer, or 40s with PostgreSQL. A change restarts the enforcers one
+	// by one. Those of release 0.4 or earlier ignore it. The section Rollouts
+	// with long requests of docs/pools.md has the details.
+	//
+	// +optional
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(h|m|s)){1,3}$') && duration(self) >= duration('1s') && duration(self) <= duration('1h')",message="use a duration from 1s to 1h, such as 90s or 10m"
+	DrainTime string `json:"drainTime,omitempty"`
 
 	// DenialLog makes the enforcers log which limits deny which clients, for
 	// kubectl sluice why. Write {} for the default rate. Guests follow this field.

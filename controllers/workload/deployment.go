@@ -20,14 +20,6 @@ const (
 	journalFolder = "/var/lib/sluice"
 	keyFolder     = "/etc/sluice/gossip"
 
-	// drainSeconds is how long a pod continues to work after its deletion starts. Proxies stop
-	// sending requests to it meanwhile: kube-proxy takes up to a second, other balancers longer.
-	drainSeconds = 5
-
-	// graceSeconds is the time until a deleted pod is killed. It must cover drainSeconds, and
-	// then up to 6 s for the last calls and 11 s for the hand-over of counters.
-	graceSeconds = 30
-
 	// defaultMaxKeys is the number of keys that an enforcer counts by default.
 	defaultMaxKeys = 1_000_000
 )
@@ -88,7 +80,7 @@ func (in Input) container() corev1.Container {
 		Args:            in.args(),
 		Env: slices.Concat([]corev1.EnvVar{{
 			Name: variableName, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{FieldPath: "metadata.name"}},
-		}}, goRuntime(resources), in.Pool.Spec.Env, in.replacedVariables()),
+		}}, goRuntime(resources), in.drainVariables(), in.Pool.Spec.Env, in.replacedVariables()),
 		Ports: []corev1.ContainerPort{
 			{Name: portRLS, ContainerPort: numberRLS, Protocol: corev1.ProtocolTCP},
 			{Name: portHTTP, ContainerPort: numberHTTP, Protocol: corev1.ProtocolTCP},
@@ -102,7 +94,7 @@ func (in Input) container() corev1.Container {
 		LivenessProbe:  &corev1.Probe{ProbeHandler: in.get("/healthz"), PeriodSeconds: 10, FailureThreshold: 3},
 		StartupProbe:   in.postgresStartupProbe(),
 		ReadinessProbe: &corev1.Probe{ProbeHandler: in.get("/readyz"), PeriodSeconds: 1, FailureThreshold: 1},
-		Lifecycle:      &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: drainSeconds}}},
+		Lifecycle:      &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: preStopSeconds}}},
 		// The status of the pool quotes the last lines if the enforcer does not start.
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 		SecurityContext:          in.securityContext(),

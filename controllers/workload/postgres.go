@@ -71,11 +71,3 @@ func (in Input) postgresMounts() []corev1.VolumeMount {
 	}
 	return []corev1.VolumeMount{{Name: postgresVolume, MountPath: postgresFolder, ReadOnly: true}}
 }
-
-// gracePeriod returns the time until a deleted pod is killed, in seconds.
-func (in Input) gracePeriod() int64 {
-	if in.Pool.Postgres() == nil {
-		return graceSeconds
-	}
-	return graceSeconds + lastWriteSeconds
-}

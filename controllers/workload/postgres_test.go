@@ -15,7 +15,7 @@ func TestPostgresAddsFlagsAndItsSecret(t *testing.T) {
 	spec := v1alpha1.EnforcerPoolSpec{Resources: &corev1.ResourceRequirements{}}
 	want := Input{Pool: pool("default", spec)}.deployment()
 	pod := &want.Spec.Template.Spec
-	pod.TerminationGracePeriodSeconds = new(int64(40))
+	pod.TerminationGracePeriodSeconds = new(int64(340))
 	pod.Volumes = append(pod.Volumes, corev1.Volume{Name: "postgres", VolumeSource: corev1.VolumeSource{
 		Secret: &corev1.SecretVolumeSource{SecretName: "db", DefaultMode: new(int32(0o440))},
 	}})

@@ -15,6 +15,7 @@ const (
 	variableName   = "SLUICE_NODE_NAME"
 	variableCores  = "GOMAXPROCS"
 	variableMemory = "GOMEMLIMIT"
+	variableDrain  = "SLUICE_DRAIN_TIME"
 )
 
 // goRuntime returns environment variables that tell Go the resources of the container. By

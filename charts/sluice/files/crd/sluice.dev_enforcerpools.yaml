@@ -1599,6 +1599,23 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              drainTime:
+                description: |-
+                  DrainTime is how long a stopping enforcer waits for requests that have a
+                  slot through Envoy's ext_proc filter, such as streams and WebSockets behind
+                  a Gateway. It exits as soon as the last one ends. After this time, Envoy
+                  cuts them, or lets them run without a slot if it fails open.
+
+                  It is from 1s to 1h, and the default is 5m. The grace period of the pods
+                  is 30s longer, or 40s with PostgreSQL. A change restarts the enforcers one
+                  by one. Those of release 0.4 or earlier ignore it. The section Rollouts
+                  with long requests of docs/pools.md has the details.
+                maxLength: 32
+                type: string
+                x-kubernetes-validations:
+                - message: use a duration from 1s to 1h, such as 90s or 10m
+                  rule: self.matches('^([0-9]{1,5}(h|m|s)){1,3}$') && duration(self)
+                    >= duration('1s') && duration(self) <= duration('1h')
               env:
                 description: |-
                   Env lists additional environment variables of the enforcers. Use it for
@@ -1776,6 +1793,9 @@ spec:
                   rule: '!self.exists(v, v.name in [''SLUICE_NODE_NAME'', ''SLUICE_POOL_NAME'',
                     ''SLUICE_POOL_NAMESPACE'', ''SLUICE_PEERS'', ''SLUICE_JOURNAL'',
                     ''SLUICE_GOSSIP_KEY_FILE'', ''SLUICE_GOSSIP_LISTEN'', ''SLUICE_ADMIN_LISTEN''])'
+                - message: 'the grace period of the pods must cover SLUICE_DRAIN_TIME:
+                    set drainTime instead'
+                  rule: '!self.exists(v, v.name == ''SLUICE_DRAIN_TIME'')'
               gateways:
                 description: |-
                   Gateways are the Gateways of the Gateway API whose proxies ask this pool.
@@ -3023,9 +3043,9 @@ spec:
                 || has(self.podLabels) || has(self.podAnnotations) || has(self.serviceMesh)
                 || has(self.podSecurityContext) || has(self.securityContext) || has(self.env)
                 || has(self.maxKeys) || has(self.trustedProxies) || has(self.unavailableStatus)
-                || has(self.gossipKeyRotation) || has(self.allowedClients) || has(self.guests)
-                || has(self.callers) || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation)
-                || has(self.tls.mode))))'
+                || has(self.drainTime) || has(self.gossipKeyRotation) || has(self.allowedClients)
+                || has(self.guests) || has(self.callers) || has(self.storage) || (has(self.tls)
+                && (has(self.tls.clientValidation) || has(self.tls.mode))))'
             - message: 'replicas and autoscaling exclude each other: remove replicas,
                 and set autoscaling.minReplicas and maxReplicas'
               rule: '!(has(self.replicas) && has(self.autoscaling))'
