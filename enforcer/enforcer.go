@@ -71,6 +71,7 @@ type Enforcer struct {
 	host        *guest.Host              // nil: the enforcer has no peers
 	hostsGuests bool                     // it has policies that guests can use
 	enforcers   atomic.Pointer[[]string] // names of the other enforcers that answer
+	othersServe atomic.Bool              // one of them is not a guest, so proxies can call it
 
 	// The servers, and what they show to operators.
 	listeners listeners

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/account"
@@ -136,6 +137,10 @@ type Options struct {
 	// OmitXRateLimit omits the X-RateLimit-* headers from the answers to Envoy.
 	OmitXRateLimit bool
 
+	// DrainTime is how long a stopping enforcer keeps the streams of ext_proc that have a slot. The default is
+	// v1alpha1.DefaultDrainTime.
+	DrainTime time.Duration
+
 	// Journal is a folder for the last document and the last peers. With it, the enforcer can
 	// start while the API server is down. It needs PoolNamespace or PoliciesFromPeers.
 	Journal string
@@ -217,6 +222,9 @@ func (o *Options) validate() error {
 	if o.TrustedHops < 0 {
 		wrong("--trusted-hops %d: write the number of proxies in front of the enforcer, or remove it", o.TrustedHops)
 	}
+	if o.DrainTime < 0 {
+		wrong("--drain-time %v: write a duration above 0, such as 5m", o.DrainTime)
+	}
 	switch httpcheck.Headers(o.AuthHeaders) {
 	case "", httpcheck.XForwarded, httpcheck.XOriginal:
 	default:
@@ -284,6 +292,9 @@ func (o *Options) setDefaults() {
 	}
 	if o.MaxKeys == 0 {
 		o.MaxKeys = account.DefaultMaxKeys
+	}
+	if o.DrainTime == 0 {
+		o.DrainTime = v1alpha1.DefaultDrainTime
 	}
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)

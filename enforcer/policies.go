@@ -75,8 +75,9 @@ func (m policyMode) watchAPIServer(l *loader.Loader) error {
 
 func (m policyMode) newServers() error {
 	calls := gate.New()
-	m.newRLS(calls, nil)
 	m.newExtProc()
+	m.newRLS(calls, nil)
+	m.extProc.Register(m.grpc)
 	limits := m.newLimits(m.callers.Frontend("client"))
 	limitsv1.RegisterLimitsServer(m.grpc, limits)
 	limitsv1.RegisterBalancesServer(m.grpc, limits)

@@ -53,14 +53,17 @@ func (e *Enforcer) meet(ctx context.Context) error {
 // setView gives a new view of the pool to the transport and the engine.
 func (e *Enforcer) setView(v membership.View) {
 	var addresses, alive []string
+	othersServe := false
 	for _, m := range v.Members {
 		addresses = append(addresses, m.Address)
 		if m.State == membership.Alive {
 			alive = append(alive, m.Name)
+			othersServe = othersServe || !m.Guest
 		}
 	}
 	e.opts.Log.Info("pool changed", "self", v.Self.Address, "members", v.Members, "expected", v.Expected)
 	e.enforcers.Store(&alive)
+	e.othersServe.Store(othersServe)
 	e.tables.peers.SetView(v)
 	e.transport.SetPeers(addresses)
 	e.engine.SetView(e.clock.Now(), lifecycle.EngineView(v))

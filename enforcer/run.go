@@ -19,7 +19,7 @@ import (
 
 // Run answers calls until ctx ends or a server fails. When ctx ends, it reports that the
 // enforcer is not ready, finishes the calls in progress, reports its last usage to its peers,
-// and returns nil.
+// and returns nil. Streams of ext_proc with a slot can delay that by Options.DrainTime.
 func (e *Enforcer) Run(ctx context.Context) error {
 	a := e.Addresses()
 	e.opts.Log.Info("starting", "node", e.opts.Node, "version", e.opts.Version, "rls", a.RLS, "http", a.HTTP, "gossip", a.Gossip, "admin", a.Admin)
@@ -127,34 +127,6 @@ func (e *Enforcer) reportHealth() {
 	e.healthMu.Lock()
 	defer e.healthMu.Unlock()
 	e.rls.SetServing(e.ready() == nil)
-}
-
-// drain stops the front ends. They finish the calls in progress and accept no new ones. Calls that wait their turn end
-// at once, because they could outlast lifecycle.DrainTime.
-func (e *Enforcer) drain(ctx context.Context) {
-	e.stopping.Store(true)
-	e.reportHealth()
-	e.announceLeave(ctx)
-	if e.listeners.rls != nil || e.listeners.http != nil {
-		select {
-		case <-time.After(lifecycle.NoticeTime):
-		case <-ctx.Done():
-		}
-	}
-	// Callers have chosen other enforcers by now, so the retry of a waiting call does not come back here.
-	e.runner.Drain()
-	limit, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.DrainTime)
-	defer cancel()
-	forced := context.AfterFunc(limit, guard.Func(e.grpc.Stop))
-	defer forced()
-	if e.extProc != nil {
-		defer time.AfterFunc(lifecycle.StreamTime, guard.Func(e.extProc.EndStreams)).Stop()
-	}
-	if err := e.http.Shutdown(limit); err != nil {
-		e.opts.Log.Warn("some HTTP calls were cut off", "error", err)
-		_ = e.http.Close()
-	}
-	e.grpc.GracefulStop()
 }
 
 // announceLeave tells the other enforcers that this one is going to stop. From now on they own

@@ -98,18 +98,21 @@ func (e *Enforcer) newRLS(calls *gate.Gate, service rlsv3.RateLimitServiceServer
 			e.listeners.rls, o.TLS = certificate.Either(e.listeners.rls, o.TLS), nil
 		}
 	}
+	if e.extProc != nil {
+		o.ServerOptions = append(o.ServerOptions, grpc.Creds(e.extProc.Credentials(o.TLS)))
+		o.TLS = nil
+	}
 	e.rls = rls.New(o)
 	e.grpc = e.rls.GRPC()
 }
 
-// newExtProc adds the service for Envoy's ext_proc filter to the gRPC server.
+// newExtProc creates the service for Envoy's ext_proc filter. Call it before newRLS.
 func (e *Enforcer) newExtProc() {
 	e.extProc = extproc.New(extproc.Options{
 		Frontend: e.frontend("extproc"), Callers: e.callers.Frontend("extproc"), OmitXRateLimit: e.opts.OmitXRateLimit,
 		Observe: e.observer.Latency.Observer("extproc"), Report: e.observer.WrongHook, Status: e.statusOf, NamesLimit: e.denials.On,
 		Overloaded: e.observer.Refused.Counter("extproc", admin.Overload).Inc, Undecided: e.observer.Undecided.Count,
 	})
-	e.extProc.Register(e.grpc)
 }
 
 // newHTTP returns the server of the HTTP port, behind a gate.

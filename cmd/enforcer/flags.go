@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -77,6 +79,11 @@ func parse(args []string, env func(string) (string, bool), out io.Writer) (*flag
 	set.BoolVar(&o.TLSPermissive, "tls-permissive", false, "also accept plain text at the ports http and rls, from any client, while you change the proxies to TLS")
 	set.StringVar((*string)(&o.Protection), "protection", "", "`level` of protection, as in spec.protection of an EnforcerPool: Open, Baseline or Restricted (default \"Open\")")
 	set.StringArrayVar(&o.Callers, "callers", nil, "`binding` of a caller to namespaces, as in spec.callers of an EnforcerPool: serviceaccount:NAMESPACE/NAME=shop,blog or certificate:NAME=* for all; repeat the flag, or separate bindings by spaces (default: each ServiceAccount has its own namespace)")
+	set.Func("drain-time", "longest `duration` for which a stopping enforcer waits for requests that have a slot through Envoy's ext_proc filter; allow it 30s more before it is killed (default: 5m)",
+		func(text string) (err error) {
+			o.DrainTime, err = positiveDuration(text)
+			return err
+		})
 	set.StringVar(&o.Journal, "journal", "", "`folder` for the last policies and peers, so that the enforcer can start while the API server is down; needs --pool-namespace or --policies-from-peers")
 	set.StringVar(&o.Storage, "storage", "", "`folder` for the counts, so that they survive a restart of all enforcers; each enforcer needs its own (default: counts are only in memory)")
 	postgresFlags(set, &o.Postgres)
@@ -110,6 +117,15 @@ func networks(text string) ([]netip.Prefix, error) {
 		all = append(all, network)
 	}
 	return all, nil
+}
+
+// positiveDuration parses a duration. It rejects 0, which in the options would select the default.
+func positiveDuration(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(text)
+	if err != nil || d <= 0 {
+		return 0, errors.New("write a duration above 0, such as 1s or 5m")
+	}
+	return d, nil
 }
 
 // fromEnvironment sets flags that are missing on the command line from environment variables.

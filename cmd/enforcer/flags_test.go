@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -67,6 +68,11 @@ func TestParse(t *testing.T) {
 			env:     map[string]string{"SLUICE_TRUSTED_PROXIES": "10.0.0.0/8,10.0.0.1"},
 			wantErr: `environment variable SLUICE_TRUSTED_PROXIES: invalid argument "10.0.0.0/8,10.0.0.1" for "--trusted-proxies" flag: "10.0.0.1" is not a network: write it as 203.0.113.0/24`,
 		},
+		"a drain time from the operator": {
+			env:  map[string]string{"SLUICE_DRAIN_TIME": "1m30s"},
+			want: defaults(func(o *enforcer.Options) { o.DrainTime = 90 * time.Second }),
+		},
+		"a drain time of 0":      {args: []string{"--drain-time=0s"}, wantErr: `"--drain-time" flag: write a duration above 0`},
 		"an argument without --": {args: []string{"start"}, wantErr: `unexpected argument "start"`},
 		"an unknown flag":        {args: []string{"--policy"}, wantErr: "unknown flag: --policy"},
 	} {

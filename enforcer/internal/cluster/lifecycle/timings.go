@@ -17,12 +17,21 @@ const (
 	// ready. In this time callers can choose another enforcer.
 	NoticeTime = time.Second
 
-	// DrainTime is the longest wait for calls in progress when an enforcer stops.
-	DrainTime = 5 * time.Second
+	// CallTime is the longest wait for calls in progress when an enforcer stops. Only streams of ext_proc with a slot get
+	// longer: the drain time of the pool.
+	CallTime = 5 * time.Second
 
-	// StreamTime is the part of DrainTime in which responses may end. Then their streams of ext_proc are closed in
-	// good order, and the responses continue without the enforcer.
-	StreamTime = DrainTime - time.Second
+	// CloseTime is how long the last messages of ended streams may take before their connections are closed.
+	CloseTime = time.Second
+
+	// StreamTime is the part of CallTime in which responses without a slot may end. Then their streams of ext_proc are
+	// closed in good order, and the responses continue without the enforcer.
+	StreamTime = CallTime - CloseTime
+
+	// AloneTime is how long a drain goes on while no other enforcer takes calls. A StatefulSet or systemd starts the next one
+	// only after this one has ended. Larger: such a pool is down for longer. Smaller: if a Deployment replaces all its pods
+	// at once, streams lose their slots before the new pods are there.
+	AloneTime = 5 * time.Second
 
 	// LeaveTime is the longest wait until a stopping enforcer has reported all its usage to the other
 	// enforcers. It takes that long only with very many clients, or with a peer that does not answer.

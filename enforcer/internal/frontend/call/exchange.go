@@ -43,6 +43,7 @@ type Exchange struct {
 
 	slotTimeout  limit.Span // the shortest one
 	tokenTimeout limit.Span
+	enforcedSlot bool // one of the slots is not of a shadow limit
 
 	mu       sync.Mutex
 	renewals []*time.Timer
@@ -131,6 +132,7 @@ func (f *Frontend) holdsOf(op *Reserve) *Exchange {
 	for i := range op.Answer.Applied {
 		if q := op.Answer.Applied[i].Quota; q.InFlight {
 			x.slotTimeout = min(x.slotTimeout, q.Per)
+			x.enforcedSlot = x.enforcedSlot || !q.Shadow
 		}
 	}
 	return x
@@ -148,6 +150,11 @@ func (x *Exchange) Bodies() *Bodies {
 		return nil
 	}
 	return x.bodies
+}
+
+// HasEnforcedSlot reports whether the request has a slot of a limit that is not in mode Shadow. X may be nil.
+func (x *Exchange) HasEnforcedSlot() bool {
+	return x != nil && (x.enforcedSlot || x.second.HasEnforcedSlot())
 }
 
 // Needs returns the parts of the response that End reads. Before a second decision, it returns all that End may read.

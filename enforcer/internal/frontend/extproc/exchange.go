@@ -31,6 +31,7 @@ type exchange struct {
 	response     request.Response
 	undecided    bool // Envoy has not been sent the second decision yet
 	ended        bool // the response has reached its end, or is a denial
+	hasSlot      bool // of an enforced limit; the stream is counted in Server.slotStreams
 
 	// These describe the last answer.
 	answeredKind kind
@@ -50,28 +51,23 @@ func (x *exchange) readNeeds() {
 	if x.open != nil {
 		x.needs = x.open.Needs()
 	}
+	x.noteSlot()
 	x.needs.Headers = x.needs.Headers || x.quotaHeaders && x.w.ans.Outcome == request.Admitted || quotafields.Replaces(&x.w.ans)
 }
 
 // follow answers messages until the limits are settled, the stream ends, or the server stops. If the stream ends
 // without an error, Envoy continues the request on its own.
 func (x *exchange) follow() error {
+	defer x.forgetSlot()
 	defer x.settle()
 	if err := x.stream.SendMsg(x.admit()); err != nil {
 		return err
 	}
 	arrivals := receiveAll(x.stream.Context(), &x.server.large)
 	for !x.ended && (x.uploading || x.needsEnd() || x.needs.Headers && x.response.Headers == nil) {
-		stop := x.server.stopping
-		if x.bodies.KeepsBytes() {
-			stop = nil
-		}
 		select {
-		case <-stop:
-			if x.bodies.Stop() == call.Deny {
-				return x.stream.SendMsg(x.deny())
-			}
-			return nil
+		case <-x.stopSignal():
+			return x.stop()
 		case a := <-arrivals:
 			if a == nil {
 				return x.fail(context.Canceled, false)

@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +38,8 @@ type stage struct {
 	now    func() limit.Instant
 	grpc   *grpc.Server
 	client extprocv3.ExternalProcessorClient
+
+	stalled atomic.Pointer[chan struct{}] // see stall
 
 	// The test reads these after a stream has ended.
 	decided     request.HTTP
@@ -81,7 +84,7 @@ func newStage(t *testing.T, snapshot *policy.Snapshot) *stage {
 	}
 	e.SetView(now(), gossip.View{Expected: 1})
 	e.SetPolicy(now(), snapshot)
-	s := &stage{T: t, now: now, grpc: rls.New(rls.Options{}).GRPC()}
+	s := &stage{T: t, now: now}
 	record := func(req *request.Request, _ *request.Answer) { s.decided, s.domain = *req.HTTP, req.Domain }
 	explain := func(_ *request.Request, ans *request.Answer, t call.Timing) {
 		s.explained = append(s.explained, fmt.Sprint(ans.Outcome, " ", t.Began != 0))
@@ -91,11 +94,15 @@ func newStage(t *testing.T, snapshot *policy.Snapshot) *stage {
 		Overloaded: func() { s.lost = append(s.lost, "overload") }, Undecided: func(reason string) { s.lost = append(s.lost, reason) },
 		Report: func(_ netip.Addr, correction string) { s.corrections = append(s.corrections, correction) },
 	})
+	s.grpc = rls.New(rls.Options{ServerOptions: []grpc.ServerOption{grpc.Creds(s.Credentials(nil))}}).GRPC()
 	s.Register(s.grpc)
 	listener := bufconn.Listen(1 << 20)
 	go func() { _ = s.grpc.Serve(listener) }() // until Stop
 	conn, err := grpc.NewClient("passthrough:enforcer", grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return listener.DialContext(ctx) }))
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
+			conn, err := listener.DialContext(ctx)
+			return stallingConn{conn, s}, err
+		}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,6 +112,30 @@ func newStage(t *testing.T, snapshot *policy.Snapshot) *stage {
 	})
 	s.client = extprocv3.NewExternalProcessorClient(conn)
 	return s
+}
+
+// stallingConn is the client's side of a connection.
+type stallingConn struct {
+	net.Conn
+	stage *stage
+}
+
+// Write implements net.Conn.
+func (c stallingConn) Write(p []byte) (int, error) {
+	if resumed := c.stage.stalled.Load(); resumed != nil {
+		<-*resumed
+	}
+	return c.Conn.Write(p)
+}
+
+// stall keeps the client from sending anything for some time, like a frozen Envoy.
+func (s *stage) stall(d time.Duration) {
+	resumed := make(chan struct{})
+	s.stalled.Store(&resumed)
+	time.Sleep(d)
+	synctest.Wait()
+	s.Cleanup(func() { <-resumed })
+	time.AfterFunc(time.Nanosecond, func() { close(resumed) }) // so the caller first sees the state at the end of the stall
 }
 
 // stream is the stream of one request.

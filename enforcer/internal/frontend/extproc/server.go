@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
@@ -79,8 +80,10 @@ type Server struct {
 	reading queue
 	large   queue // for the memory of large messages
 
-	stopping chan struct{}
-	stop     func()
+	// These are the steps of a stop, see stop.go.
+	endStreams, closeOthers, endSlotStreams step
+
+	slotStreams atomic.Int64 // open streams with a slot of an enforced limit
 }
 
 // scratch is the working memory of one request. It is reused unless the stream outlasts the decision.
@@ -101,14 +104,13 @@ func New(o Options) *Server {
 	if o.Status == nil {
 		o.Status = quotafields.Status
 	}
-	s := &Server{options: o, stopping: make(chan struct{})}
+	s := &Server{options: o, endStreams: newStep(), closeOthers: newStep(), endSlotStreams: newStep()}
 	s.reading.free, s.large.free = runtime.GOMAXPROCS(0), largeAtOnce
-	s.stop = sync.OnceFunc(func() { close(s.stopping) })
 	s.scratch.New = func() any { return &scratch{fields: quotafields.Writer{OmitXRateLimit: o.OmitXRateLimit}} }
 	return s
 }
 
-// Register adds the service to a server from package rls, whose codec it needs.
+// Register adds the service to a server from package rls, whose codec it needs. Create that server with Credentials.
 func (s *Server) Register(g grpc.ServiceRegistrar) {
 	d := extprocv3.ExternalProcessor_ServiceDesc
 	process := d.Streams[0]
@@ -116,11 +118,6 @@ func (s *Server) Register(g grpc.ServiceRegistrar) {
 	d.Streams = []grpc.StreamDesc{process}
 	g.RegisterService(&d, nil)
 }
-
-// EndStreams ends the streams that wait for a response, now and in the future. Their requests are charged like
-// aborted ones. The streams end without an error, so Envoy continues the responses in any failure mode. Requests that
-// would escape a limit that way are ended, see call.Bodies.Stop.
-func (s *Server) EndStreams() { s.stop() }
 
 var errNoHeaders = status.Error(codes.InvalidArgument,
 	"processing_mode of the ext_proc filter: set request_header_mode: SEND, and remove observability_mode")

@@ -1,0 +1,94 @@
+package enforcer
+
+import (
+	"context"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+)
+
+// drain stops the front ends. They finish the calls in progress and accept no new ones. Calls that wait their turn end
+// at once, because they could outlast lifecycle.CallTime.
+//
+// The others take this enforcer's counters over at the start. It stays a member of the pool meanwhile, so it can still
+// renew and return slots, and settle costs.
+func (e *Enforcer) drain(ctx context.Context) {
+	deadline := time.Now().Add(e.opts.DrainTime)
+	e.stopping.Store(true)
+	e.reportHealth()
+	e.announceLeave(ctx)
+	if e.listeners.rls != nil || e.listeners.http != nil {
+		select {
+		case <-time.After(lifecycle.NoticeTime):
+		case <-ctx.Done():
+		}
+	}
+	// Callers have chosen other enforcers by now, so the retry of a waiting call does not come back here.
+	e.runner.Drain()
+	calls, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.CallTime)
+	defer cancel()
+	if e.extProc != nil {
+		defer time.AfterFunc(lifecycle.StreamTime, guard.Func(e.extProc.EndStreams)).Stop()
+	}
+	if err := e.http.Shutdown(calls); err != nil {
+		e.opts.Log.Warn("some HTTP calls were cut off", "error", err)
+		_ = e.http.Close()
+	}
+	stopped := make(chan struct{})
+	go func() {
+		defer close(stopped)
+		defer guard.Recover()
+		e.grpc.GracefulStop()
+	}()
+	select {
+	case <-stopped:
+		return
+	case <-calls.Done():
+	}
+	if e.extProc != nil {
+		e.drainSlots(ctx, deadline, stopped)
+	}
+	e.grpc.Stop()
+	<-stopped
+}
+
+// drainSlots ends all gRPC calls except the streams with a slot. Those have until the deadline. Stopped is closed when the
+// gRPC server has no connection left.
+func (e *Enforcer) drainSlots(ctx context.Context, deadline time.Time, stopped <-chan struct{}) {
+	e.extProc.CloseOtherConnections()
+	if e.extProc.SlotStreams() > 0 {
+		e.opts.Log.Info("waiting for requests that have a slot", "requests", e.extProc.SlotStreams(), "until", deadline)
+	}
+	why := e.awaitSlotStreams(ctx, deadline)
+	if why != "" {
+		e.opts.Log.Warn("requests lose their slots; Envoy cuts them, or lets them run if it fails open", "requests", e.extProc.SlotStreams(), "reason", why)
+	}
+	e.extProc.EndSlotStreams()
+	select {
+	case <-stopped:
+	case <-time.After(lifecycle.CloseTime):
+	}
+}
+
+// awaitSlotStreams waits until no stream has a slot, and returns "". If it gives up, it returns the reason.
+func (e *Enforcer) awaitSlotStreams(ctx context.Context, deadline time.Time) string {
+	poll := time.NewTicker(lifecycle.PollInterval)
+	defer poll.Stop()
+	aloneSince := time.Now()
+	for e.extProc.SlotStreams() > 0 {
+		if e.othersServe.Load() {
+			aloneSince = time.Now()
+		}
+		switch {
+		case ctx.Err() != nil:
+			return "a server has failed"
+		case time.Now().After(deadline):
+			return "the drain time is over: raise --drain-time, or spec.drainTime of the pool"
+		case time.Since(aloneSince) >= lifecycle.AloneTime:
+			return "no other enforcer takes calls: run several, and stop one at a time"
+		}
+		<-poll.C
+	}
+	return ""
+}

@@ -1,0 +1,132 @@
+package extproc
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/peer"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+)
+
+// This file notices a frozen Envoy, whose slots the enforcer would otherwise renew forever. Its kernel still acknowledges
+// packets, so only a ping of HTTP/2 shows it. The keepalive of gRPC does not help: it stops when a connection has reached its
+// maximum age, which long streams outlast. It would also ping all other callers of the port.
+
+const (
+	// checkInterval is the time between two checks whether a proxy has sent anything. If not, it gets a ping.
+	checkInterval = 5 * time.Second
+
+	// maxSilentChecks is the number of checks in a row after which the connection of a silent proxy is closed. That is 25 to
+	// 30 s after its last byte, and 20 s after the first ping. Larger: the slots of a frozen Envoy return later. Smaller: a
+	// burst that stalls Envoy may end its streams, and its requests then run without their slots.
+	maxSilentChecks = 5
+)
+
+// Credentials returns the transport credentials for the gRPC server. With a nil configuration, it uses plain text.
+func (s *Server) Credentials(config *tls.Config) credentials.TransportCredentials {
+	if config == nil {
+		return handshaker{insecure.NewCredentials(), s}
+	}
+	return handshaker{credentials.NewTLS(config), s}
+}
+
+// handshaker wraps each connection after the handshake of TLS, where its frames are readable.
+type handshaker struct {
+	credentials.TransportCredentials
+	server *Server
+}
+
+// ServerHandshake implements credentials.TransportCredentials.
+func (h handshaker) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInfo, error) {
+	conn, info, err := h.TransportCredentials.ServerHandshake(raw)
+	if err != nil {
+		return nil, nil, err
+	}
+	c := &connection{Conn: conn, frames: frameWriter{to: conn}, closed: make(chan struct{})}
+	c.ignoreStop = context.AfterFunc(h.server.closeOthers.due, guard.Func(c.closeUnlessWatched))
+	return c, info, nil
+}
+
+// connection is a connection of HTTP/2. It is watched from its first stream with a slot on.
+type connection struct {
+	net.Conn
+	frames frameWriter
+
+	watched atomic.Bool
+	heard   atomic.Bool // something has arrived since the last check
+
+	ignoreStop func() bool
+	closing    sync.Once
+	closed     chan struct{}
+}
+
+// proxyAddress leads from a stream to its connection.
+type proxyAddress struct {
+	net.Addr
+	conn *connection
+}
+
+// RemoteAddr implements net.Conn. gRPC hands this address to its handlers.
+func (c *connection) RemoteAddr() net.Addr { return proxyAddress{c.Conn.RemoteAddr(), c} }
+
+// Read implements net.Conn.
+func (c *connection) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	c.heard.Store(true)
+	return n, err
+}
+
+// Write implements net.Conn.
+func (c *connection) Write(p []byte) (int, error) { return c.frames.Write(p) }
+
+// Close implements net.Conn.
+func (c *connection) Close() error {
+	c.closing.Do(func() { close(c.closed) })
+	c.ignoreStop()
+	return c.Conn.Close()
+}
+
+func (c *connection) closeUnlessWatched() {
+	if !c.watched.Load() {
+		_ = c.Conn.Close() // gRPC notices it, and calls Close
+	}
+}
+
+// watchProxy closes the connection of a stream if its proxy stops answering. That ends all its streams.
+func watchProxy(stream context.Context) {
+	from, ok := peer.FromContext(stream)
+	if !ok {
+		return
+	}
+	address, ok := from.Addr.(proxyAddress)
+	if ok && !address.conn.watched.Swap(true) {
+		go guard.Func(address.conn.watch)()
+	}
+}
+
+// watch counts checks instead of time, so that a pause of the enforcer is not blamed on the proxy.
+func (c *connection) watch() {
+	checks := time.NewTicker(checkInterval)
+	defer checks.Stop()
+	for silent := 0; silent < maxSilentChecks; {
+		select {
+		case <-c.closed:
+			return
+		case <-checks.C:
+		}
+		if c.heard.Swap(false) {
+			silent = 0
+			continue
+		}
+		silent++
+		go guard.Func(c.frames.ping)() // it blocks if the proxy's buffers are full
+	}
+	_ = c.Close()
+}
