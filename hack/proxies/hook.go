@@ -66,6 +66,9 @@ func (s *stage) checkHook() error {
 	if err == nil {
 		err = g.checkStreams()
 	}
+	if err == nil {
+		err = g.checkDrain()
+	}
 	if err != nil {
 		return fmt.Errorf("the hook: %w; files and logs are in %s", err, s.Dir)
 	}
@@ -107,6 +110,7 @@ func (g *gateway) start(envoy, app string) (err error) {
 		return err
 	}
 	o := program.PoolOptions{Name: "hooked", Size: poolSize, Binary: filepath.Join(g.opts.bin, "enforcer"), Flags: []string{"--policies", policies}}
+	o.Flags = append(o.Flags, "--drain-time", drainTime.String())
 	if g.pool, err = g.StartPool(o); err != nil {
 		return err
 	}

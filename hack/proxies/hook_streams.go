@@ -25,6 +25,12 @@ const (
 
 	// probers send requests that a limit must deny, each at most one in probePause.
 	probers, probePause = 8, 20 * time.Millisecond
+
+	// drainTime is above the 6 s that all calls get, and below the time after which program.Stop kills.
+	drainTime = 10 * time.Second
+
+	// slotStreams is the number of streams with a slot at each listener. It is enough for each enforcer to have some.
+	slotStreams = 30
 )
 
 // checkStreams opens many streams whose limits wait for their usage, and then restarts each enforcer. No request may pass
@@ -98,6 +104,65 @@ func (g *gateway) rollOut() error {
 			return err
 		}
 		g.Say("%s has restarted", e.Name)
+	}
+	return nil
+}
+
+// slotStream is a response that has the only slot of its user.
+type slotStream struct {
+	*reply
+	address string
+	user    http.Header
+}
+
+// checkDrain stops an enforcer whose streams have slots, and outlast its drain. Their slots must stay in use until then.
+// Afterwards onFailure decides whether they are cut.
+func (g *gateway) checkDrain() error {
+	var streams []slotStream
+	for i := range 2 * slotStreams {
+		s := slotStream{address: []string{g.admit, g.deny}[i%2], user: user()}
+		var err error
+		s.reply, err = g.open(s.address, "/export", with(s.user, holdHeader, "drain"))
+		if err != nil {
+			return err
+		}
+		streams = append(streams, s)
+	}
+	deadline := time.Now().Add(drainTime)
+	var probing errgroup.Group
+	probing.Go(func() error { return g.probeSlots(streams, deadline) })
+	program.Stop(g.pool[0].Program)
+	if err := probing.Wait(); err != nil {
+		return err
+	}
+	close(g.app.event("drain"))
+	cut := map[string]int{}
+	for _, s := range streams {
+		if _, err := s.finish(); err != nil {
+			cut[s.address]++
+		}
+	}
+	if cut[g.admit] > 0 || cut[g.deny] == 0 || cut[g.deny] == slotStreams {
+		return fmt.Errorf("after a drain, Admit has cut %d of %d streams and Deny %d: want none, and those of one enforcer", cut[g.admit], slotStreams, cut[g.deny])
+	}
+	g.Say("hook: ✓ a stopping enforcer keeps its slots for %v; then Deny cuts its %d streams, and Admit none", drainTime, cut[g.deny])
+	return nil
+}
+
+// probeSlots asks for the slots of the streams until a deadline. No request may get one.
+func (g *gateway) probeSlots(streams []slotStream, deadline time.Time) error {
+	every := time.Tick(probePause)
+	for i := 0; time.Now().Before(deadline); i++ {
+		s := streams[i%len(streams)]
+		r, err := g.open(s.address, "/export", s.user)
+		if err != nil {
+			return err
+		}
+		_, _ = r.finish() // only the status matters
+		if left := time.Until(deadline); r.status == http.StatusOK && left > 0 {
+			return fmt.Errorf("a request gets the slot of an open stream, %v before the end of the drain", left)
+		}
+		<-every
 	}
 	return nil
 }
