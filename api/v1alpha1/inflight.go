@@ -22,7 +22,9 @@ type InFlight struct {
 
 	// Timeout is when a slot returns by itself, because its caller may have died.
 	// Use more than the longest request takes. It is a duration from 100ms to 24h,
-	// in hours, minutes, seconds and milliseconds, such as 10m.
+	// in hours, minutes, seconds and milliseconds, such as 10m. Envoy's ext_proc
+	// filter and the module renew a slot while its request runs, and lose it within
+	// 30s if they die.
 	//
 	// +required
 	// +kubebuilder:validation:MaxLength=32
