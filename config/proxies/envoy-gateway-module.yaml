@@ -2,7 +2,7 @@
 # First give them the gossip keys: config/guests/keys.yaml, with the namespace envoy-gateway-system.
 # Set extensionApis.enableEnvoyPatchPolicy: true in the configuration of Envoy Gateway. Then replace:
 #   edge, shop       the Gateway and its namespace
-#   shop/edge/http   NAMESPACE/GATEWAY/LISTENER; repeat that patch for the first listener of each port
+#   shop/edge/http   NAMESPACE/GATEWAY/LISTENER; repeat both patches for the first listener of each port
 #   domain           spec.domain of the RateLimitPolicy
 #   image            what `make push-module` prints, see docs/install.md#images
 # Name the EnvoyProxy in spec.parametersRef of the GatewayClass.
@@ -53,3 +53,10 @@ spec:
               domain: shop
               peers: dns:default-enforcers.sluice-system:7946
               gossipKeyFile: /etc/sluice/gossip/keys
+  - type: type.googleapis.com/envoy.config.listener.v3.Listener
+    name: shop/edge/http
+    operation:
+      op: add  # the largest window of HTTP/2; with a small one, waiting uploads block admitted ones
+      jsonPath: $..filters[?(@.name=="envoy.filters.network.http_connection_manager")].typed_config
+      path: /http2_protocol_options/initial_connection_window_size
+      value: 2147483647

@@ -16,6 +16,8 @@ static_resources:
           stat_prefix: ingress
           use_remote_address: true     # source.address is the address of the connection, not what X-Forwarded-For says
           upgrade_configs: [{upgrade_type: websocket}]
+          http2_protocol_options:      # the connection's window covers all streams, or waiting uploads would block admitted ones
+            {max_concurrent_streams: 1000, initial_stream_window_size: 1048576, initial_connection_window_size: 2147483647}
           route_config:
             virtual_hosts:
             - name: all

@@ -26,3 +26,13 @@ spec:
               domain: shop
               peers: dns:default-enforcers.sluice-system:7946
               gossipKeyFile: /etc/sluice/gossip/keys
+  - applyTo: NETWORK_FILTER
+    match:
+      context: GATEWAY
+      listener: {filterChain: {filter: {name: envoy.filters.network.http_connection_manager}}}
+    patch:
+      operation: MERGE  # the largest window of HTTP/2; with a small one, waiting uploads block admitted ones
+      value:
+        typed_config:
+          "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
+          http2_protocol_options: {initial_connection_window_size: 2147483647}

@@ -53,6 +53,13 @@ hooked() {
     | select([.active_state | .. | .http_filters? // empty | map(.name) | indices("sluice") == [length - 2]] | all) | .name] | sort | join(" ")') == "$1" ]]
 }
 
+# windows_are TEXT succeeds if all filter chains for TCP have these numbers for HTTP/2: streams, their window, and that of the connection.
+windows_are() {
+  [[ $(curl -fs '127.0.0.1:19000/config_dump?resource=dynamic_listeners' | jq -r '[.configs[] | select(.name | startswith("shop/") and (endswith("-quic") | not))
+    | .active_state | .. | select(.http_filters?) | .http2_protocol_options
+    | "\(.max_concurrent_streams) \(.initial_stream_window_size) \(.initial_connection_window_size)"] | unique[]') == "$1" ]]
+}
+
 # ancestors_are TEXT succeeds if all policies have one ancestor, with these conditions.
 ancestors_are() {
   [[ $(k -n shop get rlp -o json | jq -r '[.items[].status.ancestors | map(.ancestorRef.name + ": " + (.conditions | map(.type + "=" + .status) | sort | join(" "))) | join(", ")] | unique[]') == "$1" ]]
@@ -149,6 +156,14 @@ done
 until_ok 120 has_peers 4 2
 touch "$S/rolled-out"; wait $client || fail "a request has passed during the rollout"
 check "none of $(cat "$S/rolled-out") requests passes during a rollout, although DNS has only the old addresses" <<<"$denials"
+
+k -n shop patch clienttrafficpolicy edge --type=merge -p \
+  '{"spec": {"http2": {"maxConcurrentStreams": 500, "initialStreamWindowSize": "1Mi", "initialConnectionWindowSize": "64Mi"}}}' >/dev/null
+until_ok 60 windows_are "500 1048576 67108864"
+k -n sluice-system patch enforcerpool default --type=json -p '[{op: add, path: /spec/gateways/0/maxWait, value: 5s}]' >/dev/null
+until_ok 60 windows_are "500 1048576 2147483647"
+ready
+check "with maxWait, each filter chain gets the largest connection window, and keeps the user's streams" <<<"2 GET /cart $(as alice) => 429 429"
 
 kill "$gateway"; wait "$gateway" || true
 echo 'runtimeFlags: {enabled: [XDSNameSchemeV2]}' >>"$S/envoy-gateway.yaml"

@@ -7,6 +7,7 @@ import (
 	gateway "github.com/envoyproxy/gateway/api/v1alpha1"
 	bootstrap "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/dynamic_modules/v3" // these register the types that "@type" names
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_authz/v3"
@@ -22,6 +23,7 @@ import (
 	"google.golang.org/protobuf/reflect/protopath"
 	"google.golang.org/protobuf/reflect/protorange"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 	istio "istio.io/api/networking/v1alpha3"
 )
 
@@ -40,6 +42,9 @@ func message(document []byte, m proto.Message) error {
 	})
 }
 
+// windowPath leads from the connection manager to the window of a connection.
+const windowPath = "/http2_protocol_options/initial_connection_window_size"
+
 func envoyBootstrap(document []byte) error { return message(document, new(bootstrap.Bootstrap)) }
 
 // envoyRoute checks the fields that a file adds to a route.
@@ -47,7 +52,7 @@ func envoyRoute(document []byte) error {
 	return message(append([]byte(`{"match": {"prefix": "/"}, "route": {"cluster": "app"}, `), document[1:]...), new(route.Route))
 }
 
-// envoyPatchPolicy checks that each patch adds a filter or a cluster. Any other operation could remove a
+// envoyPatchPolicy checks that each patch adds a filter or a cluster, or sets the window of HTTP/2. Any other operation could remove a
 // user's authentication.
 func envoyPatchPolicy(document []byte) error {
 	var policy gateway.EnvoyPatchPolicy
@@ -56,6 +61,10 @@ func envoyPatchPolicy(document []byte) error {
 		err = errors.Join(err, errors.New("it has no JSON patches"))
 	}
 	for _, p := range policy.Spec.JSONPatches {
+		if op := p.Operation; op.Op == "add" && op.Value != nil && op.Path != nil && *op.Path == windowPath {
+			err = errors.Join(err, message(op.Value.Raw, new(wrapperspb.UInt32Value)))
+			continue
+		}
 		value := map[gateway.EnvoyResourceType]proto.Message{
 			gateway.ListenerEnvoyResourceType: new(manager.HttpFilter), gateway.ClusterEnvoyResourceType: new(cluster.Cluster),
 		}[p.Type]
@@ -78,6 +87,9 @@ func envoyFilter(spec []byte) error {
 			added = new(manager.HttpFilter)
 		case to == istio.EnvoyFilter_CLUSTER && operation == istio.EnvoyFilter_Patch_ADD:
 			added = new(cluster.Cluster)
+		case to == istio.EnvoyFilter_NETWORK_FILTER && operation == istio.EnvoyFilter_Patch_MERGE:
+			err = errors.Join(err, mergesHTTP2Options(p.GetPatch()))
+			continue
 		default:
 			return errors.New("a patch adds no HTTP filter and no cluster")
 		}
@@ -85,4 +97,26 @@ func envoyFilter(spec []byte) error {
 		err = errors.Join(err, marshalErr, message(value, added))
 	}
 	return err
+}
+
+// mergesHTTP2Options checks that a patch sets only options of HTTP/2. Its connection manager is incomplete, so Envoy's rules
+// apply only to those options.
+func mergesHTTP2Options(patch *istio.EnvoyFilter_Patch) error {
+	value, err := protojson.Marshal(patch.GetValue())
+	if err != nil {
+		return err
+	}
+	var filter listener.Filter
+	if err := protojson.Unmarshal(value, &filter); err != nil {
+		return err
+	}
+	var merged manager.HttpConnectionManager
+	if err := filter.GetTypedConfig().UnmarshalTo(&merged); err != nil {
+		return err
+	}
+	options := merged.GetHttp2ProtocolOptions()
+	if options == nil || !proto.Equal(&merged, &manager.HttpConnectionManager{Http2ProtocolOptions: options}) {
+		return errors.New("a patch merges something else than options of HTTP/2")
+	}
+	return options.Validate()
 }

@@ -29,6 +29,8 @@ func TestHooksFitTheirTypes(t *testing.T) {
 	}{
 		{hook.EnvoyPatchPolicy(g, hook.ByListener, plain, hook.Options{OnFailure: hook.Admit}), "allow_mode_override", "mode_override"},
 		{hook.EnvoyPatchPolicy(g, hook.ByPort, secure, hook.Options{OnFailure: hook.Deny}), `"san_type":"DNS"`, `"san_type":0`},
+		{hook.EnvoyPatchPolicy(g, hook.ByListener, plain, hook.Options{MaxWait: time.Second}), "connection_window", "window"},
+		{hook.EnvoyFilter(g, plain, hook.Options{MaxWait: time.Second}), "connection_window", "window"},
 		{hook.HTTP3PatchPolicy(g, hook.ByListener, hook.Options{OnFailure: hook.Admit}), "jsonPath", "jsonpath"},
 		{hook.EnvoyFilter(g, plain, hook.Options{OnFailure: hook.Admit, MaxWait: 1500 * time.Millisecond}), "subFilter", "filter"},
 		{hook.EnvoyFilter(g, secure, hook.Options{OnFailure: hook.Deny}), "max_requests", "max_streams"},

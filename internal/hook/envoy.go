@@ -13,8 +13,9 @@ const (
 	// GatewayMetadata is the key of the gRPC metadata in which the filter sends NAMESPACE/NAME of its Gateway.
 	GatewayMetadata = "sluice-gateway"
 
-	routerFilter = "envoy.filters.http.router"
-	typePrefix   = "type.googleapis.com/"
+	connectionManager = "envoy.filters.network.http_connection_manager"
+	routerFilter      = "envoy.filters.http.router"
+	typePrefix        = "type.googleapis.com/"
 
 	// ruleAttribute gives the name of the route's rule at Envoy Gateway. Envoy's name of the route has only its index, which
 	// shifts when rules move. Sending all the metadata would cost Envoy a tenth more CPU.
@@ -38,6 +39,13 @@ const (
 	// minOpenTimeout is the shortest timeout of a hook that fails open. Envoy's timers also expire while Envoy itself is busy.
 	// Smaller: a client with a burst of requests gets them all past the limits. Larger: an enforcer that hangs holds requests for longer.
 	minOpenTimeout = 10 * time.Second
+
+	// connectionWindow is the HTTP/2 window of a client's connection, in bytes, if requests may wait. Envoy stops reading the body
+	// of a waiting request. With a small window such bodies use it up, and admitted requests hold their slots but cannot send.
+	//
+	// This is the largest window of HTTP/2. So it lowers no value of the user, and need not follow the number and the windows
+	// of the streams. Those still bound the memory of a connection.
+	connectionWindow int64 = math.MaxInt32
 )
 
 // Filter returns the ext_proc filter of a Gateway, which is given as NAMESPACE/NAME. The filter belongs just

@@ -10,6 +10,8 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
 
+const listenerType = typePrefix + "envoy.config.listener.v3.Listener"
+
 // Naming is a scheme by which Envoy Gateway names Envoy's listeners. No object says which one is in use, but a
 // patch with the wrong names gets the reason ResourceNotFound.
 type Naming int
@@ -48,6 +50,9 @@ func EnvoyPatchPolicy(g *gatewayv1.Gateway, naming Naming, pool Pool, o Options)
 			name = fmt.Sprintf("tcp-%d", l.Port)
 		}
 		patches = append(patches, listenerPatch(g, name, o))
+		if o.MaxWait > 0 {
+			patches = append(patches, windowPatch(name))
+		}
 	}
 	return patchPolicy(g, Name(g.Name), patches)
 }
@@ -103,12 +108,27 @@ func firstOfEachPort(g *gatewayv1.Gateway) []gatewayv1.Listener {
 // listenerPatch inserts the filter into all filter chains of a listener. With HTTPS, each hostname has one.
 func listenerPatch(g *gatewayv1.Gateway, listener string, o Options) fields {
 	return fields{
-		"type": typePrefix + "envoy.config.listener.v3.Listener",
+		"type": listenerType,
 		"name": listener,
 		"operation": fields{
 			"op":       "add",
 			"jsonPath": `$..http_filters[?(@.name=="` + routerFilter + `")]`,
 			"value":    Filter(gatewayID(g), o),
+		},
+	}
+}
+
+// windowPatch sets connectionWindow in all filter chains of a listener. Envoy Gateway applies each patch on its own, so the
+// filter stays if this one fails.
+func windowPatch(listener string) fields {
+	return fields{
+		"type": listenerType,
+		"name": listener,
+		"operation": fields{
+			"op":       "add", // also replaces a value
+			"jsonPath": `$..filters[?(@.name=="` + connectionManager + `")].typed_config`,
+			"path":     "/http2_protocol_options/initial_connection_window_size",
+			"value":    connectionWindow,
 		},
 	}
 }

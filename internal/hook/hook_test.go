@@ -146,6 +146,20 @@ func TestOnlyAHookWithAWaitGetsMoreRetriesAndPings(t *testing.T) {
 	}
 }
 
+func TestOnlyAHookWithAWaitOpensTheConnectionWindow(t *testing.T) {
+	g := gateway(gatewayv1.Listener{Name: "plain", Port: 80, Protocol: "HTTP"}, gatewayv1.Listener{Name: "secure", Port: 443, Protocol: "HTTPS"})
+	for maxWait, want := range map[time.Duration]string{0: "0 0 0", time.Second: "2 0 1"} {
+		o := Options{MaxWait: maxWait}
+		windows := func(u *unstructured.Unstructured) int {
+			return strings.Count(fmt.Sprint(u.Object), "initial_connection_window_size")
+		}
+		got := fmt.Sprint(windows(EnvoyPatchPolicy(g, ByListener, pool, o)), windows(HTTP3PatchPolicy(g, ByListener, o)), windows(EnvoyFilter(g, pool, o)))
+		if got != want {
+			t.Errorf("%v: Envoy Gateway, its HTTP/3 and Istio get %s windows, want %s", maxWait, got, want)
+		}
+	}
+}
+
 func TestAHookThatFailsOpenOutlastsABurst(t *testing.T) {
 	for maxWait, want := range map[time.Duration]string{0: "10s", 5 * time.Second: "21s"} {
 		if got := Filter("edge/public", Options{MaxWait: maxWait})["typed_config"].(fields)["message_timeout"]; got != want {
