@@ -100,6 +100,18 @@ func ExampleClient_Handler() {
 	// 429
 }
 
+// A server whose requests may wait their turn needs other windows for HTTP/2.
+func ExampleHTTP2Config() {
+	limits := exampleClient()
+	defer limits.Close()
+	mux := http.NewServeMux()
+
+	server := &http.Server{Addr: ":8443", Handler: limits.Handler("storefront", mux), HTTP2: client.HTTP2Config()}
+
+	fmt.Println(server.HTTP2.MaxConcurrentStreams, "streams")
+	// Output: 100 streams
+}
+
 // A request to a language model reserves an estimate, and settles the real cost.
 func ExampleClient_Reserve() {
 	limits := exampleClient()

@@ -25,7 +25,8 @@ import (
 // Handler limits the requests to next by the policies of a domain. A denied request gets status 429
 // with Retry-After, and all answers have the RateLimit headers, unless onDeny of a limit says otherwise. A request keeps the slots of limits on requests
 // in flight until next returns. Limits whose cost reads the response get it then, see also ReportUsage. Behind a proxy, set Options.TrustedHops.
-// With Options.MaxWait, a request waits its turn at limits with the field wait.
+// With Options.MaxWait, a request waits its turn at limits with the field wait. It leaves the queue with its client, unless it has
+// a body over HTTP/1 that is above 64 KiB, chunked, or announced by Expect. For HTTP/2, give the server HTTP2Config.
 //
 // Next does not run for a request that cannot be decided:
 //
@@ -38,6 +39,10 @@ import (
 // A gRPC caller gets the status of UnaryServerInterceptor instead.
 func (c *Client) Handler(domain string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var early *earlyBody
+		if c.options.MaxWait > 0 && needsReadAhead(r) {
+			early = readAhead(r.Body)
+		}
 		d, slots, err := c.admit(r.Context(), &incoming{
 			Request: Request{
 				Domain: domain, Method: r.Method, Path: r.URL.RequestURI(), Host: r.Host,
@@ -45,6 +50,11 @@ func (c *Client) Handler(domain string, next http.Handler) http.Handler {
 			},
 			headers: r.Header, withHTTP: true,
 		})
+		if early != nil && !early.cancel() {
+			defer early.await()
+			r = r.WithContext(r.Context()) // a copy, because the server still uses the original body
+			r.Body = early
+		}
 		defer slots.releaseInBackground()
 		for name, value := range d.answer.GetFields() {
 			w.Header().Set(name, value)
