@@ -17,6 +17,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
@@ -129,6 +130,21 @@ func lossyProxy(t *testing.T, enforcerURL string) string {
 	})
 }
 
+// stoppingQueue answers its first call as a stopping enforcer does. It admits the others after a wait that outlasts the
+// driver's timeout.
+func stoppingQueue(t *testing.T) string {
+	var stopped atomic.Bool
+	return serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		if !stopped.Swap(true) {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		time.Sleep(200 * time.Millisecond)
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprint(w, `{"outcome":"admitted"}`)
+	})
+}
+
 func TestExamples(t *testing.T) {
 	suite.Only(t, suite.Examples)
 	if *tools == "" {
@@ -167,6 +183,11 @@ func TestExamples(t *testing.T) {
 				}
 			}
 			e.prints("503+wait denied-503", broken, "60 closed serve quick", "")
+
+			e.prints("denied-503", broken, "60 open wait", "")
+			if log := e.prints("admitted", stoppingQueue(t), "0.05 open wait", ""); strings.Count(log, "no enforcer answers") != 1 {
+				t.Errorf("the log of a request that waits at a second enforcer is %q", log)
+			}
 		})
 	}
 }

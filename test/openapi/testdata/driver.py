@@ -19,6 +19,9 @@ def run(step: str) -> str:
     if step == "serve":
         status, headers = app.serve("python")
         return f"{status}+wait" if int(headers.get("Retry-After", 0)) > 0 else str(status)
+    if step == "wait":
+        sluice.check("storefront", {"wait": "30s"})
+        return "admitted"
     work = {"slow": ask_model, "quick": lambda: ("text", 7000), "fail": fail}[step]
     return app.complete("python", work)
 

@@ -1,11 +1,15 @@
 // Runs app.ts of docs/http.md for examples_test.go: driver.js TIMEOUT open|closed STEP...
 import { complete, serve } from "./app.js";
-import { call, Denied, Refused, settings } from "./sluice.js";
+import { call, check, Denied, Refused, settings } from "./sluice.js";
 
 async function run(step: string): Promise<string> {
   if (step === "serve") {
     const { status, headers } = await serve("typescript");
     return Number(headers.get("Retry-After")) > 0 ? `${status}+wait` : String(status);
+  }
+  if (step === "wait") {
+    await check("storefront", { wait: "30s" });
+    return "admitted";
   }
   return complete("typescript", async () => {
     if (step === "fail") throw new Error("failed");
