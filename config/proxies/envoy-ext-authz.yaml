@@ -15,6 +15,8 @@ static_resources:
           stat_prefix: ingress
           use_remote_address: true     # the client's address is that of the connection, not what X-Forwarded-For says
           upgrade_configs: [{upgrade_type: websocket}]
+          http2_protocol_options:      # the connection's window covers all streams, or waiting uploads would block admitted ones
+            {max_concurrent_streams: 1000, initial_stream_window_size: 1048576, initial_connection_window_size: 2147483647}
           route_config:
             virtual_hosts:
             - name: all
@@ -32,8 +34,6 @@ static_resources:
               allowed_headers: {patterns: [{exact: x-api-key}]}  # each header that a policy reads
               encode_raw_headers: true              # or Envoy joins a repeated header, and it names a new client
               http_service:
-                server_uri: {uri: "http://sluice", cluster: sluice, timeout: 0.25s}
-                path_override: /v1/auth/shop?headers=x-forwarded&hops=1
                 authorization_request:
                   headers_to_add:
                   - {key: x-forwarded-method, value: "%REQ(:method)%"}
@@ -44,12 +44,16 @@ static_resources:
                   allowed_client_headers_on_success: {patterns: [{prefix: ratelimit}]}
                 retry_policy:                       # another enforcer answers while one restarts
                   retry_on: connect-failure,reset,5xx
-                  num_retries: 2
-                  retry_back_off: {base_interval: 0.001s, max_interval: 0.01s}
                   retry_host_predicate:
                   - name: envoy.retry_host_predicates.previous_hosts
                     typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
                   host_selection_retry_max_attempts: 3
+                  # max_interval also limits each try.
+                  # To let requests wait for 5 s, make the four changes marked "to wait".
+                  retry_back_off: {base_interval: 0.001s, max_interval: 0.15s}       # to wait: 6s
+                  num_retries: 2                    # to wait: 12
+                path_override: /v1/auth/shop?headers=x-forwarded&hops=1              # to wait: append &wait=5s
+                server_uri: {uri: "http://sluice", cluster: sluice, timeout: 0.25s}  # to wait: 21s, which is four waits and 1 s
           - name: envoy.filters.http.router
             typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router}
   clusters:
@@ -63,6 +67,9 @@ static_resources:
   - name: sluice
     type: STRICT_DNS
     connect_timeout: 0.1s
+    circuit_breakers:                  # by default, 1,024 waiting requests let further ones pass unchecked, and only 3 can retry
+      thresholds:
+      - {max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000, max_retries: 1000000}
     outlier_detection: {interval: 1s, base_ejection_time: 1s}  # an enforcer that hangs is excluded after 5 late answers
     load_assignment:
       cluster_name: sluice

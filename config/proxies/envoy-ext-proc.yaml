@@ -15,6 +15,8 @@ static_resources:
           stat_prefix: ingress
           use_remote_address: true     # the client's address is that of the connection, not what X-Forwarded-For says
           upgrade_configs: [{upgrade_type: websocket}]
+          http2_protocol_options:      # the connection's window covers all streams, or waiting uploads would block admitted ones
+            {max_concurrent_streams: 1000, initial_stream_window_size: 1048576, initial_connection_window_size: 2147483647}
           route_config:
             virtual_hosts:
             - name: all
@@ -27,7 +29,6 @@ static_resources:
             typed_config:
               "@type": type.googleapis.com/envoy.extensions.filters.http.ext_proc.v3.ExternalProcessor
               failure_mode_allow: true   # fail open; false: clients get 500 or 504
-              message_timeout: 10s       # for all tries; with message_timeout: 1s, a burst that stalls Envoy passes unchecked
               allow_mode_override: true  # an enforcer asks for the response if a limit needs it
               processing_mode: {request_header_mode: SEND, response_header_mode: SKIP}
               request_attributes:
@@ -36,17 +37,21 @@ static_resources:
               metadata_options: {forwarding_namespaces: {untyped: [envoy.filters.http.jwt_authn]}}
               grpc_service:            # without a timeout, which would end the streams of long responses
                 envoy_grpc: {cluster_name: sluice}
-                initial_metadata:
-                - {key: sluice-domain, value: shop}
-                - {key: sluice-quota-headers, value: always}  # RateLimit on each 200, for a second message
                 retry_policy:          # another enforcer answers while one restarts
-                  num_retries: 3
                   retry_on: connect-failure,refused-stream,reset,unavailable
                   retry_back_off: {base_interval: 0.005s, max_interval: 0.05s}
                   retry_host_predicate:
                   - name: envoy.retry_host_predicates.previous_hosts
                     typed_config: {"@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate}
                   host_selection_retry_max_attempts: 3
+                  # To let requests wait for 5 s, make the three changes marked "to wait".
+                  num_retries: 3       # to wait: 12
+                initial_metadata:
+                - {key: sluice-domain, value: shop}
+                - {key: sluice-quota-headers, value: always}  # RateLimit on each 200, for a second message
+                #- {key: sluice-max-wait, value: 5s}          # to wait: remove the first "#"
+              message_timeout: 10s     # to wait: 40s, which is four waits and 20 s for an enforcer that hangs
+              # That timeout is for all tries. With message_timeout: 1s, a burst that stalls Envoy passes unchecked.
           - name: envoy.filters.http.router
             typed_config: {"@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router}
   clusters:
@@ -64,7 +69,10 @@ static_resources:
       envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
         "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
         explicit_http_config:          # with http2_protocol_options: {}, a client's tiny chunks make Envoy close the connection
-          http2_protocol_options: {max_outbound_frames: 10000000, max_outbound_control_frames: 10000000}
+          http2_protocol_options:
+            max_outbound_frames: 10000000
+            max_outbound_control_frames: 10000000
+            connection_keepalive: {interval: 10s, timeout: 10s}  # waiting requests leave an enforcer that hangs
     circuit_breakers:                  # by default, 1,024 open responses let all further requests pass unchecked
       thresholds:
       - {max_connections: 1000000, max_pending_requests: 1000000, max_requests: 1000000, max_retries: 1000000}

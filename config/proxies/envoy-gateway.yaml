@@ -38,7 +38,7 @@ spec:
             retry_policy:            # another enforcer answers while one restarts
               retry_on: connect-failure,reset,5xx
               num_retries: 2
-              retry_back_off: {base_interval: 0.001s, max_interval: 0.01s}
+              retry_back_off: {base_interval: 0.001s, max_interval: 0.15s}  # the latter also limits each try
   - type: type.googleapis.com/envoy.config.cluster.v3.Cluster
     name: sluice
     operation:

@@ -7,6 +7,7 @@
 --   txn.ratelimit_policy   RateLimit-Policy
 
 local address = "abns@sluice"  -- where `listen sluice` listens
+local patience = 600000        -- milliseconds; longer than all tries of `listen sluice`, whose timeouts apply
 
 -- These fields belong to one connection, or to the request's body, which stays here.
 local hop = {"connection", "content-length", "expect", "keep-alive", "te", "transfer-encoding", "upgrade"}
@@ -29,7 +30,7 @@ end
 core.register_action("sluice", {"http-req"}, function(txn, domain)
   local answer = core.httpclient():get{
     url = "http://sluice/v1/auth/" .. domain .. "?headers=x-forwarded&hops=1",
-    dst = address, headers = describe(txn), timeout = 1000,
+    dst = address, headers = describe(txn), timeout = patience,
   }
   local status = answer.status or 0
   txn:set_var("txn.sluice", status)

@@ -15,22 +15,6 @@ http:
       rule: PathPrefix(`/`)
       middlewares: [open, again]  # without open it fails closed
       service: enforcers
-  middlewares:
-    sluice:
-      forwardAuth: {address: "http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=2"}
-    balanced:  # use it in place of sluice behind one load balancer
-      chain: {middlewares: [unforged, trusting]}
-    unforged:  # a balancer passes these on from the client
-      headers: {customRequestHeaders: {X-Forwarded-Host: "", X-Forwarded-Method: "", X-Forwarded-Uri: ""}}
-    trusting:
-      forwardAuth:
-        address: http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=3
-        trustForwardHeader: true
-        authResponseHeaders: [X-Forwarded-Host]
-    open:  # answers 200 if no enforcer does
-      errors: {status: ["500-599"], statusRewrites: {"500-599": 200}, service: ping@internal, query: /}
-    again:  # asks another enforcer if there is no connection to the first one
-      retry: {attempts: 3, initialInterval: 1ms}
   services:
     app:
       loadBalancer:
@@ -38,11 +22,32 @@ http:
     enforcers:
       loadBalancer:
         serversTransport: quick
-        passiveHealthCheck: {failureWindow: 500ms, maxFailedAttempts: 1}
         servers:
         - url: http://enforcer-1:8080
         - url: http://enforcer-2:8080
         - url: http://enforcer-3:8080
+        # To let requests wait for 5 s, make the changes marked "to wait".
+        passiveHealthCheck: {failureWindow: 500ms, maxFailedAttempts: 1}  # to wait: remove this line
   serversTransports:
     quick:
-      forwardingTimeouts: {dialTimeout: 100ms, responseHeaderTimeout: 250ms}
+      forwardingTimeouts: {dialTimeout: 100ms, responseHeaderTimeout: 250ms}  # to wait: 6s
+  middlewares:
+    again:  # asks another enforcer if the first one is gone, starts or stops
+      retry:
+        # Before Traefik 3.7, remove status, and do not let requests wait.
+        status: ["502-503"]   # to wait: 502-504
+        attempts: 3           # to wait: 12
+        initialInterval: 1ms  # to wait: 100ms
+    sluice:
+      forwardAuth: {address: "http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=2"}  # to wait: append &wait=5s
+    balanced:  # use it in place of sluice behind one load balancer
+      chain: {middlewares: [unforged, trusting]}
+    unforged:  # a balancer passes these on from the client
+      headers: {customRequestHeaders: {X-Forwarded-Host: "", X-Forwarded-Method: "", X-Forwarded-Uri: ""}}
+    trusting:
+      forwardAuth:
+        address: http://127.0.0.1:8079/v1/auth/shop?headers=x-forwarded&hops=3  # to wait: append &wait=5s
+        trustForwardHeader: true
+        authResponseHeaders: [X-Forwarded-Host]
+    open:  # answers 200 if no enforcer does
+      errors: {status: ["500-599"], statusRewrites: {"500-599": 200}, service: ping@internal, query: /}

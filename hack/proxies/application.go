@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,6 +22,8 @@ type application struct {
 
 	mu               sync.Mutex
 	exports, highest int // requests for /export in flight, now and at most; guarded by mu
+
+	counted atomic.Int64 // requests below /counted/
 }
 
 // count adds to the requests for /export in flight, and returns the highest number so far.
@@ -69,6 +72,8 @@ func (a *application) serve(w http.ResponseWriter, r *http.Request) {
 		a.count(1)
 		time.Sleep(exportTime)
 		a.count(-1)
+	case strings.HasPrefix(r.URL.Path, "/counted/"):
+		a.counted.Add(1)
 	case r.URL.Path == "/spend":
 		time.Sleep(workTime)
 		w.Header().Set("X-Tokens", r.Header.Get(costField))

@@ -27,7 +27,7 @@ const makesNoCall = "it makes no call: with the gossip key it is a member of the
 // proxies are the proxies of docs/proxies.md that run here.
 var proxies = []proxy{
 	{
-		name: "nginx", program: "nginx", files: []string{"nginx.conf"},
+		name: "nginx", program: "nginx", files: []string{"nginx.conf"}, waits: true,
 		place:   proxytest.PlaceNginx,
 		closed:  [2]string{proxytest.NginxFailsOpen, ""},
 		wrapper: proxytest.NginxMain,
@@ -47,7 +47,7 @@ var proxies = []proxy{
 		lacks:   map[string]string{factProblem: ownPage, factRestart: "the controller knows one address; in a cluster its Service leads to an enforcer that is ready"},
 	},
 	{
-		name: "HAProxy", program: "haproxy", files: []string{"haproxy.cfg", "haproxy.lua"},
+		name: "HAProxy", program: "haproxy", files: []string{"haproxy.cfg", "haproxy.lua"}, waits: true,
 		place: func(at site) []string {
 			return append(at.EnforcerHTTP(), "app:8080", at.App, "/etc/haproxy", at.Dir, "abns@sluice", "abns@sluice-"+at.Port(),
 				"bind :::80 v4v6", "bind "+at.V4+ifAny(",%s", strings.NewReplacer("[", "", "]", "").Replace(at.V6)))
@@ -56,7 +56,7 @@ var proxies = []proxy{
 		command: func(_ site, file string) []string { return []string{"-db", "-f", file} },
 	},
 	{
-		name: "Caddy", program: "caddy", files: []string{"Caddyfile"},
+		name: "Caddy", program: "caddy", files: []string{"Caddyfile"}, waits: true,
 		place: func(at site) []string {
 			return append(at.EnforcerHTTP(), "app:8080", at.App, "\n:80 {", "\n:"+at.Port()+" {")
 		},
@@ -68,7 +68,7 @@ var proxies = []proxy{
 		command: func(_ site, file string) []string { return []string{"run", "--adapter", "caddyfile", "--config", file} },
 	},
 	{
-		name: "Traefik", program: "traefik", files: []string{"traefik.yaml", "traefik-dynamic.yaml"},
+		name: "Traefik", program: "traefik", files: []string{"traefik.yaml", "traefik-dynamic.yaml"}, waits: true,
 		place: func(at site) []string {
 			return append(at.EnforcerHTTP(), "app:8080", at.App, ":80\"", at.V4+"\"", "127.0.0.1:8079", at.Inner, "/etc/traefik", at.Dir)
 		},
@@ -92,20 +92,20 @@ var proxies = []proxy{
 		},
 	},
 	{
-		name: "Envoy-ext_authz", program: "envoy", files: []string{"envoy-ext-authz.yaml"},
+		name: "Envoy-ext_authz", program: "envoy", files: []string{"envoy-ext-authz.yaml"}, waits: true,
 		place:   placeEnvoy,
 		closed:  [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
 		command: proxytest.EnvoyCommand,
 	},
 	{
-		name: "Envoy-ext_proc", program: "envoy", files: []string{"envoy-ext-proc.yaml"},
+		name: "Envoy-ext_proc", program: "envoy", files: []string{"envoy-ext-proc.yaml"}, waits: true, slots: true,
 		place:         placeEnvoy,
 		closed:        [2]string{"failure_mode_allow: true", "failure_mode_allow: false"},
 		hidesRefusals: true,
 		command:       proxytest.EnvoyCommand,
 	},
 	{
-		name: "Envoy-module", program: "envoy", files: []string{"envoy-module.yaml"},
+		name: "Envoy-module", program: "envoy", files: []string{"envoy-module.yaml"}, waits: true, slots: true,
 		place:   proxytest.PlaceEnvoy, // its policies describe requests, not descriptors
 		closed:  [2]string{"onFailure: Admit", "onFailure: Deny"},
 		command: proxytest.EnvoyCommand,

@@ -30,11 +30,6 @@ spec:
     when: ["request.path.startsWith('/address/')"]
     key: ["source.address", "request.path"]
     rate: {requests: 3, per: 1h}
-  - name: delayed
-    when: ["request.path == '/delayed'"]
-    rate: {requests: 5, per: 1s}
-    burst: 1
-    wait: {upTo: 10s}
   - name: rare
     when: ["request.path == '/rare'"]
     rate: {requests: 1, per: 50s}

@@ -37,7 +37,7 @@ type options struct {
 func main() {
 	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
 	var opts options
-	known := append(names(proxies), hookName, queueName, replayName)
+	known := append(names(proxies), hookName, queueName, waitsName, replayName)
 	flags.StringVar(&opts.bin, "bin", "bin", "folder of the enforcer binary (make build)")
 	flags.StringVar(&opts.programs, "programs", "bin/proxies/programs", "file with a line \"NAME PATH\" for each proxy (hack/proxies/install.sh prints it)")
 	flags.StringVar(&opts.config, "config", "config/proxies", "folder of the proxies' configurations")
@@ -80,6 +80,9 @@ func run(ctx context.Context, opts options) error {
 	if err := s.checkQueue(); err != nil {
 		return err
 	}
+	if err := s.checkWaits(); err != nil {
+		return err
+	}
 	if err := s.checkReplay(); err != nil {
 		return err
 	}
@@ -107,7 +110,7 @@ func run(ctx context.Context, opts options) error {
 	if err := s.checkCaddysAuthentication(alone[0]); err != nil {
 		return err
 	}
-	if err := errors.Join(s.checkDelay(alone[0]), s.checkForgedWait(alone[0])); err != nil {
+	if err := s.checkForgedWait(alone[0]); err != nil {
 		return err
 	}
 	if err := s.checkRedirects(alone[0]); err != nil {

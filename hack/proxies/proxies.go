@@ -42,6 +42,9 @@ type proxy struct {
 	// hasty keeps the short timeouts of the files. Only the facts about outages need them.
 	hasty bool
 
+	// waits means that requests can wait, after the edit that the files mark. With slots, they can also wait for a slot.
+	waits, slots bool
+
 	// rotates means that the proxy follows the file of its token.
 	rotates bool
 

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -72,5 +74,45 @@ func TestTheDiffsOfThePageApply(t *testing.T) {
 		if _, err := all.apply(file, string(text)); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+// TestTheMarkedEditsDeclareAWait finds a file whose comments no longer lead to a wait, or mark several places.
+func TestTheMarkedEditsDeclareAWait(t *testing.T) {
+	const longestEdit = 25 // lines from the first mark to the last
+	for _, p := range proxies {
+		var edited string
+		for _, file := range p.files {
+			text, err := os.ReadFile(filepath.Join(config, file))
+			if err != nil {
+				t.Fatal(err)
+			}
+			first, last := bytes.Index(text, []byte(waitMark)), bytes.LastIndex(text, []byte(waitMark))
+			if first >= 0 && bytes.Count(text[first:last], []byte("\n")) > longestEdit {
+				t.Errorf("the marks of %s are far apart", file)
+			}
+			changed, err := letWait(file, string(text))
+			if err != nil {
+				t.Error(err)
+			}
+			edited += changed
+		}
+		declares := regexp.MustCompile(`(?m)^[^#\n]*(&wait=|sluice-max-wait, value: )5s`).MatchString(edited)
+		if p.waits && p.name != "Envoy-module" && !declares {
+			t.Errorf("%s declares no wait after its edit", p.name)
+		}
+	}
+}
+
+// With abortonclose, a client that closes its sending side interrupts the script. Without this rule, about one such request in
+// a hundred reaches the application unchecked. That race is too rare for a check with the real HAProxy.
+func TestHAProxyDeniesARequestWhoseScriptWasInterrupted(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(config, "haproxy.cfg"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	rule := regexp.MustCompile(`lua\.sluice shop\n( *#.*\n)* *http-request deny .*unless \{ var\(txn\.sluice\) -m found \}`)
+	if !rule.Match(text) {
+		t.Error("no rule after lua.sluice denies a request without its result")
 	}
 }

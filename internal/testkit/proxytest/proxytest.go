@@ -47,16 +47,10 @@ func (at Site) Environment(path string) []string {
 	return env
 }
 
-var (
-	// shortTimeout matches the timeouts of up to a second. In Envoy's rate limit filter, max_interval also limits each try.
-	shortTimeout = regexp.MustCompile(`((?i:timeout)(?: connect| server)?:? |max_interval: )(\d{1,3}ms|0\.\d+s|1s)\b`)
-
-	// luaTimeout matches the timeout of haproxy.lua, which is in milliseconds.
-	luaTimeout = regexp.MustCompile(`timeout = \d+`)
-)
+// shortTimeout matches the timeouts of up to a second. In Envoy's rate limit filter, max_interval also limits each try.
+var shortTimeout = regexp.MustCompile(`((?i:timeout)(?: connect| server)?:? |max_interval: )(\d{1,3}ms|0\.\d+s|1s)\b`)
 
 // Patient sets the short timeouts in a proxy's file to 10 s, so that a busy machine does not change what the proxy does.
 func Patient(text string) string {
-	text = shortTimeout.ReplaceAllString(text, "${1}10s")
-	return luaTimeout.ReplaceAllString(text, "timeout = 10000")
+	return shortTimeout.ReplaceAllString(text, "${1}10s")
 }
