@@ -198,7 +198,7 @@ func TestIngressesHaveTheKeyOfTheirController(t *testing.T) {
 
 func TestADelayedBurstIsOfferedAsAWait(t *testing.T) {
 	for _, c := range []struct{ rate, args, policies, note string }{
-		{"10r/s", "burst=20", "z: 10/1s+21 [source.address]", "add &wait=2s to the address of Sluice, raise its proxy_read_timeout by 2s, and then set burst: 1 and wait: {upTo: 2s}"},
+		{"10r/s", "burst=20", "z: 10/1s+21 [source.address]", "add &wait=2s to the address of Sluice, raise its proxy_read_timeout by 2s, set proxy_next_upstream_tries 6, and then set burst: 1 and wait: {upTo: 2s}"},
 		{"3r/s", "burst=12 delay=8", "z: 3/1s+13 [source.address]", "set burst: 9 and wait: {upTo: 1334ms}"},
 		{"1r/m", "burst=5", "z: 1/1m+6 [source.address]", "{upTo: 60s}, which denies requests that nginx delayed for longer"},
 		{"10r/s", "burst=20 nodelay", "z: 10/1s+21 [source.address]", ""},

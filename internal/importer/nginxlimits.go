@@ -139,7 +139,7 @@ func offerWait(burst, delayed, rate int64, per string) string {
 	if ms%1000 == 0 {
 		wait = fmt.Sprintf("%ds", ms/1000)
 	}
-	offer := fmt.Sprintf("; to delay it, add &wait=%[1]s to the address of Sluice, raise its proxy_read_timeout by %[1]s, and then set burst: %[2]d and wait: {upTo: %[1]s}",
+	offer := fmt.Sprintf("; to delay it, add &wait=%[1]s to the address of Sluice, raise its proxy_read_timeout by %[1]s, set proxy_next_upstream_tries 6, and then set burst: %[2]d and wait: {upTo: %[1]s}",
 		wait, burst-delayed+1)
 	if needed > maxwait.Longest.Milliseconds() {
 		offer += ", which denies requests that nginx delayed for longer"

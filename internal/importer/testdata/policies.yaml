@@ -8,7 +8,7 @@
 # differs: nginx: each replica counted alone, and Sluice counts for all: multiply the rates by the replicas to admit as much as before
 # differs: nginx: a denied request gets 429; the default of nginx is 503
 # to do: sources/nginx.conf > http > server shop.example: replace limit_req by auth_request to /v1/auth/shop.clients, as in docs/switch/nginx.md
-# differs: sources/nginx.conf > http > server shop.example > location ~ ^/api/: nginx delayed the burst of zone keys, and Sluice admits it at once; to delay it, add &wait=500ms to the address of Sluice, raise its proxy_read_timeout by 500ms, and then set burst: 1 and wait: {upTo: 500ms}
+# differs: sources/nginx.conf > http > server shop.example > location ~ ^/api/: nginx delayed the burst of zone keys, and Sluice admits it at once; to delay it, add &wait=500ms to the address of Sluice, raise its proxy_read_timeout by 500ms, set proxy_next_upstream_tries 6, and then set burst: 1 and wait: {upTo: 500ms}
 # to do: sources/nginx.conf > http > server shop.example > location ~ ^/api/: replace limit_req by auth_request to /v1/auth/shop.keys, as in docs/switch/nginx.md
 # differs: ingress-nginx: each replica counted alone, and Sluice counts for all: multiply the rates by the replicas to admit as much as before
 # differs: ingress-nginx: a denied request gets 429; the default of nginx is 503
