@@ -273,7 +273,9 @@ spec:
                           description: |-
                             Timeout is when a slot returns by itself, because its caller may have died.
                             Use more than the longest request takes. It is a duration from 100ms to 24h,
-                            in hours, minutes, seconds and milliseconds, such as 10m.
+                            in hours, minutes, seconds and milliseconds, such as 10m. Envoy's ext_proc
+                            filter and the module renew a slot while its request runs, and lose it within
+                            30s if they die.
                           maxLength: 32
                           type: string
                           x-kubernetes-validations:
