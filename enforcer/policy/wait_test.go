@@ -12,7 +12,7 @@ func TestErrorsInAWait(t *testing.T) {
 		`wait.upTo: "Day"`:          func(l *Limit) { l.Wait.UpTo = "Day" },
 		"wait.requests: 10001":      func(l *Limit) { l.Wait.Requests = 10_001 },
 		"algorithm FixedWindow":     func(l *Limit) { l.Algorithm = FixedWindow },
-		"FairShare with wait":           func(l *Limit) { l.Algorithm, l.Wait, l.OnUnreachable = FairShare, nil, "Deny" },
+		"FairShare with wait":       func(l *Limit) { l.Algorithm, l.Wait, l.OnUnreachable = FairShare, nil, "Deny" },
 		"either waits or is banned": func(l *Limit) { l.Ban = "1m" },
 		"waiting cannot slow it":    func(l *Limit) { l.Charge = Always },
 		"work that is already done": func(l *Limit) { l.Cost = "response.status" },
