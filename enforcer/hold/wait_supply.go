@@ -15,6 +15,9 @@ type Buckets interface {
 	// TimeUntil returns when a bucket has the tokens for a cost: 0 if it has them now, and limit.Forever if it never will.
 	TimeUntil(now limit.Instant, id estimate.ID, aside, cost limit.Amount) limit.Span
 
+	// Level returns the tokens of a bucket, and whether it is full.
+	Level(now limit.Instant, id estimate.ID) (tokens limit.Amount, full bool)
+
 	// Charge takes a cost from a bucket, and reports whether it had the tokens. The refill counts from the time at.
 	Charge(now limit.Instant, id estimate.ID, aside, cost limit.Amount, at limit.Instant) bool
 
@@ -197,6 +200,7 @@ func (n *Node) tellOrder(now limit.Instant, q *queue, client estimate.ID) {
 	}
 	if line := q.lines.Of(client.Key); line != nil {
 		d.Waits, d.Since, d.Variant = true, line.Oldest.Value.since, line.Newest.Value.client().Variant
+		d.Cost = line.Next().Value.ask.Parts[0].Tokens
 	}
 	q.order.Set(now, client.Key, d)
 }
@@ -223,46 +227,69 @@ func (n *Node) dispatchCounter(now limit.Instant, q *queue, client estimate.ID) 
 
 // callNext calls the Ask that is next for a supply. It returns false if that one has to go on waiting.
 func (n *Node) callNext(now limit.Instant, s *supply) bool {
+	if s.queue.hasSlots() {
+		return n.callForSlot(now, s)
+	}
+	return n.callForTokens(now, s)
+}
+
+func (n *Node) callForSlot(now limit.Instant, s *supply) bool {
 	q, key := s.queue, s.client.Key
-	if q.order != nil {
-		if q.hasSlots() && n.freeSlots(q, s.client) <= 0 { // saves the search
+	if q.order == nil {
+		e := q.lines.Of(key).Next().Value
+		if n.freeSlots(q, e.client()) <= 0 {
 			return false
 		}
-		key, _ = q.order.First(now)
+		n.callServed(now, e)
+		return true
 	}
-	line := q.lines.Of(key)
-	e := line.Next().Value
-	amount := q.amountOf(&e.ask)
-	switch left := n.timeUntil(now, q, e.client(), amount); {
-	case left == 0:
-		q.tellGrant(now, key, amount)
-		line.NoteServed()
-		n.call(now, e, called)
-	case q.hasSlots():
-		return false
-	case left == limit.Forever:
-		n.call(now, e, pushedOut)
-	default:
-		if s.aside > 0 { // no refill replaces those tokens, so it may be of no use to look soon
-			left = max(left, interval)
-		}
-		s.refillAt = now.Add(min(left, refillCheckTime))
-		n.refills.Put(s)
+	if n.freeSlots(q, s.client) <= 0 {
 		return false
 	}
-	n.tellOrder(now, q, e.client())
+	key, _ = q.order.FirstForSlot(now)
+	q.order.GrantSlot(now, key)
+	n.callServed(now, q.lines.Of(key).Next().Value)
 	return true
 }
 
-// tellGrant tells the order of a capacity that its first client is served.
-func (q *queue) tellGrant(now limit.Instant, client limit.Key, amount limit.Amount) {
-	switch {
-	case q.order == nil:
-	case q.hasSlots():
-		q.order.GrantSlot(now, client)
-	default:
-		q.order.GrantTokens(now, client, amount)
+func (n *Node) callForTokens(now limit.Instant, s *supply) bool {
+	q, key := s.queue, s.client.Key
+	var free, missing limit.Amount
+	if q.order != nil {
+		level, full := n.buckets.Level(now, q.counterOf(s.client))
+		free = level.Sub(s.aside)
+		key, missing = q.order.FirstForTokens(now, waiting.Tokens{Free: free, Overflows: full})
 	}
+	e := q.lines.Of(key).Next().Value
+	left := n.timeUntil(now, q, e.client(), q.amountOf(&e.ask))
+	switch {
+	case left == limit.Forever:
+		n.call(now, e, pushedOut)
+		n.tellOrder(now, q, e.client())
+		return true
+	case missing > 0:
+		left = n.timeUntil(now, q, e.client(), free.Add(missing))
+	case left == 0:
+		if q.order != nil {
+			q.order.GrantTokens(now, key)
+		}
+		n.callServed(now, e)
+		return true
+	}
+	if s.aside > 0 { // no refill replaces those tokens, so it may be of no use to look soon
+		left = max(left, interval)
+	}
+	s.refillAt = now.Add(min(max(left, 1), refillCheckTime))
+	n.refills.Put(s)
+	return false
+}
+
+// callServed calls an Ask whose turn has come.
+func (n *Node) callServed(now limit.Instant, e *queued) {
+	q := e.supply.queue
+	q.lines.Of(e.client().Key).NoteServed()
+	n.call(now, e, called)
+	n.tellOrder(now, q, e.client())
 }
 
 // withdrawPromises gives the buckets back what the queues have claimed.

@@ -29,6 +29,22 @@ func (n *Node) TimeUntil(now limit.Instant, id estimate.ID, aside, cost limit.Am
 	return max(1, l.params.RetryAfter(l.params.Debit(l.leasedState(now), now, aside), now, cost))
 }
 
+// Level returns the tokens of a bucket that no node has leased, and whether it is full. It is empty unless this node decides.
+func (n *Node) Level(now limit.Instant, id estimate.ID) (tokens limit.Amount, full bool) {
+	sh := n.shardOf(id.Key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if !n.decidesOn(now, id) {
+		return 0, false
+	}
+	l := n.currentLedger(now, sh, id)
+	if l == nil {
+		return 0, false
+	}
+	tokens = l.unleased(now)
+	return tokens, tokens >= l.params.Burst()
+}
+
 // Charge takes a cost from a bucket, and reports whether it had the tokens beside those that are set aside.
 //
 // The refill counts from the time at, when the request was already waiting. Otherwise a small bucket would overflow while

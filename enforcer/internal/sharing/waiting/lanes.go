@@ -1,16 +1,21 @@
 package waiting
 
-import "cmp"
+import (
+	"cmp"
+	"math/bits"
+)
 
 // lanes has the waiting clients of a tier, and finds the least served one without a pass over them.
 //
 // One heap cannot do that, because running requests change the services all the time. But clients of the same pace never
-// overtake each other, so each pace has a heap of its own. Lanes are few: clients differ only in slots and weights.
+// overtake each other, so each pace has a heap of its own. For a rate, each size of request has one, so that cheap requests
+// can pass costly ones. Lanes are few: clients differ only in slots, weights and sizes.
 type lanes []*lane
 
-// lane has the clients of one load and one pace. An empty lane is used again for others.
+// lane has the clients of one load, pace and size. An empty lane is used again for others.
 type lane struct {
 	load, pace float64
+	size       int
 	clients    Ranking[*contender]
 }
 
@@ -24,7 +29,12 @@ func newLane() *lane {
 	return &lane{clients: NewRanking(before, func(c *contender) *int { return &c.position })}
 }
 
-func (l *lane) suits(c *contender) bool { return l.load == c.load() && l.pace == c.pace() }
+// size is the same for costs from a power of 2 up to the next.
+func (c *contender) size() int { return bits.Len64(uint64(c.Cost)) }
+
+func (l *lane) suits(c *contender) bool {
+	return l.load == c.load() && l.pace == c.pace() && l.size == c.size()
+}
 
 // put adds a client, or moves it after a change.
 func (ls *lanes) put(c *contender) {
@@ -59,6 +69,7 @@ func (ls *lanes) laneFor(c *contender) *lane {
 	}
 	empty.load = c.load()
 	empty.pace = c.pace()
+	empty.size = c.size()
 	return empty
 }
 

@@ -197,7 +197,7 @@ func (s *service) leaveLine(j *job, served bool) {
 
 func (s *service) dispatch() {
 	for s.inUse < s.slots {
-		key, waits := s.order.First(s.instant())
+		key, waits := s.order.FirstForSlot(s.instant())
 		if !waits {
 			return
 		}

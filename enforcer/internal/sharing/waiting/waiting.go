@@ -27,6 +27,13 @@
 // newcomer raises the door as if all newcomers were one client with the sum of their weights. So a crowd pays for itself.
 // Rare newcomers go first, because together they count for at least 30 % of the weight. A newcomer of weight 10
 // begins at a tenth of the way from the floor to the door.
+//
+// # Costly requests
+//
+// A bucket may need minutes to save up for the first request. Cheaper ones pass it meanwhile, if their clients are within
+// their shares. The front decides that: it is the service that each client would have if they all got their shares of each
+// token as it refills. A client that has had no more may pass. So the bucket saves the share of the costly request, and
+// whatever the others leave. For a costly request within a minimum, it saves that minimum.
 package waiting
 
 import "github.com/sluice-dev/sluice/enforcer/limit"

@@ -1,0 +1,61 @@
+package call
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// The tokens of a costly request take 8 s to refill, and a modest client uses a fifth of the rate.
+func TestACostlyRequestDelaysNoModestClient(t *testing.T) {
+	oneClient := func(int) string { return "costly" }
+	for name, c := range map[string]struct {
+		override policy.Override
+		sender   func(number int) string
+		maxWait  limit.Span
+		want     float64 // tokens a second of the costly requests
+	}{
+		"that waits":       {policy.Override{Weight: 1}, oneClient, limit.Minute, 33},
+		"that times out":   {policy.Override{Weight: 1}, oneClient, 2 * limit.Second, 33},
+		"within a minimum": {policy.Override{Priority: "Low", Minimum: 5}, oneClient, 2 * limit.Second, 33},
+		"of visitors":      {policy.Override{Weight: 1}, func(n int) string { return fmt.Sprint("costly", n) }, 2 * limit.Second, 33},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.override.Key = []string{"costly"}
+			pool := waitingCrowd(t, sharedRate(50, 600, c.override))
+			pool.costs = map[string]limit.Amount{}
+			pool.maxWait = c.maxWait
+			pool.modest("modest")
+			sent := 0
+			pool.Every(pool.Now(), limit.Second, func() bool {
+				sent++
+				pool.costs[c.sender(sent)] = 400
+				pool.send(c.sender(sent), anyNode, ms, nil)
+				return true
+			})
+			rates := pool.tokens(limit.Minute, func(v *visit) string { return v.client[:len("costly")] })
+			if rates["costly"] < c.want {
+				t.Errorf("the rates are %v", rates)
+			}
+			for _, v := range pool.ended {
+				if v.client == "modest" && (!v.granted || v.took > 250*ms) {
+					t.Fatalf("a modest request got %v after %v", v.Answer.Outcome, v.took)
+				}
+			}
+		})
+	}
+}
+
+// Some tokens are always kept for cheap requests that wait for a slot, so the bucket never has the whole burst to spare.
+func TestARequestThatCostsTheBurstGetsWhatOthersLeave(t *testing.T) {
+	c := waitingCrowd(t, capacity(2), sharedRate(100, 100))
+	c.costs = map[string]limit.Amount{"costly": 100}
+	c.loops("cheap", anyNode, 6, 200*ms)
+	c.loops("costly", anyNode, 3, 50*ms)
+	rates := c.tokens(30*limit.Second, (*visit).name)
+	if rates["costly"] < 50 || rates["cheap"] < 5 {
+		t.Errorf("the rates are %v", rates)
+	}
+}
