@@ -120,7 +120,7 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	if h.retries > 0 && (w == nil || w == Waiter(GivesUp{})) {
 		h.giveUp(c.Cost)
 	}
-	withoutOwner := (unreachable || h.standalone != nil) && !h.covers(now, c.Cost)
+	withoutOwner := (unreachable || h.limitGone || h.standalone != nil) && !h.covers(now, c.Cost)
 	if !withoutOwner {
 		withoutOwner = !c.takeFromLease(now, h, w, &sh.decided)
 	}

@@ -72,6 +72,7 @@ type holder struct {
 
 	newBurst  bool   // an unanswered Ask may have had another burst than the last one
 	ownerFull bool   // the owner had no space for the counter, so denyUntil is set
+	limitGone bool   // the owner has a newer policy, without the limit
 	forgone   uint8  // waiters that another limit has denied meanwhile, see Node.Forgo
 	retries   uint16 // requests that have waited, and will come again
 
@@ -200,7 +201,7 @@ func (h *holder) wake() {
 func (h *holder) shouldAsk(now limit.Instant, poolSize limit.Amount) bool {
 	sinceLast := now.Sub(h.askedAt)
 	switch {
-	case h.standalone != nil: // soon, because the owner may grant what this node admits meanwhile
+	case h.standalone != nil || h.limitGone: // soon, because the owner may grant what this node admits meanwhile
 		return sinceLast >= firstRetry
 	case h.attempts > 0:
 		return sinceLast >= min(firstRetry<<(h.attempts-1), maxAskInterval)
@@ -293,6 +294,12 @@ func (h *holder) newAsk(now limit.Instant) Ask {
 // receiveGrant applies the owner's answer and wakes the waiting requests.
 func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 	if g.Life != h.generation {
+		return
+	}
+	h.limitGone = g.ownerFull() && g.Left == 0 && h.params.Burst() > 0 && !h.unused(now)
+	if h.limitGone { // OnUnreachable decides until this node has that policy too
+		h.attempts = 0
+		h.wake()
 		return
 	}
 	if g.ownerFull() {

@@ -50,7 +50,7 @@ type Grant struct {
 }
 
 // fullGrant returns the answer of an owner without space for the counter. A new client has
-// its whole burst left.
+// its whole burst left. A burst of 0 means that the limit has been deleted.
 func fullGrant(a *Ask, burst limit.Amount) Grant {
 	return Grant{Life: a.Life, Granted: a.Granted, Gone: a.Settled + a.Returned, Stamp: a.Stamp, Deny: Patience, Retry: Patience, Left: burst}
 }

@@ -137,3 +137,30 @@ func TestAWaitWithoutTheOwner(t *testing.T) {
 		}
 	}
 }
+
+// An Envoy with the module gets a new policy up to a second after the enforcers.
+func TestRemovingALimitDeniesNobodyAtANodeThatLagsBehind(t *testing.T) {
+	withoutQueue := bucket("Exact")
+	withoutQueue.Wait = nil
+	withoutQueue.Rate.Requests, withoutQueue.Burst = 100, 50
+	other := policy.Limit{Algorithm: policy.TokenBucket, Rate: policy.Rate{Requests: 1, Per: "1s"}, When: []string{"false"}}
+	for name, l := range map[string]policy.Limit{"Exact": withoutQueue, "shared": sharedRate(100, 50), "slots": capacity(20)} {
+		for lagging := range 3 {
+			c := waitingCrowd(t, other, l)
+			c.Every(c.Now(), 100*ms, func() bool {
+				c.send("a", lagging, ms, nil)
+				return true
+			})
+			c.Run(limit.Second)
+			for node, e := range c.nodes {
+				if node != lagging {
+					e.SetPolicy(c.Now(), compile(t, other))
+				}
+			}
+			c.Run(limit.Second)
+			if denied := c.denied("a"); len(denied) > 0 {
+				t.Errorf("%s: node %d denies %d requests: %+v", name, lagging, len(denied), denied[0].Answer.Verdict)
+			}
+		}
+	}
+}
