@@ -63,7 +63,7 @@ func (h *History) isFalseDenial(c *Call) bool {
 	case c.Client == patient: // it is always at its limit, and does not wait for a bucket that cannot be checked
 		return !slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(0) && e.effect().overlaps(c.Interval) })
 	case (l.hasSlots() || l.isSharedQueue()) && c.Wait > 0 && c.To-c.From >= upTo: // the owner may have returned too late for it
-		return !h.mayLackOwner(c) && !h.mayHaveLeakedAll(c.Limits[0])
+		return !h.mayLackOwner(c) && !h.mayHaveLeakedAll(c.Limits[0]) && (!l.hasSlots() || !h.mayLackSlots(c))
 	case c.client.paced && l.Kind == Rate:
 		return !a.followsBurst(c) && !a.isNearLimit(c)
 	case l.Kind == FairRate:
@@ -75,6 +75,11 @@ func (h *History) isFalseDenial(c *Call) bool {
 // mayLackOwner reports whether an event may have kept a call from the owner.
 func (h *History) mayLackOwner(c *Call) bool {
 	return slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(0) && e.ownerless(c.Node).overlaps(c.Interval) })
+}
+
+// mayLackSlots reports whether a split may have kept slots from returning during a call. Those of the other side stay in use.
+func (h *History) mayLackSlots(c *Call) bool {
+	return slices.ContainsFunc(h.Events, func(e Event) bool { return e.Kind == Split && e.effect().overlaps(c.Interval) })
 }
 
 // ownerless returns when a node may lack an owner because of a fault: until the takeover, or while it is in a minority.
