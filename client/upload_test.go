@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -132,17 +133,29 @@ func TestABodyThatHasWaitedStillStreams(t *testing.T) {
 	}
 }
 
+// countingReader counts the bytes that any goroutine has read.
+type countingReader struct {
+	source io.Reader
+	count  atomic.Int64
+}
+
+func (r *countingReader) Read(p []byte) (int, error) {
+	n, err := r.source.Read(p)
+	r.count.Add(int64(n))
+	return n, err
+}
+
 // Another middleware can replace a body, for example to decompress it, and leave its length as it was.
 func TestABodyBeyondItsLengthIsNotReadAhead(t *testing.T) {
 	const size = 1 << 20
 	withBusyServer(t, nil, func(t *testing.T, s busyServer) {
-		body := bytes.NewReader(make([]byte, size))
+		body := &countingReader{source: bytes.NewReader(make([]byte, size))}
 		r := httptest.NewRequest(http.MethodPost, "/", body)
 		r.ContentLength = 100
 		s.releaseAfter(time.Second)
 		w := httptest.NewRecorder()
 		s.client.Handler("queue", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if early := size - body.Len(); early > size/10 {
+			if early := body.count.Load(); early > size/10 {
 				t.Errorf("%d bytes were read ahead", early)
 			}
 			_, _ = io.Copy(w, r.Body)

@@ -1,6 +1,7 @@
 package enforcer_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -43,14 +44,15 @@ spec:
 			})
 		}
 
-		host := pool[0]
-		guest := start(t, enforcer.Options{Node: "envoy", PoliciesFromPeers: true, Peers: host.Gossip})
+		guest := start(t, enforcer.Options{Node: "envoy", PoliciesFromPeers: true, Peers: pool[0].Gossip})
 		guest.settle(guest.reserve("bob", 1, `"timeout": "10m"`), 0)
 		enforcertest.Soon(t, "the slot of a guest to end the warning of its host", func() error {
-			if s := stateOf(host); len(s.Unsupplied) > 0 || !slices.Equal(s.SlotsTaken, []string{"shop/web/capacity"}) {
-				return fmt.Errorf("the warnings are %v, and slots were taken of %v", s.Unsupplied, s.SlotsTaken)
+			for _, e := range pool { // the guest chooses any of them
+				if s := stateOf(e); len(s.Unsupplied) == 0 && slices.Equal(s.SlotsTaken, []string{"shop/web/capacity"}) {
+					return nil
+				}
 			}
-			return nil
+			return errors.New("no enforcer reports the slot instead of the warning")
 		})
 	})
 }
