@@ -170,6 +170,7 @@ func New(o Options) (*Engine, error) {
 	e.lease, err = lease.New(lease.Options{
 		Name: o.Node, Life: e.gossip.Life(), Params: counters{e}.params, Wake: o.Wake, Hurry: o.Hurry,
 		MaxKeys: exactKeys(store.Stats().MaxKeys), Room: plan, Rule: e.RecordRule, Records: e.records, KeepLevels: o.KeepLevels,
+		KeepsDebt: meters.IsSharedRate,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)

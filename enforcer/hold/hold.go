@@ -181,6 +181,9 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	if wasApart || n.hasUnreachablePeer() {
 		n.apartAt = now
 	}
+	if n.losesPeerIn(v) {
+		n.doubtSlots()
+	}
 	n.peers, n.byAddr, n.sorted = map[int32]*peer{}, map[string]*peer{}, nil
 	stayed := 0
 	for _, m := range v.Peers {
@@ -210,6 +213,17 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	n.resync(old, wasApart)
 	n.startTakeover(now, old, wasApart)
 	n.asks.examined = 0
+}
+
+// losesPeerIn reports whether a reachable peer is unreachable in a new view, or has gone without a hand-over.
+func (n *Node) losesPeerIn(v *pool.View) bool {
+	return slices.ContainsFunc(n.sorted, func(p *peer) bool {
+		at := slices.IndexFunc(v.Peers, func(m pool.Member) bool { return m.Number == p.Number })
+		if at < 0 {
+			return p.Reachable && p.Owns
+		}
+		return p.Reachable && !v.Peers[at].Reachable
+	})
 }
 
 // missesNodes reports whether a node may have holds without learning of their end: it is unreachable, or it has gone

@@ -38,6 +38,9 @@ type record struct {
 	// stray means that a node that was cut off, or has crashed, may have a copy, and bring it back at any time.
 	stray bool
 
+	// doubted means that a node has crashed since the last change of this slot, so its request may be gone.
+	doubted bool
+
 	// alone means that this node has granted the hold without the owner, which does not have it yet.
 	// Offered means that a Put was sent.
 	alone, offered bool
@@ -73,6 +76,8 @@ type table struct {
 	slots map[uint64]slotCount // by the first half of their IDs
 	alone map[uint64]int       // slots with record.alone
 	owned owned
+
+	doubted map[limit.Key]int // slots of capacities with record.doubted, by client
 }
 
 // slotCount has the slots of one counter.
@@ -82,7 +87,10 @@ type slotCount struct {
 }
 
 func newTable() table {
-	return table{records: map[ID]*record{}, slots: map[uint64]slotCount{}, alone: map[uint64]int{}, owned: owned{counters: map[uint64]int{}}}
+	return table{
+		records: map[ID]*record{}, slots: map[uint64]slotCount{}, alone: map[uint64]int{}, owned: owned{counters: map[uint64]int{}},
+		doubted: map[limit.Key]int{},
+	}
 }
 
 // store adds a record, or replaces the content of the one with its ID. It sends the result to the node
@@ -122,6 +130,7 @@ func (n *Node) close(r *record) {
 		heap.Remove(&n.expiries, r.heapIndex)
 		n.vacate(r)
 		n.count(r, -1)
+		n.setDoubted(r, false)
 	}
 }
 

@@ -189,6 +189,28 @@ func (n *Node) dispatch(now limit.Instant) {
 	n.changed = n.changed[:0]
 }
 
+// doubtSlots is for the crash of a node. Its requests keep their slots until those expire, and nobody knows which they are.
+// So no present slot counts as its client's share until it is renewed. Otherwise that client might get no other one meanwhile.
+func (n *Node) doubtSlots() {
+	for _, r := range n.expiries {
+		n.setDoubted(r, true)
+	}
+}
+
+func (n *Node) setDoubted(r *record, doubted bool) {
+	client, isShared := clientOf(r.id, r.parts)
+	if r.doubted == doubted || !r.slot || !isShared {
+		return
+	}
+	r.doubted = doubted
+	if doubted {
+		addTo(n.doubted, client.Key, 1)
+	} else {
+		addTo(n.doubted, client.Key, -1)
+	}
+	n.noteSlot(r)
+}
+
 // tellOrder tells the order of a capacity what a client has and wants.
 func (n *Node) tellOrder(now limit.Instant, q *queue, client estimate.ID) {
 	if q.order == nil {
@@ -196,7 +218,7 @@ func (n *Node) tellOrder(now limit.Instant, q *queue, client estimate.ID) {
 	}
 	d := waiting.Demand{Variant: client.Variant}
 	if q.hasSlots() {
-		d.InUse = n.sharesOf(q.limit).InUse(client.Key) + q.setAside[client.Key]
+		d.InUse = n.sharesOf(q.limit).InUse(client.Key) - n.doubted[client.Key] + q.setAside[client.Key]
 	}
 	if line := q.lines.Of(client.Key); line != nil {
 		d.Waits, d.Since, d.Variant = true, line.Oldest.Value.since, line.Newest.Value.client().Variant

@@ -49,8 +49,19 @@ func (l *ledger) chargeDone(now limit.Instant, cost limit.Amount) bool {
 	l.expireLeases(now)
 	l.usedAt = now
 	left := l.left(now)
-	l.charge(now, cost)
+	if l.keepsDebt {
+		l.chargeDebt(now, cost)
+	} else {
+		l.charge(now, cost)
+	}
 	return left >= 1
+}
+
+// chargeDebt charges the cost of work that is done to a bucket that all clients share. A queue keeps that bucket empty, so
+// without a debt no cost above its estimate would count. The debt is bounded, because it stops all clients.
+func (l *ledger) chargeDebt(now limit.Instant, cost limit.Amount) {
+	maxDebt := max(l.params.Burst(), limit.Amount(tokens(refillRate(l.params), limit.Minute)))
+	l.charge(now, min(cost, max(0, l.unleased(now).Add(maxDebt))))
 }
 
 // owe adds a cost to the next Ask. The unconfirmed tokens stay so few that a new generation has room for them. More

@@ -182,6 +182,9 @@ func (n *Node) takeStandalone(now limit.Instant, sh *shard, h *holder, c *Charge
 	if admitted || c.OnUnreachable == Admit {
 		c.taken = takenBy(c.Cost, &s.params, s.state, now)
 		s.charge(now, c.Cost)
+		if n.keepsDebt(c.ID) { // clients need not repay what OnUnreachable has allowed
+			s.unreported = 0
+		}
 		c.Outcome, c.chargedTo = Admitted, toStandalone
 	}
 	c.Reading = s.params.DescribeNext(s.state, now)

@@ -41,6 +41,8 @@ type ledger struct {
 	usedAt      limit.Instant
 	startedAt   limit.Instant // when this node created the ledger or received its last copy
 
+	keepsDebt bool // see Options.KeepsDebt
+
 	isCopy     bool   // another node owns the counter
 	earlyCopy  bool   // the copy arrived while the view of this node had another backup
 	pureCopy   bool   // all its counts come from copySource, so a later version from there replaces it
@@ -85,6 +87,10 @@ func (b *balance) leased() limit.Amount { return limit.Amount(b.granted - b.gone
 // allowed. With ChargeAlways, it charges all of them.
 func (l *ledger) chargeOwed(now limit.Instant, owed uint64) {
 	tokens := limit.Amount(owed)
+	if l.keepsDebt {
+		l.chargeDebt(now, tokens)
+		return
+	}
 	if !l.params.ChargesAlways() {
 		tokens = min(tokens, max(0, l.unleased(now)))
 	}

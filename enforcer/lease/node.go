@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
@@ -42,6 +43,10 @@ type Options struct {
 	Rule    func(id uint64, variant uint16) *record.Rule
 	Records *record.Node
 
+	// KeepsDebt reports whether a counter charges the cost of finished work beyond its tokens, see ledger.chargeDebt. It is
+	// optional, and must be safe for concurrent use.
+	KeepsDebt func(estimate.ID) bool
+
 	// MaxKeys bounds the ledgers, and separately the leases, that the node remembers. The
 	// minimum is 64.
 	MaxKeys int
@@ -71,6 +76,7 @@ type Node struct {
 	params      func(limit.Instant, uint64, uint16) *decide.Params
 	rule        func(uint64, uint16) *record.Rule
 	records     *record.Node
+	keepsDebt   func(estimate.ID) bool
 	wake        func()
 	hurry       func()
 	maxKeys     int64
@@ -147,6 +153,10 @@ func New(o Options) (*Node, error) {
 	}
 	n := &Node{name: o.Name, incarnation: o.Life, params: o.Params, wake: o.Wake, hurry: o.Hurry, maxKeys: int64(o.MaxKeys), byAddr: map[string]*peer{}}
 	n.rule, n.records, n.keepsLevels = o.Rule, o.Records, o.KeepLevels
+	n.keepsDebt = o.KeepsDebt
+	if n.keepsDebt == nil {
+		n.keepsDebt = func(estimate.ID) bool { return false }
+	}
 	n.ledgerRoom, n.holderRoom = o.Room.NewTable(), o.Room.NewTieredTable() // a long limit loses nothing with its ledger
 	for i := range n.shards {
 		n.shards[i].ledgers.total, n.shards[i].holders.total = &n.ledgerCount, &n.holderCount

@@ -61,6 +61,7 @@ func (n *Node) ledger(now limit.Instant, sh *shard, id estimate.ID, p *decide.Pa
 	}
 	l = sh.ledgers.add(id.Key, part)
 	l.id, l.params, l.usedAt, l.startedAt = id, p, now, now
+	l.keepsDebt = n.keepsDebt(id)
 	if rule == nil && n.adopting.Load() {
 		n.leaveRecord(now, l)
 	}

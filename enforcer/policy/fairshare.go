@@ -39,6 +39,7 @@ func (c *compiler) divide(f *faults, field string, l *Limit, index int) {
 	}
 	if l.QueuesForSharedRate() {
 		m.Sharing = Exact
+		m.Fair.Burst = float64(total.Burst())
 	}
 	m.Fair.Total = float64(total.Requests()) / per
 	for _, o := range l.Overrides {

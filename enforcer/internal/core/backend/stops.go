@@ -46,7 +46,7 @@ func (b *Set) AskAtStop(now limit.Instant, s *Scratch, i int, stop *waiting.Stop
 			return hold.NoAnswer
 		}
 		m := &s.Matched[i]
-		return b.Holds.Do(now, a.ForTokens(meters.IDOf(m.Key, s.MeterOf(m)), m.Cost), driver.Waiter(w))
+		return b.Holds.Do(now, a.ForTokens(meters.IDOf(m.Key, s.MeterOf(m)), max(1, m.Cost)), driver.Waiter(w))
 	}
 	slots, c := slotBackend{b}, s.slots[s.Results[i].Index]
 	c.ask.Op, c.ask.Number, c.ask.Wait = a.Op, a.Number, a.Wait

@@ -116,6 +116,9 @@ func CounterOf(key limit.Key, m *policy.Meter) estimate.ID {
 	return IDOf(key, m)
 }
 
+// IsSharedRate reports whether a result of CounterOf is the counter of all clients.
+func IsSharedRate(id estimate.ID) bool { return id.Key == hold.Capacity(id.Limit) }
+
 // IDOf returns the ID of a client's counter.
 func IDOf(key limit.Key, m *policy.Meter) estimate.ID {
 	return estimate.ID{Key: key, Limit: m.Limit, Variant: m.Variant}

@@ -60,7 +60,8 @@ func rankOf(s *backend.Scratch, i int) (rank int) {
 // stopAt returns the stop at a position of the plan, without its hold.
 func stopAt(s *backend.Scratch, position int) waiting.Stop {
 	m := &s.Matched[s.Plan[position]]
-	return waiting.Stop{Client: m.Key, ForSlot: m.Quota.InFlight, IsLast: position == len(s.Plan)-1}
+	takes := m.Quota.InFlight || m.Cost > 0 // a reservation of 0 waits for one token, and leaves it
+	return waiting.Stop{Client: m.Key, ForSlot: m.Quota.InFlight, IsLast: takes && position == len(s.Plan)-1}
 }
 
 // followsPlan reports whether the stops that a request has made so far are those of its plan.
@@ -148,6 +149,11 @@ func (q *Queues) takeKeptTokens(now limit.Instant, s *backend.Scratch, w lease.W
 	for position, i := range s.Plan {
 		stop := &s.Turn.Stops[position]
 		if stop.ForSlot || stop.IsLast || stop.Charged {
+			continue
+		}
+		if s.Matched[i].Cost == 0 {
+			q.Backends.LeaveStop(now, stop)
+			stop.Charged = true
 			continue
 		}
 		switch q.Backends.AskAtStop(now, s, i, stop, 0, w) {

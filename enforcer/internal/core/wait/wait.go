@@ -53,12 +53,14 @@ func (q *Queues) placeOf(s *backend.Scratch, i int) place {
 		return nowhere
 	case kind == ruleset.InFlight && s.Hold != hold.ID{}:
 		return atOwner
-	case kind == ruleset.InFlight || m.Cost <= 0: // only a request that takes something can wait for it
+	case kind == ruleset.InFlight || m.Cost < 0 || m.Cost == 0 && !s.ReservesFor(m): // it will take nothing
 		return nowhere
 	case m.Cost > m.Quota.Burst:
 		return nowhere
 	case kind == ruleset.Exact && q.Backends.Holds.AllKeep():
 		return atOwner
+	case m.Cost == 0: // a line at this node withholds no tokens from it
+		return nowhere
 	}
 	return here // nodes of an earlier release would get no tokens from an owner with a queue
 }

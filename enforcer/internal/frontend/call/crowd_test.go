@@ -30,6 +30,8 @@ type visit struct {
 	length limit.Span // of its work
 	then   func()     // runs after the work, or after the denial
 
+	realCost limit.Amount // -1: its estimate
+
 	began  limit.Instant
 	took   limit.Span // until the answer
 	over   bool
@@ -42,14 +44,20 @@ func newCrowd(p *simulatedPool) *crowd {
 
 // send begins a request at a node, or with a negative number at a random one.
 func (c *crowd) send(client string, node int, length limit.Span, then func()) *visit {
+	v := c.newVisit(client, node, length, then)
+	v.step()
+	return v
+}
+
+// newVisit returns a request that has not begun.
+func (c *crowd) newVisit(client string, node int, length limit.Span, then func()) *visit {
 	if node < 0 {
 		node = c.Rand().IntN(len(c.nodes))
 	}
 	req := &request.Request{Domain: "web", Cost: max(1, c.costs[client]), MaxWait: c.maxWait, HTTP: &request.HTTP{Headers: request.Values{"client": client}}}
-	v := &visit{crowd: c, client: client, node: node, length: length, then: then, began: c.Now()}
+	v := &visit{crowd: c, client: client, node: node, length: length, then: then, realCost: -1, began: c.Now()}
 	v.Check = Check{Engine: c.nodes[node], Request: req, Answer: new(request.Answer)}
 	v.Reservation = engine.Reservation{Hold: hold.ID{Hi: c.Rand().Uint64(), Lo: c.Rand().Uint64()}, SlotsOnly: true}
-	v.step()
 	return v
 }
 
@@ -137,7 +145,7 @@ func (v *visit) finish() {
 	v.At(v.Now().Add(v.length), func() {
 		v.inUse--
 		if slices.Contains(v.nodes, v.Engine) {
-			NewEnd(v.Engine, v.Holds(), -1, nil, nil, v.Rand().Uint64()).Send(v.Now())
+			NewEnd(v.Engine, v.Holds(), v.realCost, nil, nil, v.Rand().Uint64()).Send(v.Now())
 			v.flush()
 		}
 		v.after(0)

@@ -59,3 +59,70 @@ func TestARequestThatCostsTheBurstGetsWhatOthersLeave(t *testing.T) {
 		t.Errorf("the rates are %v", rates)
 	}
 }
+
+// newReservation returns a request that will reserve an estimate, and settle its cost at once.
+func (c *crowd) newReservation(client string, node int, estimate, cost limit.Amount) *visit {
+	v := c.newVisit(client, node, ms, nil)
+	v.Request.Cost = estimate
+	v.Reservation.SlotsOnly = false
+	v.Reservation.Timeout = limit.Minute
+	v.realCost = cost
+	return v
+}
+
+// reserveAndSettle makes one such request after another. It returns the sum of their costs so far.
+func (c *crowd) reserveAndSettle(client string, node int, estimate, cost limit.Amount) *limit.Amount {
+	used := new(limit.Amount)
+	var again func()
+	again = func() {
+		v := c.newReservation(client, node, estimate, cost)
+		v.then = func() {
+			if v.granted {
+				*used += cost
+			}
+			again()
+		}
+		v.step()
+	}
+	again()
+	return used
+}
+
+func TestACostAboveItsEstimateIsADebtOfASharedRate(t *testing.T) {
+	for node := range 3 {
+		c := waitingCrowd(t, sharedRate(100, 100))
+		used := c.reserveAndSettle("a", node, 10, 40)
+		c.Run(10 * limit.Second)
+		if *used < 1000 || *used > 1100+2*40 {
+			t.Errorf("node %d: %d tokens were used in 10 s", node, *used)
+		}
+	}
+}
+
+func TestTheDebtOfASharedRateIsRepaidInAMinute(t *testing.T) {
+	for node := range 3 {
+		c := waitingCrowd(t, sharedRate(100, 100))
+		c.newReservation("a", node, 1, 1_000_000).step()
+		c.Run(55 * limit.Second)
+		next := c.send("b", node, ms, nil)
+		c.Run(10 * limit.Second)
+		if !next.granted || next.took < 4*limit.Second {
+			t.Errorf("node %d: the next request got %v after %v", node, next.Answer.Outcome, next.took)
+		}
+	}
+}
+
+func TestAReservationOfZeroWaitsItsTurn(t *testing.T) {
+	for name, l := range map[string]policy.Limit{"shared": sharedRate(10, 5), "Exact": bucket("Exact")} {
+		for node := range 3 {
+			c := waitingCrowd(t, l)
+			c.loops("a", anyNode, 5, ms)
+			c.Run(limit.Second)
+			used := c.reserveAndSettle("a", node, 0, 1)
+			c.Run(10 * limit.Second)
+			if denied := len(c.denied("a")); denied > 0 || *used < 10 {
+				t.Errorf("%s, node %d: %d reservations of 0 were admitted, and %d requests denied", name, node, *used, denied)
+			}
+		}
+	}
+}

@@ -164,3 +164,20 @@ func TestRemovingALimitDeniesNobodyAtANodeThatLagsBehind(t *testing.T) {
 		}
 	}
 }
+
+func TestASlotThatACrashHasTakenIsNotItsClientsShare(t *testing.T) {
+	for _, ownerCrashes := range []bool{true, false} {
+		c := crowdWhoseLastNodeOwns(t, ownerCrashes, capacity(4, policy.Override{Key: []string{"gold"}, Weight: 3}))
+		c.send("plain", 2, limit.Minute, nil)
+		c.Run(100 * ms)
+		c.loops("gold", 0, 5, shortWork)
+		c.loops("plain", 0, 5, shortWork)
+		c.Run(limit.Second)
+		c.nodes = c.nodes[:2]
+		c.Run(2 * limit.Second)
+		c.announce(gossip.NewestRevision(), 0)
+		if parts := c.measure(5*limit.Second, 3); parts["plain"] < .2 || parts["gold"] < .6 {
+			t.Errorf("owner crashes: %v: the parts of the other slots are %v", ownerCrashes, parts)
+		}
+	}
+}

@@ -28,7 +28,7 @@ const (
 // Rule describes a capacity. It is immutable.
 type Rule struct {
 	Total     float64    // tokens per second, or slots
-	Burst     float64    // tokens of the total bucket, see Room; 0 for slots
+	Burst     float64    // tokens of the total bucket, see Room, or of the bucket with a queue; 0 for slots
 	BurstTime limit.Span // a client can use its share of this time at once; 0 for slots
 	Classes   []Class    // by the variant of a meter
 }
