@@ -120,7 +120,7 @@ type slotStream struct {
 func (g *gateway) checkDrain() error {
 	var streams []slotStream
 	for i := range 2 * slotStreams {
-		s := slotStream{address: []string{g.admit, g.deny}[i%2], user: user()}
+		s := slotStream{address: []string{g.admit, g.deny}[i/slotStreams], user: user()} // Envoy takes the enforcers in turn
 		var err error
 		s.reply, err = g.open(s.address, "/export", with(s.user, holdHeader, "drain"))
 		if err != nil {
