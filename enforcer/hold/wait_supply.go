@@ -189,7 +189,7 @@ func (n *Node) dispatch(now limit.Instant) {
 	n.changed = n.changed[:0]
 }
 
-// doubtSlots is for the crash of a node. Its requests keep their slots until those expire, and nobody knows which they are.
+// doubtSlots is for the crash of a node. The slots of its requests stay in use until they expire, and look like all others.
 // So no present slot counts as its client's share until it is renewed. Otherwise that client might get no other one meanwhile.
 func (n *Node) doubtSlots() {
 	for _, r := range n.expiries {

@@ -22,7 +22,7 @@ type Tokens struct {
 
 // FirstForTokens returns the client that gets the next tokens. At least one must wait.
 //
-// If missing is above 0, nobody can be served before the bucket has that many more. The client is then the one for which it saves up.
+// If missing is above 0, no client can be served before the bucket has that many more. The client is then the one for which it saves up.
 func (o *Order) FirstForTokens(now limit.Instant, bucket Tokens) (key limit.Key, missing limit.Amount) {
 	canPay := func(c *contender) bool { return c.isOwed(now) && c.Cost <= bucket.Free }
 	if c := o.firstBelowMinimum(canPay); c != nil {
@@ -136,7 +136,7 @@ func newFront() front {
 	return front{ahead: NewRanking(before, func(c *contender) *int { return &c.aheadPosition })}
 }
 
-// resume is for the first client that waits after a pause. What the bucket has gained or lost meanwhile belongs to nobody.
+// resume is for the first client that waits after a pause. What the bucket has gained or lost meanwhile belongs to no client.
 func (f *front) resume(floor float64) {
 	f.at = max(f.at, floor)
 	f.knowsFree = false
@@ -155,7 +155,7 @@ func (f *front) advance(free, waitingWeight float64) float64 {
 	return waitingWeight + f.aheadWeight
 }
 
-// noteGrant notes that tokens go to a client of this tier. Those that go elsewhere move the front back.
+// noteGrant notes that tokens go to a client of this tier. Tokens that go elsewhere move the front back.
 func (f *front) noteGrant(tokens, floor float64) {
 	f.free -= tokens
 	f.at = max(f.at, floor)

@@ -18,7 +18,7 @@ type Turn struct {
 	Waited limit.Span
 
 	Stage      Stage
-	Stops      []Stop // those that it has reached
+	Stops      []Stop // the stops that it has reached
 	Beginnings int    // how often it has given up all stops, and begun again
 
 	StopsForTokens bool   // a bucket with exact sharing has denied it

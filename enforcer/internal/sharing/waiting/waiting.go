@@ -32,8 +32,9 @@
 //
 // A bucket may need minutes to save up for the first request. Cheaper ones pass it meanwhile, if their clients are within
 // their shares. The front decides that: it is the service that each client would have if they all got their shares of each
-// token as it refills. A client that has had no more may pass. So the bucket saves the share of the costly request, and
-// whatever the others leave. For a costly request within a minimum, it saves that minimum.
+// token as it refills. A client may pass if its service is not beyond the front. So the bucket saves the share of the costly
+// request, and the tokens that the others leave.
+// For a costly request within a minimum, it saves that minimum.
 package waiting
 
 import "github.com/sluice-dev/sluice/enforcer/limit"

@@ -77,7 +77,7 @@ func (h *History) mayLackOwner(c *Call) bool {
 	return slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(0) && e.ownerless(c.Node).overlaps(c.Interval) })
 }
 
-// mayLackSlots reports whether a split may have kept slots from returning during a call. Those of the other side stay in use.
+// mayLackSlots reports whether a split may have kept slots from returning during a call. The slots of the other side stay in use.
 func (h *History) mayLackSlots(c *Call) bool {
 	return slices.ContainsFunc(h.Events, func(e Event) bool { return e.Kind == Split && e.effect().overlaps(c.Interval) })
 }
