@@ -31,7 +31,7 @@ func (in Input) gracePeriod() int64 {
 	return seconds
 }
 
-// drainVariables passes spec.drainTime to the enforcers. Those of earlier releases ignore an unknown
+// drainVariables passes spec.drainTime to the enforcers. Older enforcers ignore an unknown
 // variable, but would not start with an unknown flag.
 func (in Input) drainVariables() []corev1.EnvVar {
 	if in.Pool.Spec.DrainTime == "" {

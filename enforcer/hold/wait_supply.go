@@ -189,8 +189,9 @@ func (n *Node) dispatch(now limit.Instant) {
 	n.changed = n.changed[:0]
 }
 
-// doubtSlots is for the crash of a node. The slots of its requests stay in use until they expire, and look like all others.
-// So no present slot counts as its client's share until it is renewed. Otherwise that client might get no other one meanwhile.
+// doubtSlots marks all open slots after the crash of a node. The owner cannot tell which of them have lost their requests,
+// and those stay in use until they expire. If a lost slot counted as its client's share, the client might get no other one
+// until then. So the order ignores a marked slot until it is renewed.
 func (n *Node) doubtSlots() {
 	for _, r := range n.expiries {
 		n.setDoubted(r, true)

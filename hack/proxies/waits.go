@@ -77,7 +77,7 @@ func (s *stage) checksWaitsOf(p proxy) bool {
 	return p.waits && (len(only) == 0 || slices.Contains(only, waitsName) || slices.Contains(only, p.name))
 }
 
-// startWaiters starts each proxy that can wait. One that would use a Service in Kubernetes also runs with a single address.
+// startWaiters starts each proxy that can wait. If a proxy would use a Service in Kubernetes, it also runs with a single address.
 func (s *stage) startWaiters(pool program.Pool, balanced *service) ([]waiter, error) {
 	programs, err := readPrograms(s.opts.programs)
 	if err != nil {

@@ -59,7 +59,7 @@ func (p proxied) pass(ctx context.Context, client string, _ int, work func()) (b
 	return status == http.StatusOK, err
 }
 
-// findProxy returns the path of a proxy and its environment, or "" if there is none. A given path is used as it is.
+// findProxy returns the path of a proxy and its environment, or "" if it is not installed. A given path is not checked.
 func findProxy(name, given, bin string) (path string, env []string) {
 	if given != "" {
 		return given, nil

@@ -17,7 +17,7 @@ const (
 // scenario describes the clients of a backend, and what Sluice with wait must achieve for them.
 type scenario struct {
 	name, about string
-	rate        *rate // what the clients share; by default the workers
+	rate        *rate // nil: the clients share the workers instead
 	greedy      []greedy
 	modest      modest
 	overrides   []override

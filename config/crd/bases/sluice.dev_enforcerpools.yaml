@@ -1608,7 +1608,7 @@ spec:
 
                   It is from 1s to 1h, and the default is 5m. The grace period of the pods
                   is 30s longer, or 40s with PostgreSQL. A change restarts the enforcers one
-                  by one. Those of release 0.4 or earlier ignore it. The section Rollouts
+                  by one. Releases up to 0.4 ignore this field. The section Rollouts
                   with long requests of docs/pools.md has the details.
                 maxLength: 32
                 type: string

@@ -59,7 +59,7 @@ func (q *Queues) placeOf(s *backend.Scratch, i int) place {
 		return nowhere
 	case kind == ruleset.Exact && q.Backends.Holds.AllKeep():
 		return atOwner
-	case m.Cost == 0: // a line at this node withholds no tokens from it
+	case m.Cost == 0: // it need not wait: a line at this node sets no tokens aside
 		return nowhere
 	}
 	return here // nodes of an earlier release would get no tokens from an owner with a queue

@@ -109,7 +109,8 @@ func (o *Order) GrantTokens(now limit.Instant, key limit.Key) {
 	}
 }
 
-// charge adds the cost of its request to the service of a client. It stays owed at most a burst, which it could spend on cheap requests.
+// charge adds the cost of a client's request to its service. The client may lag behind the front by at most one burst.
+// With more credit, it could turn to cheap requests and delay all others for long.
 func (t *tier) charge(c *contender, burst float64) {
 	tokens := float64(c.Cost)
 	t.front.noteGrant(tokens, t.floor)
@@ -136,7 +137,7 @@ func newFront() front {
 	return front{ahead: NewRanking(before, func(c *contender) *int { return &c.aheadPosition })}
 }
 
-// resume is for the first client that waits after a pause. What the bucket has gained or lost meanwhile belongs to no client.
+// resume restarts the front when a client waits after a pause. It ignores how the bucket has changed during that pause.
 func (f *front) resume(floor float64) {
 	f.at = max(f.at, floor)
 	f.knowsFree = false
