@@ -17,6 +17,12 @@ import (
 const (
 	undefinedTable        = "42P01"
 	insufficientPrivilege = "42501"
+	uniqueViolation       = "23505"
+	duplicateSchema       = "42P06"
+	duplicateTable        = "42P07"
+	duplicateObject       = "42710"
+	lockNotAvailable      = "55P03"
+	deadlockDetected      = "40P01"
 )
 
 // maxDescription is the length of the longest description, in characters.

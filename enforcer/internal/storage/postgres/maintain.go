@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -32,8 +33,8 @@ type step struct {
 // Maintain takes one step of the cleanup, unless another enforcer has just done so. It sums up old records, and deletes
 // obsolete rows, see the migrations. Call it every MaintainInterval, outside of a transaction.
 //
-// A step is one statement, so a slow or lost connection holds no locks. If now is ahead of the database's clock, that
-// clock applies.
+// Each statement is a transaction, so a slow or lost connection holds no locks. If now is ahead of the database's clock, that
+// clock applies. After ErrOutdated, a new connection tries the migration again.
 func Maintain(ctx context.Context, conn *pgx.Conn, now time.Time) error {
 	return step{allHashes/int(roundTime/MaintainInterval) + 1, maxStepRows}.take(ctx, conn, now)
 }
@@ -42,6 +43,13 @@ func (s step) take(ctx context.Context, conn *pgx.Conn, now time.Time) error {
 	const sql = "SELECT sluice.clean_up($1, $2, $3, $4), sluice.delete_expired($1, $4), sluice.delete_old_denials($1, $4)"
 	if _, err := conn.Exec(ctx, sql, now, MaintainInterval, s.width, s.maxRows); err != nil {
 		return fmt.Errorf("cleaning up: %w", err)
+	}
+	found, err := readVersion(ctx, conn, "")
+	if err != nil || found.version < len(migrations()) {
+		return cmp.Or(err, ErrOutdated)
+	}
+	if _, err := conn.Exec(ctx, "SELECT sluice.separate_periods()"); err != nil { // on its own, because writes may wait for its locks
+		return fmt.Errorf("separating the periods of clients: %w", err)
 	}
 	return nil
 }

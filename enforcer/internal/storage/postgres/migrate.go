@@ -5,6 +5,7 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,8 +20,19 @@ import (
 //go:embed migrations/*.sql
 var migrationFiles embed.FS
 
-// migrationLock is the key of the advisory lock for migrations: "sluice" and 1.
-const migrationLock = 0x736c75696365_0001
+const (
+	// usableVersion is the oldest version of the schema with which this release counts and bills. Later migrations change objects
+	// that any long query of a user can lock, so an enforcer does not wait for them.
+	usableVersion = 4
+
+	// lockTimeout is how long these migrations wait for a lock, and so how long they block others. It is below the server's
+	// deadlock_timeout, so that the migration gives way.
+	lockTimeout = "500ms"
+)
+
+// ErrOutdated means that the last migration is still due.
+var ErrOutdated = errors.New("a transaction blocks the migration of the schema sluice, so billing periods may overlap and loads of tables are not checked: " +
+	"end the long transactions in pg_stat_activity")
 
 // migrations returns the SQL of the versions 1, 2, and so on.
 func migrations() (steps []string) {
@@ -41,22 +53,43 @@ type schemaVersion struct {
 
 const selectVersion = "SELECT version, oldest FROM sluice.schema_version"
 
-// migrate applies the steps that the database lacks. If it lacks none, that takes one query.
+// QueueIsCurrent adds a query that finds out whether the schema has all migrations of this release.
+func QueueIsCurrent(b *pgx.Batch, current *bool) {
+	b.Queue("SELECT version >= $1 FROM sluice.schema_version", len(migrations())).QueryRow(func(row pgx.Row) error { return row.Scan(current) })
+}
+
+type querier interface {
+	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+}
+
+func readVersion(ctx context.Context, q querier, lock string) (found schemaVersion, err error) {
+	err = q.QueryRow(ctx, selectVersion+lock, pgx.QueryExecModeExec).Scan(&found.version, &found.oldest)
+	return found, err
+}
+
+// migrate applies the steps that the database lacks. If it lacks none, that takes one query. It leaves the steps after
+// usableVersion to a later call if they cannot get their locks.
 func migrate(ctx context.Context, conn *pgx.Conn, steps []string) error {
-	var found schemaVersion
-	err := conn.QueryRow(ctx, selectVersion, pgx.QueryExecModeExec).Scan(&found.version, &found.oldest)
-	if err != nil && code(err) != undefinedTable {
+	found, err := readVersion(ctx, conn, "")
+	if code(err) == undefinedTable {
+		err = inTransaction(ctx, conn, func(tx pgx.Tx) error { return createVersionTable(ctx, tx) })
+		if slices.Contains([]string{uniqueViolation, duplicateSchema, duplicateTable, duplicateObject}, code(err)) { // another enforcer was first
+			err = nil
+		}
+	} else if err != nil {
 		return err
 	}
-	if found.version < len(steps) {
-		// Under a stricter isolation, the transaction would not see what the previous holder of the lock has done.
-		err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) (err error) {
-			found, err = upgrade(ctx, tx, steps)
-			return err
-		})
-		if err != nil {
-			return fmt.Errorf("cannot migrate the schema sluice: %w", err)
+	if needed := min(usableVersion, len(steps)); err == nil && found.version < needed {
+		found, err = upgrade(ctx, conn, steps[:needed], "0")
+	}
+	if err == nil && found.version < len(steps) {
+		found, err = upgrade(ctx, conn, steps, lockTimeout)
+		if code(err) == lockNotAvailable || code(err) == deadlockDetected {
+			err = nil
 		}
+	}
+	if err != nil {
+		return fmt.Errorf("cannot migrate the schema sluice: %w", err)
 	}
 	if found.oldest > len(steps) {
 		return fmt.Errorf("a later release of Sluice has changed the schema to version %d, and this enforcer knows only version %d: upgrade it",
@@ -65,21 +98,31 @@ func migrate(ctx context.Context, conn *pgx.Conn, steps []string) error {
 	return nil
 }
 
-// upgrade waits for other enforcers that migrate, and applies the steps that are still missing.
-func upgrade(ctx context.Context, tx pgx.Tx, steps []string) (found schemaVersion, err error) {
-	// The wait for the lock has the usual timeout. A migration of a large table may take longer.
-	if _, err := tx.Exec(ctx, fmt.Sprintf("%s; SELECT pg_advisory_xact_lock(%d); SET LOCAL statement_timeout = 0", setLocally, int64(migrationLock))); err != nil {
-		return found, err
-	}
-	if err := createVersionTable(ctx, tx); err != nil {
-		return found, err
-	}
-	err = tx.QueryRow(ctx, selectVersion, pgx.QueryExecModeExec).Scan(&found.version, &found.oldest)
-	if err != nil || found.version >= len(steps) {
-		return found, err
-	}
-	script := strings.Join(steps[found.version:], "\n;\n")
-	_, err = tx.Exec(ctx, fmt.Sprintf("%s\n;\nUPDATE sluice.schema_version SET version = %d", script, len(steps)))
+// inTransaction runs f with the usual timeouts. Under a stricter isolation, it would not see what the previous holder of a lock has done.
+func inTransaction(ctx context.Context, conn *pgx.Conn, f func(pgx.Tx) error) error {
+	return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, setLocally); err != nil {
+			return err
+		}
+		return f(tx)
+	})
+}
+
+// upgrade waits for other enforcers that migrate, and applies the steps that are still missing. They take turns by a lock on
+// the version, because any role could hold an advisory lock.
+func upgrade(ctx context.Context, conn *pgx.Conn, steps []string, lockTimeout string) (found schemaVersion, err error) {
+	err = inTransaction(ctx, conn, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, "SET LOCAL lock_timeout = '"+lockTimeout+"'"); err != nil {
+			return err
+		}
+		found, err = readVersion(ctx, tx, " FOR UPDATE")
+		if err != nil || found.version >= len(steps) {
+			return err
+		}
+		script := strings.Join(steps[found.version:], "\n;\n") // for a large table, it may need longer than the usual timeout
+		_, err = tx.Exec(ctx, fmt.Sprintf("SET LOCAL statement_timeout = 0;\n%s\n;\nUPDATE sluice.schema_version SET version = %d", script, len(steps)))
+		return err
+	})
 	return found, err
 }
 

@@ -61,7 +61,7 @@ func TestARoleUsesOnlyItsNamespaces(t *testing.T) {
 	wantProblem(t, team.try("SELECT sluice.bind_role($1, 'bank')", role), "permission denied")
 	team.wantLines(`SELECT string_agg(relname, ' ' ORDER BY relname), bool_or(has_table_privilege(oid, 'INSERT, UPDATE, DELETE, TRUNCATE'))
 		FROM pg_class WHERE relnamespace = 'sluice'::regnamespace AND relkind IN ('r', 'v') AND has_table_privilege(oid, 'SELECT, INSERT, UPDATE, DELETE')`,
-		"[crossings denials namespace_usage rows tables f]")
+		"[crossings denials namespace_usage own_table_readers rows tables f]")
 
 	admin.exec("SELECT sluice.bind_role($1, 'bank'), sluice.unbind_role($1, 'shop')", role)
 	team.wantNamespaces("[bank]")

@@ -22,7 +22,13 @@ func (s Source) ConnectAsTeam(ctx context.Context, notice func(string)) (*pgx.Co
 	config.ConnectTimeout, config.DialFunc = cmp.Or(config.ConnectTimeout, connectTimeout), dialer.DialContext
 	config.RuntimeParams["client_encoding"] = "UTF8"
 	config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe // as in Connect
-	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notice(n.Message) }
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
+		if n.SeverityUnlocalized == "WARNING" {
+			notice("Warning: " + n.Message)
+		} else {
+			notice(n.Message)
+		}
+	}
 	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
 		return nil, &connectError{err}
