@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"google.golang.org/grpc"
@@ -19,6 +20,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/guest"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/peerdata"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/transport"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
@@ -67,8 +69,9 @@ type Enforcer struct {
 	transport   *transport.Transport
 	keys        *seal.File // nil: messages between enforcers are not encrypted
 	peers       lifecycle.Peers
-	membership  *membership.Membership   // nil: the enforcer has no peers
-	host        *guest.Host              // nil: the enforcer has no peers
+	membership  *membership.Membership // nil: the enforcer has no peers
+	host        *guest.Host            // nil: the enforcer has no peers
+	peerData    peerdata.Peers
 	hostsGuests bool                     // it has policies that guests can use
 	enforcers   atomic.Pointer[[]string] // names of the other enforcers that answer
 	othersServe atomic.Bool              // one of them is not a guest, so proxies can call it
@@ -95,6 +98,7 @@ type Enforcer struct {
 	started  limit.Instant
 	opened   atomic.Bool // the front ends answer calls, see open
 	stopping atomic.Bool
+	askedAt  time.Time  // when open first waited for the word of the peers
 	healthMu sync.Mutex // orders the calls of reportHealth
 
 	incomplete atomic.Bool // the front ends opened without the counts of some peers

@@ -156,7 +156,7 @@ type Options struct {
 	// serves the table of that name in each one. The enforcer reads changes within seconds. It needs Policies.
 	Tables []string
 
-	// TableBudgets limit the memory for the tables in Postgres, each as NAMESPACE=SIZE, such as shop=64Mi. Other namespaces
+	// TableBudgets limit the memory for the tables in Postgres and for new versions of Tables, each as NAMESPACE=SIZE, such as shop=64Mi. Other namespaces
 	// have 256Mi in standalone mode, and otherwise no tables.
 	TableBudgets []string
 

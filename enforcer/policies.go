@@ -41,7 +41,7 @@ func (m policyMode) openSources(ctx context.Context) (err error) {
 		m.cache = journal.Open(o.Journal, o.Log)
 	}
 	l := &loader.Loader{Engine: m.engine, Now: m.clock.Now, Cache: m.cache, Protection: o.Protection, Database: o.Postgres.on(), Log: o.Log}
-	l.Tables, l.WantTables = &m.tables.set, m.tables.want
+	l.Tables = m.tables
 	m.limitsLoader, m.hostsGuests = l, !o.PoliciesFromPeers
 	switch {
 	case o.PoliciesFromPeers:

@@ -33,6 +33,8 @@ func (e *Enforcer) join() (err error) {
 		return nil
 	}
 	e.peers.Views.Forward, e.host = e.setView, e.newHost()
+	e.peerData.Node, e.peerData.Own = e.opts.Node, e.ownData
+	e.peerData.Send = func(node string, message []byte) error { return e.membership.Send(node, message) }
 	e.membership, err = membership.New(e.transport.Membership(), membership.Options{
 		Name: e.opts.Node, Listen: e.transport.Addr(), Source: &e.peers, Port: lifecycle.GossipPort,
 		Revision: gossip.NewestRevision(), Guest: e.opts.PoliciesFromPeers,
@@ -64,7 +66,7 @@ func (e *Enforcer) setView(v membership.View) {
 	e.opts.Log.Info("pool changed", "self", v.Self.Address, "members", v.Members, "expected", v.Expected)
 	e.enforcers.Store(&alive)
 	e.othersServe.Store(othersServe)
-	e.tables.peers.SetView(v)
+	e.peerData.SetView(v)
 	e.transport.SetPeers(addresses)
 	e.engine.SetView(e.clock.Now(), lifecycle.EngineView(v))
 	e.reporter.CheckPool()
@@ -72,7 +74,7 @@ func (e *Enforcer) setView(v membership.View) {
 
 // receive handles a message of another enforcer.
 func (e *Enforcer) receive(text []byte) {
-	if e.host.Receive(text) || e.tables.peers.Receive(text) || e.guest != nil && e.guest.Receive(text) {
+	if e.host.Receive(text) || e.peerData.Receive(text) || e.guest != nil && e.guest.Receive(text) {
 		return
 	}
 	e.console.Receive(text)

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/apiserver"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/dbsync"
 )
 
 // Run answers calls until ctx ends or a server fails. When ctx ends, it reports that the
@@ -46,6 +47,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	start(func() error { e.keys.Run(background); return nil })
 	start(func() error { e.storage.run(background, e.clock); return nil })
 	start(func() error { e.tables.run(background); return nil })
+	start(func() error { e.askPeers(background); return nil })
 	start(func() error { e.tls.Run(background); return nil })
 	start(func() error { e.verifyTokens(background); return nil })
 	start(func() error { e.console.Run(background); return nil })
@@ -119,6 +121,9 @@ func (e *Enforcer) announce(ctx context.Context) {
 	if e.incomplete.Load() {
 		e.opts.Log.Warn("started without the counts of some peers, which did not arrive in time; clients may exceed their limits until they do")
 	}
+	if e.engine.Records().Lacking() {
+		e.opts.Log.Warn("started without the stored counts: " + dbsync.WithoutCounts)
+	}
 	e.reportHealth()
 }
 
@@ -172,7 +177,7 @@ func (e *Enforcer) open(waited bool) bool {
 	switch {
 	case e.opened.Load():
 		return true
-	case e.engine.Snapshot() == nil, !waited && !joined, !e.storage.restore(e.clock.Now()), !e.tables.settled():
+	case e.engine.Snapshot() == nil, !waited && !joined, !e.storage.restore(e.clock.Now()), !e.tables.settled(), !e.countsSettled():
 		return false
 	}
 	e.incomplete.Store(!joined || e.engine.Report().Gossip.Incomplete)

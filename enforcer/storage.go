@@ -73,8 +73,14 @@ func (s *storage) load(ctx context.Context, now limit.Instant, e *engine.Engine)
 	if s == nil {
 		return
 	}
-	if s.store.Attach(now, e); s.syncer != nil {
-		s.syncer.Load(ctx, e)
+	s.store.Attach(now, e)
+	if s.syncer == nil {
+		return
+	}
+	onVolume := e.Records().Len() > 0
+	s.syncer.Load(ctx, e)
+	if onVolume { // the enforcer has a folder beside its database
+		e.NoteStoredRecords(e.Seed().Value)
 	}
 }
 

@@ -28,8 +28,8 @@ func (o *Options) validateTables(wrong func(format string, args ...any)) {
 	if len(o.Tables) > 0 && o.Policies == "" {
 		wrong("--table needs --policies: the enforcers of a cluster read tables from their database, see kubectl sluice table load")
 	}
-	if len(o.TableBudgets) > 0 && !o.Postgres.on() {
-		wrong("--table-budget needs a database: add --postgres-url or --postgres-url-file, or remove it")
+	if len(o.TableBudgets) > 0 && !o.Postgres.on() && len(o.Tables) == 0 {
+		wrong("--table-budget needs a database or a file: add --postgres-url, --postgres-url-file or --table, or remove it")
 	}
 }
 

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/cluster/tablepeers"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/tablefiles"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/tablesync"
@@ -25,25 +25,26 @@ type tables struct {
 	files   *tablefiles.Files
 	syncer  *tablesync.Syncer // nil without a database
 	budgets map[string]int64  // bytes, by namespace
-	peers   tablepeers.Peers
 
-	waiting atomic.Pointer[string] // why the front ends wait for a table; nil if they do not
+	wanted  atomic.Pointer[map[table.Name]table.Reads] // by the newest policies, and those in force
+	waiting atomic.Pointer[string]                     // why the front ends wait for a table; nil if they do not
 }
 
 // openTables reads the files of tables. The options must be valid.
 func (e *Enforcer) openTables(ctx context.Context) error {
 	o := &e.opts
-	t := &tables{e: e, peers: tablepeers.Peers{Node: o.Node}}
-	t.peers.Own = func() ([]table.Name, bool) { return slices.DeleteFunc(t.wanted(), t.lacks), e.ready() == nil }
-	t.peers.Send = func(node string, message []byte) error { return e.membership.Send(node, message) }
+	t := &tables{e: e}
+	t.wanted.Store(&map[table.Name]table.Reads{})
+	changing := func(name table.Name, old, next *table.Table) { e.engine.FollowTable(e.clock.Now(), name, old, next) }
 	if o.Postgres.on() {
 		t.syncer = tablesync.New(tablesync.Options{
-			Source: o.Postgres.source(), Tables: &t.set, Wanted: t.inDatabase, MaxBytes: t.budget, Now: e.clock.Now, Log: o.Log,
+			Source: o.Postgres.source(), Pool: o.Postgres.Pool, Tables: &t.set,
+			Wanted: t.inDatabase, Changing: changing, MaxBytes: t.budget, Now: e.clock.Now, Log: o.Log,
 		})
 	}
 	files, filesErr := tablefile.ParseFlags(o.Tables)
 	budgets, budgetsErr := parseTableBudgets(o.TableBudgets)
-	opened, err := tablefiles.Open(ctx, files, &t.set, o.Log)
+	opened, err := tablefiles.Open(ctx, files, tablefiles.Options{Tables: &t.set, MaxBytes: t.budget, Changing: changing, Log: o.Log})
 	e.tables, t.files, t.budgets = t, opened, budgets
 	return errors.Join(filesErr, budgetsErr, err)
 }
@@ -72,29 +73,45 @@ func (t *tables) whyNoSource(name table.Name) string {
 	return ""
 }
 
-// want prepares for a document with some tables.
-func (t *tables) want(names []table.Name) {
-	t.files.Want(names)
-	for _, name := range names {
+// Rows implements loader.TableSource.
+func (t *tables) Rows() *table.Set { return &t.set }
+
+// Want implements loader.TableSource.
+func (t *tables) Want(wanted map[table.Name]table.Reads) {
+	t.wanted.Store(&wanted)
+	t.files.Want(wanted)
+	for name := range wanted {
 		if why := t.whyNoSource(name); why != "" {
 			t.e.opts.Log.Warn("a table is missing, so the limits that read it are not checked", "table", name.String(), "error", why)
 		}
 	}
 }
 
-// wanted returns the tables of the policies in force.
-func (t *tables) wanted() []table.Name {
-	if s := t.e.engine.Snapshot(); s != nil {
-		return s.Document.TableNames()
+// State implements loader.TableSource.
+func (t *tables) State(name table.Name) (hasRows bool, problem string) {
+	if t.files.Has(name) {
+		return true, ""
 	}
-	return nil
+	for _, s := range t.synced() {
+		if s.Name == name {
+			return s.Loaded, s.Problem
+		}
+	}
+	return false, t.whyNoSource(name)
 }
 
-func (t *tables) inDatabase() []table.Name {
-	return slices.DeleteFunc(t.wanted(), func(name table.Name) bool { return t.files.Has(name) || t.whyNoSource(name) != "" })
+// inDatabase returns the tables to read from the database. One that is no longer wanted stays until the engine has the new policies.
+func (t *tables) inDatabase() map[table.Name]table.Reads {
+	all := map[table.Name]table.Reads{}
+	if s := t.e.engine.Snapshot(); s != nil {
+		for _, name := range s.Document.TableNames() {
+			all[name] = table.Reads{}
+		}
+	}
+	maps.Copy(all, *t.wanted.Load())
+	maps.DeleteFunc(all, func(name table.Name, _ table.Reads) bool { return t.files.Has(name) || t.whyNoSource(name) != "" })
+	return all
 }
-
-func (t *tables) lacks(name table.Name) bool { return t.set.Of(name).Load() == nil }
 
 // synced describes the tables that come from the database.
 func (t *tables) synced() []tablesync.Status {
@@ -117,7 +134,7 @@ func (t *tables) settled() bool {
 		}
 	}
 	if why == "" && len(missing) > 0 && t.e.membership != nil {
-		if why = t.peers.Wait(time.Now(), missing); why != "" {
+		if why = t.e.peerData.Wait(time.Now(), missing); why != "" {
 			why += ": " + cause
 		}
 	}
@@ -136,25 +153,12 @@ func (t *tables) run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	all.Go(guard.Func(func() { t.files.Run(ctx) }))
-	if t.syncer == nil {
-		return
-	}
-	all.Go(guard.Func(func() { t.syncer.Run(ctx) }))
-	ask := time.NewTicker(tablepeers.AskInterval)
-	defer ask.Stop()
-	for !t.e.opened.Load() {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ask.C:
-		}
-		if t.waiting.Load() != nil {
-			t.peers.Ask()
-		}
+	if t.syncer != nil {
+		t.syncer.Run(ctx)
 	}
 }
 
-// report describes the tables of the policies in force.
+// report describes the wanted tables.
 func (t *tables) report() (all []report.Table) {
 	for _, s := range t.synced() {
 		all = append(all, report.Table{
@@ -162,7 +166,7 @@ func (t *tables) report() (all []report.Table) {
 			LastWrite: s.WrittenAt, LastPoll: s.PolledAt, Problem: s.Problem, OverBudget: s.OverBudget,
 		})
 	}
-	for _, name := range t.wanted() {
+	for _, name := range slices.SortedFunc(maps.Keys(*t.wanted.Load()), table.Name.Compare) {
 		if t.files.Has(name) {
 			all = append(all, t.files.Describe(name, t.e.clock.Now().Time()))
 		} else if why := t.whyNoSource(name); why != "" {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/table"
 	"github.com/sluice-dev/sluice/internal/table/tablefile"
@@ -18,6 +17,7 @@ func loadTables(ctx context.Context, o *Options, snapshot *policy.Snapshot, flag
 		return nil, err
 	}
 	all := snapshot.Document.TableNames()
+	readsOf := snapshot.TableReads()
 	for i, file := range files {
 		served := slices.DeleteFunc(slices.Clone(all), func(name table.Name) bool { return tablefile.Find(files, name) != i })
 		if len(served) == 0 {
@@ -27,14 +27,16 @@ func loadTables(ctx context.Context, o *Options, snapshot *policy.Snapshot, flag
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", file.Flag(), err)
 		}
+		var reads table.Reads
 		for _, name := range served {
+			reads = reads.Union(readsOf[name])
 			snapshot.Tables.Of(name).Store(rows)
 			o.note(fmt.Sprintf("Table %s has %s.", name, summary))
-			if lacking := lackingColumns(snapshot, name, summary.Columns); len(lacking) > 0 && summary.Rows > 0 {
-				o.note(fmt.Sprintf("Warning: limits read the columns %q, which are always empty because %s has only %.40q", lacking, file.Path, summary.Columns))
+			if lacking := summary.Lacks(readsOf[name].Columns); len(lacking) > 0 {
+				o.note(fmt.Sprintf("Warning: limits read the columns %q, which are always empty because %s has only %.40q", lacking, file.Path, summary.Columns()))
 			}
 		}
-		for _, warning := range summary.Warnings {
+		for _, warning := range summary.Warnings(reads) {
 			o.note("Warning: " + warning)
 		}
 	}
@@ -45,22 +47,6 @@ func loadTables(ctx context.Context, o *Options, snapshot *policy.Snapshot, flag
 		}
 	}
 	return missing, nil
-}
-
-// lackingColumns returns the columns that limits read from a table, except those that it has.
-func lackingColumns(snapshot *policy.Snapshot, name table.Name, has []string) (lacking []string) {
-	for i := range snapshot.Document.Policies {
-		p := &snapshot.Document.Policies[i]
-		if its, _ := p.TableName(); its != name {
-			continue
-		}
-		for j := range p.Limits {
-			read, _ := snapshot.Limit(policy.Name{Namespace: p.Namespace, Policy: p.Name, Limit: p.Limits[j].Name}).Lookups().Names(expression.Row)
-			lacking = append(lacking, read...)
-		}
-	}
-	slices.Sort(lacking)
-	return slices.DeleteFunc(slices.Compact(lacking), func(column string) bool { return slices.Contains(has, column) })
 }
 
 func missingTableText(p *policy.Policy) string {

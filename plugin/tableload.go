@@ -18,7 +18,7 @@ type LoadTable struct {
 
 	File      string // with CSV or JSON lines; "-" is Options.In
 	KeyColumn string // the default is "key", or else the first column
-	Force     bool   // allows deleting more than half of the rows
+	Force     bool   // allows a file that looks like a failed export, see tableload.Options
 
 	// PostgresURL is a connection string of libpq. Its environment variables, such as PGHOST, supply what it lacks.
 	PostgresURL string

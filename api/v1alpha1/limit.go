@@ -137,7 +137,8 @@ type Limit struct {
 	// limit protocol or cost in the HTTP check. The default is 1. A negative
 	// result counts as 0, which charges nothing. With ext_proc and the Envoy
 	// module, a client cannot cause that: its negative number gets 400, and its 0
-	// costs 1.
+	// costs 1. A cost of 0 is denied once no token is left: use when for requests
+	// that are always free.
 	//
 	// A cost can read the response, as in "response.status == 401 ? 1 : 0" or
 	// "usage.output". The limit then reserves an estimate before the request,

@@ -69,9 +69,9 @@ type RateFrom struct {
 	// +optional
 	Requests Expression `json:"requests,omitempty"`
 
-	// StartDay replaces rate.startDay, as in "int(row['billingDay'])". If it fails
-	// or is no valid day, rate.startDay applies, and the client gets at most
-	// rate.requests.
+	// StartDay replaces rate.startDay, as in "int(row['billingDay'])". A Unix time
+	// in seconds stands for its day in rate.timeZone. If it fails or is no valid
+	// day, rate.startDay applies, and the client gets at most rate.requests.
 	//
 	// +optional
 	StartDay Expression `json:"startDay,omitempty"`

@@ -14,7 +14,8 @@ type TableRef struct {
 
 	// Key is a string expression: the key of the request's row, such as
 	// "jwt['sub']" or "sha256(request.headers['x-api-key'])". If no row has that
-	// key, all columns are empty strings.
+	// key, all columns are empty strings. Values are text; int() also reads a
+	// whole number with decimals, such as 2000.00.
 	//
 	// +required
 	Key Expression `json:"key"`

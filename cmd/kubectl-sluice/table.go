@@ -34,7 +34,7 @@ Examples:
 		var c plugin.LoadTable
 		set.StringVar(&c.PostgresURL, "postgres-url", "", "`URL` of the pool's database, as in postgres://USER@HOST/DATABASE; other users of this machine can read flags, so put the password into PGPASSWORD or ~/.pgpass (default: PGHOST, PGDATABASE and the other variables of libpq)")
 		set.StringVar(&c.KeyColumn, "key", "", "`column` with the key of each row (default: \"key\", or else the first column)")
-		set.BoolVar(&c.Force, "force", false, "load the file even if that deletes more than half of the rows")
+		set.BoolVar(&c.Force, "force", false, "load the file even if it ends within a row, lacks more than half of the rows or a column that a policy reads, or exceeds the budget")
 		return func(args []string) (plugin.Command, error) {
 			switch {
 			case slices.ContainsFunc(args, mayHavePassword.MatchString):

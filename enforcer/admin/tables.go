@@ -6,7 +6,7 @@ var (
 	tableBytes    = desc("table_bytes", "Memory of a table, in bytes. Absent while it is missing.", "namespace", "table")
 	tableSyncAge  = desc("table_sync_age_seconds", "Time since the enforcer last had the current rows of a table. It grows while the database is down, the table exceeds its budget, or its file is invalid. Absent while it is missing.", "namespace", "table")
 	tableWriteAge = desc("table_write_age_seconds", "Time since a table or its file was last written. Use it to notice that the job which writes the table has stopped. Absent while it is missing.", "namespace", "table")
-	withoutTable  = desc("checks_without_table_total", "Times that a limit could not be checked because its table was missing. With onUnreachable Deny the request was denied, and otherwise admitted.")
+	withoutTable  = desc("checks_without_table_total", "Times that a limit could not be checked because its table was missing. For an Exact limit, onUnreachable has decided. Other limits have admitted the request.")
 )
 
 func (n *Counts) collectTables(out samples) {

@@ -127,7 +127,21 @@ func Rescale(s State, now limit.Instant, from, to *Params) State {
 	if from.algorithm == Bucket && to.algorithm == Bucket && counted > 0 {
 		next = to.advance(next, from, from.roundedUp(s, now, used))
 	}
+	if to.calendar != 0 && to.calendar == from.calendar { // the period goes on until the new start day
+		return to.withAside(next, total-counted, to.WindowEnd(now))
+	}
 	return to.withAside(next, total-counted, from.IdleAt(s))
+}
+
+// Excuse sets some of the used tokens aside. They count again only if the limit is raised before the window has ended, or
+// before the bucket is full. The algorithm must not be a sliding window.
+func (p *Params) Excuse(s State, now limit.Instant, tokens limit.Amount) State {
+	aside := p.asideAt(s, now) + uint64(tokens)
+	s = p.Move(s, now, -tokens)
+	if p.IsFixed() {
+		return p.withAside(s, aside, p.WindowEnd(now))
+	}
+	return p.withAside(s, aside, p.IdleAt(s))
 }
 
 // roundedUp returns by how much usedBucket rounded up, in tokens divided by per.

@@ -81,6 +81,9 @@ func TestNoSequenceOfChangesRefundsTokens(t *testing.T) {
 				continue
 			}
 			full := in.IdleAt(state)
+			if next.Calendar() != 0 && next.Calendar() == in.Calendar() { // a new start day ends the period
+				full = next.WindowEnd(now)
+			}
 			state, in = decide.Rescale(state, now, &in, &next), next
 			for range rapid.IntRange(0, 4).Draw(t, "charges") {
 				later := now.Add(limit.Span(rapid.Int64Range(0, int64(in.Per())/3).Draw(t, "gap")))
@@ -143,7 +146,8 @@ func TestAsideCode(t *testing.T) {
 			t.Fatalf("the code %x has more than %d bits", code, decide.AsideCodeBits)
 		}
 		there := low.SetAside(low.Debit(decide.State{}, now, low.Used(state, now)), now, code)
-		if got, want := low.Aside(there, now), low.Aside(state, now); got != want {
+		const mostInCode = 1<<30 - 1
+		if got, want := low.Aside(there, now), min(low.Aside(state, now), mostInCode); got != want {
 			t.Fatalf("%d tokens are set aside there, %d here", got, want)
 		}
 		here, late := low.IdleAt(state), low.IdleAt(there)

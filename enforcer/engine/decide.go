@@ -18,9 +18,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// retryWithoutTable is when a client should try again if a table is missing.
-const retryWithoutTable = limit.Second
-
 // Decide decides a request, charges its limits, and fills in ans. It does not allocate memory if
 // ans was used before for as many limits and descriptors. If another node must decide first, Decide
 // sends it a question, and denies the request.
@@ -72,8 +69,11 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 	s.Matched, failed = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched[:0])
 	if failed > 0 {
 		e.failed.Add(uint64(failed))
-		e.withoutTable.Add(uint64(s.matcher.WithoutTable))
-		s.matcher.WithoutTable = 0
+		if s.matcher.WithoutTable > 0 {
+			e.withoutTable.Add(uint64(s.matcher.WithoutTable))
+			s.matcher.WithoutTable = 0
+			e.decideWithoutTable(now, s, e.lease.TakeShare)
+		}
 		if refuseUnreadable(s.matcher.Unreadable(), ans) {
 			return false
 		}
@@ -138,6 +138,7 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 	if refuseUnreadable(s.matcher.Unreadable(), ans) {
 		return nil
 	}
+	e.decideWithoutTable(now, s, e.lease.HasShare)
 	if len(s.Matched) > 0 {
 		allowed := e.peek(now, s)
 		if !allowed {

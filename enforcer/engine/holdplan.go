@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -104,7 +105,7 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request
 // partOf returns the charge of a match.
 func (s *scratch) partOf(m *match.Charge) hold.Part {
 	if m.Unlimited {
-		return billPartOf(m)
+		return backend.BillPart(m)
 	}
 	return hold.Part{Counter: meters.IDOf(m.Key, s.MeterOf(m)), Tokens: m.Cost}
 }

@@ -158,8 +158,9 @@ func TestPeriodsBeginOnTheDayOfTheClient(t *testing.T) {
 		{noon(time.January, 15), 15, 250, "with the top-up"},
 		{noon(time.February, 1), 15, 0, "on the limit's own day"},
 		{noon(time.February, 15), 15, 200, "the top-up has ended"},
-		{noon(time.February, 20), 20, 0, "a new day carries the usage on"},
-		{noon(time.March, 20), 20, 200, "on the new day"},
+		{noon(time.February, 17), 20, 0, "a new day carries the usage on"},
+		{noon(time.February, 20), 20, 200, "on the new day"},
+		{noon(time.February, 26), 25, 200, "after a new day that came since the last request"},
 	} {
 		req := sending("a", "x-quota", "200", "x-day", strconv.Itoa(c.day), "x-top-up", "2024-01-15")
 		if got := admitted(e, c.now, req, 300); got != c.want {

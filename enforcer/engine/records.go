@@ -69,6 +69,15 @@ func (e *Engine) MergeStoredRecords(now limit.Instant, seed match.Seed, rows []b
 	return e.records.MergeStored(now, rows)
 }
 
+// NoteStoredRecords says that the pool has all records that its database has under a hash seed, see record.Node.Lacking.
+func (e *Engine) NoteStoredRecords(seed match.Seed) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if seed == e.gossip.Seed().Value {
+		e.records.SetLacking(false)
+	}
+}
+
 // GlobalLimits returns the IDs of the limits with scope Global, and those of their bans.
 func (e *Engine) GlobalLimits() map[uint64]bool {
 	ids, rules := map[uint64]bool{}, e.meters.Rules()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -137,7 +138,7 @@ func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *reco
 	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.Domain.Limits[at], m), Descriptor: m.Descriptor, part: s.partOf(m)}
 	switch {
 	case ticket != nil && ticket.Rule().OnlyBills():
-		h.ID, h.IsTicket, h.part = hold.ID(ticket.ID()), true, billPartOf(m)
+		h.ID, h.IsTicket, h.part = hold.ID(ticket.ID()), true, backend.BillPart(m)
 	case ticket != nil:
 		h.ID, h.IsTicket, h.untallied = hold.ID(ticket.ID()), true, s.expects(m)
 	default:

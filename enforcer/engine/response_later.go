@@ -4,6 +4,7 @@ import (
 	"hash/fnv"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -31,7 +32,7 @@ func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request
 func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 	rules, key := e.meters.Rules(), h.part.Counter.Key
 	l := rules.Snapshot.BodyReaders[h.LimitID]
-	if l == nil || l.Shadow() || onlyBills(h.part) {
+	if l == nil || l.Shadow() || backend.OnlyBills(h.part) {
 		return false
 	}
 	m := match.Charge{Key: key, Meter: l.Meter}
@@ -60,8 +61,8 @@ func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
 	if h.Limit.Needs.Usage == "" || h.ReadsRequest() {
 		return nil
 	}
-	if onlyBills(h.part) {
-		return e.meters.Rules().BillRuleOf(h.LimitID)
+	if backend.OnlyBills(h.part) {
+		return e.backends.BillRuleOf(h.part)
 	}
 	return e.RecordRule(h.LimitID, h.part.Counter.Variant)
 }
@@ -96,7 +97,7 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 // nameOf returns the name of a deferred estimate. The one for a bill may be in the same record as that of the counter.
 func (h *ResponseHold) nameOf(id string) uint64 {
 	hash := fnv.New64a()
-	if hash.Write([]byte(id)); onlyBills(h.part) {
+	if hash.Write([]byte(id)); backend.OnlyBills(h.part) {
 		return ^hash.Sum64()
 	}
 	return hash.Sum64()

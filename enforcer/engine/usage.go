@@ -1,13 +1,11 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -94,7 +92,7 @@ func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans 
 				r.noteResponseHold(s, m, h.Ticket)
 			}
 		case undoable && (!r.Stage.defers() || !s.CountsAfterDenial(m)):
-			r.final = append(r.final, billPartOf(m))
+			r.final = append(r.final, backend.BillPart(m))
 		}
 	}
 }
@@ -109,10 +107,3 @@ func limitFor(l *policy.CompiledLimit, m *match.Charge) *policy.CompiledLimit {
 	shadow.Quota, quota.Shadow = &quota, true
 	return &shadow
 }
-
-// billPartOf returns the charge of a match on its bill. Such a part never leaves this node.
-func billPartOf(m *match.Charge) hold.Part {
-	return hold.Part{Counter: estimate.ID{Key: m.Key, Limit: m.Limit, Variant: record.BillVariant}, Tokens: m.Cost}
-}
-
-func onlyBills(p hold.Part) bool { return p.Counter.Variant == record.BillVariant }

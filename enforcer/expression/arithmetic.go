@@ -8,6 +8,8 @@ import (
 	"github.com/google/cel-go/common/ast"
 	"github.com/google/cel-go/common/operators"
 	"github.com/google/cel-go/common/overloads"
+
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // ErrOverflow is the error of an expression with a number that does not fit into 64 bits. It has the text of CEL's error.
@@ -61,17 +63,26 @@ func nativeParse(arg ast.Expr) func(*Input) int64 {
 	if text == nil {
 		return nil
 	}
+	parse := parseInt
+	if readsOnlyRow(arg) {
+		parse = table.ParseWhole
+	}
 	return func(in *Input) int64 {
 		s := text(in)
 		if !in.spendOn(len(s)) {
 			return 0
 		}
-		n, err := strconv.ParseInt(s, 10, 64)
-		if err != nil {
+		n, ok := parse(s)
+		if !ok {
 			in.fail(errNoNumber)
 		}
 		return n
 	}
+}
+
+func parseInt(text string) (n int64, ok bool) {
+	n, err := strconv.ParseInt(text, 10, 64)
+	return n, err == nil
 }
 
 func add(a, b int64) (int64, error) {

@@ -94,6 +94,7 @@ func compile[T any](c *Compiler, source string, want *cel.Type, native func(ast.
 	}
 	if reads.Row {
 		e.selectTable(c.Table)
+		e.columns = columnsOf(root)
 	}
 	if c.DryRun {
 		e.native, e.cel = nil, nil

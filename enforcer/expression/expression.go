@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // Input has the values that an expression can read. HTTP is nil if the request has descriptors
@@ -173,6 +174,7 @@ type compiled[T any] struct {
 	reads   Reads
 	onlyRow bool // all that it reads of a request is the key of its table
 	lookups Lookups
+	columns *table.Reads // nil unless it reads a row
 	size    Size
 	mistake *Error
 	native  func(*Input) T          // reads the input directly; may be nil

@@ -34,6 +34,12 @@ type foundRow struct {
 // KeepRow makes the expressions of one request share the search for its row. Call it again for the next request.
 func (in *Input) KeepRow() { in.keepsRow, in.found.table = true, nil }
 
+// SetRow makes the expressions of an input without a request read a row.
+func (in *Input) SetRow(t *Table, row table.Row) {
+	in.keepsRow = true
+	in.found = foundRow{table: t, row: row}
+}
+
 // Found reports whether a table has the row of an input.
 func (in *Input) Found(t *Table) bool { return in.rowOf(t).row != table.Row{} }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/google/cel-go/common/overloads"
 
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // numbersOf returns the texts that an expression converts to numbers.
@@ -47,7 +48,11 @@ func (i *Int) suspect(in *Input) (_ Lookup, found bool) {
 	for _, l := range i.numbers {
 		text := l.in(in).Get(in)
 		in.failure = nil // of this read; the evaluation reports it again
-		if _, err := strconv.ParseInt(text, 10, 64); err == nil {
+		parse := parseInt
+		if l.From == Row {
+			parse = table.ParseWhole
+		}
+		if _, ok := parse(text); ok {
 			continue
 		}
 		if text != "" && l.From.fromClient() {

@@ -99,7 +99,8 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	// hand them over, so a ledger that was sent is never charged.
 	v := n.view.Load()
 	p := ring.Partition(c.ID.Key)
-	if v.owned.Has(p) && !n.watchdog.Paused(now) && n.knows(now, c.ID.Key, c.Rule) {
+	lacks := n.lacksRecord(c.Rule)
+	if v.owned.Has(p) && !lacks && !n.watchdog.Paused(now) && n.knows(now, c.ID.Key, c.Rule) {
 		n.takeFromLedger(now, sh, c, w)
 		return
 	}
@@ -113,14 +114,14 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	if h.long && (h.epoch != v.epoch || n.watchdog.Paused(now)) {
 		h.endLong(now)
 	}
-	if c.isDone() {
+	if c.isDone() && (c.Done || !lacks) { // a request must not pass because its count is unknown
 		n.chargeDone(now, sh, h, c)
 		return
 	}
 	if h.retries > 0 && (w == nil || w == Waiter(GivesUp{})) {
 		h.giveUp(c.Cost)
 	}
-	withoutOwner := (unreachable || h.limitGone || h.standalone != nil) && !h.covers(now, c.Cost)
+	withoutOwner := (unreachable || lacks || h.limitGone || h.standalone != nil) && !h.covers(now, c.Cost)
 	if !withoutOwner {
 		withoutOwner = !c.takeFromLease(now, h, w, &sh.decided)
 	}

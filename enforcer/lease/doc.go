@@ -35,7 +35,8 @@
 //   - The owner crashes: the backup does not know the grants of the last few milliseconds.
 //   - The owner is cut off: it grants for about 350 ms more, until package gossip notices it.
 //   - A node cannot reach the owner: it decides standalone, as OnUnreachable says. The owner
-//     charges these tokens later, but at most those that are left.
+//     charges these tokens later, but at most those that are left. The same happens while the
+//     owner does not know the count, see unknown.go.
 //   - A client gets a refund: tokens return when the owner receives the report. A window that
 //     began in the meantime has that much more.
 //   - A node does not confirm a new owner within a second, or a paused one within ten (see below).

@@ -72,7 +72,7 @@ type holder struct {
 
 	newBurst  bool   // an unanswered Ask may have had another burst than the last one
 	ownerFull bool   // the owner had no space for the counter, so denyUntil is set
-	limitGone bool   // the owner has a newer policy, without the limit
+	limitGone bool   // the owner has a newer policy without the limit, or lacks the record
 	forgone   uint8  // waiters that another limit has denied meanwhile, see Node.Forgo
 	retries   uint16 // requests that have waited, and will come again
 
@@ -296,8 +296,8 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 	if g.Life != h.generation {
 		return
 	}
-	h.limitGone = g.ownerFull() && g.Left == 0 && h.params.Burst() > 0 && !h.unused(now)
-	if h.limitGone { // OnUnreachable decides until this node has that policy too
+	h.limitGone = g.ownerFull() && g.Left == 0 && h.params.Burst() > 0 && (!h.unused(now) || g.ownerLacks())
+	if h.limitGone { // OnUnreachable decides until this node has that policy too, or the owner has the record
 		h.attempts = 0
 		h.wake()
 		return

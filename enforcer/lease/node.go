@@ -91,6 +91,8 @@ type Node struct {
 	tickSoon     atomic.Bool   // the driver will call Tick within Interval
 	urgentShards atomic.Uint64 // a bit for each shard with entries in queues.urgent
 
+	shares shares
+
 	adopting      atomic.Bool // see SetAdopting
 	anyStandalone atomic.Bool // some holder decides standalone
 	view          atomic.Pointer[view]

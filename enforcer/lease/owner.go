@@ -93,7 +93,7 @@ func (n *Node) followPolicy(now limit.Instant, sh *shard, h *holder) (exists boo
 func (n *Node) sendAsk(now limit.Instant, v *view, h *holder, out Outbox) (hadRoom bool) {
 	owner, _ := v.table.At(ring.Partition(h.id.Key))
 	p := v.peers[owner]
-	if p == nil || v.minority {
+	if p == nil || v.minority || n.lacksRecord(h.rule) {
 		h.mustAsk, h.attempts, h.reported = false, 0, h.settled // the sweep retries this later
 		return true
 	}
@@ -181,6 +181,9 @@ func (n *Node) answerAsk(now limit.Instant, v *view, from int32, id estimate.ID,
 	}
 	if params == nil || n.ownership(v, ring.Partition(id.Key)) != owned {
 		return Grant{}, false
+	}
+	if n.lacksRecord(rule) {
+		return lackingGrant(a), true
 	}
 	sh := n.shardOf(id.Key)
 	sh.mu.Lock()

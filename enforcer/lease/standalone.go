@@ -29,12 +29,17 @@ func newStandalone(now limit.Instant, p *decide.Params, poolSize, tokens limit.A
 // part, or one token if it knows that enough were left.
 func (n *Node) firstShare(now limit.Instant, sh *shard, h *holder, poolSize limit.Amount) limit.Amount {
 	left, known := n.lastLeft(now, sh, h)
-	burst := h.params.Burst()
-	share := max(burst/maxSharePart, limit.Amount(min(tokens(refillRate(h.params), maxShareTime)+.5, float64(burst)))) / poolSize
+	share := blindShare(h.params, poolSize)
 	if known {
 		share = max(share, 1)
 	}
 	return min(left/poolSize, share)
+}
+
+// blindShare returns what a node may admit at once if it knows nothing about a counter.
+func blindShare(p *decide.Params, poolSize limit.Amount) limit.Amount {
+	burst := p.Burst()
+	return max(burst/maxSharePart, limit.Amount(min(tokens(refillRate(p), maxShareTime)+.5, float64(burst)))) / poolSize
 }
 
 // charge charges tokens. A negative cost refunds them.

@@ -46,6 +46,13 @@ type Charge struct {
 	// Unavailable is set together with Deny if the limit could not be checked, because its table is missing.
 	Unavailable bool
 
+	// WithoutTable is set together with Unlimited if the table is missing. For LocalShare, the caller must then admit only this
+	// node's share of the limit. Unidentified means that Key is not that of the client either, so there is nobody to bill.
+	WithoutTable, Unidentified bool
+
+	// BillDay is the client's start day under an override that forgets its usage, or 0 for the day that the limit states.
+	BillDay uint8
+
 	// ResponseCost means that the limit's response cost applies, so the work is still to come. Awaited means that the request
 	// alone does not decide it. Cost is then 0.
 	ResponseCost, Awaited bool
@@ -222,6 +229,7 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	c.Quota, c.Meter, c.Own, c.Rule = l.Quota, l.Meter, nil, nil
 	c.Cost, c.Descriptor, c.Limit, c.Group = cost, descriptor, l.ID, l.Group
 	c.Deny, c.Unlimited, c.Unavailable, c.Slot, c.ResponseCost, c.Awaited = false, false, false, 0, responseCost, awaited
+	c.WithoutTable, c.Unidentified, c.BillDay = false, false, 0
 	if l.Slot != nil {
 		c.Slot = m.slotOf(l)
 		m.returnsSlot = m.returnsSlot || c.Slot != 0 && cost < 0
@@ -243,9 +251,9 @@ func (m *Matcher) apply(l *policy.CompiledLimit, cost limit.Amount, descriptor i
 	return out
 }
 
-// noteName calls NoteName unless an override denies the client.
+// noteName calls NoteName unless an override denies the client, or it is unknown.
 func (m *Matcher) noteName(c *Charge, parts []string) {
-	if m.NoteName != nil && !c.Deny {
+	if m.NoteName != nil && !c.Deny && !c.Unidentified {
 		m.NoteName(c.Limit, c.Key, parts)
 	}
 }

@@ -18,6 +18,9 @@ func (m *Matcher) selectRate(l *policy.CompiledLimit, c *Charge) {
 		e := l.Exception(m.override)
 		c.apply(e)
 		from = e.From
+		if e.ForgetsUsage && l.From != nil {
+			m.setBillDay(l.From, c)
+		}
 	}
 	if from != nil {
 		var terms *policy.Terms
@@ -27,10 +30,18 @@ func (m *Matcher) selectRate(l *policy.CompiledLimit, c *Charge) {
 	m.failed += len(m.failures)
 }
 
+func (m *Matcher) setBillDay(from *policy.From, c *Charge) {
+	day, err := from.Day(&m.in)
+	if err != nil {
+		m.failures = append(m.failures, policy.Failure{Source: from.StartDay.Source(), Err: err})
+	}
+	c.BillDay = uint8(day)
+}
+
 func (c *Charge) setTerms(t *policy.Terms) { c.Quota, c.Rule, c.Deny = &t.Quota, t.Rule, t.Rule == nil }
 
 // withoutTable completes the charge of a limit whose table is missing, and reports whether to keep it. Paying clients must
-// not look like unknown ones, so no row decides: the limit is unavailable, or it admits. It bills a client that it can identify.
+// not look like unknown ones, so no row decides: onUnreachable decides an Exact limit, and the others admit. It bills a client that it can identify.
 func (m *Matcher) withoutTable(l *policy.CompiledLimit, c *Charge) (keep bool) {
 	m.WithoutTable++
 	m.failed++
@@ -40,10 +51,12 @@ func (m *Matcher) withoutTable(l *policy.CompiledLimit, c *Charge) (keep bool) {
 		c.apply(&e)
 	case l.Table.Denies:
 		c.Deny, c.Unavailable = true, true
-	case l.Table.ForCounting:
+	case l.Table.ForCounting && !l.Table.Exact:
 		return false
 	default:
 		c.Quota, c.Unlimited = l.Table.Unlimited, true
+		c.WithoutTable = true
+		c.Unidentified = l.Table.ForCounting
 	}
 	return true
 }

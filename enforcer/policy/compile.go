@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/table"
 )
@@ -200,7 +201,7 @@ func (c *compiler) overrides(f *faults, field string, out *CompiledLimit, p *Pol
 // override compiles the effect of the override with an index.
 func (c *compiler) override(f *faults, field string, out *CompiledLimit, p *Policy, l *Limit, index int) Exception {
 	o, variant := &l.Overrides[index], uint16(index+1)
-	e := Exception{Unlimited: o.Unlimited, Deny: o.Deny}
+	e := Exception{Unlimited: o.Unlimited, Deny: o.Deny, ForgetsUsage: o.Unlimited}
 	switch {
 	case o.hasShare() && (l.Algorithm != FairShare || o.Unlimited || o.Deny):
 		f.add(field, "weight, minimum and priority belong to algorithm FairShare, without unlimited and deny: remove them")
@@ -218,6 +219,7 @@ func (c *compiler) override(f *faults, field string, out *CompiledLimit, p *Poli
 	case o.Rate != nil && !o.Unlimited && !o.Deny:
 		e.Meter, e.Quota = c.meter(p, l, variant, rateParams(f, field, l, *o.Rate, o.Burst))
 		e.From = c.compileFrom(f, field, out, l, o.Rate.From, e.Meter)
+		e.ForgetsUsage = e.Quota.Per > 0 && c.snapshot.Meters[e.Meter].Params.Period() <= limit.Minute
 	case o.Rate == nil && o.InFlight == nil && o.Unlimited != o.Deny:
 		e.Meter, e.Quota = out.Meter, exceptionQuota(p, l, o.Unlimited)
 	default:

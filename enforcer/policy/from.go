@@ -63,17 +63,11 @@ type Failure struct {
 // A value that is missing must not favour the client. So without a valid day, the client gets at most the stated number.
 func (f *From) For(now limit.Instant, in *expression.Input, failures []Failure) (*Terms, []Failure) {
 	stated, most := &f.Rule.Params, decide.MaxFixedRequests
-	requests, day := stated.Requests(), stated.StartDay()
-	if f.StartDay != nil {
-		n, err := f.StartDay.Eval(in)
-		if last := int64(stated.Calendar().LastStartDay()); err == nil && (n < 1 || n > last) {
-			err = fmt.Errorf("the start day is %d: use 1 to %d", n, last)
-		}
-		if err != nil {
-			most, failures = requests, append(failures, Failure{f.StartDay.Source(), err})
-		} else {
-			day = int(n)
-		}
+	requests := stated.Requests()
+	day, err := f.Day(in)
+	if err != nil {
+		most = requests
+		failures = append(failures, Failure{f.StartDay.Source(), err})
 	}
 	if f.Requests != nil {
 		in.PeriodStart = f.periodStart(now, day)
@@ -88,6 +82,32 @@ func (f *From) For(now limit.Instant, in *expression.Input, failures []Failure) 
 		}
 	}
 	return f.Terms(requests, day), failures
+}
+
+// Unix times that give a start day, from 2001 to 2255. The bounds leave out milliseconds, and dates such as 20261215.
+const minUnixTime, maxUnixTime = 1_000_000_000, 9_000_000_000
+
+// Day returns the start day of a request. With an error, it returns the stated day.
+func (f *From) Day(in *expression.Input) (int, error) {
+	stated := &f.Rule.Params
+	if f.StartDay == nil {
+		return stated.StartDay(), nil
+	}
+	n, err := f.StartDay.Eval(in)
+	last := stated.Calendar().LastStartDay()
+	switch {
+	case err != nil:
+		return stated.StartDay(), err
+	case n >= 1 && n <= int64(last):
+		return int(n), nil
+	case n < minUnixTime || n > maxUnixTime:
+		return stated.StartDay(), fmt.Errorf("the start day is %d: use 1 to %d, or a Unix time in seconds", n, last)
+	}
+	local := stated.Zone().Local(limit.InstantOf(time.Unix(n, 0))).Time().UTC()
+	if stated.Calendar() == decide.Week {
+		return (int(local.Weekday())+6)%7 + 1, nil // Go's week begins on Sunday
+	}
+	return local.Day(), nil
 }
 
 // Terms returns the terms with a number and a start day, which must be valid.

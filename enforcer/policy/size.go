@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // Budgets for the memory of policies in an enforcer, in bytes as in Size.Memory. Ten thousand ordinary policies fit into
@@ -199,6 +200,7 @@ func (r *Route) Memory() int64 {
 
 // sized is an expression of any type.
 type sized interface {
+	Columns() table.Reads
 	Size() expression.Size
 	Mistake() *expression.Error
 	Lookups() expression.Lookups

@@ -37,6 +37,8 @@ type Snapshot struct {
 	domains  map[string]*Domain
 	attached attachments
 	warned   []*CompiledLimit // those with Warnings
+
+	tableReaders map[table.Name][]*CompiledLimit
 }
 
 // Domain returns the limits of a domain, or nil if no policy has the domain. For the domain of a request.Route, it returns
@@ -280,6 +282,9 @@ type Exception struct {
 	Quota           *request.Quota
 	Unlimited, Deny bool
 	From            *From
+
+	// ForgetsUsage means that it is Unlimited, or refills within a minute. Its usage is billed in the periods of the limit's own rate.
+	ForgetsUsage bool
 }
 
 // HasOneRate reports whether the limit has no overrides, no From and no Table.

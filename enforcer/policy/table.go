@@ -18,6 +18,9 @@ type TableUse struct {
 	// Denies means that the limit denies while the table is missing. Otherwise it admits, with the quota Unlimited.
 	Denies    bool
 	Unlimited *request.Quota
+
+	// Exact means that the limit has sharing Exact, so it still applies then.
+	Exact bool
 }
 
 // TableName returns the name of the policy's table, or false if it has none.
@@ -72,8 +75,72 @@ func (l *CompiledLimit) keyFromRow() bool {
 
 // noteTable sets CompiledLimit.Table. Call it when the limit has all its expressions.
 func (c *compiler) noteTable(out *CompiledLimit, p *Policy, l *Limit, forCounting bool) {
-	if out.Reads.Row {
-		denies := c.snapshot.Meters[out.Meter].OnUnreachable == Deny
-		out.Table = &TableUse{Table: c.expressions.compiler.Table, ForCounting: forCounting, Denies: denies, Unlimited: exceptionQuota(p, l, true)}
+	if !out.Reads.Row {
+		return
 	}
+	m := &c.snapshot.Meters[out.Meter]
+	out.Table = &TableUse{
+		Table: c.expressions.compiler.Table, ForCounting: forCounting, Unlimited: exceptionQuota(p, l, true),
+		Denies: m.OnUnreachable == Deny, Exact: m.Sharing == Exact,
+	}
+	if name, ok := p.TableName(); ok {
+		c.snapshot.addTableReader(name, out)
+	}
+}
+
+func (s *Snapshot) addTableReader(name table.Name, l *CompiledLimit) {
+	if s.tableReaders == nil {
+		s.tableReaders = map[table.Name][]*CompiledLimit{}
+	}
+	s.tableReaders[name] = append(s.tableReaders[name], l)
+}
+
+// TableReaders returns the limits that read a table. Don't change the result.
+func (s *Snapshot) TableReaders(name table.Name) []*CompiledLimit { return s.tableReaders[name] }
+
+// TableReads returns the tables of all policies, and what limits read of each.
+func (s *Snapshot) TableReads() map[table.Name]table.Reads {
+	all := map[table.Name]table.Reads{}
+	for _, name := range s.Document.TableNames() {
+		var reads table.Reads
+		for _, l := range s.tableReaders[name] {
+			for _, e := range l.expressions() {
+				reads = reads.Union(e.Columns())
+			}
+		}
+		all[name] = reads
+	}
+	return all
+}
+
+// ClientOfRow returns the values of the limit's key for the requests that have a row, which must be set in the input. It returns
+// false if the row does not tell them.
+func (l *CompiledLimit) ClientOfRow(rowKey string, in *expression.Input) (parts []string, ok bool) {
+	for _, key := range l.Key {
+		if key.Source() == l.Table.Key.Source() {
+			parts = append(parts, rowKey)
+			continue
+		}
+		if key.ReadsRequest() {
+			return nil, false
+		}
+		part, _ := key.Eval(in) // a request would get "" too
+		parts = append(parts, part)
+	}
+	return parts, true
+}
+
+// DaysFromRow returns the rates whose start day depends only on the row, by their Meter.Variant.
+func (l *CompiledLimit) DaysFromRow() map[uint16]*From {
+	all := map[uint16]*From{}
+	add := func(from *From) {
+		if from != nil && from.StartDay != nil && from.StartDay.Reads().Row && !from.StartDay.ReadsRequest() {
+			all[from.Rule.Variant] = from
+		}
+	}
+	add(l.From)
+	for _, o := range l.overrides.list() {
+		add(o.exception.From)
+	}
+	return all
 }

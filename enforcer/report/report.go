@@ -99,6 +99,9 @@ type Database struct {
 	// Problem is the reason why the last sync failed, or "". It never contains the password.
 	Problem string `json:"problem,omitempty"`
 
+	// LacksCounts means that the pool has started without its stored counts, and has not read them yet.
+	LacksCounts bool `json:"lacksCounts,omitempty"`
+
 	// Apart is the reason why the pool counts its Global limits apart from other pools although it syncs, or "".
 	Apart string `json:"apart,omitempty"`
 

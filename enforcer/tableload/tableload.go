@@ -33,7 +33,8 @@ type Options struct {
 	// KeyColumn is "key" by default, or else the first column.
 	KeyColumn string
 
-	// Force allows deleting more than half of the rows.
+	// Force allows a file that looks like a failed export: it ends within a row, lacks more than half of the rows or a column
+	// that a policy reads, or exceeds the budget.
 	Force bool
 
 	// Note receives lines for the user: warnings, the end of the file, and notices of the database. It may be nil.
@@ -71,14 +72,23 @@ func Load(ctx context.Context, o Options) (r Result, _ error) {
 		return r, fmt.Errorf("connect to the database: %w", err)
 	}
 	defer func() { _ = conn.Close(ctx) }() // rolls back, unless the transaction has committed
-	if err := begin(ctx, conn, &o); err != nil {
+	knowsReaders, err := begin(ctx, conn, &o)
+	if err != nil {
 		return r, err
 	}
 	summary, err := copyRows(ctx, conn, in, o.KeyColumn)
 	if err != nil {
 		return r, fmt.Errorf("%w\nNothing was written", err)
 	}
-	for _, warning := range summary.Warnings {
+	var reads table.Reads
+	if knowsReaders {
+		if reads, err = checkFile(ctx, conn, &o, in.name, summary); err != nil {
+			return r, fmt.Errorf("%w\nNothing was written", err)
+		}
+	} else {
+		o.Note("Warning: the schema is that of an earlier release, so the columns, the size and the end of the file are not checked. Upgrade the enforcers.")
+	}
+	for _, warning := range summary.Warnings(reads) {
 		o.Note("Warning: " + warning)
 	}
 	o.Note(fmt.Sprintf("Read %s. Comparing the table with the file.", summary))
@@ -124,29 +134,59 @@ func (in *input) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// accessSQL returns the role, whether the schema has tables, and whether the role may write them. It reads only the
-// catalog, because a role without any binding cannot look up a name in the schema.
+// accessSQL returns the role, whether the schema has tables, whether the role may write them and create a temporary one, and whether the
+// schema knows the readers of tables. It reads only the catalog, because a role without any binding cannot look up a name in the schema.
 const accessSQL = `
-SELECT current_user::text, count(*) > 0, bool_or(has_schema_privilege(n.oid, 'USAGE') AND has_function_privilege(p.oid, 'EXECUTE')) IS TRUE
-FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE n.nspname = 'sluice' AND p.proname = 'replace_rows'`
+SELECT current_user::text, count(*) > 0, bool_and(has_schema_privilege(n.oid, 'USAGE') AND has_function_privilege(p.oid, 'EXECUTE')) IS TRUE,
+    has_database_privilege(current_database(), 'TEMPORARY'), bool_or(p.proname = 'check_readers') IS TRUE
+FROM pg_proc p JOIN pg_namespace n ON n.oid = p.pronamespace WHERE n.nspname = 'sluice' AND p.proname IN ('replace_rows', 'check_readers')`
 
 // begin checks the schema and the role before a long file is read, and starts the transaction.
-func begin(ctx context.Context, conn *pgx.Conn, o *Options) error {
+func begin(ctx context.Context, conn *pgx.Conn, o *Options) (knowsReaders bool, _ error) {
 	var role string
-	var exists, allowed bool
-	switch err := conn.QueryRow(ctx, accessSQL).Scan(&role, &exists, &allowed); {
+	var exists, bound, hasTemporary bool
+	switch err := conn.QueryRow(ctx, accessSQL).Scan(&role, &exists, &bound, &hasTemporary, &knowsReaders); {
 	case err != nil:
-		return explain(err)
+		return false, explain(err)
 	case !exists:
-		return errors.New("the database has no function sluice.replace_rows: connect to the database of the pool, and start or upgrade its enforcers first, because they create the schema")
-	case !allowed:
-		return fmt.Errorf("the role %q is not bound to the namespace %s: ask an administrator to run SELECT sluice.bind_role('%s', '%[2]s')",
+		return false, errors.New("the database has no function sluice.replace_rows: connect to the database of the pool, and start or upgrade its enforcers first, because they create the schema")
+	case !bound:
+		return false, fmt.Errorf("the role %q is not bound to the namespace %s: ask an administrator to run SELECT sluice.bind_role('%s', '%[2]s')",
 			role, o.Namespace, strings.ReplaceAll(role, "'", "''"))
+	case !hasTemporary:
+		return false, fmt.Errorf("the role %q may not create the temporary table for the rows: ask an administrator to run GRANT TEMPORARY ON DATABASE %s TO %s",
+			role, pgx.Identifier{conn.Config().Database}.Sanitize(), pgx.Identifier{role}.Sanitize())
 	}
 	if _, err := conn.Exec(ctx, "BEGIN; CREATE TEMPORARY TABLE sluice_rows (key text, data jsonb) ON COMMIT DROP"); err != nil {
-		return explain(err)
+		return false, explain(err)
 	}
-	return nil
+	return knowsReaders, nil
+}
+
+// checkFile returns what policies read of the table, or an error if the file may be cut short. A file without a final line end
+// is valid, and only the last load tells whether its program writes one.
+func checkFile(ctx context.Context, conn *pgx.Conn, o *Options, name string, file tablefile.Summary) (reads table.Reads, _ error) {
+	var lastDid *bool // end within a line; nil if there was no load
+	if err := conn.QueryRow(ctx, "SELECT sluice.note_file_end($1, $2, $3)", o.Namespace, o.Table, file.EndsWithinLine).Scan(&lastDid); err != nil {
+		return reads, explain(err)
+	}
+	switch {
+	case !file.EndsWithinLine:
+	case lastDid == nil:
+		o.Note(fmt.Sprintf("Warning: the last line of %s has no line end, so its row may be cut short", name))
+	case !*lastDid && !o.Force:
+		return reads, fmt.Errorf("%s ends within a row, unlike the last file: check that the export is complete and end its last line, or add --force", name)
+	}
+	var ofPool table.Reads
+	rows, _ := conn.Query(ctx, "SELECT columns, numbers, dates FROM sluice.own_table_readers WHERE (namespace, name) = ($1, $2)", o.Namespace, o.Table)
+	_, err := pgx.ForEachRow(rows, []any{&ofPool.Columns, &ofPool.Numbers, &ofPool.Dates}, func() error {
+		reads = reads.Union(ofPool)
+		return nil
+	})
+	if err != nil {
+		return reads, explain(err)
+	}
+	return reads, nil
 }
 
 var errCopyEnded = errors.New("the copy has ended")

@@ -1,6 +1,7 @@
 package ratelimit
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
@@ -38,6 +39,16 @@ func (f *Files) Load() (all []Config, problems error) {
 		}
 	}
 	return all, errors.Join(err, f.problems)
+}
+
+// Signature returns a text that changes whenever the files do.
+func (f *Files) Signature() string {
+	files, err := f.read()
+	text := fmt.Appendln(nil, err)
+	for _, file := range files {
+		text = fmt.Appendf(text, "%q %x\n", file.Path, sha256.Sum256(file.Text))
+	}
+	return string(text)
 }
 
 // Warnings names the parts of the files that the last Load has ignored.

@@ -43,8 +43,8 @@ const deleted = "\xff"
 // Editor collects changes, and makes a Table with them. It is not safe for concurrent use.
 type Editor struct {
 	next    Table
-	changes [partCount][]byte // entries, in the order of their calls
-	changed int64             // their bytes
+	changes [Parts][]byte // entries, in the order of their calls
+	changed int64         // their bytes
 	fields  []byte
 }
 
@@ -65,8 +65,9 @@ func (e *Editor) Put(key string, fields []Field) error {
 	}
 	e.fields = e.fields[:0]
 	for _, f := range fields {
+		withColumn := e.appendColumn(e.fields, f.Column) // also without a value, for Table.Columns
 		if f.Value != "" {
-			e.fields = appendText(e.appendColumn(e.fields, f.Column), f.Value)
+			e.fields = appendText(withColumn, f.Value)
 		}
 	}
 	e.change(key, e.fields)
@@ -92,7 +93,7 @@ func (e *Editor) appendColumn(b []byte, name string) []byte {
 }
 
 func (e *Editor) change(key string, fields []byte) {
-	entries := &e.changes[maphash.String(e.next.seed, key)%partCount]
+	entries := &e.changes[maphash.String(e.next.seed, key)%Parts]
 	before := len(*entries)
 	*entries = appendText(appendText(*entries, key), fields)
 	e.changed += int64(len(*entries) - before)

@@ -7,22 +7,24 @@ package table
 import (
 	"encoding/binary"
 	"hash/maphash"
+	"iter"
 	"math/bits"
+	"slices"
 )
 
-// partCount makes a part of a million rows about 100 kB large.
-const partCount = 1024
+// Parts is the number of parts. It makes a part of a million rows about 100 kB large.
+const Parts = 1024
 
 // Table has rows by their keys. It is immutable and safe for concurrent use. Make one with an Editor.
 type Table struct {
 	seed    maphash.Seed
 	columns []string // names, by their number in a row
-	parts   [partCount]*part
+	parts   [Parts]*part
 	rows    int
 	bytes   int64
 }
 
-// part has the rows whose keys have the same hash modulo partCount.
+// part has the rows whose keys have the same hash modulo Parts.
 type part struct {
 	entries string   // for each row its key and its fields, both as texts
 	slots   []uint32 // hash table: the offset of an entry plus 1, or 0
@@ -35,10 +37,64 @@ func (t *Table) Len() int { return t.rows }
 // Bytes returns the memory of the rows.
 func (t *Table) Bytes() int64 { return t.bytes }
 
+// Columns returns the columns that a row has or has had, even without a value. It omits those after the first 255. Don't change the result.
+func (t *Table) Columns() []string { return t.columns }
+
+// All yields the rows.
+func (t *Table) All() iter.Seq2[string, Row] {
+	return func(yield func(string, Row) bool) {
+		for _, p := range t.parts {
+			if !t.yieldPart(p, yield) {
+				return
+			}
+		}
+	}
+}
+
+// Part yields the rows of one of the Parts.
+func (t *Table) Part(number int) iter.Seq2[string, Row] {
+	return func(yield func(string, Row) bool) { t.yieldPart(t.parts[number], yield) }
+}
+
+// Lineage is the same for tables that come from each other by edits. Only those have each key in the same part.
+func (t *Table) Lineage() uint64 { return maphash.String(t.seed, "lineage") }
+
+// ChangedSince yields at least the rows that an earlier version lacks, or has with other values.
+func (t *Table) ChangedSince(old *Table) iter.Seq2[string, Row] {
+	shared := min(len(t.columns), len(old.columns))
+	sameNumbers := slices.Equal(t.columns[:shared], old.columns[:shared])
+	return func(yield func(string, Row) bool) {
+		yieldChanged := func(key string, row Row) bool {
+			before, found := old.Find(key)
+			return found && sameNumbers && before.fields == row.fields || yield(key, row)
+		}
+		for i, p := range t.parts {
+			if p != old.parts[i] && !t.yieldPart(p, yieldChanged) {
+				return
+			}
+		}
+	}
+}
+
+// yieldPart yields the rows of a part, which may be nil. It returns false if yield does.
+func (t *Table) yieldPart(p *part, yield func(string, Row) bool) bool {
+	if p == nil {
+		return true
+	}
+	for rest := p.entries; rest != ""; {
+		var key, fields string
+		key, fields, rest = cutEntry(rest)
+		if !yield(key, Row{t, fields}) {
+			return false
+		}
+	}
+	return true
+}
+
 // Find returns the row of a key. Without one, it returns the zero Row.
 func (t *Table) Find(key string) (_ Row, found bool) {
 	hash := maphash.String(t.seed, key)
-	p := t.parts[hash%partCount]
+	p := t.parts[hash%Parts]
 	if p == nil {
 		return Row{}, false
 	}
@@ -86,17 +142,33 @@ const unnumbered = 255
 // Get returns the value of a column, or "".
 func (r Row) Get(column string) string {
 	for rest := r.fields; rest != ""; {
-		var name, value string
-		if number := rest[0]; number == unnumbered {
-			name, rest = cutText(rest[1:])
-		} else {
-			name, rest = r.table.columns[number], rest[1:]
-		}
-		if value, rest = cutText(rest); name == column {
-			return value
+		var f Field
+		f, rest = r.cutField(rest)
+		if f.Column == column {
+			return f.Value
 		}
 	}
 	return ""
+}
+
+// AppendFields appends the columns that have a value.
+func (r Row) AppendFields(fields []Field) []Field {
+	for rest := r.fields; rest != ""; {
+		var f Field
+		f, rest = r.cutField(rest)
+		fields = append(fields, f)
+	}
+	return fields
+}
+
+func (r Row) cutField(fields string) (f Field, rest string) {
+	if number := fields[0]; number == unnumbered {
+		f.Column, rest = cutText(fields[1:])
+	} else {
+		f.Column, rest = r.table.columns[number], fields[1:]
+	}
+	f.Value, rest = cutText(rest)
+	return f, rest
 }
 
 // appendText appends a text after its length. The length is a varint, and the bounds of a row keep it within two bytes.

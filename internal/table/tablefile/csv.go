@@ -30,7 +30,8 @@ func (r *reader) readCSV(text io.Reader, head []byte) error {
 	if lines := bytes.SplitN(bytes.TrimSpace(head), []byte("\n"), 3); len(lines) > 1 && (ruler.Match(lines[0]) || ruler.Match(lines[1])) {
 		return errors.New("the table is drawn for people to read: export it as CSV, for example with psql --csv")
 	}
-	in := csv.NewReader(text)
+	rowText := &rowBound{from: text, left: maxRowText}
+	in := csv.NewReader(rowText)
 	in.Comma, in.FieldsPerRecord, in.ReuseRecord = separatorIn(head), -1, true
 	if named := separatorLine.FindSubmatch(head); named != nil {
 		in.Comma = rune(named[1][0])
@@ -39,7 +40,11 @@ func (r *reader) readCSV(text io.Reader, head []byte) error {
 	in.TrimLeadingSpace = in.Comma != '\t'
 	var h header
 	for {
+		rowText.left = maxRowText
 		values, err := in.Read()
+		if rowText.left <= 0 {
+			return longRowError{firstLine(in, values, err), "look for a quote that is not closed"}
+		}
 		for i := range values {
 			values[i] = strings.TrimSpace(values[i])
 		}
@@ -48,6 +53,7 @@ func (r *reader) readCSV(text io.Reader, head []byte) error {
 		case errors.Is(err, io.EOF) && h.columns == nil:
 			return errors.New("the file has no header: write the names of the columns in its first line")
 		case errors.Is(err, io.EOF):
+			r.EndsWithinLine = rowText.withinLine
 			return nil
 		case invalid && h.columns == nil:
 			return r.reject(syntax.StartLine, errQuote)
@@ -66,6 +72,37 @@ func (r *reader) readCSV(text io.Reader, head []byte) error {
 			return err
 		}
 	}
+}
+
+// rowBound ends the text after some bytes, and notes how it ends.
+type rowBound struct {
+	from       io.Reader
+	left       int
+	withinLine bool
+}
+
+func (b *rowBound) Read(p []byte) (int, error) {
+	if b.left <= 0 {
+		return 0, io.EOF
+	}
+	n, err := b.from.Read(p)
+	b.left -= n
+	if text := bytes.TrimRight(p[:n], " \t"); len(text) > 0 {
+		b.withinLine = !bytes.ContainsAny(text[len(text)-1:], "\r\n")
+	}
+	return n, err
+}
+
+// firstLine returns where the row began that a reader has just returned.
+func firstLine(in *csv.Reader, values []string, err error) int {
+	if syntax, ok := errors.AsType[*csv.ParseError](err); ok {
+		return syntax.StartLine
+	}
+	if len(values) == 0 { // there were only empty lines
+		return 1
+	}
+	line, _ := in.FieldPos(0)
+	return line
 }
 
 var errQuote = errors.New(`a quote is misplaced or not closed: put the whole field in quotes, and write "" for a quote inside it`)

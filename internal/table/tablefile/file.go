@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"os"
 	"regexp"
 	"slices"
@@ -68,10 +70,27 @@ func (f File) Load(ctx context.Context) (*table.Table, Summary, error) {
 		return nil, Summary{}, err
 	}
 	defer func() { _ = file.Close() }() // it was only read
-	rows := table.New()
-	summary, err := Read(ctx, f.Path, file, f.Key, rows.Put)
+	return f.Parse(ctx, file, math.MaxInt64)
+}
+
+// ErrTooLarge is the error of Parse for rows that need more than the given bytes.
+var ErrTooLarge = errors.New("the rows need more memory than their budget")
+
+// Parse is Load for the content of the file. It stops as soon as the rows need more than some bytes.
+func (f File) Parse(ctx context.Context, content io.Reader, maxBytes int64) (*table.Table, Summary, error) {
+	editor := table.New()
+	summary, err := Read(ctx, f.Path, content, f.Key, func(key string, fields []table.Field) error {
+		if editor.Bytes() > maxBytes {
+			return ErrTooLarge
+		}
+		return editor.Put(key, fields)
+	})
 	if err != nil {
 		return nil, Summary{}, err
 	}
-	return rows.Table(), summary, nil
+	rows := editor.Table()
+	if rows.Bytes() > maxBytes {
+		return nil, Summary{}, fmt.Errorf("%s: %w", f.Path, ErrTooLarge)
+	}
+	return rows, summary, nil
 }

@@ -83,7 +83,7 @@ func (s *splitter) next() (line int, row []byte, err error) {
 			s.inArray = !s.inArray
 		case c != ',' && strings.IndexByte(spaces, c) < 0:
 			line, s.row = s.line, append(s.row[:0], c)
-			if err = s.finishRow(); errors.Is(err, io.EOF) {
+			if err = s.finishRow(line); errors.Is(err, io.EOF) {
 				err = nil
 			}
 			return line, s.row, err
@@ -92,7 +92,7 @@ func (s *splitter) next() (line int, row []byte, err error) {
 }
 
 // finishRow reads up to the brace that closes the row. A broken row ends with its line, so that it does not hide the next ones.
-func (s *splitter) finishRow() error {
+func (s *splitter) finishRow(firstLine int) error {
 	isObject := s.row[0] == '{'
 	depth, quoted, escaped := 1, false, false
 	for depth > 0 {
@@ -102,6 +102,8 @@ func (s *splitter) finishRow() error {
 		}
 		s.row = append(s.row, c)
 		switch {
+		case len(s.row) > maxRowText:
+			return longRowError{firstLine, "write one flat object for each row, for example with jq -c '.data[] | {id, plan: .plan.id}'"}
 		case c == '\n':
 			s.line++
 			if next, _ := s.text.Peek(1); quoted || !isObject || string(next) == "{" {

@@ -28,8 +28,9 @@ const (
 	// maxListed is the number of bad rows that an error names.
 	maxListed = 100
 
-	// maxColumns bounds Summary.Columns, because each row of JSON may have other ones.
-	maxColumns = 256
+	// maxRowText is the number of bytes after which reading a row ends. Quotes, spaces and empty columns can make a
+	// valid row much longer than table.MaxRowBytes, but each byte may take 80 while CSV is parsed.
+	maxRowText = 256 << 10
 
 	// headSize is the number of bytes from which the format is told. It covers the longest valid header and row.
 	headSize = 64 << 10
@@ -40,8 +41,11 @@ type Summary struct {
 	Rows int
 	Key  string // the column with the keys; "" for JSON without rows
 
-	Columns  []string // that any row has, up to maxColumns
-	Warnings []string // about values that are valid, but probably not as intended
+	// EndsWithinLine means that CSV has no final line end. Some programs write none, but its last row may also be cut short.
+	EndsWithinLine bool
+
+	name    string // of the file
+	columns []column
 }
 
 // String returns a text such as `3 rows with the key in column "id"`.
@@ -60,7 +64,7 @@ func (s Summary) String() string {
 //
 // Key is the column with the keys. The default is the column "key", or else the first one.
 func Read(ctx context.Context, name string, from io.Reader, key string, put func(key string, fields []table.Field) error) (Summary, error) {
-	r := &reader{ctx: ctx, name: name, put: put, Summary: Summary{Key: key}, seed: maphash.MakeSeed(), lines: map[uint64]int{}}
+	r := &reader{ctx: ctx, put: put, Summary: Summary{Key: key, name: name}, seed: maphash.MakeSeed(), lines: map[uint64]int{}}
 	text, head, err := openText(from)
 	switch start := bytes.TrimSpace(head); {
 	case err != nil:
@@ -74,6 +78,9 @@ func Read(ctx context.Context, name string, from io.Reader, key string, put func
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		err = errors.New("the file is truncated: export it again")
 	}
+	if long, ok := errors.AsType[longRowError](err); ok {
+		err = r.reject(long.line, long)
+	}
 	if err != nil {
 		return Summary{}, fmt.Errorf("%s: %w", name, err)
 	}
@@ -81,6 +88,16 @@ func Read(ctx context.Context, name string, from io.Reader, key string, put func
 		return Summary{}, r.badRows()
 	}
 	return r.Summary, nil
+}
+
+// longRowError ends the reading of a file, because the next row cannot be found without reading all of this one.
+type longRowError struct {
+	line   int
+	advice string
+}
+
+func (e longRowError) Error() string {
+	return fmt.Sprintf("the row is longer than %d KiB, and its names and values may have %d bytes: %s", maxRowText>>10, table.MaxRowBytes, e.advice)
 }
 
 // openText unpacks gzip, and returns UTF-8 without a byte-order mark. Head is a copy of its beginning.
@@ -115,14 +132,11 @@ func openText(from io.Reader) (text *bufio.Reader, head []byte, err error) {
 // reader checks the rows of one file.
 type reader struct {
 	Summary
-	ctx  context.Context
-	name string
-	put  func(key string, fields []table.Field) error
+	ctx context.Context
+	put func(key string, fields []table.Field) error
 
 	seed  maphash.Seed
 	lines map[uint64]int // of the keys so far, by their hashes
-
-	formatted []bool // by the index in Columns: whether it has a warning
 
 	bad    int
 	listed []string
@@ -153,27 +167,6 @@ func (r *reader) add(line int, key string, fields []table.Field) error {
 		}
 	}
 	return r.ctx.Err()
-}
-
-// formatted matches a whole number as spreadsheets and pandas write it: 2,500,000, 2500000.0 or 2.5E+06.
-var formatted = regexp.MustCompile(`^(\d{1,3}([,' \x{a0}\x{202f}]\d{3})+|\d{1,3}(\.\d{3}){1,2}|\d+[.,]0+|\d([.,]\d+)?[eE]\+\d+)$`)
-
-// noteColumns adds to Columns, and warns of the first formatted number in each. It cannot convert one: 1.000 may be a
-// thousand, one, or a version.
-func (r *reader) noteColumns(line int, fields []table.Field) {
-	for i, f := range fields {
-		if i >= len(r.Columns) || r.Columns[i] != f.Column {
-			if i = slices.Index(r.Columns, f.Column); i < 0 && len(r.Columns) < maxColumns {
-				i, r.Columns, r.formatted = len(r.Columns), append(r.Columns, f.Column), append(r.formatted, false)
-			}
-		}
-		rest := strings.TrimLeft(f.Value, "0123456789")
-		if i >= 0 && !r.formatted[i] && rest != "" && rest != f.Value && formatted.MatchString(f.Value) {
-			r.formatted[i] = true
-			r.Warnings = append(r.Warnings, fmt.Sprintf("%s:%d: column %.40q has %.40q, which int() cannot read: if a policy needs this number, export it as plain digits",
-				r.name, line, f.Column, f.Value))
-		}
-	}
 }
 
 // rounded matches a long number as Excel saves it.

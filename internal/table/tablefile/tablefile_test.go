@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/json"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -83,11 +84,65 @@ func TestRows(t *testing.T) {
 	}
 }
 
-func TestFormattedNumbersGetOneWarningForEachColumn(t *testing.T) {
-	for value, want := range map[string]int{"2,500,000": 1, "2.500": 1, "2\u00a0500": 1, "2500.0": 1, "2.5E+06": 1, "2500": 0, "9.99": 0, "192.168.100.200": 0, "2026-12-01": 0} {
-		_, s, err := read(t, fmt.Sprintf("id;quota\na;5\nb;%s\nc;%[1]s\n", value), "")
-		if err != nil || len(s.Warnings) != want || want > 0 && !strings.HasPrefix(s.Warnings[0], `f:3: column "quota" has`) {
-			t.Errorf("%s: %q, %v", value, s.Warnings, err)
+func TestSuspiciousValuesGetOneWarningForEachColumn(t *testing.T) {
+	const number, date, null = "int() cannot read", "2026-12-15", "an empty field"
+	unknown, asNumber, asDate := table.Reads{}, table.Reads{Numbers: []string{"v"}}, table.Reads{Dates: []string{"v"}}
+	for _, c := range []struct {
+		reads  table.Reads
+		want   string
+		values []string
+	}{
+		{unknown, number, []string{"2,500,000", "2.500", "1.000", "2\u00a0500", "2.5E+06"}},
+		{unknown, date, []string{"12/15/2026", "15.12.26", "2026/12/15", "2026-1-5", "15-Dec-26", "Dec 15, 2026", "15. Dezember 2026", "12/15/2026 0:00", "2026年12月15日"}},
+		{unknown, null, []string{`\N`, "NULL"}},
+		{unknown, "", []string{"2500", "2500.00", "9.99", "192.168.100.200", "10.0.12.1", "2026-12-01", "2026-12-01 10:00:00", "Acme 2000", "$1000"}},
+		{asNumber, number, []string{"$1000", "9.99", "１０００", "unlimited"}},
+		{asNumber, "", []string{"2500.00", "2500,0", ""}},
+		{asDate, date, []string{"46371", "20261215", "2026-12-15 00:00:00", "2026-12-15T00:00:00Z"}},
+		{asDate, "", []string{"2026-12-15", ""}},
+	} {
+		for _, value := range c.values {
+			_, s, err := read(t, fmt.Sprintf("id;v\na;\nb;%s\nc;%[1]s\n", value), "")
+			got := s.Warnings(c.reads)
+			right := len(got) == 1 && strings.HasPrefix(got[0], `f:3: column "v" has`) && strings.Contains(got[0], c.want)
+			if c.want == "" {
+				right = len(got) == 0
+			}
+			if err != nil || !right {
+				t.Errorf("%s: %q and %v, want one warning with %q", value, got, err, c.want)
+			}
+		}
+	}
+}
+
+func TestTheSummarySaysHowAFileEnds(t *testing.T) {
+	for text, want := range map[string]bool{"id,v\na,15\n": false, "id,v\r\na,15\r\n ": false, "id,v\ra,15\r": false, `{"id":"a"}`: false, "id,v\na,1": true, zipped("id,v\na,1"): true} {
+		if _, s, err := read(t, text, ""); err != nil || s.EndsWithinLine != want {
+			t.Errorf("%q ends within a line: %v (error %v)", text, s.EndsWithinLine, err)
+		}
+	}
+}
+
+// endless repeats a byte, and counts how many were read.
+type endless struct {
+	c    byte
+	read int
+}
+
+func (e *endless) Read(p []byte) (int, error) {
+	for i := range p {
+		p[i] = e.c
+	}
+	e.read += len(p)
+	return len(p), nil
+}
+
+func TestReadingEndsAtTheBoundOfARow(t *testing.T) {
+	for start, c := range map[string]byte{"id,v\na,1\nb": ',', "id,v\na,1\nb,\"": '\n', "{\"id\":1}\n\n{\"data\":[": '1'} {
+		rest := &endless{c: c}
+		_, err := Read(t.Context(), "f", io.MultiReader(strings.NewReader(start), rest), "", func(string, []table.Field) error { return nil })
+		if err == nil || !strings.HasPrefix(err.Error(), "f:3: the row is longer than 256 KiB") || rest.read > 1<<20 {
+			t.Errorf("%q: %v after %d bytes", start, err, rest.read)
 		}
 	}
 }

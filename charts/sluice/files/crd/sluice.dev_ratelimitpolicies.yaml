@@ -195,7 +195,8 @@ spec:
                         limit protocol or cost in the HTTP check. The default is 1. A negative
                         result counts as 0, which charges nothing. With ext_proc and the Envoy
                         module, a client cannot cause that: its negative number gets 400, and its 0
-                        costs 1.
+                        costs 1. A cost of 0 is denied once no token is left: use when for requests
+                        that are always free.
 
                         A cost can read the response, as in "response.status == 401 ? 1 : 0" or
                         "usage.output". The limit then reserves an estimate before the request,
@@ -567,9 +568,9 @@ spec:
                                     type: string
                                   startDay:
                                     description: |-
-                                      StartDay replaces rate.startDay, as in "int(row['billingDay'])". If it fails
-                                      or is no valid day, rate.startDay applies, and the client gets at most
-                                      rate.requests.
+                                      StartDay replaces rate.startDay, as in "int(row['billingDay'])". A Unix time
+                                      in seconds stands for its day in rate.timeZone. If it fails or is no valid
+                                      day, rate.startDay applies, and the client gets at most rate.requests.
                                     maxLength: 1024
                                     minLength: 1
                                     type: string
@@ -749,9 +750,9 @@ spec:
                               type: string
                             startDay:
                               description: |-
-                                StartDay replaces rate.startDay, as in "int(row['billingDay'])". If it fails
-                                or is no valid day, rate.startDay applies, and the client gets at most
-                                rate.requests.
+                                StartDay replaces rate.startDay, as in "int(row['billingDay'])". A Unix time
+                                in seconds stands for its day in rate.timeZone. If it fails or is no valid
+                                day, rate.startDay applies, and the client gets at most rate.requests.
                               maxLength: 1024
                               minLength: 1
                               type: string
@@ -1160,7 +1161,8 @@ spec:
                     description: |-
                       Key is a string expression: the key of the request's row, such as
                       "jwt['sub']" or "sha256(request.headers['x-api-key'])". If no row has that
-                      key, all columns are empty strings.
+                      key, all columns are empty strings. Values are text; int() also reads a
+                      whole number with decimals, such as 2000.00.
                     maxLength: 1024
                     minLength: 1
                     type: string

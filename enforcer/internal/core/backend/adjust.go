@@ -43,8 +43,8 @@ func (b *Set) AdjustLocked(now limit.Instant, id estimate.ID, ref account.Ref, t
 
 // CorrectLocked charges the difference between the real cost and the reserved one.
 func (b *Set) CorrectLocked(now limit.Instant, c hold.Correction) {
-	if c.Counter.Variant == record.BillVariant {
-		if rule := b.Meters.Rules().BillRuleOf(c.Counter.Limit); rule != nil {
+	if OnlyBills(c.Part) {
+		if rule := b.BillRuleOf(c.Part); rule != nil {
 			b.Records.Bill(now, c.Counter.Key, rule, c.Tokens)
 		}
 		return

@@ -35,8 +35,9 @@ type Rules struct {
 	Recording    bool           // long limits have records; false beside an earlier release
 	RecordRules  []*record.Rule // by position in Snapshot.Meters; nil for a meter without records
 	recordRuleOf map[meterID]*record.Rule
-	Bans         record.Bans   // nil without any
-	HoldsMovedAt limit.Instant // when a limit last lost its records, and its holds moved
+	fromOf       map[uint64]*policy.From // of the limits whose own rate has one
+	Bans         record.Bans             // nil without any
+	HoldsMovedAt limit.Instant           // when a limit last lost its records, and its holds moved
 
 	Capacities map[uint64]*fair.Capacity // the rates that clients share, by limit; nil without any
 }
@@ -112,11 +113,15 @@ func (rules *Rules) ChooseBackends(recording bool) {
 	meters, records := rules.Snapshot.Meters, rules.Snapshot.Records()
 	rules.RecordRules, rules.recordRuleOf = make([]*record.Rule, len(meters)), map[meterID]*record.Rule{}
 	rules.Recording, rules.Kinds, rules.Plain = recording, nil, nil
+	rules.fromOf = map[uint64]*policy.From{}
 	for i := range meters {
 		m := &meters[i]
 		if records[m.Limit].Kept && recording {
 			rules.RecordRules[i] = newRule(m)
 			rules.recordRuleOf[meterID{m.Limit, m.Variant}] = rules.RecordRules[i]
+		}
+		if m.From != nil && m.Variant == 0 {
+			rules.fromOf[m.Limit] = m.From
 		}
 		k := rules.KindOf(m)
 		rules.Kinds, rules.Plain = append(rules.Kinds, k), append(rules.Plain, k == InStore && m.Fair == nil && rules.Bans[m.Limit] == nil && !m.HasQueue())
@@ -201,21 +206,26 @@ func (rules *Rules) BoundCost(cost limit.Amount) limit.Amount {
 
 // BillRule returns the rule for rows that only bill a match, or nil if it needs none, see record.Rule.ForBills.
 func (rules *Rules) BillRule(m *match.Charge) *record.Rule {
-	if m.Meter == match.OwnMeter || m.Deny {
+	if m.Meter == match.OwnMeter || m.Deny || m.Unidentified {
 		return nil
 	}
 	if rule := rules.RecordRules[m.Meter]; rule == nil || !m.Unlimited && (rule.Variant == 0 || rule.IsLong()) {
 		return nil
 	}
-	return rules.BillRuleOf(m.Limit)
+	return rules.BillRuleOf(m.Limit, m.BillDay)
 }
 
-// BillRuleOf returns the rule for the rows that only bill a limit, or nil if its own rate is not billed.
-func (rules *Rules) BillRuleOf(id uint64) *record.Rule {
-	if rule := rules.RuleOf(id, 0); rule != nil && rule.IsLong() {
-		return rule.ForBills()
+// BillRuleOf returns the rule for the rows that only bill a limit, or nil if its own rate is not billed. StartDay is as
+// match.Charge.BillDay.
+func (rules *Rules) BillRuleOf(id uint64, startDay uint8) *record.Rule {
+	rule := rules.RuleOf(id, 0)
+	if rule == nil || !rule.IsLong() {
+		return nil
 	}
-	return nil
+	if from := rules.fromOf[id]; from != nil && startDay != 0 {
+		rule = from.Terms(rule.Params.Requests(), int(startDay)).Rule
+	}
+	return rule.ForBills()
 }
 
 // GlobalRules returns this pool's version of the limits with scope Global.

@@ -12,11 +12,12 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin/xds"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
 	"github.com/sluice-dev/sluice/internal/ratelimit"
 )
 
-// reloadInterval is how often a Loader reads its files.
-const reloadInterval = time.Second
+// reloadInterval is how often a Loader looks at its files, and settleTime how long they must then stay the same.
+const reloadInterval, settleTime = time.Second, 50 * time.Millisecond
 
 // Loader puts the configuration of envoyproxy/ratelimit in force.
 type Loader struct {
@@ -47,15 +48,13 @@ func (l *Loader) Run(ctx context.Context) {
 		l.XDS.WatchConfig(ctx, l.update)
 		return
 	}
-	for {
+	load := func() {
 		l.update(l.Files.Load())
 		l.warn(l.Files.Warnings())
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(reloadInterval):
-		}
 	}
+	watcher := follow.Watch(follow.Options{Look: l.Files.Signature, Every: reloadInterval, Settle: settleTime})
+	load()
+	watcher.Run(ctx, load)
 }
 
 // Rejected returns why a part of the newest configuration is not in force, or "".

@@ -15,9 +15,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // Source delivers documents. Run calls update for each one until ctx ends.
@@ -38,16 +38,21 @@ type Loader struct {
 	// Database says whether the enforcer stores its counts in PostgreSQL. Otherwise Global limits and notifyAt in files get a warning.
 	Database bool
 
-	// Tables has the rows that policies read. WantTables learns the tables of each document before it is in force. Both may be nil.
-	Tables     *table.Set
-	WantTables func([]table.Name)
+	// Tables may be nil if no policy has a table.
+	Tables TableSource
 
-	source   Source
-	compiler policy.Compiler
-	path     string // the files of standalone mode; "" otherwise
+	source Source
+	path   string // the files of standalone mode; "" otherwise
 
-	mu       sync.Mutex
-	rejected string // why the newest document was rejected; "" if it is in force
+	applying     sync.Mutex // guards the next fields
+	compiler     policy.Compiler
+	newest       *policy.Document // that has compiled
+	waiting      []heldBack
+	beginsToWait chan struct{} // nil before Run
+
+	mu         sync.Mutex
+	rejected   string // why the newest document was rejected; "" if it is in force
+	whyWaiting string // see describeWaits
 }
 
 // FromSource makes Run follow a source. Until the source delivers, the cached document is in force.
@@ -145,34 +150,70 @@ func (l *Loader) loadCache() {
 
 // Run follows the source until ctx ends.
 func (l *Loader) Run(ctx context.Context) {
+	l.beginsToWait = make(chan struct{}, 1)
+	var waiter sync.WaitGroup
+	defer waiter.Wait()
+	waiter.Go(guard.Func(func() { l.awaitTables(ctx) }))
 	l.source.Run(ctx, l.update)
 }
 
 // update loads the source's new document.
 func (l *Loader) update(u source.Update) {
+	l.applying.Lock()
+	defer l.applying.Unlock()
 	err := u.Err
 	if err == nil {
-		err = l.apply(u.Document)
+		err = l.applyLocked(u.Document)
 	}
 	if err != nil {
 		l.setRejected(err.Error())
 		l.Log.Error("the new policies were rejected; the last good ones stay in force", "error", err)
 		return
 	}
-	l.announce(u.Document)
 	l.noteOverBudget(u.OverBudget, u.Warnings)
-	l.save(u.Document)
+	l.announceInForce()
+	select {
+	case l.beginsToWait <- struct{}{}:
+	default:
+	}
 }
 
-// apply compiles a document and gives it to the engine.
+// announceInForce logs the document in force, and saves it.
+func (l *Loader) announceInForce() {
+	d := l.Engine.Snapshot().Document
+	l.announce(d)
+	l.save(d)
+}
+
+// apply is applyLocked before Run.
 func (l *Loader) apply(d *policy.Document) error {
-	l.compiler.Tables = cmp.Or(l.Tables, l.compiler.Tables)
+	l.applying.Lock()
+	defer l.applying.Unlock()
+	return l.applyLocked(d)
+}
+
+// applyLocked compiles a document and gives it to the engine, except for the policies that wait for their tables.
+func (l *Loader) applyLocked(d *policy.Document) error {
+	if l.Tables != nil {
+		l.compiler.Tables = l.Tables.Rows()
+	}
 	snapshot, err := l.compiler.Compile(d)
 	if err != nil {
 		return err
 	}
-	if l.WantTables != nil {
-		l.WantTables(d.TableNames())
+	wanted, waits := snapshot.TableReads(), l.waits(d)
+	if len(waits) > 0 {
+		if snapshot, err = l.compiler.Compile(withLastVersions(d, waits)); err != nil {
+			return err
+		}
+		for name, reads := range snapshot.TableReads() {
+			wanted[name] = wanted[name].Union(reads)
+		}
+	}
+	l.newest = d
+	l.noteWaits(waits)
+	if l.Tables != nil {
+		l.Tables.Want(wanted)
 	}
 	l.Engine.SetPolicy(l.Now(), snapshot)
 	if warnings := snapshot.Warnings(); len(warnings) > 0 && l.path != "" { // in a cluster, the status of a policy has them
@@ -204,5 +245,5 @@ func (l *Loader) setRejected(reason string) {
 func (l *Loader) Rejected() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.rejected
+	return cmp.Or(l.rejected, l.whyWaiting)
 }

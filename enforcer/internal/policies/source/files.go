@@ -13,25 +13,20 @@ import (
 	"sync"
 	"time"
 
-	"github.com/fsnotify/fsnotify"
-
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/config/crd"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/schema"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
 	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/network"
 	"github.com/sluice-dev/sluice/internal/textfile"
 )
 
 const (
-	// settleTime is how long the files must stay unchanged before they are read. An editor
-	// makes several changes to save one file.
+	// settleTime is how long the files must stay unchanged before they are read.
 	settleTime = 50 * time.Millisecond
 
-	// pollInterval is how often the files are checked without a notification. Some file systems
-	// send none.
+	// pollInterval is how often the files are checked without a notification.
 	pollInterval = 5 * time.Second
 )
 
@@ -58,15 +53,16 @@ type Files struct {
 	log    *slog.Logger
 	poll   time.Duration
 
-	// The state at the last Load: the signature of the files before it read them,
-	// the digest of its document, and the text of its error or of OverBudget.
-	last                  []file
+	watcher *follow.Watcher // nil before the first Load
+
+	// The state at the last Load: the digest of its document, and the text of its error or of OverBudget.
 	lastDigest, lastError string
 
 	leftOut []leftOut // by the last Load
 
 	// Of the last Load without an error.
 	document   *policy.Document
+	inUse      map[string]bool // the paths of the files with policies
 	overBudget error
 	warnings   []string
 }
@@ -85,7 +81,9 @@ func NewFiles(path, pool string, log *slog.Logger) (*Files, error) {
 
 // Load reads the files. Its error names every file, document and field that is invalid.
 func (f *Files) Load(ctx context.Context) (*policy.Document, error) {
-	f.last = f.signature()
+	if f.watcher == nil {
+		f.watcher = follow.Watch(follow.Options{Look: f.signature, Every: f.poll, Settle: settleTime, Folder: f.folder(), Log: f.log})
+	}
 	before := f.leftOut
 	document, err := f.load(ctx)
 	if !slices.Equal(f.leftOut, before) {
@@ -114,19 +112,28 @@ func (f *Files) load(ctx context.Context) (*policy.Document, error) {
 	defer func() { f.leftOut = append(f.leftOut, f.parser.leftOut...) }()
 	var policies []located
 	var errs []error
+	inUse := map[string]bool{}
 	for _, file := range files {
 		content, err := textfile.ReadFile(file.path)
+		if err == nil && f.inUse[file.path] && textfile.IsBlank(content) {
+			err = fmt.Errorf("%s: %w", file.path, textfile.ErrEmptied)
+		}
 		if err == nil {
 			var found []located
 			found, err = f.parser.parse(ctx, file.path, content)
 			policies = append(policies, found...)
+			inUse[file.path] = len(found) > 0
 		}
 		errs = append(errs, textfile.Explain(err, content))
 	}
 	if err := errors.Join(append(errs, duplicates(policies)...)...); err != nil {
 		return nil, err
 	}
-	return f.assemble(policies)
+	document, err := f.assemble(policies)
+	if err == nil {
+		f.inUse = inUse
+	}
+	return document, err
 }
 
 // assemble returns one document with all policies, or an error for each invalid one.
@@ -179,33 +186,14 @@ func (f *Files) LeftOut() []string {
 	return out
 }
 
-// Run calls update for every change of the files since the last Load, until ctx ends. Calls do
+// Run calls update for every change of the files since the first Load, until ctx ends. Calls do
 // not overlap.
 func (f *Files) Run(ctx context.Context, update func(Update)) {
-	changed, stop := f.watch()
-	defer stop()
-	settled := time.NewTimer(settleTime)
-	poll := time.NewTicker(f.poll)
-	defer poll.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-changed:
-			settled.Reset(settleTime)
-		case <-settled.C:
-			f.check(ctx, update)
-		case <-poll.C:
-			f.check(ctx, update)
-		}
-	}
+	f.watcher.Run(ctx, func() { f.reload(ctx, update) })
 }
 
-// check reads the files if they look different, and reports the result if it is new.
-func (f *Files) check(ctx context.Context, update func(Update)) {
-	if slices.Equal(f.signature(), f.last) {
-		return
-	}
+// reload reads the files, and reports the result if it is new.
+func (f *Files) reload(ctx context.Context, update func(Update)) {
 	digestBefore, errorBefore := f.lastDigest, f.lastError
 	document, err := f.Load(ctx)
 	switch {
@@ -217,45 +205,13 @@ func (f *Files) check(ctx context.Context, update func(Update)) {
 	}
 }
 
-// watch returns a channel that receives after every change, and a function that stops watching.
-// It watches the folder even for a single file, because editors and the kubelet replace files
+// folder returns the folder to watch even for a single file, because editors and the kubelet replace files
 // instead of writing to them.
-func (f *Files) watch() (changed <-chan struct{}, stop func()) {
-	if network.Replacement() != nil { // a watcher waits in a system call, which would stop the virtual time of a test
-		return nil, func() {}
-	}
-	folder := f.path
+func (f *Files) folder() string {
 	if info, err := os.Stat(f.path); err == nil && !info.IsDir() {
-		folder = filepath.Dir(f.path)
+		return filepath.Dir(f.path)
 	}
-	watcher, err := fsnotify.NewWatcher()
-	if err == nil {
-		err = watcher.Add(folder)
-		if err != nil {
-			_ = watcher.Close()
-		}
-	}
-	if err != nil {
-		f.log.Warn("cannot watch the files for changes; checking them regularly instead", "folder", folder, "every", f.poll, "error", err)
-		return nil, func() {}
-	}
-	signal, done := make(chan struct{}, 1), make(chan struct{})
-	go func() {
-		defer guard.Recover()
-		defer close(done)
-		for ok := true; ok; {
-			// An error means that events were lost, so the files may have changed.
-			select {
-			case _, ok = <-watcher.Events:
-			case _, ok = <-watcher.Errors:
-			}
-			select {
-			case signal <- struct{}{}:
-			default:
-			}
-		}
-	}()
-	return signal, func() { _ = watcher.Close(); <-done }
+	return f.path
 }
 
 // duplicates returns an error for each policy that is defined twice. It would be random which

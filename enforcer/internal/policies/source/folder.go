@@ -17,8 +17,6 @@ import (
 type file struct {
 	path    string
 	regular bool
-	sum     [sha256.Size]byte // of its content; only in a signature
-	err     string            // of listing the folder or reading the file; only in a signature
 }
 
 // leftOut is a skipped file or object, with the reason.
@@ -81,16 +79,14 @@ func otherThanPolicies(info fs.FileInfo, name string) string {
 }
 
 // signature returns the files with hashes of their contents. Sizes and dates would miss some changes.
-func (f *Files) signature() []file {
+func (f *Files) signature() string {
 	files, _, err := f.list()
-	if err != nil {
-		return []file{{err: err.Error()}}
-	}
-	for i := range files {
-		if one := &files[i]; one.regular { // a pipe can be read only once
+	text := fmt.Appendln(nil, err)
+	for _, one := range files {
+		if one.regular { // a pipe can be read only once
 			content, err := textfile.ReadFile(one.path)
-			one.sum, one.err = sha256.Sum256(content), fmt.Sprint(err)
+			text = fmt.Appendf(text, "%q %x %v\n", one.path, sha256.Sum256(content), err)
 		}
 	}
-	return files
+	return string(text)
 }

@@ -3,10 +3,13 @@ package tablefiles
 
 import (
 	"context"
+	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"math"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -18,70 +21,135 @@ import (
 	"github.com/sluice-dev/sluice/internal/table/tablefile"
 )
 
+// lookInterval is the time between two looks at a file, and how long it must stay the same: an export may pause.
+const lookInterval = 2 * time.Second
+
+// Options configure Files. The functions must be safe for concurrent use.
+type Options struct {
+	Tables *table.Set // gets the rows
+
+	// MaxBytes returns the memory for the tables of a namespace.
+	MaxBytes func(namespace string) int64
+
+	// Changing is called just before new rows replace old ones.
+	Changing func(name table.Name, old, next *table.Table)
+
+	Log *slog.Logger
+}
+
 // Files puts the rows of files in force. It is safe for concurrent use.
 type Files struct {
-	files    []tablefile.File
-	followed []*follow.Files // by the index in files
-	set      *table.Set
-	log      *slog.Logger
+	Options
+	flags    []tablefile.File
+	watchers []*follow.Watcher // by the index in flags
 
 	mu       sync.Mutex
-	versions []version          // by the index in files
-	served   map[table.Name]int // the index of the file of each table that policies read
+	versions []version                  // by the index in flags
+	wanted   map[table.Name]table.Reads // by policies, also from other sources
 }
 
 // version is the last good content of a file.
 type version struct {
 	rows    *table.Table
+	summary tablefile.Summary
 	written time.Time
+	warned  string // the warnings that were logged last
 
 	problem string    // why a later version is not in force, or ""
 	since   time.Time // of the first problem
 }
 
 // Open reads the files. An invalid one is an error, because there are no earlier rows to keep.
-func Open(ctx context.Context, files []tablefile.File, set *table.Set, log *slog.Logger) (*Files, error) {
-	f := &Files{files: files, set: set, log: log, versions: make([]version, len(files))}
-	for i, file := range files {
-		followed, err := follow.OpenLarge(file.Path)
-		if err == nil {
-			err = f.load(ctx, i)
-		}
-		if err != nil {
+func Open(ctx context.Context, flags []tablefile.File, o Options) (*Files, error) {
+	f := &Files{Options: o, flags: flags, versions: make([]version, len(flags))}
+	for i, file := range flags {
+		look := func() string { return follow.Describe(file.Path) + follow.Describe(file.Path+forceSuffix) }
+		f.watchers = append(f.watchers, follow.Watch(follow.Options{Look: look, Every: lookInterval, Settle: lookInterval}))
+		if err := f.load(ctx, i); err != nil {
 			return nil, fmt.Errorf("%s: %w", file.Flag(), err)
 		}
-		f.followed = append(f.followed, followed)
 	}
 	return f, nil
 }
 
 // Want puts the rows of the tables that policies read in force.
-func (f *Files) Want(names []table.Name) {
+func (f *Files) Want(wanted map[table.Name]table.Reads) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.served = map[table.Name]int{}
-	for _, name := range names {
-		if i := tablefile.Find(f.files, name); i >= 0 {
-			f.served[name] = i
-			f.set.Of(name).Store(f.versions[i].rows)
+	f.wanted = wanted
+	for i, file := range f.flags {
+		if len(f.servedLocked(i)) == 0 {
+			f.Log.Warn("no policy reads this table: correct its name, or remove the flag", "flag", file.Flag())
 		}
-	}
-	for i, file := range f.files {
-		if !slices.ContainsFunc(names, func(name table.Name) bool { return tablefile.Find(f.files, name) == i }) {
-			f.log.Warn("no policy reads this table: correct its name, or remove the flag", "flag", file.Flag())
+		f.serveLocked(i)
+		if f.versions[i].problem != "" { // the policies may no longer read the column that it lacks
+			f.watchers[i].Again()
 		}
 	}
 }
 
+// servedLocked returns the wanted tables that have the file with an index.
+func (f *Files) servedLocked(i int) (names []table.Name) {
+	for name := range f.wanted {
+		if tablefile.Find(f.flags, name) == i {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+func (f *Files) readsLocked(i int) (reads table.Reads) {
+	for _, name := range f.servedLocked(i) {
+		reads = reads.Union(f.wanted[name])
+	}
+	return reads
+}
+
+// serveLocked puts the last good version of a file in force, and logs its warnings if they are new.
+func (f *Files) serveLocked(i int) {
+	v, reads := &f.versions[i], f.readsLocked(i)
+	for _, name := range f.servedLocked(i) {
+		f.Tables.Of(name).Store(v.rows)
+	}
+	warnings := v.summary.Warnings(reads)
+	if lacking := v.summary.Lacks(reads.Columns); len(lacking) > 0 {
+		warnings = append(warnings, fmt.Sprintf("limits read the columns %q, which are always empty because %s has only %.40q", lacking, f.flags[i].Path, v.summary.Columns()))
+	}
+	text := strings.Join(warnings, "\n")
+	if text != "" && text != v.warned {
+		f.Log.Warn("a table may not be as intended", "flag", f.flags[i].Flag(), "warnings", text)
+	}
+	v.warned = text
+}
+
+// roomLocked returns the bytes that the other files leave for the next version of a file. The first version has no
+// bound, because there is nothing else to use. Nor have those after one that was already too large.
+func (f *Files) roomLocked(i int) int64 {
+	room := int64(math.MaxInt64)
+	for _, name := range f.servedLocked(i) {
+		left := f.MaxBytes(name.Namespace)
+		for other := range f.wanted {
+			if at := tablefile.Find(f.flags, other); at >= 0 && at != i && other.Namespace == name.Namespace {
+				left -= f.versions[at].rows.Bytes()
+			}
+		}
+		room = min(room, left)
+	}
+	if rows := f.versions[i].rows; rows == nil || rows.Bytes() > room {
+		return math.MaxInt64
+	}
+	return room
+}
+
 // Has reports whether a table has a file.
-func (f *Files) Has(name table.Name) bool { return tablefile.Find(f.files, name) >= 0 }
+func (f *Files) Has(name table.Name) bool { return tablefile.Find(f.flags, name) >= 0 }
 
 // Run reloads each file that changes, until ctx ends.
 func (f *Files) Run(ctx context.Context) {
 	var all sync.WaitGroup
-	for i, followed := range f.followed {
+	for i, watcher := range f.watchers {
 		all.Go(guard.Func(func() {
-			followed.Run(ctx, func([][]byte, error) { // load finds any error again
+			watcher.Run(ctx, func() {
 				if err := f.load(ctx, i); err != nil && ctx.Err() == nil {
 					f.reject(i, err)
 				}
@@ -92,32 +160,56 @@ func (f *Files) Run(ctx context.Context) {
 }
 
 func (f *Files) load(ctx context.Context, i int) error {
-	file := f.files[i]
-	info, err := os.Stat(file.Path)
+	file := f.flags[i]
+	f.mu.Lock()
+	old, served := f.versions[i], f.servedLocked(i)
+	reads, room := f.readsLocked(i), f.roomLocked(i)
+	f.mu.Unlock()
+
+	next, checksum, err := read(ctx, file, room)
+	if errors.Is(err, tablefile.ErrTooLarge) {
+		return fmt.Errorf("%w, which leaves %d bytes: export fewer columns, or raise --table-budget", err, room)
+	}
 	if err != nil {
 		return err
 	}
-	rows, summary, err := file.Load(ctx)
-	if err != nil {
-		return err
+	if old.rows != nil {
+		if err := checkReplacement(file.Path, &old, &next, reads, checksum); err != nil {
+			return err
+		}
+		for _, name := range served {
+			f.Changing(name, old.rows, next.rows)
+		}
 	}
-	f.log.Info("loaded a table", "flag", file.Flag(), "rows", summary.Rows, "keyColumn", summary.Key)
-	if len(summary.Warnings) > 0 {
-		f.log.Warn("a table has formatted numbers", "flag", file.Flag(), "warnings", strings.Join(summary.Warnings, "\n"))
-	}
+	f.Log.Info("loaded a table", "flag", file.Flag(), "rows", next.summary.Rows, "keyColumn", next.summary.Key)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.versions[i] = version{rows: rows, written: info.ModTime()}
-	for name, index := range f.served {
-		if index == i {
-			f.set.Of(name).Store(rows)
-		}
+	f.versions[i] = next
+	if f.wanted != nil { // otherwise Want follows, and knows more about the columns
+		f.serveLocked(i)
 	}
 	return nil
 }
 
+// read returns the content of a file, and its SHA-256.
+func read(ctx context.Context, file tablefile.File, maxBytes int64) (v version, checksum []byte, err error) {
+	content, err := os.Open(file.Path)
+	if err != nil {
+		return v, nil, err
+	}
+	defer func() { _ = content.Close() }() // it was only read
+	info, err := content.Stat()
+	if err != nil {
+		return v, nil, err
+	}
+	hash := sha256.New()
+	v.written = info.ModTime()
+	v.rows, v.summary, err = file.Parse(ctx, io.TeeReader(content, hash), maxBytes)
+	return v, hash.Sum(nil), err
+}
+
 func (f *Files) reject(i int, err error) {
-	f.log.Error("the new version of a table was rejected; the last good rows stay in force", "flag", f.files[i].Flag(), "error", err)
+	f.Log.Error("the new version of a table was rejected; the last good rows stay in force", "flag", f.flags[i].Flag(), "error", err)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	v := &f.versions[i]
@@ -132,7 +224,7 @@ func (f *Files) reject(i int, err error) {
 func (f *Files) Describe(name table.Name, now time.Time) report.Table {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	v := &f.versions[tablefile.Find(f.files, name)]
+	v := &f.versions[tablefile.Find(f.flags, name)]
 	t := report.Table{Namespace: name.Namespace, Name: name.Name, Rows: v.rows.Len(), Bytes: v.rows.Bytes(), LastWrite: v.written, LastPoll: now}
 	if v.problem != "" {
 		t.Problem, t.LastPoll = v.problem, v.since

@@ -1,131 +1,121 @@
-// Package follow watches files that change while the program runs, such as those of a mounted
-// Secret.
+// Package follow watches files that change while the program runs: policies, tables, keys and certificates.
+//
+// All callers follow one rule. If a new version is unusable, they keep the last good one, and say why.
 package follow
 
 import (
 	"context"
 	"fmt"
-	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
+
+	"github.com/fsnotify/fsnotify"
+
+	"github.com/sluice-dev/sluice/internal/network"
 )
 
-const (
-	// pollInterval is how often the files are read. The kubelet updates a mounted Secret about
-	// once a minute, so reading more often would not help.
-	pollInterval = 2 * time.Second
+// Options configure a Watcher.
+type Options struct {
+	// Look returns a text that changes whenever the files do, such as a hash of their contents or the error of reading them.
+	Look func() string
 
-	// maxFile is the largest file in bytes. It is also the limit for a Secret.
-	maxFile = 1 << 20
-)
+	// Every is the time between two looks.
+	Every time.Duration
 
-// Files is a group of files that change together, such as a certificate and its key. Make one
-// with Open.
-type Files struct {
-	paths    []string
-	readOne  func(path string) ([]byte, error)
-	last     reading // the latest content
-	reported reading // the last content that Open or Run reported
+	// Settle is how long the files must stay the same before they are read. An editor makes several changes to save a
+	// file, and a certificate may arrive before its key.
+	Settle time.Duration
+
+	// Folder, if set, adds a look whenever the system reports a change in it. Some file systems report none. It needs Log.
+	Folder string
+	Log    *slog.Logger
 }
 
-// reading is the content of the files, or the error of reading them.
-type reading struct {
-	texts []string
-	err   string
+// Watcher tells when files have changed. Make one with Watch.
+type Watcher struct {
+	Options
+	reported string // the look of the files that the caller has read
+	again    chan struct{}
 }
 
-func (r reading) equal(o reading) bool { return r.err == o.err && slices.Equal(r.texts, o.texts) }
-
-// Open reads the files and returns their contents. Its error names the file.
-func Open(paths ...string) (*Files, [][]byte, error) { return open(read, paths) }
-
-// OpenLarge follows a file that is too large to read every two seconds. In place of its content, Run gets a text that
-// changes when the file is written or replaced. Read the file after this call, so that no change is missed.
-func OpenLarge(path string) (*Files, error) {
-	f, _, err := open(describe, []string{path})
-	return f, err
+// Watch takes a first look. Read the files after this call, so that no change is missed.
+func Watch(o Options) *Watcher {
+	return &Watcher{Options: o, reported: o.Look(), again: make(chan struct{}, 1)}
 }
 
-func open(readOne func(string) ([]byte, error), paths []string) (*Files, [][]byte, error) {
-	f := &Files{paths: paths, readOne: readOne}
-	texts, err := f.read()
-	f.reported = readingOf(texts, err)
-	return f, texts, err
+// Again makes Run report the files although they have not changed. It is safe for concurrent use.
+func (w *Watcher) Again() {
+	select {
+	case w.again <- struct{}{}:
+	default:
+	}
 }
 
-// Run reads the files every two seconds until ctx ends. It calls changed with their contents,
-// or with an error if one cannot be read.
-//
-// Run reports a change only after it has read the same twice in a row. A file may be half
-// written, or a certificate may arrive before its key.
-func (f *Files) Run(ctx context.Context, changed func(texts [][]byte, err error)) {
-	every := time.NewTicker(pollInterval)
-	defer every.Stop()
+// Run calls changed each time the files have changed and settled, until ctx ends.
+func (w *Watcher) Run(ctx context.Context, changed func()) {
+	events, failures, stop := w.notifications()
+	defer stop()
+	due := time.NewTimer(w.Settle)
+	defer due.Stop()
+	seen := w.reported
+	var notified, again bool
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-every.C:
-			f.check(changed)
+		case <-w.again:
+			again = true
+		case <-events:
+		case <-failures: // events were lost
+		case <-due.C:
+			before := seen
+			seen = w.Look()
+			notified = false
+			if seen != before {
+				due.Reset(w.Settle)
+				continue
+			}
+			if seen != w.reported || again {
+				w.reported = seen
+				again = false
+				changed()
+			}
+			due.Reset(w.Every)
+			continue
+		}
+		if !notified { // a busy folder must not put the look off forever
+			notified = true
+			due.Reset(w.Settle)
 		}
 	}
 }
 
-// poll reads the files once. It compares contents and not dates, because the kubelet replaces a
-// mounted Secret by changing links.
-func (f *Files) check(changed func([][]byte, error)) {
-	texts, err := f.read()
-	now := readingOf(texts, err)
-	unchanged := now.equal(f.last)
-	f.last = now
-	if unchanged && !now.equal(f.reported) {
-		f.reported = now
-		changed(texts, err)
+// notifications watches the Folder. The channels are nil if that is not possible.
+func (w *Watcher) notifications() (events <-chan fsnotify.Event, failures <-chan error, stop func()) {
+	if w.Folder == "" || network.Replacement() != nil { // the wait in a system call would stop the virtual time of a test
+		return nil, nil, func() {}
 	}
-}
-
-func (f *Files) read() (texts [][]byte, err error) {
-	for _, path := range f.paths {
-		text, err := f.readOne(path)
-		if err != nil {
-			return nil, err
+	system, err := fsnotify.NewWatcher()
+	if err == nil {
+		stop = func() { _ = system.Close() } // it has only read
+		if err = system.Add(w.Folder); err == nil {
+			return system.Events, system.Errors, stop
 		}
-		texts = append(texts, text)
+		stop()
 	}
-	return texts, nil
+	w.Log.Warn("cannot watch the files for changes; checking them regularly instead", "folder", w.Folder, "every", w.Every, "error", err)
+	return nil, nil, func() {}
 }
 
-func readingOf(texts [][]byte, err error) (r reading) {
-	if err != nil {
-		return reading{err: err.Error()}
-	}
-	for _, text := range texts {
-		r.texts = append(r.texts, string(text))
-	}
-	return r
-}
-
-func read(path string) ([]byte, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = file.Close() }() // a failed Close loses no data
-	text, err := io.ReadAll(io.LimitReader(file, maxFile+1))
-	if err == nil && len(text) > maxFile {
-		err = fmt.Errorf("%s is larger than %d bytes", path, maxFile)
-	}
-	return text, err
-}
-
-// describe includes the target of links, because the kubelet replaces a mounted file by changing them.
-func describe(path string) ([]byte, error) {
+// Describe is a Look for a file that is too large to read each time. It includes the target of links, because the kubelet
+// replaces a mounted file by changing them.
+func Describe(path string) string {
 	info, err := os.Stat(path)
 	if err != nil {
-		return nil, err
+		return err.Error()
 	}
 	target, _ := filepath.EvalSymlinks(path) // a pipe has none
-	return fmt.Appendln(nil, target, info.Size(), info.Mode(), info.ModTime().UnixNano()), nil
+	return fmt.Sprintln(target, info.Size(), info.Mode(), info.ModTime().UnixNano())
 }

@@ -228,7 +228,7 @@ func (n *Node) Raise(now limit.Instant, key limit.Key, rule *Rule, s decide.Stat
 
 // Balance is the account of one counter.
 type Balance struct {
-	Used, Held limit.Amount // Used includes a debt, but not the open holds
+	Used, Held limit.Amount // Used includes a debt, and what a period has had under a higher number, but not the open holds
 	decide.Reading
 }
 
@@ -240,6 +240,11 @@ func (n *Node) Balance(now limit.Instant, key limit.Key, rule *Rule) Balance {
 	})
 	l.convert(rule, now)
 	without.convert(rule, now)
-	all, used := rule.Params.Used(l.state, now), rule.Params.Used(without.state, now)
-	return Balance{Used: min(used, all), Held: max(0, all-used), Reading: rule.Params.DescribeNext(l.state, now)}
+	p := &rule.Params
+	all, used := p.Used(l.state, now), p.Used(without.state, now)
+	if p.IsFixed() {
+		all = all.Add(p.Aside(l.state, now))
+		used = used.Add(p.Aside(without.state, now))
+	}
+	return Balance{Used: min(used, all), Held: max(0, all-used), Reading: p.DescribeNext(l.state, now)}
 }

@@ -38,6 +38,12 @@ type Stored struct {
 // SetStored tells a node that it has a database, and what the database has.
 func (n *Node) SetStored(s *Stored) { n.stored.Store(s) }
 
+// Lacking reports whether the database may have records that no node of the pool has read. A new hash seed has that effect.
+func (n *Node) Lacking() bool { return n.lacking.Load() }
+
+// SetLacking sets the result of Lacking.
+func (n *Node) SetLacking(lacking bool) { n.lacking.Store(lacking) }
+
 // voided is a cell or receipt that a reset has removed. It no longer counts against the limit, but it is still billed.
 type voided struct {
 	key      limit.Key

@@ -17,10 +17,10 @@ type level struct {
 
 // convert changes the rule at an instant. Used tokens stay used, see decide.Rescale.
 func (l *level) convert(to *Rule, at limit.Instant) {
-	l.at = max(l.at, at)
 	if l.rule != nil && l.rule != to {
-		l.state = decide.Rescale(l.state, l.at, &l.rule.Params, &to.Params)
+		l.state = decide.Rescale(l.state, l.changeTime(to, at), &l.rule.Params, &to.Params)
 	}
+	l.at = max(l.at, at)
 	l.rule = to
 }
 
@@ -157,6 +157,7 @@ func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 	slices.SortStableFunc(uses, func(a, b use) int { return cmp.Compare(a.at, b.at) })
 	refunded := limit.Amount(0)
 	for i, u := range uses {
+		r.noteHiddenUses(uses[i:])
 		tokens := v.prepare(&r.level, uses[i:])
 		if p := &r.rule.Params; p.Algorithm() == decide.Sliding && u.at < r.at { // a checkpoint is newer, and must not delay them
 			r.state = p.DebitAll(r.state, r.at, p.Debit(decide.State{}, u.at, tokens))
@@ -171,50 +172,19 @@ func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 			w.observe(r.level, refunded, uses[i+1:])
 		}
 		if i+1 == len(uses) || uses[i+1].end != u.end {
-			r.finishSlice(uses[:i+1], refunded)
+			r.finishSlice(u.end, refunded)
 			refunded = 0
 		}
 	}
 }
 
-// finishSlice ends the slice of the last of some uses. It applies its refunds, which are negative, and forgives what is above
-// Rule.mostUsed.
-func (r *reading) finishSlice(uses []use, refunded limit.Amount) {
-	p, end := &r.rule.Params, uses[len(uses)-1].end
+// finishSlice applies the refunds of a slice, which are negative. The client need not repay what is above Rule.mostUsed, but
+// a larger plan counts it: it may come from a settlement, or from a time when that plan was in force.
+func (r *reading) finishSlice(end limit.Instant, refunded limit.Amount) {
+	p := &r.rule.Params
 	r.state = p.Move(r.state, r.at, refunded)
 	at := max(r.at, min(r.now, end-1))
-	excess := p.Used(r.state, at).Sub(r.rule.mostUsed())
-	if excess <= 0 {
-		return
+	if excess := p.Used(r.state, at).Sub(r.rule.mostUsed()); excess > 0 {
+		r.state = p.Excuse(r.state, at, excess)
 	}
-	r.state = p.Move(r.state, at, -excess)
-	if wide := largerBucket(r.rule, uses); wide != nil {
-		r.setAside(excess, &wide.Params, at)
-	}
-}
-
-// largerBucket returns the largest bucket that was in force during the slice of the last of some uses, if it is larger than
-// that of an Exact rule. Otherwise it returns nil.
-//
-// When a smaller plan returns, its cell becomes the latest one. Its tokens then count after those of the larger plan, and look
-// like an excess. Windows avoid that with widest. In a bucket, that would also set aside tokens that refill has paid for.
-func largerBucket(rule *Rule, uses []use) (wide *Rule) {
-	if !rule.Exact || rule.Params.Algorithm() != decide.Bucket {
-		return nil
-	}
-	began, most := uses[len(uses)-1].since, rule.Params.Burst()
-	for _, u := range uses {
-		if p := &u.rule.Params; u.end > began && p.Algorithm() == decide.Bucket && p.Burst() > most {
-			wide, most = u.rule, p.Burst()
-		}
-	}
-	return wide
-}
-
-// setAside adds tokens to an empty bucket, as far as a larger one has room for them. They count when the limit is raised again.
-func (l *level) setAside(tokens limit.Amount, wide *decide.Params, at limit.Instant) {
-	s := decide.Rescale(l.state, at, &l.rule.Params, wide)
-	room := max(0, wide.Burst().Sub(wide.Used(s, at)))
-	s = wide.Debit(s, at, min(tokens, room))
-	l.state = decide.Rescale(s, at, wide, &l.rule.Params)
 }

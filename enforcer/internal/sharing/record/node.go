@@ -52,6 +52,7 @@ type Node struct {
 	bans      atomic.Pointer[Bans]
 	own       atomic.Pointer[OwnRules]
 	stored    atomic.Pointer[Stored] // nil without a database
+	lacking   atomic.Bool            // see Lacking
 	watchdog  pool.Watchdog
 	inbox     inbox
 	census    census
@@ -108,6 +109,7 @@ func writerOf(name limit.NodeID, incarnation uint64) uint64 { return incarnation
 
 // Clear removes all records, because a new hash seed changes their keys.
 func (n *Node) Clear() {
+	n.lacking.Store(n.stored.Load() != nil)
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()

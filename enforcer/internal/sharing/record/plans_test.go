@@ -3,6 +3,9 @@ package record
 import (
 	"testing"
 
+	"pgregory.net/rapid"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -32,4 +35,54 @@ func TestABucketRefillsByItsSmallerPlan(t *testing.T) {
 	if admitted != 10 {
 		t.Errorf("%d requests were admitted in 10 minutes, want 10", admitted)
 	}
+}
+
+// Nothing refills during a run, so under the largest plan all tokens must count, whichever plans have come in between.
+func TestTheLargestPlanCountsAllUsage(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		isBucket := rapid.Bool().Draw(t, "bucket")
+		isExact := rapid.Bool().Draw(t, "exact")
+		var plans []*Rule
+		for _, size := range []limit.Amount{10, 30, 100} {
+			p := monthly(size).Params
+			if isBucket {
+				p = ruleOf(decide.TokenBucket(1, 365*day, size)).Params
+			}
+			plans = append(plans, NewRule(1, 0, p, isExact))
+		}
+		n, now := lone(1), start
+		var open []*Ticket
+		used := limit.Amount(0)
+		for range rapid.IntRange(1, 12).Draw(t, "steps") {
+			now = now.Add(rapid.SampledFrom([]limit.Span{ms, 5 * sec, 9 * hour, 2 * day}).Draw(t, "pause"))
+			cost := limit.Amount(rapid.IntRange(1, 40).Draw(t, "cost"))
+			step := rapid.SampledFrom([]string{"take", "reserve", "settle", "compact"}).Draw(t, "step")
+			switch {
+			case step == "settle" && len(open) > 0:
+				n.Settle(now, open[0], cost, nil)
+				used += cost - open[0].Estimate()
+				open = open[1:]
+			case step == "compact":
+				n.with(key, func(sh *shard, r *record) { n.compact(now, n.view.Load(), sh, r) })
+			default:
+				c := Charge{Key: key, Rule: plans[rapid.IntRange(0, 2).Draw(t, "plan")], Cost: 1 + cost/4}
+				if step == "reserve" {
+					c.Hold = &Hold{Deadline: now.Add(40 * day)}
+				}
+				n.Take(now, &c)
+				if c.Admitted {
+					used += c.Cost
+				}
+				if c.Admitted && c.Hold != nil {
+					open = append(open, c.Hold.Ticket)
+				}
+			}
+		}
+		largest := &plans[2].Params
+		here := largest.Used(n.Look(now, key, plans[2]), now)
+		copied := n.rowsOf(key).used(now, plans[2])
+		if want := min(used, 100); min(here, 100) != want || min(copied, 100) != want {
+			t.Fatalf("%d tokens count at the node and %d in a copy, want %d", here, copied, want)
+		}
+	})
 }

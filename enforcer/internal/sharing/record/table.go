@@ -203,12 +203,21 @@ func (n *Node) read(now limit.Instant, r *record) reading {
 	return r.cached
 }
 
+// readFor is read for a level that the caller converts to a rule. Another start day needs the time of the last use, which
+// requests do not update in the cache.
+func (n *Node) readFor(now limit.Instant, r *record, rule *Rule) reading {
+	if r.activity != nil && r.cached.rule != nil && r.cached.rule.beginsOnAnotherDay(rule) {
+		r.cached.rule = nil
+	}
+	return n.read(now, r)
+}
+
 // stateUnder returns the state of a record under a rule, and changes nothing. R may be nil.
 func (n *Node) stateUnder(now limit.Instant, r *record, rule *Rule) decide.State {
 	if r == nil {
 		return decide.State{}
 	}
-	l := n.read(now, r)
+	l := n.readFor(now, r, rule)
 	l.convert(rule, now)
 	return l.state
 }
@@ -223,7 +232,7 @@ func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *rec
 	if rule.equal(r.cached.rule) && now < r.cached.validUntil || rule.OnlyBills() {
 		return r
 	}
-	old := n.read(now, r).rule
+	old := n.readFor(now, r, rule).rule
 	r.cached.convert(rule, now)
 	if old != nil && old.Params != rule.Params { // from now on the counter refills by the new rule, at all nodes
 		c := n.ownCell(now, sh, r, rule)
@@ -236,17 +245,27 @@ func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *rec
 
 // ownCell returns the cell to which this process adds usage now. It has room for another hold.
 func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row {
-	covered := max(r.rows.coveredUntil(), limit.Instant(n.cellsFrom.Load()))
-	if rule.OnlyBills() {
-		covered = r.rows.resetAt()
-	}
+	covered := n.cellsBeginAt(r, rule)
 	for i := len(r.rows) - 1; i >= 0 && r.rows[i].end > now; i-- {
 		if c := &r.rows[i]; c.own && c.since >= covered && c.rule.equal(rule) && c.hasRoom() {
 			return c
 		}
 	}
+	return n.newCell(now, sh, r, rule)
+}
+
+// cellsBeginAt returns the earliest beginning of a cell that can still take usage.
+func (n *Node) cellsBeginAt(r *record, rule *Rule) limit.Instant {
+	if rule.OnlyBills() {
+		return r.rows.resetAt()
+	}
+	return max(r.rows.coveredUntil(), limit.Instant(n.cellsFrom.Load()))
+}
+
+// newCell adds an empty cell of this process to a record.
+func (n *Node) newCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row {
 	rule = r.rows.shared(rule)
-	sh.since = max(now, covered, sh.since+1, imported+1)
+	sh.since = max(now, n.cellsBeginAt(r, rule), sh.since+1, imported+1)
 	c := row{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: n.writer, at: now, own: true}
 	i, _ := r.rows.find(&c)
 	r.rows = slices.Insert(r.rows, i, c)

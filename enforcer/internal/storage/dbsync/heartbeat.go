@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -101,6 +102,10 @@ func (s *session) sendHeartbeat(ctx context.Context, stopped bool) error {
 	members := s.engine.Members()
 	s.advance(r, &members)
 	s.noteStrangers(r, &members)
+	if s.engine.Records().Lacking() && s.hasFinalSeed(r) && s.poolHasCompared(r, &members) {
+		s.Log.Info("the pool has its stored counts")
+		s.engine.NoteStoredRecords(s.seed)
+	}
 	return s.chooseSeed(ctx, r, &members)
 }
 
@@ -138,6 +143,15 @@ func (s *session) heartbeatsOf(r *roster, m *engine.Members) (all []enforcer, co
 		all = append(all, r.enforcers[i])
 	}
 	return all, !m.Minority
+}
+
+// poolHasCompared reports whether all enforcers that answer have compared the keys that they own now.
+func (s *session) poolHasCompared(r *roster, m *engine.Members) bool {
+	answering := *m
+	answering.Peers = slices.DeleteFunc(slices.Clone(m.Peers), func(p pool.Member) bool { return !p.Reachable })
+	others, complete := s.heartbeatsOf(r, &answering)
+	since := s.engine.PoolSince()
+	return complete && s.writtenUntil > since && !slices.ContainsFunc(others, func(e enforcer) bool { return e.writtenUntil <= since })
 }
 
 // advance tells the engine until when all pools have written their rows.

@@ -158,13 +158,27 @@ func (s *session) chooseSeed(ctx context.Context, r *roster, m *engine.Members) 
 // seedBeforeOutage returns the space with the counts of a pool that has started without its database, or the zero one.
 // A seed that the database had before this enforcer started is not made up.
 func (s *session) seedBeforeOutage(r *roster, own *space) space {
-	seed := s.engine.Seed()
 	if !s.startedWithout || own.existed > s.Now().Sub(s.started).Duration() {
 		return space{}
 	}
+	return s.olderCounts(r)
+}
+
+// olderCounts returns a space in which the pool has counts under an older seed, or the zero one.
+func (s *session) olderCounts(r *roster) space {
+	seed := s.engine.Seed()
 	return r.find(func(sp space) bool {
 		return sp.pool == s.Pool && sp.id != s.own && sp.seed.Born < seed.Born && sp.hasCounts(s.Now())
 	})
+}
+
+// hasFinalSeed reports whether the pool is going to keep its seed. Another enforcer may know that a new one is made up.
+func (s *session) hasFinalSeed(r *roster) bool {
+	own := r.find(func(sp space) bool { return sp.id == s.own })
+	if s.seedBeforeOutage(r, &own).pool != "" {
+		return false
+	}
+	return s.olderCounts(r).pool == "" || own.existed > 2*returnTimeout.Duration()
 }
 
 // adopt gives the pool another seed, and ends the session.

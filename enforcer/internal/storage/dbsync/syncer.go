@@ -40,6 +40,9 @@ const (
 	lossTime = limit.Hour
 )
 
+// WithoutCounts tells operators what happens while the pool lacks its stored counts.
+const WithoutCounts = "until the pool has read its stored counts, onUnreachable decides Exact quotas, and other limits count from zero"
+
 // Options configure a Syncer.
 type Options struct {
 	Source      postgres.Source
@@ -102,6 +105,7 @@ func (s *Syncer) Seed() gossip.Seed { return s.found.seed }
 func (s *Syncer) Load(ctx context.Context, e *engine.Engine) {
 	s.engine = e
 	s.setStored(func(*record.Stored) {})
+	e.Records().SetLacking(true)
 	if s.startedWithout || e.Seed().Value != s.found.seed.Value {
 		return
 	}
@@ -110,12 +114,14 @@ func (s *Syncer) Load(ctx context.Context, e *engine.Engine) {
 	}
 }
 
-// load reads the records of the whole pool, because the enforcer may own any key once it has joined.
+// load reads the records of the whole pool, because the enforcer may own any key once it has joined. If it has to stop early, the
+// engine lacks records until the first comparisons.
 func (s *Syncer) load(ctx context.Context) error {
 	records, began := s.engine.Records(), s.Now()
 	f := newFilter(s.Pool, s.found.seed.Value, s.found.globals)
 	loggedAt := began
-	for after := (limit.Key{}); after != lastKey && records.Len() < s.MaxRecords && s.Now().Sub(s.started) < loadTimeout && ctx.Err() == nil; {
+	var after limit.Key
+	for after != lastKey && records.Len() < s.MaxRecords && s.Now().Sub(s.started) < loadTimeout && ctx.Err() == nil {
 		p, err := s.readPage(ctx, f, after, nil)
 		if err != nil {
 			return err
@@ -127,6 +133,9 @@ func (s *Syncer) load(ctx context.Context) error {
 			loggedAt = s.Now()
 			s.Log.Info("reading the usage records from the database", "records", records.Len())
 		}
+	}
+	if after == lastKey {
+		s.engine.NoteStoredRecords(s.found.seed.Value)
 	}
 	s.Log.Info("read the usage records from the database", "records", records.Len(), "took", time.Duration(s.Now().Sub(began)).Round(time.Millisecond))
 	return nil
@@ -240,7 +249,8 @@ func (s *Syncer) Ready() bool {
 	if s.advancedAt == 0 {
 		s.advancedAt = now
 	}
-	return s.syncedAt != s.started || s.status.Problem != "" || now.Sub(s.advancedAt) > readyTimeout
+	hasRecords := s.syncedAt != s.started && !s.engine.Records().Lacking()
+	return hasRecords || s.status.Problem != "" || now.Sub(s.advancedAt) > readyTimeout
 }
 
 // Describe adds the state of the database to a report.
@@ -252,6 +262,10 @@ func (s *Syncer) Describe(r *report.Storage) {
 	status.SyncAge, status.Unwritten = time.Duration(now.Sub(s.syncedAt)).Seconds(), unwritten
 	if s.syncedAt == s.started && status.Problem == "" {
 		status.Problem = "the first sync has not finished"
+	}
+	status.LacksCounts = s.engine.Records().Lacking()
+	if status.LacksCounts && status.Problem != "" {
+		status.Problem += "; " + WithoutCounts
 	}
 	switch r.Database = &status; {
 	case r.Problem != "":

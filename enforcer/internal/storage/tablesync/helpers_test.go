@@ -30,6 +30,17 @@ type enforcer struct {
 	budget, ahead atomic.Int64
 	polls         atomic.Int64 // calls of Wanted
 	loads         atomic.Int64 // whole tables that were put in force
+	changes       atomic.Int64 // calls of Changing
+}
+
+// wanted returns the tables, of which the policies read the column plan.
+func (e *enforcer) wanted() map[table.Name]table.Reads {
+	e.polls.Add(1)
+	all := map[table.Name]table.Reads{}
+	for _, name := range *e.names.Load() {
+		all[name] = table.Reads{Columns: []string{"plan"}}
+	}
+	return all
 }
 
 // Write counts the loads in the log.
@@ -46,7 +57,7 @@ func start(t *testing.T, url string, names ...table.Name) *enforcer {
 	e.budget.Store(256 << 20)
 	e.Syncer = New(Options{
 		Source: postgres.Source{URL: url}, Tables: &table.Set{}, Log: slog.New(slog.NewTextHandler(e, nil)),
-		Wanted:   func() []table.Name { e.polls.Add(1); return *e.names.Load() },
+		Pool: "eu", Wanted: e.wanted, Changing: func(table.Name, *table.Table, *table.Table) { e.changes.Add(1) },
 		MaxBytes: func(string) int64 { return e.budget.Load() },
 		Now:      func() limit.Instant { return limit.InstantOf(time.Now()).Add(limit.Span(e.ahead.Load())) },
 	})

@@ -67,8 +67,12 @@ func (s *Syncer) update(ctx context.Context, e *entry, whole bool) bool {
 	if !whole {
 		r.conn, r.editor, r.from = &s.poller, e.rows.Edit(), new(e.at)
 	}
+	old := e.rows
 	s.mu.Unlock()
 	rows, err := r.read(ctx)
+	if err == nil && old != nil && rows.Bytes() <= r.room {
+		s.Changing(e.Name, old, rows)
+	}
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -84,8 +88,7 @@ func (s *Syncer) update(ctx context.Context, e *entry, whole bool) bool {
 		s.pauseLocked(e, took)
 		return false
 	default:
-		s.Tables.Of(e.Name).Store(rows)
-		e.rows, e.at, e.Loaded, e.Rows, e.Bytes = rows, r.at, true, rows.Len(), rows.Bytes()
+		s.storeLocked(e, rows, r.at)
 		e.WrittenAt, e.PolledAt = time.UnixMicro(r.at.writtenAt), began
 		if s.noteLocked(e, ""); whole {
 			s.Log.Info("loaded a table", "table", e.Name.String(), "rows", e.Rows, "bytes", e.Bytes, "took", took.Round(time.Millisecond))

@@ -3,7 +3,6 @@ package tablesync
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -16,9 +15,6 @@ const (
 	// maxGap is the age of its last poll above which a table is reloaded. The markers of deleted rows stay for a day
 	// after their statement, and the other half is for a transaction that commits late.
 	maxGap = 12 * time.Hour
-
-	// announceInterval is how often the database learns which tables are wanted. It forgets them after an hour.
-	announceInterval = time.Minute
 )
 
 var errMissing = errors.New("the database has no such table: check its name, or write its rows with sluice.replace_rows")
@@ -52,14 +48,12 @@ var headsSQL = `
 SELECT namespace, name, ` + positionSQL + `
 FROM sluice.table_heads h JOIN unnest($1::text[], $2::text[]) AS wanted (namespace, name) USING (namespace, name)`
 
-// announceSQL locks its rows in one order, so enforcers cannot deadlock.
-const announceSQL = `
-INSERT INTO sluice.wanted_tables (namespace, name, wanted_at) SELECT *, now() FROM unnest($1::text[], $2::text[]) ORDER BY 1, 2
-ON CONFLICT (namespace, name) DO UPDATE SET wanted_at = now()`
-
 // poll brings each table up to date, or leaves it to the load loop.
 func (s *Syncer) poll(ctx context.Context, names []table.Name) error {
 	began, entries := s.now(), s.notQueued(names) // the heads may be older than a load that ends meanwhile
+	if err := s.announce(ctx, names); err != nil {
+		return err
+	}
 	heads, err := s.readHeads(ctx, names)
 	if err != nil {
 		return err
@@ -86,15 +80,8 @@ func (s *Syncer) notQueued(names []table.Name) (entries []*entry) {
 
 // readHeads returns the current positions of the tables that exist.
 func (s *Syncer) readHeads(ctx context.Context, names []table.Name) (map[table.Name]position, error) {
-	namespaces, tables := make([]string, len(names)), make([]string, len(names))
-	for i, name := range names {
-		namespaces[i], tables[i] = name.Namespace, name.Name
-	}
+	namespaces, tables := split(names)
 	b, heads := &pgx.Batch{}, map[table.Name]position{}
-	if s.poller.Conn == nil || !slices.Equal(names, s.announced) || s.now().Sub(s.announcedAt) > announceInterval {
-		s.announced, s.announcedAt = names, s.now()
-		b.Queue(announceSQL, namespaces, tables)
-	}
 	b.Queue(headsSQL, namespaces, tables).Query(func(rows pgx.Rows) error {
 		var name table.Name
 		var head position
@@ -121,6 +108,7 @@ func (s *Syncer) triage(e *entry, head position, began time.Time) bool {
 	case e.Loaded && head.version == e.at.version:
 		e.PolledAt = began
 		s.noteLocked(e, "")
+		s.warnOfColumnsLocked(e)
 	case began.Before(e.retryAt):
 	case e.OverBudget && head.version == e.refused && s.roomLocked(e, budget) <= e.refusedRoom:
 	case e.Loaded && head.follows(e.at) && s.now().Sub(e.PolledAt) < maxGap:

@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -38,8 +39,13 @@ type Options struct {
 	Source postgres.Source
 	Tables *table.Set // gets the rows
 
-	// Wanted returns the tables that the policies name. It is called several times a second.
-	Wanted func() []table.Name
+	Pool string // its name in the database
+
+	// Wanted returns the tables that the policies name, and what they read of each. It is called several times a second.
+	Wanted func() map[table.Name]table.Reads
+
+	// Changing is called just before new rows replace old ones.
+	Changing func(name table.Name, old, next *table.Table)
 
 	// MaxBytes returns the memory for all tables of a namespace. During an update, old and new rows exist side by side.
 	MaxBytes func(namespace string) int64
@@ -70,7 +76,7 @@ type Syncer struct {
 	wake           chan struct{} // tells the load loop that a table waits
 
 	// These belong to the poll loop.
-	announced   []table.Name // in sluice.wanted_tables
+	announced   []announcement
 	announcedAt time.Time
 
 	mu      sync.Mutex
@@ -85,6 +91,9 @@ type entry struct {
 
 	queuedAt time.Time // since when it belongs to the load loop; zero if it belongs to the poll loop
 	retryAt  time.Time
+
+	reads   table.Reads
+	lacking []string // the columns of the last warning
 
 	// The last version that did not fit, and the bytes that it could have had.
 	refused     version
@@ -123,7 +132,7 @@ func (s *Syncer) Run(ctx context.Context) {
 
 // Status describes the tables that are wanted now, ordered by name. That includes those which Run has not noticed yet.
 func (s *Syncer) Status() []Status {
-	names := s.wanted()
+	names := sortedNames(s.Wanted())
 	all := make([]Status, len(names))
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -137,27 +146,51 @@ func (s *Syncer) Status() []Status {
 
 func (s *Syncer) now() time.Time { return s.Now().Time() }
 
-func (s *Syncer) wanted() []table.Name {
-	return slices.Compact(slices.SortedFunc(slices.Values(s.Wanted()), table.Name.Compare))
+func sortedNames(tables map[table.Name]table.Reads) []table.Name {
+	return slices.SortedFunc(maps.Keys(tables), table.Name.Compare)
+}
+
+// Adopt puts rows from another enforcer in force, unless the table has some or they do not fit. The next poll that succeeds
+// replaces them. The times are as in Status.
+func (s *Syncer) Adopt(name table.Name, rows *table.Table, writtenAt, polledAt time.Time) (adopted bool) {
+	budget := s.MaxBytes(name.Namespace)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.entries[name]
+	if e == nil || e.Loaded || rows.Bytes() > s.roomLocked(e, budget) {
+		return false
+	}
+	s.storeLocked(e, rows, position{})
+	e.WrittenAt, e.PolledAt = writtenAt, polledAt
+	return true
+}
+
+// storeLocked puts rows in force.
+func (s *Syncer) storeLocked(e *entry, rows *table.Table, at position) {
+	s.Tables.Of(e.Name).Store(rows)
+	e.rows, e.at = rows, at
+	e.Loaded = true
+	e.Rows, e.Bytes = rows.Len(), rows.Bytes()
 }
 
 // followWanted gives each wanted table an entry, and drops the rows of all others. It returns the sorted names.
 func (s *Syncer) followWanted() []table.Name {
-	names := s.wanted()
+	wanted := s.Wanted()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name := range s.entries {
-		if _, ok := slices.BinarySearchFunc(names, name, table.Name.Compare); !ok {
+		if _, ok := wanted[name]; !ok {
 			delete(s.entries, name)
 			s.Tables.Of(name).Store(nil)
 		}
 	}
-	for _, name := range names {
+	for name, reads := range wanted {
 		if s.entries[name] == nil {
 			s.entries[name] = &entry{Status: Status{Name: name}}
 		}
+		s.entries[name].reads = reads
 	}
-	return names
+	return sortedNames(wanted)
 }
 
 // roomLocked returns the bytes that the other tables of its namespace leave for a table.

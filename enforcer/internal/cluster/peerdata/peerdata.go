@@ -1,0 +1,199 @@
+// Package peerdata gets from other enforcers what the database does not supply, as during an outage: the rows of tables,
+// and the word that the pool has its stored counts.
+package peerdata
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/membership"
+	"github.com/sluice-dev/sluice/internal/table"
+)
+
+const (
+	// answerTime is how long an enforcer waits for peers that it has not met, that do not answer, or that are starting too.
+	answerTime = 10 * time.Second
+
+	// doubtTime is how long an enforcer does not vouch for the counts after it has missed two peers at once, which may have
+	// had the only copies of some. If they have restarted, their questions extend that time.
+	doubtTime = 15 * time.Second
+)
+
+// The first byte of a message is its kind. Guests and the console use others, and earlier releases ignore unknown ones.
+const (
+	statusKind  = 'T'
+	requestKind = 'R'
+	rowsKind    = 'W'
+)
+
+// Status is what an enforcer has.
+type Status struct {
+	Ready  bool
+	Tables []Copy
+
+	LacksCounts bool   // the database may have counts that the pool lacks
+	Seed        string // identifies the hash seed of the counts, without revealing it
+}
+
+// Copy is an enforcer's version of a table.
+type Copy struct {
+	Name      table.Name
+	Rows      *table.Table
+	WrittenAt time.Time // of the last write in the database
+	PolledAt  time.Time // when the rows were last known to be current
+}
+
+// message is a question, or its answer. Release 0.4 knows only the first four fields.
+type message struct {
+	From   string   `json:"from"`
+	Answer bool     `json:"answer,omitempty"`
+	Ready  bool     `json:"ready,omitempty"`
+	Tables []string `json:"tables,omitempty"` // that the sender has, as NAMESPACE/NAME
+
+	PolledAt    []time.Time `json:"polledAt,omitempty"` // of each table
+	LacksCounts bool        `json:"lacksCounts,omitempty"`
+	Seed        string      `json:"seed,omitempty"`
+}
+
+// Peers asks the other enforcers, and answers them. Guests take no part. It is safe for concurrent use.
+type Peers struct {
+	Node string
+	Own  func() Status
+	Send func(node string, message []byte) error
+
+	mu         sync.Mutex
+	view       *membership.View   // nil before the first one
+	answers    map[string]message // the last one of each enforcer that is alive
+	since      time.Time          // of the first call of Wait
+	missesTwo  bool
+	doubtUntil time.Time
+	awaited    map[string]chan<- []byte // the replies to requests for rows, by their IDs
+}
+
+// SetView takes a new view of the pool.
+func (p *Peers) SetView(v membership.View) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	earlier := p.answers
+	p.view, p.answers = &v, map[string]message{}
+	unreachable := 0
+	for _, m := range v.Members {
+		switch {
+		case m.Guest:
+		case m.State == membership.Alive:
+			p.answers[m.Name] = earlier[m.Name]
+		case m.State == membership.Unreachable:
+			unreachable++
+		}
+	}
+	if p.missesTwo {
+		p.doubtUntil = time.Now().Add(doubtTime)
+	}
+	p.missesTwo = unreachable >= 2
+}
+
+// Ask sends the question to all enforcers that are alive.
+func (p *Peers) Ask() {
+	p.mu.Lock()
+	nodes := slices.Collect(maps.Keys(p.answers))
+	p.mu.Unlock()
+	for _, node := range nodes {
+		p.send(node, statusKind, message{From: p.Node}, nil)
+	}
+}
+
+// send sends a header as one line of JSON, and then a body. The asking side repeats what is lost.
+func (p *Peers) send(to string, kind byte, header any, body []byte) {
+	text, _ := json.Marshal(header) // JSON can represent all fields
+	_ = p.Send(to, slices.Concat([]byte{kind}, text, []byte("\n"), body))
+}
+
+// Receive handles a message of another enforcer. It returns false if the message is of another kind.
+func (p *Peers) Receive(text []byte) bool {
+	if len(text) == 0 {
+		return false
+	}
+	switch text[0] {
+	case statusKind:
+		return p.receiveStatus(text[1:])
+	case requestKind:
+		return p.receiveRequest(text[1:])
+	case rowsKind:
+		return p.receiveRows(text[1:])
+	}
+	return false
+}
+
+func (p *Peers) receiveStatus(text []byte) bool {
+	var m message
+	if json.Unmarshal(text, &m) != nil {
+		return false
+	}
+	if !m.Answer {
+		p.send(m.From, statusKind, p.answer(), nil)
+		return true
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if _, alive := p.answers[m.From]; alive {
+		p.answers[m.From] = m
+	}
+	return true
+}
+
+func (p *Peers) answer() message {
+	own := p.Own()
+	a := message{From: p.Node, Answer: true, Ready: own.Ready, LacksCounts: own.LacksCounts, Seed: own.Seed}
+	for _, t := range own.Tables {
+		a.Tables = append(a.Tables, t.Name.String())
+		a.PolledAt = append(a.PolledAt, t.PolledAt)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if now := time.Now(); p.missesTwo || now.Before(p.doubtUntil) {
+		a.LacksCounts = true
+		p.doubtUntil = now.Add(doubtTime)
+	}
+	return a
+}
+
+// HaveCounts reports whether a ready enforcer says that the pool has its stored counts under a seed, and whether all have answered.
+func (p *Peers) HaveCounts(seed string) (have, allAnswered bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	allAnswered = p.view != nil
+	for node, a := range p.answers {
+		allAnswered = allAnswered && a.Answer
+		if a.Ready && !a.LacksCounts && (a.Seed == seed || a.Seed == "") {
+			a.LacksCounts = true // a later change of the seed needs a new answer
+			p.answers[node] = a
+			have = true
+		}
+	}
+	return have, allAnswered
+}
+
+// Wait returns why an enforcer that lacks some tables must stay unready, or "". If a ready one has them, requests are better off there.
+func (p *Peers) Wait(now time.Time, missing []table.Name) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.since.IsZero() {
+		p.since = now
+	}
+	undecided := p.view == nil || p.view.Expected > 1+len(p.view.Members)
+	for node, a := range p.answers {
+		i := slices.IndexFunc(missing, func(name table.Name) bool { return slices.Contains(a.Tables, name.String()) })
+		if i >= 0 && a.Ready {
+			return fmt.Sprintf("waiting for table %s, which enforcer %s has", missing[i], node)
+		}
+		undecided = undecided || i >= 0 || !a.Answer
+	}
+	if undecided && now.Sub(p.since) < answerTime {
+		return fmt.Sprintf("asking the peers whether they have table %s", missing[0])
+	}
+	return ""
+}

@@ -1,0 +1,49 @@
+package tablefiles
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"github.com/sluice-dev/sluice/internal/table"
+	"github.com/sluice-dev/sluice/internal/textfile"
+)
+
+// forceSuffix names the file beside a table that says that a suspicious version is meant. It has the checksum of that
+// version, so a forgotten one approves no other.
+const forceSuffix = ".force"
+
+// checkReplacement returns an error if a new version of a file looks like a failed export. The database has the same rules
+// for kubectl sluice table load.
+func checkReplacement(path string, old, next *version, reads table.Reads, checksum []byte) error {
+	problem := suspect(old, next, reads)
+	if problem == "" {
+		return nil
+	}
+	approval, _ := textfile.ReadFile(path + forceSuffix) // there is usually none
+	if bytes.Contains(bytes.ToLower(approval), hex.AppendEncode(nil, checksum)) {
+		return nil
+	}
+	return fmt.Errorf("%s %s; if that is meant, run sha256sum %[1]s > %[1]s%[3]s", path, problem, forceSuffix)
+}
+
+// suspect says what is wrong with a new version, or returns "".
+func suspect(old, next *version, reads table.Reads) string {
+	gone := 0
+	for key := range old.rows.All() {
+		if _, found := next.rows.Find(key); !found {
+			gone++
+		}
+	}
+	dropped := slices.DeleteFunc(next.summary.Lacks(reads.Columns), func(column string) bool { return !old.summary.Uses(column) })
+	switch {
+	case 2*gone > old.rows.Len():
+		return fmt.Sprintf("lacks %d of the %d rows in force: check that the export is complete", gone, old.rows.Len())
+	case len(dropped) > 0:
+		return fmt.Sprintf("lacks the columns %q that limits read, and has only %.40q: export them under these names", dropped, next.summary.Columns())
+	case next.summary.EndsWithinLine && !old.summary.EndsWithinLine:
+		return "ends within a row, unlike the last version: check that the export is complete, and end its last line"
+	}
+	return ""
+}

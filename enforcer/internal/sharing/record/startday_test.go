@@ -1,0 +1,76 @@
+package record
+
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// january returns noon of a day in January 2027. Later months follow after the 31st.
+func january(date int) limit.Instant { return start.Add(limit.Span(date-1)*day + 12*hour) }
+
+func fromDay(startDay int) *Rule { return monthly(1000).With(1000, startDay) }
+
+func TestUsageEndsOnTheNewStartDay(t *testing.T) {
+	for name, c := range map[string]struct {
+		newDay, calls, asks int // days; the client uses 900 on the 12th, in a period from the 10th
+		want                limit.Amount
+	}{
+		"before an earlier day":            {newDay: 29, asks: 28, want: 900},
+		"after it":                         {newDay: 29, asks: 30, want: 0},
+		"after it, with a call in between": {newDay: 29, calls: 20, asks: 30, want: 0},
+		"before a later day":               {newDay: 11, calls: 20, asks: 31 + 10, want: 900},
+		"after that day":                   {newDay: 11, calls: 20, asks: 31 + 11, want: 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			n := lone(1)
+			n.take(january(12), fromDay(10), 900)
+			if c.calls > 0 {
+				n.take(january(c.calls), fromDay(c.newDay), 0)
+			}
+			expectUsed(t, n, january(c.asks), fromDay(c.newDay), c.want)
+			n.take(january(c.asks), fromDay(c.newDay), 1)
+			expectUsed(t, n, january(c.asks), fromDay(c.newDay), c.want+1)
+		})
+	}
+}
+
+func TestARecentUseKeepsTheUsageUnderANewStartDay(t *testing.T) {
+	n, now := lone(1), january(20)
+	n.take(january(12), fromDay(10), 900)
+	n.take(now, fromDay(10), 1)
+	for i, startDay := range []int{15, 10, 15, 10} { // the cell of each day becomes the latest one again
+		now = now.Add(minute)
+		n.take(now, fromDay(startDay), 1)
+		expectUsed(t, n, now, fromDay(startDay), limit.Amount(902+i))
+	}
+}
+
+func TestMoveStartDayActsLikeARequestAtThatTime(t *testing.T) {
+	n := lone(1)
+	n.take(january(12), fromDay(10), 900)
+	n.MoveStartDay(january(20), key, func(*Rule) int { return 15 })
+	expectUsed(t, n, january(31+14), fromDay(15), 900)
+	expectUsed(t, n, january(31+15), fromDay(15), 0)
+}
+
+func TestTokensThatAreSetAsideEndWithTheNewPeriod(t *testing.T) {
+	for _, c := range []struct {
+		newDay, asks int
+		want         limit.Amount
+	}{{29, 28, 900}, {29, 29, 0}, {11, 31 + 10, 900}, {11, 31 + 11, 0}} {
+		n := lone(1)
+		n.take(january(12), fromDay(10), 900)
+		n.take(january(20), fromDay(10).With(100, c.newDay), 0)
+		expectUsed(t, n, january(c.asks), fromDay(c.newDay), c.want)
+	}
+}
+
+func TestABalanceHasTheUsageAboveALowerNumber(t *testing.T) {
+	n := lone(1)
+	n.take(january(12), monthly(1000), 850)
+	n.reserve(january(12), key, monthly(1000), 50, day, false)
+	if b := n.Balance(january(12), key, monthly(100)); b.Used != 850 || b.Held != 50 || b.Remaining != 0 {
+		t.Errorf("the balance is %+v, want 850 used and 50 held", b)
+	}
+}

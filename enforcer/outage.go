@@ -1,0 +1,111 @@
+package enforcer
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/cluster/peerdata"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/tablesync"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/internal/table"
+)
+
+// An enforcer that cannot read its tables or its stored counts from the database turns to its peers. Until it has
+// them, onUnreachable decides the Exact limits that need them.
+
+const (
+	// The times between two questions to the peers, before and after the front ends have opened.
+	askWhileStarting, askWhileOpen = 100 * time.Millisecond, 2 * time.Second
+
+	// vouchTime is how long a starting enforcer waits to hear whether the pool has its stored counts.
+	vouchTime = 2 * time.Second
+)
+
+// ownData describes this enforcer to its peers.
+func (e *Enforcer) ownData() peerdata.Status {
+	own := peerdata.Status{Ready: e.ready() == nil, Seed: seedTag(e.engine.Seed().Value)}
+	own.LacksCounts = e.engine.Records().Lacking() // after the seed, whose change sets it
+	for _, s := range e.tables.synced() {
+		if rows := e.tables.set.Of(s.Name).Load(); rows != nil {
+			own.Tables = append(own.Tables, peerdata.Copy{Name: s.Name, Rows: rows, WrittenAt: s.WrittenAt, PolledAt: s.PolledAt})
+		}
+	}
+	return own
+}
+
+func seedTag(seed match.Seed) string {
+	sum := sha256.Sum256(seed[:])
+	return hex.EncodeToString(sum[:8])
+}
+
+// askPeers gets from the peers what this enforcer lacks, until ctx ends.
+func (e *Enforcer) askPeers(ctx context.Context) {
+	if e.membership == nil || !e.opts.Postgres.on() {
+		return
+	}
+	failures := map[table.Name]string{}
+	for {
+		interval := askWhileStarting
+		if e.opened.Load() {
+			interval = askWhileOpen
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(interval):
+		}
+		e.hearOfCounts()
+		missing := false
+		for _, s := range e.tables.synced() {
+			if s.Tried && !s.Loaded {
+				missing = true
+				failures[s.Name] = e.fetchTable(ctx, s, failures[s.Name])
+			}
+		}
+		if missing || e.engine.Records().Lacking() {
+			e.peerData.Ask()
+		}
+	}
+}
+
+// fetchTable tries to get a table from a peer. It returns the reason for a failure, and logs it unless it is the last one.
+func (e *Enforcer) fetchTable(ctx context.Context, s tablesync.Status, lastFailure string) (failure string) {
+	c, err := e.peerData.Fetch(ctx, s.Name, e.tables.budget(s.Name.Namespace))
+	switch {
+	case err == nil && e.tables.syncer.Adopt(s.Name, c.Rows, c.WrittenAt, c.PolledAt):
+		e.opts.Log.Info("took a table from a peer", "table", s.Name.String(), "rows", c.Rows.Len())
+	case err != nil && !errors.Is(err, peerdata.ErrNoPeer) && ctx.Err() == nil:
+		if err.Error() != lastFailure {
+			e.opts.Log.Warn("cannot take a table from a peer", "table", s.Name.String(), "error", err)
+		}
+		return err.Error()
+	}
+	return ""
+}
+
+// countsSettled reports whether a starting enforcer has heard from its peers about the counts, or has waited long enough.
+func (e *Enforcer) countsSettled() bool {
+	if e.askedAt.IsZero() {
+		e.askedAt = time.Now()
+	}
+	return e.hearOfCounts() || time.Since(e.askedAt) > vouchTime
+}
+
+// hearOfCounts takes the word of a peer that the pool has its stored counts. It reports whether there is nothing more to hear.
+func (e *Enforcer) hearOfCounts() (settled bool) {
+	if !e.engine.Records().Lacking() || e.membership == nil {
+		return true
+	}
+	if !e.engine.Joined() { // it may still take another seed
+		return false
+	}
+	seed := e.engine.Seed().Value
+	have, allAnswered := e.peerData.HaveCounts(seedTag(seed))
+	if have {
+		e.engine.NoteStoredRecords(seed)
+	}
+	return have || allAnswered
+}

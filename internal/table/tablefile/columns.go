@@ -1,0 +1,140 @@
+package tablefile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/sluice-dev/sluice/internal/table"
+)
+
+// Values stay text, because 1.000 may be a thousand, one, or a version. This file finds those that are probably not as intended.
+
+// maxColumns bounds the columns of a Summary, because each row of JSON may have other ones.
+const maxColumns = 256
+
+// column has the first value of each kind that a column has.
+type column struct {
+	name     string
+	hasValue bool
+
+	null      example // a database's mark for no value
+	formatted example // a number with separators or an exponent
+	localDate example // a date that is not in the order year, month, day
+
+	notWhole, notDate example
+}
+
+// example is a value and its line. The zero value means that there is none.
+type example struct {
+	line  int
+	value string
+}
+
+var (
+	// formatted matches a whole number as spreadsheets write it: 2,500,000 or 2.5E+06.
+	formatted = regexp.MustCompile(`^(\d{1,3}([,' \x{a0}\x{202f}]\d{3})+|\d{1,3}(\.\d{3}){1,2}|\d([.,]\d+)?[eE]\+\d+)$`)
+
+	isoDate = regexp.MustCompile(`^\d{4}-\d\d-\d\d$`)
+
+	// localDate matches dates such as 12/15/2026, 15.12.26, 2026/12/15, 15-Dec-26 and Dec 15, 2026, which may have a time.
+	localDate = regexp.MustCompile(`^(\d\d?[-./]\d\d?[-./]\d\d(\d\d)?|\d{4}[./年]\d\d?[./月]\d\d?日?|\d{4}-(\d-\d\d?|\d\d-\d)|` +
+		`\d\d?\.?[- ]\pL{3,9}\.?,?[- ]\d\d(\d\d)?|\pL{3,9}\.? \d\d?,? \d{4})(,? .*)?$`)
+)
+
+// noteColumns adds the values of a row to the columns of the Summary.
+func (s *Summary) noteColumns(line int, fields []table.Field) {
+	for i, f := range fields {
+		if i >= len(s.columns) || s.columns[i].name != f.Column {
+			i = slices.IndexFunc(s.columns, func(c column) bool { return c.name == f.Column })
+		}
+		if i < 0 && len(s.columns) < maxColumns {
+			i = len(s.columns)
+			s.columns = append(s.columns, column{name: f.Column})
+		}
+		if i >= 0 && f.Value != "" {
+			s.columns[i].note(line, f.Value)
+		}
+	}
+}
+
+func (c *column) note(line int, value string) {
+	c.hasValue = true
+	keepFirst := func(e *example) {
+		if e.line == 0 {
+			*e = example{line, value}
+		}
+	}
+	if value == `\N` || value == "NULL" {
+		keepFirst(&c.null)
+		return
+	}
+	if c.notDate.line == 0 && !isoDate.MatchString(value) {
+		keepFirst(&c.notDate)
+	}
+	startsWithDigit := value[0] >= '0' && value[0] <= '9'
+	if c.notWhole.line == 0 || startsWithDigit {
+		if _, isWhole := table.ParseWhole(value); isWhole {
+			return
+		}
+		keepFirst(&c.notWhole)
+	}
+	switch {
+	case !startsWithDigit && !strings.Contains(value, " "): // saves the patterns for most texts
+	case formatted.MatchString(value):
+		keepFirst(&c.formatted)
+	case localDate.MatchString(value):
+		keepFirst(&c.localDate)
+	}
+}
+
+// Columns returns the columns that any row has.
+func (s Summary) Columns() (names []string) {
+	for i := range s.columns {
+		names = append(names, s.columns[i].name)
+	}
+	return names
+}
+
+// Lacks returns those of some columns that no row has. A file without rows lacks none.
+func (s Summary) Lacks(columns []string) []string {
+	if s.Rows == 0 {
+		return nil
+	}
+	has := s.Columns()
+	return slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return slices.Contains(has, name) })
+}
+
+// Uses reports whether any row has a value in a column.
+func (s Summary) Uses(name string) bool {
+	return slices.ContainsFunc(s.columns, func(c column) bool { return c.name == name && c.hasValue })
+}
+
+// Warnings describes the first value of each kind in each column that is valid, but probably not as intended. It is stricter with
+// the columns that policies are known to read as numbers or dates.
+func (s Summary) Warnings(reads table.Reads) (all []string) {
+	for i := range s.columns {
+		c := &s.columns[i]
+		warn := func(e example, problem string) {
+			if e.line > 0 {
+				all = append(all, fmt.Sprintf("%s:%d: column %.40q has %.40q, which %s", s.name, e.line, c.name, e.value, problem))
+			}
+		}
+		if c.null.line > 0 {
+			all = append(all, fmt.Sprintf("%s:%d: column %.40q has %s, which policies read as that text: if it means no value, "+
+				"export an empty field instead, as psql does with --csv", s.name, c.null.line, c.name, c.null.value))
+		}
+		if slices.Contains(reads.Numbers, c.name) {
+			warn(c.notWhole, "int() cannot read: a policy needs this number, so export it as plain digits")
+		} else {
+			warn(c.formatted, "int() cannot read: if a policy needs this number, export it as plain digits")
+		}
+		if slices.Contains(reads.Dates, c.name) {
+			warn(c.notDate, "never equals period.start: export the date without a time, in the form 2026-12-15")
+		} else {
+			warn(c.localDate, "expressions cannot read as a date: if a policy needs it, export it in the form 2026-12-15")
+		}
+	}
+	return all
+}

@@ -1,0 +1,40 @@
+package table
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Reads says which columns of a table some expressions read. The lists are sorted.
+type Reads struct {
+	Columns []string
+	Numbers []string // those that int() converts
+	Dates   []string // those that are compared with period.start
+}
+
+// Union returns what r or other expressions read.
+func (r Reads) Union(o Reads) Reads {
+	union := func(a, b []string) []string {
+		all := slices.Concat(a, b)
+		slices.Sort(all)
+		return slices.Compact(all)
+	}
+	return Reads{Columns: union(r.Columns, o.Columns), Numbers: union(r.Numbers, o.Numbers), Dates: union(r.Dates, o.Dates)}
+}
+
+// ParseWhole reads a whole number, also as a column of decimals has it: 2000.00 or 2000,00. It refuses 2.000 and 2,000,
+// which are two thousand in some countries and two in others.
+func ParseWhole(text string) (n int64, ok bool) {
+	if at := strings.IndexAny(text, ".,"); at >= 0 {
+		whole, decimals := text[:at], text[at+1:]
+		digits := strings.TrimLeft(whole, "+-")
+		mayBeThousands := len(decimals) == 3 && len(digits) <= 3 && digits != "0"
+		if decimals == "" || strings.Trim(decimals, "0") != "" || mayBeThousands {
+			return 0, false
+		}
+		text = whole
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	return n, err == nil
+}
