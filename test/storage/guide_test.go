@@ -27,14 +27,15 @@ type guide struct {
 	dir      string
 	env      []string
 	enforcer *program.Enforcer // nil until a command starts it
+	paused   bool              // the guide has slept since it last wrote
 }
 
 func TestTheGuideToPlansWorks(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	t.Parallel()
 	db := pgtest.Start(t)
-	billing, _ := url.Parse(db.URL())
-	billing.User = url.UserPassword("billing", "secret")
+	team, _ := url.Parse(db.URL())
+	team.User = url.UserPassword("shop_team", "secret")
 	g := &guide{t: t, dir: t.TempDir()}
 	plugin, pluginErr := program.Build(t.Context(), "../..", g.dir, "kubectl-sluice")
 	page, pageErr := os.ReadFile("../../docs/plans.md")
@@ -42,7 +43,7 @@ func TestTheGuideToPlansWorks(t *testing.T) {
 	g.must(errors.Join(pluginErr, pageErr, err))
 	t.Cleanup(stage.Kill)
 	path := strings.Join([]string{filepath.Dir(plugin), filepath.Dir(pgtest.Program(t, "psql")), os.Getenv("PATH")}, string(filepath.ListSeparator))
-	g.stage, g.env = stage, append(os.Environ(), "PATH="+path, "URL="+db.URL(), "BILLING="+billing.String())
+	g.stage, g.env = stage, append(os.Environ(), "PATH="+path, "URL="+db.URL(), "TEAM="+team.String())
 
 	for _, b := range block.FindAllStringSubmatch(string(page), -1) {
 		if name := b[2]; name != "" {
@@ -66,24 +67,34 @@ func (g *guide) must(err error) {
 	}
 }
 
-// run runs a command until it prints what the guide shows, apart from spaces and the parts that an ellipsis leaves out.
-// A reader pauses between commands, so one may come too early here. It then charges nothing.
+// run runs a command, which must print what the guide shows, apart from spaces and the parts that an ellipsis leaves out.
+// The guide may be pasted as one block, so a command gets one attempt. Only a sleep allows more, and is skipped in return.
 func (g *guide) run(command, want string) {
 	if flags, ok := strings.CutPrefix(command, "enforcer "); ok {
 		g.start(strings.TrimSuffix(flags, " &"))
 		return
 	}
+	if strings.HasPrefix(command, "sleep ") {
+		g.paused = true
+		return
+	}
 	if g.enforcer != nil {
-		command = strings.ReplaceAll(command, "127.0.0.1:8080", g.enforcer.HTTP)
+		command = strings.NewReplacer("127.0.0.1:8080", g.enforcer.HTTP, "127.0.0.1:9090", g.enforcer.Admin).Replace(command)
 	}
 	pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(withoutSpaces(want)), "…", ".*") + "$")
-	g.must(g.stage.Eventually(command, func() error {
+	attempt := func() error {
 		out, err := g.shell(command)
-		if err != nil || want != "" && !pattern.MatchString(withoutSpaces(out)) {
-			return errors.Join(err, fmt.Errorf("it prints\n%s\nwant\n%s", out, want))
+		if err != nil || strings.Contains(out, "Warning") || want != "" && !pattern.MatchString(withoutSpaces(out)) {
+			return errors.Join(err, fmt.Errorf("%s prints\n%s\nwant\n%s", command, out, want))
 		}
 		return nil
-	}))
+	}
+	g.paused = g.paused && want != ""
+	if g.paused {
+		g.must(g.stage.Eventually(command, attempt))
+	} else {
+		g.must(attempt())
+	}
 }
 
 func withoutSpaces(text string) string { return strings.Join(strings.Fields(text), "") }
@@ -100,7 +111,7 @@ func (g *guide) start(flags string) {
 	binary, buildErr := build()
 	words, err := g.shell(`printf '%s\n' ` + strings.ReplaceAll(flags, "--policies ", `--policies "$PWD"/`))
 	g.must(errors.Join(buildErr, err))
-	pool, err := g.stage.StartPool(program.PoolOptions{Size: 1, Binary: binary, Flags: strings.Fields(words)})
+	pool, err := g.stage.LaunchPool(program.PoolOptions{Size: 1, Binary: binary, Flags: strings.Fields(words)})
 	g.must(err)
 	g.enforcer = pool[0]
 }
