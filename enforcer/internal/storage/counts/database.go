@@ -106,15 +106,41 @@ func (v *volume) compare(later *volume) {
 	}
 }
 
+// claimedLevelsAt returns the time of the newest level that an earlier release has claimed in a rollback, or 0. A claim
+// keeps the levels, but overwrites the seed and the time by which compare sees that they supersede other volumes.
+func claimedLevelsAt(volumes []*volume) (at limit.Instant, err error) {
+	for _, v := range volumes {
+		if v.hasLevels || decodeOrigin(v.meta.origin).id == ownOrigin { // a claim keeps the ID
+			continue
+		}
+		rows, _, err := readLevels(v)
+		if errors.Is(err, errDamaged) { // the old counts may be all that is left
+			continue
+		}
+		if err != nil {
+			return 0, err
+		}
+		for _, row := range rows {
+			at = max(at, row.At)
+		}
+	}
+	return at, nil
+}
+
 // shared implements disk. A damaged volume is read only once.
 func (d *database) shared(keys [16]byte, read func(file, *meta) error) (damaged []string, err error) {
 	if err = d.connect(context.Background(), d.timeouts.reconnect); err != nil {
 		return nil, err
 	}
-	volumes, err := d.list(keys[:])
 	d.read = nil
+	volumes, err := d.list(keys[:])
+	if err != nil {
+		return nil, err
+	}
+	levelsAt, err := claimedLevelsAt(volumes)
 	for _, v := range slices.Backward(volumes) { // the Store keeps the seed of the last one
 		if err == nil {
+			v.meta.levelsAt = levelsAt
 			err, d.read = read(v, &v.meta), append(d.read, v.id)
 		}
 		if errors.Is(err, errDamaged) {

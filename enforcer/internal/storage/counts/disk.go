@@ -33,9 +33,10 @@ type meta struct {
 	origin    []byte
 	enforcers int // in the pool; 0: unknown
 
-	// These two describe another enforcer's volume.
-	superseded bool // later levels contain its unshared tokens, and the pool has had its holds
-	silent     bool // see silentTime
+	// These describe another enforcer's volume.
+	superseded bool          // later levels contain its unshared tokens, and the pool has had its holds
+	silent     bool          // see silentTime
+	levelsAt   limit.Instant // levels contain its counts and own usage up to this time, see claimedLevelsAt
 }
 
 // errDamaged means that the content of a file is wrong. Opening it again does not help.

@@ -21,7 +21,8 @@ type oldCounts struct {
 	// imported is origin.imported of a volume in a database. For the Store's own file it is nil.
 	imported map[uint64]limit.Instant
 
-	onlyLocal bool // see meta.superseded
+	onlyLocal bool          // see meta.superseded
+	levelsAt  limit.Instant // see meta.levelsAt
 }
 
 // readOldCounts reads the counts in a file.
@@ -74,7 +75,8 @@ func (s *Store) convertCounts(now limit.Instant, lost bool) {
 		maps.DeleteFunc(old.byKey, func(_ limit.Key, c count) bool { return c.ends <= now })
 		for k, c := range old.byKey {
 			m := ms.of(c.limit, c.variant)
-			if m.rule == nil || c.at <= max(old.convertedAt, old.imported[c.limit]) || m.recorded && s.database == nil || old.onlyLocal && !m.local {
+			inLevels := !m.local && (old.onlyLocal || c.at <= old.levelsAt)
+			if m.rule == nil || c.at <= max(old.convertedAt, old.imported[c.limit]) || m.recorded && s.database == nil || inLevels {
 				continue
 			}
 			l := record.Level{Rule: m.rule, At: now, Unshared: float64(c.left(&m.rule.Params, now)), Own: true}

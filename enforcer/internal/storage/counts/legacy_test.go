@@ -21,15 +21,20 @@ func must(p decide.Params, err error) *decide.Params {
 	return &p
 }
 
-// writeOldCounts gives a disk the file of an earlier release, with one count. It takes the place of any other.
-func writeOldCounts(t *testing.T, d disk, seed gossip.Seed, k limit.Key, c count) {
-	t.Helper()
+// oldLogEntry returns the first entry in the log of an earlier release, with one count.
+func oldLogEntry(k limit.Key, c count) []byte {
 	value := binary.BigEndian.AppendUint64(wire.AppendKey(newValue(1), k), c.limit)
 	value = append(binary.BigEndian.AppendUint16(value, c.variant), byte(c.algorithm))
 	for _, word := range []uint64{uint64(c.at), uint64(c.ends), math.Float64bits(c.tokens)} {
 		value = binary.BigEndian.AppendUint64(value, word)
 	}
-	b := &batch{meta: meta{seed: seed}, in: plainLog, number: 1, log: seal(binary.BigEndian.AppendUint32(value, math.Float32bits(c.other))), ends: c.ends}
+	return seal(binary.BigEndian.AppendUint32(value, math.Float32bits(c.other)))
+}
+
+// writeOldCounts gives a disk the file of an earlier release, with one count. It takes the place of any other.
+func writeOldCounts(t *testing.T, d disk, seed gossip.Seed, k limit.Key, c count) {
+	t.Helper()
+	b := &batch{meta: meta{seed: seed}, in: plainLog, number: 1, log: oldLogEntry(k, c), ends: c.ends}
 	if where, ok := d.(*database); ok {
 		d = new(*where)
 	}

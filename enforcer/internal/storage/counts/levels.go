@@ -16,10 +16,9 @@ const ownOrigin = 1
 // levelContent is the content of countsFile: the table and the holds.
 type levelContent struct{ *Store }
 
-// read adds a file to the Store. The Store may have rows already, if the file becomes readable only after the start.
-func (s levelContent) read(_ limit.Instant, f file, m *meta) (at position, err error) {
-	var rows []keyedLevel
-	at, levelErr := readLog(f, levelLog, func(value []byte, wanted func(int) bool) error {
+// readLevels returns the levels in a file, with the later versions of a row last.
+func readLevels(f file) (rows []keyedLevel, at position, err error) {
+	at, err = readLog(f, levelLog, func(value []byte, wanted func(int) bool) error {
 		err := record.DecodeLevels(value, func(k limit.Key, l record.Level) {
 			if wanted(partOf(k)) {
 				rows = append(rows, keyedLevel{k, l})
@@ -30,6 +29,12 @@ func (s levelContent) read(_ limit.Instant, f file, m *meta) (at position, err e
 		}
 		return nil
 	})
+	return rows, at, err
+}
+
+// read adds a file to the Store. The Store may have rows already, if the file becomes readable only after the start.
+func (s levelContent) read(_ limit.Instant, f file, m *meta) (at position, err error) {
+	rows, at, levelErr := readLevels(f)
 	old, oldErr := readOldCounts(f)
 	found, holdsErr := readHolds(f)
 	at.used = at.used || len(old.byKey)+len(found) > 0
@@ -48,7 +53,7 @@ func (s levelContent) read(_ limit.Instant, f file, m *meta) (at position, err e
 	if old.convertedAt = o.writtenAt; s.database != nil {
 		old.convertedAt, old.imported = 0, o.imported
 	}
-	if old.onlyLocal = m.superseded; len(old.byKey) > 0 {
+	if old.onlyLocal, old.levelsAt = m.superseded, m.levelsAt; len(old.byKey) > 0 {
 		s.old = append(s.old, old)
 	}
 	if !m.superseded && !m.silent {
@@ -64,7 +69,7 @@ func (s levelContent) addRow(k limit.Key, l *record.Level, m *meta) {
 		s.table.set(k, *l)
 		return
 	}
-	if m.superseded { // a later level contains the tokens
+	if m.superseded || l.Own && l.At <= m.levelsAt { // a later level contains the tokens
 		l.Unshared = 0
 	}
 	s.table.absorb(k, l, true)
