@@ -147,3 +147,22 @@ func TestARollbackOfAnUnfinishedUpgradeLosesNoToken(t *testing.T) {
 	r.claim(20)
 	r.wantAfterUpgrade(360)
 }
+
+// Release 0.3 charges each free volume that has another seed than the pool, unless charged_to names the pool's.
+func TestARollbackLearnsWhichOldVolumesThePoolHas(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	r := newRollback(t)
+	toCharge := func(n *testNode) int {
+		const lacking = "SELECT count(*) FROM sluice.volumes WHERE backend <> 0 AND born <> $1 AND $1 <> ALL(charged_to)"
+		return r.db.number(lacking, int64(n.Engine.Seed().Born))
+	}
+	for i := range 2 {
+		if toCharge(r.restart()) > 0 {
+			t.Errorf("after restart %d, release 0.3 would charge the old volume again", i+1)
+		}
+	}
+	r.db.number("UPDATE sluice.volumes SET charged_to = '{}'")
+	if toCharge(r.boot("next", r.disk)) == 0 {
+		t.Error("an enforcer that joins a running pool has marked a volume that it did not charge")
+	}
+}

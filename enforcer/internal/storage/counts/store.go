@@ -47,6 +47,7 @@ type Store struct {
 	old           []oldCounts
 	seed          gossip.Seed // of the pool that has the levels and holds; zero before the first time
 	enforcers     int         // in that pool, see countEnforcers
+	charged       gossip.Seed // of the last pool that had lost its counts, and got them from this Store
 	loads, merged uint64      // files that were read, and those of them that the engine has
 	proposal      gossip.Seed // see ProposeSeed
 	clears        uint64      // of the engine's records, when the files last followed its seed
@@ -215,6 +216,9 @@ func (s *Store) setSeed(seed gossip.Seed, clears, loads uint64) bool {
 	defer s.mu.Unlock()
 	current := clears == s.clears && loads == s.loads
 	if current {
+		if seed != s.seed {
+			s.charged = seed
+		}
 		s.seed, s.merged = seed, loads
 	}
 	return current
@@ -254,11 +258,21 @@ func (s *Store) Write(now limit.Instant) {
 	s.diskMu.Lock()
 	defer s.diskMu.Unlock()
 	if d := s.database; d != nil && !s.closed && s.counts.file != nil && s.counts.problem == "" && s.counts.missing == 0 {
-		if err := d.visit(now); err != nil {
+		err := d.visit(now)
+		if err == nil && s.hasCharged(s.counts.seed) {
+			err = d.markCharged(s.counts.seed)
+		}
+		if err != nil {
 			s.counts.failWrite(now, err)
 		}
 		s.updateReport()
 	}
+}
+
+func (s *Store) hasCharged(seed gossip.Seed) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.charged == seed
 }
 
 // write is Write without a visit. It returns the seed that countsFile has afterwards.
