@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
 // This file gives a script a database, and plays the faults of that database.
@@ -53,6 +55,16 @@ type Database interface {
 	Usage(clients []string) (tokens map[Payer]int64, keyless []Payer)
 }
 
+// The table of a script with a Limit that reads one. All requests select its only row.
+const (
+	TableName = "customers"
+	TableKey  = "all"
+	TableRow  = `{"factor": 1}`
+)
+
+// HasTable reports whether any limit reads the table.
+func (s Script) HasTable() bool { return slices.ContainsFunc(s.Limits, func(l Limit) bool { return l.Table }) }
+
 // Payer is a client of a limit, as the view names it.
 type Payer struct{ Limit, Client string }
 
@@ -73,7 +85,7 @@ func WithDatabaseFaults(s Script) Script {
 
 // WithMixedFaults returns a script with a database instead of volumes. Some of its faults happen during an outage.
 // It also gets a fault of the database, a restart of all enforcers while the database is reachable, and a second
-// version of the policy.
+// version of the policy. Without guests, it sells a quota from a table, and all enforcers restart during an outage.
 func WithMixedFaults(s Script) Script {
 	s, r := withDatabase(s)
 	for i := range s.Faults {
@@ -88,6 +100,11 @@ func WithMixedFaults(s Script) Script {
 	}
 	if !slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind == Policy }) {
 		s.Faults = slices.Insert(s.Faults, r.IntN(len(s.Faults)+1), Fault{Kind: Policy})
+	}
+	if s.Guests == 0 {
+		s.Limits = append(s.Limits, Limit{Kind: Quota, Algorithm: policy.FixedWindow, Sharing: "Exact", OnUnreachable: "Deny", Table: true})
+		restart := Fault{Kind: Restart, Millis: 100, Outage: pick(r, KillDatabase, KillDatabase, CutDatabase)}
+		s.Faults = slices.Insert(s.Faults, r.IntN(len(s.Faults)+1), restart)
 	}
 	return s
 }

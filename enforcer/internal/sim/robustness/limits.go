@@ -33,6 +33,9 @@ type Limit struct {
 	Global bool `json:"global,omitempty"` // a long limit has scope Global
 
 	Plans Plans `json:"plans,omitempty"` // of a long limit
+
+	// Table means that a long FixedWindow reads its number from a row in the database. The script cannot have guests.
+	Table bool `json:"table,omitempty"`
 }
 
 // Kind is a kind of limit, together with the way in which clients use it.
@@ -161,6 +164,10 @@ func policyOf(s *Script, factor int, flipped bool) (all []policy.Limit) {
 		}
 		l.setTerms(&out, factor)
 		l.setPlans(&out)
+		if l.Table {
+			out.Rate.From.Requests = fmt.Sprintf("int(row['factor']) * %d", out.Rate.Requests)
+			out.Rate.Requests *= 10 // a client would notice this fallback
+		}
 		all = append(all, out)
 	}
 	return all

@@ -29,6 +29,8 @@ func (a *account) unrecordedTime(e *Event) (lost Interval, loses bool) {
 	switch {
 	case a.losesRecords(e):
 		return Interval{0, e.effect().To}, true
+	case e.missesDatabase() && e.stopsAll() && a.Kind == Quota && a.isExact() && a.onUnreachable() == "Deny":
+		return Interval{e.outage.From, e.From}.widen(stored, unreplicated), true // the new enforcers wait for the stored counts
 	case e.missesDatabase():
 		return e.unstored(), true
 	case e.Gap > 0 && e.Volume == EmptyVolume && (!a.Script.Static || !a.isExact()): // it takes itself for a new pool

@@ -12,6 +12,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -126,10 +127,14 @@ func (c *Cluster) SetPolicy(limits []policy.Limit) {
 		}
 		specs = append(specs, spec)
 	}
+	spec := object{"domain": robustness.Domain, "limits": specs}
+	if c.script.HasTable() {
+		spec["table"] = object{"name": robustness.TableName, "key": strconv.Quote(robustness.TableKey)}
+	}
 	text, err := json.Marshal(object{
 		"apiVersion": "sluice.dev/v1alpha1", "kind": "RateLimitPolicy",
 		"metadata": object{"namespace": namespace, "name": robustness.Domain},
-		"spec":     object{"domain": robustness.Domain, "limits": specs},
+		"spec":     spec,
 	})
 	c.must(err)
 	c.must(os.WriteFile(c.policyFile()+".new", text, 0o600))

@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sim/robustness"
+	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
 )
 
@@ -41,7 +43,21 @@ func (c *Cluster) startDatabase() (err error) {
 	c.database.server, err = pgtest.Run(c.stage.Context, pgtest.Options{
 		Address: c.subnet.address(firstDatabaseHost, databasePort), Settings: []string{"listen_addresses=" + strings.Join(hosts, ",")},
 	})
-	return err
+	if err != nil || !c.script.HasTable() {
+		return err
+	}
+	return c.writeTable()
+}
+
+// writeTable creates the schema as an enforcer would, and writes the row.
+func (c *Cluster) writeTable() error {
+	ctx := c.stage.Context
+	conn, err := postgres.Source{URL: c.database.server.SocketURL()}.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = conn.Exec(ctx, "SELECT sluice.put_row($1, $2, $3, $4::text::jsonb)", namespace, robustness.TableName, robustness.TableKey, robustness.TableRow)
+	return errors.Join(err, conn.Close(ctx))
 }
 
 // closeDatabase leaves only the server's log.

@@ -107,10 +107,15 @@ func generate(seed uint64) robustness.Script {
 // At its usual length, the soak runs only the first four seeds.
 func TestTheFirstSeedsHaveTheFaultsOfTheDatabase(t *testing.T) {
 	var faults []robustness.Fault
+	hasTable := false // and so a restart during an outage
 	for seed := range uint64(4) {
 		if s := generate(seed + 1); s.Database {
 			faults = append(faults, s.Faults...)
+			hasTable = hasTable || s.HasTable()
 		}
+	}
+	if !hasTable {
+		t.Error("no script has a table")
 	}
 	for _, kind := range []robustness.FaultKind{robustness.KillDatabase, robustness.CutDatabase, robustness.RestoreDatabase, robustness.Restart} {
 		if !slices.ContainsFunc(faults, func(f robustness.Fault) bool { return f.Kind == kind && f.Outage == "" }) {
