@@ -114,8 +114,11 @@ func (n *Node) takeLocked(now limit.Instant, sh *shard, c *Charge, w Waiter) {
 	if h.long && (h.epoch != v.epoch || n.watchdog.Paused(now)) {
 		h.endLong(now)
 	}
-	if c.isDone() && (c.Done || !lacks) { // a request must not pass because its count is unknown
+	if c.isDone() {
 		n.chargeDone(now, sh, h, c)
+		if lacks || h.limitGone {
+			c.denyUnknown()
+		}
 		return
 	}
 	if h.retries > 0 && (w == nil || w == Waiter(GivesUp{})) {

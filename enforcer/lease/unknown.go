@@ -4,6 +4,7 @@ import (
 	"maps"
 	"sync"
 
+	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -14,6 +15,15 @@ import (
 // lacksRecord reports whether a database may know usage of a quota that the pool does not. The rule may be nil.
 func (n *Node) lacksRecord(rule *record.Rule) bool {
 	return rule != nil && n.records.Lacking() && rule.IsLong()
+}
+
+// denyUnknown keeps a request whose cost counts in any case from passing just because its count is unknown. The charge is not
+// Unavailable, because the caller would then send the cost again.
+func (c *Charge) denyUnknown() {
+	if c.OnUnreachable != Admit && !c.Done {
+		c.Outcome = Denied
+		c.Reading = decide.Reading{RetryAfter: silentAfter}
+	}
 }
 
 // lackingGrant is the answer of an owner that lacks the record. Earlier releases take it for that of a deleted limit.
