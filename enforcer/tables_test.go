@@ -1,6 +1,7 @@
 package enforcer_test
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"path/filepath"
@@ -58,6 +59,49 @@ func TestATableFollowsItsFile(t *testing.T) {
 		writePolicy(t, path, "org,key,quota\nacme,alice,5\nacme,bob,5\n")
 		r.sees("web", "bob", 4)
 		r.awaitTable("the new rows", func(t report.Table) bool { return t.Rows == 2 && t.Problem == "" && !t.LastWrite.IsZero() })
+	})
+}
+
+func TestAFailedExportDoesNotGoIntoForce(t *testing.T) {
+	const good = "key,org,quota\nalice,acme,30\nbob,globex,20\ncarol,initech,10\n"
+	for want, rows := range map[string]string{
+		"ends within a row":                          strings.TrimSuffix(good, "0\n"),
+		"lacks 2 of the 3 rows":                      "key,org,quota\nalice,acme,30\n",
+		"lacks 3 of the 3 rows":                      "key,org,quota\n",
+		`lacks the columns ["org"] that limits read`: strings.Replace(good, "org", "Org", 1),
+	} {
+		t.Run(want, func(t *testing.T) {
+			enforcertest.InMemory(t, func(t *testing.T) {
+				o, path := withTable(t, good)
+				writePolicy(t, path+".force", fmt.Sprintf("%x  an earlier version\n", sha256.Sum256([]byte(good))))
+				r := start(t, o)
+				writePolicy(t, path, rows)
+				r.awaitTable("the reason", func(t report.Table) bool {
+					return t.Rows == 3 && strings.Contains(t.Problem, want) && strings.HasSuffix(t.Problem, path+".force")
+				})
+				r.sees("web", "carol", 10)
+
+				writePolicy(t, path+".force", fmt.Sprintf("%x  %s\n", sha256.Sum256([]byte(rows)), path))
+				r.awaitTable("the approved rows", func(t report.Table) bool { return t.Problem == "" })
+				if _, left := r.check("web", "carol", 0); left == 10 && !strings.Contains(rows, "Org") {
+					t.Error("the old rows are still in force")
+				}
+			})
+		})
+	}
+}
+
+func TestATableAboveItsBudgetDoesNotGoIntoForce(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		rows := "key,org,quota\nalice,acme,30\n"
+		o, path := withTable(t, rows)
+		o.TableBudgets = []string{"shop=1Mi"}
+		r := start(t, o)
+		for i := range 300 {
+			rows += fmt.Sprintf("%d,%s,1\n", i, strings.Repeat("x", 4000))
+		}
+		writePolicy(t, path, rows)
+		r.awaitTable("the reason", func(t report.Table) bool { return t.Rows == 1 && strings.Contains(t.Problem, "raise --table-budget") })
 	})
 }
 

@@ -169,6 +169,19 @@ func TestPeriodsBeginOnTheDayOfTheClient(t *testing.T) {
 	}
 }
 
+func TestAUnixTimeGivesABillingDay(t *testing.T) {
+	l := ownNumbers("Exact")
+	l.Rate.TimeZone = "Europe/Berlin"
+	e := newEngine(t, compile(t, l))
+	anchor := time.Date(2023, time.May, 14, 23, 30, 0, 0, time.UTC) // the 15th in Berlin
+	req := sending("a", "x-quota", "200", "x-day", strconv.FormatInt(anchor.Unix(), 10))
+	for _, c := range []struct{ day, want int }{{13, 200}, {14, 0}, {15, 200}} {
+		if got := admitted(e, noon(time.January, c.day), req, 300); got != c.want {
+			t.Errorf("on day %d, it admits %d, want %d", c.day, got, c.want)
+		}
+	}
+}
+
 func TestAnInvalidNumberOrDayDoesNotFavourTheClient(t *testing.T) {
 	for _, c := range []struct {
 		quota, day   string
@@ -181,6 +194,8 @@ func TestAnInvalidNumberOrDayDoesNotFavourTheClient(t *testing.T) {
 		{"1000000000000001", "1", 100, 1},
 		{"99999999999999999999", "1", 100, 1},
 		{"150", "32", 100, 1},
+		{"150", "20261215", 100, 1},
+		{"150", "1765756800000", 100, 1},
 		{"7", "0", 7, 1},
 		{"0", "", 0, 1},
 		{"", "", 100, 2},

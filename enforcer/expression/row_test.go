@@ -68,3 +68,25 @@ func TestNativeIntIsThatOfCEL(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheNumbersOfARowMayHaveDecimals(t *testing.T) {
+	c := expression.Compiler{Table: &expression.Table{Rows: new(table.Current)}}
+	c.Table.Key, _ = c.String("request.path")
+	rows := table.New()
+	if err := rows.Put("2000.00", []table.Field{{Column: "quota", Value: "2000.00"}, {Column: "price", Value: "9.50"}}); err != nil {
+		t.Fatal(err)
+	}
+	c.Table.Rows.Store(rows.Table())
+	for source, want := range map[string]int64{ // 0: it fails
+		"int(row['quota'])": 2000, "['a'].map(x, int(row.quota))[0]": 2000, "int(row['quota'] == '' ? '1' : row['quota'])": 2000,
+		"int(row['price'])": 0, "int(request.path)": 0, "['a'].map(x, int(request.path))[0]": 0,
+	} {
+		e, err := c.Int(source)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := e.Eval(&expression.Input{HTTP: &request.HTTP{Path: "2000.00"}}); (err != nil) != (want == 0) || err == nil && got != want {
+			t.Errorf("%s is %d (%v), want %d", source, got, err, want)
+		}
+	}
+}

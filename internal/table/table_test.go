@@ -31,6 +31,17 @@ func (m model) check(t *rapid.T, got *table.Table, keys []string) {
 	}
 }
 
+// checkChanges expects at least the rows that have another value than before.
+func (m model) checkChanges(t *rapid.T, got map[string]table.Row, old model) {
+	for key, row := range m {
+		for column, value := range row {
+			if _, listed := got[key]; !listed && old[key] != nil && old[key][column] != value {
+				t.Fatalf("the changes lack the key %q", key)
+			}
+		}
+	}
+}
+
 // Each version is like a map, and later changes leave it alone.
 func TestATableIsAnImmutableMap(t *testing.T) {
 	keys := []string{strings.Repeat("k", table.MaxKeyBytes), "\xff"}
@@ -63,6 +74,9 @@ func TestATableIsAnImmutableMap(t *testing.T) {
 		versions[e.Table()] = rows
 		for version, want := range versions {
 			want.check(t, version, keys)
+			for old, was := range versions {
+				want.checkChanges(t, maps.Collect(version.ChangedSince(old)), was)
+			}
 		}
 	})
 }

@@ -80,7 +80,11 @@ func TestATableFromItsLoadToAnOutage(t *testing.T) {
 	loadTable(t, load, customers, "Loaded 3 rows into table shop/customers: 3 added, 0 changed, 0 deleted.")
 	p.awaitQuota(p.enforcers, "alice", 30)
 
-	const upgrade = `{"key": "alice", "org": "acme", "quota": 50}`
+	loadTable(t, load, strings.TrimSuffix(customers, "0\n"), "standard input ends within a row, unlike the last file")
+	loadTable(t, load, strings.Replace(customers, "org", "Org", 1), "a policy reads the column 'org'")
+	loadTable(t, load, strings.Replace(customers, "20", "$20", 1), `standard input:3: column "quota" has "$20", which int() cannot read`)
+
+	const upgrade = `{"key": "alice", "org": "acme", "quota": 50.00}`
 	loadTable(t, load, upgrade, "or add --force")
 	load.Force = true
 	loadTable(t, load, upgrade, "0 added, 1 changed, 2 deleted.")
@@ -91,26 +95,22 @@ func TestATableFromItsLoadToAnOutage(t *testing.T) {
 		t.Errorf("a deleted customer: %v", err)
 	}
 
-	// An enforcer that starts during an outage leaves the requests to those with the table, until the last one is gone.
+	// The pool rolls during an outage, and each new enforcer takes the table from the others.
 	db.Kill()
-	first, others := p.enforcers[0], p.enforcers[1:]
-	first.Kill()
-	first.Name = "new"
-	p.must(first.Restart())
-	p.must(p.stage.Eventually("the new enforcer to wait", func() error {
-		if err := first.Ready(); !strings.Contains(fmt.Sprint(err), "waiting for table shop/customers, which enforcer eu-") {
-			return fmt.Errorf("/readyz: %w", err)
+	for _, e := range p.enforcers {
+		e.Kill()
+		e.Name += "-new"
+		p.must(e.Restart())
+		p.must(e.AwaitReady())
+		if a, err := check(e, "alice", 0); err != nil || a.Remaining != 50 {
+			t.Errorf("%s answers %+v (%v)", e.Name, a, err)
 		}
-		return nil
-	}))
-	if _, err := check(first, "alice", 0); !strings.Contains(fmt.Sprint(err), "503") {
-		t.Errorf("a call to the waiting enforcer: %v", err)
 	}
-	p.awaitQuota(others, "alice", 50)
-	for _, e := range others {
+	for _, e := range p.enforcers {
 		e.Kill()
 	}
-	p.admitsWithoutTable(first)
+	p.must(p.enforcers[0].Restart())
+	p.admitsWithoutTable(p.enforcers[0])
 
 	db.Restart()
 	p.awaitQuota(p.enforcers[:1], "alice", 50)

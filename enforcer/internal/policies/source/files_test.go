@@ -219,6 +219,23 @@ func TestFilesReportsChanges(t *testing.T) {
 	}
 }
 
+// A shell empties a file before it runs the command that writes it.
+func TestAFileThatBecomesEmptyKeepsItsPolicies(t *testing.T) {
+	dir := t.TempDir()
+	write(t, dir, map[string]string{"a.yaml": rlp("shop", "web", 1), "b.yaml": rlp("shop", "api", 3), "unused.yaml": "\n"})
+	updates := follow(t, newFiles(t, dir, nil))
+	if err := os.Truncate(filepath.Join(dir, "a.yaml"), 0); err != nil {
+		t.Fatal(err)
+	}
+	if got := next(t, updates); !strings.HasPrefix(got, "error: ") || !strings.Contains(got, `a.yaml: the file has become empty`) {
+		t.Errorf("after emptying a file: %s", got)
+	}
+	write(t, dir, map[string]string{"a.yaml": "# no limits\n"})
+	if got := next(t, updates); got != "shop/api generation 1 domain shop.api: 3" {
+		t.Errorf("after following the advice: %s", got)
+	}
+}
+
 func TestChangesOfASingleFile(t *testing.T) {
 	dir := t.TempDir()
 	write(t, dir, map[string]string{"a.yaml": rlp("shop", "web", 1), "b.yaml": "not YAML: ["})

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -112,4 +113,21 @@ func TestARoleWithoutCreate(t *testing.T) {
 	wantProblem(t, tryConnect(t, Source{URL: u.String()}), "run CREATE SCHEMA sluice")
 	mustExec(t, owner, "CREATE SCHEMA sluice AUTHORIZATION "+role)
 	wantValue(t, mustConnect(t, u.String()), "SELECT count(*) FROM sluice.records", "0")
+}
+
+func TestAnotherLoginCannotKeepAnEnforcerOut(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	database := pgtest.Database(t)
+	other := connectBare(t, database, nil)
+	wantProblem(t, migrate(t.Context(), other, migrations()[:usableVersion]), "")
+	mustExec(t, other, "SELECT pg_advisory_lock(x'736c756963650001'::bigint)") // as release 0.4 takes it for a migration
+	mustExec(t, other, "BEGIN; SELECT FROM sluice.usage")
+
+	conn := mustConnect(t, database)
+	wantValue(t, conn, "SELECT count(*) FROM sluice.records", "0")
+	if err := Maintain(t.Context(), conn, march); !errors.Is(err, ErrOutdated) {
+		t.Errorf("the cleanup returns %v, want that the migration is due", err)
+	}
+	mustExec(t, other, "COMMIT")
+	wantProblem(t, Maintain(t.Context(), mustConnect(t, database), march), "")
 }

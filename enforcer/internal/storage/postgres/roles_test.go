@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
@@ -99,6 +100,54 @@ func TestCodeOfARoleGetsNoOtherRights(t *testing.T) {
 	}
 	admin.wantLines(`SELECT proname FROM pg_proc WHERE pronamespace = 'sluice'::regnamespace AND (prosecdef OR proname = 'checked_fields')
 		AND 'search_path=pg_catalog, pg_temp' = ANY (proconfig) IS NOT TRUE`)
+}
+
+// A plan counts and estimates the rows that each step finds. So it must be the same for a value of another namespace as for none.
+func TestAQueryPlanRevealsNoOtherNamespace(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	admin := twoNamespaces(t)
+	role, team := admin.login(t, "team")
+	admin.exec("SELECT sluice.bind_role($1, 'shop')", role)
+	admin.exec(`INSERT INTO sluice.clients (counter, key) VALUES ('` + hashOf(2) + `', '{secret}');
+		UPDATE sluice.limits SET policy = 'secret' WHERE namespace = 'bank';
+		UPDATE sluice.denial_rows SET key = '{secret}', policy = 'secret' WHERE namespace = 'bank';
+		SELECT sluice.put_row('bank', 'secret', 'secret', '{}'), sluice.put_row('bank', 'customers', 'secret', '{}');
+		ANALYZE`)
+	for _, settings := range []string{"", "SET enable_seqscan = off", "SET enable_nestloop = off"} {
+		team.exec("RESET ALL; SET jit = off; " + settings)
+		for _, query := range []string{
+			"namespace_usage WHERE key = '{secret}'", "namespace_usage WHERE key[1] = 'secret'", "namespace_usage WHERE policy = 'secret'",
+			"namespace_usage WHERE client = '" + hashOf(2) + "'", "crossings WHERE key = '{secret}'", "crossings WHERE policy = 'secret'",
+			"denials WHERE key = '{secret}'", "denials WHERE policy = 'secret'",
+			"rows WHERE key = 'secret'", "rows WHERE table_name = 'secret'", "tables WHERE table_name = 'secret'",
+		} {
+			absent := strings.NewReplacer("secret", "absent", hashOf(2), hashOf(3))
+			plan := func(query string) string {
+				lines := team.texts("EXPLAIN (ANALYZE, TIMING off, SUMMARY off) SELECT * FROM sluice." + query)
+				return absent.Replace(strings.Join(lines, "\n"))
+			}
+			if with, without := plan(query), plan(absent.Replace(query)); with != without {
+				t.Errorf("%s; the plan for %s is\n%s\nand for a value that does not exist\n%s", settings, query, with, without)
+			}
+		}
+	}
+}
+
+func TestARoleNeedsNoRightOfPublic(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	admin := twoNamespaces(t)
+	role, team := admin.login(t, "team")
+	admin.exec("REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA sluice FROM PUBLIC")
+	admin.exec("SELECT sluice.bind_role($1, 'shop')", role)
+	admin.exec(addReader, 1<<20)
+	for _, view := range boundViews {
+		team.exec("SELECT * FROM sluice." + view)
+	}
+	team.exec(putSQL, "a", "{}")
+	team.exec("SELECT sluice.note_file_end('shop', 'customers', false)")
+	if got := team.replace(`VALUES ('a', '{"org": "acme"}')`, false); got != "(0,1,0)" {
+		t.Errorf("replace_rows returns %s", got)
+	}
 }
 
 func TestTheRoleOfEnforcersUsesAllNamespaces(t *testing.T) {

@@ -123,6 +123,35 @@ func TestReplaceRows(t *testing.T) {
 	wantProblem(t, db.try("SELECT sluice.replace_rows('shop', 'customers')"), "run CREATE TEMPORARY TABLE sluice_rows")
 }
 
+// addReader says that a pool reads the column org, and has $1 bytes for the table.
+const addReader = `
+	WITH wanted AS (INSERT INTO sluice.wanted_tables VALUES ('shop', 'customers', now()))
+	INSERT INTO sluice.table_readers VALUES ('shop', 'customers', 'eu', '{org}', '{}', '{}', $1, now())`
+
+func TestRowsThatReadersCannotUseNeedForce(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	db := newUsageDB(t)
+	db.exec(addReader, 1000)
+	const good, renamed = `VALUES ('a', '{"org": "acme"}')`, `VALUES ('a', '{"Org": "acme"}')`
+	const large = `VALUES ('a', jsonb_build_object('org', repeat('x', 1000)))`
+	for _, c := range []struct {
+		rows  string
+		force bool
+		want  string
+	}{
+		{renamed, false, "(1,0,0)"}, // no value gets lost
+		{good, false, "(0,1,0)"},
+		{renamed, false, "a policy reads the column 'org', and the new rows of the table shop/customers have only {Org}"},
+		{large, false, "the budget of its namespace leaves 1000 bytes in the pool eu"},
+		{large, true, "(0,1,0)"},
+		{renamed, true, "(0,1,0)"},
+	} {
+		if got := db.replace(c.rows, c.force); !strings.Contains(got, c.want) {
+			t.Errorf("%s with force %t returns %s, want %s", c.rows, c.force, got, c.want)
+		}
+	}
+}
+
 func TestACopyKeepsNewerRows(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	job := newUsageDB(t)

@@ -140,11 +140,14 @@ func (db usageDB) cleared(t testing.TB) usageDB {
 	db.t = t
 	db.exec(`DELETE FROM sluice.records; DELETE FROM sluice.totals; DELETE FROM sluice.clients; DELETE FROM sluice.enforcers;
 		DELETE FROM sluice.spaces; DELETE FROM sluice.limits; DELETE FROM sluice.cleanup; INSERT INTO sluice.cleanup DEFAULT VALUES;
-		INSERT INTO sluice.limits (id, namespace, policy, name) VALUES (1, 'shop', 'api', 'monthly');
-		INSERT INTO sluice.spaces (id, pool, seed, born, written_at, expires_at)
-		VALUES (1, 'eu', 'secret', 0, '2021-03-01Z', '2021-03-01Z'), (2, 'us', 'secret', 0, '2021-03-01Z', '2021-03-01Z')`)
+		DELETE FROM sluice.moved_periods; DELETE FROM sluice.overlapping_clients;` + addPoolsAndLimit)
 	return db
 }
+
+const addPoolsAndLimit = `
+	INSERT INTO sluice.limits (id, namespace, policy, name) VALUES (1, 'shop', 'api', 'monthly');
+	INSERT INTO sluice.spaces (id, pool, seed, born, written_at, expires_at)
+	VALUES (1, 'eu', 'secret', 0, '2021-03-01Z', '2021-03-01Z'), (2, 'us', 'secret', 0, '2021-03-01Z', '2021-03-01Z')`
 
 func (db usageDB) exec(sql string, args ...any) {
 	db.t.Helper()

@@ -97,8 +97,8 @@ func TestUsagePage(t *testing.T) {
 		{[]any{odd}, []string{"[monthly 2021-03-01 00:00:00+00 30]", "[monthly 2021-04-01 00:00:00+00 40]"}},
 		{[]any{march.Add(day)}, []string{"[shop api monthly (global) 1 5]", "[shop api monthly eu 3 20]", "[shop api monthly us 1 20]"}},
 	}
-	if len(blocks) != 1+len(examples) {
-		t.Fatalf("the page has %d blocks of SQL, want a role and %d examples", len(blocks), len(examples))
+	if len(blocks) != 2+len(examples) {
+		t.Fatalf("the page has %d blocks of SQL, want a role, the invoices, and %d examples", len(blocks), len(examples))
 	}
 	db := newUsageDB(t)
 	db.put(cellAt(1, march, 10), cellAt(1, march.Add(9*day), 20).in(spaceUS), cellAt(1, march.Add(40*day), 40), cellAt(2, march, 5).in(spaceGlobal))
@@ -119,8 +119,9 @@ func TestUsagePage(t *testing.T) {
 	role := "billing_" + db.conn.Config().Database // roles belong to the whole server
 	db.exec(strings.ReplaceAll(blocks[0][1], "billing", role))
 	db.exec("SET ROLE " + role)
+	db.wantLines("SELECT sum(tokens) FROM ("+strings.TrimSuffix(blocks[1][1], ";\n")+") invoices", "[685]")
 	for i, e := range examples {
-		if got := db.lines(blocks[1+i][1], e.args...); !slices.Equal(got, e.want) {
+		if got := db.lines(blocks[2+i][1], e.args...); !slices.Equal(got, e.want) {
 			t.Errorf("example %d returns %q, want %q", i+1, got, e.want)
 		}
 	}

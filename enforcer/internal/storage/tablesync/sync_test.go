@@ -267,3 +267,38 @@ func TestAChangeDoesNotScanTheTable(t *testing.T) {
 		t.Errorf("the plan reads unchanged rows (error %v):\n%s", err, plan)
 	}
 }
+
+func TestTheDatabaseLearnsWhatPoliciesRead(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	url := pgtest.Database(t)
+	w := connect(t, url)
+	e := start(t, url, customers)
+	e.budget.Store(1 << 20)
+	e.awaitPolls(2)
+	if n := w.number("SELECT count(*) FROM sluice.table_readers WHERE (name, pool, columns, max_bytes) = ('customers', 'eu', '{plan}'::text[], 1 << 20)"); n != 1 {
+		t.Errorf("%d rows describe the reader, want 1", n)
+	}
+}
+
+func TestTheDatabaseReplacesTheRowsOfAPeer(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	t.Parallel()
+	url := pgtest.Database(t)
+	w := connect(t, url)
+	e := start(t, url, customers)
+	e.awaitStatus(func(s Status) bool { return s.Tried })
+	rows := table.New()
+	if err := rows.Put("b", []table.Field{{Column: "plan", Value: "old"}}); err != nil {
+		t.Fatal(err)
+	}
+	if !e.Adopt(customers, rows.Table(), time.Now(), time.Now()) {
+		t.Fatal("the enforcer refuses the rows")
+	}
+	e.expect("b=old")
+	w.put(customers, "a", "pro")
+	e.await(customers, "a=pro")
+	if e.Adopt(customers, table.New().Table(), time.Now(), time.Now()) || e.changes.Load() != 1 {
+		t.Errorf("after %d changes, the table has %q", e.changes.Load(), e.plans(customers))
+	}
+}
