@@ -36,6 +36,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/apiserver"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/clock"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/denialsync"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -58,10 +59,11 @@ type Enforcer struct {
 
 	// The sources of limits.
 	limitsLoader limitsLoader
-	limitsHealth func() error          // says why the limits make the enforcer unhealthy; nil: they never do
-	cache        *journal.Journal      // nil: policies and peers are not cached
-	apiServer    *apiserver.Connection // nil: standalone mode
-	guest        *guest.Guest          // nil: the policies do not come from other enforcers
+	policyFiles  func() follow.Versions // nil in place of envoyproxy/ratelimit
+	limitsHealth func() error           // says why the limits make the enforcer unhealthy; nil: they never do
+	cache        *journal.Journal       // nil: policies and peers are not cached
+	apiServer    *apiserver.Connection  // nil: standalone mode
+	guest        *guest.Guest           // nil: the policies do not come from other enforcers
 
 	hostStatus atomic.Int64 // see followHostStatus
 
@@ -98,8 +100,9 @@ type Enforcer struct {
 	started  limit.Instant
 	opened   atomic.Bool // the front ends answer calls, see open
 	stopping atomic.Bool
-	askedAt  time.Time  // when open first waited for the word of the peers
-	healthMu sync.Mutex // orders the calls of reportHealth
+	askedAt  time.Time              // when open first waited for the word of the peers
+	waiting  atomic.Pointer[string] // the last reason to wait for a table or a file
+	healthMu sync.Mutex             // orders the calls of reportHealth
 
 	incomplete atomic.Bool // the front ends opened without the counts of some peers
 }

@@ -20,13 +20,14 @@ const (
 	// The times between two questions to the peers, before and after the front ends have opened.
 	askWhileStarting, askWhileOpen = 100 * time.Millisecond, 2 * time.Second
 
-	// vouchTime is how long a starting enforcer waits to hear whether the pool has its stored counts.
-	vouchTime = 2 * time.Second
+	// answerTime is how long a starting enforcer waits to hear about the stored counts and the files. Release 0.3 never answers.
+	answerTime = 2 * time.Second
 )
 
 // ownData describes this enforcer to its peers.
 func (e *Enforcer) ownData() peerdata.Status {
 	own := peerdata.Status{Ready: e.ready() == nil, Seed: seedTag(e.engine.Seed().Value)}
+	own.Rejected = e.fileVersions().Rejected
 	own.LacksCounts = e.engine.Records().Lacking() // after the seed, whose change sets it
 	for _, s := range e.tables.synced() {
 		if rows := e.tables.set.Of(s.Name).Load(); rows != nil {
@@ -43,7 +44,7 @@ func seedTag(seed match.Seed) string {
 
 // askPeers gets from the peers what this enforcer lacks, until ctx ends.
 func (e *Enforcer) askPeers(ctx context.Context) {
-	if e.membership == nil || !e.opts.Postgres.on() {
+	if e.membership == nil || e.opts.PoliciesFromPeers {
 		return
 	}
 	failures := map[table.Name]string{}
@@ -65,7 +66,7 @@ func (e *Enforcer) askPeers(ctx context.Context) {
 				failures[s.Name] = e.fetchTable(ctx, s, failures[s.Name])
 			}
 		}
-		if missing || e.engine.Records().Lacking() {
+		if missing || e.hasQuestions() {
 			e.peerData.Ask()
 		}
 	}
@@ -86,26 +87,27 @@ func (e *Enforcer) fetchTable(ctx context.Context, s tablesync.Status, lastFailu
 	return ""
 }
 
-// countsSettled reports whether a starting enforcer has heard from its peers about the counts, or has waited long enough.
-func (e *Enforcer) countsSettled() bool {
+// hasQuestions reports whether the enforcer needs the word of its peers about the stored counts, or about its files.
+func (e *Enforcer) hasQuestions() bool {
+	return e.engine.Records().Lacking() || !e.opened.Load() && len(e.fileVersions().InForce) > 0
+}
+
+// heardPeers reports whether a starting enforcer has the answers of its peers, or has waited long enough.
+func (e *Enforcer) heardPeers() bool {
 	if e.askedAt.IsZero() {
 		e.askedAt = time.Now()
 	}
-	return e.hearOfCounts() || time.Since(e.askedAt) > vouchTime
+	return e.membership == nil || e.peerData.AllAnswered() || time.Since(e.askedAt) > answerTime
 }
 
-// hearOfCounts takes the word of a peer that the pool has its stored counts. It reports whether there is nothing more to hear.
-func (e *Enforcer) hearOfCounts() (settled bool) {
-	if !e.engine.Records().Lacking() || e.membership == nil {
-		return true
+// hearOfCounts takes the word of a peer that the pool has its stored counts.
+func (e *Enforcer) hearOfCounts() {
+	if !e.engine.Records().Lacking() {
+		return
 	}
-	if !e.engine.Joined() { // it may still take another seed
-		return false
-	}
+	joined := e.engine.Joined() // before the seed, which is final then
 	seed := e.engine.Seed().Value
-	have, allAnswered := e.peerData.HaveCounts(seedTag(seed))
-	if have {
+	if e.peerData.HaveCounts(seedTag(seed), joined) {
 		e.engine.NoteStoredRecords(seed)
 	}
-	return have || allAnswered
 }

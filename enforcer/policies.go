@@ -42,6 +42,7 @@ func (m policyMode) openSources(ctx context.Context) (err error) {
 	}
 	l := &loader.Loader{Engine: m.engine, Now: m.clock.Now, Cache: m.cache, Protection: o.Protection, Database: o.Postgres.on(), Log: o.Log}
 	l.Tables = m.tables
+	m.policyFiles = l.FileVersions
 	m.limitsLoader, m.hostsGuests = l, !o.PoliciesFromPeers
 	switch {
 	case o.PoliciesFromPeers:

@@ -173,16 +173,33 @@ func (e *Enforcer) leave(ctx context.Context) {
 // the enforcer would admit every request, and callers couldn't tell. Once open, the front ends stay
 // open, even if peers become unreachable.
 func (e *Enforcer) open(waited bool) bool {
-	joined := e.engine.Joined()
-	switch {
-	case e.opened.Load():
+	if e.opened.Load() {
 		return true
-	case e.engine.Snapshot() == nil, !waited && !joined, !e.storage.restore(e.clock.Now()), !e.tables.settled(), !e.countsSettled():
+	}
+	e.hearOfCounts() // before it owns any
+	joined := e.engine.Joined()
+	if e.engine.Snapshot() == nil || !waited && !joined || !e.storage.restore(e.clock.Now()) || !e.dataSettled() {
 		return false
 	}
 	e.incomplete.Store(!joined || e.engine.Report().Gossip.Incomplete)
 	e.opened.Store(true)
 	return true
+}
+
+// dataSettled reports whether the enforcer has the tables, files and stored counts that it can get.
+func (e *Enforcer) dataSettled() bool {
+	if !e.tables.settled() || e.hasQuestions() && !e.heardPeers() || e.hasRejectedFile() {
+		return false
+	}
+	e.hearOfCounts() // the last answer may have come just now
+	return true
+}
+
+// noteWaiting sets why the front ends are closed, and logs each new reason.
+func (e *Enforcer) noteWaiting(why string) {
+	if before := e.waiting.Swap(&why); before == nil || *before != why {
+		e.opts.Log.Info("not ready yet", "reason", why)
+	}
 }
 
 // ready returns nil if the enforcer is ready, and otherwise the reason why not. It is never
@@ -201,7 +218,7 @@ func (e *Enforcer) ready() error {
 	case e.engine.Snapshot() == nil:
 		return errors.New("this enforcer has no policy document yet")
 	}
-	if why := e.tables.waiting.Load(); why != nil {
+	if why := e.waiting.Load(); why != nil {
 		return errors.New(*why)
 	}
 	return errors.New("waiting for the counts of the peers")

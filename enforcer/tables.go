@@ -13,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/tablefiles"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/tablesync"
+	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/internal/table"
 	"github.com/sluice-dev/sluice/internal/table/tablefile"
@@ -26,8 +27,7 @@ type tables struct {
 	syncer  *tablesync.Syncer // nil without a database
 	budgets map[string]int64  // bytes, by namespace
 
-	wanted  atomic.Pointer[map[table.Name]table.Reads] // by the newest policies, and those in force
-	waiting atomic.Pointer[string]                     // why the front ends wait for a table; nil if they do not
+	wanted atomic.Pointer[map[table.Name]table.Reads] // by the newest policies, and those in force
 }
 
 // openTables reads the files of tables. The options must be valid.
@@ -89,18 +89,21 @@ func (t *tables) Want(wanted map[table.Name]table.Reads) {
 
 // State implements loader.TableSource.
 func (t *tables) State(name table.Name) (hasRows bool, problem string) {
+	const empty = "it is empty: load its rows"
 	if t.files.Has(name) {
-		return true, ""
+		return t.files.Describe(name, time.Time{}).Rows > 0, empty
 	}
 	for _, s := range t.synced() {
-		if s.Name == name {
-			return s.Loaded, s.Problem
+		if s.Name == name && s.Loaded {
+			return s.Rows > 0, empty
+		} else if s.Name == name {
+			return false, s.Problem
 		}
 	}
 	return false, t.whyNoSource(name)
 }
 
-// inDatabase returns the tables to read from the database. One that is no longer wanted stays until the engine has the new policies.
+// inDatabase returns the tables to read from the database. A table that is no longer wanted stays until the engine has the new policies.
 func (t *tables) inDatabase() map[table.Name]table.Reads {
 	all := map[table.Name]table.Reads{}
 	if s := t.e.engine.Snapshot(); s != nil {
@@ -138,14 +141,10 @@ func (t *tables) settled() bool {
 			why += ": " + cause
 		}
 	}
-	if why == "" {
-		t.waiting.Store(nil)
-		return true
+	if why != "" {
+		t.e.noteWaiting(why)
 	}
-	if before := t.waiting.Swap(&why); before == nil || *before != why {
-		t.e.opts.Log.Info("not ready yet", "reason", why)
-	}
-	return false
+	return why == ""
 }
 
 // run follows the files and the database until ctx ends.
@@ -153,8 +152,35 @@ func (t *tables) run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	all.Go(guard.Func(func() { t.files.Run(ctx) }))
+	all.Go(guard.Func(func() { t.catchUpOnDays(ctx) }))
 	if t.syncer != nil {
 		t.syncer.Run(ctx)
+	}
+}
+
+// catchUpOnDays gives clients the billing days that their rows have got while no enforcer saw it, until ctx ends. It compares each
+// table again after a change of the pool, because this enforcer then keeps other records.
+func (t *tables) catchUpOnDays(ctx context.Context) {
+	const calmTime = 2 * time.Second // in which the records arrive
+	e := t.e.engine
+	compared := map[table.Name]limit.Instant{} // with the pool of that time
+	for {
+		pool := e.PoolSince()
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(calmTime):
+		}
+		if pool != e.PoolSince() || !t.e.opened.Load() || e.Records().Lacking() {
+			clear(compared)
+			continue
+		}
+		for name := range *t.wanted.Load() {
+			if rows := t.set.Of(name).Load(); rows != nil && compared[name] != pool {
+				compared[name] = pool
+				e.FollowTable(t.e.clock.Now(), name, nil, rows)
+			}
+		}
 	}
 }
 

@@ -67,6 +67,7 @@ func TestAFailedExportDoesNotGoIntoForce(t *testing.T) {
 	for want, rows := range map[string]string{
 		"ends within a row":                          strings.TrimSuffix(good, "0\n"),
 		"lacks 2 of the 3 rows":                      "key,org,quota\nalice,acme,30\n",
+		`has only 1 values in the column "org"`:      "key,org,quota\nalice,acme,30\nbob,NULL,20\ncarol,,5\n",
 		"lacks 3 of the 3 rows":                      "key,org,quota\n",
 		`lacks the columns ["org"] that limits read`: strings.Replace(good, "org", "Org", 1),
 	} {
@@ -87,6 +88,39 @@ func TestAFailedExportDoesNotGoIntoForce(t *testing.T) {
 					t.Error("the old rows are still in force")
 				}
 			})
+		})
+	}
+}
+
+func TestANewEnforcerStaysUnreadyWithAFileThatItsPeersReject(t *testing.T) {
+	const rows = "key,org,quota\nalice,acme,30\n"
+	for _, breaksPolicy := range []bool{false, true} {
+		enforcertest.InMemory(t, func(t *testing.T) {
+			o, path := withTable(t, rows)
+			good, bad := rows, "key,org,quota\n"
+			if breaksPolicy {
+				path, good, bad = o.Policies, quotaFromTable, ""
+			}
+			pool := startPool(t, 2, o)
+			writePolicy(t, path, bad)
+			enforcertest.Soon(t, "the rejection", func() error {
+				var s report.State
+				if err := pool[0].get("/v1/state", &s); err != nil || s.Refused+s.Tables[0].Problem == "" {
+					return fmt.Errorf("the state is %+v (%w)", s, err)
+				}
+				return nil
+			})
+			pool[1].Stop()
+			restarted := launch(t, pool[1].Options)
+			enforcertest.Soon(t, "the reason", func() error {
+				if err := restarted.get("/readyz", nil); !strings.Contains(fmt.Sprint(err), "enforcer node-0 has rejected the ") {
+					return fmt.Errorf("/readyz: %w", err)
+				}
+				return nil
+			})
+			writePolicy(t, path, good)
+			restarted.AwaitReady()
+			restarted.sees("web", "alice", 30)
 		})
 	}
 }

@@ -2,9 +2,11 @@ package engine_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -53,6 +55,39 @@ func TestRowsGiveClientsTheirKeysAndNumbers(t *testing.T) {
 	}
 	if setCustomers(t, s, [3]string{"b", "acme", "8"}); got("b") != 3 {
 		t.Error("a higher number in the table does not add the difference")
+	}
+}
+
+func TestAQuietClientGetsTheBillingDayOfItsRow(t *testing.T) {
+	l := perOrganisation("Exact")
+	l.Rate = policy.Rate{Requests: 100, Per: "Month", From: policy.RateFrom{StartDay: "int(row['quota'])"}}
+	l.Overrides = []policy.Override{{Key: []string{"globex"}, Unlimited: true}}
+	name := table.Name{Namespace: "shop", Name: "customers"}
+	for _, seen := range []bool{true, false} { // whether the engine sees the rows change
+		s := compileAll(t, withTable("shop", l))
+		setCustomers(t, s, [3]string{"a", "acme", "10"}, [3]string{"b", "globex", "10"})
+		e, old := newEngine(t, s), s.Tables.Of(name).Load()
+		admitted(e, noon(time.January, 8), client("a"), 80)
+		setCustomers(t, s, [3]string{"a", "acme", "20"}, [3]string{"b", "globex", "20"})
+		if !seen {
+			old = nil
+		}
+		e.FollowTable(noon(time.January, 9), name, old, s.Tables.Of(name).Load())
+
+		marked := map[limit.Key]bool{} // the database learns the new period from such a row
+		for part := range record.Parts {
+			for _, r := range e.Records().Export(nil, part, func(limit.Key) bool { return true }) {
+				if r.PeriodEnd.Time().UTC().Day() == 20 {
+					marked[r.Key] = true
+				}
+			}
+		}
+		if seen && len(marked) != 2 {
+			t.Errorf("%d clients have the new period, want the unlimited one too", len(marked))
+		}
+		if got := admitted(e, noon(time.January, 15), client("a"), 100); got != 20 {
+			t.Errorf("seen %t: the client gets %d more tokens after its old day, want 20", seen, got)
+		}
 	}
 }
 

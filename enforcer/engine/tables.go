@@ -2,6 +2,7 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -16,35 +17,70 @@ const retryWithoutTable = limit.Second
 
 // FollowTable gives the clients whose rows change their new start days, so that they need not send a request for that.
 // Call it just before a version of a table replaces an old one.
+//
+// Without an old one, it compares the records with all rows. These may have changed while no enforcer was there to see it.
 func (e *Engine) FollowTable(now limit.Instant, name table.Name, old, next *table.Table) {
 	rules := e.meters.Rules()
 	if rules.Snapshot == nil {
 		return
 	}
+	rows := next.All()
+	if old != nil {
+		rows = next.ChangedSince(old)
+	}
 	for _, l := range rules.Snapshot.TableReaders(name) {
-		if days := l.DaysFromRow(); len(days) > 0 {
-			for key, row := range next.ChangedSince(old) {
-				e.followRow(now, rules.Seed, l, days, key, row)
-			}
+		f := dayFollower{records: e.records, rules: rules, limit: l, days: l.DaysFromRow(), old: old}
+		if len(f.days) == 0 {
+			continue
+		}
+		f.billsApart = f.days[0] != nil && old != nil && l.MayForgetUsage()
+		for key, row := range rows {
+			f.follow(now, key, row)
 		}
 	}
 }
 
-func (e *Engine) followRow(now limit.Instant, seed match.Seed, l *policy.CompiledLimit, days map[uint16]*policy.From, key string, row table.Row) {
-	var in expression.Input
-	in.SetRow(l.Table.Table, row)
-	client, ok := l.ClientOfRow(key, &in)
+// dayFollower moves the start days of one limit.
+type dayFollower struct {
+	records    *record.Node
+	rules      *ruleset.Rules
+	limit      *policy.CompiledLimit
+	days       map[uint16]*policy.From // by variant
+	old        *table.Table            // may be nil
+	billsApart bool                    // a client may have a bill without any usage that counts
+	in         expression.Input
+}
+
+func (f *dayFollower) follow(now limit.Instant, key string, row table.Row) {
+	f.in.SetRow(f.limit.Table.Table, row)
+	client, ok := f.limit.ClientOfRow(key, &f.in)
 	if !ok {
 		return
 	}
-	e.records.MoveStartDay(now, match.ForClient(l, seed, client).Key, func(latest *record.Rule) int {
-		from := days[latest.Variant]
-		if from == nil {
+	counter := match.ForClient(f.limit, f.rules.Seed, client).Key
+	hasUsage := f.records.MoveStartDay(now, counter, f.old != nil, func(latest *record.Rule) int {
+		if f.days[latest.Variant] == nil {
 			return latest.Params.StartDay()
 		}
-		day, _ := from.Day(&in) // requests get the same day, and report the error
-		return day
+		return int(f.day(latest.Variant))
 	})
+	if hasUsage || !f.billsApart {
+		return
+	}
+	if oldRow, existed := f.old.Find(key); existed {
+		newDay := f.day(0)
+		f.in.SetRow(f.limit.Table.Table, oldRow)
+		oldDay := f.day(0)
+		if next := f.rules.BillRuleOf(f.limit.ID, newDay); next != nil && oldDay != newDay {
+			f.records.MoveBills(now, counter, f.rules.BillRuleOf(f.limit.ID, oldDay), next)
+		}
+	}
+}
+
+// day returns the start day of a rate for the current row.
+func (f *dayFollower) day(variant uint16) uint8 {
+	day, _ := f.days[variant].Day(&f.in) // requests get the same day, and report the error
+	return uint8(day)
 }
 
 // decideWithoutTable completes the matches whose table is missing. Admits is lease.Node.TakeShare or HasShare.

@@ -47,7 +47,7 @@ type Charge struct {
 	Unavailable bool
 
 	// WithoutTable is set together with Unlimited if the table is missing. For LocalShare, the caller must then admit only this
-	// node's share of the limit. Unidentified means that Key is not that of the client either, so there is nobody to bill.
+	// node's share of the limit. Unidentified means that Key is not that of the client either, so no client is billed.
 	WithoutTable, Unidentified bool
 
 	// BillDay is the client's start day under an override that forgets its usage, or 0 for the day that the limit states.

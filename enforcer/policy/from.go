@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/table"
 )
 
 // A million clients cannot each have a meter. They need none: each row of a record has its own rule. So a request is decided
@@ -84,9 +85,6 @@ func (f *From) For(now limit.Instant, in *expression.Input, failures []Failure) 
 	return f.Terms(requests, day), failures
 }
 
-// Unix times that give a start day, from 2001 to 2255. The bounds leave out milliseconds, and dates such as 20261215.
-const minUnixTime, maxUnixTime = 1_000_000_000, 9_000_000_000
-
 // Day returns the start day of a request. With an error, it returns the stated day.
 func (f *From) Day(in *expression.Input) (int, error) {
 	stated := &f.Rule.Params
@@ -100,7 +98,7 @@ func (f *From) Day(in *expression.Input) (int, error) {
 		return stated.StartDay(), err
 	case n >= 1 && n <= int64(last):
 		return int(n), nil
-	case n < minUnixTime || n > maxUnixTime:
+	case !table.IsUnixTime(n):
 		return stated.StartDay(), fmt.Errorf("the start day is %d: use 1 to %d, or a Unix time in seconds", n, last)
 	}
 	local := stated.Zone().Local(limit.InstantOf(time.Unix(n, 0))).Time().UTC()

@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"regexp"
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
@@ -98,6 +99,9 @@ func (s *Snapshot) addTableReader(name table.Name, l *CompiledLimit) {
 // TableReaders returns the limits that read a table. Don't change the result.
 func (s *Snapshot) TableReaders(name table.Name) []*CompiledLimit { return s.tableReaders[name] }
 
+// onlyConverts matches an expression such as int(row['day']).
+var onlyConverts = regexp.MustCompile(`^\s*int\([^()?]*\)\s*$`)
+
 // TableReads returns the tables of all policies, and what limits read of each.
 func (s *Snapshot) TableReads() map[table.Name]table.Reads {
 	all := map[table.Name]table.Reads{}
@@ -106,6 +110,11 @@ func (s *Snapshot) TableReads() map[table.Name]table.Reads {
 		for _, l := range s.tableReaders[name] {
 			for _, e := range l.expressions() {
 				reads = reads.Union(e.Columns())
+			}
+			for _, from := range l.DaysFromRow() {
+				if onlyConverts.MatchString(from.StartDay.Source()) {
+					reads = reads.Union(table.Reads{Days: from.StartDay.Columns().Numbers})
+				}
 			}
 		}
 		all[name] = reads
@@ -143,4 +152,14 @@ func (l *CompiledLimit) DaysFromRow() map[uint16]*From {
 		add(o.exception.From)
 	}
 	return all
+}
+
+// MayForgetUsage reports whether any override has Exception.ForgetsUsage.
+func (l *CompiledLimit) MayForgetUsage() bool {
+	for _, o := range l.overrides.list() {
+		if o.exception.ForgetsUsage {
+			return true
+		}
+	}
+	return false
 }

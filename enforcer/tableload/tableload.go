@@ -86,7 +86,11 @@ func Load(ctx context.Context, o Options) (r Result, _ error) {
 			return r, fmt.Errorf("%w\nNothing was written", err)
 		}
 	} else {
-		o.Note("Warning: the schema is that of an earlier release, so the columns, the size and the end of the file are not checked. Upgrade the enforcers.")
+		o.Note("Warning: the schema is that of an earlier release, so the columns, the size and the end of the file are not checked. " +
+			"Upgrade the enforcers, or end the long transaction that blocks their migration.")
+	}
+	if summary.Rows == 0 {
+		o.Note(fmt.Sprintf("Warning: %s has no rows, so every client is unknown", in.name))
 	}
 	for _, warning := range summary.Warnings(reads) {
 		o.Note("Warning: " + warning)
@@ -178,8 +182,8 @@ func checkFile(ctx context.Context, conn *pgx.Conn, o *Options, name string, fil
 		return reads, fmt.Errorf("%s ends within a row, unlike the last file: check that the export is complete and end its last line, or add --force", name)
 	}
 	var ofPool table.Reads
-	rows, _ := conn.Query(ctx, "SELECT columns, numbers, dates FROM sluice.own_table_readers WHERE (namespace, name) = ($1, $2)", o.Namespace, o.Table)
-	_, err := pgx.ForEachRow(rows, []any{&ofPool.Columns, &ofPool.Numbers, &ofPool.Dates}, func() error {
+	rows, _ := conn.Query(ctx, "SELECT columns, numbers, days, dates FROM sluice.own_table_readers WHERE (namespace, name) = ($1, $2)", o.Namespace, o.Table)
+	_, err := pgx.ForEachRow(rows, []any{&ofPool.Columns, &ofPool.Numbers, &ofPool.Days, &ofPool.Dates}, func() error {
 		reads = reads.Union(ofPool)
 		return nil
 	})

@@ -9,8 +9,9 @@ import (
 // Reads says which columns of a table some expressions read. The lists are sorted.
 type Reads struct {
 	Columns []string
-	Numbers []string // those that int() converts
-	Dates   []string // those that are compared with period.start
+	Numbers []string // the columns that int() converts
+	Days    []string // the columns whose number is a start day, without any fallback
+	Dates   []string // the columns that are compared with period.start
 }
 
 // Union returns what r or other expressions read.
@@ -20,8 +21,17 @@ func (r Reads) Union(o Reads) Reads {
 		slices.Sort(all)
 		return slices.Compact(all)
 	}
-	return Reads{Columns: union(r.Columns, o.Columns), Numbers: union(r.Numbers, o.Numbers), Dates: union(r.Dates, o.Dates)}
+	return Reads{
+		Columns: union(r.Columns, o.Columns), Numbers: union(r.Numbers, o.Numbers),
+		Days: union(r.Days, o.Days), Dates: union(r.Dates, o.Dates),
+	}
 }
+
+// IsUnixTime reports whether a number is a time from 2001 to 2255. That leaves out milliseconds, and dates such as 20261215.
+func IsUnixTime(n int64) bool { return n >= 1_000_000_000 && n <= 9_000_000_000 }
+
+// MayBeStartDay reports whether a number can give the start day of a month.
+func MayBeStartDay(n int64) bool { return n >= 1 && n <= 31 || IsUnixTime(n) }
 
 // ParseWhole reads a whole number, also as a column of decimals has it: 2000.00 or 2000,00. It refuses 2.000 and 2,000,
 // which are two thousand in some countries and two in others.

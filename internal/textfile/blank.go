@@ -9,5 +9,5 @@ import (
 // before the command that writes it has run, and leaves it empty if that command fails.
 var ErrEmptied = errors.New(`the file has become empty: if you mean to remove its limits, write a comment such as "# no limits" into it`)
 
-// IsBlank reports whether a file has nothing but white space.
+// IsBlank reports whether a file has only white space.
 func IsBlank(content []byte) bool { return len(bytes.TrimSpace(content)) == 0 }

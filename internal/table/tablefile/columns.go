@@ -16,21 +16,24 @@ const maxColumns = 256
 
 // column has the first value of each kind that a column has.
 type column struct {
-	name     string
-	hasValue bool
+	name   string
+	values int // that are neither empty nor null
 
 	null      example // a database's mark for no value
 	formatted example // a number with separators or an exponent
 	localDate example // a date that is not in the order year, month, day
 
-	notWhole, notDate example
+	notWhole, negative, notDay, notDate example
 }
 
-// example is a value and its line. The zero value means that there is none.
+// example is a value and its line. The zero value means that the column has no such value.
 type example struct {
 	line  int
 	value string
 }
+
+// nulls are the marks of databases, spreadsheets and scripts for no value. The function sluice.check_readers has them too.
+var nulls = []string{`\N`, "NULL", "null", "None", "NaN", "#N/A"}
 
 var (
 	// formatted matches a whole number as spreadsheets write it: 2,500,000 or 2.5E+06.
@@ -60,22 +63,28 @@ func (s *Summary) noteColumns(line int, fields []table.Field) {
 }
 
 func (c *column) note(line int, value string) {
-	c.hasValue = true
 	keepFirst := func(e *example) {
 		if e.line == 0 {
 			*e = example{line, value}
 		}
 	}
-	if value == `\N` || value == "NULL" {
+	if slices.Contains(nulls, value) {
 		keepFirst(&c.null)
 		return
 	}
+	c.values++
 	if c.notDate.line == 0 && !isoDate.MatchString(value) {
 		keepFirst(&c.notDate)
 	}
 	startsWithDigit := value[0] >= '0' && value[0] <= '9'
 	if c.notWhole.line == 0 || startsWithDigit {
-		if _, isWhole := table.ParseWhole(value); isWhole {
+		if n, isWhole := table.ParseWhole(value); isWhole {
+			if n < 0 {
+				keepFirst(&c.negative)
+			}
+			if !table.MayBeStartDay(n) {
+				keepFirst(&c.notDay)
+			}
 			return
 		}
 		keepFirst(&c.notWhole)
@@ -106,9 +115,12 @@ func (s Summary) Lacks(columns []string) []string {
 	return slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return slices.Contains(has, name) })
 }
 
-// Uses reports whether any row has a value in a column.
-func (s Summary) Uses(name string) bool {
-	return slices.ContainsFunc(s.columns, func(c column) bool { return c.name == name && c.hasValue })
+// Values returns the number of rows with a value in a column.
+func (s Summary) Values(name string) int {
+	if i := slices.IndexFunc(s.columns, func(c column) bool { return c.name == name }); i >= 0 {
+		return s.columns[i].values
+	}
+	return 0
 }
 
 // Warnings describes the first value of each kind in each column that is valid, but probably not as intended. It is stricter with
@@ -127,8 +139,15 @@ func (s Summary) Warnings(reads table.Reads) (all []string) {
 		}
 		if slices.Contains(reads.Numbers, c.name) {
 			warn(c.notWhole, "int() cannot read: a policy needs this number, so export it as plain digits")
+			warn(c.negative, "is no valid quota: for a plan without a limit, use an override with unlimited")
 		} else {
 			warn(c.formatted, "int() cannot read: if a policy needs this number, export it as plain digits")
+		}
+		if slices.Contains(reads.Days, c.name) {
+			warn(c.notDay, "is no billing day: export the day of the month, or a Unix time in seconds")
+			if without := s.Rows - c.values; without > 0 {
+				all = append(all, fmt.Sprintf("%s: column %.40q is empty in %d rows, whose clients get at most rate.requests: give each a billing day", s.name, c.name, without))
+			}
 		}
 		if slices.Contains(reads.Dates, c.name) {
 			warn(c.notDate, "never equals period.start: export the date without a time, in the form 2026-12-15")

@@ -94,7 +94,8 @@ func TestSuspiciousValuesGetOneWarningForEachColumn(t *testing.T) {
 	}{
 		{unknown, number, []string{"2,500,000", "2.500", "1.000", "2\u00a0500", "2.5E+06"}},
 		{unknown, date, []string{"12/15/2026", "15.12.26", "2026/12/15", "2026-1-5", "15-Dec-26", "Dec 15, 2026", "15. Dezember 2026", "12/15/2026 0:00", "2026年12月15日"}},
-		{unknown, null, []string{`\N`, "NULL"}},
+		{unknown, null, []string{`\N`, "NULL", "#N/A"}},
+		{asNumber, "no valid quota", []string{"-1"}},
 		{unknown, "", []string{"2500", "2500.00", "9.99", "192.168.100.200", "10.0.12.1", "2026-12-01", "2026-12-01 10:00:00", "Acme 2000", "$1000"}},
 		{asNumber, number, []string{"$1000", "9.99", "１０００", "unlimited"}},
 		{asNumber, "", []string{"2500.00", "2500,0", ""}},
@@ -111,6 +112,19 @@ func TestSuspiciousValuesGetOneWarningForEachColumn(t *testing.T) {
 			if err != nil || !right {
 				t.Errorf("%s: %q and %v, want one warning with %q", value, got, err, c.want)
 			}
+		}
+	}
+}
+
+func TestAnInvalidBillingDayGetsAWarning(t *testing.T) {
+	const invalid = "f:3: column \"day\" has"
+	for value, want := range map[string]string{
+		"31": "", "1765756800": "", "0": invalid, "32": invalid, "46371": invalid, "20261215": invalid, "1765756800000": invalid, "": "is empty in 1 rows",
+	} {
+		_, s, err := read(t, "id,day\na,1\nb,"+value+"\n", "")
+		got := strings.Join(s.Warnings(table.Reads{Numbers: []string{"day"}, Days: []string{"day"}}), "\n")
+		if err != nil || !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%q: %q and %v, want %q", value, got, err, want)
 		}
 	}
 }

@@ -1,5 +1,5 @@
-// Package peerdata gets from other enforcers what the database does not supply, as during an outage: the rows of tables,
-// and the word that the pool has its stored counts.
+// Package peerdata gets from other enforcers what a new one cannot know alone: the rows of tables during an outage of the
+// database, whether the pool has its stored counts, and which files the pool has rejected.
 package peerdata
 
 import (
@@ -37,6 +37,8 @@ type Status struct {
 
 	LacksCounts bool   // the database may have counts that the pool lacks
 	Seed        string // identifies the hash seed of the counts, without revealing it
+
+	Rejected []string // identify the versions of files that are not in force, because they look like mistakes
 }
 
 // Copy is an enforcer's version of a table.
@@ -57,6 +59,7 @@ type message struct {
 	PolledAt    []time.Time `json:"polledAt,omitempty"` // of each table
 	LacksCounts bool        `json:"lacksCounts,omitempty"`
 	Seed        string      `json:"seed,omitempty"`
+	Rejected    []string    `json:"rejected,omitempty"`
 }
 
 // Peers asks the other enforcers, and answers them. Guests take no part. It is safe for concurrent use.
@@ -147,7 +150,7 @@ func (p *Peers) receiveStatus(text []byte) bool {
 
 func (p *Peers) answer() message {
 	own := p.Own()
-	a := message{From: p.Node, Answer: true, Ready: own.Ready, LacksCounts: own.LacksCounts, Seed: own.Seed}
+	a := message{From: p.Node, Answer: true, Ready: own.Ready, LacksCounts: own.LacksCounts, Seed: own.Seed, Rejected: own.Rejected}
 	for _, t := range own.Tables {
 		a.Tables = append(a.Tables, t.Name.String())
 		a.PolledAt = append(a.PolledAt, t.PolledAt)
@@ -161,20 +164,43 @@ func (p *Peers) answer() message {
 	return a
 }
 
-// HaveCounts reports whether a ready enforcer says that the pool has its stored counts under a seed, and whether all have answered.
-func (p *Peers) HaveCounts(seed string) (have, allAnswered bool) {
+// AllAnswered reports whether each enforcer that is alive has answered.
+func (p *Peers) AllAnswered() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	allAnswered = p.view != nil
+	for _, a := range p.answers {
+		if !a.Answer {
+			return false
+		}
+	}
+	return p.view != nil
+}
+
+// HaveCounts reports whether a ready enforcer says that the pool has its stored counts under a seed. Release 0.4 names no seed, so
+// its word counts only once this enforcer has joined, and so has the seed of the pool.
+func (p *Peers) HaveCounts(seed string, joined bool) (have bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	for node, a := range p.answers {
-		allAnswered = allAnswered && a.Answer
-		if a.Ready && !a.LacksCounts && (a.Seed == seed || a.Seed == "") {
+		if a.Ready && !a.LacksCounts && (a.Seed == seed || a.Seed == "" && joined) {
 			a.LacksCounts = true // a later change of the seed needs a new answer
 			p.answers[node] = a
 			have = true
 		}
 	}
-	return have, allAnswered
+	return have
+}
+
+// Rejecter returns a ready enforcer that has rejected a version of a file, or "".
+func (p *Peers) Rejecter(version string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, node := range slices.Sorted(maps.Keys(p.answers)) {
+		if a := p.answers[node]; a.Ready && slices.Contains(a.Rejected, version) {
+			return node
+		}
+	}
+	return ""
 }
 
 // Wait returns why an enforcer that lacks some tables must stay unready, or "". If a ready one has them, requests are better off there.

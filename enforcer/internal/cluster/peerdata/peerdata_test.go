@@ -91,7 +91,7 @@ func TestATableArrivesInPieces(t *testing.T) {
 		t.Errorf("a table above the budget: %v", err)
 	}
 	if _, err := a.Fetch(t.Context(), keys, 1<<30); !errors.Is(err, ErrNoPeer) {
-		t.Errorf("a table that nobody has: %v", err)
+		t.Errorf("a table that no enforcer has: %v", err)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestOnlyAReadyPeerWithTheSameSeedVouchesForTheCounts(t *testing.T) {
 		"has other keys":    {Status{Ready: true, Seed: "t"}, false},
 	} {
 		a, _ := connect(&c.b)
-		if have, answered := a.HaveCounts("s"); have != c.want || !answered {
+		if have, answered := a.HaveCounts("s", true), a.AllAnswered(); have != c.want || !answered {
 			t.Errorf("the peer %s: the pool has its counts: %v; all have answered: %v", name, have, answered)
 		}
 	}
@@ -143,13 +143,14 @@ func TestAPeerThatHasMissedTwoOthersDoesNotVouch(t *testing.T) {
 		vouchesAfter := func(d time.Duration) bool {
 			time.Sleep(d)
 			a.Ask()
-			have, _ := a.HaveCounts("s")
-			return have
+			return a.HaveCounts("s", true)
 		}
 		b.SetView(viewOf(membership.Member{Name: "a", State: membership.Unreachable}, membership.Member{Name: "c", State: membership.Unreachable}))
 		b.SetView(viewOf(membership.Member{Name: "a", State: membership.Alive}))
-		if vouchesAfter(doubtTime/2) || vouchesAfter(doubtTime/2) || vouchesAfter(doubtTime/2) {
-			t.Error("it vouches to an enforcer that has restarted")
+		for range 3 {
+			if vouchesAfter(doubtTime / 2) {
+				t.Error("it vouches to an enforcer that has restarted")
+			}
 		}
 		if !vouchesAfter(2 * doubtTime) {
 			t.Error("it never vouches again")

@@ -15,6 +15,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -80,6 +81,14 @@ func (l *Loader) FromFiles(ctx context.Context, path, pool string) error {
 	l.announce(document)
 	l.noteOverBudget(files.OverBudget(), files.Warnings())
 	return nil
+}
+
+// FileVersions describes the files of standalone mode.
+func (l *Loader) FileVersions() follow.Versions {
+	if files, ok := l.source.(*source.Files); ok {
+		return files.Versions()
+	}
+	return follow.Versions{}
 }
 
 // maxWarnings is how many policies one warning names. A full namespace may have thousands.

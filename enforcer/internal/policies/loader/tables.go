@@ -24,7 +24,7 @@ type TableSource interface {
 	// Want is called with the tables of each document before it is in force.
 	Want(map[table.Name]table.Reads)
 
-	// State says whether a table has rows as soon as it is wanted. If not, problem says why an attempt to load it has failed, or is "".
+	// State says whether a table has rows as soon as it is wanted. Only if not, problem says why, or is "" during the first attempt to load it.
 	State(table.Name) (hasRows bool, problem string)
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
@@ -58,7 +59,8 @@ type Files struct {
 	// The state at the last Load: the digest of its document, and the text of its error or of OverBudget.
 	lastDigest, lastError string
 
-	leftOut []leftOut // by the last Load
+	leftOut []leftOut                       // by the last Load
+	blank   atomic.Pointer[follow.Versions] // the files that were blank then
 
 	// Of the last Load without an error.
 	document   *policy.Document
@@ -113,10 +115,12 @@ func (f *Files) load(ctx context.Context) (*policy.Document, error) {
 	var policies []located
 	var errs []error
 	inUse := map[string]bool{}
+	var blank follow.Versions
+	defer f.blank.Store(&blank)
 	for _, file := range files {
 		content, err := textfile.ReadFile(file.path)
-		if err == nil && f.inUse[file.path] && textfile.IsBlank(content) {
-			err = fmt.Errorf("%s: %w", file.path, textfile.ErrEmptied)
+		if err == nil && textfile.IsBlank(content) {
+			err = f.checkBlank(file.path, &blank)
 		}
 		if err == nil {
 			var found []located
@@ -135,6 +139,20 @@ func (f *Files) load(ctx context.Context) (*policy.Document, error) {
 	}
 	return document, err
 }
+
+// checkBlank adds a blank file to some versions, and returns an error if it had policies.
+func (f *Files) checkBlank(path string, versions *follow.Versions) error {
+	version := "the empty file " + filepath.Base(path)
+	if f.inUse[path] {
+		versions.Rejected = append(versions.Rejected, version)
+		return fmt.Errorf("%s: %w", path, textfile.ErrEmptied)
+	}
+	versions.InForce = append(versions.InForce, version)
+	return nil
+}
+
+// Versions describes the blank files. It may be called from any goroutine after the first Load.
+func (f *Files) Versions() follow.Versions { return *f.blank.Load() }
 
 // assemble returns one document with all policies, or an error for each invalid one.
 func (f *Files) assemble(policies []located) (*policy.Document, error) {

@@ -16,13 +16,13 @@ const forceSuffix = ".force"
 
 // checkReplacement returns an error if a new version of a file looks like a failed export. The database has the same rules
 // for kubectl sluice table load.
-func checkReplacement(path string, old, next *version, reads table.Reads, checksum []byte) error {
+func checkReplacement(path string, old, next *version, reads table.Reads) error {
 	problem := suspect(old, next, reads)
 	if problem == "" {
 		return nil
 	}
 	approval, _ := textfile.ReadFile(path + forceSuffix) // there is usually none
-	if bytes.Contains(bytes.ToLower(approval), hex.AppendEncode(nil, checksum)) {
+	if bytes.Contains(bytes.ToLower(approval), hex.AppendEncode(nil, next.sum)) {
 		return nil
 	}
 	return fmt.Errorf("%s %s; if that is meant, run sha256sum %[1]s > %[1]s%[3]s", path, problem, forceSuffix)
@@ -36,12 +36,20 @@ func suspect(old, next *version, reads table.Reads) string {
 			gone++
 		}
 	}
-	dropped := slices.DeleteFunc(next.summary.Lacks(reads.Columns), func(column string) bool { return !old.summary.Uses(column) })
+	dropped := slices.DeleteFunc(next.summary.Lacks(reads.Columns), func(column string) bool { return old.summary.Values(column) == 0 })
+	emptied := slices.IndexFunc(reads.Columns, func(column string) bool {
+		had := old.summary.Values(column)
+		return 2*had > old.rows.Len() && 2*next.summary.Values(column) < had
+	})
 	switch {
 	case 2*gone > old.rows.Len():
 		return fmt.Sprintf("lacks %d of the %d rows in force: check that the export is complete", gone, old.rows.Len())
 	case len(dropped) > 0:
 		return fmt.Sprintf("lacks the columns %q that limits read, and has only %.40q: export them under these names", dropped, next.summary.Columns())
+	case emptied >= 0:
+		column := reads.Columns[emptied]
+		return fmt.Sprintf("has only %d values in the column %q that limits read, instead of %d: check the query of the export",
+			next.summary.Values(column), column, old.summary.Values(column))
 	case next.summary.EndsWithinLine && !old.summary.EndsWithinLine:
 		return "ends within a row, unlike the last version: check that the export is complete, and end its last line"
 	}

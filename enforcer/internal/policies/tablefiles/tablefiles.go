@@ -53,10 +53,13 @@ type version struct {
 	rows    *table.Table
 	summary tablefile.Summary
 	written time.Time
+	sum     []byte // SHA-256
 	warned  string // the warnings that were logged last
 
 	problem string    // why a later version is not in force, or ""
 	since   time.Time // of the first problem
+
+	suspect []byte // the sum of that version, if it is valid
 }
 
 // Open reads the files. An invalid one is an error, because there are no earlier rows to keep.
@@ -166,7 +169,7 @@ func (f *Files) load(ctx context.Context, i int) error {
 	reads, room := f.readsLocked(i), f.roomLocked(i)
 	f.mu.Unlock()
 
-	next, checksum, err := read(ctx, file, room)
+	next, err := read(ctx, file, room)
 	if errors.Is(err, tablefile.ErrTooLarge) {
 		return fmt.Errorf("%w, which leaves %d bytes: export fewer columns, or raise --table-budget", err, room)
 	}
@@ -174,7 +177,10 @@ func (f *Files) load(ctx context.Context, i int) error {
 		return err
 	}
 	if old.rows != nil {
-		if err := checkReplacement(file.Path, &old, &next, reads, checksum); err != nil {
+		if err := checkReplacement(file.Path, &old, &next, reads); err != nil {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.versions[i].suspect = next.sum
 			return err
 		}
 		for _, name := range served {
@@ -191,21 +197,21 @@ func (f *Files) load(ctx context.Context, i int) error {
 	return nil
 }
 
-// read returns the content of a file, and its SHA-256.
-func read(ctx context.Context, file tablefile.File, maxBytes int64) (v version, checksum []byte, err error) {
+func read(ctx context.Context, file tablefile.File, maxBytes int64) (v version, err error) {
 	content, err := os.Open(file.Path)
 	if err != nil {
-		return v, nil, err
+		return v, err
 	}
 	defer func() { _ = content.Close() }() // it was only read
 	info, err := content.Stat()
 	if err != nil {
-		return v, nil, err
+		return v, err
 	}
 	hash := sha256.New()
 	v.written = info.ModTime()
 	v.rows, v.summary, err = file.Parse(ctx, io.TeeReader(content, hash), maxBytes)
-	return v, hash.Sum(nil), err
+	v.sum = hash.Sum(nil)
+	return v, err
 }
 
 func (f *Files) reject(i int, err error) {
@@ -230,4 +236,19 @@ func (f *Files) Describe(name table.Name, now time.Time) report.Table {
 		t.Problem, t.LastPoll = v.problem, v.since
 	}
 	return t
+}
+
+// Versions describes the files for other enforcers.
+func (f *Files) Versions() (all follow.Versions) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i, file := range f.flags {
+		name := func(sum []byte) string { return fmt.Sprintf("the file of %s with the checksum %.8x", file.Flag(), sum) }
+		v := &f.versions[i]
+		all.InForce = append(all.InForce, name(v.sum))
+		if v.suspect != nil {
+			all.Rejected = append(all.Rejected, name(v.suspect))
+		}
+	}
+	return all
 }

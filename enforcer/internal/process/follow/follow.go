@@ -16,6 +16,18 @@ import (
 	"github.com/sluice-dev/sluice/internal/network"
 )
 
+// Versions names contents of files in words that are the same for all enforcers.
+type Versions struct {
+	InForce  []string // only those that an enforcer with an earlier version might reject
+	Rejected []string
+}
+
+// Add adds the versions of other files.
+func (v *Versions) Add(o Versions) {
+	v.InForce = append(v.InForce, o.InForce...)
+	v.Rejected = append(v.Rejected, o.Rejected...)
+}
+
 // Options configure a Watcher.
 type Options struct {
 	// Look returns a text that changes whenever the files do, such as a hash of their contents or the error of reading them.
@@ -68,7 +80,8 @@ func (w *Watcher) Run(ctx context.Context, changed func()) {
 		case <-w.again:
 			again = true
 		case <-events:
-		case <-failures: // events were lost
+		case err := <-failures:
+			w.Log.Debug("changes of files may have gone unnoticed", "folder", w.Folder, "error", err)
 		case <-due.C:
 			before := seen
 			seen = w.Look()

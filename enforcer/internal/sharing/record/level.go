@@ -158,6 +158,9 @@ func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 	refunded := limit.Amount(0)
 	for i, u := range uses {
 		r.noteHiddenUses(uses[i:])
+		if refunded < 0 && r.rule.sameWindows(u.rule) && u.rule.Params.Burst() < r.rule.Params.Burst() {
+			refunded = r.refundEarly(refunded)
+		}
 		tokens := v.prepare(&r.level, uses[i:])
 		if p := &r.rule.Params; p.Algorithm() == decide.Sliding && u.at < r.at { // a checkpoint is newer, and must not delay them
 			r.state = p.DebitAll(r.state, r.at, p.Debit(decide.State{}, u.at, tokens))
@@ -176,6 +179,15 @@ func (r *reading) addUses(uses []use, v *versions, w *Watch) {
 			refunded = 0
 		}
 	}
+}
+
+// refundEarly applies some refunds before the number falls, and returns those for which too few tokens are used. Afterwards they
+// would free tokens of the lower number.
+func (r *reading) refundEarly(refunded limit.Amount) (rest limit.Amount) {
+	p := &r.rule.Params
+	taken := min(-refunded, p.Used(r.state, r.at))
+	r.state = p.Move(r.state, r.at, -taken)
+	return refunded + taken
 }
 
 // finishSlice applies the refunds of a slice, which are negative. The client need not repay what is above Rule.mostUsed, but

@@ -20,6 +20,22 @@ func (l *level) changeTime(to *Rule, at limit.Instant) limit.Instant {
 	return max(l.at, at)
 }
 
+// firstRequest returns since when the rule of the first of some uses applies. Uses are ordered by their last request, so an
+// earlier cell with its windows may be among the later ones. Missing that would end the usage with the old window.
+func (l *level) firstRequest(uses []use) limit.Instant {
+	u := uses[0]
+	first := min(u.since, u.at)
+	if l.rule == nil || l.rule == u.rule || l.rule.sameWindows(u.rule) {
+		return first
+	}
+	for _, later := range uses[1:] {
+		if later.rule.sameWindows(u.rule) {
+			first = min(first, later.since)
+		}
+	}
+	return first
+}
+
 // noteHiddenUses moves the time of the last use to the cells that began before the first of some uses, but were used again after it.
 func (l *level) noteHiddenUses(uses []use) {
 	if l.rule == nil || l.rule == uses[0].rule || !l.rule.beginsOnAnotherDay(uses[0].rule) {
@@ -32,27 +48,47 @@ func (l *level) noteHiddenUses(uses []use) {
 	}
 }
 
-// MoveStartDay records that the start day of a client changes now, if this node keeps its record and any usage counts.
-// DayAfter returns the new day for the client's latest rule.
-func (n *Node) MoveStartDay(now limit.Instant, key limit.Key, dayAfter func(latest *Rule) int) {
+// MoveStartDay records a new start day of a client, if this node keeps its record. DayAfter returns the day for the client's
+// latest rule. Unless it changesNow, it may have changed at any time since the last use. The result is false if no usage counts.
+func (n *Node) MoveStartDay(now limit.Instant, key limit.Key, changesNow bool, dayAfter func(latest *Rule) int) (hasUsage bool) {
 	if !n.view.Load().keeps(key) {
-		return
+		return false
 	}
 	n.with(key, func(sh *shard, r *record) {
 		l := n.read(now, r)
-		if l.rule == nil || l.open == 0 && l.rule.Params.IdleAt(l.state) <= now {
+		hasUsage = l.rule != nil && (l.open > 0 || l.rule.Params.IdleAt(l.state) > now)
+		if !hasUsage {
 			return
 		}
 		next := l.rule.With(l.rule.Params.Requests(), dayAfter(l.rule))
 		if next == l.rule {
 			return
 		}
-		// An empty cell of each rule marks the moment. They are new ones, because a database sees only when a cell began.
-		for _, rule := range []*Rule{l.rule, next} {
-			c := n.newCell(now, sh, r, rule)
-			c.add(c.since, 0)
-			n.changed(now, sh, r, c, 0)
+		if changesNow {
+			n.mark(now, sh, r, l.rule)
 		}
+		n.mark(now, sh, r, next)
 		r.cached.rule = nil
 	})
+	return hasUsage
+}
+
+// MoveBills is MoveStartDay for a client whose usage may be only in the database, because an override forgets it.
+func (n *Node) MoveBills(now limit.Instant, key limit.Key, old, next *Rule) {
+	if !n.view.Load().keeps(key) {
+		return
+	}
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	r := n.open(now, sh, key, next)
+	n.mark(now, sh, r, old.ForBills())
+	n.mark(now, sh, r, next.ForBills())
+}
+
+// mark says with an empty cell that a rule is in force now. It is a new one, because a database sees only when a cell began.
+func (n *Node) mark(now limit.Instant, sh *shard, r *record, rule *Rule) {
+	c := n.newCell(now, sh, r, rule)
+	c.add(c.since, 0)
+	n.changed(now, sh, r, c, 0)
 }

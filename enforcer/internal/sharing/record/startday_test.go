@@ -49,7 +49,7 @@ func TestARecentUseKeepsTheUsageUnderANewStartDay(t *testing.T) {
 func TestMoveStartDayActsLikeARequestAtThatTime(t *testing.T) {
 	n := lone(1)
 	n.take(january(12), fromDay(10), 900)
-	n.MoveStartDay(january(20), key, func(*Rule) int { return 15 })
+	n.MoveStartDay(january(20), key, true, func(*Rule) int { return 15 })
 	expectUsed(t, n, january(31+14), fromDay(15), 900)
 	expectUsed(t, n, january(31+15), fromDay(15), 0)
 }
@@ -72,5 +72,44 @@ func TestABalanceHasTheUsageAboveALowerNumber(t *testing.T) {
 	n.reserve(january(12), key, monthly(1000), 50, day, false)
 	if b := n.Balance(january(12), key, monthly(100)); b.Used != 850 || b.Held != 50 || b.Remaining != 0 {
 		t.Errorf("the balance is %+v, want 850 used and 50 held", b)
+	}
+}
+
+// Cells count in the order of their last use, and the one that has marked the change may be used again.
+func TestUsageGoesOnAfterTheOldDayWhicheverCellIsUsedLast(t *testing.T) {
+	n, other := lone(1), lone(2)
+	midnight := start.Add(9 * day)
+	n.take(january(5), fromDay(10), 900)
+	n.MoveStartDay(midnight.Add(-minute), key, true, func(*Rule) int { return 20 })
+	other.learn(midnight, n.rowsOf(key))
+	other.take(midnight.Add(minute), fromDay(20), 10)
+	n.learn(midnight.Add(minute), other.rowsOf(key))
+	n.with(key, func(_ *shard, r *record) { // in a zone other than UTC, its slice goes on after midnight
+		for i := range r.rows {
+			if marker := &r.rows[i]; marker.own && marker.rule.Params.StartDay() == 20 {
+				marker.add(midnight.Add(2*minute), 10)
+			}
+		}
+		r.cached.rule = nil
+	})
+	expectUsed(t, n, midnight.Add(3*minute), fromDay(20), 920)
+}
+
+func TestAChangeAtAnUnknownTimeCountsFromTheLastUse(t *testing.T) {
+	for newDay, want := range map[int]limit.Amount{11: 900, 15: 0} {
+		n := lone(1)
+		n.take(january(12), fromDay(10), 900)
+		n.MoveStartDay(january(20), key, false, func(*Rule) int { return newDay })
+		expectUsed(t, n, january(31+10), fromDay(newDay), want)
+	}
+}
+
+func TestARefundBeforeADowngradeFreesNoTokenAfterIt(t *testing.T) {
+	n := lone(1)
+	n.take(january(12), monthly(1000), 420)
+	n.Add(january(13), key, monthly(1000), -50)
+	n.take(january(13).Add(hour), monthly(300), 0)
+	if b := n.Balance(january(14), key, monthly(300)); b.Used != 370 || b.Remaining != 0 {
+		t.Errorf("the balance is %+v, want 370 used and none left", b)
 	}
 }

@@ -102,7 +102,7 @@ func (v *versions) prepare(l *level, uses []use) limit.Amount {
 		v.beginOwnCell(l, u, uses[1:])
 	}
 	if v == nil || !v.keeps(l.rule, u.rule) {
-		l.convert(u.rule, min(u.since, u.at)) // a rate applies from the first request of its cell
+		l.convert(u.rule, l.firstRequest(uses))
 		return u.tokens
 	}
 	p := &l.rule.Params

@@ -63,7 +63,9 @@ const (
 )
 
 // HasTable reports whether any limit reads the table.
-func (s Script) HasTable() bool { return slices.ContainsFunc(s.Limits, func(l Limit) bool { return l.Table }) }
+func (s Script) HasTable() bool {
+	return slices.ContainsFunc(s.Limits, func(l Limit) bool { return l.Table })
+}
 
 // Payer is a client of a limit, as the view names it.
 type Payer struct{ Limit, Client string }

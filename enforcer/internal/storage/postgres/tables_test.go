@@ -126,7 +126,7 @@ func TestReplaceRows(t *testing.T) {
 // addReader says that a pool reads the column org, and has $1 bytes for the table.
 const addReader = `
 	WITH wanted AS (INSERT INTO sluice.wanted_tables VALUES ('shop', 'customers', now()))
-	INSERT INTO sluice.table_readers VALUES ('shop', 'customers', 'eu', '{org}', '{}', '{}', $1, now())`
+	INSERT INTO sluice.table_readers VALUES ('shop', 'customers', 'eu', '{org}', '{}', '{}', '{}', $1, now())`
 
 func TestRowsThatReadersCannotUseNeedForce(t *testing.T) {
 	suite.Only(t, suite.Integration)
@@ -142,6 +142,8 @@ func TestRowsThatReadersCannotUseNeedForce(t *testing.T) {
 		{renamed, false, "(1,0,0)"}, // no value gets lost
 		{good, false, "(0,1,0)"},
 		{renamed, false, "a policy reads the column 'org', and the new rows of the table shop/customers have only {Org}"},
+		{`VALUES ('a', '{"org": null}')`, false, "would have only 0 values instead of 1"},
+		{`VALUES ('a', '{"org": "\\N"}')`, false, "would have only 0 values instead of 1"},
 		{large, false, "the budget of its namespace leaves 1000 bytes in the pool eu"},
 		{large, true, "(0,1,0)"},
 		{renamed, true, "(0,1,0)"},

@@ -30,9 +30,9 @@ INSERT INTO sluice.wanted_tables (namespace, name, wanted_at) SELECT *, now() FR
 ON CONFLICT (namespace, name) DO UPDATE SET wanted_at = now()`
 
 const readerSQL = `
-INSERT INTO sluice.table_readers VALUES ($1, $2, $3, coalesce($4, '{}'::text[]), coalesce($5, '{}'::text[]), coalesce($6, '{}'::text[]), $7, now())
+INSERT INTO sluice.table_readers VALUES ($1, $2, $3, $4, $5, $6, $7, $8, now())
 ON CONFLICT (namespace, name, pool) DO UPDATE
-SET (columns, numbers, dates, max_bytes, wanted_at) = (excluded.columns, excluded.numbers, excluded.dates, excluded.max_bytes, now())`
+SET (columns, numbers, days, dates, max_bytes, wanted_at) = (excluded.columns, excluded.numbers, excluded.days, excluded.dates, excluded.max_bytes, now())`
 
 // announce writes the announcements of some tables if they have changed, or if it is time to repeat them.
 func (s *Syncer) announce(ctx context.Context, names []table.Name) error {
@@ -54,14 +54,16 @@ func (s *Syncer) announce(ctx context.Context, names []table.Name) error {
 		s.announcedAt = s.announcedAt.Add(2*minPause - announceInterval)
 		return s.poller.Read(ctx, b)
 	}
-	texts := func(names []string) (out []string) {
+	texts := func(names []string) []string {
+		out := []string{} // not NULL
 		for _, name := range names {
 			out = append(out, s.poller.Text(name))
 		}
 		return out
 	}
 	for _, a := range all {
-		b.Queue(readerSQL, a.name.Namespace, a.name.Name, s.Pool, texts(a.reads.Columns), texts(a.reads.Numbers), texts(a.reads.Dates), a.room)
+		b.Queue(readerSQL, a.name.Namespace, a.name.Name, s.Pool,
+			texts(a.reads.Columns), texts(a.reads.Numbers), texts(a.reads.Days), texts(a.reads.Dates), a.room)
 	}
 	return s.poller.Read(ctx, b)
 }

@@ -428,6 +428,7 @@ CREATE TABLE sluice.table_readers (
     pool      text NOT NULL,
     columns   text[] NOT NULL,
     numbers   text[] NOT NULL, -- the columns that int() converts
+    days      text[] NOT NULL, -- the columns whose number is a start day
     dates     text[] NOT NULL, -- the columns that are compared with period.start
     max_bytes bigint NOT NULL, -- what the other tables leave of the namespace's budget
     wanted_at timestamptz NOT NULL,
@@ -441,8 +442,13 @@ SELECT r.* FROM sluice.table_readers r JOIN sluice.own_wanted_tables w USING (na
 WHERE r.wanted_at > w.wanted_at - interval '1 hour'
 OFFSET 0;
 
--- Raises an error if the caller's temporary table lacks a column that is in use, or does not fit into an enforcer. With force,
--- or if the column was missing before, it only warns.
+-- Reports whether a text is neither empty nor a mark for no value. Package tablefile has the same marks.
+CREATE FUNCTION sluice.is_value(text) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
+    SELECT $1 OPERATOR(pg_catalog.<>) ALL (ARRAY['', E'\\N', 'NULL', 'null', 'None', 'NaN', '#N/A'])
+$$;
+
+-- Raises an error if the caller's temporary table lacks a column that is in use or most of its values, or does not fit into an
+-- enforcer. With force, or if the column was missing before, it only warns.
 CREATE FUNCTION sluice.check_readers(namespace text, table_name text, force boolean) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 #variable_conflict use_variable
@@ -452,6 +458,7 @@ DECLARE
     copied record;
     bytes bigint;
     lacking text;
+    emptied record;
     problem text;
 BEGIN
     SELECT r.pool, r.max_bytes INTO tightest FROM sluice.own_table_readers r
@@ -463,8 +470,9 @@ BEGIN
         SELECT DISTINCT unnest(r.columns) FROM sluice.own_table_readers r WHERE (r.namespace, r.name) = (namespace, table_name) ORDER BY 1);
 
     -- The sizes are those of package table: a row takes 10 bytes, a value 2, and each of up to 1024 parts 64.
-    SELECT coalesce(sum(f.bytes), 0) AS bytes, coalesce(array_agg(f.name), '{}') AS columns INTO copied FROM (
-        SELECT e.key AS name, sum(2 + octet_length(e.value) + (octet_length(e.value) > 127)::integer) FILTER (WHERE e.value <> '') AS bytes
+    SELECT coalesce(sum(f.bytes), 0) AS bytes, coalesce(array_agg(f.name), '{}') AS columns, jsonb_object_agg(f.name, f.filled) AS filled INTO copied FROM (
+        SELECT e.key AS name, count(*) FILTER (WHERE sluice.is_value(e.value)) AS filled,
+               sum(2 + octet_length(e.value) + (octet_length(e.value) > 127)::integer) FILTER (WHERE e.value <> '') AS bytes
         FROM pg_temp.sluice_rows c, jsonb_each_text(CASE WHEN jsonb_typeof(c.data::jsonb) = 'object' THEN c.data::jsonb END) e
         GROUP BY e.key) f;
     SELECT copied.bytes + sum(10 + octet_length(c.key::text)) + 64 * least(count(*), 1024) INTO bytes FROM pg_temp.sluice_rows c;
@@ -488,6 +496,19 @@ BEGIN
             RAISE invalid_parameter_value USING MESSAGE = problem || ': export the column under that name, or pass force => true';
         END IF;
         RAISE WARNING USING MESSAGE = problem || ', so it is empty for every client';
+    END LOOP;
+
+    -- Only a column with few values needs a look at the old ones.
+    FOR emptied IN
+        SELECT w.name, (copied.filled ->> w.name)::bigint AS has, old.had FROM unnest(wanted) w (name), LATERAL (
+            SELECT count(*) FILTER (WHERE sluice.is_value(s.data ->> w.name)) AS had, count(*) AS total
+            FROM sluice.rows s WHERE s.namespace = namespace AND s.table_name = table_name
+              AND 2 * (copied.filled ->> w.name)::bigint < (SELECT t.row_count FROM sluice.tables t WHERE (t.namespace, t.table_name) = (namespace, table_name))) old
+        WHERE NOT force AND 2 * old.had > old.total AND 2 * (copied.filled ->> w.name)::bigint < old.had
+    LOOP
+        RAISE invalid_parameter_value USING MESSAGE = format(
+            'a policy reads the column %L of the table %s/%s, which would have only %s values instead of %s: check the query of the export, or pass force => true',
+            emptied.name, namespace, table_name, emptied.has, emptied.had);
     END LOOP;
 END $$;
 
@@ -553,7 +574,7 @@ END $$;
 CREATE OR REPLACE FUNCTION sluice.bound_privileges() RETURNS SETOF text LANGUAGE sql IMMUTABLE AS $$
     VALUES ('SELECT ON sluice.namespace_usage, sluice.crossings, sluice.tables, sluice.rows, sluice.denials, sluice.own_table_readers'),
            ('EXECUTE ON FUNCTION sluice.put_row, sluice.replace_rows, sluice.check_copy, sluice.open_table, sluice.write_rows'),
-           ('EXECUTE ON FUNCTION sluice.check_readers, sluice.note_file_end, sluice.key_hash')
+           ('EXECUTE ON FUNCTION sluice.check_readers, sluice.is_value, sluice.note_file_end, sluice.key_hash')
 $$;
 
 SELECT sluice.bind_role(b.role, b.namespace) FROM sluice.role_bindings b JOIN pg_roles r ON r.rolname = b.role;
