@@ -13,7 +13,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/tablefiles"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/tablesync"
-	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/internal/table"
 	"github.com/sluice-dev/sluice/internal/table/tablefile"
@@ -25,7 +24,8 @@ type tables struct {
 	set     table.Set
 	files   *tablefiles.Files
 	syncer  *tablesync.Syncer // nil without a database
-	budgets map[string]int64  // bytes, by namespace
+	days    billingDays
+	budgets map[string]int64 // bytes, by namespace
 
 	wanted atomic.Pointer[map[table.Name]table.Reads] // by the newest policies, and those in force
 }
@@ -35,16 +35,16 @@ func (e *Enforcer) openTables(ctx context.Context) error {
 	o := &e.opts
 	t := &tables{e: e}
 	t.wanted.Store(&map[table.Name]table.Reads{})
-	changing := func(name table.Name, old, next *table.Table) { e.engine.FollowTable(e.clock.Now(), name, old, next) }
+	t.days.e, t.days.disputed = e, map[table.Name]bool{}
 	if o.Postgres.on() {
 		t.syncer = tablesync.New(tablesync.Options{
 			Source: o.Postgres.source(), Pool: o.Postgres.Pool, Tables: &t.set,
-			Wanted: t.inDatabase, Changing: changing, MaxBytes: t.budget, Now: e.clock.Now, Log: o.Log,
+			Wanted: t.inDatabase, Changing: t.days.follow, MaxBytes: t.budget, Now: e.clock.Now, Log: o.Log,
 		})
 	}
 	files, filesErr := tablefile.ParseFlags(o.Tables)
 	budgets, budgetsErr := parseTableBudgets(o.TableBudgets)
-	opened, err := tablefiles.Open(ctx, files, tablefiles.Options{Tables: &t.set, MaxBytes: t.budget, Changing: changing, Log: o.Log})
+	opened, err := tablefiles.Open(ctx, files, tablefiles.Options{Tables: &t.set, MaxBytes: t.budget, Changing: t.days.follow, Log: o.Log})
 	e.tables, t.files, t.budgets = t, opened, budgets
 	return errors.Join(filesErr, budgetsErr, err)
 }
@@ -152,35 +152,9 @@ func (t *tables) run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	all.Go(guard.Func(func() { t.files.Run(ctx) }))
-	all.Go(guard.Func(func() { t.catchUpOnDays(ctx) }))
+	all.Go(guard.Func(func() { t.days.catchUp(ctx) }))
 	if t.syncer != nil {
 		t.syncer.Run(ctx)
-	}
-}
-
-// catchUpOnDays gives clients the billing days that their rows have got while no enforcer saw it, until ctx ends. It compares each
-// table again after a change of the pool, because this enforcer then keeps other records.
-func (t *tables) catchUpOnDays(ctx context.Context) {
-	const calmTime = 2 * time.Second // in which the records arrive
-	e := t.e.engine
-	compared := map[table.Name]limit.Instant{} // with the pool of that time
-	for {
-		pool := e.PoolSince()
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(calmTime):
-		}
-		if pool != e.PoolSince() || !t.e.opened.Load() || e.Records().Lacking() {
-			clear(compared)
-			continue
-		}
-		for name := range *t.wanted.Load() {
-			if rows := t.set.Of(name).Load(); rows != nil && compared[name] != pool {
-				compared[name] = pool
-				e.FollowTable(t.e.clock.Now(), name, nil, rows)
-			}
-		}
 	}
 }
 

@@ -65,11 +65,11 @@ func TestATableFollowsItsFile(t *testing.T) {
 func TestAFailedExportDoesNotGoIntoForce(t *testing.T) {
 	const good = "key,org,quota\nalice,acme,30\nbob,globex,20\ncarol,initech,10\n"
 	for want, rows := range map[string]string{
-		"ends within a row":                          strings.TrimSuffix(good, "0\n"),
-		"lacks 2 of the 3 rows":                      "key,org,quota\nalice,acme,30\n",
-		`has only 1 values in the column "org"`:      "key,org,quota\nalice,acme,30\nbob,NULL,20\ncarol,,5\n",
-		"lacks 3 of the 3 rows":                      "key,org,quota\n",
-		`lacks the columns ["org"] that limits read`: strings.Replace(good, "org", "Org", 1),
+		"ends within a row":                                  strings.TrimSuffix(good, "0\n"),
+		"lacks 2 of the 3 rows":                              "key,org,quota\nalice,acme,30\n",
+		`has only 1 values other than 0 in the column "org"`: "key,org,quota\nalice,acme,30\nbob,NULL,20\ncarol,,5\n",
+		"lacks 3 of the 3 rows":                              "key,org,quota\n",
+		`lacks the columns ["org"] that limits read`:         strings.Replace(good, "org", "Org", 1),
 	} {
 		t.Run(want, func(t *testing.T) {
 			enforcertest.InMemory(t, func(t *testing.T) {

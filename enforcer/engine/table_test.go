@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -72,7 +73,9 @@ func TestAQuietClientGetsTheBillingDayOfItsRow(t *testing.T) {
 		if !seen {
 			old = nil
 		}
-		e.FollowTable(noon(time.January, 9), name, old, s.Tables.Of(name).Load())
+		if err := e.FollowTable(noon(time.January, 9), name, old, s.Tables.Of(name).Load()); err != nil {
+			t.Error(err)
+		}
 
 		marked := map[limit.Key]bool{} // the database learns the new period from such a row
 		for part := range record.Parts {
@@ -88,6 +91,26 @@ func TestAQuietClientGetsTheBillingDayOfItsRow(t *testing.T) {
 		if got := admitted(e, noon(time.January, 15), client("a"), 100); got != 20 {
 			t.Errorf("seen %t: the client gets %d more tokens after its old day, want 20", seen, got)
 		}
+	}
+}
+
+func TestAClientKeepsItsBillingDayWhileItsRowsDisagree(t *testing.T) {
+	l := perOrganisation("Exact")
+	l.Rate = policy.Rate{Requests: 100, Per: "Month", From: policy.RateFrom{StartDay: "int(row['quota'])"}}
+	name := table.Name{Namespace: "shop", Name: "customers"}
+	s := compileAll(t, withTable("shop", l))
+	setCustomers(t, s, [3]string{"a", "acme", "20"}, [3]string{"b", "acme", "20"})
+	e, old := newEngine(t, s), s.Tables.Of(name).Load()
+	admitted(e, noon(time.January, 8), client("a"), 80)
+	setCustomers(t, s, [3]string{"a", "acme", "20"}, [3]string{"b", "acme", "10"})
+	for _, before := range []*table.Table{old, nil} {
+		err := e.FollowTable(noon(time.January, 9), name, before, s.Tables.Of(name).Load())
+		if err == nil || !strings.Contains(err.Error(), "the start days 10 and 20") {
+			t.Errorf("the error is %v", err)
+		}
+	}
+	if got := admitted(e, noon(time.January, 15), client("a"), 100); got != 20 {
+		t.Errorf("the client gets %d more tokens after the day of its other row, want 20", got)
 	}
 }
 

@@ -163,3 +163,8 @@ func (l *CompiledLimit) MayForgetUsage() bool {
 	}
 	return false
 }
+
+// HasRowKey reports whether the limit's key contains that of its table, so that no client has several rows.
+func (l *CompiledLimit) HasRowKey() bool {
+	return slices.ContainsFunc(l.Key, func(part *expression.String) bool { return part.Source() == l.Table.Key.Source() })
+}

@@ -18,9 +18,11 @@ const maxColumns = 256
 type column struct {
 	name   string
 	values int // that are neither empty nor null
+	zeros  int // among the values
 
 	null      example // a database's mark for no value
 	formatted example // a number with separators or an exponent
+	decimal   example // a whole number with decimals
 	localDate example // a date that is not in the order year, month, day
 
 	notWhole, negative, notDay, notDate example
@@ -73,12 +75,18 @@ func (c *column) note(line int, value string) {
 		return
 	}
 	c.values++
+	if value == "0" {
+		c.zeros++
+	}
 	if c.notDate.line == 0 && !isoDate.MatchString(value) {
 		keepFirst(&c.notDate)
 	}
 	startsWithDigit := value[0] >= '0' && value[0] <= '9'
 	if c.notWhole.line == 0 || startsWithDigit {
 		if n, isWhole := table.ParseWhole(value); isWhole {
+			if strings.ContainsAny(value, ".,") {
+				keepFirst(&c.decimal)
+			}
 			if n < 0 {
 				keepFirst(&c.negative)
 			}
@@ -115,12 +123,12 @@ func (s Summary) Lacks(columns []string) []string {
 	return slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return slices.Contains(has, name) })
 }
 
-// Values returns the number of rows with a value in a column.
-func (s Summary) Values(name string) int {
+// Values returns the number of rows with a value in a column, and of those whose value is not 0.
+func (s Summary) Values(name string) (all, nonzero int) {
 	if i := slices.IndexFunc(s.columns, func(c column) bool { return c.name == name }); i >= 0 {
-		return s.columns[i].values
+		return s.columns[i].values, s.columns[i].values - s.columns[i].zeros
 	}
-	return 0
+	return 0, 0
 }
 
 // Warnings describes the first value of each kind in each column that is valid, but probably not as intended. It is stricter with
@@ -137,10 +145,15 @@ func (s Summary) Warnings(reads table.Reads) (all []string) {
 			all = append(all, fmt.Sprintf("%s:%d: column %.40q has %s, which policies read as that text: if it means no value, "+
 				"export an empty field instead, as psql does with --csv", s.name, c.null.line, c.name, c.null.value))
 		}
-		if slices.Contains(reads.Numbers, c.name) {
+		switch {
+		case slices.Contains(reads.Numbers, c.name):
 			warn(c.notWhole, "int() cannot read: a policy needs this number, so export it as plain digits")
 			warn(c.negative, "is no valid quota: for a plan without a limit, use an override with unlimited")
-		} else {
+		case slices.Contains(reads.Columns, c.name):
+			const asText = "a policy reads as that text: if it is an ID, a program has changed it, so export the column as text"
+			warn(c.decimal, asText)
+			warn(c.formatted, asText)
+		default:
 			warn(c.formatted, "int() cannot read: if a policy needs this number, export it as plain digits")
 		}
 		if slices.Contains(reads.Days, c.name) {

@@ -99,6 +99,7 @@ func TestSuspiciousValuesGetOneWarningForEachColumn(t *testing.T) {
 		{unknown, "", []string{"2500", "2500.00", "9.99", "192.168.100.200", "10.0.12.1", "2026-12-01", "2026-12-01 10:00:00", "Acme 2000", "$1000"}},
 		{asNumber, number, []string{"$1000", "9.99", "１０００", "unlimited"}},
 		{asNumber, "", []string{"2500.00", "2500,0", ""}},
+		{table.Reads{Columns: []string{"v"}}, "as text", []string{"100.0", "1.23457E+11"}},
 		{asDate, date, []string{"46371", "20261215", "2026-12-15 00:00:00", "2026-12-15T00:00:00Z"}},
 		{asDate, "", []string{"2026-12-15", ""}},
 	} {

@@ -36,22 +36,23 @@ func suspect(old, next *version, reads table.Reads) string {
 			gone++
 		}
 	}
-	dropped := slices.DeleteFunc(next.summary.Lacks(reads.Columns), func(column string) bool { return old.summary.Values(column) == 0 })
-	emptied := slices.IndexFunc(reads.Columns, func(column string) bool {
-		had := old.summary.Values(column)
-		return 2*had > old.rows.Len() && 2*next.summary.Values(column) < had
+	dropped := slices.DeleteFunc(next.summary.Lacks(reads.Columns), func(column string) bool {
+		had, _ := old.summary.Values(column)
+		return had == 0
 	})
 	switch {
 	case 2*gone > old.rows.Len():
 		return fmt.Sprintf("lacks %d of the %d rows in force: check that the export is complete", gone, old.rows.Len())
 	case len(dropped) > 0:
 		return fmt.Sprintf("lacks the columns %q that limits read, and has only %.40q: export them under these names", dropped, next.summary.Columns())
-	case emptied >= 0:
-		column := reads.Columns[emptied]
-		return fmt.Sprintf("has only %d values in the column %q that limits read, instead of %d: check the query of the export",
-			next.summary.Values(column), column, old.summary.Values(column))
 	case next.summary.EndsWithinLine && !old.summary.EndsWithinLine:
 		return "ends within a row, unlike the last version: check that the export is complete, and end its last line"
+	}
+	for _, column := range reads.Columns {
+		_, had := old.summary.Values(column)
+		if _, has := next.summary.Values(column); 2*had > old.rows.Len() && 2*has < had {
+			return fmt.Sprintf("has only %d values other than 0 in the column %q that limits read, instead of %d: check the query of the export", has, column, had)
+		}
 	}
 	return ""
 }

@@ -48,36 +48,55 @@ func (l *level) noteHiddenUses(uses []use) {
 	}
 }
 
-// MoveStartDay records a new start day of a client, if this node keeps its record. DayAfter returns the day for the client's
-// latest rule. Unless it changesNow, it may have changed at any time since the last use. The result is false if no usage counts.
-func (n *Node) MoveStartDay(now limit.Instant, key limit.Key, changesNow bool, dayAfter func(latest *Rule) int) (hasUsage bool) {
-	if !n.view.Load().keeps(key) {
+// hiddenTime is how long a cell still takes usage after one with another start day has begun. A database sees only when cells
+// begin, so it learns that much later that the first day is back. Smaller: more cells for a client that alternates.
+const hiddenTime = limit.Minute
+
+// hides reports whether a cell has to be replaced, because a database would take the start day of a later one for the client's.
+func (rs rows) hides(now limit.Instant, c *row) bool {
+	if c.rule.Params.Calendar() == 0 {
 		return false
 	}
-	n.with(key, func(sh *shard, r *record) {
-		l := n.read(now, r)
-		hasUsage = l.rule != nil && (l.open > 0 || l.rule.Params.IdleAt(l.state) > now)
-		if !hasUsage {
-			return
+	for i := rs.firstCell(); i < len(rs); i++ {
+		later := &rs[i]
+		if later.since > c.since && later.rule.beginsOnAnotherDay(c.rule) &&
+			(now.Sub(c.since) > hiddenTime || later.rule.Params.WindowEnd(later.since) <= now) {
+			return true
 		}
-		next := l.rule.With(l.rule.Params.Requests(), dayAfter(l.rule))
-		if next == l.rule {
+	}
+	return false
+}
+
+// Keeps reports whether this node is the owner or the backup of a record.
+func (n *Node) Keeps(key limit.Key) bool { return n.view.Load().keeps(key) }
+
+// RuleInUse is LatestRule, but returns nil if no usage counts.
+func (n *Node) RuleInUse(now limit.Instant, key limit.Key) (rule *Rule) {
+	n.with(key, func(_ *shard, r *record) {
+		if l := n.read(now, r); l.rule != nil && (l.open > 0 || l.rule.Params.IdleAt(l.state) > now) {
+			rule = l.rule
+		}
+	})
+	return rule
+}
+
+// MoveStartDay records a new start day of a client. Unless it changesNow, it may have changed at any time since the last use.
+func (n *Node) MoveStartDay(now limit.Instant, key limit.Key, day int, changesNow bool) {
+	n.with(key, func(sh *shard, r *record) {
+		old := n.read(now, r).rule
+		if old == nil || old.Params.StartDay() == day {
 			return
 		}
 		if changesNow {
-			n.mark(now, sh, r, l.rule)
+			n.mark(now, sh, r, old)
 		}
-		n.mark(now, sh, r, next)
+		n.mark(now, sh, r, old.With(old.Params.Requests(), day))
 		r.cached.rule = nil
 	})
-	return hasUsage
 }
 
 // MoveBills is MoveStartDay for a client whose usage may be only in the database, because an override forgets it.
 func (n *Node) MoveBills(now limit.Instant, key limit.Key, old, next *Rule) {
-	if !n.view.Load().keeps(key) {
-		return
-	}
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()

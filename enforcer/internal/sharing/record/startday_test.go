@@ -49,7 +49,7 @@ func TestARecentUseKeepsTheUsageUnderANewStartDay(t *testing.T) {
 func TestMoveStartDayActsLikeARequestAtThatTime(t *testing.T) {
 	n := lone(1)
 	n.take(january(12), fromDay(10), 900)
-	n.MoveStartDay(january(20), key, true, func(*Rule) int { return 15 })
+	n.MoveStartDay(january(20), key, 15, true)
 	expectUsed(t, n, january(31+14), fromDay(15), 900)
 	expectUsed(t, n, january(31+15), fromDay(15), 0)
 }
@@ -80,7 +80,7 @@ func TestUsageGoesOnAfterTheOldDayWhicheverCellIsUsedLast(t *testing.T) {
 	n, other := lone(1), lone(2)
 	midnight := start.Add(9 * day)
 	n.take(january(5), fromDay(10), 900)
-	n.MoveStartDay(midnight.Add(-minute), key, true, func(*Rule) int { return 20 })
+	n.MoveStartDay(midnight.Add(-minute), key, 20, true)
 	other.learn(midnight, n.rowsOf(key))
 	other.take(midnight.Add(minute), fromDay(20), 10)
 	n.learn(midnight.Add(minute), other.rowsOf(key))
@@ -99,7 +99,7 @@ func TestAChangeAtAnUnknownTimeCountsFromTheLastUse(t *testing.T) {
 	for newDay, want := range map[int]limit.Amount{11: 900, 15: 0} {
 		n := lone(1)
 		n.take(january(12), fromDay(10), 900)
-		n.MoveStartDay(january(20), key, false, func(*Rule) int { return newDay })
+		n.MoveStartDay(january(20), key, newDay, false)
 		expectUsed(t, n, january(31+10), fromDay(newDay), want)
 	}
 }
@@ -111,5 +111,18 @@ func TestARefundBeforeADowngradeFreesNoTokenAfterIt(t *testing.T) {
 	n.take(january(13).Add(hour), monthly(300), 0)
 	if b := n.Balance(january(14), key, monthly(300)); b.Used != 370 || b.Remaining != 0 {
 		t.Errorf("the balance is %+v, want 370 used and none left", b)
+	}
+}
+
+func TestADayThatReturnsGetsANewCell(t *testing.T) {
+	for pause, want := range map[limit.Span]int{sec: 2, 2 * minute: 3} {
+		n := lone(1)
+		n.take(january(12), fromDay(10), 900)
+		n.take(january(12).Add(sec), fromDay(20), 1)
+		n.take(january(12).Add(sec+pause), fromDay(10), 1)
+		n.take(january(12).Add(2*sec+pause), fromDay(10), 1)
+		if got := len(n.rowsOf(key)); got != want {
+			t.Errorf("after %v, the record has %d cells, want %d", pause, got, want)
+		}
 	}
 }

@@ -248,6 +248,9 @@ func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row
 	covered := n.cellsBeginAt(r, rule)
 	for i := len(r.rows) - 1; i >= 0 && r.rows[i].end > now; i-- {
 		if c := &r.rows[i]; c.own && c.since >= covered && c.rule.equal(rule) && c.hasRoom() {
+			if r.rows.hides(now, c) {
+				break
+			}
 			return c
 		}
 	}

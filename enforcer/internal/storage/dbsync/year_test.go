@@ -218,7 +218,7 @@ func (s *shop) changeTerms() {
 		}
 	}
 	slot, next := s.snapshot.Tables.Of(customerTable), s.rows()
-	s.engine.FollowTable(s.now(), customerTable, slot.Load(), next)
+	s.must(s.engine.FollowTable(s.now(), customerTable, slot.Load(), next))
 	slot.Store(next)
 }
 

@@ -142,8 +142,9 @@ func TestRowsThatReadersCannotUseNeedForce(t *testing.T) {
 		{renamed, false, "(1,0,0)"}, // no value gets lost
 		{good, false, "(0,1,0)"},
 		{renamed, false, "a policy reads the column 'org', and the new rows of the table shop/customers have only {Org}"},
-		{`VALUES ('a', '{"org": null}')`, false, "would have only 0 values instead of 1"},
-		{`VALUES ('a', '{"org": "\\N"}')`, false, "would have only 0 values instead of 1"},
+		{`VALUES ('a', '{"org": null}')`, false, "would have only 0 values other than 0, instead of 1"},
+		{`VALUES ('a', '{"org": "\\N"}')`, false, "would have only 0 values other than 0, instead of 1"},
+		{`VALUES ('a', '{"org": 0}')`, false, "would have only 0 values other than 0, instead of 1"},
 		{large, false, "the budget of its namespace leaves 1000 bytes in the pool eu"},
 		{large, true, "(0,1,0)"},
 		{renamed, true, "(0,1,0)"},

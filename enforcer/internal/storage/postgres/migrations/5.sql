@@ -442,9 +442,9 @@ SELECT r.* FROM sluice.table_readers r JOIN sluice.own_wanted_tables w USING (na
 WHERE r.wanted_at > w.wanted_at - interval '1 hour'
 OFFSET 0;
 
--- Reports whether a text is neither empty nor a mark for no value. Package tablefile has the same marks.
+-- Reports whether a text is neither empty, 0, nor a mark for no value. Package tablefile has the same marks.
 CREATE FUNCTION sluice.is_value(text) RETURNS boolean LANGUAGE sql IMMUTABLE AS $$
-    SELECT $1 OPERATOR(pg_catalog.<>) ALL (ARRAY['', E'\\N', 'NULL', 'null', 'None', 'NaN', '#N/A'])
+    SELECT $1 OPERATOR(pg_catalog.<>) ALL (ARRAY['', '0', E'\\N', 'NULL', 'null', 'None', 'NaN', '#N/A'])
 $$;
 
 -- Raises an error if the caller's temporary table lacks a column that is in use or most of its values, or does not fit into an
@@ -507,7 +507,7 @@ BEGIN
         WHERE NOT force AND 2 * old.had > old.total AND 2 * (copied.filled ->> w.name)::bigint < old.had
     LOOP
         RAISE invalid_parameter_value USING MESSAGE = format(
-            'a policy reads the column %L of the table %s/%s, which would have only %s values instead of %s: check the query of the export, or pass force => true',
+            'a policy reads the column %L of the table %s/%s, which would have only %s values other than 0, instead of %s: check the query of the export, or pass force => true',
             emptied.name, namespace, table_name, emptied.has, emptied.had);
     END LOOP;
 END $$;
