@@ -1,6 +1,10 @@
 package record
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
 
 // When the start day of a client changes, its usage counts until the new day comes. A request only says that the day has
 // changed, and not when. So the change counts from the client's last use: otherwise a quiet client would carry its usage
@@ -70,10 +74,11 @@ func (rs rows) hides(now limit.Instant, c *row) bool {
 // Keeps reports whether this node is the owner or the backup of a record.
 func (n *Node) Keeps(key limit.Key) bool { return n.view.Load().keeps(key) }
 
-// RuleInUse is LatestRule, but returns nil if no usage counts.
+// RuleInUse is LatestRule, but returns nil if no usage counts, and no hold can still be settled.
 func (n *Node) RuleInUse(now limit.Instant, key limit.Key) (rule *Rule) {
 	n.with(key, func(_ *shard, r *record) {
-		if l := n.read(now, r); l.rule != nil && (l.open > 0 || l.rule.Params.IdleAt(l.state) > now) {
+		mayBeSettled := slices.ContainsFunc(r.rows, func(c row) bool { return len(c.openHolds()) > 0 })
+		if l := n.read(now, r); l.rule != nil && (mayBeSettled || l.rule.Params.IdleAt(l.state) > now) {
 			rule = l.rule
 		}
 	})

@@ -126,3 +126,11 @@ func TestADayThatReturnsGetsANewCell(t *testing.T) {
 		}
 	}
 }
+
+func TestAHoldThatHasExpiredKeepsItsRuleInUse(t *testing.T) {
+	n := lone(1)
+	n.reserve(january(12), key, fromDay(10), 50, hour, false)
+	if n.RuleInUse(january(12).Add(2*hour), key) == nil {
+		t.Error("a new start day would miss its settlement")
+	}
+}
