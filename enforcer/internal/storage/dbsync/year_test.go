@@ -331,15 +331,15 @@ func (s *shop) checkInvoices() {
 		}
 		billedUntil[in.Customer] = in.End
 		billed[in.Customer] += in.Tokens
-		if want := sumOf(s.ledger[in.Customer], in.Start, in.End); in.Tokens != want {
-			s.t.Errorf("%+v should have %d tokens", in, want)
+		if want := s.usedUntil(in); !slices.Contains(want, billed[in.Customer]) {
+			s.t.Errorf("with %+v, the client is billed %d tokens, want one of %d", in, billed[in.Customer], want)
 		}
 		if days := in.End.Sub(in.Start).Hours() / 24; days < 27 || days > 32 {
 			moved++
 		}
 	}
 	for client, uses := range s.ledger {
-		if want := sumOf(uses, time.Time{}, s.clock); billed[client] != want {
+		if want := sumOf(uses, s.clock); billed[client] != want {
 			s.t.Errorf("%s is billed %d tokens, want %d", client, billed[client], want)
 		}
 	}
@@ -348,9 +348,21 @@ func (s *shop) checkInvoices() {
 	}
 }
 
-func sumOf(uses []use, from, until time.Time) (tokens int64) {
+// usedUntil returns what a client may be billed in all, up to the end of an invoice. If its day is in a header, the period
+// may also have usage from the rest of that day in UTC, as docs/plans.md says.
+func (s *shop) usedUntil(in invoice) []int64 {
+	uses := s.ledger[in.Customer]
+	sums := []int64{sumOf(uses, in.End)}
+	dayEnds := in.End.Add(24*time.Hour - 1).Truncate(24 * time.Hour)
+	if strings.HasPrefix(in.Customer, "header") {
+		sums = append(sums, sumOf(uses, dayEnds))
+	}
+	return sums
+}
+
+func sumOf(uses []use, until time.Time) (tokens int64) {
 	for _, u := range uses {
-		if !u.at.Before(from) && u.at.Before(until) {
+		if u.at.Before(until) {
 			tokens += u.tokens
 		}
 	}
