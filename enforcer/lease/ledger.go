@@ -26,7 +26,6 @@ type ledger struct {
 	rule     *record.Rule
 	lapsed   decide.State // without a record, see noteCells
 	lapsedAt limit.Instant
-	ahead    bool // the backup needs copies: a node holds tokens ahead of its requests, or did at the last copy
 
 	recall recallState
 
@@ -41,18 +40,19 @@ type ledger struct {
 	usedAt      limit.Instant
 	startedAt   limit.Instant // when this node created the ledger or received its last copy
 
+	sentAt     limit.Instant // when it was last sent
+	copySource int32         // node that sent the copy
+	copySeq    uint32        // number of the frame with the copy
+
+	// The flags stay together, because padding would take memory for each client.
 	keepsDebt bool // see Options.KeepsDebt
-
-	isCopy     bool   // another node owns the counter
-	earlyCopy  bool   // the copy arrived while the view of this node had another backup
-	pureCopy   bool   // all its counts come from copySource, so a later version from there replaces it
-	copySource int32  // node that sent the copy
-	copySeq    uint32 // number of the frame with the copy
-
-	changed bool          // the backup, or the new owner, needs this version
-	queued  bool          // is in queues.copies
-	sentAt  limit.Instant // when it was last sent
-	unsaved bool          // is in queues.unsaved
+	isCopy    bool // another node owns the counter
+	earlyCopy bool // the copy arrived while the view of this node had another backup
+	pureCopy  bool // all its counts come from copySource, so a later version from there replaces it
+	ahead     bool // with a record, the backup needs copies: a node holds tokens ahead of its requests, or did at the last copy
+	changed   bool // the backup, or the new owner, needs this version
+	queued    bool // is in queues.copies
+	unsaved   bool // is in queues.unsaved
 }
 
 // unregistered is the number of a balance without a node. It has the tokens that the previous
