@@ -25,6 +25,7 @@ func (db usageDB) fillUsage(clients int) {
 // BenchmarkUsage has a million records and a million totals.
 func BenchmarkUsage(b *testing.B) {
 	db := newUsageDB(b)
+	db.exec("SET statement_timeout = 0")
 	db.fillUsage(100_000)
 	db.exec("SET jit = off")
 	for _, filter := range [][2]string{
