@@ -72,7 +72,7 @@ func (e *Enforcer) askPeers(ctx context.Context) {
 	}
 }
 
-// fetchTable tries to get a table from a peer. It returns the reason for a failure, and logs it unless it is the last one.
+// fetchTable tries to get a table from a peer. It returns the reason for a failure, and logs it if it differs from lastFailure.
 func (e *Enforcer) fetchTable(ctx context.Context, s tablesync.Status, lastFailure string) (failure string) {
 	c, err := e.peerData.Fetch(ctx, s.Name, e.tables.budget(s.Name.Namespace))
 	switch {
@@ -105,7 +105,7 @@ func (e *Enforcer) hearOfCounts() {
 	if !e.engine.Records().Lacking() {
 		return
 	}
-	joined := e.engine.Joined() // before the seed, which is final then
+	joined := e.engine.Joined() // read it first: once it is true, the seed is that of the pool
 	seed := e.engine.Seed().Value
 	if e.peerData.HaveCounts(seedTag(seed), joined) {
 		e.engine.NoteStoredRecords(seed)

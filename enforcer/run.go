@@ -176,7 +176,7 @@ func (e *Enforcer) open(waited bool) bool {
 	if e.opened.Load() {
 		return true
 	}
-	e.hearOfCounts() // before it owns any
+	e.hearOfCounts() // early, so that it does not refuse the keys that it gets by joining
 	joined := e.engine.Joined()
 	if e.engine.Snapshot() == nil || !waited && !joined || !e.storage.restore(e.clock.Now()) || !e.dataSettled() {
 		return false

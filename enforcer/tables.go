@@ -33,9 +33,8 @@ type tables struct {
 // openTables reads the files of tables. The options must be valid.
 func (e *Enforcer) openTables(ctx context.Context) error {
 	o := &e.opts
-	t := &tables{e: e}
+	t := &tables{e: e, days: billingDays{e: e, disputed: map[table.Name]bool{}}}
 	t.wanted.Store(&map[table.Name]table.Reads{})
-	t.days.e, t.days.disputed = e, map[table.Name]bool{}
 	if o.Postgres.on() {
 		t.syncer = tablesync.New(tablesync.Options{
 			Source: o.Postgres.source(), Pool: o.Postgres.Pool, Tables: &t.set,
@@ -94,11 +93,13 @@ func (t *tables) State(name table.Name) (hasRows bool, problem string) {
 		return t.files.Describe(name, time.Time{}).Rows > 0, empty
 	}
 	for _, s := range t.synced() {
-		if s.Name == name && s.Loaded {
-			return s.Rows > 0, empty
-		} else if s.Name == name {
+		if s.Name != name {
+			continue
+		}
+		if !s.Loaded {
 			return false, s.Problem
 		}
+		return s.Rows > 0, empty
 	}
 	return false, t.whyNoSource(name)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/sluice-dev/sluice/internal/textfile"
 )
 
-// forceSuffix names the file beside a table that says that a suspicious version is meant. It has the checksum of that
-// version, so a forgotten one approves no other.
+// forceSuffix ends the name of the file that approves a suspicious version of a table. That file has the checksum of the
+// version, so it approves no later one if it is left behind.
 const forceSuffix = ".force"
 
 // checkReplacement returns an error if a new version of a file looks like a failed export. The database has the same rules
