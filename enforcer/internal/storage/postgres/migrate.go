@@ -79,7 +79,11 @@ func migrate(ctx context.Context, conn *pgx.Conn, steps []string) error {
 	} else if err != nil {
 		return err
 	}
-	if needed := min(usableVersion, len(steps)); err == nil && found.version < needed {
+	needed := min(usableVersion, len(steps))
+	if found.version == 0 { // no query can lock a new schema, so it is created in one transaction
+		needed = len(steps)
+	}
+	if err == nil && found.version < needed {
 		found, err = upgrade(ctx, conn, steps[:needed], "0")
 	}
 	if err == nil && found.version < len(steps) {

@@ -73,6 +73,14 @@ func TestManyEnforcersMigrateAtOnce(t *testing.T) {
 	}
 }
 
+// A dump or a restore that began between two transactions would meet half a schema.
+func TestANewSchemaAppearsAtOnce(t *testing.T) {
+	suite.Only(t, suite.Integration)
+	conn := connectBare(t, pgtest.Database(t), nil)
+	wantProblem(t, migrate(t.Context(), conn, slices.Concat(migrations(), []string{"SELECT 1/0"})), "division by zero")
+	wantValue(t, conn, "SELECT version FROM sluice.schema_version", "0")
+}
+
 func TestReleasesShareASchema(t *testing.T) {
 	suite.Only(t, suite.Integration)
 	database := pgtest.Database(t)
