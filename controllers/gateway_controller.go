@@ -135,9 +135,7 @@ func (r *gatewayReconciler) Reconcile(ctx context.Context, _ ctrl.Request) (ctrl
 	for _, pool := range pools {
 		r.poolRequests.enqueue(types.NamespacedName{Namespace: r.namespace, Name: pool})
 	}
-	for kind, k := range r.watches.hooks {
-		k.setNeeded(plan.HookKinds[kind])
-	}
+	r.watches.setNeeded(plan.HookKinds)
 	r.plannedAt = r.now()
 	again := writer.end()
 	if slices.ContainsFunc(cluster.Pools, func(p attach.Pool) bool { return p.Former.Union(p.Guards()) != p.Guards() }) {

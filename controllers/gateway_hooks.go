@@ -25,12 +25,9 @@ const (
 	// hookWriterRole is the ClusterRole in config/rbac that lets the manager write hooks.
 	hookWriterRole = "sluice-hook-writer"
 
-	// The time between two attempts doubles from minHookRetry. After a failed write it ends at maxHookRetry, so a
-	// new RoleBinding soon has its effect. For the other names of listeners it ends at maxNamesRetry, because each
-	// attempt makes Envoy Gateway translate its configuration twice.
-	minHookRetry  = 250 * time.Millisecond
-	maxHookRetry  = 10 * time.Second
-	maxNamesRetry = 10 * time.Minute
+	// The time between two attempts of a write doubles from minHookRetry to maxHookRetry, so a new RoleBinding soon has its effect.
+	minHookRetry = 250 * time.Millisecond
+	maxHookRetry = 10 * time.Second
 
 	// hookTimeout is the longest time that one write of a hook may take. A slow admission webhook delays all others.
 	hookTimeout = 15 * time.Second
@@ -44,7 +41,7 @@ type hookWriter struct {
 	now       func() time.Time
 
 	applied  map[attach.Key]appliedHook
-	attempts map[attach.Key]*attempt // by hook; by kind and namespace for a missing permission; by Gateway for names
+	attempts map[attach.Key]*attempt // by hook; by kind and namespace for a missing permission
 }
 
 // appliedHook is the spec of the last apply, and its result. The result can have more fields: defaults, or those of others.
@@ -77,10 +74,9 @@ func (w *hookWriter) begin(ctx context.Context, cached map[string]attach.Objects
 func (p *hookPass) end() (again time.Duration) {
 	maps.DeleteFunc(p.applied, func(key attach.Key, _ appliedHook) bool { return !p.used[key] })
 	for key, a := range p.attempts {
-		switch left := a.next.Sub(p.now()); {
-		case p.used[key]:
-			again = soonest(again, max(left, time.Millisecond))
-		case key.Kind != attach.KindGateway || left < -maxNamesRetry: // names are not asked for while an attempt runs
+		if p.used[key] {
+			again = soonest(again, max(a.next.Sub(p.now()), time.Millisecond))
+		} else {
 			delete(p.attempts, key)
 		}
 	}
@@ -97,21 +93,12 @@ func (p *hookPass) waiting(key attach.Key, input string) *attempt {
 }
 
 // postpone stores an attempt, and doubles the time until the next one.
-func (p *hookPass) postpone(key attach.Key, input string, problem attach.Problem, longest time.Duration) {
+func (p *hookPass) postpone(key attach.Key, input string, problem attach.Problem) {
 	delay := minHookRetry
 	if last := p.attempts[key]; last != nil {
-		delay = min(2*last.delay, longest)
+		delay = min(2*last.delay, maxHookRetry)
 	}
 	p.attempts[key], p.used[key] = &attempt{problem, input, delay, p.now().Add(delay)}, true
-}
-
-// MayTryOtherNames implements attach.Writer.
-func (p *hookPass) MayTryOtherNames(gateway attach.Key) bool {
-	if p.waiting(gateway, "") != nil {
-		return false
-	}
-	p.postpone(gateway, "", attach.Problem{}, maxNamesRetry)
-	return true
 }
 
 // Ensure implements attach.Writer.
@@ -237,7 +224,7 @@ func (p *hookPass) try(key attach.Key, input string, write func(context.Context)
 		delete(p.attempts, key)
 		key, input = permissionKey(key), ""
 	}
-	p.postpone(key, input, problem, maxHookRetry)
+	p.postpone(key, input, problem)
 	return problem
 }
 

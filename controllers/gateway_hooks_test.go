@@ -55,15 +55,3 @@ func TestFailedWritesOfHooksAreRare(t *testing.T) {
 		}
 	}
 }
-
-func TestWrongNamesOfListenersAreTriedRarely(t *testing.T) {
-	tries := 0
-	plansFor(t, time.Hour, func(p *hookPass) {
-		if p.MayTryOtherNames(attach.Key{Kind: attach.KindGateway, Name: "public"}) {
-			tries++
-		}
-	})
-	if tries < 6 || tries > 20 {
-		t.Errorf("%d tries in an hour, want 6 to 20", tries)
-	}
-}

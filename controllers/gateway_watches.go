@@ -22,7 +22,18 @@ var hookResources = map[string]schema.GroupVersionResource{
 	hook.MiddlewareKind.Kind:       hook.MiddlewareKind.GroupVersion().WithResource("middlewares"),
 }
 
-// gatewayWatches caches the objects of the Gateway API, and the hooks. It runs on the leader only.
+// settingResources has the resource of each kind of attach.Setting.
+var settingResources = map[string]schema.GroupVersionResource{
+	attach.KindSecurityPolicy:        envoyGatewayAPI.WithResource("securitypolicies"),
+	attach.KindClientTrafficPolicy:   envoyGatewayAPI.WithResource("clienttrafficpolicies"),
+	attach.KindEnvoyExtensionPolicy:  envoyGatewayAPI.WithResource("envoyextensionpolicies"),
+	attach.KindHTTPRouteFilter:       envoyGatewayAPI.WithResource("httproutefilters"),
+	attach.KindRequestAuthentication: {Group: "security.istio.io", Version: "v1", Resource: "requestauthentications"},
+}
+
+var envoyGatewayAPI = hook.EnvoyPatchPolicyKind.GroupVersion()
+
+// gatewayWatches caches the objects of the Gateway API, the settings of its implementations, and the hooks. It runs on the leader only.
 //
 // It always watches the hooks, because an earlier manager may have left some. It watches the other kinds only
 // from their first use on, so a cluster with many routes and without targets needs no memory for them.
@@ -33,6 +44,8 @@ type gatewayWatches struct {
 	sets     *optionalKind[attach.ListenerSet]
 	routes   map[string]*optionalKind[attach.Route] // by kind
 	hooks    map[string]*optionalKind[attach.Hook]  // by kind
+	proxies  *optionalKind[attach.EnvoyProxy]
+	settings map[string]*optionalKind[attach.Setting] // by kind
 
 	used     chan struct{} // closed at the first use
 	markUsed func()
@@ -49,10 +62,15 @@ func newGatewayWatches(client dynamic.Interface, log logr.Logger, changed func()
 			attach.KindHTTPRoute: newOptionalKind(api.WithResource("httproutes"), attach.RouteOf, log, changed),
 			attach.KindGRPCRoute: newOptionalKind(api.WithResource("grpcroutes"), attach.RouteOf, log, changed),
 		},
-		hooks: map[string]*optionalKind[attach.Hook]{},
-		used:  make(chan struct{}),
+		hooks:    map[string]*optionalKind[attach.Hook]{},
+		proxies:  newOptionalKind(envoyGatewayAPI.WithResource("envoyproxies"), attach.EnvoyProxyOf, log, changed),
+		settings: map[string]*optionalKind[attach.Setting]{},
+		used:     make(chan struct{}),
 	}
 	w.markUsed = sync.OnceFunc(func() { close(w.used) })
+	for kind, resource := range settingResources {
+		w.settings[kind] = newOptionalKind(resource, attach.SettingOf, log, changed)
+	}
 	for kind, resource := range hookResources {
 		w.hooks[kind] = newOptionalKind(resource, attach.HookOf, log, changed)
 		if kind != hook.MiddlewareKind.Kind { // a user's Middleware can contain a hook, or change the request before it
@@ -81,6 +99,10 @@ func (w *gatewayWatches) Start(ctx context.Context) error {
 	running.Go(func() { w.classes.run(ctx, w.client) })
 	running.Go(func() { w.gateways.run(ctx, w.client) })
 	running.Go(func() { w.sets.run(ctx, w.client) })
+	running.Go(func() { w.proxies.run(ctx, w.client) })
+	for _, k := range w.settings {
+		running.Go(func() { k.run(ctx, w.client) })
+	}
 	for _, k := range w.routes {
 		running.Go(func() { k.run(ctx, w.client) })
 	}
@@ -121,7 +143,27 @@ func (w *gatewayWatches) fill(c *attach.Cluster) (complete bool) {
 		k.setNeeded(needed)
 		c.Routes[kind] = collect(k, &complete)
 	}
+	c.EnvoyProxies = collect(w.proxies, &complete)
+	c.Settings = map[string]attach.Objects[attach.Setting]{}
+	for kind, k := range w.settings {
+		c.Settings[kind] = collect(k, &complete)
+	}
 	return complete
+}
+
+// setNeeded says which kinds of hooks a plan has needed. The settings of their implementations are needed with them.
+func (w *gatewayWatches) setNeeded(hookKinds map[string]bool) {
+	for kind, k := range w.hooks {
+		k.setNeeded(hookKinds[kind])
+	}
+	w.proxies.setNeeded(hookKinds[hook.EnvoyPatchPolicyKind.Kind])
+	for kind, k := range w.settings {
+		if kind == attach.KindRequestAuthentication {
+			k.setNeeded(hookKinds[hook.EnvoyFilterKind.Kind])
+		} else {
+			k.setNeeded(hookKinds[hook.EnvoyPatchPolicyKind.Kind])
+		}
+	}
 }
 
 // collect returns the objects of a kind, and clears complete if they are not known yet.

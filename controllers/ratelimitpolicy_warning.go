@@ -34,6 +34,9 @@ func (f *policyFacts) setWarning(conditions *[]metav1.Condition) []metav1.Condit
 	}
 	for _, a := range listedAncestors(f.ancestors) {
 		add(v1alpha1.ReasonAmbiguousRoute, a.Ambiguous)
+		for _, w := range a.Warnings {
+			add(w.Reason, w.Message)
+		}
 	}
 	if len(messages) == 0 {
 		meta.RemoveStatusCondition(conditions, c.Type)

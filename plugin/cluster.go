@@ -94,7 +94,7 @@ func (c *cluster) find(ctx context.Context, policy string) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &target{p.Namespace, p.Name, assemble.Policy(&p, nil).Domain, enforcers}, nil
+	return &target{p.Namespace, p.Name, assemble.Policy(&p, nil).Domain, len(p.Spec.TargetRefs) > 0, enforcers}, nil
 }
 
 // pool implements pools.

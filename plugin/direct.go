@@ -48,7 +48,7 @@ func (d *direct) find(ctx context.Context, policy string) (*target, error) {
 	}
 	for _, p := range state.Policies {
 		if d.selects(p.Namespace) && p.Name == policy {
-			return &target{p.Namespace, p.Name, p.Domain, enforcers}, nil
+			return &target{p.Namespace, p.Name, p.Domain, len(p.Targets) > 0, enforcers}, nil
 		}
 	}
 	return nil, fmt.Errorf("enforcer %s has no policy %s: correct the name, or add the policy's namespace with -n", state.Node, policy)

@@ -14,6 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/capability"
 )
 
 // Explain shows which limits apply to a request, and why.
@@ -29,9 +30,20 @@ type Explain struct {
 
 	// Strict makes a warning an error. With Files, it checks all policies in them, and needs none to be selected.
 	Strict bool
+
+	// FrontEnd names the front end that sends the request, such as forward-auth, or is "". A limit that needs more than it
+	// gives gets a warning.
+	FrontEnd string
 }
 
 func (e Explain) run(ctx context.Context, o *Options) error {
+	if e.FrontEnd != "" {
+		front, err := capability.Find(e.FrontEnd)
+		if err != nil {
+			return fmt.Errorf("--front-end %w", err)
+		}
+		e.frontEnd = front
+	}
 	explanation, warnings, err := e.answer(ctx, o)
 	switch {
 	case e.Strict && errors.Is(err, errSeveralDomains):
@@ -41,7 +53,7 @@ func (e Explain) run(ctx context.Context, o *Options) error {
 	case o.Output == outputJSON:
 		err = o.writeJSON(explanation)
 	default:
-		_, err = fmt.Fprint(o.Out, explanationText(explanation))
+		_, err = fmt.Fprint(o.Out, explanationText(explanation, e.frontEnd != nil))
 	}
 	if err == nil && e.Strict && len(warnings) > 0 {
 		return fmt.Errorf("--strict found %s:\n%s", counted(len(warnings), "warning"), strings.Join(warnings, "\n"))
@@ -61,10 +73,13 @@ func (e Explain) answer(ctx context.Context, o *Options) (explanation *inspect.E
 			for _, p := range missing { // a warning would make Strict need the customers' data
 				o.note("Note: " + missingTableText(p))
 			}
-			warnings = snapshot.Warnings()
+			warnings = append(snapshot.Warnings(), unsupportedIn(snapshot, e.frontEnd)...)
 		}
 		if err == nil {
 			explanation, err = inspect.Explain(snapshot, request)
+		}
+		if err == nil {
+			err = warnAboutFrontEnd(explanation, e.frontEnd)
 		}
 		return explanation, warnings, err
 	}
@@ -78,6 +93,9 @@ func (e Explain) answer(ctx context.Context, o *Options) (explanation *inspect.E
 	if explanation, err = askOne[inspect.Explanation](ctx, enforcers, http.MethodPost, "/v1/explain", request); err != nil {
 		return nil, nil, err
 	}
+	if err := warnAboutFrontEnd(explanation, e.frontEnd); err != nil {
+		return nil, nil, err
+	}
 	for i := range explanation.Limits {
 		f := &explanation.Limits[i]
 		for _, w := range f.Warnings {
@@ -89,7 +107,7 @@ func (e Explain) answer(ctx context.Context, o *Options) (explanation *inspect.E
 }
 
 // explanationText returns a paragraph for each limit, and a summary.
-func explanationText(e *inspect.Explanation) string {
+func explanationText(e *inspect.Explanation, hasFrontEnd bool) string {
 	var out strings.Builder
 	applying := 0
 	for i := range e.Limits {
@@ -109,7 +127,10 @@ func explanationText(e *inspect.Explanation) string {
 		fmt.Fprintln(&out)
 	}
 	fmt.Fprintf(&out, "%d of %d limits of %s apply.\n", applying, len(e.Limits), domainText(e.Domain))
-	return out.String() + skippedText(e) + hiddenText(e.Hidden) + morePolicies(e)
+	if !hasFrontEnd {
+		out.WriteString(skippedText(e))
+	}
+	return out.String() + hiddenText(e.Hidden) + morePolicies(e)
 }
 
 // skippedText names the limits of a Gateway or route that forward auth cannot enforce. An enforcer does not know which

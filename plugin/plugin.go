@@ -135,5 +135,6 @@ type scope struct {
 // target is a policy and its enforcers.
 type target struct {
 	namespace, policy, domain string
+	hasTargets                bool // in spec.targetRefs
 	enforcers                 []enforcer
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/capability"
 )
 
 // Question is a request that a command asks about.
@@ -24,6 +25,8 @@ type Question struct {
 	Target, Gateway string
 
 	Request inspect.Request
+
+	frontEnd *capability.FrontEnd // nil if it is not known
 }
 
 // addressed returns the question's request with its domain, and the enforcers to ask.
@@ -43,10 +46,12 @@ func (q *Question) addressed(ctx context.Context, o *Options) (*inspect.Request,
 	if a != nil {
 		enforcers, err := where.attach(ctx, a)
 		request.Domain = a.route().Domain()
+		request.JWT = deliveredClaims(request.JWT, q.frontEnd, true)
 		return &request, enforcers, err
 	}
 	if q.Policy == "" {
 		enforcers, err := where.pool(ctx, true)
+		request.JWT = deliveredClaims(request.JWT, q.frontEnd, false)
 		return &request, enforcers, err
 	}
 	t, err := where.find(ctx, q.Policy)
@@ -54,6 +59,7 @@ func (q *Question) addressed(ctx context.Context, o *Options) (*inspect.Request,
 		return nil, nil, err
 	}
 	request.Domain = t.domain
+	request.JWT = deliveredClaims(request.JWT, q.frontEnd, t.hasTargets)
 	return &request, t.enforcers, nil
 }
 
@@ -103,5 +109,6 @@ func (q *Question) inFiles(ctx context.Context, o *Options, path string) (*inspe
 	default:
 		return nil, snapshot, fmt.Errorf("-f %s has the domains %s: %w", path, strings.Join(all, ", "), errSeveralDomains)
 	}
+	request.JWT = deliveredClaims(request.JWT, q.frontEnd, isAttached(snapshot, request.Domain))
 	return &request, snapshot, err
 }

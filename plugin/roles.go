@@ -75,7 +75,7 @@ func (c *cluster) findInPools(ctx context.Context, policy string, denied error) 
 		}
 		for i := range state.Policies {
 			if p := &state.Policies[i]; p.Namespace == c.namespace && p.Name == policy {
-				return &target{p.Namespace, p.Name, p.Domain, s.enforcers}, nil
+				return &target{p.Namespace, p.Name, p.Domain, len(p.Targets) > 0, s.enforcers}, nil
 			}
 		}
 	}

@@ -99,6 +99,10 @@ func (s *suite) prepare(step *testfile.Step) error {
 	if err := s.checkInputs(r, limits); err != nil {
 		return err
 	}
+	if err := checkFrontEnd(s.FrontEnd, r, limits); err != nil {
+		return r.Errorf("%w", err)
+	}
+	r.Fields.JWT = deliveredClaims(r.Fields.JWT, s.FrontEnd, isAttached(s.snapshot, r.Domain))
 	if e.Limit.Text != "" {
 		if l, err := completeName(&e.Limit, limits); err != nil {
 			return err

@@ -197,6 +197,11 @@ const (
 	// reads. The message has the consequence.
 	ReasonAmbiguousRoute = "AmbiguousRoute"
 
+	// ReasonValueChanged: a filter of a route, or a policy of the Gateway's
+	// implementation, changes a header or a claim that a limit reads. The message
+	// names the object and the remedy.
+	ReasonValueChanged = "ValueChanged"
+
 	// ReasonTooManyAncestors: status.ancestors has no room for all Gateways of the
 	// targets. The policy applies at the others too.
 	ReasonTooManyAncestors = "TooManyAncestors"

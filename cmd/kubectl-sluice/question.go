@@ -45,9 +45,10 @@ Examples:
 		q, files := readQuestion(set), set.StringP("filename", "f", "", "`path` of a YAML file with RateLimitPolicies, or of a folder of such files, to use instead of the policies in force")
 		strict := set.Bool("strict", false, "fail if a limit has a warning; with -f, check all policies in the files")
 		tables := set.StringArray("table", nil, tableUsage)
+		frontEnd := set.String("front-end", "", "warn about the limits that the front end with this `name` cannot enforce: "+strings.Join(plugin.FrontEnds(), ", "))
 		return func(args []string) (plugin.Command, error) {
 			question, err := q(args)
-			return plugin.Explain{Question: question, Files: *files, Tables: *tables, Strict: *strict}, err
+			return plugin.Explain{Question: question, Files: *files, Tables: *tables, Strict: *strict, FrontEnd: *frontEnd}, err
 		}
 	},
 }

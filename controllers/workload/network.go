@@ -92,14 +92,15 @@ func (in Input) networkPolicy() *networkingv1.NetworkPolicy {
 // implementation uses by default. It does not depend on the class of a Gateway, so no proxy is locked out
 // while the manager cannot read that.
 func (in Input) gatewayPeers() (peers []networkingv1.NetworkPolicyPeer) {
-	add := func(labels map[string]string, namespaces ...string) {
+	add := func(pods *metav1.LabelSelector, namespaces ...string) {
 		peers = append(peers, networkingv1.NetworkPolicyPeer{
-			PodSelector: &metav1.LabelSelector{MatchLabels: labels},
+			PodSelector: pods,
 			NamespaceSelector: &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{{
 				Key: corev1.LabelMetadataName, Operator: metav1.LabelSelectorOpIn, Values: slices.Compact(slices.Sorted(slices.Values(namespaces))),
 			}}},
 		})
 	}
+	const envoyGatewayNamespace = "envoy-gateway-system"
 	traefik := []string{"traefik", "kube-system"}
 	for _, g := range in.Pool.Spec.Gateways {
 		traefik = append(traefik, g.Namespace)
@@ -107,11 +108,13 @@ func (in Input) gatewayPeers() (peers []networkingv1.NetworkPolicyPeer) {
 			continue // no pod has it as a label, and the API server would reject the selector
 		}
 		const owner = "gateway.envoyproxy.io/owning-gateway-"
-		add(map[string]string{owner + "namespace": g.Namespace, owner + "name": g.Name}, g.Namespace, "envoy-gateway-system")
-		add(map[string]string{gatewayv1.GatewayNameLabelKey: g.Name}, g.Namespace)
+		add(metav1.SetAsLabelSelector(map[string]string{owner + "namespace": g.Namespace, owner + "name": g.Name}), g.Namespace, envoyGatewayNamespace)
+		add(metav1.SetAsLabelSelector(map[string]string{gatewayv1.GatewayNameLabelKey: g.Name}), g.Namespace)
 	}
 	if len(in.Pool.Spec.Gateways) > 0 {
-		add(map[string]string{labelName: "traefik"}, traefik...)
+		add(metav1.SetAsLabelSelector(map[string]string{labelName: "traefik"}), traefik...)
+		isMerged := metav1.LabelSelectorRequirement{Key: "gateway.envoyproxy.io/owning-gatewayclass", Operator: metav1.LabelSelectorOpExists}
+		add(&metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{isMerged}}, envoyGatewayNamespace)
 	}
 	return peers
 }

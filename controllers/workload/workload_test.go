@@ -277,6 +277,7 @@ func TestTheProxiesOfGatewaysAreAllowed(t *testing.T) {
 		"gateway.envoyproxy.io/owning-gateway-name=public,gateway.envoyproxy.io/owning-gateway-namespace=edge where kubernetes.io/metadata.name in (edge,envoy-gateway-system)",
 		"gateway.networking.k8s.io/gateway-name=public where kubernetes.io/metadata.name in (edge)",
 		"app.kubernetes.io/name=traefik where kubernetes.io/metadata.name in (edge,kube-system,traefik)",
+		"gateway.envoyproxy.io/owning-gatewayclass where kubernetes.io/metadata.name in (envoy-gateway-system)",
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("proxies (-want +got):\n%s", diff)

@@ -126,12 +126,8 @@ func (c *Compiler) check(source string, want *cel.Type) (*cel.Ast, Reads, error)
 	if !utf8.ValidString(source) {
 		return nil, Reads{}, &Error{Message: "the expression is not UTF-8: use UTF-8"}
 	}
-	if c.env == nil {
-		env, err := newEnvironment()
-		if err != nil {
-			return nil, Reads{}, &Error{Message: err.Error()}
-		}
-		c.env = env
+	if err := c.prepare(); err != nil {
+		return nil, Reads{}, &Error{Message: err.Error()}
 	}
 	tree, issues := c.env.Compile(source)
 	if issues.Err() != nil {
@@ -245,4 +241,12 @@ func place(tree *ast.AST, e ast.Expr) (line, column int) {
 		column -= max(0, strings.IndexByte(e.AsIdent(), '.')) // CEL returns the place of the dot
 	}
 	return max(1, at.Line()), max(0, column) + 1
+}
+
+// prepare creates the environment at its first use.
+func (c *Compiler) prepare() (err error) {
+	if c.env == nil {
+		c.env, err = newEnvironment()
+	}
+	return err
 }

@@ -34,6 +34,8 @@ func (h *handler) readAuth(r *http.Request, s *scratch) error {
 	if !trusted && reports(r.Header) {
 		h.report(UntrustedProxy, peer)
 	}
+	s.req.ForwardAuth = true
+	s.req.SourceIsProxy = trusted && last(r.Header["X-Forwarded-For"]) == "" || !trusted && reports(r.Header)
 	received := canonical.Received{Method: r.Method, Host: r.Host, Target: s.path, Client: r.RemoteAddr}
 	s.denial = http.StatusTooManyRequests
 	if s.path != "" {

@@ -65,6 +65,9 @@ type Finding struct {
 	// AfterResponse means that CostFrom reads the response. Cost is then 0, because it is not known yet.
 	AfterResponse bool `json:"afterResponse,omitempty"`
 
+	// Needs names what the limit needs of a front end, such as claims or slots. It is nil in the answers of releases up to 0.4.
+	Needs []string `json:"needs"`
+
 	// BeyondForwardAuth means that the limit needs verified claims, the body, the response, or the end of the request.
 	BeyondForwardAuth bool `json:"beyondForwardAuth,omitempty"`
 
@@ -177,6 +180,7 @@ func Explain(s *policy.Snapshot, r *Request) (*Explanation, error) {
 
 func findingOf(s *policy.Snapshot, f *match.Finding) Finding {
 	out := Finding{Name: nameOf(f.Limit.Quota), Missing: f.Missing, Shadow: f.Limit.Shadow(), Warnings: f.Limit.Warnings()}
+	out.Needs = f.Limit.Features().Names()
 	if f.Descriptor != match.AllDescriptors {
 		out.Descriptor = &f.Descriptor
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/capability"
 	"github.com/sluice-dev/sluice/internal/table"
 )
 
@@ -166,12 +167,14 @@ func (c *compiler) limit(f *faults, field string, p *Policy, l *Limit) *Compiled
 	out.oneRate = out.overrides == nil && out.From == nil && out.Table == nil
 	c.addThresholds(f, field, out, l)
 	c.markResponseCost(out)
+	lookups := out.Lookups()
+	out.features = capability.Limit{Reads: out.Reads, Lookups: lookups, InFlight: out.Quota.InFlight, Slot: out.Slot != nil, Wait: written.Wait != nil}.Needs()
 	markQuotas(out, compileOnDeny(f, field, l.OnDeny))
 	if out.ReadsBody() {
 		c.snapshot.addBodyReader(out)
 	}
 	out.Work = out.work()
-	out.Parameters, _ = out.Lookups().Names(expression.Query)
+	out.Parameters, _ = lookups.Names(expression.Query)
 	if warnings := mistakesIn(field, out, p, l); len(warnings) > 0 {
 		out.warnings, c.snapshot.warned = &warnings, append(c.snapshot.warned, out)
 	}

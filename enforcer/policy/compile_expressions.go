@@ -5,6 +5,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/capability"
 )
 
 // The values of Policy.Usage.
@@ -116,9 +117,12 @@ func (c *compiler) markResponseCost(out *CompiledLimit) {
 	}
 }
 
-// markQuotas notes in all quotas of a limit what its expressions read, and what its clients get.
+// Features returns what the limit needs of a front end.
+func (l *CompiledLimit) Features() capability.Feature { return l.features }
+
+// markQuotas notes in all quotas of a limit what it needs, and what its clients get.
 func markQuotas(out *CompiledLimit, onDeny *request.OnDeny) {
-	beyond := out.Reads.JWT || out.Reads.JSON || out.Reads.AfterResponse() || out.Quota.InFlight
+	beyond := out.features.Has(capability.BeyondForwardAuth)
 	out.Quota.BeyondForwardAuth, out.Quota.ReadsUsage, out.Quota.OnDeny = beyond, out.Reads.Usage, onDeny
 	for _, o := range out.overrides.list() {
 		if q := o.exception.Quota; q != nil { // nil in an invalid override

@@ -7,6 +7,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/capability"
 	"github.com/sluice-dev/sluice/internal/table"
 )
 
@@ -221,6 +222,7 @@ type CompiledLimit struct {
 	PlainKey bool
 
 	oneRate, dependsOnRequest bool
+	features                  capability.Feature
 
 	// From is that of its own rate, or nil. Table is nil unless an expression reads a row.
 	From  *From

@@ -1,6 +1,8 @@
 package report
 
-import "slices"
+import (
+	"slices"
+)
 
 // Traffic says that a request for a target of some policy has arrived through a Gateway. An enforcer reports it until it
 // restarts, or until no policy has the target.
@@ -23,8 +25,8 @@ type Unsupplied struct {
 	Policy    string `json:"policy"`
 	Limit     string `json:"limit"`
 
-	Value    string `json:"value"`    // jwt, request.json, route, route.rule, response, usage, or limit if it is skipped; or one of the constants
-	Frontend string `json:"frontend"` // as in the label frontend of metrics; empty with the constants
+	Value    string `json:"value"`    // request, descriptors, jwt, request.json, route, route.rule, response, usage, or limit if it is skipped; or one of the constants
+	Frontend string `json:"frontend"` // as in the label frontend of metrics; may be empty with the constants
 
 	// Message describes the effect and the remedy to the author of the policy. It names the limit.
 	Message string `json:"message"`

@@ -59,6 +59,10 @@ type Request struct {
 	// Body says whether the front end can read the body. If it can, limits that need the body wait for it.
 	Body Body
 
+	// ForwardAuth means that a proxy asks about the start of a request, and reports nothing else of it. SourceIsProxy means
+	// that it has not named the client, so HTTP.Source is its own address. Neither affects the decision.
+	ForwardAuth, SourceIsProxy bool
+
 	// Counted selects limits that don't apply: they have counted this request before a proxy redirected it, or the front
 	// end does not support them. It is usually nil.
 	Counted func(*Quota) bool

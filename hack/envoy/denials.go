@@ -66,7 +66,7 @@ func (g *guests) checkDeniedBy() error {
 func namingListener(m *member, pool *program.Enforcer, accessLog string) object {
 	guest := module(object{"domain": "named", "peers": pool.Gossip, "gossipListen": m.gossip})
 	guest["name"] = "module"
-	processor := hook.Filter("", hook.Options{NamesLimit: true})
+	processor := hook.Filter("", hook.Options{})
 	processor["typed_config"].(object)["grpc_service"].(object)["initial_metadata"] = []object{{"key": "sluice-domain", "value": "named"}}
 	limiter := object{"name": "ratelimit", "typed_config": object{
 		"@type": filters + "http.ratelimit.v3.RateLimit", "domain": "named", "timeout": "10s",

@@ -15,8 +15,9 @@ import (
 func TestHooksFitTheirTypes(t *testing.T) {
 	g := &gatewayv1.Gateway{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "edge", Name: "public"},
-		Spec:       gatewayv1.GatewaySpec{Listeners: []gatewayv1.Listener{{Name: "secure", Port: 443, Protocol: gatewayv1.HTTPSProtocolType}}},
+		Spec:       gatewayv1.GatewaySpec{GatewayClassName: "eg", Listeners: []gatewayv1.Listener{{Name: "secure", Port: 443, Protocol: gatewayv1.HTTPSProtocolType}}},
 	}
+	alone, merged := hook.EnvoyGateway{Gateway: g}, hook.EnvoyGateway{Gateway: g, Merged: []*gatewayv1.Gateway{g}}
 	plain := hook.Pool{Service: "sluice.sluice-system.svc"}
 	secure := hook.Pool{Service: plain.Service, Enforcers: "default-enforcers.sluice-system.svc", CA: "PEM"}
 	route := hook.Route{Kind: "HTTPRoute", Namespace: "shop", Name: "cart", Gateways: []string{"edge/public"}}
@@ -27,11 +28,12 @@ func TestHooksFitTheirTypes(t *testing.T) {
 		object       *unstructured.Unstructured
 		right, wrong string // a mistake that the check must find
 	}{
-		{hook.EnvoyPatchPolicy(g, hook.ByListener, plain, hook.Options{OnFailure: hook.Admit}), "allow_mode_override", "mode_override"},
-		{hook.EnvoyPatchPolicy(g, hook.ByPort, secure, hook.Options{OnFailure: hook.Deny}), `"san_type":"DNS"`, `"san_type":0`},
-		{hook.EnvoyPatchPolicy(g, hook.ByListener, plain, hook.Options{MaxWait: time.Second}), "connection_window", "window"},
+		{alone.Patch(plain, hook.Options{OnFailure: hook.Admit}), "allow_mode_override", "mode_override"},
+		{alone.Patch(secure, hook.Options{OnFailure: hook.Deny}), `"san_type":"DNS"`, `"san_type":0`},
+		{alone.Patch(plain, hook.Options{MaxWait: time.Second}), "connection_window", "window"},
 		{hook.EnvoyFilter(g, plain, hook.Options{MaxWait: time.Second}), "connection_window", "window"},
-		{hook.HTTP3PatchPolicy(g, hook.ByListener, hook.Options{OnFailure: hook.Admit}), "jsonPath", "jsonpath"},
+		{merged.Patch(plain, hook.Options{}), "cel_expr_parsed", "parsed"},
+		{merged.Confirmation(merged.Patch(plain, hook.Options{}), []string{"tcp-443"}), "jsonPath", "jsonpath"},
 		{hook.EnvoyFilter(g, plain, hook.Options{OnFailure: hook.Admit, MaxWait: 1500 * time.Millisecond}), "subFilter", "filter"},
 		{hook.EnvoyFilter(g, secure, hook.Options{OnFailure: hook.Deny}), "max_requests", "max_streams"},
 		{hook.Middlewares("sluice-cart", route, plain)[0], "address", "url"},

@@ -50,7 +50,11 @@ const (
 
 // Filter returns the ext_proc filter of a Gateway, which is given as NAMESPACE/NAME. The filter belongs just
 // before the router. It sends the request's headers; an enforcer asks for more if a limit needs it.
-func Filter(gateway string, o Options) map[string]any {
+func Filter(gateway string, o Options) map[string]any { return namedFilter(EnvoyName, gateway, o) }
+
+// namedFilter returns Filter with a name, which is also that of its cluster. Any change of it makes Envoy drain its connections,
+// so it always accepts the metadata that the log of denials needs.
+func namedFilter(name, gateway string, o Options) fields {
 	metadata := list{fields{"key": GatewayMetadata, "value": gateway}}
 	if o.TrustedHops > 0 {
 		metadata = append(metadata, fields{"key": "sluice-trusted-hops", "value": strconv.Itoa(o.TrustedHops)})
@@ -58,16 +62,16 @@ func Filter(gateway string, o Options) map[string]any {
 	if o.MaxWait > 0 {
 		metadata = append(metadata, fields{"key": "sluice-max-wait", "value": seconds(o.MaxWait)})
 	}
-	namespaces := fields{"forwarding_namespaces": fields{"untyped": list{"envoy.filters.http.jwt_authn"}}}
-	if o.NamesLimit {
-		namespaces["receiving_namespaces"] = fields{"untyped": list{EnvoyName}}
+	namespaces := fields{
+		"forwarding_namespaces": fields{"untyped": list{"envoy.filters.http.jwt_authn"}},
+		"receiving_namespaces":  fields{"untyped": list{EnvoyName}},
 	}
 	return fields{
-		"name": EnvoyName,
+		"name": name,
 		"typed_config": fields{
 			"@type": typePrefix + "envoy.extensions.filters.http.ext_proc.v3.ExternalProcessor",
 			"grpc_service": fields{
-				"envoy_grpc":       fields{"cluster_name": EnvoyName},
+				"envoy_grpc":       fields{"cluster_name": name},
 				"initial_metadata": metadata,
 				"retry_policy":     retryPolicy(o),
 			},
@@ -122,13 +126,15 @@ func retryPolicy(o Options) fields {
 // It spreads calls over the healthy addresses of the headless Service. DNS caches can keep those for 30 s, and a
 // rollout can replace all enforcers sooner. So the address of the other Service, which never changes, is the
 // fallback. It has no health check, because each connection to it reaches another enforcer.
-func Cluster(pool Pool, o Options) map[string]any {
+func Cluster(pool Pool, o Options) map[string]any { return namedCluster(EnvoyName, pool, o) }
+
+func namedCluster(name string, pool Pool, o Options) fields {
 	const protocolOptions = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions"
 	cluster := fields{
-		"name":            EnvoyName,
+		"name":            name,
 		"type":            "STRICT_DNS",
 		"connect_timeout": "0.25s",
-		"load_assignment": fields{"cluster_name": EnvoyName, "endpoints": endpoints(pool)},
+		"load_assignment": fields{"cluster_name": name, "endpoints": endpoints(pool)},
 		"typed_extension_protocol_options": fields{protocolOptions: fields{
 			"@type":                typePrefix + protocolOptions,
 			"explicit_http_config": fields{"http2_protocol_options": http2Options(o)},

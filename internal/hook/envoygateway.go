@@ -1,120 +1,127 @@
 package hook
 
 import (
+	"encoding/json"
 	"fmt"
-	"slices"
-	"strings"
+	"hash/crc32"
 
-	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
 
-const listenerType = typePrefix + "envoy.config.listener.v3.Listener"
+// The hook of Envoy Gateway has two EnvoyPatchPolicies.
+//
+// A patch names a listener of Envoy, and that name changes with certificates, with other listeners and with a flag of Envoy
+// Gateway. So the first policy, Patch, has every name that a listener may get. Some of them do not exist, so its status always
+// has the reason ResourceNotFound, which hides any other error. The second policy, Confirmation, changes nothing. It tests that
+// the listeners which exist have the filter, so its status is the verdict.
 
-// Naming is a scheme by which Envoy Gateway names Envoy's listeners. No object says which one is in use, but a
-// patch with the wrong names gets the reason ResourceNotFound.
-type Naming int
-
+// The types of Envoy's resources, as patches and their status name them.
 const (
-	// ByListener is the default scheme: NAMESPACE/GATEWAY/LISTENER, after the first valid listener of a port.
-	ByListener Naming = iota
-
-	// ByPort is the scheme with the runtime flag XDSNameSchemeV2, such as tcp-80.
-	ByPort
+	ListenerType = typePrefix + "envoy.config.listener.v3.Listener"
+	clusterType  = typePrefix + "envoy.config.cluster.v3.Cluster"
 )
 
-// NamingOf returns the scheme with which EnvoyPatchPolicy has built a policy.
-func NamingOf(policy *unstructured.Unstructured) Naming {
-	patches, _, _ := unstructured.NestedSlice(policy.Object, "spec", "jsonPatches")
-	for _, p := range patches {
-		patch, _ := p.(fields)
-		if name, _ := patch["name"].(string); strings.HasPrefix(name, "tcp-") && !strings.Contains(name, "/") {
-			return ByPort
-		}
-	}
-	return ByListener
+// EnvoyGateway is a Gateway of Envoy Gateway. Its listeners include those of its ListenerSets.
+type EnvoyGateway struct {
+	*gatewayv1.Gateway
+
+	// Merged is nil unless the class has mergeGateways. It then has all Gateways of the class, the oldest first.
+	Merged []*gatewayv1.Gateway
 }
 
-// EnvoyPatchPolicy returns the hook of a Gateway of Envoy Gateway. It adds the cluster, and inserts the filter
-// before each router of each port with HTTP or HTTPS. The Gateway's status says which listeners are valid.
-func EnvoyPatchPolicy(g *gatewayv1.Gateway, naming Naming, pool Pool, o Options) *unstructured.Unstructured {
+// PatchName returns the name of a Gateway's Patch. No result of Name begins like it.
+func PatchName(gateway string) string { return shortened("sluice.filter-" + gateway) }
+
+// FormerHTTP3Name returns the name of the policy in which releases up to 0.4 had the patches for HTTP/3.
+func FormerHTTP3Name(gateway string) string { return shortened("sluice.http3-" + gateway) }
+
+// Patch returns the policy that adds the cluster, and inserts the filter before each router of each port with HTTP or HTTPS.
+func (g EnvoyGateway) Patch(pool Pool, o Options) *unstructured.Unstructured {
 	patches := list{fields{
-		"type":      typePrefix + "envoy.config.cluster.v3.Cluster",
-		"name":      EnvoyName,
-		"operation": fields{"op": "add", "path": "", "value": Cluster(pool, o)},
+		"type":      clusterType,
+		"name":      g.envoyName(),
+		"operation": fields{"op": "add", "path": "", "value": namedCluster(g.envoyName(), pool, o)},
 	}}
-	for _, l := range firstOfEachPort(g) {
-		name := fmt.Sprintf("%s/%s", gatewayID(g), l.Name)
-		if naming == ByPort {
-			name = fmt.Sprintf("tcp-%d", l.Port)
+	filter := g.filter(o)
+	for _, port := range g.Ports() {
+		for _, name := range port.Names {
+			patches = append(patches, filterPatch(name, filter))
+			if o.MaxWait > 0 {
+				patches = append(patches, windowPatch(name))
+			}
 		}
-		patches = append(patches, listenerPatch(g, name, o))
-		if o.MaxWait > 0 {
-			patches = append(patches, windowPatch(name))
+		for _, name := range port.QUICNames {
+			patches = append(patches, filterPatch(name, filter))
 		}
 	}
-	return patchPolicy(g, Name(g.Name), patches)
-}
-
-// HTTP3PatchPolicy returns the part of the hook for HTTP/3, or nil if the Gateway has no HTTPS. It needs the
-// cluster of EnvoyPatchPolicy.
-//
-// A ClientTrafficPolicy can add a listener for HTTP/3 to any HTTPS port, without a change of the Gateway. Clients
-// could avoid all limits there, so the patches are always present. Without HTTP/3 they do nothing, and their
-// policy has the reason ResourceNotFound. That reason would hide any other, so they are not part of the main policy.
-func HTTP3PatchPolicy(g *gatewayv1.Gateway, naming Naming, o Options) *unstructured.Unstructured {
-	var patches list
-	for _, l := range firstOfEachPort(g) {
-		plainUDP := func(u gatewayv1.Listener) bool { return u.Port == l.Port && u.Protocol == gatewayv1.UDPProtocolType }
-		if l.Protocol != gatewayv1.HTTPSProtocolType || slices.ContainsFunc(g.Spec.Listeners, plainUDP) {
-			continue
-		}
-		name := fmt.Sprintf("%s/%s-quic", gatewayID(g), l.Name)
-		if naming == ByPort {
-			name = fmt.Sprintf("udp-%d", l.Port)
-		}
-		patches = append(patches, listenerPatch(g, name, o))
-	}
-	if len(patches) == 0 {
-		return nil
-	}
-	u := patchPolicy(g, HTTP3Name(g.Name), patches)
+	u := g.policy(PatchName(g.Name), lastPriority, patches)
 	u.SetAnnotations(map[string]string{
-		"kubernetes.io/description": "Applies rate limits to HTTP/3. ResourceNotFound is normal while HTTP/3 is off.",
+		"kubernetes.io/description": "Applies rate limits. ResourceNotFound is normal: the status of " + Name(g.Name) + " says whether it works.",
 	})
 	return u
 }
 
-// HTTP3Name returns the name of a Gateway's HTTP3PatchPolicy. No result of Name begins like it.
-func HTTP3Name(gateway string) string { return shortened("sluice.http3-" + gateway) }
-
-// firstOfEachPort returns the listeners after which Envoy Gateway names Envoy's HTTP listeners. It makes one of
-// them for each port, and leaves out listeners that it could not program.
-func firstOfEachPort(g *gatewayv1.Gateway) []gatewayv1.Listener {
-	var first []gatewayv1.Listener
-	for _, l := range g.Spec.Listeners {
-		servesHTTP := l.Protocol == gatewayv1.HTTPProtocolType || l.Protocol == gatewayv1.HTTPSProtocolType
-		rejected := slices.ContainsFunc(g.Status.Listeners, func(s gatewayv1.ListenerStatus) bool {
-			return s.Name == l.Name && meta.IsStatusConditionFalse(s.Conditions, string(gatewayv1.ListenerConditionProgrammed))
+// Confirmation returns the policy that tests whether a Patch has added its cluster, and its filter to some listeners.
+func (g EnvoyGateway) Confirmation(patch *unstructured.Unstructured, listeners []string) *unstructured.Unstructured {
+	name := g.envoyName()
+	tests := list{fields{
+		"type":      clusterType,
+		"name":      name,
+		"operation": fields{"op": "test", "path": "/name", "value": name},
+	}}
+	for _, listener := range listeners {
+		tests = append(tests, fields{
+			"type":      ListenerType,
+			"name":      listener,
+			"operation": fields{"op": "test", "jsonPath": httpFilterPath(name), "path": "/name", "value": name},
 		})
-		if servesHTTP && !rejected && !slices.ContainsFunc(first, func(f gatewayv1.Listener) bool { return f.Port == l.Port }) {
-			first = append(first, l)
-		}
 	}
-	return first
+	return g.policy(Name(g.Name), g.confirmationPriority(patch), tests)
 }
 
-// listenerPatch inserts the filter into all filter chains of a listener. With HTTPS, each hostname has one.
-func listenerPatch(g *gatewayv1.Gateway, listener string, o Options) fields {
+// confirmationPriority returns a priority after that of a Patch, which changes with the Patch and with the Gateway's address.
+//
+// Envoy Gateway leaves the old status on a policy that it no longer applies. A new priority is a new generation, for which that
+// status does not count. The address changes when other proxies serve the Gateway, even if no object says why.
+func (g EnvoyGateway) confirmationPriority(patch *unstructured.Unstructured) int64 {
+	const priorities = 1_000_000
+	text, _ := json.Marshal(patch.Object["spec"]) // it has only the types of JSON
+	if len(g.Status.Addresses) > 0 {
+		text = append(text, g.Status.Addresses[0].Value...)
+	}
+	return lastPriority + 1 + int64(crc32.ChecksumIEEE(text)%priorities)
+}
+
+// envoyName returns the name of the filter and of the cluster. Merged Gateways have their own, because their pools and
+// settings may differ.
+func (g EnvoyGateway) envoyName() string {
+	if g.Merged == nil {
+		return EnvoyName
+	}
+	return EnvoyName + "." + g.Namespace + "." + g.Name
+}
+
+// filter returns the filter of the Gateway. Merged Gateways share the filters of a port, so there it skips the virtual hosts
+// of the others.
+func (g EnvoyGateway) filter(o Options) fields {
+	filter := namedFilter(g.envoyName(), gatewayID(g.Gateway), o)
+	if g.Merged == nil {
+		return filter
+	}
+	const owner = "xds.virtual_host_metadata.filter_metadata['envoy-gateway'].resources[0]"
+	isForeign := fmt.Sprintf("!has(xds.virtual_host_metadata) || %[1]s.name != '%[2]s' || %[1]s.namespace != '%[3]s'", owner, g.Name, g.Namespace)
+	return skippedIf(isForeign, filter)
+}
+
+// httpFilterPath selects a filter in all filter chains of a listener. With HTTPS, each hostname has one.
+func httpFilterPath(name string) string { return `$..http_filters[?(@.name=="` + name + `")]` }
+
+func filterPatch(listener string, filter fields) fields {
 	return fields{
-		"type": listenerType,
-		"name": listener,
-		"operation": fields{
-			"op":       "add",
-			"jsonPath": `$..http_filters[?(@.name=="` + routerFilter + `")]`,
-			"value":    Filter(gatewayID(g), o),
-		},
+		"type":      ListenerType,
+		"name":      listener,
+		"operation": fields{"op": "add", "jsonPath": httpFilterPath(routerFilter), "value": filter},
 	}
 }
 
@@ -122,7 +129,7 @@ func listenerPatch(g *gatewayv1.Gateway, listener string, o Options) fields {
 // filter stays if this one fails.
 func windowPatch(listener string) fields {
 	return fields{
-		"type": listenerType,
+		"type": ListenerType,
 		"name": listener,
 		"operation": fields{
 			"op":       "add", // also replaces a value
@@ -133,11 +140,15 @@ func windowPatch(listener string) fields {
 	}
 }
 
-func patchPolicy(g *gatewayv1.Gateway, name string, patches list) *unstructured.Unstructured {
-	return object(EnvoyPatchPolicyKind, name, g, fields{
-		"targetRef":   fields{"group": gatewayv1.GroupName, "kind": "Gateway", "name": g.Name},
+func (g EnvoyGateway) policy(name string, priority int64, patches list) *unstructured.Unstructured {
+	target := fields{"group": gatewayv1.GroupName, "kind": "Gateway", "name": g.Name}
+	if g.Merged != nil {
+		target = fields{"group": gatewayv1.GroupName, "kind": "GatewayClass", "name": string(g.Spec.GatewayClassName)}
+	}
+	return object(EnvoyPatchPolicyKind, name, g.Gateway, fields{
+		"targetRef":   target,
 		"type":        "JSONPatch",
-		"priority":    lastPriority,
+		"priority":    priority,
 		"jsonPatches": patches,
 	})
 }

@@ -75,9 +75,6 @@ type Options struct {
 
 	// MaxWait is how long a request may wait its turn at a limit with the field wait.
 	MaxWait time.Duration
-
-	// NamesLimit lets enforcers set the dynamic metadata that names the limit of a denial.
-	NamesLimit bool
 }
 
 // Name returns the name of the EnvoyPatchPolicy or EnvoyFilter of a Gateway.

@@ -2,7 +2,6 @@ package hook
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -24,52 +23,6 @@ func gateway(listeners ...gatewayv1.Listener) *gatewayv1.Gateway {
 	}
 }
 
-// patched returns the names of the resources that a policy patches.
-func patched(policy *unstructured.Unstructured) (names []string) {
-	if policy == nil {
-		return nil
-	}
-	patches, _, _ := unstructured.NestedSlice(policy.Object, "spec", "jsonPatches")
-	for _, p := range patches {
-		names = append(names, p.(fields)["name"].(string))
-	}
-	return names
-}
-
-func TestEachHTTPListenerOfEnvoyIsPatchedOnce(t *testing.T) {
-	g := gateway(
-		gatewayv1.Listener{Name: "shop", Port: 80, Protocol: "HTTP"},
-		gatewayv1.Listener{Name: "blog", Port: 80, Protocol: "HTTP"},
-		gatewayv1.Listener{Name: "passthrough", Port: 443, Protocol: "TLS"},
-		gatewayv1.Listener{Name: "no-certificate", Port: 443, Protocol: "HTTPS"},
-		gatewayv1.Listener{Name: "secure", Port: 443, Protocol: "HTTPS"},
-		gatewayv1.Listener{Name: "database", Port: 5432, Protocol: "TCP"},
-		gatewayv1.Listener{Name: "admin", Port: 8443, Protocol: "HTTPS"},
-		gatewayv1.Listener{Name: "tunnel", Port: 8443, Protocol: "UDP"},
-	)
-	g.Status.Listeners = []gatewayv1.ListenerStatus{
-		{Name: "shop", Conditions: []metav1.Condition{{Type: "Programmed", Status: metav1.ConditionTrue}}},
-		{Name: "no-certificate", Conditions: []metav1.Condition{{Type: "Programmed", Status: metav1.ConditionFalse}}},
-	}
-	for naming, want := range map[Naming]struct{ tcp, http3 []string }{
-		ByListener: {[]string{"sluice", "edge/public/shop", "edge/public/secure", "edge/public/admin"}, []string{"edge/public/secure-quic"}},
-		ByPort:     {[]string{"sluice", "tcp-80", "tcp-443", "tcp-8443"}, []string{"udp-443"}},
-	} {
-		if got := patched(EnvoyPatchPolicy(g, naming, pool, Options{})); !slices.Equal(got, want.tcp) {
-			t.Errorf("scheme %d patches %q, want %q", naming, got, want.tcp)
-		}
-		if got := NamingOf(EnvoyPatchPolicy(g, naming, pool, Options{})); got != naming {
-			t.Errorf("scheme %d is read as %d", naming, got)
-		}
-		if got := patched(HTTP3PatchPolicy(g, naming, Options{})); !slices.Equal(got, want.http3) {
-			t.Errorf("scheme %d patches %q for HTTP/3, want %q", naming, got, want.http3)
-		}
-	}
-	if p := HTTP3PatchPolicy(gateway(g.Spec.Listeners[0]), ByListener, Options{}); p != nil {
-		t.Errorf("a Gateway without HTTPS has patches for HTTP/3: %q", patched(p))
-	}
-}
-
 func TestOnFailure(t *testing.T) {
 	for onFailure, want := range map[OnFailure]bool{"": true, Admit: true, Deny: false} {
 		if got, found, _ := unstructured.NestedBool(Filter("edge/public", Options{OnFailure: onFailure}), "typed_config", "failure_mode_allow"); !found || got != want {
@@ -82,10 +35,12 @@ func TestHooksBelongToTheirTargets(t *testing.T) {
 	g := gateway(gatewayv1.Listener{Name: "secure", Port: 443, Protocol: "HTTPS"})
 	secure := pool
 	secure.CA = "PEM"
+	merged := EnvoyGateway{g, []*gatewayv1.Gateway{g}}
+	patch := merged.Patch(secure, Options{})
 	for want, u := range map[string]*unstructured.Unstructured{
-		"EnvoyPatchPolicy edge/sluice-public of Gateway public 1":       EnvoyPatchPolicy(g, ByListener, secure, Options{}),
-		"EnvoyPatchPolicy edge/sluice.http3-public of Gateway public 1": HTTP3PatchPolicy(g, ByListener, Options{}),
-		"EnvoyFilter edge/sluice-public of Gateway public 1":            EnvoyFilter(g, secure, Options{}),
+		"EnvoyPatchPolicy edge/sluice.filter-public of Gateway public 1": patch,
+		"EnvoyPatchPolicy edge/sluice-public of Gateway public 1":        merged.Confirmation(patch, []string{"tcp-443"}),
+		"EnvoyFilter edge/sluice-public of Gateway public 1":             EnvoyFilter(g, secure, Options{}),
 	} {
 		u = u.DeepCopy() // panics for a value that is no JSON
 		owner := u.GetOwnerReferences()[0]
@@ -112,9 +67,9 @@ func TestNamesAreValidAndDistinct(t *testing.T) {
 		}
 		seen[name] = true
 	}
-	for _, target := range []string{"a", "grpc-a", "http3-a", "a-b", "a.b", "a--b", long + "1", long + "2"} {
+	for _, target := range []string{"a", "grpc-a", "filter-a", "a-b", "a.b", "a--b", long + "1", long + "2"} {
 		add(patches, Name(target))
-		add(patches, HTTP3Name(target))
+		add(patches, PatchName(target))
 		add(middlewares, MiddlewareName("HTTPRoute", target))
 		add(middlewares, MiddlewareName("GRPCRoute", target))
 		clean, ask := PartNames(MiddlewareName("HTTPRoute", target))
@@ -148,14 +103,14 @@ func TestOnlyAHookWithAWaitGetsMoreRetriesAndPings(t *testing.T) {
 
 func TestOnlyAHookWithAWaitOpensTheConnectionWindow(t *testing.T) {
 	g := gateway(gatewayv1.Listener{Name: "plain", Port: 80, Protocol: "HTTP"}, gatewayv1.Listener{Name: "secure", Port: 443, Protocol: "HTTPS"})
-	for maxWait, want := range map[time.Duration]string{0: "0 0 0", time.Second: "2 0 1"} {
+	for maxWait, want := range map[time.Duration]string{0: "0 0", time.Second: "4 1"} {
 		o := Options{MaxWait: maxWait}
 		windows := func(u *unstructured.Unstructured) int {
 			return strings.Count(fmt.Sprint(u.Object), "initial_connection_window_size")
 		}
-		got := fmt.Sprint(windows(EnvoyPatchPolicy(g, ByListener, pool, o)), windows(HTTP3PatchPolicy(g, ByListener, o)), windows(EnvoyFilter(g, pool, o)))
+		got := fmt.Sprint(windows(EnvoyGateway{Gateway: g}.Patch(pool, o)), windows(EnvoyFilter(g, pool, o)))
 		if got != want {
-			t.Errorf("%v: Envoy Gateway, its HTTP/3 and Istio get %s windows, want %s", maxWait, got, want)
+			t.Errorf("%v: Envoy Gateway and Istio get %s windows, want %s", maxWait, got, want)
 		}
 	}
 }
@@ -172,5 +127,12 @@ func TestNoClientCanMakeEnvoyCloseItsConnection(t *testing.T) {
 	spec := fmt.Sprint(EnvoyFilter(gateway(), Pool{}, Options{}).Object)
 	if !strings.Contains(spec, "max_outbound_control_frames:2147483647 max_outbound_frames:2147483647") {
 		t.Errorf("the hook is %s", spec)
+	}
+}
+
+// Envoy drains its connections when the filter changes, and operators turn the log on during an incident.
+func TestTheFilterIsAlwaysReadyForTheLogOfDenials(t *testing.T) {
+	if spec := fmt.Sprint(Filter("edge/public", Options{})); !strings.Contains(spec, "receiving_namespaces:map[untyped:[sluice]]") {
+		t.Errorf("the filter is %s", spec)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
+	"github.com/sluice-dev/sluice/internal/capability"
 	"github.com/sluice-dev/sluice/internal/textfile"
 )
 
@@ -100,6 +101,12 @@ func readFile(n node) *File {
 		"tables": func(n node) {
 			for _, e := range n.entries("{customers: customers.csv}") {
 				f.Tables = append(f.Tables, Table{e.name, e.value()})
+			}
+		},
+		"frontEnd": func(n node) {
+			var err error
+			if f.FrontEnd, err = capability.Find(n.text()); err != nil {
+				n.fail("%w", err)
 			}
 		},
 		"tests": func(n node) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/enforcer/requestjson"
+	"github.com/sluice-dev/sluice/internal/capability"
 )
 
 // Place is the position of a field, for errors.
@@ -33,6 +34,7 @@ type Value struct {
 type File struct {
 	Policies []Value // files or folders
 	Tables   []Table
+	FrontEnd *capability.FrontEnd // nil if the file names none
 	Tests    []Test
 }
 

@@ -23,8 +23,10 @@ func TestTheDocsShowTheTable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if table := frontends.Markdown(); !strings.Contains(string(page), "\n\n"+table+"\n") {
-		t.Errorf("docs/guarantees.md must have this table under Front ends:\n%s", table)
+	for _, table := range []string{frontends.FeaturesMarkdown(), frontends.Markdown()} {
+		if !strings.Contains(string(page), "\n\n"+table+"\n") {
+			t.Errorf("docs/guarantees.md must have this table under Front ends:\n%s", table)
+		}
 	}
 }
 

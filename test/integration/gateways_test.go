@@ -40,6 +40,7 @@ func TestGateways(t *testing.T) {
 		w.gateway("traefik", "traefik.io/gateway-controller"),
 	}
 	patch := w.checkEnvoyGateway(cart, users[0])
+	w.checkSettings(cart)
 	w.checkTraffic(cart)
 	stock, filter := w.checkIstio()
 	search, middleware := w.checkTraefik()
@@ -79,19 +80,33 @@ func (w *gatewayWorld) checkEnvoyGateway(p *v1alpha1.RateLimitPolicy, gateway *u
 	w.awaitPool(w.epool, v1alpha1.ConditionGatewaysProgrammed, isFalse, "Forbidden: the manager may not write envoypatchpolicies in namespace "+w.edge+": run "+command)
 
 	w.allowHooks(w.edge)
-	patch := w.awaitHook(hook.EnvoyPatchPolicyKind, w.edge, "sluice-envoy", "sluice."+w.operator+".svc")
+	patch := w.awaitHook(hook.EnvoyPatchPolicyKind, w.edge, "sluice.filter-envoy", "sluice."+w.operator+".svc")
 	if owners := patch.GetOwnerReferences(); len(owners) != 1 || owners[0].UID != gateway.GetUID() {
 		w.Errorf("the hook has the owners %v, want the Gateway", owners)
 	}
 	w.awaitAncestor(p, v1alpha1.ConditionProgrammed, v1alpha1.ReasonReconciling)
 	w.judge(patch, "Accepted", isFalse, "Disabled", "")
-	w.awaitPolicy(p, ready, isFalse, "enableEnvoyPatchPolicy")
+	w.awaitPolicy(p, ready, isFalse, "ignores")
 
 	w.judge(patch, "Programmed", isFalse, "ResourceNotFound", "Unable to find xds resources: type.googleapis.com/envoy.config.listener.v3.Listener/"+w.edge+"/envoy/http")
-	patch = w.awaitHook(hook.EnvoyPatchPolicyKind, w.edge, "sluice-envoy", "tcp-80")
-	w.judge(patch, "Programmed", isTrue, "Programmed", "")
+	confirmation := w.awaitHook(hook.EnvoyPatchPolicyKind, w.edge, "sluice-envoy", "tcp-80")
+	w.judge(confirmation, "Programmed", isTrue, "Programmed", "")
 	w.awaitReady(p)
 	return patch
+}
+
+// checkSettings adds and removes a SecurityPolicy that hides the key of a policy.
+func (w *gatewayWorld) checkSettings(p *v1alpha1.RateLimitPolicy) {
+	security := w.add(`{apiVersion: gateway.envoyproxy.io/v1alpha1, kind: SecurityPolicy, metadata: {namespace: SHOP, name: keys},
+		spec: {targetRefs: [{kind: HTTPRoute, name: cart}], apiKeyAuth: {sanitize: true, extractFrom: [{headers: [x-api-key]}]}}}`)
+	w.awaitPolicy(p, v1alpha1.ConditionWarning, isTrue, "apiKeyAuth.sanitize")
+	w.delete(security)
+	wait.For(w, "the warning is gone", func() error {
+		if w.read(p); meta.FindStatusCondition(p.Status.Conditions, v1alpha1.ConditionWarning) != nil {
+			return fmt.Errorf("conditions %v", p.Status.Conditions)
+		}
+		return nil
+	})
 }
 
 func (w *gatewayWorld) checkTraffic(p *v1alpha1.RateLimitPolicy) {

@@ -102,6 +102,7 @@ func (w *gatewayWorld) installCRDs() {
 	}
 	for resource, kind := range map[string]schema.GroupVersionKind{
 		"envoypatchpolicies": hook.EnvoyPatchPolicyKind, "envoyfilters": hook.EnvoyFilterKind, "middlewares": hook.MiddlewareKind,
+		"securitypolicies": hook.EnvoyPatchPolicyKind.GroupVersion().WithKind("SecurityPolicy"),
 	} {
 		w.crds = append(w.crds, w.add(`{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: %s.%s}, spec: {
 			group: %[2]s, scope: Namespaced, names: {plural: %[1]s, kind: %[3]s}, versions: [{name: %s, served: true, storage: true, subresources: {status: {}},

@@ -41,6 +41,7 @@ var rows = []row{
 	{[]string{"enforcer/internal/process/timezone"}, "policies and records find the same zone for a name"},
 	{[]string{"enforcer/internal/sharing/...", "internal/ratelimit", "internal/canonical"}, "sharing uses counters, not requests or policies"},
 	{[]string{"enforcer/expression"}, "expressions read only requests"},
+	{[]string{"internal/capability"}, "all programs compare limits and front ends alike"},
 	{[]string{"enforcer/policy"}, "a document compiles in the manager and in an enforcer"},
 	{[]string{"enforcer/match", "enforcer/account"}, "selecting the counters of a request is separate from storing them"},
 	{[]string{"enforcer/gossip", "enforcer/lease"}, "the two protocols for counters do not know each other"},
@@ -91,7 +92,7 @@ var only = []struct {
 	{"api/v1alpha1", nil, "the API types depend only on those of Kubernetes"},
 	{
 		"controllers/internal/attach",
-		[]string{"api/v1alpha1", "enforcer/expression", "enforcer/policy", "enforcer/report", "internal/hook"},
+		[]string{"api/v1alpha1", "enforcer/expression", "enforcer/policy", "enforcer/report", "internal/capability", "internal/hook"},
 		"hooks and the state of targets are a function of the objects in a cluster",
 	},
 	{"controllers/workload", []string{"api/v1alpha1"}, "the objects of a pool are a function of the API types"},
@@ -104,7 +105,7 @@ var only = []struct {
 	{"cmd/kubectl-sluice", []string{"enforcer/requestjson", "internal/version", "plugin"}, "main only: flags, Options, Run"},
 	{
 		"plugin",
-		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/denial", "internal/importer", "internal/ratelimit", "internal/replay", "internal/replay/page", "internal/suggest", "internal/testfile", "internal/textfile"},
+		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/capability", "internal/denial", "internal/importer", "internal/ratelimit", "internal/replay", "internal/replay/page", "internal/suggest", "internal/testfile", "internal/textfile"},
 		"the plugin uses the answers of enforcers, not their implementation",
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},
@@ -117,7 +118,7 @@ var only = []struct {
 var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide", "enforcer/ring", "enforcer/internal/sharing/...",
 	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/core/...", "enforcer/engine",
-	"internal/canonical", "internal/hook", "internal/table",
+	"internal/canonical", "internal/capability", "internal/hook", "internal/table",
 }
 
 var impureImports = []string{"net", "net/http", "os", "log", "log/slog", "math/rand", "math/rand/v2", "crypto/rand", "runtime/debug", "github.com/prometheus/client_golang/..."}

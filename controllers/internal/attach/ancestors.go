@@ -11,6 +11,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/capability"
 )
 
 // Ancestor is a Gateway through which requests reach the targets of a policy, or a route without a Gateway.
@@ -24,6 +25,16 @@ type Ancestor struct {
 	Ambiguous string           // which requests the enforcers confuse, or ""
 	Needs     string           // the feature for which the targets need enforcers of policy.HookVersion, or ""
 	Traffic   []report.Traffic // the entry in the report of an enforcer, after a request for each target
+
+	// Warnings say where the policy does not do at this Gateway what its author expects.
+	Warnings []Problem
+}
+
+// warn adds a warning, unless the ancestor has it or has enough.
+func (a *Ancestor) warn(reason, message string) {
+	if w := (Problem{reason, message}); !w.none() && len(a.Warnings) < maxWarnings && !slices.Contains(a.Warnings, w) {
+		a.Warnings = append(a.Warnings, w)
+	}
 }
 
 // target is an entry of spec.targetRefs.
@@ -40,10 +51,13 @@ func (p *pass) ancestors(policy *v1alpha1.RateLimitPolicy) []Ancestor {
 		t := target{Key{string(ref.Kind), policy.Namespace, string(ref.Name)}, string(ptr.Deref(ref.SectionName, "")), policy}
 		for _, next := range p.ancestorsOf(t) {
 			a := byKey[next.Key]
+			for _, w := range next.Warnings {
+				a.warn(w.Reason, w.Message)
+			}
 			byKey[next.Key] = Ancestor{
 				Key: next.Key, Accepted: cmp.Or(a.Accepted, next.Accepted), Programmed: cmp.Or(a.Programmed, next.Programmed),
 				Hook: cmp.Or(a.Hook, next.Hook), Ambiguous: cmp.Or(a.Ambiguous, next.Ambiguous), Needs: cmp.Or(a.Needs, next.Needs),
-				Traffic: append(a.Traffic, next.Traffic...),
+				Traffic: append(a.Traffic, next.Traffic...), Warnings: a.Warnings,
 			}
 		}
 	}
@@ -108,9 +122,31 @@ func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
 		p.throughTraefik(&a, g, t, r)
 	case istio:
 		p.throughIstio(&a, t)
+		p.compareWithSettings(&a, g, t, r)
+	default:
+		p.compareWithSettings(&a, g, t, r)
 	}
+	p.compareWithFrontEnd(&a, g, t)
+	a.warn(g.warning.Reason, g.warning.Message)
 	a.Traffic = []report.Traffic{{Gateway: name.String(), Kind: t.Kind, Namespace: t.Namespace, Name: t.Name, Rule: t.rule}}
 	return a
+}
+
+// compareWithFrontEnd reports the limits that need something which a Gateway does not give.
+func (p *pass) compareWithFrontEnd(a *Ancestor, g *gateway, t target) {
+	const waiting = capability.WaitForTokens | capability.WaitForSlot
+	front := g.frontEnd()
+	for _, l := range p.reads.of(t.policy).limits {
+		lacks := front.Lacks(l.features) &^ capability.Descriptors // the policy itself gets a warning for those
+		switch {
+		case lacks.Has(front.Skips):
+			a.Accepted = cmp.Or(a.Accepted, Problem{v1alpha1.ReasonUnsupported, front.Explain(l.name, (lacks & front.Skips).First())})
+		case lacks != 0:
+			a.warn(v1alpha1.ReasonUnsupported, front.Explain(l.name, lacks.First()))
+		case l.features.Has(waiting) && g.MaxWait == 0:
+			a.warn(v1alpha1.ReasonCannotWait, front.Explain(l.name, l.features&waiting))
+		}
+	}
 }
 
 // notInPool returns a problem unless a Gateway, which may be nil, belongs to a pool.

@@ -22,7 +22,8 @@ const (
 	KindHTTPRoute = "HTTPRoute"
 	KindGRPCRoute = "GRPCRoute"
 
-	kindListenerSet = "ListenerSet"
+	kindGatewayClass = "GatewayClass"
+	kindListenerSet  = "ListenerSet"
 )
 
 // Cluster has the objects that a plan depends on. None of them is changed.
@@ -35,6 +36,9 @@ type Cluster struct {
 	ListenerSets Objects[ListenerSet]
 	Routes       map[string]Objects[Route] // by kind
 	Hooks        map[string]Objects[Hook]  // by kind; those with the manager's label, and all Middlewares
+
+	EnvoyProxies Objects[EnvoyProxy]
+	Settings     map[string]Objects[Setting] // by kind
 }
 
 // Pool is an EnforcerPool, and what its spec does not say about the way to its enforcers.

@@ -1,13 +1,15 @@
 package attach
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/internal/hook"
@@ -19,88 +21,119 @@ const (
 	reasonResourceNotFound = "ResourceNotFound"
 )
 
-// patchEnvoyGateway writes the EnvoyPatchPolicies of a Gateway, and reads what Envoy Gateway says about them.
-func (p *pass) patchEnvoyGateway(g *gateway) {
-	key := g.hookKey(hook.EnvoyPatchPolicyKind.Kind)
-	before := p.stored(key)
-	pool := g.pool.forEnvoy(before)
-	naming, other := namingOf(before)
-	wanted := hook.EnvoyPatchPolicy(g.object, naming, pool, g.Options)
-	// An outdated hook can miss its listeners for another reason. The way back to the default is always open.
-	if findsNoListener(before) && before.Spec == SpecOf(wanted) && (other == hook.ByListener || p.writer.MayTryOtherNames(gatewayKey(g.Name))) {
-		naming, wanted = other, hook.EnvoyPatchPolicy(g.object, other, pool, g.Options)
+// enablePatches is the remedy for an Envoy Gateway with its default configuration.
+const enablePatches = "set extensionApis.enableEnvoyPatchPolicy to true in its configuration, and restart it"
+
+// patchEnvoyGateway writes the two EnvoyPatchPolicies of a Gateway, and returns why its listeners may lack the filter.
+// Package hook describes both.
+func (p *pass) patchEnvoyGateway(g *gateway) Problem {
+	confirmationKey := g.hookKey(hook.EnvoyPatchPolicyKind.Kind)
+	p.kept[confirmationKey] = true
+	before := cmp.Or(p.stored(g.patchKey()), p.stored(confirmationKey)) // up to release 0.4, the second had the filter
+	site := hook.EnvoyGateway{Gateway: g.object}
+	if p.isMerged(g, before) {
+		site.Merged = p.gatewaysOfClass(g.object.Spec.GatewayClassName)
 	}
-	stored, problem := p.ensure(wanted)
+	wanted := site.Patch(g.pool.forEnvoy(before), g.Options)
+	patch, problem := p.ensure(wanted)
 	if !problem.none() {
 		p.keepHooks(g)
-		g.Programmed = problem
-		return
+		return problem
 	}
-	g.Hook = "Envoy Gateway has applied " + key.String()
-	g.Accepted, g.Programmed = verdict(stored)
-	// The status of this one does not count, because it finds no listener while HTTP/3 is off.
-	if http3 := hook.HTTP3PatchPolicy(g.object, naming, g.Options); http3 != nil {
-		if _, problem := p.ensure(http3); !problem.none() {
-			g.Programmed = problem
+	g.Hook = "Envoy Gateway has applied " + patch.Key.String()
+
+	missing, unapplied := missingResources(patch)
+	listeners, unnamed := existingListeners(site, missing)
+	if !unapplied.none() {
+		listeners = nil
+	}
+	confirmation, problem := p.ensure(site.Confirmation(wanted, listeners))
+	if problem = cmp.Or(problem, unapplied, unnamed); !problem.none() {
+		return problem
+	}
+	if problem = verdict(confirmation); problem.Reason == v1alpha1.ReasonPatchRejected {
+		problem.Message += "; the log of Envoy Gateway says why it could not apply " + patch.Name
+	}
+	return problem
+}
+
+// patchKey identifies the EnvoyPatchPolicy with the filter.
+func (g *gateway) patchKey() Key {
+	return Key{hook.EnvoyPatchPolicyKind.Kind, g.Name.Namespace, hook.PatchName(g.Name.Name)}
+}
+
+// isMerged reports whether the class of a Gateway has mergeGateways. If that cannot be read, it keeps the answer of the
+// hook so far, which may be nil, and adds a warning.
+func (p *pass) isMerged(g *gateway, stored *Hook) bool {
+	class := p.Classes.Items[types.NamespacedName{Name: string(g.object.Spec.GatewayClassName)}]
+	if class.EnvoyProxy.Name == "" {
+		return false
+	}
+	if proxy := p.EnvoyProxies.Items[class.EnvoyProxy]; proxy != nil {
+		return proxy.MergeGateways
+	}
+	if problem := p.EnvoyProxies.unreadable(); !problem.none() {
+		g.warning = Problem{problem.Reason, "the limits do not apply if the GatewayClass has mergeGateways, because " + problem.Message}
+	}
+	return stored != nil && stored.TargetKind == kindGatewayClass
+}
+
+// gatewaysOfClass returns the Gateways of a class with their ListenerSets, the oldest first, as Envoy Gateway orders them.
+func (p *pass) gatewaysOfClass(class gatewayv1.ObjectName) []*gatewayv1.Gateway {
+	if all, known := p.merged[class]; known {
+		return all
+	}
+	var all []*gatewayv1.Gateway
+	for _, name := range sortedNames(p.Gateways.Items) {
+		if g := p.Gateways.Items[name]; g.Spec.GatewayClassName == class {
+			complete, _ := p.withListenersOfSets(g) // a connected Gateway reports the problem itself
+			all = append(all, complete)
 		}
 	}
+	slices.SortStableFunc(all, func(a, b *gatewayv1.Gateway) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	p.merged[class] = all
+	return all
+}
+
+// missingResources returns the resources of Envoy that a patch has not found, each as TYPE/NAME. It returns a problem if Envoy
+// Gateway has not applied the patch.
+func missingResources(patch *Hook) ([]string, Problem) {
+	c := meta.FindStatusCondition(patch.Conditions, v1alpha1.ConditionProgrammed)
+	if c == nil || c.Reason != reasonResourceNotFound {
+		return nil, verdict(patch)
+	}
+	_, list, _ := strings.Cut(strings.TrimSuffix(c.Message, "."), ": ")
+	return strings.Split(list, ","), Problem{}
+}
+
+// existingListeners returns the names that Envoy's listeners have now. It returns a problem if a port has none of its names.
+func existingListeners(site hook.EnvoyGateway, missing []string) (names []string, problem Problem) {
+	isMissing := func(name string) bool { return slices.Contains(missing, hook.ListenerType+"/"+name) }
+	for _, port := range site.Ports() {
+		found := slices.DeleteFunc(port.Names, isMissing)
+		if len(found) == 0 && port.Serves && problem.none() {
+			problem = Problem{v1alpha1.ReasonPatchRejected, fmt.Sprintf("Envoy Gateway has no listener with a known name for port %d of Gateway %s/%s: "+
+				"check the Gateway's status, or turn on the runtime flag XDSNameSchemeV2", port.Number, site.Namespace, site.Name)}
+		}
+		names = slices.Concat(names, found, slices.DeleteFunc(port.QUICNames, isMissing))
+	}
+	return names, problem
 }
 
 // verdict translates the status of an EnvoyPatchPolicy.
-func verdict(h *Hook) (accepted, programmed Problem) {
-	if h.Merged {
-		return Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("Envoy Gateway rejects %s, because the GatewayClass has mergeGateways: "+
-			"use a class without it, or spec.domain as in docs/proxies.md", h.Key)}, Problem{}
+func verdict(h *Hook) Problem {
+	if meta.IsStatusConditionTrue(h.Conditions, v1alpha1.ConditionProgrammed) {
+		return Problem{}
 	}
 	for _, c := range h.Conditions {
 		switch {
 		case c.Status != metav1.ConditionFalse || c.Type != v1alpha1.ConditionAccepted && c.Type != v1alpha1.ConditionProgrammed:
 		case c.Reason == reasonDisabled:
-			return Problem{}, Problem{v1alpha1.ReasonPatchDisabled, fmt.Sprintf("Envoy Gateway ignores %s: "+
-				"set extensionApis.enableEnvoyPatchPolicy to true in its configuration, and restart it", h.Key)}
+			return Problem{v1alpha1.ReasonPatchDisabled, fmt.Sprintf("Envoy Gateway ignores %s: %s", h.Key, enablePatches)}
 		default:
-			return Problem{}, Problem{v1alpha1.ReasonPatchRejected, fmt.Sprintf("Envoy Gateway says %s about %s: %s", c.Reason, h.Key, c.Message)}
+			return Problem{v1alpha1.ReasonPatchRejected, fmt.Sprintf("Envoy Gateway says %s about %s: %s", c.Reason, h.Key, c.Message)}
 		}
 	}
-	if !meta.IsStatusConditionTrue(h.Conditions, v1alpha1.ConditionProgrammed) {
-		return Problem{}, Problem{v1alpha1.ReasonReconciling, fmt.Sprintf("Envoy Gateway has not applied %s yet", h.Key)}
-	}
-	return Problem{}, Problem{}
-}
-
-// namingOf returns the names of listeners that a hook uses, and the other ones. The hook may be nil.
-func namingOf(h *Hook) (used, other hook.Naming) {
-	if h != nil && h.Naming == hook.ByPort {
-		return hook.ByPort, hook.ByListener
-	}
-	return hook.ByListener, hook.ByPort
-}
-
-// findsNoListener reports whether Envoy Gateway knows none of the listeners that a hook patches. The hook may be nil.
-func findsNoListener(h *Hook) bool {
-	if h == nil {
-		return false
-	}
-	c := meta.FindStatusCondition(h.Conditions, v1alpha1.ConditionProgrammed)
-	if c == nil || c.Reason != reasonResourceNotFound {
-		return false
-	}
-	missing := strings.TrimSuffix(c.Message, ".") + "," // a list of TYPE/NAME
-	return !slices.ContainsFunc(patchedListeners(h), func(name string) bool { return !strings.Contains(missing, "Listener/"+name+",") })
-}
-
-// patchedListeners returns Envoy's names of the listeners in an EnvoyPatchPolicy.
-func patchedListeners(h *Hook) (names []string) {
-	var spec struct {
-		Patches []struct{ Type, Name string } `json:"jsonPatches"`
-	}
-	if json.Unmarshal([]byte(h.Spec), &spec) != nil {
-		return nil
-	}
-	for _, patch := range spec.Patches {
-		if strings.HasSuffix(patch.Type, ".Listener") {
-			names = append(names, patch.Name)
-		}
-	}
-	return names
+	return Problem{v1alpha1.ReasonReconciling, fmt.Sprintf("Envoy Gateway has not applied %s yet. If that lasts, %s. "+
+		"If that configuration has mergeGateways, repeat it in an EnvoyProxy of the GatewayClass", h.Key, enablePatches)}
 }

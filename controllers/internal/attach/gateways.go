@@ -10,6 +10,7 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
+	"github.com/sluice-dev/sluice/internal/capability"
 	"github.com/sluice-dev/sluice/internal/hook"
 )
 
@@ -38,6 +39,19 @@ type gateway struct {
 	implementation v1alpha1.Implementation
 	refused        bool     // the enforcers would refuse the calls of its hook, so it has none
 	routes         []*Route // that it has accepted; only for Traefik
+	warning        Problem  // for all its policies
+}
+
+// frontEnd returns what the Gateway's implementation gives a limit.
+func (g *gateway) frontEnd() *capability.FrontEnd {
+	switch g.implementation {
+	case istio:
+		return capability.Istio
+	case traefik:
+		return capability.TraefikGateway
+	default:
+		return capability.EnvoyGateway
+	}
 }
 
 // planPool writes the hooks of a pool's Gateways. Older pools come first.
@@ -48,9 +62,7 @@ func (p *pass) planPool(pool *Pool) {
 		maxWait, _ := time.ParseDuration(entry.MaxWait) // the API server has checked it; without one, no request waits
 		g := &gateway{
 			GatewayState: GatewayState{Name: name}, pool: pool, implementation: entry.Implementation,
-			Options: hook.Options{
-				OnFailure: hook.OnFailure(entry.OnFailure), TrustedHops: int(entry.TrustedHops), MaxWait: maxWait, NamesLimit: pool.Spec.DenialLog != nil,
-			},
+			Options: hook.Options{OnFailure: hook.OnFailure(entry.OnFailure), TrustedHops: int(entry.TrustedHops), MaxWait: maxWait},
 		}
 		if first := p.gateways[name]; first != nil {
 			g.Accepted = Problem{v1alpha1.ReasonGatewayNotInPool, fmt.Sprintf(
@@ -84,7 +96,8 @@ func (p *pass) planGateway(g *gateway) {
 		p.keepHooks(g)
 		return
 	}
-	unhooked := p.addListenerSets(g)
+	var unhooked Problem
+	g.object, unhooked = p.withListenersOfSets(g.object)
 	if g.Accepted = g.refusal(); !g.Accepted.none() {
 		g.refused = true
 		return
@@ -96,8 +109,7 @@ func (p *pass) planGateway(g *gateway) {
 		p.keepHooks(g)
 		g.Programmed = Problem{v1alpha1.ReasonReconciling, "the hook waits for a usable certificate in spec.tls of EnforcerPool " + g.pool.Name}
 	case g.implementation == envoyGateway:
-		p.patchEnvoyGateway(g)
-		g.Programmed = cmp.Or(g.Programmed, unhooked) // the other hooks name no listeners
+		g.Programmed = cmp.Or(p.patchEnvoyGateway(g), unhooked) // the other hooks name no listeners
 	default:
 		key := g.hookKey(hook.EnvoyFilterKind.Kind)
 		_, g.Programmed = p.ensure(hook.EnvoyFilter(g.object, g.pool.forEnvoy(p.stored(key)), g.Options))
@@ -168,7 +180,8 @@ func (g *gateway) unsupported(why string) Problem {
 func (p *pass) keepHooks(g *gateway) {
 	p.kept[g.hookKey(hook.EnvoyFilterKind.Kind)] = true
 	p.kept[g.hookKey(hook.EnvoyPatchPolicyKind.Kind)] = true
-	p.kept[Key{hook.EnvoyPatchPolicyKind.Kind, g.Name.Namespace, hook.HTTP3Name(g.Name.Name)}] = true
+	p.kept[g.patchKey()] = true
+	p.kept[Key{hook.EnvoyPatchPolicyKind.Kind, g.Name.Namespace, hook.FormerHTTP3Name(g.Name.Name)}] = true
 }
 
 func (g *gateway) hookKey(kind string) Key {

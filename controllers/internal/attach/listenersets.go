@@ -49,25 +49,27 @@ func ListenerSetOf(u *unstructured.Unstructured) (*ListenerSet, error) {
 	return s, nil
 }
 
-// addListenerSets gives a Gateway the listeners of the sets that it has accepted, the oldest first. It returns a problem if the
-// Gateway has more sets than the manager can read.
-func (p *pass) addListenerSets(g *gateway) Problem {
+// withListenersOfSets returns a Gateway with the listeners of the sets that it has accepted, the oldest first. It returns a problem
+// if the Gateway has more sets than the manager can read.
+func (p *pass) withListenersOfSets(from *gatewayv1.Gateway) (*gatewayv1.Gateway, Problem) {
+	gateway := types.NamespacedName{Namespace: from.Namespace, Name: from.Name}
 	var sets []*ListenerSet
 	for _, name := range sortedNames(p.ListenerSets.Items) {
-		if s := p.ListenerSets.Items[name]; s.Gateway == g.Name && s.Accepted {
+		if s := p.ListenerSets.Items[name]; s.Gateway == gateway && s.Accepted {
 			sets = append(sets, s)
 		}
 	}
 	slices.SortStableFunc(sets, func(a, b *ListenerSet) int { return cmp.Compare(a.Created, b.Created) })
-	g.object = g.object.DeepCopy()
+	g := from.DeepCopy()
 	for _, s := range sets {
-		g.object.Spec.Listeners, g.object.Status.Listeners = append(g.object.Spec.Listeners, s.Listeners...), append(g.object.Status.Listeners, s.Rejected...)
+		g.Spec.Listeners = append(g.Spec.Listeners, s.Listeners...)
+		g.Status.Listeners = append(g.Status.Listeners, s.Rejected...)
 	}
-	if attached := int(ptr.Deref(g.object.Status.AttachedListenerSets, 0)); attached > len(sets) {
+	if attached := int(ptr.Deref(g.Status.AttachedListenerSets, 0)); attached > len(sets) {
 		why := cmp.Or(p.ListenerSets.Problem, Problem{v1alpha1.ReasonReconciling, "wait until their status says Accepted"})
-		return Problem{why.Reason, fmt.Sprintf("the hook lacks the listeners of %d of the ListenerSets of %s: %s", attached-len(sets), gatewayKey(g.Name), why.Message)}
+		return g, Problem{why.Reason, fmt.Sprintf("the hook lacks the listeners of %d of the ListenerSets of %s: %s", attached-len(sets), gatewayKey(gateway), why.Message)}
 	}
-	return Problem{}
+	return g, Problem{}
 }
 
 // withListenerSets returns a route whose parents include the Gateways of its ListenerSets.

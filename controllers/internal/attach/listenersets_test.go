@@ -23,14 +23,14 @@ func TestListenerSetsGetTheHook(t *testing.T) {
 	w.listenerSet("site", "envoy", 8080, "True")
 	w.listenerSet("stranger", "envoy", 9090, "False")
 	w.plan()
-	if got, want := patchedListeners(w.hook("EnvoyPatchPolicy", "sluice-envoy")), []string{"shop/envoy/http", "shop/envoy/https", "shop/envoy/shop/site/web"}; !slices.Equal(got, want) {
-		t.Errorf("the hook patches %q, want %q", got, want)
+	for listener, want := range map[string]bool{"shared": true, "site": true, "stranger": false} {
+		if got := strings.Contains(w.patch().Spec, `"shop/envoy/shop/`+listener+`/web"`); got != want {
+			t.Errorf("the hook has the set %s: %t, want %t", listener, got, want)
+		}
 	}
 	w.ListenerSets = Objects[ListenerSet]{Problem: forbidden}
 	w.Gateways.Items[types.NamespacedName{Namespace: "shop", Name: "envoy"}].Status.AttachedListenerSets = new(int32(2))
-	w.plan()
-	w.hook("EnvoyPatchPolicy", "sluice-envoy").Conditions = append(w.hook("EnvoyPatchPolicy", "sluice-envoy").Conditions, Problem{}.Condition(v1alpha1.ConditionProgrammed, ""))
-	if got := w.plan().Pools["default"].Gateways[0].Programmed; got.Reason != v1alpha1.ReasonForbidden || !strings.Contains(got.Message, "2 of the ListenerSets") {
+	if got := w.applyAll(); got.Reason != v1alpha1.ReasonForbidden || !strings.Contains(got.Message, "2 of the ListenerSets") {
 		t.Errorf("with unreadable ListenerSets, the Gateway has %v", got)
 	}
 }

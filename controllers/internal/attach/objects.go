@@ -19,25 +19,47 @@ import (
 // leave the result unchanged, so they start no new plan.
 
 // Class is a GatewayClass.
-type Class struct{ Controller string }
+type Class struct {
+	Controller string
+	EnvoyProxy types.NamespacedName // in its parametersRef; zero without one
+}
 
 // ClassOf reads a GatewayClass.
 func ClassOf(u *unstructured.Unstructured) (*Class, error) {
-	controller, _, err := unstructured.NestedString(u.Object, "spec", "controllerName")
-	return &Class{controller}, err
+	var full gatewayv1.GatewayClass
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, &full); err != nil {
+		return nil, err
+	}
+	c := &Class{Controller: string(full.Spec.ControllerName)}
+	if ref := full.Spec.ParametersRef; ref != nil && string(ref.Group) == hook.EnvoyPatchPolicyKind.Group && ref.Kind == "EnvoyProxy" {
+		c.EnvoyProxy = types.NamespacedName{Namespace: string(ptr.Deref(ref.Namespace, metav1.NamespaceDefault)), Name: ref.Name}
+	}
+	return c, nil
 }
 
-// GatewayOf reads a Gateway: its class, its listeners, and which of them are not programmed.
+// EnvoyProxy has the settings of a class of Envoy Gateway.
+type EnvoyProxy struct{ MergeGateways bool }
+
+// EnvoyProxyOf reads an EnvoyProxy.
+func EnvoyProxyOf(u *unstructured.Unstructured) (*EnvoyProxy, error) {
+	merges, _, err := unstructured.NestedBool(u.Object, "spec", "mergeGateways")
+	return &EnvoyProxy{merges}, err
+}
+
+// GatewayOf reads a Gateway: its class, its first address, its listeners, and which of them are not programmed.
 func GatewayOf(u *unstructured.Unstructured) (*gatewayv1.Gateway, error) {
 	var full gatewayv1.Gateway
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, &full); err != nil {
 		return nil, err
 	}
-	g := &gatewayv1.Gateway{ObjectMeta: metav1.ObjectMeta{Namespace: full.Namespace, Name: full.Name, UID: full.UID}}
+	g := &gatewayv1.Gateway{ObjectMeta: metav1.ObjectMeta{
+		Namespace: full.Namespace, Name: full.Name, UID: full.UID, Labels: full.Labels, CreationTimestamp: full.CreationTimestamp,
+	}}
 	g.Spec.GatewayClassName = full.Spec.GatewayClassName
 	for _, l := range full.Spec.Listeners {
 		g.Spec.Listeners = append(g.Spec.Listeners, gatewayv1.Listener{Name: l.Name, Port: l.Port, Protocol: l.Protocol, Hostname: l.Hostname})
 	}
+	g.Status.Addresses = full.Status.Addresses[:min(1, len(full.Status.Addresses))]
 	g.Status.AttachedListenerSets = full.Status.AttachedListenerSets
 	for _, l := range full.Status.Listeners {
 		g.Status.Listeners = appendRejected(g.Status.Listeners, l.Name, l.Conditions)
@@ -66,14 +88,10 @@ type Hook struct {
 	// Labeled means that the object has the manager's label. Ours means that the manager has created it.
 	Labeled, Ours bool
 
-	// Conditions are those that Envoy Gateway has written for this generation.
+	// TargetKind is the kind that an EnvoyPatchPolicy targets. Conditions are those that Envoy Gateway has written about that
+	// kind, for this generation.
+	TargetKind string
 	Conditions []metav1.Condition
-
-	// Naming is that of the listeners in an EnvoyPatchPolicy.
-	Naming hook.Naming
-
-	// Merged means that Envoy Gateway runs all Gateways of the class in the same proxies.
-	Merged bool
 
 	// Chain has the Middlewares that a Middleware consists of, and Changes what it does to a request itself.
 	Chain   []Key
@@ -90,7 +108,7 @@ const (
 func HookOf(u *unstructured.Unstructured) (*Hook, error) {
 	h := &Hook{
 		Key: Key{u.GetKind(), u.GetNamespace(), u.GetName()}, UID: u.GetUID(), Generation: u.GetGeneration(),
-		Labeled: u.GetLabels()[LabelManagedBy] == Manager, Naming: hook.NamingOf(u),
+		Labeled: u.GetLabels()[LabelManagedBy] == Manager,
 	}
 	for _, o := range u.GetOwnerReferences() {
 		if owner := (Key{o.Kind, h.Namespace, o.Name}); slices.Contains(hookNames(owner), h.Name) {
@@ -120,7 +138,7 @@ func SpecOf(u *unstructured.Unstructured) string {
 func hookNames(owner Key) []string {
 	switch owner.Kind {
 	case KindGateway:
-		return []string{hook.Name(owner.Name), hook.HTTP3Name(owner.Name)}
+		return []string{hook.Name(owner.Name), hook.PatchName(owner.Name), hook.FormerHTTP3Name(owner.Name)}
 	case KindHTTPRoute, KindGRPCRoute:
 		return []string{hook.MiddlewareName(owner.Kind, owner.Name)}
 	}
@@ -133,16 +151,13 @@ func (h *Hook) readStatus(u *unstructured.Unstructured) error {
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, &status); err != nil {
 		return err
 	}
-	var merged []metav1.Condition
+	h.TargetKind, _, _ = unstructured.NestedString(u.Object, "spec", "targetRef", "kind")
+	isStale := func(c metav1.Condition) bool { return c.ObservedGeneration != h.Generation }
 	for _, a := range status.Ancestors {
-		current := slices.DeleteFunc(a.Conditions, func(c metav1.Condition) bool { return c.ObservedGeneration != h.Generation })
-		if ptr.Deref(a.AncestorRef.Kind, "") == "GatewayClass" {
-			merged = append(merged, current...)
-		} else {
-			h.Conditions = append(h.Conditions, current...)
+		// A class with mergeGateways rejects the patches of all Gateways, also of those in other classes.
+		if string(ptr.Deref(a.AncestorRef.Kind, KindGateway)) == h.TargetKind {
+			h.Conditions = append(h.Conditions, slices.DeleteFunc(a.Conditions, isStale)...)
 		}
 	}
-	// Each class with mergeGateways rejects the patches of all Gateways, also of those in other classes.
-	h.Merged = len(merged) > 0 && len(h.Conditions) == 0
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -22,10 +23,6 @@ type Writer interface {
 
 	// Remove deletes a hook.
 	Remove(h *Hook) Problem
-
-	// MayTryOtherNames reports whether the hook of a Gateway may change to the other names of listeners now. It
-	// limits the writes for a Gateway where both are wrong.
-	MayTryOtherNames(gateway Key) bool
 }
 
 // Plan is the result for a cluster. It is immutable.
@@ -78,11 +75,16 @@ type pass struct {
 	plan   *Plan
 
 	byTarget    map[Key][]*v1alpha1.RateLimitPolicy
-	gateways    map[types.NamespacedName]*gateway // of all pools
-	middlewares map[Key]middleware                // by route
-	collisions  map[Key][]policy.Collision        // by route
-	sharesNames map[Key]bool                      // routes, see policy.SharedNames
-	kept        map[Key]bool                      // hooks that are not obsolete
+	gateways    map[types.NamespacedName]*gateway             // of all pools
+	middlewares map[Key]middleware                            // by route
+	collisions  map[Key][]policy.Collision                    // by route
+	sharesNames map[Key]bool                                  // routes, see policy.SharedNames
+	kept        map[Key]bool                                  // hooks that are not obsolete
+	merged      map[gatewayv1.ObjectName][]*gatewayv1.Gateway // by class, see gatewaysOfClass
+
+	routes    []*Route
+	settings  *settingIndex
+	conflicts map[conflictKey]*conflicts
 }
 
 // Plan writes the hooks that a cluster needs, and returns the state of its pools and policies.
@@ -92,6 +94,7 @@ func (pl *Planner) Plan(c *Cluster, w Writer) *Plan {
 		plan:     &Plan{Pools: map[string]PoolPlan{}, Policies: map[types.NamespacedName]PolicyPlan{}, HookKinds: map[string]bool{}},
 		gateways: map[types.NamespacedName]*gateway{}, middlewares: map[Key]middleware{},
 		collisions: map[Key][]policy.Collision{}, sharesNames: map[Key]bool{}, kept: map[Key]bool{}, byTarget: map[Key][]*v1alpha1.RateLimitPolicy{},
+		merged: map[gatewayv1.ObjectName][]*gatewayv1.Gateway{}, settings: newSettingIndex(c.Settings), conflicts: map[conflictKey]*conflicts{},
 	}
 	for i := range c.Policies {
 		for _, t := range c.Policies[i].Spec.TargetRefs {
@@ -105,9 +108,9 @@ func (pl *Planner) Plan(c *Cluster, w Writer) *Plan {
 	for i := range pools {
 		p.planPool(&pools[i])
 	}
-	routes := p.allRoutes()
-	p.addIstioRoutes(routes)
-	p.planMiddlewares(routes)
+	p.routes = p.allRoutes()
+	p.addIstioRoutes(p.routes)
+	p.planMiddlewares(p.routes)
 	for i := range c.Policies {
 		policy := &c.Policies[i]
 		name := types.NamespacedName{Namespace: policy.Namespace, Name: policy.Name}

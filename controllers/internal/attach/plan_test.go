@@ -1,13 +1,11 @@
 package attach
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
@@ -77,7 +75,7 @@ func TestAncestors(t *testing.T) {
 			p.Spec.Limits = []v1alpha1.Limit{{Name: "org", Key: []v1alpha1.Expression{"row['org']"}}}
 		}, "traefik: .*limit org reads jwt.*"},
 		"Traefik and a response": {onTraefik(v1alpha1.Limit{Cost: new(v1alpha1.Expression("response.status"))}), "traefik: .*limit second reads response.*"},
-		"Traefik and usage":      {onTraefik(v1alpha1.Limit{Cost: new(v1alpha1.Expression("usage.total"))}), "traefik: .*limit second reads usage.*"},
+		"Traefik and usage":      {onTraefik(v1alpha1.Limit{Cost: new(v1alpha1.Expression("usage.total"))}), "traefik: .*limit second reads response or usage.*"},
 		"Traefik and inFlight":   {onTraefik(v1alpha1.Limit{InFlight: &v1alpha1.InFlight{}}), "traefik: .*limit second has inFlight.*"},
 		"Traefik and a rule":     {func(w *world) { w.route("cart", true, "name: traefik"); w.policy(cart + "/checkout") }, "traefik: .*remove sectionName.*"},
 		"Traefik's Gateway needs the filter where rules have backends": {func(w *world) {
@@ -162,7 +160,7 @@ func TestPermissiveKeepsTheProtocolOfAHook(t *testing.T) {
 	}{{nil, false}, {permissive, false}, {&v1alpha1.TLS{}, true}, {permissive, true}, {nil, false}} {
 		w.Pools[0].Spec.TLS = step.tls
 		w.plan()
-		if got := strings.Contains(w.hook("EnvoyPatchPolicy", "sluice-envoy").Spec, "PEM"); got != step.want {
+		if got := strings.Contains(w.hook("EnvoyPatchPolicy", "sluice.filter-envoy").Spec, "PEM"); got != step.want {
 			t.Errorf("step %d: TLS is %t, want %t", i, got, step.want)
 		}
 	}
@@ -170,7 +168,7 @@ func TestPermissiveKeepsTheProtocolOfAHook(t *testing.T) {
 
 func TestWhichHooksStay(t *testing.T) {
 	all := []string{
-		"EnvoyFilter sluice-istio", "EnvoyPatchPolicy sluice-envoy", "EnvoyPatchPolicy sluice.http3-envoy", "Middleware sluice-cart", "Middleware sluice-search",
+		"EnvoyFilter sluice-istio", "EnvoyPatchPolicy sluice-envoy", "EnvoyPatchPolicy sluice.filter-envoy", "Middleware sluice-cart", "Middleware sluice-search",
 	}
 	for name, tc := range map[string]struct {
 		change func(*world)
@@ -206,59 +204,6 @@ func TestWhichHooksStay(t *testing.T) {
 			t.Errorf("%s: the hooks are %q, want %q", name, got, tc.want)
 		} else if spec := w.hook("Middleware", "sluice-cart").Spec; strings.Contains(spec, "forwardAuth") == tc.idle {
 			t.Errorf("%s: the referenced Middleware is %s", name, spec)
-		}
-	}
-}
-
-func TestTheStatusOfAnEnvoyPatchPolicy(t *testing.T) {
-	ancestor := func(kind, condition, status, reason string, generation int) string {
-		return fmt.Sprintf(`{ancestorRef: {kind: %s}, conditions: [{type: %s, status: %q, reason: %s, observedGeneration: %d}]}`, kind, condition, status, reason, generation)
-	}
-	merged, applied := ancestor("GatewayClass", "Accepted", "False", "Invalid", 2), ancestor("Gateway", "Programmed", "True", "Programmed", 2)
-	for ancestors, want := range map[string]string{
-		"":                      v1alpha1.ReasonReconciling,
-		applied:                 "",
-		merged:                  v1alpha1.ReasonUnsupported,
-		merged + ", " + applied: "",
-		ancestor("Gateway", "Programmed", "True", "Programmed", 1): v1alpha1.ReasonReconciling,
-		ancestor("Gateway", "Accepted", "False", "Disabled", 2):    v1alpha1.ReasonPatchDisabled,
-		ancestor("Gateway", "Programmed", "False", "Invalid", 2):   v1alpha1.ReasonPatchRejected,
-	} {
-		text := `{kind: EnvoyPatchPolicy, metadata: {generation: 2}, status: {ancestors: [` + ancestors + `]}}`
-		for _, h := range with(newWorld(t), Objects[Hook]{}, HookOf, text).Items {
-			if accepted, programmed := verdict(h); accepted.Reason+programmed.Reason != want {
-				t.Errorf("%s: %v and %v, want the reason %q", ancestors, accepted, programmed, want)
-			}
-		}
-	}
-}
-
-func TestTheNamesOfListeners(t *testing.T) {
-	w := newWorld(t)
-	w.plan()
-	byListener, byPort := []string{"shop/envoy/http", "shop/envoy/https"}, []string{"tcp-80", "tcp-443"}
-	for i, step := range []struct {
-		missing  []string
-		mayRetry bool
-		want     []string
-	}{
-		{byListener[1:], true, byListener}, // the other listener was found, so the scheme is right
-		{byListener, false, byListener},
-		{byListener, true, byPort},
-		{byPort[:1], true, byPort},
-		{byPort, false, byListener},
-	} {
-		const kind = "type.googleapis.com/envoy.config.listener.v3.Listener/"
-		w.hook("EnvoyPatchPolicy", "sluice-envoy").Conditions = []metav1.Condition{{
-			Type: "Programmed", Status: "False", Reason: "ResourceNotFound", Message: "Unable to find xds resources: " + kind + strings.Join(step.missing, ","+kind),
-		}}
-		w.mayRetry = step.mayRetry
-		w.plan()
-		if got := patchedListeners(w.hook("EnvoyPatchPolicy", "sluice-envoy")); !slices.Equal(got, step.want) {
-			t.Fatalf("step %d: the hook patches %q, want %q", i, got, step.want)
-		}
-		if http3 := w.hook("EnvoyPatchPolicy", "sluice.http3-envoy").Spec; strings.Contains(http3, "udp-443") != slices.Equal(step.want, byPort) {
-			t.Errorf("step %d: the hook for HTTP/3 has the other names: %s", i, http3)
 		}
 	}
 }

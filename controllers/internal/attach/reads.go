@@ -1,7 +1,6 @@
 package attach
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/expression"
+	"github.com/sluice-dev/sluice/internal/capability"
 )
 
 // readsCache remembers what each policy reads, because finding out compiles its expressions.
@@ -18,8 +18,16 @@ type policyReads struct {
 	generation int64
 	used       bool // since the last sweep
 
-	lookups           expression.Lookups // of the limits that forward auth supports
-	beyondForwardAuth Problem            // the first of the other limits
+	limits  []limitReads
+	lookups expression.Lookups // of the limits that Traefik does not skip
+}
+
+// limitReads is what a limit needs of its front end.
+type limitReads struct {
+	name             string
+	features         capability.Feature
+	lookups          expression.Lookups
+	claimsWithSpaces []string // see expression.Compiler.ClaimsWithSpaces
 }
 
 // of returns what a policy reads.
@@ -36,12 +44,10 @@ func (c *readsCache) of(p *v1alpha1.RateLimitPolicy) *policyReads {
 		(*c)[p.UID] = entry
 		table := tableOf(p)
 		for i := range p.Spec.Limits {
-			l := &p.Spec.Limits[i]
-			reads, lookups := readsOf(l, table)
-			if why := needsEnvoy(l, reads); why == "" {
-				entry.lookups = expression.NewLookups(append(entry.lookups, lookups...))
-			} else if entry.beyondForwardAuth.none() {
-				entry.beyondForwardAuth = Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("limit %s %s", l.Name, why)}
+			l := readsOf(&p.Spec.Limits[i], table)
+			entry.limits = append(entry.limits, l)
+			if !l.features.Has(capability.TraefikGateway.Skips) {
+				entry.lookups = expression.NewLookups(append(entry.lookups, l.lookups...))
 			}
 		}
 	}
@@ -82,24 +88,6 @@ func (c *readsCache) sweep() {
 	}
 }
 
-// needsEnvoy describes what a limit needs and forward auth lacks, or returns "".
-func needsEnvoy(l *v1alpha1.Limit, reads expression.Reads) string {
-	const remedy = "remove the limit, or use a Gateway of Envoy Gateway"
-	switch {
-	case reads.JWT:
-		return "reads jwt, and Traefik sends no verified claims: read a header that your authentication sets"
-	case reads.JSON:
-		return "reads request.json, and Traefik sends no body: " + remedy
-	case reads.Response:
-		return "reads response, and Traefik does not report the response: " + remedy
-	case reads.Usage:
-		return "reads usage, and Traefik does not report the response: " + remedy
-	case l.InFlight != nil:
-		return "has inFlight, and Traefik does not report the end of a request: " + remedy
-	}
-	return ""
-}
-
 // tableOf returns the table of a policy, without rows. It returns nil if the policy has none, or its key is invalid.
 func tableOf(p *v1alpha1.RateLimitPolicy) *expression.Table {
 	if p.Spec.Table == nil {
@@ -115,14 +103,23 @@ func tableOf(p *v1alpha1.RateLimitPolicy) *expression.Table {
 
 // readsOf returns what the expressions of a limit read. An expression with a row also reads what the table's key does.
 // It skips invalid expressions, which the policy's own condition reports.
-func readsOf(l *v1alpha1.Limit, table *expression.Table) (reads expression.Reads, lookups expression.Lookups) {
+func readsOf(l *v1alpha1.Limit, table *expression.Table) limitReads {
 	type reader interface {
+		Source() string
 		Reads() expression.Reads
 		Lookups() expression.Lookups
 	}
+	compiler := expression.Compiler{DryRun: true, Table: table}
+	all := capability.Limit{InFlight: l.InFlight != nil, Slot: l.InFlight != nil && l.InFlight.Slot != nil, Wait: l.Wait != nil}
+	var claimsWithSpaces []string
 	add := func(e reader, err error) {
-		if err == nil {
-			reads, lookups = reads.Union(e.Reads()), append(lookups, e.Lookups()...)
+		if err != nil {
+			return
+		}
+		all.Reads = all.Reads.Union(e.Reads())
+		all.Lookups = expression.NewLookups(append(all.Lookups, e.Lookups()...))
+		if e.Reads().JWT {
+			claimsWithSpaces = append(claimsWithSpaces, compiler.ClaimsWithSpaces(e.Source())...)
 		}
 	}
 	conditions, numbers := slices.Clone(l.When), []v1alpha1.Expression{l.Rate.From.Requests, l.Rate.From.StartDay}
@@ -135,7 +132,6 @@ func readsOf(l *v1alpha1.Limit, table *expression.Table) (reads expression.Reads
 			numbers = append(numbers, o.Rate.From.Requests, o.Rate.From.StartDay)
 		}
 	}
-	compiler := expression.Compiler{DryRun: true, Table: table}
 	for _, source := range conditions {
 		add(compiler.Bool(string(source)))
 	}
@@ -147,5 +143,5 @@ func readsOf(l *v1alpha1.Limit, table *expression.Table) (reads expression.Reads
 			add(compiler.Int(string(source)))
 		}
 	}
-	return reads, lookups
+	return limitReads{l.Name, all.Needs(), all.Lookups, claimsWithSpaces}
 }

@@ -20,6 +20,7 @@ import (
 type Route struct {
 	Key
 	Created   int64 // in Unix seconds
+	Labels    map[string]string
 	Hostnames []string
 	Rules     []Rule
 	Matches   []policy.Match
@@ -47,11 +48,21 @@ type Rule struct {
 	Name                    string
 	Forwards                bool // it has backends, unlike a redirect
 	Filters, BackendFilters []Filter
+
+	// These describe the filters for Envoy, including those of the backends. The names of headers are in lower case.
+	SetHeaders              []string // of the request: set or added
+	ReplacedResponseHeaders []string // set or removed
+
+	// RouteFilters are the rule's own HTTPRouteFilters of Envoy Gateway.
+	RouteFilters []types.NamespacedName
 }
 
 // RouteOf reads an HTTPRoute or a GRPCRoute. Apart from the matches, the fields that it needs are the same in both.
 func RouteOf(u *unstructured.Unstructured) (*Route, error) {
-	r := &Route{Key: Key{u.GetKind(), u.GetNamespace(), u.GetName()}, Created: u.GetCreationTimestamp().Unix(), Sections: map[types.NamespacedName][]string{}}
+	r := &Route{
+		Key: Key{u.GetKind(), u.GetNamespace(), u.GetName()}, Labels: u.GetLabels(), Created: u.GetCreationTimestamp().Unix(),
+		Sections: map[types.NamespacedName][]string{},
+	}
 	object := runtime.DeepCopyJSON(map[string]any{"spec": u.Object["spec"], "status": u.Object["status"]})
 	rules, _, _ := unstructured.NestedFieldNoCopy(object, "spec", "rules")
 	list, _ := rules.([]any)
@@ -69,7 +80,10 @@ func RouteOf(u *unstructured.Unstructured) (*Route, error) {
 	}
 	for _, from := range full.Spec.Rules {
 		rule := Rule{Name: string(ptr.Deref(from.Name, "")), Forwards: len(from.BackendRefs) > 0, Filters: filtersOf(r.Namespace, from.Filters)}
+		rule.addRouteFilters(r.Namespace, from.Filters)
+		rule.addHeaderFilters(from.Filters)
 		for _, b := range from.BackendRefs {
+			rule.addHeaderFilters(b.Filters)
 			rule.BackendFilters = append(rule.BackendFilters, filtersOf(string(ptr.Deref(b.Namespace, gatewayv1.Namespace(r.Namespace))), b.Filters)...)
 		}
 		r.Rules = append(r.Rules, rule)
@@ -79,6 +93,32 @@ func RouteOf(u *unstructured.Unstructured) (*Route, error) {
 	}
 	r.orderParents()
 	return r, nil
+}
+
+func (r *Rule) addRouteFilters(namespace string, filters []gatewayv1.HTTPRouteFilter) {
+	for _, f := range filters {
+		if ref := f.ExtensionRef; ref != nil && ref.Kind == KindHTTPRouteFilter {
+			r.RouteFilters = append(r.RouteFilters, types.NamespacedName{Namespace: namespace, Name: string(ref.Name)})
+		}
+	}
+}
+
+func (r *Rule) addHeaderFilters(filters []gatewayv1.HTTPRouteFilter) {
+	for _, f := range filters {
+		if m := f.RequestHeaderModifier; m != nil {
+			for _, h := range slices.Concat(m.Set, m.Add) {
+				r.SetHeaders = append(r.SetHeaders, strings.ToLower(string(h.Name)))
+			}
+		}
+		if m := f.ResponseHeaderModifier; m != nil {
+			for _, h := range m.Set {
+				r.ReplacedResponseHeaders = append(r.ReplacedResponseHeaders, strings.ToLower(string(h.Name)))
+			}
+			for _, name := range m.Remove {
+				r.ReplacedResponseHeaders = append(r.ReplacedResponseHeaders, strings.ToLower(name))
+			}
+		}
+	}
 }
 
 func (r *Route) orderParents() {

@@ -20,7 +20,7 @@ func (p *pass) throughTraefik(a *Ancestor, g *gateway, t target, r *Route) {
 		a.Programmed = p.attachToTraefik(a, g, t, r)
 		a.Hook = "the route refers to " + p.middlewares[r.Key].String()
 	}
-	a.Accepted = cmp.Or(a.Accepted, ruleOfTraefik(t), p.reads.of(t.policy).beyondForwardAuth)
+	a.Accepted = cmp.Or(a.Accepted, ruleOfTraefik(t))
 }
 
 // attachAllToTraefik checks that Traefik asks about all routes of a Gateway, as the Gateway's policies need.

@@ -146,16 +146,3 @@ func TestHooksDeclareTheWaitOfTheirGateway(t *testing.T) {
 		}
 	}
 }
-
-// Without the log a hook must not change, because Envoy would drain its listeners.
-func TestHooksTakeMetadataOnlyWithALogOfDenials(t *testing.T) {
-	w := newWorld(t)
-	w.Pools[0].Spec.Gateways = []v1alpha1.PoolGateway{{Namespace: "shop", Name: "istio"}}
-	for _, log := range []*v1alpha1.DenialLog{nil, {LinesPerSecond: 100}} {
-		w.Pools[0].Spec.DenialLog = log
-		w.plan()
-		if f := w.hook("EnvoyFilter", "sluice-istio").Spec; strings.Contains(f, `"receiving_namespaces":{"untyped":["sluice"]}`) != (log != nil) {
-			t.Errorf("with %v, the hook is %s", log, f)
-		}
-	}
-}

@@ -22,13 +22,13 @@ type world struct {
 	*testing.T
 	Cluster
 	planner  Planner
-	mayRetry bool
 	readOnly bool // the manager may not write hooks
 }
 
 func newWorld(t *testing.T) *world {
-	w := &world{T: t, mayRetry: true}
+	w := &world{T: t}
 	w.Routes, w.Hooks = map[string]Objects[Route]{}, map[string]Objects[Hook]{}
+	w.Settings = map[string]Objects[Setting]{}
 	w.gateway("envoy", "gateway.envoyproxy.io/gatewayclass-controller")
 	w.gateway("istio", "istio.io/gateway-controller")
 	w.gateway("traefik", "traefik.io/gateway-controller")
@@ -122,9 +122,6 @@ func (w *world) Ensure(wanted *unstructured.Unstructured) (*Hook, Problem) {
 	w.Hooks[wanted.GetKind()] = with(w, w.Hooks[wanted.GetKind()], HookOf, string(text))
 	return w.hook(wanted.GetKind(), wanted.GetName()), Problem{}
 }
-
-// MayTryOtherNames implements Writer.
-func (w *world) MayTryOtherNames(Key) bool { return w.mayRetry }
 
 func (w *world) hook(kind, name string) *Hook {
 	return w.Hooks[kind].Items[types.NamespacedName{Namespace: "shop", Name: name}]

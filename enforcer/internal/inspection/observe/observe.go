@@ -24,6 +24,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/enforcer/rls"
+	"github.com/sluice-dev/sluice/internal/capability"
 )
 
 // Observer records calls. It is safe for concurrent use. Create one with New.
@@ -86,12 +87,7 @@ func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Ans
 		} else if !ans.KnownDomain {
 			o.unknownDomain(req.Domain, kept)
 		}
-		if kept && ans.KnownDomain {
-			o.noteSupplies(frontend, req, ans)
-		}
-		if kept || ans.Reserves { // a sample could miss the few calls that take slots
-			o.noteSlots(req, ans)
-		}
+		o.noteFeatures(&decided{frontend, frontEndOf(frontend, req), req, ans}, kept)
 		if len(ans.Applied) > 0 && o.requests.Sample(req.Domain) {
 			o.noteKeys(req)
 		}
@@ -106,9 +102,21 @@ func (o *Observer) domainOf(req *request.Request) *policy.Domain {
 	return nil
 }
 
-func (o *Observer) noteSupplies(frontend string, req *request.Request, ans *request.Answer) {
-	if domain := o.domainOf(req); domain != nil {
-		o.supplies.add(o.now(), frontend, domain, req, ans)
+// noteFeatures compares a call with what its limits need, if it is sampled or may show something new.
+func (o *Observer) noteFeatures(c *decided, sampled bool) {
+	if c.frontEnd == capability.ForwardAuth || c.frontEnd == capability.RateLimitProtocol {
+		sampled = o.supplies.isFirst(o.now, c) || sampled
+	}
+	if sampled || c.ans.Reserves { // a sample could miss the few calls that take slots
+		o.noteSlots(c)
+	}
+	if !sampled || !c.ans.KnownDomain {
+		return
+	}
+	if domain := o.domainOf(c.req); domain != nil {
+		for _, u := range o.supplies.add(o.now(), domain, c) {
+			o.warn(u.String())
+		}
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
+	"github.com/sluice-dev/sluice/internal/capability"
 )
 
 // impatience notes the limits with wait that have denied requests at once, because their callers could not wait. It is safe
@@ -69,14 +70,14 @@ func waitWarnings(s *policy.Snapshot, limits map[uint64]bool) (all []report.Unsu
 		if !limits[m.Limit] || m.Variant != 0 || s.Queues[m.Limit].UpTo == 0 {
 			continue
 		}
-		forwardAuth := "?wait= in the address of forward auth; the rate limit protocol never waits"
+		feature := capability.WaitForTokens
 		if m.InFlight {
-			forwardAuth = "remove wait; forward auth and the rate limit protocol never wait for a slot"
+			feature = capability.WaitForSlot
 		}
 		all = append(all, report.Unsupplied{
 			Namespace: m.Quota.Namespace, Policy: m.Quota.Policy, Limit: m.Quota.Limit, Value: report.MaxWait,
-			Message: fmt.Sprintf("limit %s has wait, but denies requests at once because their callers declare no time to wait: "+
-				"set maxWait of the Gateway in the EnforcerPool, the field wait of /v1/reserve, MaxWait of the Go client, or %s", m.Quota.Limit, forwardAuth),
+			Message: fmt.Sprintf("limit %s has wait, but denies requests at once because their callers declare no time to wait: %s",
+				m.Quota.Limit, capability.Setups(feature)),
 		})
 	}
 	return all

@@ -1,7 +1,6 @@
 package observe
 
 import (
-	"fmt"
 	"maps"
 	"sync"
 
@@ -9,10 +8,11 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/capability"
 )
 
 // slotGrace is how long checks must keep arriving without a slot being taken before their limit gets a warning. So neither a
-// check by hand raises one, nor a proxy that asks just before the application reserves.
+// check by hand raises one, nor a program that checks just before it reserves. A front end that cannot take slots gets no grace.
 const slotGrace = 5 * limit.Second
 
 // slotUses finds the limits on requests in flight that limit nothing, because their callers only check whether a slot is free.
@@ -30,21 +30,22 @@ type slotUse struct {
 
 	firstCheck limit.Instant
 	warned     bool
+	frontEnd   *capability.FrontEnd // of the last check
 }
 
 // noteSlots notes whether a decided request shows that slots are taken, and logs the warnings that begin.
-func (o *Observer) noteSlots(req *request.Request, ans *request.Answer) {
-	for i := range ans.Applied {
-		v := &ans.Applied[i]
+func (o *Observer) noteSlots(c *decided) {
+	for i := range c.ans.Applied {
+		v := &c.ans.Applied[i]
 		if !v.Quota.InFlight || v.Quota.Per == 0 || v.Unavailable {
 			continue
 		}
 		name := nameOf(v.Quota)
 		switch {
-		case ans.Reserves || showsSlotsInUse(v):
+		case c.ans.Reserves || showsSlotsInUse(v):
 			o.slots.noteTaken(o.now(), name)
-		case req.Cost > 0 && o.slots.noteCheck(o.now(), name):
-			for _, u := range slotWarnings(o.engine.Snapshot(), name) {
+		case c.req.Cost > 0 && o.slots.noteCheck(o.now(), name, c.frontEnd):
+			if u, found := slotWarning(o.engine.Snapshot(), name, c.frontEnd); found {
 				o.warn(u.String())
 			}
 		}
@@ -65,7 +66,7 @@ func (s *slotUses) noteTaken(now limit.Instant, name policy.Name) {
 }
 
 // noteCheck notes a call that has neither taken a slot nor found one in use. It reports whether a warning begins.
-func (s *slotUses) noteCheck(now limit.Instant, name policy.Name) (begins bool) {
+func (s *slotUses) noteCheck(now limit.Instant, name policy.Name, from *capability.FrontEnd) (begins bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pruneLocked(now)
@@ -76,7 +77,8 @@ func (s *slotUses) noteCheck(now limit.Instant, name policy.Name) (begins bool) 
 	if use.taken {
 		return false
 	}
-	begins = !use.warned && now.Sub(use.firstCheck) >= slotGrace
+	begins = !use.warned && (from.Lacks(capability.Slots) != 0 || now.Sub(use.firstCheck) >= slotGrace)
+	use.frontEnd = from
 	use.warned = use.warned || begins
 	use.until = now.Add(suppliedFor)
 	s.limits[name] = use
@@ -93,8 +95,9 @@ func (s *slotUses) pruneLocked(now limit.Instant) {
 	}
 }
 
-// current returns the limits whose slots are taken, and those that are only checked.
-func (s *slotUses) current(now limit.Instant) (taken, onlyChecked []policy.Name) {
+// current returns the limits whose slots are taken, and the front ends of those that are only checked.
+func (s *slotUses) current(now limit.Instant) (taken []policy.Name, onlyChecked map[policy.Name]*capability.FrontEnd) {
+	onlyChecked = map[policy.Name]*capability.FrontEnd{}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for name, use := range s.limits {
@@ -103,7 +106,7 @@ func (s *slotUses) current(now limit.Instant) (taken, onlyChecked []policy.Name)
 		case use.taken:
 			taken = append(taken, name)
 		case use.warned:
-			onlyChecked = append(onlyChecked, name)
+			onlyChecked[name] = use.frontEnd
 		}
 	}
 	return taken, onlyChecked
@@ -118,20 +121,26 @@ func (o *Observer) SlotsTaken() (all []string) {
 	return all
 }
 
-// slotWarnings returns the warning for each of some limits that still has slots. A limit that identifies its slots gets none,
-// because plain checks can take them.
-func slotWarnings(s *policy.Snapshot, names ...policy.Name) (all []report.Unsupplied) {
-	for _, name := range names {
-		l := s.Limit(name)
-		if l == nil || !l.Quota.InFlight || l.Slot != nil {
-			continue
+// warnings returns one for each limit that is only checked.
+func (s *slotUses) warnings(now limit.Instant, snapshot *policy.Snapshot) (all []report.Unsupplied) {
+	_, onlyChecked := s.current(now)
+	for name, from := range onlyChecked {
+		if u, found := slotWarning(snapshot, name, from); found {
+			all = append(all, u)
 		}
-		all = append(all, report.Unsupplied{
-			Namespace: name.Namespace, Policy: name.Policy, Limit: name.Limit, Value: report.Slot,
-			Message: fmt.Sprintf("limit %s has inFlight, but its callers take no slots, so it limits nothing: "+
-				"forward auth, the rate limit protocol and plain checks never see the end of a request, "+
-				"so write rate instead of inFlight, or use ext_proc, the Envoy module, the Go middleware or /v1/reserve", name.Limit),
-		})
 	}
 	return all
+}
+
+// slotWarning returns the warning for a limit that a front end only checks. There is none if the limit no longer has slots, or
+// if it names them and plain checks of the front end can take them.
+func slotWarning(s *policy.Snapshot, name policy.Name, from *capability.FrontEnd) (_ report.Unsupplied, found bool) {
+	l := s.Limit(name)
+	if l == nil || !l.Features().Has(capability.Slots|from.Lacks(capability.NamedSlots)) {
+		return report.Unsupplied{}, false
+	}
+	return report.Unsupplied{
+		Namespace: name.Namespace, Policy: name.Policy, Limit: name.Limit, Value: report.Slot,
+		Message: from.Explain(name.Limit, l.Features()&slotFeatures),
+	}, true
 }

@@ -57,7 +57,7 @@ func TestChecksThatTakeNoSlotGetAWarning(t *testing.T) {
 		change   func(*policy.Limit)
 		warned   bool
 	}{
-		"forward auth":            {"http", func(*policy.Limit) {}, true},
+		"a plain check":           {"http", func(*policy.Limit) {}, true},
 		"the rate limit protocol": {"rls", func(*policy.Limit) {}, true},
 		"the gRPC client":         {"client", func(*policy.Limit) {}, true},
 		"a shared capacity":       {"http", share, true},

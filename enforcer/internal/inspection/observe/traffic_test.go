@@ -137,8 +137,8 @@ func TestValuesThatAFrontEndCannotSupply(t *testing.T) {
 			}
 		}
 		frontend(o, "envoy").Decide(&request.Request{Domain: "rules", Cost: 1, HTTP: &request.HTTP{Route: &request.Route{Name: "cart"}}}, &request.Answer{})
-		check("after checks", "envoy rules route.rule: read request.path", "extproc tokens usage: set spec.usage.format", "http claims jwt: use ext_proc",
-			"http logins response: use ext_proc", "http models request.json: use ext_proc", "http routes route: use targetRefs,", "http rules route: use targetRefs,", "http tokens usage: use ext_proc")
+		check("after checks", "envoy rules route.rule: read request.path", "extproc tokens usage: set spec.usage.format", "http claims jwt: send jwt,",
+			"http logins response: reserve, and", "http models request.json: send json,", "http routes route: send route,", "http rules route: send route,", "http tokens usage: reserve, and")
 
 		if _, err := frontend(o, "http").Reserve(&request.Request{Domain: "tokens", Cost: 1}, &request.Answer{}, time.Minute); err != nil {
 			t.Fatal(err)
@@ -146,7 +146,7 @@ func TestValuesThatAFrontEndCannotSupply(t *testing.T) {
 		policies = []policy.Policy{shopPolicy("claims", "request.path", ""), shopPolicy("routes", "route.name", ""), shopPolicy("tokens", "''", "usage.output")}
 		policies[2].Usage = policy.OpenAI
 		load(t, o, policy.New("default", policies))
-		check("after corrections", "http routes route: use targetRefs,")
+		check("after corrections", "http routes route: send route,")
 
 		time.Sleep(suppliedFor.Duration())
 		check("without recent calls")

@@ -1,0 +1,104 @@
+package plugin
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/inspect"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/capability"
+	"github.com/sluice-dev/sluice/internal/testfile"
+)
+
+// FrontEnds returns the values of Explain.FrontEnd.
+func FrontEnds() []string { return capability.Names() }
+
+// In the following functions, a nil front end means that the user has named none.
+
+// deliveredClaims returns the claims of a token as the limits get them. Attached means that the request comes through a Gateway.
+func deliveredClaims(claims map[string]any, front *capability.FrontEnd, attached bool) map[string]any {
+	switch {
+	case front != nil:
+		return front.Deliver(claims)
+	case attached:
+		return capability.AnyGateway().Deliver(claims)
+	}
+	return claims
+}
+
+// isAttached reports whether a domain is that of a route, or of a policy with targets.
+func isAttached(s *policy.Snapshot, domain string) bool {
+	return request.IsRouteDomain(domain) || slices.ContainsFunc(s.Document.Policies, func(p policy.Policy) bool {
+		return p.Domain == domain && len(p.Targets) > 0
+	})
+}
+
+// unsupported says why a front end cannot enforce a limit with some needs, or returns "".
+func unsupported(front *capability.FrontEnd, limit string, needs capability.Feature) string {
+	if front == nil || front.Lacks(needs) == 0 {
+		return ""
+	}
+	return front.Explain(limit, front.Lacks(needs).First())
+}
+
+// unsupportedIn returns a warning for each limit of a snapshot that a front end cannot enforce.
+func unsupportedIn(s *policy.Snapshot, front *capability.FrontEnd) (warnings []string) {
+	var domains []string
+	for i := range s.Document.Policies {
+		domains = append(domains, s.Document.Policies[i].Domain)
+	}
+	for _, domain := range distinct(domains) {
+		for _, l := range s.Domain(domain).Limits {
+			if why := unsupported(front, l.Quota.Limit, l.Features()); why != "" {
+				warnings = append(warnings, l.Quota.Namespace+"/"+l.Quota.Policy+": "+why)
+			}
+		}
+	}
+	return warnings
+}
+
+// warnAboutFrontEnd adds a warning to each limit of an explanation that a front end cannot enforce.
+func warnAboutFrontEnd(e *inspect.Explanation, front *capability.FrontEnd) error {
+	for i := range e.Limits {
+		f := &e.Limits[i]
+		if front != nil && f.Needs == nil {
+			return errors.New("--front-end needs enforcers of this release: upgrade them, or explain the policy's file with -f")
+		}
+		if why := unsupported(front, f.Limit, capability.Named(f.Needs)); why != "" && !slices.Contains(f.Warnings, why) {
+			f.Warnings = append(slices.Clip(f.Warnings), why)
+		}
+	}
+	return nil
+}
+
+// checkFrontEnd returns an error if a front end cannot send a request of a test, or cannot enforce one of its limits.
+// A limit for the other kind of request, with or without descriptors, does not apply in the test either.
+func checkFrontEnd(front *capability.FrontEnd, r *testfile.Request, limits []*policy.CompiledLimit) error {
+	const kinds = capability.Request | capability.Descriptors
+	if front == nil {
+		return nil
+	}
+	switch lacks := front.Lacks(kinds | capability.Rule); {
+	case r.Fields.Descriptors != nil && lacks.Has(capability.Descriptors):
+		return fmt.Errorf("%s sends no descriptors: remove them, or change frontEnd", front.Title)
+	case r.Fields.Method != "" && lacks.Has(capability.Request):
+		return fmt.Errorf("%s sends only descriptors: write descriptors and nothing else of the request, or change frontEnd", front.Title)
+	case request.IsRouteDomain(r.Domain) && !front.Attaches:
+		return fmt.Errorf("%s knows no targets: write domain instead of target, or change frontEnd", front.Title)
+	case hasRule(r.Domain) && lacks.Has(capability.Rule):
+		return fmt.Errorf("%s does not report the rule of a route: remove it from the target, or change frontEnd", front.Title)
+	}
+	for _, l := range limits {
+		if why := unsupported(front, l.Quota.Limit, l.Features()); why != "" && !front.Lacks(l.Features()).Has(kinds) {
+			return fmt.Errorf("policy %s/%s: %s", l.Quota.Namespace, l.Quota.Policy, why)
+		}
+	}
+	return nil
+}
+
+func hasRule(domain string) bool {
+	route, _ := request.ParseRoute(domain)
+	return route.Rule != ""
+}

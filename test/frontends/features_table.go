@@ -1,0 +1,51 @@
+package frontends
+
+import (
+	"strings"
+
+	"github.com/sluice-dev/sluice/internal/capability"
+)
+
+// featureTitles has the row of each feature in the docs.
+var featureTitles = map[capability.Feature]string{
+	capability.Request:       "`request.*` and cookies",
+	capability.Descriptors:   "`descriptor[...]`",
+	capability.Address:       "`source.address`",
+	capability.Route:         "`route.name`, `route.namespace`",
+	capability.Rule:          "`route.rule`",
+	capability.Claims:        "`jwt[...]`",
+	capability.Body:          "`request.json[...]`",
+	capability.Response:      "a cost from `response.*` or `usage.*`",
+	capability.Slots:         "`inFlight`",
+	capability.NamedSlots:    "`inFlight` with `slot`",
+	capability.WaitForTokens: "`wait` for tokens",
+	capability.WaitForSlot:   "`wait` for a slot",
+}
+
+// FeaturesMarkdown returns the table of package capability for the docs.
+func FeaturesMarkdown() string {
+	var lines []string
+	add := func(title string, cell func(*capability.FrontEnd) string) {
+		line := "| " + title
+		for _, e := range capability.FrontEnds() {
+			line += " | " + cell(e)
+		}
+		lines = append(lines, line+" |")
+	}
+	add("a limit with", func(e *capability.FrontEnd) string { return strings.TrimPrefix(e.Title, "the ") })
+	lines = append(lines, strings.Repeat("|---", len(capability.FrontEnds())+1)+"|")
+	for f := range capability.Everything.All() {
+		add(featureTitles[f], func(e *capability.FrontEnd) string {
+			switch {
+			case e.Gives.Has(f):
+				return yes
+			case e.Lacks(f) != 0:
+				return "no"
+			}
+			return "yes: " + e.Setup[f]
+		})
+	}
+	add("`targetRefs`", func(e *capability.FrontEnd) string { return map[bool]string{true: yes, false: "no"}[e.Attaches] })
+	add("name for `explain` and `test`", func(e *capability.FrontEnd) string { return "`" + e.Name + "`" })
+	return strings.Join(lines, "\n") + "\n"
+}
