@@ -18,6 +18,9 @@ type Endpoint struct {
 	// Host is an IPv4 address, an IPv6 address without brackets, or a DNS name.
 	Host string
 
+	// OtherHost is the IPv6 address of a pod whose Host is its IPv4 address, or "".
+	OtherHost string
+
 	// Ports has the port numbers by the names of the Service's ports, such as "gossip" and
 	// "admin". The key of a port without a name is "".
 	Ports map[string]int

@@ -39,5 +39,6 @@ func (s *endpointSlices) Watch(ctx context.Context, changed func([]Endpoint)) er
 }
 
 func equal(a, b Endpoint) bool {
-	return a.Name == b.Name && a.Host == b.Host && a.Zone == b.Zone && a.Ready == b.Ready && a.Serving == b.Serving && maps.Equal(a.Ports, b.Ports)
+	return a.Name == b.Name && a.Host == b.Host && a.OtherHost == b.OtherHost && a.Zone == b.Zone &&
+		a.Ready == b.Ready && a.Serving == b.Serving && maps.Equal(a.Ports, b.Ports)
 }

@@ -99,6 +99,9 @@ func merge(all []record) Endpoint {
 	for _, r := range all[1:] {
 		best.Ready = best.Ready || r.Ready
 		best.Serving = best.Serving || r.Serving
+		if best.OtherHost == "" && r.family == familyRank(discoveryv1.AddressTypeIPv6) && r.family != all[0].family {
+			best.OtherHost = r.Host
+		}
 		if r.Host != best.Host {
 			continue
 		}

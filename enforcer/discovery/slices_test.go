@@ -75,7 +75,7 @@ func TestFromSlices(t *testing.T) {
 				slice("a", discoveryv1.AddressTypeIPv6, pod("p", "fd00::1")),
 				slice("b", discoveryv1.AddressTypeIPv4, pod("p", "10.0.0.1")),
 			},
-			want: []discovery.Endpoint{{Name: "p", Host: "10.0.0.1", Ports: bothPorts, Ready: true, Serving: true}},
+			want: []discovery.Endpoint{{Name: "p", Host: "10.0.0.1", OtherHost: "fd00::1", Ports: bothPorts, Ready: true, Serving: true}},
 		},
 		"a single-stack IPv6 pod": {
 			slices: []discoveryv1.EndpointSlice{slice("a", discoveryv1.AddressTypeIPv6, pod("p", "fd00::1"))},
@@ -98,7 +98,7 @@ func TestFromSlices(t *testing.T) {
 				slice("c", discoveryv1.AddressTypeIPv4, pod("p1", "10.0.0.1")),
 			},
 			want: []discovery.Endpoint{
-				{Name: "p1", Host: "10.0.0.1", Ports: bothPorts, Ready: true, Serving: true},
+				{Name: "p1", Host: "10.0.0.1", OtherHost: "fd00::1", Ports: bothPorts, Ready: true, Serving: true},
 				{Name: "p2", Host: "fd00::2", Ports: bothPorts, Ready: true, Serving: true},
 			},
 		},

@@ -71,6 +71,9 @@ func seedsOf(members []discovery.Endpoint, port string, resolved map[string][]ne
 				s.addrs = append(s.addrs, netip.AddrPortFrom(a, s.port))
 			}
 		}
+		if a, err := netip.ParseAddr(e.OtherHost); err == nil { // the enforcer may advertise either address
+			s.addrs = append(s.addrs, netip.AddrPortFrom(a, s.port))
+		}
 		seeds = append(seeds, s)
 	}
 	return seeds

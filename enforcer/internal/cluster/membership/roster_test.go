@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/sluice-dev/sluice/enforcer/discovery"
 )
 
 // at returns 10.0.0.n:7946.
@@ -241,5 +243,19 @@ func TestEachRoundTriesAServingEnforcer(t *testing.T) {
 		if targets, _ := m.targets(); !slices.ContainsFunc(targets, func(s seed) bool { return s.serving }) {
 			t.Fatalf("a round tries %v, and none of them serves", targets)
 		}
+	}
+}
+
+func TestAPodWithTwoAddressesIsExpectedOnce(t *testing.T) {
+	pod := func(v4, v6 string) discovery.Endpoint {
+		return discovery.Endpoint{Host: v4, OtherHost: v6, Ports: map[string]int{"gossip": 7946}, Serving: true}
+	}
+	r := roster{
+		self:  node{name: "a", address: netip.MustParseAddrPort("[fd00::1]:7946")},
+		seeds: seedsOf([]discovery.Endpoint{pod("10.0.0.1", "fd00::1"), pod("10.0.0.2", "fd00::2")}, "gossip", nil),
+	}
+	r.update("b", netip.MustParseAddrPort("[fd00::2]:7946"), true, meta{}, time.Time{})
+	if v, _ := r.view(time.Time{}); v.Expected != 2 {
+		t.Errorf("the pool expects %d enforcers, want 2", v.Expected)
 	}
 }
