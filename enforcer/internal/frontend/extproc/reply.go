@@ -1,6 +1,10 @@
 package extproc
 
 import (
+	"net/url"
+	"strconv"
+	"strings"
+
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
@@ -34,17 +38,22 @@ func reply(k kind, changes *extprocv3.CommonResponse) *extprocv3.ProcessingRespo
 }
 
 // denial returns the message with which Envoy answers the client itself.
-func denial(ans *request.Answer, status int, fields []quotafields.Field, isGRPC bool) *extprocv3.ProcessingResponse {
+func denial(ans *request.Answer, status int, fields []quotafields.Field, contentType string) *extprocv3.ProcessingResponse {
 	status = quotafields.ClientStatus(ans, status)
-	r := &extprocv3.ImmediateResponse{
-		Status:  &typev3.HttpStatus{Code: typev3.StatusCode(status)},
-		Body:    quotafields.AppendDenial(nil, ans, status), // gRPC clients get it as the message of their status
-		Details: "sluice_denied",
-	}
-	if isGRPC { // Envoy would also add the status to the answers for other clients
-		r.GrpcStatus = &extprocv3.GrpcStatus{Status: quotafields.GRPCCode(status)}
+	r := &extprocv3.ImmediateResponse{Status: &typev3.HttpStatus{Code: typev3.StatusCode(status)}, Details: "sluice_denied"}
+	body := quotafields.AppendDenial(nil, ans, status)
+	if strings.HasPrefix(contentType, "application/grpc") {
+		// Envoy writes these headers itself only for gRPC, not for gRPC-Web. Its filter grpc_web replaces them if there is a body.
+		fields = append(fields,
+			quotafields.Field{Name: "grpc-status", Value: strconv.Itoa(int(quotafields.GRPCCode(status)))},
+			quotafields.Field{Name: "grpc-message", Value: url.PathEscape(string(body))},
+		)
 	} else {
+		r.Body = body
 		fields = append(fields, quotafields.Field{Name: "Content-Type", Value: quotafields.ContentType(ans)})
+	}
+	if quotafields.IsGRPC(contentType) { // Envoy would also add the status to the answers for other clients
+		r.GrpcStatus = &extprocv3.GrpcStatus{Status: quotafields.GRPCCode(status)}
 	}
 	r.Headers = setHeaders(fields)
 	return &extprocv3.ProcessingResponse{Response: &extprocv3.ProcessingResponse_ImmediateResponse{ImmediateResponse: r}}

@@ -158,7 +158,7 @@ func (s *Server) process(stream grpc.ServerStream) error {
 
 // denial returns the message for a denied request.
 func (s *Server) denial(w *scratch) *extprocv3.ProcessingResponse {
-	r := denial(&w.ans, s.options.Status(&w.ans), w.fields.Borrow(&w.ans), quotafields.IsGRPC(w.first.headers.Get("content-type")))
+	r := denial(&w.ans, s.options.Status(&w.ans), w.fields.Borrow(&w.ans), w.first.headers.Get("content-type"))
 	if q := w.ans.Verdict.Quota; q != nil && s.options.NamesLimit != nil && s.options.NamesLimit() {
 		r.ProtoReflect().SetUnknown(w.metadata.Of(q, encodedMetadata))
 	}

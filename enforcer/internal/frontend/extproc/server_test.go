@@ -52,9 +52,22 @@ func TestDenials(t *testing.T) {
 		}
 	})
 	unavailable := &request.Answer{Outcome: request.Denied, Verdict: request.Verdict{Denied: true, Unavailable: true}}
-	if r := denial(unavailable, 503, nil, true).GetImmediateResponse(); r.GetStatus().GetCode() != 503 || codes.Code(r.GetGrpcStatus().GetStatus()) != codes.Unavailable {
+	if r := denial(unavailable, 503, nil, "application/grpc").GetImmediateResponse(); r.GetStatus().GetCode() != 503 || codes.Code(r.GetGrpcStatus().GetStatus()) != codes.Unavailable {
 		t.Errorf("a limit that cannot be checked gives %v", r)
 	}
+}
+
+func TestADenialForGRPCWebHasItsStatusInHeaders(t *testing.T) {
+	run(t, "", []policy.Limit{daily(1, "")}, func(s *stage) {
+		s.open().send(post("/"))
+		r := s.open().send(post("/", "content-type: application/grpc-web+proto")).GetImmediateResponse()
+		isStatus := func(h *corev3.HeaderValueOption) bool {
+			return h.GetHeader().GetKey() == "grpc-status" && string(h.GetHeader().GetRawValue()) == "8"
+		}
+		if !slices.ContainsFunc(r.GetHeaders().GetSetHeaders(), isStatus) || len(r.GetBody()) > 0 {
+			s.Errorf("the denial is %v", r)
+		}
+	})
 }
 
 func TestKeysFromClaimsAndCookies(t *testing.T) {
