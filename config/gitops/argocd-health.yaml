@@ -7,7 +7,8 @@ data:
       PublishFailed = true, BuildFailed = true, InvalidCertificateRef = true, InvalidSecretRef = true, Stuck = true,
       WrongNamespace = true, GatewayNotInPool = true, Unsupported = true, Forbidden = true,
       HookConflict = true, PatchDisabled = true, PatchRejected = true, FilterMissing = true,
-      FilterOrder = true, AmbiguousRoute = true,
+      FilterOrder = true, AmbiguousRoute = true, TargetNotFound = true, BudgetExceeded = true,
+      TableNotAllowed = true, TableMissing = true,
     }
     local health = {status = "Progressing", message = "the manager has not seen this generation"}
     if obj.status == nil or obj.status.observedGeneration ~= obj.metadata.generation then

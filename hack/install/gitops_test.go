@@ -75,6 +75,8 @@ func TestArgoHealth(t *testing.T) {
 			"a route lacks its filter":       {ready(4, "False", "FilterMissing"), "Degraded: because"},
 			"an invalid policy":              {ready(4, "False", "Invalid"), "Degraded: because"},
 			"a policy that the pool rejects": {ready(4, "False", "NotAllowedByPool"), "Degraded: because"},
+			"a target that does not exist":   {ready(4, "False", "TargetNotFound"), "Degraded: because"},
+			"a table that is not loaded":     {ready(4, "False", "TableMissing"), "Degraded: because"},
 			"a rollout that failed":          {ready(4, "False", "Stuck"), "Degraded: because"},
 			"a pool that cannot be built":    {ready(4, "False", "BuildFailed"), "Degraded: because"},
 			"a rollout":                      {ready(4, "False", "RollingOut"), "Progressing: because"},
