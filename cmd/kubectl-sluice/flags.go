@@ -37,6 +37,7 @@ Commands:
   test       check that policies give the expected answers to requests
   import     translate the limits of other products into policies
   compare    count different answers of envoyproxy/ratelimit and an enforcer
+  blockers   list the policies and pools that block a rollback
   version    print the version
 
 Which limits apply to a POST of the client alice, and would it be admitted?
@@ -61,6 +62,7 @@ func commands() []command {
 	return []command{
 		explainCommand, tryCommand, whyCommand, topCommand, sharesCommand, keysCommand, requestsCommand, membersCommand, storedCommand,
 		consoleCommand, backupCommand, restoreCommand, tableCommand, suggestCommand, replayCommand, testCommand, importCommand, compareCommand,
+		blockersCommand,
 	}
 }
 

@@ -1,0 +1,42 @@
+package plugin_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/sluice-dev/sluice/plugin"
+)
+
+func TestBlockersOfARollback(t *testing.T) {
+	policy := func(name, limit string) string {
+		return `{"metadata": {"namespace": "shop", "name": "` + name + `"}, "spec": {"limits": [{"name": "l", ` + limit + `}]}}`
+	}
+	const rate = `"algorithm": "TokenBucket", "rate": {"requests": 2, "per": "1h"}`
+	policies := []string{
+		policy("plain", rate),
+		policy("plans", rate+`, "overrides": [{"when": ["request.path == '/'"], "unlimited": true}]`),
+		policy("hashed", rate+`, "key": ["sha256(request.path)"]`),
+		policy("calls", rate+`, "onDeny": {"format": "JSONRPC"}`),
+		policy("scaled", `"inFlight": {"requests": 2, "perEndpointOf": {"name": "app"}}`),
+	}
+	s := serve(t, map[string]string{
+		"GET /apis/sluice.dev/v1alpha1/ratelimitpolicies":                 `{"items": [` + strings.Join(policies, ",") + `]}`,
+		"GET /apis/sluice.dev/v1alpha1/namespaces/blog/ratelimitpolicies": `{"items": []}`,
+		"GET /apis/sluice.dev/v1alpha1/enforcerpools": `{"items": [{"metadata": {"namespace": "sluice-system", "name": "default"},
+			"spec": {"gateways": [{"name": "a", "maxWait": "1s"}, {"name": "b", "maxWait": "1s"}]}}]}`,
+	})
+	o := plugin.Options{Kubeconfig: s.kubeconfig(t)}
+	for release, want := range map[string]string{
+		"v0.4.0": "RateLimitPolicy shop calls onDeny.format: JSONRPC",
+		"0.3": "RateLimitPolicy shop plans overrides[].when RateLimitPolicy shop hashed sha256() RateLimitPolicy shop calls onDeny.format: JSONRPC " +
+			"RateLimitPolicy shop scaled inFlight.perEndpointOf EnforcerPool sluice-system default spec.gateways[].maxWait",
+	} {
+		out, err := run(t, o, plugin.Blockers{Release: release})
+		if got := strings.Join(strings.Fields(out), " "); err == nil || got != "KIND NAMESPACE NAME USES "+want {
+			t.Errorf("%s: the error is %v after\n%s", release, err, out)
+		}
+	}
+	fails(t, o, plugin.Blockers{Release: "0.30"}, "write 0.4 or 0.3")
+	o.Namespace = "blog"
+	shows(t, o, plugin.Blockers{Release: "0.3"}, "Nothing uses a field or function that release 0.3 lacks.\n")
+}
