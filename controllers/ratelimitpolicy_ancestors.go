@@ -110,6 +110,9 @@ func (f *policyFacts) enforcedCondition(a attach.Ancestor, shown []metav1.Condit
 	}
 	if i < 0 {
 		c.Status, c.Reason, c.Message = metav1.ConditionUnknown, v1alpha1.ReasonNoTraffic, "no request for a target has arrived at an enforcer yet"
+		if a.IfNoTraffic != "" {
+			c.Message += "; " + a.IfNoTraffic
+		}
 	} else {
 		c.Status, c.Reason, c.Message = metav1.ConditionTrue, v1alpha1.ReasonEnforced, f.arrival(a.Traffic[i])
 	}

@@ -72,7 +72,7 @@ func policyStatus(policy *v1alpha1.RateLimitPolicy, f policyFacts, now time.Time
 	if problem := f.setAncestors(&status, accepted, programmed, now); problem != nil && accepted.Status == metav1.ConditionTrue {
 		ready = readyCondition(*problem)
 	}
-	warning := f.setWarning(&status.Conditions)
+	warning := f.setWarning(&status)
 	if len(warning) > 0 && ready.Status == metav1.ConditionTrue {
 		ready.Message += "; see the condition Warning"
 	}

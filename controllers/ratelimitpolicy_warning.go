@@ -14,7 +14,8 @@ import (
 )
 
 // setWarning returns the condition Warning if the policy has any, and otherwise removes it. The first warning gives the reason.
-func (f *policyFacts) setWarning(conditions *[]metav1.Condition) []metav1.Condition {
+// Call it after setAncestors.
+func (f *policyFacts) setWarning(status *v1alpha1.RateLimitPolicyStatus) []metav1.Condition {
 	c, messages := metav1.Condition{Type: v1alpha1.ConditionWarning, Status: metav1.ConditionTrue}, []string(nil)
 	add := func(reason, message string) {
 		if message != "" && !slices.Contains(messages, message) {
@@ -32,14 +33,18 @@ func (f *policyFacts) setWarning(conditions *[]metav1.Condition) []metav1.Condit
 	if len(f.ancestors) > maxAncestors {
 		add(v1alpha1.ReasonTooManyAncestors, fmt.Sprintf("status.ancestors lists only %d of %d entries: split the policy to see all", maxAncestors, len(f.ancestors)))
 	}
-	for _, a := range listedAncestors(f.ancestors) {
+	for i, a := range listedAncestors(f.ancestors) {
 		add(v1alpha1.ReasonAmbiguousRoute, a.Ambiguous)
 		for _, w := range a.Warnings {
 			add(w.Reason, w.Message)
 		}
+		enforced := meta.FindStatusCondition(status.Ancestors[i].Conditions, v1alpha1.ConditionEnforced)
+		if a.DeployedByHand && enforced.Reason == v1alpha1.ReasonNoTraffic {
+			add(enforced.Reason, enforced.Message)
+		}
 	}
 	if len(messages) == 0 {
-		meta.RemoveStatusCondition(conditions, c.Type)
+		meta.RemoveStatusCondition(&status.Conditions, c.Type)
 		return nil
 	}
 	c.Message = strings.Join(messages, "; ")

@@ -37,14 +37,14 @@ type Explain struct {
 }
 
 func (e Explain) run(ctx context.Context, o *Options) error {
+	var front *capability.FrontEnd
 	if e.FrontEnd != "" {
-		front, err := capability.Find(e.FrontEnd)
-		if err != nil {
+		var err error
+		if front, err = capability.Find(e.FrontEnd); err != nil {
 			return fmt.Errorf("--front-end %w", err)
 		}
-		e.frontEnd = front
 	}
-	explanation, warnings, err := e.answer(ctx, o)
+	explanation, warnings, err := e.answer(ctx, o, front)
 	switch {
 	case e.Strict && errors.Is(err, errSeveralDomains):
 		o.note("Checked all policies. To see the limits of one, select it.")
@@ -53,7 +53,7 @@ func (e Explain) run(ctx context.Context, o *Options) error {
 	case o.Output == outputJSON:
 		err = o.writeJSON(explanation)
 	default:
-		_, err = fmt.Fprint(o.Out, explanationText(explanation, e.frontEnd != nil))
+		_, err = fmt.Fprint(o.Out, explanationText(explanation, front != nil))
 	}
 	if err == nil && e.Strict && len(warnings) > 0 {
 		return fmt.Errorf("--strict found %s:\n%s", counted(len(warnings), "warning"), strings.Join(warnings, "\n"))
@@ -61,10 +61,10 @@ func (e Explain) run(ctx context.Context, o *Options) error {
 	return err
 }
 
-// answer returns the explanation, and the warnings for Strict.
-func (e Explain) answer(ctx context.Context, o *Options) (explanation *inspect.Explanation, warnings []string, err error) {
+// answer returns the explanation, and the warnings for Strict. The front end may be nil.
+func (e Explain) answer(ctx context.Context, o *Options, front *capability.FrontEnd) (explanation *inspect.Explanation, warnings []string, err error) {
 	if e.Files != "" {
-		request, snapshot, err := e.inFiles(ctx, o, e.Files)
+		request, snapshot, err := e.inFiles(ctx, o, e.Files, front)
 		if snapshot != nil {
 			missing, err := loadTables(ctx, o, snapshot, e.Tables)
 			if err != nil {
@@ -73,27 +73,27 @@ func (e Explain) answer(ctx context.Context, o *Options) (explanation *inspect.E
 			for _, p := range missing { // a warning would make Strict need the customers' data
 				o.note("Note: " + missingTableText(p))
 			}
-			warnings = append(snapshot.Warnings(), unsupportedIn(snapshot, e.frontEnd)...)
+			warnings = append(snapshot.Warnings(), unsupportedIn(snapshot, front)...)
 		}
 		if err == nil {
 			explanation, err = inspect.Explain(snapshot, request)
 		}
 		if err == nil {
-			err = warnAboutFrontEnd(explanation, e.frontEnd)
+			err = warnAboutFrontEnd(explanation, front)
 		}
 		return explanation, warnings, err
 	}
 	if len(e.Tables) > 0 {
 		return nil, nil, errors.New("--table needs -f, because enforcers have their own tables: add -f PATH, or remove --table")
 	}
-	request, enforcers, err := e.addressed(ctx, o)
+	request, enforcers, err := e.addressed(ctx, o, front)
 	if err != nil {
 		return nil, nil, err
 	}
 	if explanation, err = askOne[inspect.Explanation](ctx, enforcers, http.MethodPost, "/v1/explain", request); err != nil {
 		return nil, nil, err
 	}
-	if err := warnAboutFrontEnd(explanation, e.frontEnd); err != nil {
+	if err := warnAboutFrontEnd(explanation, front); err != nil {
 		return nil, nil, err
 	}
 	for i := range explanation.Limits {

@@ -25,12 +25,10 @@ type Question struct {
 	Target, Gateway string
 
 	Request inspect.Request
-
-	frontEnd *capability.FrontEnd // nil if it is not known
 }
 
-// addressed returns the question's request with its domain, and the enforcers to ask.
-func (q *Question) addressed(ctx context.Context, o *Options) (*inspect.Request, []enforcer, error) {
+// addressed returns the question's request with its domain, and the enforcers to ask. The front end may be nil.
+func (q *Question) addressed(ctx context.Context, o *Options, front *capability.FrontEnd) (*inspect.Request, []enforcer, error) {
 	a, err := q.attachment(o)
 	if err != nil {
 		return nil, nil, err
@@ -46,12 +44,12 @@ func (q *Question) addressed(ctx context.Context, o *Options) (*inspect.Request,
 	if a != nil {
 		enforcers, err := where.attach(ctx, a)
 		request.Domain = a.route().Domain()
-		request.JWT = deliveredClaims(request.JWT, q.frontEnd, true)
+		request.JWT = deliveredClaims(request.JWT, front, true)
 		return &request, enforcers, err
 	}
 	if q.Policy == "" {
 		enforcers, err := where.pool(ctx, true)
-		request.JWT = deliveredClaims(request.JWT, q.frontEnd, false)
+		request.JWT = deliveredClaims(request.JWT, front, false)
 		return &request, enforcers, err
 	}
 	t, err := where.find(ctx, q.Policy)
@@ -59,7 +57,7 @@ func (q *Question) addressed(ctx context.Context, o *Options) (*inspect.Request,
 		return nil, nil, err
 	}
 	request.Domain = t.domain
-	request.JWT = deliveredClaims(request.JWT, q.frontEnd, t.hasTargets)
+	request.JWT = deliveredClaims(request.JWT, front, t.hasTargets)
 	return &request, t.enforcers, nil
 }
 
@@ -78,8 +76,8 @@ func (q *Question) attachment(o *Options) (*attachment, error) {
 
 var errSeveralDomains = errors.New("select one with --domain, or write a policy or a route")
 
-// inFiles returns the question's request with its domain, and the policies in files.
-func (q *Question) inFiles(ctx context.Context, o *Options, path string) (*inspect.Request, *policy.Snapshot, error) {
+// inFiles returns the question's request with its domain, and the policies in files. The front end may be nil.
+func (q *Question) inFiles(ctx context.Context, o *Options, path string, front *capability.FrontEnd) (*inspect.Request, *policy.Snapshot, error) {
 	a, err := q.attachment(o)
 	if err != nil {
 		return nil, nil, err
@@ -109,6 +107,6 @@ func (q *Question) inFiles(ctx context.Context, o *Options, path string) (*inspe
 	default:
 		return nil, snapshot, fmt.Errorf("-f %s has the domains %s: %w", path, strings.Join(all, ", "), errSeveralDomains)
 	}
-	request.JWT = deliveredClaims(request.JWT, q.frontEnd, isAttached(snapshot, request.Domain))
+	request.JWT = deliveredClaims(request.JWT, front, isAttached(snapshot, request.Domain))
 	return &request, snapshot, err
 }

@@ -17,7 +17,7 @@ import (
 type Try struct{ Question }
 
 func (t Try) run(ctx context.Context, o *Options) error {
-	request, enforcers, err := t.addressed(ctx, o)
+	request, enforcers, err := t.addressed(ctx, o, nil)
 	if err != nil {
 		return err
 	}

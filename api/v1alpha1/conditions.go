@@ -43,7 +43,7 @@ const (
 	//
 	// Reasons for True: SuspectLimit, TrafficMismatch, AmbiguousRoute,
 	// TooManyAncestors, CannotWait, ServiceNotFound, Forbidden, Reconciling,
-	// NoDatabase, Unsupported.
+	// NoDatabase, Unsupported, ValueChanged, NoTraffic.
 	ConditionWarning = "Warning"
 
 	// ConditionPublished says whether the pool's document is in its ConfigMaps.
@@ -139,7 +139,7 @@ const (
 
 	// ReasonCannotWait: a limit with wait has denied requests at once, because
 	// their callers declared no time to wait. The warning ends after ten minutes
-	// without such a denial.
+	// without such a denial. A Gateway without maxWait causes it without traffic.
 	ReasonCannotWait = "CannotWait"
 
 	// ReasonServiceNotFound: inFlight.perEndpointOf names a Service that does not

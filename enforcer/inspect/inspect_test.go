@@ -49,27 +49,27 @@ func TestExplain(t *testing.T) {
 	for name, c := range map[string]struct{ request, want string }{
 		"a limit that applies, and one that reads a missing descriptor": {
 			`{"domain": "web", "path": "/api", "headers": {"X-Api-Key": "alice"}}`, `[
-			{"namespace": "shop", "policy": "web", "limit": "client", "applies": true, "when": [{"expression": "request.path.startsWith('/api')", "holds": true}],
+			{"namespace": "shop", "policy": "web", "limit": "client", "needs": ["request"], "applies": true, "when": [{"expression": "request.path.startsWith('/api')", "holds": true}],
 			 "key": [{"expression": "request.headers['x-api-key']", "value": "alice"}], "rate": {"requests": 10, "per": "1m", "burst": 20}, "cost": 4, "costFrom": "size(request.path)",
 			 "records": true, "recordsReason": "it takes more than a minute to refill"},
-			{"namespace": "shop", "policy": "web", "limit": "user", "applies": false, "missing": ["descriptor['user']"], "cost": 0, "shadow": true}]`,
+			{"namespace": "shop", "policy": "web", "limit": "user", "needs": ["descriptors"], "applies": false, "missing": ["descriptor['user']"], "cost": 0, "shadow": true}]`,
 		},
 		"an override with a rate, and a descriptor": {
 			`{"domain": "web", "path": "/api", "headers": {"x-api-key": "acme"}, "descriptors": [{"entries": [{"key": "user", "value": "u"}], "cost": 3}]}`, `[
-			{"namespace": "shop", "policy": "web", "limit": "client", "applies": true, "when": [{"expression": "request.path.startsWith('/api')", "holds": true}],
+			{"namespace": "shop", "policy": "web", "limit": "client", "needs": ["request"], "applies": true, "when": [{"expression": "request.path.startsWith('/api')", "holds": true}],
 			 "key": [{"expression": "request.headers['x-api-key']", "value": "acme"}], "override": {"index": 0, "key": ["acme"]},
 			 "rate": {"requests": 5, "per": "1h30m", "burst": 5}, "cost": 4, "costFrom": "size(request.path)",
 			 "records": true, "recordsReason": "it takes more than a minute to refill"},
-			{"namespace": "shop", "policy": "web", "limit": "user", "applies": true, "descriptor": 0, "key": [{"expression": "descriptor['user']", "value": "u"}],
+			{"namespace": "shop", "policy": "web", "limit": "user", "needs": ["descriptors"], "applies": true, "descriptor": 0, "key": [{"expression": "descriptor['user']", "value": "u"}],
 			 "rate": {"requests": 7, "per": "Day", "burst": 7}, "cost": 3, "shadow": true,
 			 "records": true, "recordsReason": "it takes more than a minute to refill"}]`,
 		},
 		"an override without a limit, and a request without descriptors": {
 			`{"domain": "web", "path": "/api", "headers": {"x-api-key": "free1"}}`, `[
-			{"namespace": "shop", "policy": "web", "limit": "client", "applies": true, "when": [{"expression": "request.path.startsWith('/api')", "holds": true}],
+			{"namespace": "shop", "policy": "web", "limit": "client", "needs": ["request"], "applies": true, "when": [{"expression": "request.path.startsWith('/api')", "holds": true}],
 			 "key": [{"expression": "request.headers['x-api-key']", "value": "free1"}], "override": {"index": 1, "key": ["free*"], "unlimited": true}, "cost": 4, "costFrom": "size(request.path)",
 			 "records": true, "recordsReason": "it takes more than a minute to refill"},
-			{"namespace": "shop", "policy": "web", "limit": "user", "applies": false, "missing": ["descriptor['user']"], "cost": 0, "shadow": true}]`,
+			{"namespace": "shop", "policy": "web", "limit": "user", "needs": ["descriptors"], "applies": false, "missing": ["descriptor['user']"], "cost": 0, "shadow": true}]`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -22,7 +22,7 @@ var featureTitles = map[capability.Feature]string{
 	capability.WaitForSlot:   "`wait` for a slot",
 }
 
-// FeaturesMarkdown returns the table of package capability for the docs.
+// FeaturesMarkdown returns the table of package capability for the docs, and a table of its setups.
 func FeaturesMarkdown() string {
 	var lines []string
 	add := func(title string, cell func(*capability.FrontEnd) string) {
@@ -42,10 +42,34 @@ func FeaturesMarkdown() string {
 			case e.Lacks(f) != 0:
 				return "no"
 			}
-			return "yes: " + e.Setup[f]
+			return "with a setup"
 		})
 	}
 	add("`targetRefs`", func(e *capability.FrontEnd) string { return map[bool]string{true: yes, false: "no"}[e.Attaches] })
 	add("name for `explain` and `test`", func(e *capability.FrontEnd) string { return "`" + e.Name + "`" })
+	lines = append(lines, "", "| front end | setup | for |", "|---|---|---|")
+	for _, e := range capability.FrontEnds() {
+		lines = append(lines, setupRows(e)...)
+	}
 	return strings.Join(lines, "\n") + "\n"
+}
+
+// setupRows returns a row for each setup of a front end.
+func setupRows(e *capability.FrontEnd) (rows []string) {
+	var setups []string
+	titles := map[string][]string{} // by setup
+	for f := range capability.Everything.All() {
+		setup := e.Setup[f]
+		if setup == "" {
+			continue
+		}
+		if titles[setup] == nil {
+			setups = append(setups, setup)
+		}
+		titles[setup] = append(titles[setup], featureTitles[f])
+	}
+	for _, setup := range setups {
+		rows = append(rows, "| "+strings.TrimPrefix(e.Title, "the ")+" | "+setup+" | "+strings.Join(titles[setup], ", ")+" |")
+	}
+	return rows
 }

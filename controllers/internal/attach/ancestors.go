@@ -8,6 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
+	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -28,6 +29,11 @@ type Ancestor struct {
 
 	// Warnings say where the policy does not do at this Gateway what its author expects.
 	Warnings []Problem
+
+	// IfNoTraffic says what to check while no request arrives, or is "". DeployedByHand means that nothing else shows whether
+	// the hook selects the Gateway's pods.
+	IfNoTraffic    string
+	DeployedByHand bool
 }
 
 // warn adds a warning, unless the ancestor has it or has enough.
@@ -57,7 +63,7 @@ func (p *pass) ancestors(policy *v1alpha1.RateLimitPolicy) []Ancestor {
 			byKey[next.Key] = Ancestor{
 				Key: next.Key, Accepted: cmp.Or(a.Accepted, next.Accepted), Programmed: cmp.Or(a.Programmed, next.Programmed),
 				Hook: cmp.Or(a.Hook, next.Hook), Ambiguous: cmp.Or(a.Ambiguous, next.Ambiguous), Needs: cmp.Or(a.Needs, next.Needs),
-				Traffic: append(a.Traffic, next.Traffic...), Warnings: a.Warnings,
+				Traffic: append(a.Traffic, next.Traffic...), Warnings: a.Warnings, IfNoTraffic: next.IfNoTraffic, DeployedByHand: next.DeployedByHand,
 			}
 		}
 	}
@@ -114,6 +120,10 @@ func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
 	if a.Accepted, a.Programmed, a.Hook = g.Accepted, g.Programmed, g.Hook; !a.Accepted.none() {
 		return a
 	}
+	if !slices.ContainsFunc(g.object.Spec.Listeners, servesHTTP) {
+		a.Accepted = Problem{v1alpha1.ReasonUnsupported, fmt.Sprintf("%s has no listener for HTTP or HTTPS, so there are no requests to limit: add one, or remove the target", a.Key)}
+		return a
+	}
 	if g.TrustedHops > 0 {
 		a.Needs = "trustedHops"
 	}
@@ -121,7 +131,7 @@ func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
 	case traefik:
 		p.throughTraefik(&a, g, t, r)
 	case istio:
-		p.throughIstio(&a, t)
+		p.throughIstio(&a, g, t)
 		p.compareWithSettings(&a, g, t, r)
 	default:
 		p.compareWithSettings(&a, g, t, r)
@@ -130,6 +140,10 @@ func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
 	a.warn(g.warning.Reason, g.warning.Message)
 	a.Traffic = []report.Traffic{{Gateway: name.String(), Kind: t.Kind, Namespace: t.Namespace, Name: t.Name, Rule: t.rule}}
 	return a
+}
+
+func servesHTTP(l gatewayv1.Listener) bool {
+	return l.Protocol == gatewayv1.HTTPProtocolType || l.Protocol == gatewayv1.HTTPSProtocolType
 }
 
 // compareWithFrontEnd reports the limits that need something which a Gateway does not give.

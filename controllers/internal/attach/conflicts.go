@@ -67,6 +67,7 @@ func (p *pass) conflictsOf(g *gateway, t target, r *Route) *conflicts {
 	for i := range places {
 		c.addHidden(&places[i])
 		c.addFilters(&places[i], g)
+		c.addOtherIssuers(&places[i])
 	}
 	c.addUneven(places, g)
 	p.conflicts[key] = c
@@ -109,6 +110,25 @@ func (c *conflicts) addHidden(at *place) {
 		for _, claim := range s.ListClaims {
 			if !slices.Contains(c.listClaims, claim) {
 				c.listClaims = append(c.listClaims, claim)
+			}
+		}
+	}
+}
+
+// addOtherIssuers adds the headers that come from the claims of only some issuers. With the token of another one, Envoy can
+// leave the client's value in place.
+func (c *conflicts) addOtherIssuers(at *place) {
+	var fromClaims, removed []string
+	for _, s := range at.settings {
+		fromClaims = append(fromClaims, slices.Concat(s.ByIssuer...)...)
+		removed = append(removed, s.Removes...)
+	}
+	for _, s := range at.settings {
+		for _, header := range fromClaims {
+			lacksHeader := func(ofIssuer []string) bool { return !slices.Contains(ofIssuer, header) }
+			if slices.ContainsFunc(s.ByIssuer, lacksHeader) && !slices.Contains(removed, header) {
+				c.add(headerLookup(header), "%s accepts tokens of an issuer for which it does not set that header, so their clients choose it: "+
+					"read the claim with jwt[...] instead, or set the header for each issuer", s.Key)
 			}
 		}
 	}

@@ -66,6 +66,11 @@ func TestWhatAPolicyReadsIsComparedWithTheGateway(t *testing.T) {
 		"set by a claim in all rules":     {reads: plan, settings: []string{"SecurityPolicy " + ofRoute + claimsPlan}},
 		"set by a claim in one rule":      {reads: plan, settings: []string{"SecurityPolicy " + ofRule + claimsPlan}, want: `does not set it for spec.rules.0.`},
 
+		"set for only one of two issuers": {
+			gateway: "istio", reads: plan, want: "shop/s1 accepts tokens of an issuer",
+			settings: []string{"RequestAuthentication jwtRules: [{outputClaimToHeaders: [{header: x-plan}]}]", "RequestAuthentication jwtRules: [{}]"},
+		},
+
 		"a hidden cost":          {reads: cost, rule: hidesCost, want: "response.headers..x-cost.*lateResponseHeaders"},
 		"an injected credential": {reads: token, rule: injects, settings: []string{"HTTPRouteFilter credentialInjection: {overwrite: true}"}, want: "HTTPRouteFilter shop/s0 replaces it"},
 		"without overwrite":      {reads: token, rule: injects, settings: []string{"HTTPRouteFilter credentialInjection: {}"}},

@@ -46,7 +46,7 @@ func EnvoyProxyOf(u *unstructured.Unstructured) (*EnvoyProxy, error) {
 	return &EnvoyProxy{merges}, err
 }
 
-// GatewayOf reads a Gateway: its class, its first address, its listeners, and which of them are not programmed.
+// GatewayOf reads a Gateway: its class, its addresses, its listeners, and which of them are not programmed.
 func GatewayOf(u *unstructured.Unstructured) (*gatewayv1.Gateway, error) {
 	var full gatewayv1.Gateway
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, &full); err != nil {
@@ -56,6 +56,7 @@ func GatewayOf(u *unstructured.Unstructured) (*gatewayv1.Gateway, error) {
 		Namespace: full.Namespace, Name: full.Name, UID: full.UID, Labels: full.Labels, CreationTimestamp: full.CreationTimestamp,
 	}}
 	g.Spec.GatewayClassName = full.Spec.GatewayClassName
+	g.Spec.Addresses = full.Spec.Addresses
 	for _, l := range full.Spec.Listeners {
 		g.Spec.Listeners = append(g.Spec.Listeners, gatewayv1.Listener{Name: l.Name, Port: l.Port, Protocol: l.Protocol, Hostname: l.Hostname})
 	}

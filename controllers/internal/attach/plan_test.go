@@ -1,6 +1,7 @@
 package attach
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -57,6 +58,22 @@ func TestAncestors(t *testing.T) {
 			w.route("cart", false, "name: istio")
 			w.route("till", false, "name: istio, sectionName: https")
 		}, "istio: Istio has the name checkout for rules of both HTTPRoute shop/cart and HTTPRoute shop/till.*"},
+		"the same host, path and name at two ports": {func(w *world) {
+			for name, listener := range map[string]string{"cart": "https", "redirect": "http"} {
+				w.rawRoute(name, fmt.Sprintf(`spec: {parentRefs: [{name: istio, sectionName: %s}], hostnames: [a.example], rules: [{name: main}]},
+					status: {parents: [{parentRef: {name: istio}, conditions: [{type: Accepted, status: "True"}]}]}`, listener))
+			}
+		}, "istio: Istio has the name main for rules of both HTTPRoute shop/cart and HTTPRoute shop/redirect.*"},
+		"the pods of another Gateway": {func(w *world) {
+			w.Gateways = with(w, w.Gateways, GatewayOf, `{kind: Gateway, metadata: {namespace: shop, name: second}, spec: {gatewayClassName: istio,
+				addresses: [{type: Hostname, value: istio-istio.shop.svc.cluster.local}], listeners: [{name: http, port: 80, protocol: HTTP}]}}`)
+			w.pool("other", "second")
+			w.policy("Gateway/second").Spec.PoolRef.Name = "other"
+		}, "second: not accepted, Unsupported: .*uses the pods of Gateway shop/istio.*"},
+		"a Gateway without HTTP": {func(w *world) {
+			w.Gateways = with(w, w.Gateways, GatewayOf, `{kind: Gateway, metadata: {namespace: shop, name: istio}, spec: {gatewayClassName: istio, listeners: [{name: a, port: 443, protocol: TLS}]}}`)
+			w.policy("Gateway/istio")
+		}, "istio: not accepted, Unsupported: .*no listener for HTTP.*"},
 		"listeners with different hosts": {func(w *world) {
 			w.route("cart", false, "name: istio, sectionName: http")
 			w.route("till", false, "name: istio, sectionName: https")

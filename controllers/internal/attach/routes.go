@@ -31,6 +31,9 @@ type Route struct {
 	// Sections has the sectionName of each reference to an attached Gateway, or "" for one to all its listeners.
 	Sections map[types.NamespacedName][]string
 
+	// Ports is the same for the field port, with 0 for a reference without one.
+	Ports map[types.NamespacedName][]gatewayv1.PortNumber
+
 	Sets        []SetRef
 	OtherParent string // kind of a parent that is neither a Gateway nor a ListenerSet, or ""
 	Rejection   string // why a parent has not accepted the route, or ""
@@ -61,7 +64,7 @@ type Rule struct {
 func RouteOf(u *unstructured.Unstructured) (*Route, error) {
 	r := &Route{
 		Key: Key{u.GetKind(), u.GetNamespace(), u.GetName()}, Labels: u.GetLabels(), Created: u.GetCreationTimestamp().Unix(),
-		Sections: map[types.NamespacedName][]string{},
+		Sections: map[types.NamespacedName][]string{}, Ports: map[types.NamespacedName][]gatewayv1.PortNumber{},
 	}
 	object := runtime.DeepCopyJSON(map[string]any{"spec": u.Object["spec"], "status": u.Object["status"]})
 	rules, _, _ := unstructured.NestedFieldNoCopy(object, "spec", "rules")
@@ -176,6 +179,7 @@ func (r *Route) addParent(ref gatewayv1.ParentReference, statuses []gatewayv1.Ro
 	}
 	if r.Parents = append(r.Parents, parent.name()); isAccepted {
 		r.Sections[parent.name()] = append(r.Sections[parent.name()], section)
+		r.Ports[parent.name()] = append(r.Ports[parent.name()], ptr.Deref(ref.Port, 0))
 	}
 }
 

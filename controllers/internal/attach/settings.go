@@ -31,9 +31,10 @@ type Setting struct {
 	Selectors []SettingSelector
 	Merges    bool // with the SecurityPolicy of a wider target, instead of replacing it
 
-	Sets       []string // headers that it gives a value of its own, whatever the client sends
-	MaySetAny  bool     // it runs code that the manager cannot read
-	Removes    []string // headers that it removes before anything else runs
+	Sets       []string   // headers that it gives a value of its own, whatever the client sends
+	ByIssuer   [][]string // for each issuer of tokens, those of Sets that come from its claims
+	MaySetAny  bool       // it runs code that the manager cannot read
+	Removes    []string   // headers that it removes before anything else runs
 	Hides      []Hidden
 	ListClaims []string // see capability.FrontEnd
 }
@@ -136,7 +137,7 @@ func SettingOf(u *unstructured.Unstructured) (*Setting, error) {
 	s.readAPIKeys(spec.APIKeyAuth)
 	s.sets(spec.BasicAuth.ForwardUsernameHeader)
 	for _, provider := range spec.JWT.Providers {
-		s.setsClaims(provider.ClaimToHeaders)
+		s.addIssuer(provider.ClaimToHeaders)
 	}
 	s.readEarlyHeaders(spec.Headers.EarlyRequestHeaders)
 	s.readInjection(spec.CredentialInjection)
@@ -178,10 +179,12 @@ func (s *Setting) sets(header string) {
 	}
 }
 
-func (s *Setting) setsClaims(all []claimToHeader) {
+func (s *Setting) addIssuer(all []claimToHeader) {
+	first := len(s.Sets)
 	for _, c := range all {
 		s.sets(c.Header)
 	}
+	s.ByIssuer = append(s.ByIssuer, slices.Clone(s.Sets[first:]))
 }
 
 func (s *Setting) hides(place expression.Place, names []string, how, remedy string) {
@@ -237,8 +240,7 @@ func (s *Setting) readInjection(injection credentialInjection) {
 }
 
 func (s *Setting) readJWTRule(rule *jwtRule) {
-	s.sets(rule.OutputPayloadToHeader)
-	s.setsClaims(rule.OutputClaimToHeaders)
+	s.addIssuer(append(rule.OutputClaimToHeaders, claimToHeader{rule.OutputPayloadToHeader}))
 	s.ListClaims = append(s.ListClaims, rule.SpaceDelimitedClaims...)
 	if rule.ForwardOriginalToken {
 		return
