@@ -112,8 +112,8 @@ func Named(names []string) (set Feature) {
 // wording has the parts of a message about a feature.
 type wording struct {
 	name    string
-	limit   string // what a limit does that needs it
-	calls   string // what calls without it do
+	limit   string // describes a limit that needs it
+	calls   string // describes the calls that lack it
 	effect  string
 	instead string // another way to write the limit
 }

@@ -1,8 +1,6 @@
 package capability
 
 // The table. Don't change these values.
-//
-//nolint:gochecknoglobals // a constant table
 var (
 	EnvoyGateway = &FrontEnd{
 		Name:     "envoy-gateway",

@@ -40,7 +40,7 @@ func (p *pass) patchEnvoyGateway(g *gateway) Problem {
 		p.keepHooks(g)
 		return problem
 	}
-	g.Hook = "Envoy Gateway has applied " + patch.Key.String()
+	g.Hook = "Envoy Gateway has applied " + patch.String()
 
 	missing, unapplied := missingResources(patch)
 	listeners, unnamed := existingListeners(site, missing)

@@ -115,7 +115,7 @@ func inForce(ofGateway []attachedSetting, listeners []string, ofRoute []attached
 	return all
 }
 
-// routeFiltersOf returns the HTTPRouteFilters of a rule. Those of its backends run after the enforcers are asked.
+// routeFiltersOf returns the HTTPRouteFilters of a rule. The filters of its backends run after the enforcers are asked.
 func (p *pass) routeFiltersOf(rule *Rule) (all []*Setting) {
 	for _, name := range rule.RouteFilters {
 		if s := p.Settings[KindHTTPRouteFilter].Items[name]; s != nil {

@@ -120,7 +120,7 @@ type jwtRule struct {
 	SpaceDelimitedClaims  []string        `json:"spaceDelimitedClaims"`
 }
 
-// SettingOf reads an object with a kind of Setting. One that its controller has rejected gets no targets.
+// SettingOf reads an object with a kind of Setting. If its controller has rejected it, it gets no targets.
 func SettingOf(u *unstructured.Unstructured) (*Setting, error) {
 	var object struct {
 		Spec   settingSpec            `json:"spec"`

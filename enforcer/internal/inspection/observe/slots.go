@@ -132,7 +132,7 @@ func (s *slotUses) warnings(now limit.Instant, snapshot *policy.Snapshot) (all [
 	return all
 }
 
-// slotWarning returns the warning for a limit that a front end only checks. There is none if the limit no longer has slots, or
+// slotWarning returns the warning for a limit that a front end only checks. It finds no warning if the limit no longer has slots, or
 // if it names them and plain checks of the front end can take them.
 func slotWarning(s *policy.Snapshot, name policy.Name, from *capability.FrontEnd) (_ report.Unsupplied, found bool) {
 	l := s.Limit(name)
