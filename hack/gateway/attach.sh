@@ -1,7 +1,8 @@
 # shellcheck shell=bash disable=SC2154
 # The scenario "attach" of run.sh: the manager writes the hook of a Gateway, and policies name their targets.
-# The manager and the enforcers have the roles of their pods. This cluster has no nodes, so the script starts
-# the enforcers, and writes their EndpointSlice.
+
+# shellcheck source=/dev/null
+. "$here/sluice.sh"
 
 # The fourth enforcer stands for the Service. DNS never learns of it, or of the later ones.
 hosts=(198.18.0.{1,2,3}" default-enforcers.sluice-system.svc" "198.18.0.4 sluice.sluice-system.svc")
@@ -16,32 +17,6 @@ as() {
   echo "authorization:Bearer+$signed.$(printf %s "$signed" | openssl dgst -sha256 -hmac "$key" -binary | base64url)"
 }
 
-# service_account NAME prints the path of a kubeconfig with its rights.
-service_account() {
-  sed "s/token: token/token: $(k -n sluice-system create token "$1")/" "$S/kubeconfig" >"$S/$1.kubeconfig"
-  echo "$S/$1.kubeconfig"
-}
-
-# members N... lists the ready enforcers.
-members() {
-  local n endpoints=
-  for n; do endpoints+="{addresses: [198.18.0.$n], targetRef: {kind: Pod, name: enforcer-$n}}, "; done
-  k apply -f - >/dev/null <<X
-apiVersion: discovery.k8s.io/v1
-kind: EndpointSlice
-metadata: {name: enforcers, namespace: sluice-system, labels: {kubernetes.io/service-name: default-enforcers}}
-addressType: IPv4
-ports: [{name: gossip, port: 7946, protocol: UDP}, {name: gossip-tcp, port: 7946}, {name: admin, port: 9090}]
-endpoints: [$endpoints]
-X
-}
-
-enforcer() {
-  ip netns exec "limiter-$1" "$S/bin/enforcer" --kubeconfig "$enforcer_config" --pool-namespace sluice-system --node-name "enforcer-$1" >"$S/enforcer-$1.log" 2>&1 &
-  enforcers[$1]=$!
-}
-
-has_peers() { curl -fs "198.18.0.$1:9090/readyz" && curl -fs "198.18.0.$1:9090/metrics" | grep -x "sluice_peers $2"; }
 ready() { k -n shop wait rlp --all --for=condition=Ready --timeout=60s >/dev/null || fail "a policy is not Ready: $(k -n shop get rlp -o yaml)"; }
 answers() { "$S/bin/gateway" <<<"$1"; }
 hook_writes() { k get --raw /metrics | grep -E '^apiserver_request_total.*resource="envoypatchpolicies".*subresource="",verb="(APPLY|PATCH|PUT|POST|DELETE)"'; }
@@ -73,8 +48,7 @@ seconds_until_429() {
   echo "$(((${EPOCHREALTIME/./} - began) / 1000))" | awk '{printf "%.1f", $1 / 1000}'
 }
 
-k apply --server-side -k hack/local/manifests >/dev/null
-k wait --for=condition=Established crd/{enforcerpools,ratelimitpolicies}.sluice.dev >/dev/null
+install_sluice
 openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=example -keyout "$S/pki/edge.key" -out "$S/pki/edge.crt" 2>/dev/null
 k -n shop create secret tls certificate --key "$S/pki/edge.key" --cert "$S/pki/edge.crt" >/dev/null
 k apply -f "$here/attach/platform.yaml" >/dev/null
@@ -83,8 +57,7 @@ for r in catalog account coupons; do sed "s/NAME/$r/g" "$here/cluster/route.yaml
 sed '/^rateLimit:/,+1d' "$here/cluster/envoy-gateway.yaml" >"$S/envoy-gateway.yaml"
 envoy_gateway "$S/envoy-gateway.yaml"
 envoy
-"$S/bin/manager" --kubeconfig "$(service_account sluice-manager)" >"$S/manager.log" 2>&1 &
-enforcer_config=$(service_account sluice-enforcer)
+manager
 for n in 1 2 3; do enforcer $n; done
 members 1 2 3
 for n in 1 2 3; do until_ok 120 has_peers $n 2; done

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Runs Envoy Gateway with a real API server, a real Envoy and three enforcers. SCENARIO selects one of:
+# Runs Envoy Gateway with a real API server, a real Envoy and real enforcers. SCENARIO selects one of:
 #
-#   attach   policies with targetRefs, and the hook that the manager writes
-#   dropin   enforcers in place of Envoy Gateway's own rate limiter
+#   attach     policies with targetRefs, and the hook that the manager writes
+#   dropin     enforcers in place of Envoy Gateway's own rate limiter
+#   settings   generated Gateways and routes with other settings; SEEDS (50) and FIRST_SEED (1) select them
 #
 #   make gateway ENVOY_GATEWAY=$HOME/eg/envoy-gateway ENVOY_GATEWAY_CRDS=$HOME/eg/gateway-helm/charts/crds/crds
 #
@@ -12,7 +13,7 @@
 #   ENVOY_GATEWAY_CRDS   a file or folder with its CRDs and those of the Gateway API, as in its Helm chart;
 #                        the default is the folder crds beside the program
 #
-# The scenario attach also works with 1.9.0.
+# The scenarios attach and settings also work with 1.9.0.
 #
 # Envoy Gateway, Envoy and each enforcer have a network namespace of their own, as pods do, and so keep
 # their usual ports. All programs end with this script. The logs of the last scenario stay in bin/gateway.
@@ -40,7 +41,7 @@ check_requirements() {
 build() {
   mkdir -p "$S/bin"
   hack/kube/build.sh >"$S/kube" # prints the folder of etcd, kube-apiserver and kubectl
-  CGO_ENABLED=0 go build -trimpath -o "$S/bin/" ./cmd/enforcer ./cmd/manager ./hack/gateway
+  CGO_ENABLED=0 go build -trimpath -o "$S/bin/" ./cmd/enforcer ./cmd/manager ./cmd/kubectl-sluice ./hack/gateway ./hack/gateway/settings
   hack/proxies/install.sh envoy >"$S/envoy"
 }
 
@@ -103,20 +104,32 @@ envoy_gateway() {
   mkdir -p "$S/pods/eg/var/lib/eg/wasm"; cp "$S/kubeconfig" "$S/pods/eg/"; cp "$1" "$S/pods/eg/envoy-gateway.yaml"
   ip netns exec eg env -i HOME=/tmp KUBECONFIG=/kubeconfig ENVOY_GATEWAY_NAMESPACE=$ns ENVOY_POD_NAMESPACE=$ns /usr/sbin/chroot "$S/pods/eg" /bin/envoy-gateway server --config-path /envoy-gateway.yaml >"$S/envoy-gateway.log" 2>&1 &
   gateway=$!
-  until_ok 60 sh -c "[ -n \"\$('$K/kubectl' --kubeconfig '$S/kubeconfig' -n $ns get deployment -l gateway.envoyproxy.io/owning-gateway-name=edge -o name)\" ]"
+  until_ok 60 has_deployment owning-gateway-name=edge
 }
 
-# envoy starts Envoy with the arguments of its Deployment. It replaces only the name that needs DNS.
-envoy() {
-  local p=$S/pods/envoy f args; pod envoy envoy envoy "$(cat "$S/envoy")"
+# has_deployment OWNER succeeds if Envoy Gateway has written a Deployment with this label.
+has_deployment() { [[ $(k -n $ns get deployment -l "gateway.envoyproxy.io/$1" -o name) ]]; }
+
+# start_envoy NAME OWNER [PREFIX...] starts Envoy with the arguments of the Deployment that has the label OWNER.
+# It replaces only the name that needs DNS. PREFIX is a command that enters a network namespace.
+# NAME is also that of the pod. Envoy Gateway would send two pods of one name the same configuration.
+start_envoy() {
+  local name=$1 owner=gateway.envoyproxy.io/$2 p=$S/pods/$1 f args
+  shift 2
+  pod "$name" envoy envoy "$(cat "$S/envoy")"
   mkdir -p "$p"/{sds,lib64,lib/x86_64-linux-gnu}; cp -L /lib64/ld-linux-x86-64.so.2 "$p/lib64/"; cp -L /lib/x86_64-linux-gnu/lib{m,rt,dl,pthread,c}.so.? "$p/lib/x86_64-linux-gnu/"
-  for f in xds-trusted-ca.json xds-certificate.json; do k -n $ns get configmap -l gateway.envoyproxy.io/owning-gateway-name=edge -o json | jq -r ".items[0].data[\"$f\"]" >"$p/sds/$f"; done
-  mapfile -d '' args < <(k -n $ns get deployment -l gateway.envoyproxy.io/owning-gateway-name=edge -o json | jq -j --arg gateway $gateway_address '.items[0].spec.template.spec.containers[0].args[]
-    | gsub("\\$\\(ENVOY_POD_NAME\\)";"pod-1") | gsub("\\$\\(ENVOY_SERVICE_ZONE\\)";"z")
+  for f in xds-trusted-ca.json xds-certificate.json; do k -n $ns get configmap -l "$owner" -o json | jq -r ".items[0].data[\"$f\"]" >"$p/sds/$f"; done
+  mapfile -d '' args < <(k -n $ns get deployment -l "$owner" -o json | jq -j --arg gateway $gateway_address --arg pod "$name" '.items[0].spec.template.spec.containers[0].args[]
+    | gsub("\\$\\(ENVOY_POD_NAME\\)";$pod) | gsub("\\$\\(ENVOY_SERVICE_ZONE\\)";"z")
     | gsub("address: envoy-gateway[a-z.-]*";"address: " + $gateway), "\u0000"')
-  : >"$S/envoy.log"; chmod 666 "$S/envoy.log"
-  env -i HOME=/tmp /usr/sbin/chroot --userspec=65532:65532 "$p" /bin/envoy "${args[@]}" --disable-hot-restart >>"$S/envoy.log" 2>&1 &
+  : >"$S/$name.log"; chmod 666 "$S/$name.log"
+  "$@" env -i HOME=/tmp /usr/sbin/chroot --userspec=65532:65532 "$p" /bin/envoy "${args[@]}" --disable-hot-restart >>"$S/$name.log" 2>&1 &
   proxy=$!
+}
+
+# envoy starts the Envoy of the Gateway edge, and waits for its listener.
+envoy() {
+  start_envoy envoy owning-gateway-name=edge
   until_ok 60 curl -s -o /dev/null 127.0.0.1:10080/
 }
 
@@ -125,9 +138,9 @@ check() { "$S/bin/gateway" || fail "$1; the logs are in $S"; echo "right: $1"; }
 
 case ${1:-} in
   inside) ;;
-  "" | attach | dropin)
+  "" | attach | dropin | settings)
     check_requirements; build
-    for scenario in ${1:-attach dropin}; do
+    for scenario in ${1:-attach dropin settings}; do
       echo "== $scenario"
       unshare --net --mount --pid --fork --kill-child --mount-proc bash "$here/run.sh" inside "$scenario"
     done
