@@ -286,7 +286,7 @@ scale: build kube ## Measure the time of a change with 1,000 policies, and the m
 	@exec $(LOCAL) scale
 
 .PHONY: gateway
-gateway: ## Check targetRefs and the drop-in mode with a real Envoy Gateway (root on Linux); needs ENVOY_GATEWAY=PROGRAM
+gateway: ## Check targetRefs, the drop-in mode and generated settings with a real Envoy Gateway (root on Linux); needs ENVOY_GATEWAY=PROGRAM
 	@hack/gateway/run.sh $(SCENARIO)
 
 ##@ Change

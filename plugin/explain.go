@@ -44,6 +44,9 @@ func (e Explain) run(ctx context.Context, o *Options) error {
 			return fmt.Errorf("--front-end %w", err)
 		}
 	}
+	if front == nil {
+		noteListClaims(o, e.Request.JWT)
+	}
 	explanation, warnings, err := e.answer(ctx, o, front)
 	switch {
 	case e.Strict && errors.Is(err, errSeveralDomains):

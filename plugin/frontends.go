@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -26,6 +27,17 @@ func deliveredClaims(claims map[string]any, front *capability.FrontEnd, attached
 		return capability.AnyGateway().Deliver(claims)
 	}
 	return claims
+}
+
+// noteListClaims names the claims whose form depends on the Gateway.
+func noteListClaims(o *Options, claims map[string]any) {
+	for _, front := range capability.FrontEnds() {
+		for _, name := range front.ListClaims {
+			if text, _ := claims[name].(string); strings.Contains(text, " ") && !slices.Contains(capability.AnyGateway().ListClaims, name) {
+				o.note(fmt.Sprintf("Note: %s puts commas between the words of the claim %s. To see that, add --front-end %s.", front.Title, name, front.Name))
+			}
+		}
+	}
 }
 
 // isAttached reports whether a domain is that of a route, or of a policy with targets.

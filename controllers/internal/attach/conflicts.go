@@ -60,7 +60,7 @@ func (p *pass) conflictsOf(g *gateway, t target, r *Route) *conflicts {
 	}
 	routes := []*Route{r}
 	if r == nil {
-		routes = slices.DeleteFunc(slices.Clone(p.routes), func(r *Route) bool { return !slices.Contains(r.Attached, g.Name) })
+		routes = p.routesAt(g)
 	}
 	places := p.placesOf(g, routes, t.rule)
 	c := &conflicts{values: map[expression.Lookup]string{}, listClaims: slices.Clone(g.frontEnd().ListClaims)}
@@ -70,6 +70,7 @@ func (p *pass) conflictsOf(g *gateway, t target, r *Route) *conflicts {
 		c.addOtherIssuers(&places[i])
 	}
 	c.addUneven(places, g)
+	c.addClaimsOfOthers(places, p.claimHeadersAt(g))
 	p.conflicts[key] = c
 	return c
 }
@@ -191,6 +192,23 @@ func (c *conflicts) addUneven(places []place, g *gateway) {
 		routeSets := func(at place) bool { return slices.Contains(at.rule().SetHeaders, header) }
 		if setBy[header] == nil && !mayBeSet && !slices.ContainsFunc(places, routeSets) {
 			c.add(headerLookup(header), "%s removes it before the enforcers are asked, so it is always empty: remove it with a RequestHeaderModifier of the route instead", s.Key)
+		}
+	}
+}
+
+// addClaimsOfOthers adds the headers that come from claims at other places of the Gateway. From version 1.40 on, Envoy's filter
+// for tokens removes such a header from all requests of its listener, even if other authentication has set it.
+func (c *conflicts) addClaimsOfOthers(places []place, fromClaims map[string]*Setting) {
+	for header, other := range fromClaims {
+		setsFromClaim := func(s *Setting) bool { return slices.Contains(slices.Concat(s.ByIssuer...), header) }
+		sets := func(s *Setting) bool { return slices.Contains(s.Sets, header) }
+		losesValue := func(at place) bool {
+			isMeantEmpty := at.controls(header) && !slices.ContainsFunc(at.settings, sets)
+			return at.rule().Forwards && !isMeantEmpty && !slices.ContainsFunc(at.settings, setsFromClaim)
+		}
+		if i := slices.IndexFunc(places, losesValue); i >= 0 {
+			c.add(headerLookup(header), "%s sets it from a claim for other routes, so Envoy 1.40 and later remove it from the requests of %s: "+
+				"give one of the two headers another name", other.Key, &places[i])
 		}
 	}
 }

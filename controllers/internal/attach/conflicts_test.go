@@ -66,6 +66,10 @@ func TestWhatAPolicyReadsIsComparedWithTheGateway(t *testing.T) {
 		"set by a claim in all rules":     {reads: plan, settings: []string{"SecurityPolicy " + ofRoute + claimsPlan}},
 		"set by a claim in one rule":      {reads: plan, settings: []string{"SecurityPolicy " + ofRule + claimsPlan}, want: `does not set it for spec.rules.0.`},
 
+		"set by a claim in another rule": {
+			target: "HTTPRoute/cart/browse", reads: plan, want: "shop/s1 sets it from a claim for other routes",
+			settings: []string{"SecurityPolicy " + ofRoute + "basicAuth: {forwardUsernameHeader: x-plan}", "SecurityPolicy " + ofRule + claimsPlan},
+		},
 		"set for only one of two issuers": {
 			gateway: "istio", reads: plan, want: "shop/s1 accepts tokens of an issuer",
 			settings: []string{"RequestAuthentication jwtRules: [{outputClaimToHeaders: [{header: x-plan}]}]", "RequestAuthentication jwtRules: [{}]"},

@@ -37,9 +37,10 @@ type gateway struct {
 	pool           *Pool
 	object         *gatewayv1.Gateway // nil if it is not found
 	implementation v1alpha1.Implementation
-	refused        bool     // the enforcers would refuse the calls of its hook, so it has none
-	routes         []*Route // that it has accepted; only for Traefik
-	warning        Problem  // for all its policies
+	refused        bool                // the enforcers would refuse the calls of its hook, so it has none
+	routes         []*Route            // that it has accepted; only for Traefik
+	warning        Problem             // for all its policies
+	claimHeaders   map[string]*Setting // nil until claimHeadersAt
 }
 
 // frontEnd returns what the Gateway's implementation gives a limit.

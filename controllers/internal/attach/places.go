@@ -90,6 +90,27 @@ func (p *pass) placesOf(g *gateway, routes []*Route, rule string) (all []place) 
 	return all
 }
 
+// routesAt returns the routes that a Gateway has accepted.
+func (p *pass) routesAt(g *gateway) []*Route {
+	return slices.DeleteFunc(slices.Clone(p.routes), func(r *Route) bool { return !slices.Contains(r.Attached, g.Name) })
+}
+
+// claimHeadersAt returns the headers that come from a claim at any place of a Gateway, each with a setting that says so.
+func (p *pass) claimHeadersAt(g *gateway) map[string]*Setting {
+	if g.claimHeaders != nil {
+		return g.claimHeaders
+	}
+	g.claimHeaders = map[string]*Setting{}
+	for _, at := range p.placesOf(g, p.routesAt(g), "") {
+		for _, s := range at.settings {
+			for _, header := range slices.Concat(s.ByIssuer...) {
+				g.claimHeaders[header] = s
+			}
+		}
+	}
+	return g.claimHeaders
+}
+
 // inForce returns the settings for a rule of a route that is attached to some listeners, where "" stands for all. Of Envoy
 // Gateway's policies with one kind, only those of the narrowest target count, unless they merge.
 func inForce(ofGateway []attachedSetting, listeners []string, ofRoute []attachedSetting, rule string) (all []*Setting) {

@@ -99,7 +99,11 @@ func (c *routeCase) drawKey(d dice, allowsEarly bool) {
 		c.touchWithAuth(d)
 		c.expectations = unforgeableCounters(c.reads)
 	case kind == 7 && allowsEarly:
-		c.touchEarly(edit{pick(d, opSet, opRemove), c.reads, "fixed"})
+		e := edit{pick(d, opSet, opRemove), c.reads, "fixed"}
+		c.touchEarly(e)
+		if e.operation == opSet {
+			c.expectations = oneCounter(c.reads)
+		}
 	}
 }
 

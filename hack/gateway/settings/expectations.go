@@ -46,6 +46,14 @@ func unforgeableCounters(header string) []expectation {
 	}
 }
 
+func oneCounter(header string) []expectation {
+	const why = "all clients have the value that the Gateway sets before anything else"
+	return []expectation{
+		{why: why, user: "alice", forges: header, admitted: freeLimit},
+		{why: why, user: "bob", forges: header, admitted: 0},
+	}
+}
+
 func chosenPlans(header string) []expectation {
 	const why = "the client's header selects the override"
 	return []expectation{

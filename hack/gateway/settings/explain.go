@@ -13,7 +13,7 @@ import (
 
 // explain asks "kubectl sluice explain" whether the case's limit applies to a token with this value of the claim.
 func (b bed) explain(ctx context.Context, c *routeCase, value string) (bool, error) {
-	policy := newObject("RateLimitPolicy", "shop", c.name, fields{"limits": list{c.limit()}})
+	policy := gateway{namespace: "shop"}.policy(c.name, onRoute, c.limit())
 	text, err := yaml.Marshal(policy.manifest())
 	if err != nil {
 		return false, err
@@ -23,6 +23,7 @@ func (b bed) explain(ctx context.Context, c *routeCase, value string) (bool, err
 		return false, err
 	}
 	command := exec.CommandContext(ctx, filepath.Join(b.folder, "bin", "kubectl-sluice"), "explain", "-f", path,
+		"--front-end", "envoy-gateway",
 		"--header", caseHeader+": "+c.name,
 		"--header", clientHeader+": alice",
 		"--claim", c.reads+"="+value)
