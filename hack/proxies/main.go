@@ -37,7 +37,7 @@ type options struct {
 func main() {
 	flags := pflag.NewFlagSet("proxies", pflag.ContinueOnError)
 	var opts options
-	known := append(names(proxies), hookName, queueName, waitsName, replayName)
+	known := append(names(proxies), hookName, queueName, waitsName, replayName, pairsName)
 	flags.StringVar(&opts.bin, "bin", "bin", "folder of the enforcer binary (make build)")
 	flags.StringVar(&opts.programs, "programs", "bin/proxies/programs", "file with a line \"NAME PATH\" for each proxy (hack/proxies/install.sh prints it)")
 	flags.StringVar(&opts.config, "config", "config/proxies", "folder of the proxies' configurations")
@@ -84,6 +84,9 @@ func run(ctx context.Context, opts options) error {
 		return err
 	}
 	if err := s.checkReplay(); err != nil {
+		return err
+	}
+	if err := s.checkPairs(); err != nil {
 		return err
 	}
 	if len(opts.only) > 0 && !slices.ContainsFunc(names(proxies), func(name string) bool { return slices.Contains(opts.only, name) }) {

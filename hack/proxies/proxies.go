@@ -122,7 +122,12 @@ func (s *stage) startProxies(pool program.Pool, alone *program.Enforcer) ([]*lan
 
 // startProxy starts one process with free ports and files of its own.
 func (s *stage) startProxy(p proxy, path, name string, closed bool, enforcers program.Pool) (instance, error) {
-	i := instance{site: site{Dir: filepath.Join(s.Dir, name), App: s.app.address, Enforcers: enforcers}}
+	return s.startProxyFor(s.app.address, p, path, name, closed, enforcers)
+}
+
+// startProxyFor is startProxy with the address of another application.
+func (s *stage) startProxyFor(app string, p proxy, path, name string, closed bool, enforcers program.Pool) (instance, error) {
+	i := instance{site: site{Dir: filepath.Join(s.Dir, name), App: app, Enforcers: enforcers}}
 	for _, address := range []*string{&i.V4, &i.H2, &i.Inner} {
 		var err error
 		if *address, err = s.Ports.Free(s.Context); err != nil {

@@ -17,6 +17,9 @@ import (
 // workHeader names the work of a request that stays in the application. Other requests are answered at once.
 const workHeader = "x-work"
 
+// costHeader has the cost of a response. The application copies it from the request.
+const costHeader = "x-real-cost"
+
 // Application answers HTTP and gRPC behind a front end.
 type Application struct {
 	grpc *grpc.Server
@@ -64,6 +67,9 @@ func (a *Application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	setProviderQuota(w.Header())
+	if cost := r.Header.Get(costHeader); cost != "" {
+		w.Header().Set(costHeader, cost)
+	}
 	a.do(r.Context(), r.Header.Get(workHeader))
 }
 

@@ -1,5 +1,6 @@
 // Package gatewayapi follows a policy from kubectl to a 429 of the real Traefik, with a real API server and the
-// programs of Sluice. `make traefik` runs it. For Envoy Gateway, see hack/gateway.
+// programs of Sluice. It also checks the features of Traefik and Istio. `make traefik` runs it.
+// For Envoy Gateway, see hack/gateway.
 package gatewayapi
 
 import (

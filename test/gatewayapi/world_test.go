@@ -35,7 +35,8 @@ type world struct {
 	enforcer *program.Enforcer
 	api      client.Client
 	app      string // URL of the application
-	clients  int    // that have an address
+	probed   probedApplication
+	clients  int // that have an address
 
 	// By Gateway: the address of its entry point, and the one that clients call.
 	entryPoints, entrances map[string]string
@@ -51,13 +52,14 @@ func start(t *testing.T) *world {
 		t.Fatal("this test needs Traefik 3 in PATH; conda-forge has it")
 	}
 	w := &world{t: t, entryPoints: map[string]string{}}
-	w.stage, err = program.NewStageIn(t.Context(), filepath.Join(programs, "local", "traefik"), t.Output())
+	w.stage, err = program.NewStageIn(t.Context(), filepath.Join(programs, "local", "traefik", t.Name()), t.Output())
 	w.must(err)
 	t.Logf("the logs are in %s", w.stage.Dir)
 	app := httptest.NewServer(http.HandlerFunc(application))
 	t.Cleanup(app.Close)
 	w.app = app.URL
-	for _, gateway := range append([]string{"edge"}, gateways...) {
+	w.startProbedApplication()
+	for _, gateway := range append([]string{"edge", traefikGateway}, gateways...) {
 		w.entryPoints[gateway] = w.freeAddress()
 	}
 	w.entrances = maps.Clone(w.entryPoints)
@@ -111,6 +113,7 @@ func (w *world) startCluster() {
 	crds := []string{
 		filepath.Join(w.module(root, "sigs.k8s.io/gateway-api"), "config/crd/standard"),
 		filepath.Join(w.module(root+"/hack/schemas", "github.com/traefik/traefik/v3"), "docs/content/reference/dynamic-configuration/kubernetes-crd-definition-v1.yml"),
+		filepath.Join("testdata", "envoyfilter-crd.yaml"),
 	}
 	var err error
 	w.cluster, err = kubetest.Start(w.stage, kubetest.Options{Root: root, Assets: os.Getenv("KUBEBUILDER_ASSETS"), CRDs: crds})
@@ -130,7 +133,8 @@ func (w *world) module(dir, path string) string {
 
 func (w *world) startTraefik(path string) {
 	services := filepath.Join(w.stage.Dir, "services.yaml")
-	w.must(os.WriteFile(services, fmt.Appendf(nil, "http: {services: {app: {loadBalancer: {servers: [{url: %q}]}}}}", w.app), 0o600))
+	const text = "http: {services: {app: {loadBalancer: {servers: [{url: %q}]}}, probed: {loadBalancer: {servers: [{url: http://%s}]}}}}"
+	w.must(os.WriteFile(services, fmt.Appendf(nil, text, w.app, w.probed.address), 0o600))
 	flags := []string{
 		"--providers.kubernetesGateway", "--providers.kubernetesCRD", "--providers.file.filename=" + services, "--providers.providersThrottleDuration=200ms",
 		"--providers.kubernetesGateway.throttleDuration=200ms", "--entryPoints.balanced.forwardedHeaders.trustedIPs=" + balancerAddress,
@@ -150,7 +154,7 @@ func (w *world) startSluice(programs string) {
 	w.must(err)
 	flags, err = w.cluster.ManagerFlags(pool)
 	w.must(err)
-	flags = append(flags, "--hook-http-address", pool[0].HTTP, "--metrics-listen", "0", "--health-listen", "0")
+	flags = append(flags, "--hook-http-address", pool[0].HTTP, "--hook-grpc-address", pool[0].RLS, "--metrics-listen", "0", "--health-listen", "0")
 	_, err = w.stage.Start("manager", nil, filepath.Join(programs, "manager"), flags...)
 	w.must(err)
 	w.must(pool.AwaitConnected())
