@@ -229,7 +229,7 @@ gateway-envoys: build module ## Repeat the tests of bodies and WebSockets with t
 	@for version in $(GATEWAY_ENVOYS); do echo "Envoy $$version"; ENVOY_VERSION=$$version hack/models/run.sh -k socket -k Bodies -k Forms || exit; done
 
 .PHONY: traefik
-traefik: bin/local/suite build kube ## Follow a policy with targetRefs to a 429 of the real Traefik, which must be in PATH
+traefik: bin/local/suite build kube ## Follow a policy with targetRefs to a 429 of the real Traefik, which must be in PATH, and of Envoy with Istio's hook
 	@KUBEBUILDER_ASSETS="$(ASSETS)" SLUICE_PROGRAMS="$(CURDIR)/bin" $(SUITE) gateway $(ALONE) $(TEST)
 
 .PHONY: http-examples

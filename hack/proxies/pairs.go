@@ -38,7 +38,7 @@ func (s *stage) checkPairs() error {
 			continue
 		}
 		start := func(policies string, app http.Handler) (*frontends.Subject, error) {
-			return s.startSubject(p.proxy, programs[p.program], policies, app)
+			return s.startSubject(p, programs[p.program], policies, app)
 		}
 		candidates = append(candidates, frontends.Candidate{Name: p.name, FrontEnd: p.frontEnd, Start: start})
 	}
@@ -57,7 +57,7 @@ func (s *stage) checkPairs() error {
 }
 
 // startSubject starts a proxy that fails closed, with an enforcer and an application of its own.
-func (s *stage) startSubject(p proxy, path, policies string, app http.Handler) (*frontends.Subject, error) {
+func (s *stage) startSubject(p probed, path, policies string, app http.Handler) (*frontends.Subject, error) {
 	name := pairsName + "-" + p.name
 	file := filepath.Join(s.Dir, name+".yaml")
 	if err := os.WriteFile(file, []byte(policies), 0o644); err != nil {
@@ -69,11 +69,14 @@ func (s *stage) startSubject(p proxy, path, policies string, app http.Handler) (
 	if err != nil {
 		return nil, err
 	}
+	if p.frontEnd == capability.ForwardAuth {
+		app = returnNamedSlots(app, pool[0].HTTP)
+	}
 	address, stopApp, err := frontends.Serve(app)
 	if err != nil {
 		return nil, err
 	}
-	i, err := s.startProxyFor(address, p, path, name, true, slices.Repeat(pool, poolSize))
+	i, err := s.startProxyFor(address, p.proxy, path, name, true, slices.Repeat(pool, poolSize))
 	if err != nil {
 		stopApp()
 		return nil, err
@@ -84,6 +87,21 @@ func (s *stage) startSubject(p proxy, path, policies string, app http.Handler) (
 		stopApp()
 	}
 	return &frontends.Subject{Send: frontends.SendTo(i.V4), Warnings: frontends.WarningsAt(pool[0].Admin), Stop: stop}, nil
+}
+
+// returnNamedSlots lets an application return the slots that forward auth has taken for the probe of named slots.
+func returnNamedSlots(app http.Handler, enforcer string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		app.ServeHTTP(w, r)
+		key := r.Header.Get("X-Api-Key")
+		if !strings.HasPrefix(key, frontends.PolicyName(capability.NamedSlots)) {
+			return
+		}
+		body := fmt.Sprintf(`{"cost": -1, "headers": {"x-api-key": %q, "x-request-id": %q}}`, key, r.Header.Get("X-Request-Id"))
+		if answer, err := http.Post("http://"+enforcer+"/v1/check/"+frontends.PairsDomain, "application/json", strings.NewReader(body)); err == nil {
+			_ = answer.Body.Close() // a slot that does not return fails the probe
+		}
+	})
 }
 
 // probed is a proxy with the setups that the table names for its front end.

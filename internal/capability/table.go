@@ -62,6 +62,7 @@ var (
 		Gives: Request,
 		Setup: map[Feature]string{
 			Address:       "have the proxy send X-Forwarded-For",
+			NamedSlots:    "let the application return the slot, with a check that costs -1",
 			WaitForTokens: "add `?wait=` to the address of forward auth",
 		},
 	}
@@ -86,7 +87,7 @@ var (
 		Title: "the Go client",
 		Gives: Request | Address,
 		Setup: map[Feature]string{
-			Descriptors:   "call `Check` or `Reserve`",
+			Descriptors:   "call `Allow` or `Reserve`",
 			Response:      "call `Reserve`, and settle with the response",
 			Slots:         "use the middleware or `Reserve`",
 			NamedSlots:    "use the middleware or `Reserve`",

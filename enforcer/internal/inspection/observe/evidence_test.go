@@ -75,3 +75,11 @@ func TestARareLimitAmongManyCallsIsNoticed(t *testing.T) {
 		}
 	})
 }
+
+func TestAClientThatAsksWhetherThePoolIsReadyCausesNoWarning(t *testing.T) {
+	o := observed(t, slotPolicy())
+	frontend(o, "client").Decide(&request.Request{}, &request.Answer{})
+	if got := o.Warnings(); len(got) > 0 {
+		t.Errorf("the warnings are %q", got)
+	}
+}

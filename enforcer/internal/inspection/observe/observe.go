@@ -84,7 +84,7 @@ func (o *Observer) Recorder(frontend string) func(*request.Request, *request.Ans
 		o.clients.Add(req, ans, o.now, snapshot)
 		if req.Attached() && request.IsRouteDomain(req.Domain) {
 			o.traffic.add(snapshot(), req.Domain)
-		} else if !ans.KnownDomain {
+		} else if isPing := req.Domain == "" && req.Cost == 0; !ans.KnownDomain && !isPing { // Client.Ready sends those
 			o.unknownDomain(req.Domain, kept)
 		}
 		o.noteFeatures(&decided{frontend, frontEndOf(frontend, req), req, ans}, kept)

@@ -133,14 +133,14 @@ func (s *slotUses) warnings(now limit.Instant, snapshot *policy.Snapshot) (all [
 }
 
 // slotWarning returns the warning for a limit that a front end only checks. It finds no warning if the limit no longer has slots, or
-// if it names them and plain checks of the front end can take them.
+// if it names them, because plain checks can then take them.
 func slotWarning(s *policy.Snapshot, name policy.Name, from *capability.FrontEnd) (_ report.Unsupplied, found bool) {
 	l := s.Limit(name)
-	if l == nil || !l.Features().Has(capability.Slots|from.Lacks(capability.NamedSlots)) {
+	if l == nil || !l.Features().Has(capability.Slots) {
 		return report.Unsupplied{}, false
 	}
 	return report.Unsupplied{
 		Namespace: name.Namespace, Policy: name.Policy, Limit: name.Limit, Value: report.Slot,
-		Message: from.Explain(name.Limit, l.Features()&slotFeatures),
+		Message: from.Explain(name.Limit, capability.Slots),
 	}, true
 }
