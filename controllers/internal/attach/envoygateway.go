@@ -47,6 +47,9 @@ func (p *pass) patchEnvoyGateway(g *gateway) Problem {
 	if !unapplied.none() {
 		listeners = nil
 	}
+	if slices.ContainsFunc(listeners, func(name string) bool { return strings.Contains(name, "/") }) {
+		g.Hook += "; turn on its runtime flag XDSNameSchemeV2, or a port has no limits for a moment when its first listener gets a new name"
+	}
 	confirmation, problem := p.ensure(site.Confirmation(wanted, listeners))
 	if problem = cmp.Or(problem, unapplied, unnamed); !problem.none() {
 		return problem

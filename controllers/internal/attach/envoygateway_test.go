@@ -76,6 +76,9 @@ func TestOnlyTheListenersThatExistAreConfirmed(t *testing.T) {
 	if spec := w.confirmation().Spec; strings.Count(spec, hook.ListenerType) != 2 || strings.Contains(spec, "tcp-") {
 		t.Errorf("the confirmation is %s", spec)
 	}
+	if got := w.plan().Pools["default"].Gateways[0].Hook; !strings.Contains(got, "XDSNameSchemeV2") {
+		t.Errorf("with names by listener, the hook is described as %q", got)
+	}
 	w.confirmation().Conditions = []metav1.Condition{{Type: "Programmed", Status: "False", Reason: "Invalid"}}
 	if got := w.programmed(); got.Reason != v1alpha1.ReasonPatchRejected {
 		t.Errorf("with a failed test, the Gateway has %v", got)
