@@ -55,11 +55,30 @@ func unsupported(front *capability.FrontEnd, limit string, needs capability.Feat
 	return front.Explain(limit, front.Lacks(needs).First())
 }
 
-// unsupportedIn returns a warning for each limit of a snapshot that a front end cannot enforce.
+// unreached says why the calls of a front end do not select a policy with some targets, or returns "".
+func unreached(front *capability.FrontEnd, targets []string) string {
+	namesRule := func(target string) bool { return strings.Count(target, "/") > 1 }
+	switch {
+	case front == nil:
+	case front.Attaches && len(targets) == 0:
+		return fmt.Sprintf("the policy has no targetRefs, so it does not apply behind %s: add a route or a Gateway", front.Title)
+	case !front.Attaches && len(targets) > 0:
+		return fmt.Sprintf("the policy has targetRefs, but %s knows only domains: write spec.domain instead", front.Title)
+	case front.Lacks(capability.Rule) != 0 && slices.ContainsFunc(targets, namesRule):
+		return fmt.Sprintf("%s does not report the rule of a route: remove sectionName, and select requests with when", front.Title)
+	}
+	return ""
+}
+
+// unsupportedIn returns a warning for each policy and limit of a snapshot that a front end cannot enforce.
 func unsupportedIn(s *policy.Snapshot, front *capability.FrontEnd) (warnings []string) {
 	var domains []string
 	for i := range s.Document.Policies {
-		domains = append(domains, s.Document.Policies[i].Domain)
+		p := &s.Document.Policies[i]
+		domains = append(domains, p.Domain)
+		if why := unreached(front, p.TargetNames()); why != "" {
+			warnings = append(warnings, p.Namespace+"/"+p.Name+": "+why)
+		}
 	}
 	for _, domain := range distinct(domains) {
 		for _, l := range s.Domain(domain).Limits {
@@ -78,8 +97,10 @@ func warnAboutFrontEnd(e *inspect.Explanation, front *capability.FrontEnd) error
 		if front != nil && f.Needs == nil {
 			return errors.New("--front-end needs enforcers of this release: upgrade them, or explain the policy's file with -f")
 		}
-		if why := unsupported(front, f.Limit, capability.Named(f.Needs)); why != "" && !slices.Contains(f.Warnings, why) {
-			f.Warnings = append(slices.Clip(f.Warnings), why)
+		for _, why := range []string{unreached(front, f.Targets), unsupported(front, f.Limit, capability.Named(f.Needs))} {
+			if why != "" && !slices.Contains(f.Warnings, why) {
+				f.Warnings = append(slices.Clip(f.Warnings), why)
+			}
 		}
 	}
 	return nil
@@ -99,6 +120,8 @@ func checkFrontEnd(front *capability.FrontEnd, r *testfile.Request, limits []*po
 		return fmt.Errorf("%s sends only descriptors: write descriptors and nothing else of the request, or change frontEnd", front.Title)
 	case request.IsRouteDomain(r.Domain) && !front.Attaches:
 		return fmt.Errorf("%s knows no targets: write domain instead of target, or change frontEnd", front.Title)
+	case !request.IsRouteDomain(r.Domain) && front.Attaches:
+		return fmt.Errorf("%s knows no domains: give the policy targetRefs and write target, or change frontEnd", front.Title)
 	case hasRule(r.Domain) && lacks.Has(capability.Rule):
 		return fmt.Errorf("%s does not report the rule of a route: remove it from the target, or change frontEnd", front.Title)
 	}

@@ -42,6 +42,18 @@ func TestExplainComparesLimitsWithAFrontEnd(t *testing.T) {
 	}
 }
 
+func TestExplainComparesTargetsWithAFrontEnd(t *testing.T) {
+	ofRule := strings.Replace(ofRoute, "cart", "cart, sectionName: pay", 1)
+	for _, tc := range []struct{ selector, front, want string }{
+		{ofRoute, "forward-auth", "knows only domains"},
+		{ofDomain, "istio", "has no targetRefs"},
+		{ofRule, "traefik-gateway", "remove sectionName"},
+	} {
+		c := plugin.Explain{Files: policyFile(t, tc.selector, "rate: {requests: 1, per: 1h}"), FrontEnd: tc.front, Strict: true}
+		fails(t, plugin.Options{}, c, tc.want)
+	}
+}
+
 func TestExplainHasTheClaimsOfAGateway(t *testing.T) {
 	for _, tc := range []struct{ selector, front, want string }{
 		{ofRoute, "", "1 of 1"},
@@ -63,6 +75,7 @@ func TestATestFileNamesItsFrontEnd(t *testing.T) {
 		{"forward-auth", ofDomain, withSlots, "path: /", "calls through forward auth take no slots"},
 		{"traefik-gateway", ofRoute, forScope, "path: /", "does not apply there"},
 		{"envoy-gateway", ofRoute, forScope, "claims: {scope: read write}", "PASS"},
+		{"istio", ofDomain, withSlots, "path: /", "knows no domains"},
 		{"module", ofRoute, withSlots, "path: /", "knows no targets"},
 		{"rate-limit-protocol", ofDomain, withSlots, "path: /", "sends only descriptors"},
 		{"forward-auth", ofDomain, withSlots, "descriptors: [{a: b}]", "sends no descriptors"},

@@ -4,16 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"text/tabwriter"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// Blockers lists the policies and pools of a cluster that use something which an earlier release lacks. It returns an error
+// Blockers lists the policies, pools and Gateways of a cluster that use something which an earlier release lacks. It returns an error
 // if there are any.
 type Blockers struct {
 	Release string // such as 0.4
@@ -107,6 +110,33 @@ func (r earlierRelease) blockers(ctx context.Context, o *Options) ([]blocker, er
 		p := &pools.Items[i]
 		if fields := r.lacksOfPool(&p.Spec); fields != nil {
 			all = append(all, blocker{"EnforcerPool", p.Namespace, p.Name, strings.Join(fields, ", ")})
+		}
+	}
+	if !slices.ContainsFunc(pools.Items, func(p v1alpha1.EnforcerPool) bool { return len(p.Spec.Gateways) > 0 }) {
+		return all, nil
+	}
+	merged, err := c.mergedGateways(ctx)
+	return append(all, merged...), err
+}
+
+// mergedGateways returns the connected Gateways whose class has mergeGateways. No earlier release can limit them.
+func (c *cluster) mergedGateways(ctx context.Context) (all []blocker, _ error) {
+	var hooks struct {
+		Items []struct {
+			Metadata metav1.ObjectMeta
+			Spec     struct{ TargetRef struct{ Kind string } }
+		}
+	}
+	ours := url.Values{"labelSelector": {"app.kubernetes.io/managed-by=sluice-manager"}}
+	if err := c.get(ctx, &hooks, ours, "apis/gateway.envoyproxy.io/v1alpha1/envoypatchpolicies"); err != nil && !notFound(err) {
+		return nil, fmt.Errorf("list envoypatchpolicies: %w", err)
+	}
+	for _, h := range hooks.Items {
+		for _, owner := range h.Metadata.OwnerReferences {
+			b := blocker{owner.Kind, h.Metadata.Namespace, owner.Name, "a GatewayClass with mergeGateways"}
+			if h.Spec.TargetRef.Kind == "GatewayClass" && !slices.Contains(all, b) {
+				all = append(all, b)
+			}
 		}
 	}
 	return all, nil

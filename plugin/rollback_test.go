@@ -22,6 +22,9 @@ func TestBlockersOfARollback(t *testing.T) {
 	s := serve(t, map[string]string{
 		"GET /apis/sluice.dev/v1alpha1/ratelimitpolicies":                 `{"items": [` + strings.Join(policies, ",") + `]}`,
 		"GET /apis/sluice.dev/v1alpha1/namespaces/blog/ratelimitpolicies": `{"items": []}`,
+		"GET /apis/gateway.envoyproxy.io/v1alpha1/envoypatchpolicies": `{"items": [
+			{"metadata": {"namespace": "edge", "ownerReferences": [{"kind": "Gateway", "name": "a"}]}, "spec": {"targetRef": {"kind": "GatewayClass"}}},
+			{"metadata": {"namespace": "edge", "ownerReferences": [{"kind": "Gateway", "name": "b"}]}, "spec": {"targetRef": {"kind": "Gateway"}}}]}`,
 		"GET /apis/sluice.dev/v1alpha1/enforcerpools": `{"items": [{"metadata": {"namespace": "sluice-system", "name": "default"},
 			"spec": {"gateways": [{"name": "a", "maxWait": "1s"}, {"name": "b", "maxWait": "1s"}]}}]}`,
 	})
@@ -32,7 +35,7 @@ func TestBlockersOfARollback(t *testing.T) {
 			"RateLimitPolicy shop scaled inFlight.perEndpointOf EnforcerPool sluice-system default spec.gateways[].maxWait",
 	} {
 		out, err := run(t, o, plugin.Blockers{Release: release})
-		if got := strings.Join(strings.Fields(out), " "); err == nil || got != "KIND NAMESPACE NAME USES "+want {
+		if got := strings.Join(strings.Fields(out), " "); err == nil || got != "KIND NAMESPACE NAME USES "+want+" Gateway edge a a GatewayClass with mergeGateways" {
 			t.Errorf("%s: the error is %v after\n%s", release, err, out)
 		}
 	}

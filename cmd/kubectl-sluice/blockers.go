@@ -10,9 +10,9 @@ import (
 
 var blockersCommand = command{
 	name: "blockers",
-	usage: `Lists the policies and pools that block a rollback, because they use a field or function
-that the earlier release lacks. After a rollback, such a policy can stay Ready and limit
-nobody. The exit code is 1 if there are any. Run it before the rollback: afterwards, the API
+	usage: `Lists the policies, pools and Gateways that block a rollback, because they use something
+that the earlier release lacks. After a rollback, such a policy can stay Ready without any
+effect. The exit code is 1 if there are any. Run it before the rollback: afterwards, the API
 server hides those fields.
 
 Usage:
@@ -22,7 +22,7 @@ Examples:
   kubectl sluice blockers 0.4
   kubectl sluice blockers 0.3 -n shop
 `,
-	namespace: "`namespace` of the policies (default: all, and the pools)",
+	namespace: "`namespace` of the policies (default: all, and the pools and Gateways)",
 	read: func(*pflag.FlagSet) func([]string) (plugin.Command, error) {
 		return func(args []string) (plugin.Command, error) {
 			if len(args) != 1 {

@@ -37,7 +37,7 @@ Commands:
   test       check that policies give the expected answers to requests
   import     translate the limits of other products into policies
   compare    count different answers of envoyproxy/ratelimit and an enforcer
-  blockers   list the policies and pools that block a rollback
+  blockers   list the objects that block a rollback
   version    print the version
 
 Which limits apply to a POST of the client alice, and would it be admitted?

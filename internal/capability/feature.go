@@ -125,7 +125,7 @@ func (f Feature) wording() wording {
 		{"address", "reads source.address", "lack the client's address", "all clients look alike", "read a header instead"},
 		{"route", "reads route", "name no route", "all routes look alike", "read request.host and request.path instead"},
 		{"rule", "reads route.rule", "name no rule", "all rules look alike", "read request.path instead"},
-		{"claims", "reads jwt", "have no verified claims", "all clients look alike", "read a header that your authentication sets"},
+		{"claims", "reads jwt", "have no verified claims", "each claim is empty", "read a header that your authentication sets"},
 		{"body", "reads request.json", "have no body", "each field is empty and each condition on one is true", "read a header instead"},
 		{"response", "reads response or usage", "end before the response", "it counts nothing", "write a cost that reads only the request"},
 		{"slots", "has inFlight", "take no slots", "it limits nothing", "write rate instead of inFlight"},

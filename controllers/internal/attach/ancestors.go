@@ -8,12 +8,14 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
-	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/internal/capability"
 )
+
+// maxWarnings is the number of warnings that an ancestor keeps.
+const maxWarnings = 4
 
 // Ancestor is a Gateway through which requests reach the targets of a policy, or a route without a Gateway.
 type Ancestor struct {
@@ -140,10 +142,6 @@ func (p *pass) through(name types.NamespacedName, t target, r *Route) Ancestor {
 	a.warn(g.warning.Reason, g.warning.Message)
 	a.Traffic = []report.Traffic{{Gateway: name.String(), Kind: t.Kind, Namespace: t.Namespace, Name: t.Name, Rule: t.rule}}
 	return a
-}
-
-func servesHTTP(l gatewayv1.Listener) bool {
-	return l.Protocol == gatewayv1.HTTPProtocolType || l.Protocol == gatewayv1.HTTPSProtocolType
 }
 
 // compareWithFrontEnd reports the limits that need something which a Gateway does not give.

@@ -40,10 +40,12 @@ func TestWhatAPolicyReadsIsComparedWithTheGateway(t *testing.T) {
 
 		ofRoute, ofRule = "targetRefs: [{kind: HTTPRoute, name: cart}], ", "targetRefs: [{kind: HTTPRoute, name: cart, sectionName: pay}], "
 		ofGateway       = "targetRefs: [{kind: Gateway, name: envoy}], "
+		ofHTTPS         = "targetRefs: [{kind: Gateway, name: envoy, sectionName: https}], "
 		sanitizes       = "apiKeyAuth: {sanitize: true, extractFrom: [{headers: [X-API-Key]}, {params: [key]}]}"
 		claimsPlan      = "jwt: {providers: [{claimToHeaders: [{header: x-plan, claim: plan}]}]}"
 		removesEarly    = "ClientTrafficPolicy " + ofGateway + "headers: {earlyRequestHeaders: {remove: [x-plan]}}"
 	)
+	verifies := []string{"SecurityPolicy " + ofGateway + claimsPlan}
 	for name, tc := range map[string]struct {
 		gateway, target string // the defaults are envoy and the route cart
 		reads           string // an expression
@@ -66,6 +68,17 @@ func TestWhatAPolicyReadsIsComparedWithTheGateway(t *testing.T) {
 		"set by a claim in all rules":     {reads: plan, settings: []string{"SecurityPolicy " + ofRoute + claimsPlan}},
 		"set by a claim in one rule":      {reads: plan, settings: []string{"SecurityPolicy " + ofRule + claimsPlan}, want: `does not set it for spec.rules.0.`},
 
+		"removed at one listener":                   {reads: plan, rule: setsPlan, settings: []string{strings.Replace(removesEarly, ofGateway, ofHTTPS, 1)}, want: "at the listener http sets it"},
+		"set by a claim at one listener":            {reads: plan, settings: []string{"SecurityPolicy " + ofHTTPS + claimsPlan}, want: "does not set it for .* at the listener http through"},
+		"the route's policy replaces the Gateway's": {reads: plan, settings: append(verifies, "SecurityPolicy "+ofRoute+"cors: {}"), want: "shop/s0 does not set it"},
+		"removed by a prefix": {
+			reads: key, want: "always empty",
+			settings: []string{"ClientTrafficPolicy " + ofGateway + "headers: {earlyRequestHeaders: {removeOnMatch: [{type: Prefix, value: X-API-}]}}"},
+		},
+		"dropped for its underscore": {
+			reads: "request.headers['api_key']", want: "always empty",
+			settings: []string{"ClientTrafficPolicy " + ofGateway + "headers: {withUnderscoresAction: DropHeader}"},
+		},
 		"set by a claim in another rule": {
 			target: "HTTPRoute/cart/browse", reads: plan, want: "shop/s1 sets it from a claim for other routes",
 			settings: []string{"SecurityPolicy " + ofRoute + "basicAuth: {forwardUsernameHeader: x-plan}", "SecurityPolicy " + ofRule + claimsPlan},
@@ -91,9 +104,11 @@ func TestWhatAPolicyReadsIsComparedWithTheGateway(t *testing.T) {
 		"a token that it forwards":   {gateway: "istio", reads: token, settings: []string{"RequestAuthentication jwtRules: [{forwardOriginalToken: true}]"}},
 		"for other pods":             {gateway: "istio", reads: token, settings: []string{"RequestAuthentication selector: {matchLabels: {app: a}}, jwtRules: [{}]"}},
 
-		"spaces in a scope":         {reads: "jwt['scope'].split(' ')[0]", want: "looks for spaces in jwt..scope.., but Envoy Gateway"},
-		"the remedy for spaces":     {reads: "jwt['scope'].replace(',', ' ').split(' ')[0]"},
-		"a claim that Istio leaves": {gateway: "istio", reads: "jwt['scp'].split(' ')[0]"},
+		"spaces in a scope":         {reads: "jwt['scope'].split(' ')[0]", settings: verifies, want: "looks for spaces in jwt..scope.., but Envoy Gateway"},
+		"the remedy for spaces":     {reads: "jwt['scope'].split(',')[0]", settings: verifies},
+		"a claim that Istio leaves": {gateway: "istio", reads: "jwt['scp'].split(' ')[0]", settings: []string{"RequestAuthentication jwtRules: [{}]"}},
+		"claims without tokens":     {reads: "jwt['sub']", want: "Unsupported: limit l reads jwt.*add a SecurityPolicy with jwt"},
+		"tokens in one rule":        {reads: "jwt['sub']", settings: []string{"SecurityPolicy " + ofRule + claimsPlan}},
 		"a claim that it splits": {
 			gateway: "istio", reads: "jwt['scp'].split(' ')[0]", settings: []string{"RequestAuthentication jwtRules: [{spaceDelimitedClaims: [scp]}]"}, want: "Istio puts commas",
 		},
@@ -113,11 +128,25 @@ func TestWhatAPolicyReadsIsComparedWithTheGateway(t *testing.T) {
 			} else {
 				l.Key = []v1alpha1.Expression{v1alpha1.Expression(tc.reads)}
 			}
+			if readsOf(l, nil).lookups == nil {
+				t.Fatalf("%s does not compile", tc.reads)
+			}
 			got := w.warnings()
 			if (got == "") != (tc.want == "") || strings.Contains(got, "\n") || !regexp.MustCompile(tc.want).MatchString(got) {
 				t.Errorf("the warnings are %q, want %q", got, tc.want)
 			}
 		})
+	}
+}
+
+func TestAHeaderThatOnlyOneGatewayOfARouteSets(t *testing.T) {
+	w := newWorld(t)
+	w.rawRoute("cart", `spec: {parentRefs: [{name: envoy}, {name: istio}], rules: [{backendRefs: [{name: app}]}]}, status: {parents: [
+		{parentRef: {name: envoy}, conditions: [{type: Accepted, status: "True"}]}, {parentRef: {name: istio}, conditions: [{type: Accepted, status: "True"}]}]}`)
+	w.setting("SecurityPolicy targetRefs: [{kind: Gateway, name: envoy}], basicAuth: {forwardUsernameHeader: x-user}")
+	w.policy("HTTPRoute/cart").Spec.Limits[0].Key = []v1alpha1.Expression{"request.headers['x-user']"}
+	if got := w.warnings(); strings.Count(got, "does not set it") != 1 {
+		t.Errorf("the warnings are %q", got)
 	}
 }
 

@@ -66,22 +66,10 @@ func (g *gateway) hostnamesOf(r *Route) (hosts []string) {
 	return slices.Compact(hosts)
 }
 
-// listenersOf returns the listeners that a route refers to.
-func (g *gateway) listenersOf(r *Route) []gatewayv1.Listener {
-	sections := r.Sections[g.Name]
-	return slices.DeleteFunc(slices.Clone(g.object.Spec.Listeners), func(l gatewayv1.Listener) bool {
-		ofSet := strings.Contains(string(l.Name), "/")
-		return !slices.Contains(sections, string(l.Name)) && (ofSet || !slices.Contains(sections, ""))
-	})
-}
-
 // portSet has the ports at which a route is served.
 type portSet = sets.Set[gatewayv1.PortNumber]
 
 func (g *gateway) portsOf(r *Route) portSet {
-	if named := r.Ports[g.Name]; named != nil && !slices.Contains(named, 0) {
-		return sets.New(named...)
-	}
 	ports := portSet{}
 	for _, l := range g.listenersOf(r) {
 		ports.Insert(l.Port)
@@ -131,13 +119,7 @@ func mayBeConfused(a, b *policy.Route) bool {
 	if a.Gateway != b.Gateway || !slices.ContainsFunc(a.Rules, func(name string) bool { return name != "" && slices.Contains(b.Rules, name) }) {
 		return false
 	}
-	includes := func(pattern, host string) bool {
-		suffix, isWildcard := strings.CutPrefix(pattern, "*")
-		return pattern == host || isWildcard && strings.HasSuffix(host, suffix)
-	}
-	return len(a.Hostnames) == 0 || len(b.Hostnames) == 0 || slices.ContainsFunc(a.Hostnames, func(x string) bool {
-		return slices.ContainsFunc(b.Hostnames, func(y string) bool { return includes(x, y) || includes(y, x) })
-	})
+	return haveCommonHost(a.Hostnames, b.Hostnames)
 }
 
 // foreignPods returns a problem if a Gateway of Istio uses the pods that Istio has deployed for another one. They have only

@@ -2,6 +2,7 @@ package attach
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -10,17 +11,52 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
 
-// istioRootNamespace is the default of the namespace whose objects apply to the whole mesh.
-const istioRootNamespace = "istio-system"
-
 // place is a rule of a route at a Gateway of Envoy Gateway or Istio, with the settings that apply to its requests.
 type place struct {
 	route    *Route
-	index    int // of the rule
+	index    int    // of the rule
+	listener string // "" unless the listeners of the Gateway have settings of their own
 	settings []*Setting
 }
 
+// String returns the place as messages name it.
+func (at *place) String() string {
+	text := fmt.Sprintf("spec.rules[%d] of %s", at.index, at.route.Key)
+	if at.listener != "" {
+		text += " at the listener " + at.listener
+	}
+	return text
+}
+
 func (at *place) rule() *Rule { return &at.route.Rules[at.index] }
+
+// find returns the first setting that meets a condition, or nil.
+func (at *place) find(condition func(*Setting) bool) *Setting {
+	if i := slices.IndexFunc(at.settings, condition); i >= 0 {
+		return at.settings[i]
+	}
+	return nil
+}
+
+// remover returns the setting that removes a header early, or nil.
+func (at *place) remover(header string) *Setting {
+	return at.find(func(s *Setting) bool { return s.removes(header) })
+}
+
+func (at *place) sets(header string) bool {
+	return at.find(func(s *Setting) bool { return s.sets(header) }) != nil
+}
+
+func (at *place) setsFromClaim(header string) bool {
+	return at.find(func(s *Setting) bool { return slices.Contains(slices.Concat(s.ByIssuer...), header) }) != nil
+}
+
+func (at *place) maySetAny() bool {
+	return at.find(func(s *Setting) bool { return s.MaySetAny }) != nil
+}
+
+// controls reports whether a setting keeps the client's own value of a header from the enforcers.
+func (at *place) controls(header string) bool { return at.sets(header) || at.remover(header) != nil }
 
 // settingIndex finds the settings of an object.
 type settingIndex struct {
@@ -70,24 +106,50 @@ func (x *settingIndex) of(object Key, itsLabels labels.Set) []attachedSetting {
 	return all
 }
 
+// settingsOf returns the settings of a Gateway and of its listeners.
+func (p *pass) settingsOf(g *gateway) []attachedSetting {
+	ofPods := labels.Merge(g.object.Labels, labels.Set{gatewayv1.GatewayNameLabelKey: g.Name.Name})
+	return slices.DeleteFunc(p.settings.of(gatewayKey(g.Name), ofPods), g.ignores)
+}
+
+// ignores reports whether a setting belongs to another implementation.
+func (g *gateway) ignores(s attachedSetting) bool {
+	return (s.Kind == KindRequestAuthentication) != (g.implementation == istio)
+}
+
 // placesOf returns the places of some routes at a Gateway. With a name, it returns only that rule.
 func (p *pass) placesOf(g *gateway, routes []*Route, rule string) (all []place) {
-	ofGateway := slices.Concat(
-		p.settings.of(gatewayKey(g.Name), labels.Merge(g.object.Labels, labels.Set{gatewayv1.GatewayNameLabelKey: g.Name.Name})),
-		p.settings.byTarget[Key{kindGatewayClass, istioRootNamespace, string(g.object.Spec.GatewayClassName)}],
-	)
+	ofGateway := p.settingsOf(g)
 	for _, r := range routes {
-		ofRoute := p.settings.of(r.Key, r.Labels)
-		for i := range r.Rules {
-			if rule != "" && r.Rules[i].Name != rule {
-				continue
+		ofRoute := slices.DeleteFunc(p.settings.of(r.Key, r.Labels), g.ignores)
+		for _, listener := range g.distinctListeners(r, ofGateway) {
+			for i := range r.Rules {
+				if rule != "" && r.Rules[i].Name != rule {
+					continue
+				}
+				settings := append(inForce(ofGateway, listener, ofRoute, r.Rules[i].Name), p.routeFiltersOf(&r.Rules[i])...)
+				all = append(all, place{r, i, listener, settings})
 			}
-			settings := slices.Concat(inForce(ofGateway, r.Sections[g.Name], ofRoute, r.Rules[i].Name), p.routeFiltersOf(&r.Rules[i]))
-			isForeign := func(s *Setting) bool { return (s.Kind == KindRequestAuthentication) != (g.implementation == istio) }
-			all = append(all, place{r, i, slices.DeleteFunc(settings, isForeign)})
 		}
 	}
 	return all
+}
+
+// distinctListeners returns the listeners of a route that have settings of their own, and one of the others. If no listener
+// of the Gateway has any, it returns only "".
+func (g *gateway) distinctListeners(r *Route, ofGateway []attachedSetting) (names []string) {
+	if !slices.ContainsFunc(ofGateway, func(s attachedSetting) bool { return s.section != "" }) {
+		return []string{""}
+	}
+	hasPlain := false
+	for _, l := range g.listenersOf(r) {
+		isPlain := !slices.ContainsFunc(ofGateway, func(s attachedSetting) bool { return s.section == string(l.Name) })
+		if !isPlain || !hasPlain {
+			names = append(names, string(l.Name))
+		}
+		hasPlain = hasPlain || isPlain
+	}
+	return names
 }
 
 // routesAt returns the routes that a Gateway has accepted.
@@ -111,14 +173,14 @@ func (p *pass) claimHeadersAt(g *gateway) map[string]*Setting {
 	return g.claimHeaders
 }
 
-// inForce returns the settings for a rule of a route that is attached to some listeners, where "" stands for all. Of Envoy
-// Gateway's policies with one kind, only those of the narrowest target count, unless they merge.
-func inForce(ofGateway []attachedSetting, listeners []string, ofRoute []attachedSetting, rule string) (all []*Setting) {
+// inForce returns the settings for a rule of a route at a listener. Of Envoy Gateway's policies with one kind, only
+// those of the narrowest target count, unless they merge.
+func inForce(ofGateway []attachedSetting, listener string, ofRoute []attachedSetting, rule string) (all []*Setting) {
 	replaced := map[string]bool{} // by kind
-	add := func(candidates []attachedSetting, applies func(section string) bool) {
+	add := func(candidates []attachedSetting, section string) {
 		first := len(all)
 		for _, s := range candidates {
-			if applies(s.section) && !replaced[s.Kind] {
+			if s.section == section && !replaced[s.Kind] && !slices.Contains(all, s.Setting) {
 				all = append(all, s.Setting)
 			}
 		}
@@ -126,13 +188,10 @@ func inForce(ofGateway []attachedSetting, listeners []string, ofRoute []attached
 			replaced[s.Kind] = !s.Merges && s.Kind != KindRequestAuthentication
 		}
 	}
-	isWhole := func(section string) bool { return section == "" }
-	add(ofRoute, func(section string) bool { return section != "" && section == rule })
-	add(ofRoute, isWhole)
-	add(ofGateway, func(section string) bool {
-		return section != "" && (slices.Contains(listeners, section) || slices.Contains(listeners, ""))
-	})
-	add(ofGateway, isWhole)
+	add(ofRoute, rule)
+	add(ofRoute, "")
+	add(ofGateway, listener)
+	add(ofGateway, "")
 	return all
 }
 

@@ -82,9 +82,9 @@ type pass struct {
 	kept        map[Key]bool                                  // hooks that are not obsolete
 	merged      map[gatewayv1.ObjectName][]*gatewayv1.Gateway // by class, see gatewaysOfClass
 
-	routes    []*Route
-	settings  *settingIndex
-	conflicts map[conflictKey]*conflicts
+	routes       []*Route
+	settings     *settingIndex
+	surroundings map[targetAt]*surroundings
 }
 
 // Plan writes the hooks that a cluster needs, and returns the state of its pools and policies.
@@ -94,7 +94,7 @@ func (pl *Planner) Plan(c *Cluster, w Writer) *Plan {
 		plan:     &Plan{Pools: map[string]PoolPlan{}, Policies: map[types.NamespacedName]PolicyPlan{}, HookKinds: map[string]bool{}},
 		gateways: map[types.NamespacedName]*gateway{}, middlewares: map[Key]middleware{},
 		collisions: map[Key][]policy.Collision{}, sharesNames: map[Key]bool{}, kept: map[Key]bool{}, byTarget: map[Key][]*v1alpha1.RateLimitPolicy{},
-		merged: map[gatewayv1.ObjectName][]*gatewayv1.Gateway{}, settings: newSettingIndex(c.Settings), conflicts: map[conflictKey]*conflicts{},
+		merged: map[gatewayv1.ObjectName][]*gatewayv1.Gateway{}, settings: newSettingIndex(c.Settings), surroundings: map[targetAt]*surroundings{},
 	}
 	for i := range c.Policies {
 		for _, t := range c.Policies[i].Spec.TargetRefs {

@@ -2,6 +2,7 @@ package attach
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -24,6 +25,9 @@ const (
 	KindRequestAuthentication = "RequestAuthentication"
 )
 
+// istioRootNamespace is the default of the namespace whose objects apply to the whole mesh.
+const istioRootNamespace = "istio-system"
+
 // Setting is an object that makes Envoy change a request before it asks the enforcers. Names of headers are in lower case.
 type Setting struct {
 	Key
@@ -31,12 +35,38 @@ type Setting struct {
 	Selectors []SettingSelector
 	Merges    bool // with the SecurityPolicy of a wider target, instead of replacing it
 
-	Sets       []string   // headers that it gives a value of its own, whatever the client sends
-	ByIssuer   [][]string // for each issuer of tokens, those of Sets that come from its claims
-	MaySetAny  bool       // it runs code that the manager cannot read
-	Removes    []string   // headers that it removes before anything else runs
+	Sets       []string      // headers that it gives a value of its own, whatever the client sends
+	ByIssuer   [][]string    // for each issuer of tokens, those of Sets that come from its claims
+	MaySetAny  bool          // it runs code that the manager cannot read
+	Removes    []HeaderMatch // headers that it removes before anything else runs
 	Hides      []Hidden
 	ListClaims []string // see capability.FrontEnd
+}
+
+func (s *Setting) sets(header string) bool { return slices.Contains(s.Sets, header) }
+
+func (s *Setting) removes(header string) bool {
+	return slices.ContainsFunc(s.Removes, func(m HeaderMatch) bool { return m.matches(header) })
+}
+
+// HeaderMatch selects headers by their names.
+type HeaderMatch struct {
+	Type  string `json:"type"` // Prefix, Suffix, RegularExpression, or else the whole name
+	Value string `json:"value"`
+}
+
+func (m HeaderMatch) matches(header string) bool {
+	switch value := strings.ToLower(m.Value); m.Type {
+	case "Prefix":
+		return strings.HasPrefix(header, value)
+	case "Suffix":
+		return strings.HasSuffix(header, value)
+	case "RegularExpression":
+		matches, _ := regexp.MatchString("^(?:"+m.Value+")$", header) // Envoy Gateway rejects an invalid one
+		return matches
+	default:
+		return header == value
+	}
 }
 
 // SettingTarget is an entry of targetRefs.
@@ -82,11 +112,18 @@ type settingSpec struct {
 	OIDC    map[string]any `json:"oidc"`
 	ExtAuth map[string]any `json:"extAuth"`
 
-	Headers struct {
-		EarlyRequestHeaders gatewayv1.HTTPHeaderFilter `json:"earlyRequestHeaders"`
-	} `json:"headers"`
+	Headers             headerSettings      `json:"headers"`
 	CredentialInjection credentialInjection `json:"credentialInjection"`
 	JWTRules            []jwtRule           `json:"jwtRules"`
+}
+
+type headerSettings struct {
+	EarlyRequestHeaders struct {
+		gatewayv1.HTTPHeaderFilter `json:",inline"`
+
+		RemoveOnMatch []HeaderMatch `json:"removeOnMatch"`
+	} `json:"earlyRequestHeaders"`
+	WithUnderscoresAction string `json:"withUnderscoresAction"`
 }
 
 type apiKeyAuth struct {
@@ -135,11 +172,11 @@ func SettingOf(u *unstructured.Unstructured) (*Setting, error) {
 	}
 	s.MaySetAny = s.Kind == KindEnvoyExtensionPolicy || spec.ExtAuth != nil || spec.OIDC != nil
 	s.readAPIKeys(spec.APIKeyAuth)
-	s.sets(spec.BasicAuth.ForwardUsernameHeader)
+	s.addSet(spec.BasicAuth.ForwardUsernameHeader)
 	for _, provider := range spec.JWT.Providers {
 		s.addIssuer(provider.ClaimToHeaders)
 	}
-	s.readEarlyHeaders(spec.Headers.EarlyRequestHeaders)
+	s.readHeaders(&spec.Headers)
 	s.readInjection(spec.CredentialInjection)
 	for i := range spec.JWTRules {
 		s.readJWTRule(&spec.JWTRules[i])
@@ -173,7 +210,7 @@ func (s *Setting) readTargets(spec *settingSpec) {
 	}
 }
 
-func (s *Setting) sets(header string) {
+func (s *Setting) addSet(header string) {
 	if header != "" {
 		s.Sets = append(s.Sets, strings.ToLower(header))
 	}
@@ -182,12 +219,12 @@ func (s *Setting) sets(header string) {
 func (s *Setting) addIssuer(all []claimToHeader) {
 	first := len(s.Sets)
 	for _, c := range all {
-		s.sets(c.Header)
+		s.addSet(c.Header)
 	}
 	s.ByIssuer = append(s.ByIssuer, slices.Clone(s.Sets[first:]))
 }
 
-func (s *Setting) hides(place expression.Place, names []string, how, remedy string) {
+func (s *Setting) addHidden(place expression.Place, names []string, how, remedy string) {
 	for _, name := range names {
 		if place == expression.Header {
 			name = strings.ToLower(name)
@@ -197,7 +234,7 @@ func (s *Setting) hides(place expression.Place, names []string, how, remedy stri
 }
 
 func (s *Setting) readAPIKeys(auth apiKeyAuth) {
-	s.sets(auth.ForwardClientIDHeader)
+	s.addSet(auth.ForwardClientIDHeader)
 	if !auth.Sanitize {
 		return
 	}
@@ -207,22 +244,27 @@ func (s *Setting) readAPIKeys(auth apiKeyAuth) {
 		remedy = fmt.Sprintf("read request.headers['%s'] instead", strings.ToLower(auth.ForwardClientIDHeader))
 	}
 	for _, from := range auth.ExtractFrom {
-		s.hides(expression.Header, from.Headers, how, remedy)
-		s.hides(expression.Query, from.Params, how, remedy)
-		s.hides(expression.Cookie, from.Cookies, how, remedy)
+		s.addHidden(expression.Header, from.Headers, how, remedy)
+		s.addHidden(expression.Query, from.Params, how, remedy)
+		s.addHidden(expression.Cookie, from.Cookies, how, remedy)
 	}
 }
 
-func (s *Setting) readEarlyHeaders(early gatewayv1.HTTPHeaderFilter) {
+func (s *Setting) readHeaders(settings *headerSettings) {
+	early := &settings.EarlyRequestHeaders
+	s.Removes = early.RemoveOnMatch
+	if settings.WithUnderscoresAction == "DropHeader" {
+		s.Removes = append(s.Removes, HeaderMatch{"RegularExpression", ".*_.*"})
+	}
 	for _, h := range early.Set {
-		s.sets(string(h.Name))
+		s.addSet(string(h.Name))
 	}
 	for _, name := range early.Remove {
-		s.Removes = append(s.Removes, strings.ToLower(name))
+		s.Removes = append(s.Removes, HeaderMatch{Value: name})
 	}
 	for _, h := range early.Add {
-		if slices.Contains(s.Removes, strings.ToLower(string(h.Name))) {
-			s.sets(string(h.Name))
+		if s.removes(strings.ToLower(string(h.Name))) {
+			s.addSet(string(h.Name))
 		}
 	}
 }
@@ -235,7 +277,7 @@ func (s *Setting) readInjection(injection credentialInjection) {
 	if header == "" {
 		header = "authorization"
 	}
-	s.hides(expression.Header, []string{header}, "replaces it with credentialInjection",
+	s.addHidden(expression.Header, []string{header}, "replaces it with credentialInjection",
 		"move the filter to the rule's backendRefs, or read what your authentication sets")
 }
 
@@ -255,6 +297,6 @@ func (s *Setting) readJWTRule(rule *jwtRule) {
 		parameters = []string{"access_token"}
 	}
 	const how, remedy = "removes the token from it", "read jwt['sub'] instead, or set forwardOriginalToken"
-	s.hides(expression.Header, headers, how, remedy)
-	s.hides(expression.Query, parameters, how, remedy)
+	s.addHidden(expression.Header, headers, how, remedy)
+	s.addHidden(expression.Query, parameters, how, remedy)
 }

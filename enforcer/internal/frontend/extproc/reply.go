@@ -1,8 +1,6 @@
 package extproc
 
 import (
-	"net/url"
-	"strconv"
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -40,20 +38,20 @@ func reply(k kind, changes *extprocv3.CommonResponse) *extprocv3.ProcessingRespo
 // denial returns the message with which Envoy answers the client itself.
 func denial(ans *request.Answer, status int, fields []quotafields.Field, contentType string) *extprocv3.ProcessingResponse {
 	status = quotafields.ClientStatus(ans, status)
-	r := &extprocv3.ImmediateResponse{Status: &typev3.HttpStatus{Code: typev3.StatusCode(status)}, Details: "sluice_denied"}
 	body := quotafields.AppendDenial(nil, ans, status)
-	if strings.HasPrefix(contentType, "application/grpc") {
-		// Envoy writes these headers itself only for gRPC, not for gRPC-Web. Its filter grpc_web replaces them if there is a body.
-		fields = append(fields,
-			quotafields.Field{Name: "grpc-status", Value: strconv.Itoa(int(quotafields.GRPCCode(status)))},
-			quotafields.Field{Name: "grpc-message", Value: url.PathEscape(string(body))},
-		)
-	} else {
+	r := &extprocv3.ImmediateResponse{Status: &typev3.HttpStatus{Code: typev3.StatusCode_OK}, Details: "sluice_denied"}
+	switch code := quotafields.GRPCCode(status); {
+	case quotafields.IsGRPC(contentType):
+		// This may be gRPC-Web behind Envoy's filter grpc_web. Envoy then writes no status itself, and keeps ours only without a body.
+		r.GrpcStatus = &extprocv3.GrpcStatus{Status: code}
+		fields = append(fields, grpcTrailers(code, body)...)
+	case strings.HasPrefix(contentType, grpcWeb):
+		r.Body, contentType = grpcWebEnd(contentType, grpcTrailers(code, body))
+		fields = append(fields, quotafields.Field{Name: "Content-Type", Value: contentType})
+	default:
+		r.Status.Code = typev3.StatusCode(status)
 		r.Body = body
 		fields = append(fields, quotafields.Field{Name: "Content-Type", Value: quotafields.ContentType(ans)})
-	}
-	if quotafields.IsGRPC(contentType) { // Envoy would also add the status to the answers for other clients
-		r.GrpcStatus = &extprocv3.GrpcStatus{Status: quotafields.GRPCCode(status)}
 	}
 	r.Headers = setHeaders(fields)
 	return &extprocv3.ProcessingResponse{Response: &extprocv3.ProcessingResponse_ImmediateResponse{ImmediateResponse: r}}

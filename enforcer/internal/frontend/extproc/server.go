@@ -200,6 +200,8 @@ func (s *Server) receive(stream grpc.ServerStream, w *scratch) (hook, error) {
 		name := m.routeName[:min(len(m.routeName), maxRouteName)]
 		w.http.Route = s.rules.of(s.options.Frontend.Route(h.gateway, name, w.http.Host, w.http.RawPath), m.rule)
 		w.req.Domain = w.http.Route.Domain()
+	} else if len(m.tokens) == 0 {
+		w.http.JWT = nil // so that limits which read claims get a warning; for a Gateway, the manager knows better
 	}
 	_, err = c.Domain(w.req.Domain)
 	return h, err

@@ -52,20 +52,35 @@ func TestDenials(t *testing.T) {
 		}
 	})
 	unavailable := &request.Answer{Outcome: request.Denied, Verdict: request.Verdict{Denied: true, Unavailable: true}}
-	if r := denial(unavailable, 503, nil, "application/grpc").GetImmediateResponse(); r.GetStatus().GetCode() != 503 || codes.Code(r.GetGrpcStatus().GetStatus()) != codes.Unavailable {
+	if r := denial(unavailable, 503, nil, "application/grpc").GetImmediateResponse(); codes.Code(r.GetGrpcStatus().GetStatus()) != codes.Unavailable {
 		t.Errorf("a limit that cannot be checked gives %v", r)
 	}
 }
 
-func TestADenialForGRPCWebHasItsStatusInHeaders(t *testing.T) {
+func TestADenialForGRPCWebIsAnAnswerWithTrailers(t *testing.T) {
 	run(t, "", []policy.Limit{daily(1, "")}, func(s *stage) {
 		s.open().send(post("/"))
-		r := s.open().send(post("/", "content-type: application/grpc-web+proto")).GetImmediateResponse()
-		isStatus := func(h *corev3.HeaderValueOption) bool {
-			return h.GetHeader().GetKey() == "grpc-status" && string(h.GetHeader().GetRawValue()) == "8"
+		for contentType, want := range map[string]string{
+			"application/grpc-web+proto": "grpc-status:8\r\ngrpc-message:",
+			"application/grpc-web-text":  "cnBjLXN0YXR1czo4",                // the same in base64
+			"application/grpc":           `key:"grpc-status" raw_value:"8"`, // after Envoy's filter grpc_web
+		} {
+			r := s.open().send(post("/", "content-type: "+contentType)).GetImmediateResponse()
+			text := string(r.GetBody()) + strings.Join(strings.Fields(r.GetHeaders().String()), " ")
+			if r.GetStatus().GetCode() != 200 || !strings.Contains(text, want) {
+				s.Errorf("%s: the denial is %v", contentType, r)
+			}
 		}
-		if !slices.ContainsFunc(r.GetHeaders().GetSetHeaders(), isStatus) || len(r.GetBody()) > 0 {
-			s.Errorf("the denial is %v", r)
+	})
+}
+
+func TestYourOwnEnvoyWithoutATokenHasNoClaims(t *testing.T) {
+	run(t, "claims", []policy.Limit{daily(1, "", "jwt['sub']")}, func(s *stage) {
+		one := s.open()
+		one.send(post("/"))
+		one.expectEnd()
+		if s.decided.JWT != nil {
+			s.Error("the request has claims, so the limit would get no warning")
 		}
 	})
 }
