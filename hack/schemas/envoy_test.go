@@ -9,6 +9,8 @@ import (
 	cluster "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	listener "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	route "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/common/matching/v3"
+	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/common/matcher/action/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/dynamic_modules/v3" // these register the types that "@type" names
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_authz/v3"
 	_ "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_proc/v3"
@@ -61,6 +63,9 @@ func envoyPatchPolicy(document []byte) error {
 		err = errors.Join(err, errors.New("it has no JSON patches"))
 	}
 	for _, p := range policy.Spec.JSONPatches {
+		if p.Operation.Op == "test" { // it changes nothing
+			continue
+		}
 		if op := p.Operation; op.Op == "add" && op.Value != nil && op.Path != nil && *op.Path == windowPath {
 			err = errors.Join(err, message(op.Value.Raw, new(wrapperspb.UInt32Value)))
 			continue
