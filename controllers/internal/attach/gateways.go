@@ -40,6 +40,7 @@ type gateway struct {
 	refused        bool                // the enforcers would refuse the calls of its hook, so it has none
 	routes         []*Route            // that it has accepted; only for Traefik
 	warning        Problem             // for all its policies
+	settings       *[]attachedSetting  // nil until settingsOf
 	claimHeaders   map[string]*Setting // nil until claimHeadersAt
 }
 

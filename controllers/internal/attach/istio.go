@@ -7,13 +7,18 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
+
+// collision is a rule that enforcers can take for one of another route.
+type collision struct {
+	policy.Collision
+	acrossPorts bool // see collisionsAcrossPorts
+}
 
 // addIstioRoutes lists the routes of Istio's Gateways for their pools, and finds those that enforcers confuse.
 func (p *pass) addIstioRoutes(routes []*Route) {
@@ -40,13 +45,16 @@ func (p *pass) addIstioRoutes(routes []*Route) {
 				r.Created, r.Matches = 0, nil
 			}
 		}
-		markOtherPorts(list, ports[name])
 		pool := p.plan.Pools[name]
 		pool.Routes = list
 		p.plan.Pools[name] = pool
 		for _, c := range policy.Collisions(list) {
 			key := Key{c.Route.Kind, c.Route.Namespace, c.Route.Name}
-			p.collisions[key] = append(p.collisions[key], c)
+			p.collisions[key] = append(p.collisions[key], collision{Collision: c})
+		}
+		for _, c := range collisionsAcrossPorts(list, ports[name]) {
+			key := Key{c.Route.Kind, c.Route.Namespace, c.Route.Name}
+			p.collisions[key] = append(p.collisions[key], collision{Collision: c, acrossPorts: true})
 		}
 	}
 }
@@ -64,62 +72,6 @@ func (g *gateway) hostnamesOf(r *Route) (hosts []string) {
 	}
 	slices.Sort(hosts)
 	return slices.Compact(hosts)
-}
-
-// portSet has the ports at which a route is served.
-type portSet = sets.Set[gatewayv1.PortNumber]
-
-func (g *gateway) portsOf(r *Route) portSet {
-	ports := portSet{}
-	for _, l := range g.listenersOf(r) {
-		ports.Insert(l.Port)
-	}
-	return ports
-}
-
-// markOtherPorts makes the matches of a route conditional if one with the same name of a rule is served at a port where it is not.
-// Enforcers do not know the port of a request, so host and path alone would select the wrong route there.
-func markOtherPorts(routes []policy.Route, ports []portSet) {
-	type group struct {
-		ports  portSet
-		routes []*policy.Route
-	}
-	groups := map[string]*group{} // by ports; usually there is only one
-	for i := range routes {
-		if routes[i].Matches == nil {
-			continue
-		}
-		key := fmt.Sprint(sets.List(ports[i]))
-		if groups[key] == nil {
-			groups[key] = &group{ports: ports[i]}
-		}
-		groups[key].routes = append(groups[key].routes, &routes[i])
-	}
-	for _, own := range groups {
-		var elsewhere []*policy.Route
-		for _, other := range groups {
-			if !own.ports.IsSuperset(other.ports) {
-				elsewhere = append(elsewhere, other.routes...)
-			}
-		}
-		for _, r := range own.routes {
-			if !slices.ContainsFunc(elsewhere, func(other *policy.Route) bool { return mayBeConfused(r, other) }) {
-				continue
-			}
-			r.Matches = slices.Clone(r.Matches)
-			for i := range r.Matches {
-				r.Matches[i].Conditional = true
-			}
-		}
-	}
-}
-
-// mayBeConfused reports whether two routes have a Gateway, the name of a rule and a host in common.
-func mayBeConfused(a, b *policy.Route) bool {
-	if a.Gateway != b.Gateway || !slices.ContainsFunc(a.Rules, func(name string) bool { return name != "" && slices.Contains(b.Rules, name) }) {
-		return false
-	}
-	return haveCommonHost(a.Hostnames, b.Hostnames)
 }
 
 // foreignPods returns a problem if a Gateway of Istio uses the pods that Istio has deployed for another one. They have only
@@ -158,11 +110,15 @@ func (p *pass) throughIstio(a *Ancestor, g *gateway, t target) {
 		if c.Route.Gateway != a.name().String() || t.rule != "" && t.rule != c.Rule {
 			continue
 		}
-		both := fmt.Sprintf("Istio has the name %s for rules of both %s and %s, and their paths do not tell them apart", c.Name, t.Key, Key{c.Other.Kind, c.Other.Namespace, c.Other.Name})
-		if c.Excluded {
-			a.Programmed = cmp.Or(a.Programmed, Problem{v1alpha1.ReasonAmbiguousRoute, both + ", so the policy does not apply to some requests: rename the rule"})
-		} else {
-			a.Ambiguous = cmp.Or(a.Ambiguous, both+", so the policies of both routes apply to both rules: rename one of them")
+		both := fmt.Sprintf("Istio has the name %s for rules of both %s and %s", c.Name, t.Key, Key{c.Other.Kind, c.Other.Namespace, c.Other.Name})
+		const samePaths = ", and their paths do not tell them apart"
+		switch {
+		case c.acrossPorts:
+			a.Ambiguous = cmp.Or(a.Ambiguous, both+", and enforcers do not know the port of a request, so it can count for the wrong route: rename one of them")
+		case c.Excluded:
+			a.Programmed = cmp.Or(a.Programmed, Problem{v1alpha1.ReasonAmbiguousRoute, both + samePaths + ", so the policy does not apply to some requests: rename the rule"})
+		default:
+			a.Ambiguous = cmp.Or(a.Ambiguous, both+samePaths+", so the policies of both routes apply to both rules: rename one of them")
 		}
 	}
 }

@@ -61,7 +61,7 @@ func (at *place) controls(header string) bool { return at.sets(header) || at.rem
 // settingIndex finds the settings of an object.
 type settingIndex struct {
 	byTarget  map[Key][]attachedSetting
-	selecting []*Setting // those with selectors
+	selecting map[string][]*Setting // those with selectors, by the kind that they select
 }
 
 // attachedSetting is a Setting of an object, or of its listener or rule with the name section.
@@ -71,7 +71,7 @@ type attachedSetting struct {
 }
 
 func newSettingIndex(all map[string]Objects[Setting]) *settingIndex {
-	index := &settingIndex{byTarget: map[Key][]attachedSetting{}}
+	index := &settingIndex{byTarget: map[Key][]attachedSetting{}, selecting: map[string][]*Setting{}}
 	for _, kind := range slices.Sorted(maps.Keys(all)) {
 		for _, name := range sortedNames(all[kind].Items) {
 			s := all[kind].Items[name]
@@ -79,8 +79,8 @@ func newSettingIndex(all map[string]Objects[Setting]) *settingIndex {
 				key := Key{t.Kind, s.Namespace, t.Name}
 				index.byTarget[key] = append(index.byTarget[key], attachedSetting{s, t.SectionName})
 			}
-			if len(s.Selectors) > 0 {
-				index.selecting = append(index.selecting, s)
+			for _, selector := range s.Selectors {
+				index.selecting[selector.Kind] = append(index.selecting[selector.Kind], s)
 			}
 		}
 	}
@@ -90,7 +90,7 @@ func newSettingIndex(all map[string]Objects[Setting]) *settingIndex {
 // of returns the settings of an object with some labels.
 func (x *settingIndex) of(object Key, itsLabels labels.Set) []attachedSetting {
 	all := slices.Clone(x.byTarget[object])
-	for _, s := range x.selecting {
+	for _, s := range x.selecting[object.Kind] {
 		selects := func(selector SettingSelector) bool {
 			from := cmp.Or(gatewayv1.FromNamespaces(selector.Namespaces.From), gatewayv1.NamespacesFromSame)
 			if selector.Kind != object.Kind || from == gatewayv1.NamespacesFromSame && s.Namespace != object.Namespace {
@@ -108,8 +108,11 @@ func (x *settingIndex) of(object Key, itsLabels labels.Set) []attachedSetting {
 
 // settingsOf returns the settings of a Gateway and of its listeners.
 func (p *pass) settingsOf(g *gateway) []attachedSetting {
-	ofPods := labels.Merge(g.object.Labels, labels.Set{gatewayv1.GatewayNameLabelKey: g.Name.Name})
-	return slices.DeleteFunc(p.settings.of(gatewayKey(g.Name), ofPods), g.ignores)
+	if g.settings == nil {
+		ofPods := labels.Merge(g.object.Labels, labels.Set{gatewayv1.GatewayNameLabelKey: g.Name.Name})
+		g.settings = new(slices.DeleteFunc(p.settings.of(gatewayKey(g.Name), ofPods), g.ignores))
+	}
+	return *g.settings
 }
 
 // ignores reports whether a setting belongs to another implementation.

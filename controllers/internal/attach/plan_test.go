@@ -63,7 +63,7 @@ func TestAncestors(t *testing.T) {
 				w.rawRoute(name, fmt.Sprintf(`spec: {parentRefs: [{name: istio, sectionName: %s}], hostnames: [a.example], rules: [{name: main}]},
 					status: {parents: [{parentRef: {name: istio}, conditions: [{type: Accepted, status: "True"}]}]}`, listener))
 			}
-		}, "istio: Istio has the name main for rules of both HTTPRoute shop/cart and HTTPRoute shop/redirect.*"},
+		}, "istio: Istio has the name main for rules of both HTTPRoute shop/cart and HTTPRoute shop/redirect, and enforcers do not know the port.*"},
 		"the pods of another Gateway": {func(w *world) {
 			w.Gateways = with(w, w.Gateways, GatewayOf, `{kind: Gateway, metadata: {namespace: shop, name: second}, spec: {gatewayClassName: istio,
 				addresses: [{type: Hostname, value: istio-istio.shop.svc.cluster.local}], listeners: [{name: http, port: 80, protocol: HTTP}]}}`)
