@@ -33,7 +33,7 @@ func TestHooksFitTheirTypes(t *testing.T) {
 		{alone.Patch(plain, hook.Options{MaxWait: time.Second}), "connection_window", "window"},
 		{hook.EnvoyFilter(g, plain, hook.Options{MaxWait: time.Second}), "connection_window", "window"},
 		{merged.Patch(plain, hook.Options{}), "cel_expr_parsed", "parsed"},
-		{merged.Confirmation(merged.Patch(plain, hook.Options{}), []string{"tcp-443"}), "jsonPath", "jsonpath"},
+		{merged.Confirmation(merged.Patch(plain, hook.Options{}), merged.Ports()), "jsonPath", "jsonpath"},
 		{hook.EnvoyFilter(g, plain, hook.Options{OnFailure: hook.Admit, MaxWait: 1500 * time.Millisecond}), "subFilter", "filter"},
 		{hook.EnvoyFilter(g, secure, hook.Options{OnFailure: hook.Deny}), "max_requests", "max_streams"},
 		{hook.Middlewares("sluice-cart", route, plain)[0], "address", "url"},

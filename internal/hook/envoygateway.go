@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
@@ -43,16 +45,16 @@ func (g EnvoyGateway) Patch(pool Pool, o Options) *unstructured.Unstructured {
 		"name":      g.envoyName(),
 		"operation": fields{"op": "add", "path": "", "value": namedCluster(g.envoyName(), pool, o)},
 	}}
-	filter := g.filter(o)
 	for _, port := range g.Ports() {
+		chains, filter := g.chainsOf(port), g.filter(port, o)
 		for _, name := range port.Names {
-			patches = append(patches, filterPatch(name, filter))
+			patches = append(patches, filterPatch(name, chains, filter))
 			if o.MaxWait > 0 {
-				patches = append(patches, windowPatch(name))
+				patches = append(patches, windowPatch(name, chains))
 			}
 		}
 		for _, name := range port.QUICNames {
-			patches = append(patches, filterPatch(name, filter))
+			patches = append(patches, filterPatch(name, chains, filter))
 		}
 	}
 	u := g.policy(PatchName(g.Name), lastPriority, patches)
@@ -62,20 +64,23 @@ func (g EnvoyGateway) Patch(pool Pool, o Options) *unstructured.Unstructured {
 	return u
 }
 
-// Confirmation returns the policy that tests whether a Patch has added its cluster, and its filter to some listeners.
-func (g EnvoyGateway) Confirmation(patch *unstructured.Unstructured, listeners []string) *unstructured.Unstructured {
+// Confirmation returns the policy that tests whether a Patch has added its cluster, and its filter to the listeners with the
+// names in some ports.
+func (g EnvoyGateway) Confirmation(patch *unstructured.Unstructured, ports []Port) *unstructured.Unstructured {
 	name := g.envoyName()
 	tests := list{fields{
 		"type":      clusterType,
 		"name":      name,
 		"operation": fields{"op": "test", "path": "/name", "value": name},
 	}}
-	for _, listener := range listeners {
-		tests = append(tests, fields{
-			"type":      ListenerType,
-			"name":      listener,
-			"operation": fields{"op": "test", "jsonPath": httpFilterPath(name), "path": "/name", "value": name},
-		})
+	for _, port := range ports {
+		for _, listener := range slices.Concat(port.Names, port.QUICNames) {
+			tests = append(tests, fields{
+				"type":      ListenerType,
+				"name":      listener,
+				"operation": fields{"op": "test", "jsonPath": httpFilterPath(g.chainsOf(port), name), "path": "/name", "value": name},
+			})
+		}
 	}
 	return g.policy(Name(g.Name), g.confirmationPriority(patch), tests)
 }
@@ -102,11 +107,25 @@ func (g EnvoyGateway) envoyName() string {
 	return EnvoyName + "." + g.Namespace + "." + g.Name
 }
 
-// filter returns the filter of the Gateway. Merged Gateways share the filters of a port, so there it skips the virtual hosts
-// of the others.
-func (g EnvoyGateway) filter(o Options) fields {
+// chainsOf returns the JSONPath of the Gateway's filter chains in the listener of a port. With HTTPS, each listener of a Gateway
+// has its own chain. Envoy Gateway rewrites the whole listener for each chain that a patch changes, so a merged Gateway
+// must leave the chains of the others alone.
+func (g EnvoyGateway) chainsOf(port Port) string {
+	switch {
+	case g.Merged == nil:
+		return "$." // with the dot that follows, this searches the whole listener
+	case port.HasTLS:
+		return fmt.Sprintf(`$.filter_chains[?(@.name =~ "^%s/.*")]`, strings.ReplaceAll(gatewayID(g.Gateway), ".", "[.]"))
+	default:
+		return "$.default_filter_chain"
+	}
+}
+
+// filter returns the filter of the Gateway. Merged Gateways share the chain of a port with HTTP, so there it skips the virtual
+// hosts of the others.
+func (g EnvoyGateway) filter(port Port, o Options) fields {
 	filter := namedFilter(g.envoyName(), gatewayID(g.Gateway), o)
-	if g.Merged == nil {
+	if g.Merged == nil || port.HasTLS {
 		return filter
 	}
 	const owner = "xds.virtual_host_metadata.filter_metadata['envoy-gateway'].resources[0]"
@@ -114,26 +133,32 @@ func (g EnvoyGateway) filter(o Options) fields {
 	return skippedIf(isForeign, filter)
 }
 
-// httpFilterPath selects a filter in all filter chains of a listener. With HTTPS, each hostname has one.
-func httpFilterPath(name string) string { return `$..http_filters[?(@.name=="` + name + `")]` }
+// managerPath selects the HTTP connection manager in some filter chains.
+func managerPath(chains string) string {
+	return chains + `.filters[?(@.name=="` + connectionManager + `")].typed_config`
+}
 
-func filterPatch(listener string, filter fields) fields {
+func httpFilterPath(chains, name string) string {
+	return managerPath(chains) + `.http_filters[?(@.name=="` + name + `")]`
+}
+
+func filterPatch(listener, chains string, filter fields) fields {
 	return fields{
 		"type":      ListenerType,
 		"name":      listener,
-		"operation": fields{"op": "add", "jsonPath": httpFilterPath(routerFilter), "value": filter},
+		"operation": fields{"op": "add", "jsonPath": httpFilterPath(chains, routerFilter), "value": filter},
 	}
 }
 
-// windowPatch sets connectionWindow in all filter chains of a listener. Envoy Gateway applies each patch on its own, so the
+// windowPatch sets connectionWindow in some filter chains of a listener. Envoy Gateway applies each patch on its own, so the
 // filter stays if this one fails.
-func windowPatch(listener string) fields {
+func windowPatch(listener, chains string) fields {
 	return fields{
 		"type": ListenerType,
 		"name": listener,
 		"operation": fields{
 			"op":       "add", // also replaces a value
-			"jsonPath": `$..filters[?(@.name=="` + connectionManager + `")].typed_config`,
+			"jsonPath": managerPath(chains),
 			"path":     "/http2_protocol_options/initial_connection_window_size",
 			"value":    connectionWindow,
 		},

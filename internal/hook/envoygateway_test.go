@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -51,19 +52,42 @@ func TestEachNameThatAListenerMayGetIsPatched(t *testing.T) {
 	}
 }
 
-func TestAPortWithManyListenersHasFewNames(t *testing.T) {
-	const listeners, invalid = 60, 30
-	g := gateway()
-	for i := range listeners {
-		name := gatewayv1.SectionName(fmt.Sprint("l", i))
-		g.Spec.Listeners = append(g.Spec.Listeners, gatewayv1.Listener{Name: name, Port: 80, Protocol: "HTTP"})
-		if i < invalid {
-			reject(g, name)
+func TestTheNamesOfAPortAreBounded(t *testing.T) {
+	// with returns a Gateway with some listeners, of which the first ones are invalid.
+	with := func(name string, listeners, invalid int) *gatewayv1.Gateway {
+		g := gateway()
+		g.Name = name
+		for i := range listeners {
+			name := gatewayv1.SectionName(fmt.Sprint("l", i))
+			g.Spec.Listeners = append(g.Spec.Listeners, gatewayv1.Listener{Name: name, Port: 80, Protocol: "HTTP"})
+			if i < invalid {
+				reject(g, name)
+			}
+		}
+		return g
+	}
+	young := with("young", 1, 0)
+	for name, tc := range map[string]struct {
+		site EnvoyGateway
+		want string // the number of names by listener, and the last one
+	}{
+		"all listeners of a Gateway":   {EnvoyGateway{Gateway: with("a", 64, 0)}, "64 edge/a/l63"},
+		"the first valid one of many":  {EnvoyGateway{Gateway: with("a", 200, 100)}, "65 edge/a/l100"},
+		"only older merged Gateways":   {EnvoyGateway{young, []*gatewayv1.Gateway{with("a", 5, 0), with("b", 5, 0), young}}, "10 edge/b/l4"},
+		"unless they lack valid names": {EnvoyGateway{young, []*gatewayv1.Gateway{with("a", 9, 9), young}}, "10 edge/young/l0"},
+	} {
+		names := tc.site.Ports()[0].Names[1:]
+		if got := fmt.Sprint(len(names), " ", names[len(names)-1]); got != tc.want {
+			t.Errorf("%s: %s, want %s", name, got, tc.want)
 		}
 	}
-	names := EnvoyGateway{Gateway: g}.Ports()[0].Names
-	if len(names) != 1+2*spareNames || !slices.Contains(names, fmt.Sprint("edge/public/l", invalid)) {
-		t.Errorf("the names are %q, want the first valid one among %d", names, 1+2*spareNames)
+}
+
+func TestAMergedGatewayPatchesOnlyItsOwnChainsForHTTPS(t *testing.T) {
+	g := gateway(gatewayv1.Listener{Name: "secure", Port: 443, Protocol: "HTTPS"}, gatewayv1.Listener{Name: "tcp", Port: 80, Protocol: "TCP"})
+	spec := fmt.Sprint(EnvoyGateway{g, []*gatewayv1.Gateway{g}}.Patch(pool, Options{MaxWait: time.Second}).Object["spec"])
+	if strings.Count(spec, `"^edge/public/.*"`) != strings.Count(spec, "jsonPath") || strings.Contains(spec, "SkipFilter") {
+		t.Errorf("the patch is %s", spec)
 	}
 }
 

@@ -39,7 +39,7 @@ func TestHooksBelongToTheirTargets(t *testing.T) {
 	patch := merged.Patch(secure, Options{})
 	for want, u := range map[string]*unstructured.Unstructured{
 		"EnvoyPatchPolicy edge/sluice.filter-public of Gateway public 1": patch,
-		"EnvoyPatchPolicy edge/sluice-public of Gateway public 1":        merged.Confirmation(patch, []string{"tcp-443"}),
+		"EnvoyPatchPolicy edge/sluice-public of Gateway public 1":        merged.Confirmation(patch, merged.Ports()),
 		"EnvoyFilter edge/sluice-public of Gateway public 1":             EnvoyFilter(g, secure, Options{}),
 	} {
 		u = u.DeepCopy() // panics for a value that is no JSON

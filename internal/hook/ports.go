@@ -9,10 +9,15 @@ import (
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
 
-// spareNames is how many valid listeners of a port are patched, and how many invalid ones before them.
-// Smaller: the port loses its hook sooner if certificates come or go while the manager is down.
-// Larger: each name adds up to 3 KB to a Patch, or 7 KB with merged Gateways.
-const spareNames = 8
+// These bound the names of a port. Smaller: the port loses its hook sooner if listeners change while the manager is down.
+// Larger: each name adds about 3 KB to a Patch.
+const (
+	// maxNames is the number of listeners that a Gateway can have without ListenerSets.
+	maxNames = 64
+
+	// enoughValid is the number of valid listeners after which younger merged Gateways are left out.
+	enoughValid = 8
+)
 
 // Port is a port on which a Gateway of Envoy Gateway serves HTTP or HTTPS, or soon may.
 type Port struct {
@@ -20,6 +25,9 @@ type Port struct {
 
 	// Serves means that the Gateway has a valid listener for the port.
 	Serves bool
+
+	// HasTLS means that its protocol is HTTPS.
+	HasTLS bool
 
 	// Names are those that Envoy's listener for the port can have. With the runtime flag XDSNameSchemeV2, Envoy Gateway names it
 	// after the port, and otherwise after the port's first valid listener.
@@ -59,6 +67,8 @@ func (g EnvoyGateway) Ports() (all []Port) {
 		}
 	}
 	isOwn := func(l sharedListener) bool { return l.servesHTTP() && gatewayID(l.gateway) == gatewayID(g.Gateway) }
+	isOwnHTTPS := func(l sharedListener) bool { return isOwn(l) && l.Protocol == gatewayv1.HTTPSProtocolType }
+	isUDP := func(l sharedListener) bool { return l.Protocol == gatewayv1.UDPProtocolType }
 	for _, number := range slices.Sorted(maps.Keys(byPort)) {
 		listeners := byPort[number]
 		if listeners != nil && !slices.ContainsFunc(listeners, isOwn) {
@@ -67,6 +77,7 @@ func (g EnvoyGateway) Ports() (all []Port) {
 		port := Port{
 			Number:    number,
 			Serves:    slices.ContainsFunc(listeners, func(l sharedListener) bool { return isOwn(l) && l.isValid() }),
+			HasTLS:    slices.ContainsFunc(listeners, isOwnHTTPS) || listeners == nil && number == httpsPort,
 			Names:     []string{fmt.Sprintf("tcp-%d", number)},
 			QUICNames: []string{fmt.Sprintf("udp-%d", number)},
 		}
@@ -75,7 +86,7 @@ func (g EnvoyGateway) Ports() (all []Port) {
 			port.Names = append(port.Names, name)
 			port.QUICNames = append(port.QUICNames, name+"-quic")
 		}
-		if number == httpPort && listeners == nil || !allowsQUIC(listeners) {
+		if !port.HasTLS || slices.ContainsFunc(listeners, isUDP) {
 			port.QUICNames = nil
 		}
 		all = append(all, port)
@@ -85,25 +96,20 @@ func (g EnvoyGateway) Ports() (all []Port) {
 
 // mayComeFirst returns the listeners of a port that are the first valid one, or become that after a few changes.
 func mayComeFirst(listeners []sharedListener) (first []sharedListener) {
-	var valid, invalid int
+	valid := 0
 	for _, l := range listeners {
-		switch {
-		case !l.servesHTTP() || valid == spareNames:
-		case l.isValid():
+		if !l.servesHTTP() {
+			continue
+		}
+		if valid >= enoughValid && l.gateway != first[len(first)-1].gateway {
+			break
+		}
+		if len(first) < maxNames || valid == 0 && l.isValid() {
+			first = append(first, l)
+		}
+		if l.isValid() {
 			valid++
-			first = append(first, l)
-		case invalid < spareNames:
-			invalid++
-			first = append(first, l)
 		}
 	}
 	return first
-}
-
-// allowsQUIC reports whether a port with some listeners can have HTTP/3.
-func allowsQUIC(listeners []sharedListener) bool {
-	has := func(protocol gatewayv1.ProtocolType) bool {
-		return slices.ContainsFunc(listeners, func(l sharedListener) bool { return l.Protocol == protocol })
-	}
-	return !has(gatewayv1.UDPProtocolType) && (listeners == nil || has(gatewayv1.HTTPSProtocolType))
 }

@@ -38,9 +38,9 @@ type Ancestor struct {
 	DeployedByHand bool
 }
 
-// warn adds a warning, unless the ancestor has it or has enough.
+// warn adds a warning, unless it is empty, or the ancestor has it or has enough.
 func (a *Ancestor) warn(reason, message string) {
-	if w := (Problem{reason, message}); !w.none() && len(a.Warnings) < maxWarnings && !slices.Contains(a.Warnings, w) {
+	if w := (Problem{reason, message}); message != "" && len(a.Warnings) < maxWarnings && !slices.Contains(a.Warnings, w) {
 		a.Warnings = append(a.Warnings, w)
 	}
 }

@@ -107,7 +107,7 @@ func TestWhatAPolicyReadsIsComparedWithTheGateway(t *testing.T) {
 		"spaces in a scope":         {reads: "jwt['scope'].split(' ')[0]", settings: verifies, want: "looks for spaces in jwt..scope.., but Envoy Gateway"},
 		"the remedy for spaces":     {reads: "jwt['scope'].split(',')[0]", settings: verifies},
 		"a claim that Istio leaves": {gateway: "istio", reads: "jwt['scp'].split(' ')[0]", settings: []string{"RequestAuthentication jwtRules: [{}]"}},
-		"claims without tokens":     {reads: "jwt['sub']", want: "Unsupported: limit l reads jwt.*add a SecurityPolicy with jwt"},
+		"claims without tokens":     {reads: "jwt['sub']", want: "Unsupported: at Gateway shop/envoy, limit l reads jwt.*add a SecurityPolicy with jwt"},
 		"tokens in one rule":        {reads: "jwt['sub']", settings: []string{"SecurityPolicy " + ofRule + claimsPlan}},
 		"a claim that it splits": {
 			gateway: "istio", reads: "jwt['scp'].split(' ')[0]", settings: []string{"RequestAuthentication jwtRules: [{spaceDelimitedClaims: [scp]}]"}, want: "Istio puts commas",
@@ -147,6 +147,38 @@ func TestAHeaderThatOnlyOneGatewayOfARouteSets(t *testing.T) {
 	w.policy("HTTPRoute/cart").Spec.Limits[0].Key = []v1alpha1.Expression{"request.headers['x-user']"}
 	if got := w.warnings(); strings.Count(got, "does not set it") != 1 {
 		t.Errorf("the warnings are %q", got)
+	}
+}
+
+func TestTheSettingsOfAListenerSet(t *testing.T) {
+	const ofSet = "targetRefs: [{kind: ListenerSet, name: site}], "
+	w := newWorld(t)
+	w.listenerSet("site", "envoy", 8080, "True")
+	w.route("cart", false, "kind: ListenerSet, name: site")
+	w.setting("SecurityPolicy targetRefs: [{kind: Gateway, name: envoy}], basicAuth: {forwardUsernameHeader: x-user}")
+	w.setting("SecurityPolicy " + ofSet + "jwt: {providers: [{}]}")
+	w.policy("HTTPRoute/cart").Spec.Limits[0].Key = []v1alpha1.Expression{"request.headers['x-user']", "jwt['sub']"}
+	if got := w.warnings(); !strings.Contains(got, "at the listener shop/site/web") || strings.Contains(got, "\n") {
+		t.Errorf("the warnings are %q, want only one about the header", got)
+	}
+}
+
+func TestGatewaysThatAreDeployedByHand(t *testing.T) {
+	w := newWorld(t)
+	deploy := func(name string) {
+		w.Gateways = with(w, w.Gateways, GatewayOf, `{kind: Gateway, metadata: {namespace: shop, name: `+name+`}, spec: {gatewayClassName: istio,
+			addresses: [{type: Hostname, value: ingress.shop.svc.cluster.local}], listeners: [{name: http, port: 80, protocol: HTTP}]}}`)
+	}
+	deploy("istio")
+	w.route("cart", false, "name: istio")
+	w.setting("RequestAuthentication selector: {matchLabels: {istio: ingress}}, jwtRules: [{}]")
+	w.policy("HTTPRoute/cart").Spec.Limits[0].Key = []v1alpha1.Expression{"jwt['sub']"}
+	if got := w.warnings(); got != "" {
+		t.Errorf("with a selector that may match its pods, the warnings are %q", got)
+	}
+	deploy("second")
+	if got := w.warnings(); !strings.Contains(got, "has the same pods as Gateway shop/second") {
+		t.Errorf("with shared pods, the warnings are %q", got)
 	}
 }
 

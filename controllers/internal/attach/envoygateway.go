@@ -43,14 +43,14 @@ func (p *pass) patchEnvoyGateway(g *gateway) Problem {
 	g.Hook = "Envoy Gateway has applied " + patch.String()
 
 	missing, unapplied := missingResources(patch)
-	listeners, unnamed := existingListeners(site, missing)
+	ports, unnamed := existingListeners(site, missing)
 	if !unapplied.none() {
-		listeners = nil
+		ports = nil
 	}
-	if slices.ContainsFunc(listeners, func(name string) bool { return strings.Contains(name, "/") }) {
+	if slices.ContainsFunc(ports, isNamedByListener) {
 		g.Hook += "; turn on its runtime flag XDSNameSchemeV2, or a port has no limits for a moment when its first listener gets a new name"
 	}
-	confirmation, problem := p.ensure(site.Confirmation(wanted, listeners))
+	confirmation, problem := p.ensure(site.Confirmation(wanted, ports))
 	if problem = cmp.Or(problem, unapplied, unnamed); !problem.none() {
 		return problem
 	}
@@ -109,18 +109,27 @@ func missingResources(patch *Hook) ([]string, Problem) {
 	return strings.Split(list, ","), Problem{}
 }
 
-// existingListeners returns the names that Envoy's listeners have now. It returns a problem if a port has none of its names.
-func existingListeners(site hook.EnvoyGateway, missing []string) (names []string, problem Problem) {
+// existingListeners returns the ports that a Gateway serves, with only the names that Envoy's listeners have now. It returns
+// a problem if a port has none of its names.
+func existingListeners(site hook.EnvoyGateway, missing []string) (ports []hook.Port, problem Problem) {
 	isMissing := func(name string) bool { return slices.Contains(missing, hook.ListenerType+"/"+name) }
 	for _, port := range site.Ports() {
-		found := slices.DeleteFunc(port.Names, isMissing)
-		if len(found) == 0 && port.Serves && problem.none() {
+		if !port.Serves {
+			continue
+		}
+		port.Names = slices.DeleteFunc(port.Names, isMissing)
+		port.QUICNames = slices.DeleteFunc(port.QUICNames, isMissing)
+		if len(port.Names) == 0 && problem.none() {
 			problem = Problem{v1alpha1.ReasonPatchRejected, fmt.Sprintf("Envoy Gateway has no listener with a known name for port %d of Gateway %s/%s: "+
 				"check the Gateway's status, or turn on the runtime flag XDSNameSchemeV2", port.Number, site.Namespace, site.Name)}
 		}
-		names = slices.Concat(names, found, slices.DeleteFunc(port.QUICNames, isMissing))
+		ports = append(ports, port)
 	}
-	return names, problem
+	return ports, problem
+}
+
+func isNamedByListener(port hook.Port) bool {
+	return slices.ContainsFunc(port.Names, func(name string) bool { return strings.Contains(name, "/") })
 }
 
 // verdict translates the status of an EnvoyPatchPolicy.

@@ -90,6 +90,21 @@ func (p *pass) foreignPods(g *gateway) Problem {
 	return Problem{}
 }
 
+// sharedPods describes the effect if another Gateway names the same Service as one that is deployed by hand, or returns "".
+// The manager cannot tell whose label the pods have.
+func (p *pass) sharedPods(g *gateway) string {
+	isOwn := func(address gatewayv1.GatewaySpecAddress) bool {
+		return slices.ContainsFunc(g.object.Spec.Addresses, func(own gatewayv1.GatewaySpecAddress) bool { return own.Value == address.Value })
+	}
+	for _, name := range sortedNames(p.Gateways.Items) {
+		if name != g.Name && slices.ContainsFunc(p.Gateways.Items[name].Spec.Addresses, isOwn) {
+			return fmt.Sprintf("%s has the same pods as %s, so all requests count for the Gateway in their label, and the other has no limits: "+
+				"give each its own pods, or join their listeners in one Gateway", gatewayKey(g.Name), gatewayKey(name))
+		}
+	}
+	return ""
+}
+
 // isDeployedByHand reports whether Istio leaves the pods of a Gateway to its user.
 func (g *gateway) isDeployedByHand() bool {
 	all := g.object.Spec.Addresses
@@ -100,7 +115,9 @@ func (g *gateway) isDeployedByHand() bool {
 // as a rule of another route.
 func (p *pass) throughIstio(a *Ancestor, g *gateway, t target) {
 	a.Accepted = p.foreignPods(g)
-	a.DeployedByHand = g.isDeployedByHand()
+	if a.DeployedByHand = g.isDeployedByHand(); a.DeployedByHand {
+		a.warn(v1alpha1.ReasonUnsupported, p.sharedPods(g))
+	}
 	a.IfNoTraffic = fmt.Sprintf("if clients do send requests, check that the pods of %s have the label %s=%s, and that istioctl proxy-status shows no error",
 		a.Key, gatewayv1.GatewayNameLabelKey, a.Name)
 	if p.sharesNames[t.Key] {

@@ -21,6 +21,7 @@ import (
 // ListenerSet has further listeners for a Gateway.
 type ListenerSet struct {
 	Gateway  types.NamespacedName
+	Labels   map[string]string
 	Created  int64 // in Unix seconds
 	Accepted bool  // by the Gateway's controller
 
@@ -38,7 +39,7 @@ func ListenerSetOf(u *unstructured.Unstructured) (*ListenerSet, error) {
 	parent, prefix := full.Spec.ParentRef, gatewayv1.SectionName(full.Namespace+"/"+full.Name+"/")
 	s := &ListenerSet{
 		Gateway: types.NamespacedName{Namespace: cmp.Or(string(ptr.Deref(parent.Namespace, "")), full.Namespace), Name: string(parent.Name)},
-		Created: full.CreationTimestamp.Unix(), Accepted: meta.IsStatusConditionTrue(full.Status.Conditions, string(gatewayv1.ListenerSetConditionAccepted)),
+		Labels:  full.Labels, Created: full.CreationTimestamp.Unix(), Accepted: meta.IsStatusConditionTrue(full.Status.Conditions, string(gatewayv1.ListenerSetConditionAccepted)),
 	}
 	for _, l := range full.Spec.Listeners {
 		s.Listeners = append(s.Listeners, gatewayv1.Listener{Name: prefix + l.Name, Port: l.Port, Protocol: l.Protocol, Hostname: l.Hostname})

@@ -56,6 +56,11 @@ func GatewayOf(u *unstructured.Unstructured) (*gatewayv1.Gateway, error) {
 		Namespace: full.Namespace, Name: full.Name, UID: full.UID, Labels: full.Labels, CreationTimestamp: full.CreationTimestamp,
 	}}
 	g.Spec.GatewayClassName = full.Spec.GatewayClassName
+	if infrastructure := full.Spec.Infrastructure; infrastructure != nil { // Istio gives its pods the labels of both
+		for key, value := range infrastructure.Labels {
+			metav1.SetMetaDataLabel(&g.ObjectMeta, string(key), string(value))
+		}
+	}
 	g.Spec.Addresses = full.Spec.Addresses
 	for _, l := range full.Spec.Listeners {
 		g.Spec.Listeners = append(g.Spec.Listeners, gatewayv1.Listener{Name: l.Name, Port: l.Port, Protocol: l.Protocol, Hostname: l.Hostname})

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
 	gatewayv1 "sigs.k8s.io/gateway-api/apis/v1"
 )
 
@@ -106,12 +108,44 @@ func (x *settingIndex) of(object Key, itsLabels labels.Set) []attachedSetting {
 	return all
 }
 
+// mayMatchPodsIn returns the settings whose selectors may match the pods of a Gateway in a namespace, if their labels are not known.
+func (x *settingIndex) mayMatchPodsIn(namespace string) (all []attachedSetting) {
+	for _, s := range x.selecting[KindGateway] {
+		if s.Namespace == namespace || s.Namespace == istioRootNamespace {
+			all = append(all, attachedSetting{Setting: s})
+		}
+	}
+	return all
+}
+
+// ofListenersIn returns the settings of a ListenerSet as those of its listeners. A listener's own replace those of the set.
+func (x *settingIndex) ofListenersIn(set *ListenerSet, name types.NamespacedName) (all []attachedSetting) {
+	ofSet := x.of(Key{kindListenerSet, name.Namespace, name.Name}, set.Labels)
+	for _, l := range set.Listeners {
+		section := strings.TrimPrefix(string(l.Name), name.String()+"/")
+		for _, s := range inForce(ofSet, section, nil, "") {
+			all = append(all, attachedSetting{s, string(l.Name)})
+		}
+	}
+	return all
+}
+
 // settingsOf returns the settings of a Gateway and of its listeners.
 func (p *pass) settingsOf(g *gateway) []attachedSetting {
-	if g.settings == nil {
-		ofPods := labels.Merge(g.object.Labels, labels.Set{gatewayv1.GatewayNameLabelKey: g.Name.Name})
-		g.settings = new(slices.DeleteFunc(p.settings.of(gatewayKey(g.Name), ofPods), g.ignores))
+	if g.settings != nil {
+		return *g.settings
 	}
+	ofPods := labels.Merge(g.object.Labels, labels.Set{gatewayv1.GatewayNameLabelKey: g.Name.Name})
+	all := p.settings.of(gatewayKey(g.Name), ofPods)
+	if g.implementation == istio && g.isDeployedByHand() {
+		all = append(all, p.settings.mayMatchPodsIn(g.Name.Namespace)...)
+	}
+	for _, name := range sortedNames(p.ListenerSets.Items) {
+		if set := p.ListenerSets.Items[name]; set.Gateway == g.Name {
+			all = append(all, p.settings.ofListenersIn(set, name)...)
+		}
+	}
+	g.settings = new(slices.DeleteFunc(all, g.ignores))
 	return *g.settings
 }
 
