@@ -1,8 +1,6 @@
 package report
 
-import (
-	"slices"
-)
+import "slices"
 
 // Traffic says that a request for a target of some policy has arrived through a Gateway. An enforcer reports it until it
 // restarts, or until no policy has the target.

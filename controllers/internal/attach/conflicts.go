@@ -26,7 +26,7 @@ type surroundings struct {
 	// is not meant to come from the client.
 	nearby []*Setting
 
-	// claimHeaders has the headers that come from a claim anywhere at the Gateway, each with a setting that says so.
+	// claimHeaders has the headers that come from a claim anywhere at the Gateway, each with a setting that sets it.
 	claimHeaders map[string]*Setting
 
 	conflicts map[expression.Lookup]string // the results of conflict so far

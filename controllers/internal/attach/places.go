@@ -194,7 +194,7 @@ func (p *pass) routesAt(g *gateway) []*Route {
 	return slices.DeleteFunc(slices.Clone(p.routes), func(r *Route) bool { return !slices.Contains(r.Attached, g.Name) })
 }
 
-// claimHeadersAt returns the headers that come from a claim at any place of a Gateway, each with a setting that says so.
+// claimHeadersAt returns the headers that come from a claim at any place of a Gateway, each with a setting that sets it.
 func (p *pass) claimHeadersAt(g *gateway) map[string]*Setting {
 	if g.claimHeaders != nil {
 		return g.claimHeaders

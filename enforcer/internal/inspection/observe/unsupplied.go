@@ -117,14 +117,14 @@ func (s *supplies) pruneLocked(now limit.Instant) {
 func (s *supplies) current(now limit.Instant, snapshot *policy.Snapshot) (all []report.Unsupplied) {
 	lacking := s.lacking(now)
 	reported := map[supplyKey]bool{} // by a name without the limit
-	visited := map[string]bool{}     // by domain
+	visited := map[*policy.Domain]bool{nil: true}
 	for i := 0; len(lacking) > 0 && i < len(snapshot.Document.Policies); i++ {
-		domain := snapshot.Document.Policies[i].Domain
+		domain := snapshot.Domain(snapshot.Document.Policies[i].Domain)
 		if visited[domain] {
 			continue
 		}
 		visited[domain] = true
-		for _, l := range snapshot.Domain(domain).Limits {
+		for _, l := range domain.Limits {
 			for key, e := range lacking[nameOf(l.Quota)] {
 				ofPolicy := key
 				ofPolicy.limit.Limit = ""
