@@ -49,7 +49,7 @@ func (p *pass) compareWithSettings(a *Ancestor, g *gateway, t target, r *Route) 
 	s := p.surroundingsOf(g, t, r)
 	for _, l := range p.reads.of(t.policy).limits {
 		if l.features.Has(capability.Claims) && s.lacksClaims() {
-			a.warn(v1alpha1.ReasonUnsupported, "at "+a.Key.String()+", "+g.frontEnd().Explain(l.name, capability.Claims))
+			a.warn(v1alpha1.ReasonUnsupported, "at "+a.String()+", "+g.frontEnd().Explain(l.name, capability.Claims))
 		}
 		for _, value := range l.lookups {
 			if why := s.conflict(value); why != "" {
