@@ -21,7 +21,7 @@ func (e *Enforcer) newAdmin(i admin.Inspector, stored iter.Seq[*inspect.Stored])
 	return admin.New(admin.Options{
 		Registry: e.registry, Ready: e.ready, Notice: e.reporter.Notice, State: e.reporter.State,
 		Inspect: i, Records: records, Stored: stored, Shares: e.reporter.Shares, Console: e.console,
-		Guard: guard, Owner: e.domainOwner, Log: e.opts.Log,
+		Guard: guard, Owner: e.domainOwner, Log: e.opts.Log, Profiles: e.opts.Profiles,
 		Requests: func(domain string, limit int) *inspect.Requests {
 			return &inspect.Requests{Node: e.opts.Node, Requests: e.observer.Requests(domain, limit)}
 		},

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"strings"
@@ -116,6 +117,9 @@ type Options struct {
 	// Protection says whom the ports trust, as spec.protection of an EnforcerPool does. The default is Open.
 	Protection v1alpha1.Protection
 
+	// Profiles serves the paths below /debug/pprof/ at the admin port, to callers who may reset a client. By default there are none.
+	Profiles http.Handler
+
 	// Callers bind callers to namespaces, as spec.callers of an EnforcerPool does. Each is
 	// serviceaccount:NAMESPACE/NAME=NAMESPACES or certificate:NAME=NAMESPACES. Namespaces are separated
 	// by commas, and * stands for all. Calls from this process need no credentials.
@@ -182,6 +186,9 @@ func (o *Options) validate() error {
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	o.validateSource(wrong)
 	o.validateRatelimit(wrong)
+	if o.Profiles != nil && o.AdminListen == Off {
+		wrong("--profiling needs the admin port: remove it, or give --admin-listen an address")
+	}
 	o.validateProtection(wrong)
 	o.validateCallers(wrong)
 	o.validatePostgres(wrong)

@@ -167,6 +167,7 @@ func (r earlierRelease) lacksOfPool(spec *v1alpha1.EnforcerPoolSpec) (fields []s
 		}
 	}
 	add("spec.drainTime", spec.DrainTime != "")
+	add("spec.profiling", spec.Profiling)
 	if r != release03 {
 		return fields
 	}

@@ -13,7 +13,7 @@ const DefaultDrainTime = 5 * time.Minute
 // enforcers with default settings. With serviceName, you run the enforcers
 // yourself.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling) || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets) || has(self.resources) || has(self.nodeSelector) || has(self.tolerations) || has(self.affinity) || has(self.topologySpreadConstraints) || has(self.priorityClassName) || has(self.podLabels) || has(self.podAnnotations) || has(self.serviceMesh) || has(self.podSecurityContext) || has(self.securityContext) || has(self.env) || has(self.maxKeys) || has(self.trustedProxies) || has(self.unavailableStatus) || has(self.drainTime) || has(self.gossipKeyRotation) || has(self.allowedClients) || has(self.guests) || has(self.callers) || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation) || has(self.tls.mode))))",message="serviceName means that you run the enforcers yourself, so only allowedNamespaces, domains, gateways, protection, defaults, denialLog and tls.secretName may stand beside it: remove serviceName, or the other fields"
+// +kubebuilder:validation:XValidation:rule="!has(self.serviceName) || !(has(self.replicas) || has(self.autoscaling) || has(self.image) || has(self.imagePullPolicy) || has(self.imagePullSecrets) || has(self.resources) || has(self.nodeSelector) || has(self.tolerations) || has(self.affinity) || has(self.topologySpreadConstraints) || has(self.priorityClassName) || has(self.podLabels) || has(self.podAnnotations) || has(self.serviceMesh) || has(self.podSecurityContext) || has(self.securityContext) || has(self.env) || has(self.maxKeys) || has(self.trustedProxies) || has(self.unavailableStatus) || has(self.drainTime) || has(self.profiling) || has(self.gossipKeyRotation) || has(self.allowedClients) || has(self.guests) || has(self.callers) || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation) || has(self.tls.mode))))",message="serviceName means that you run the enforcers yourself, so only allowedNamespaces, domains, gateways, protection, defaults, denialLog and tls.secretName may stand beside it: remove serviceName, or the other fields"
 // +kubebuilder:validation:XValidation:rule="!(has(self.replicas) && has(self.autoscaling))",message="replicas and autoscaling exclude each other: remove replicas, and set autoscaling.minReplicas and maxReplicas"
 // +kubebuilder:validation:XValidation:rule="!has(self.autoscaling) || !has(self.resources) || (has(self.resources.requests) && 'cpu' in self.resources.requests) || (has(self.resources.limits) && 'cpu' in self.resources.limits)",message="autoscaling compares the used CPU with the requested CPU: set resources.requests.cpu, such as 500m, or remove resources"
 // +kubebuilder:validation:XValidation:rule="!has(self.callers) || (has(self.tls) && has(self.tls.clientValidation)) || !self.callers.exists(c, has(c.certificateName))",message="certificateName in callers needs tls.clientValidation, which says whose certificates are valid: set it, or use serviceAccount"
@@ -329,6 +329,14 @@ type EnforcerPoolSpec struct {
 	// +kubebuilder:validation:MaxLength=32
 	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]{1,5}(h|m|s)){1,3}$') && duration(self) >= duration('1s') && duration(self) <= duration('1h')",message="use a duration from 1s to 1h, such as 90s or 10m"
 	DrainTime string `json:"drainTime,omitempty"`
+
+	// Profiling makes the enforcers serve Go's profiles at their admin port, to
+	// callers who may reset a client. A change restarts the enforcers one by one,
+	// and those of release 0.4 or earlier do not start with it. The section
+	// Profiles of docs/runbook.md has the commands.
+	//
+	// +optional
+	Profiling bool `json:"profiling,omitempty"`
 
 	// DenialLog makes the enforcers log which limits deny which clients, for
 	// kubectl sluice why. Write {} for the default rate. Guests follow this field.

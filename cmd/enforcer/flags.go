@@ -91,6 +91,7 @@ func parse(args []string, env func(string) (string, bool), out io.Writer) (*flag
 	set.StringSliceVar(&o.TableBudgets, "table-budget", nil, "`NAMESPACE=SIZE` of the memory for a namespace's tables, such as shop=64Mi; repeat it for several namespaces (default: 256Mi with --policies, and otherwise no tables)")
 	set.IntVar(&o.MaxKeys, "max-keys", account.DefaultMaxKeys, "highest number of clients to count at the same time, and of usage records to keep; above it, the enforcer drops the clients that used the least; with sharing Exact at most 250000, or a quarter of this if that is more; docs/runbook.md says how much memory they need")
 	set.IntVar(&o.DenialLog, "denial-log", 0, "log which limits deny which clients, in at most this `number` of lines per second, such as 100; Envoy then gets the limit of a denial as dynamic metadata; guests follow it (default: no log, or for a guest that of its pool)")
+	profiling := set.Bool("profiling", false, "serve Go's profiles below /debug/pprof/ at the admin port, to callers who may reset a client")
 	ratelimitFlags(set, &o.Ratelimit)
 	f.log.AddFlags(set)
 	set.BoolVar(&f.version, "version", false, "print the version and exit")
@@ -103,7 +104,11 @@ func parse(args []string, env func(string) (string, bool), out io.Writer) (*flag
 	case set.NArg() > 0:
 		return nil, withoutPassword(fmt.Errorf("unexpected argument %q: the enforcer takes flags only", strings.Join(set.Args(), " ")))
 	}
-	return f, withoutPassword(fromEnvironment(set, env))
+	err := fromEnvironment(set, env)
+	if *profiling {
+		o.Profiles = profiles()
+	}
+	return f, withoutPassword(err)
 }
 
 // networks parses a list of networks in CIDR notation.

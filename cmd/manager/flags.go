@@ -29,9 +29,13 @@ type flags struct {
 	leaderElect   bool
 	metricsListen string
 	healthListen  string
+	profiling     bool
 	log           logging.Options
 	version       bool
 }
+
+// profilingAddress is on loopback, because the ports of the manager check no caller.
+const profilingAddress = "127.0.0.1:6060"
 
 const usage = `The manager of Sluice runs the enforcers of every EnforcerPool. It checks
 RateLimitPolicies, publishes them to the enforcers of their pool, and reports the result in
@@ -70,6 +74,7 @@ func parse(args []string, out io.Writer) (*flags, error) {
 	set.BoolVar(&f.leaderElect, "leader-elect", false, "work only while holding the Lease sluice-manager in the namespace; needed if you run several managers")
 	set.StringVar(&f.metricsListen, "metrics-listen", ":9090", "`address` for /metrics (plain HTTP); 0 turns it off")
 	set.StringVar(&f.healthListen, "health-listen", ":8081", "`address` for /healthz and /readyz; 0 turns it off")
+	set.BoolVar(&f.profiling, "profiling", false, "serve Go's profiles below /debug/pprof/ at "+profilingAddress+", which only kubectl port-forward reaches")
 	f.log.AddFlags(set)
 	set.BoolVar(&f.version, "version", false, "print the version and exit")
 	if err := set.Parse(args); err != nil {

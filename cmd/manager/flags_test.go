@@ -25,12 +25,12 @@ func TestParse(t *testing.T) {
 		"every flag": {
 			args: []string{
 				"--namespace", "limits", "--enforcer-image", "mine:1", "--default-pool", "--enforcers", "a:1,b:2", "--enforcers", "c:3", "--kubeconfig", "/k", "--leader-elect",
-				"--metrics-listen", "0", "--health-listen", "127.0.0.1:1", "--log-level", "debug", "--log-format", "json", "--version",
+				"--metrics-listen", "0", "--health-listen", "127.0.0.1:1", "--log-level", "debug", "--log-format", "json", "--version", "--profiling",
 				"--enforcer-pull-policy", "Never", "--default-pool-spec", `{"maxKeys":20000000}`,
 			},
 			want: flags{
 				namespace: "limits", enforcerImage: "mine:1", defaultPool: true, enforcers: []string{"a:1", "b:2", "c:3"}, kubeconfig: "/k", leaderElect: true,
-				metricsListen: "0", healthListen: "127.0.0.1:1", log: logging.Options{Level: slog.LevelDebug, JSON: true}, version: true,
+				metricsListen: "0", healthListen: "127.0.0.1:1", log: logging.Options{Level: slog.LevelDebug, JSON: true}, version: true, profiling: true,
 				pullPolicy: "Never", defaultSpec: map[string]any{"maxKeys": int64(20_000_000)},
 			},
 		},

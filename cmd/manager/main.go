@@ -71,6 +71,9 @@ func run(ctx context.Context, flags *flags) error {
 	}
 	options.Metrics = metricsserver.Options{BindAddress: flags.metricsListen}
 	options.HealthProbeBindAddress = flags.healthListen
+	if flags.profiling {
+		options.PprofBindAddress = profilingAddress
+	}
 	options.LeaderElection = flags.leaderElect
 	options.LeaderElectionID = "sluice-manager"
 	options.LeaderElectionNamespace = flags.namespace

@@ -133,6 +133,9 @@ func (in Input) args() []string {
 	if log := in.Pool.Spec.DenialLog; log != nil {
 		args = append(args, fmt.Sprintf("--denial-log=%d", log.LinesPerSecond))
 	}
+	if in.Pool.Spec.Profiling {
+		args = append(args, "--profiling")
+	}
 	return slices.Concat(args, in.protectionArgs(), in.tlsArgs(), in.storageArgs(), in.postgresArgs(), in.tableArgs())
 }
 

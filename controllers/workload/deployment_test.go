@@ -81,9 +81,9 @@ func TestArgs(t *testing.T) {
 	}
 	_, _, c = deploymentOf(v1alpha1.EnforcerPoolSpec{
 		MaxKeys: new(int32(5000)), TrustedProxies: []v1alpha1.Network{"203.0.113.0/24", "2001:db8::/32"}, UnavailableStatus: 429,
-		DenialLog: &v1alpha1.DenialLog{LinesPerSecond: 20},
+		DenialLog: &v1alpha1.DenialLog{LinesPerSecond: 20}, Profiling: true,
 	})
-	if diff := cmp.Diff(append(always, "--max-keys=5000", "--trusted-proxies=203.0.113.0/24,2001:db8::/32", "--unavailable-status=429", "--denial-log=20"), c.Args); diff != "" {
+	if diff := cmp.Diff(append(always, "--max-keys=5000", "--trusted-proxies=203.0.113.0/24,2001:db8::/32", "--unavailable-status=429", "--denial-log=20", "--profiling"), c.Args); diff != "" {
 		t.Errorf("args (-want +got):\n%s", diff)
 	}
 }

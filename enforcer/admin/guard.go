@@ -43,6 +43,11 @@ func guarded(g Guard, mux *http.ServeMux) http.Handler {
 			// It needs the permission for the state. One for /metrics would also apply to the API server's own.
 			open, asked = !throughAPIServer(r), r.WithContext(r.Context())
 			asked.URL = &url.URL{Path: "/v1/state"}
+		case profilesRoute:
+			// It needs the permission for a reset, for the same reason.
+			asked = r.WithContext(r.Context())
+			asked.Method = http.MethodPut
+			asked.URL = &url.URL{Path: "/v1/keys"}
 		case "GET /v1/state", "GET /v1/requests", "GET /v1/shares", "POST /v1/explain", "POST /v1/try", "POST /v1/keys":
 			namespaced = true
 		default:

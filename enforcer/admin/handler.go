@@ -50,6 +50,9 @@ type Options struct {
 	// Console serves the page with the figures of the pool. Optional.
 	Console http.Handler
 
+	// Profiles serves the paths below /debug/pprof/. Optional.
+	Profiles http.Handler
+
 	// Guard checks the callers of all paths except the probes, /metrics and the console's static
 	// files. Optional: without it, everyone may do everything.
 	Guard Guard
@@ -75,6 +78,7 @@ func (o *Options) viewOf(r *http.Request) view { return view{o, callerOf(r).Name
 //   - POST /v1/explain, /v1/try and /v1/keys: questions to the Inspector
 //   - PUT /v1/keys: resets a counter
 //   - /v1/records and the paths below it: see package backup
+//   - GET /debug/pprof/ and the paths below it: Profiles
 func New(o Options) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(o.Registry, promhttp.HandlerOpts{Registry: o.Registry}))
@@ -96,6 +100,7 @@ func New(o Options) http.Handler {
 	})
 	mux.HandleFunc("GET /v1/requests", showRequests(&o))
 	mux.HandleFunc("GET /v1/stored", showStored(o.Ready, o.Stored))
+	mux.HandleFunc(profilesRoute, showProfiles(&o))
 	if o.Shares != nil {
 		mux.HandleFunc("GET /v1/shares", func(w http.ResponseWriter, r *http.Request) {
 			jsonhttp.Write(w, http.StatusOK, jsonhttp.Type, o.viewOf(r).shares())

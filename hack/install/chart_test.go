@@ -113,6 +113,7 @@ func TestEveryValueHasItsEffect(t *testing.T) {
 		"manager: {replicas: 2}":                                              {manager, "spec.replicas", 2.0},
 		"manager: {resources: {limits: {memory: 1Gi}}}":                       {manager, container + "resources.limits.memory", "1Gi"},
 		"manager: {logLevel: debug}":                                          {manager, container + "args.4", "--log-level=debug"},
+		"manager: {profiling: true}":                                          {manager, container + "args.4", "--profiling"},
 		"manager: {logFormat: json}":                                          {manager, container + "args.4", "--log-format=json"},
 		"manager: {nodeSelector: {role: infra}}":                              {manager, "spec.template.spec.nodeSelector", object{"role": "infra"}},
 		"manager: {tolerations: [{operator: Exists}]}":                        {manager, "spec.template.spec.tolerations", []any{object{"operator": "Exists"}}},

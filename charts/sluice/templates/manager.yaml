@@ -30,6 +30,9 @@ spec:
         {{- with $values.manager.logFormat }}
         - --log-format={{ . }}
         {{- end }}
+        {{- if $values.manager.profiling }}
+        - --profiling
+        {{- end }}
         env:
         {{- include "sluice.env" . | nindent 8 }}
         ports:

@@ -27,6 +27,7 @@ spec:
   env: [{name: SLUICE_TRUSTED_HOPS, value: "1"}, {name: NODE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}]
   maxKeys: 100000000
   drainTime: 59m60s
+  profiling: true
   storage: {size: 10Gi, storageClassName: fast}
   trustedProxies: [203.0.113.0/24, "2001:db8::/32"]
   allowedClients:
