@@ -68,7 +68,7 @@ func (n *Node) Stamps() *Stamps {
 func (n *Node) Undelivered(keys []limit.Key, until *Stamps) []limit.Key {
 	return slices.DeleteFunc(keys, func(key limit.Key) bool {
 		delivered := true
-		n.with(key, func(_ *shard, r *record) { delivered = r.quiet() || r.delivered >= until[PartOf(key)] })
+		n.ifActive(key, func(_ *shard, r *record) { delivered = r.quiet() || r.delivered >= until[PartOf(key)] })
 		return delivered
 	})
 }

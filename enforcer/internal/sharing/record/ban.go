@@ -34,7 +34,7 @@ func (n *Node) Banned(now limit.Instant, counter limit.Key, ban *Rule) limit.Spa
 	sh := n.shardOf(counter)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r := sh.records[banKey(counter)]
+	r := sh.find(banKey(counter))
 	left := n.banLeft(now, r, ban)
 	if left == 0 {
 		return 0
@@ -78,7 +78,7 @@ func (n *Node) BanDenied(now limit.Instant, counter limit.Key, ban *Rule) limit.
 	sh := n.shardOf(counter)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	if r := sh.records[counter]; r != nil && n.read(now, r).validUntil != limit.Never {
+	if r := sh.look(counter); r != nil && n.read(now, r).validUntil != limit.Never {
 		return 0
 	}
 	return n.beginBan(now, sh, counter, ban, now)
@@ -130,7 +130,7 @@ func (rs rows) lastUse() (last limit.Instant) {
 
 // beginBan bans the client of a counter from an instant on, unless it is banned. It returns the rest of the ban.
 func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, ban *Rule, since limit.Instant) limit.Span {
-	r := sh.records[banKey(counter)]
+	r := sh.find(banKey(counter))
 	lifted := r != nil && now.Sub(r.rows.resetAt()) < liftedTime
 	if left := n.banLeft(now, r, ban); left > 0 || lifted || now.Sub(since) >= ban.Params.Per() {
 		return left

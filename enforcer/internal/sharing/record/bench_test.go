@@ -36,7 +36,7 @@ func BenchmarkMerge(b *testing.B) {
 			in, sh := n.rowsOf(key)[cells-1:], n.shardOf(key)
 			for b.Loop() {
 				in[0].version++
-				n.merge(now, sh, sh.records[key], in, 1)
+				n.merge(now, sh, sh.find(key), in, 1)
 				n.take(now, rule, 0)
 			}
 		})

@@ -94,8 +94,8 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	n.Revert(now, c.Key, c.Rule, c.taken)
 	n.Bill(now, c.Key, c.Rule, -c.onlyBilled)
 	if c.Cost < 0 {
-		n.with(c.Key, func(_ *shard, r *record) {
-			if r.activity != nil && r.refund != nil {
+		n.ifActive(c.Key, func(_ *shard, r *record) {
+			if r.refund != nil {
 				r.refund.tokens = max(0, r.refund.tokens-(c.taken-c.Cost))
 			}
 		})
@@ -103,19 +103,9 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	c.taken, c.onlyBilled = 0, 0
 }
 
-// with calls f under the lock of a record, if there is one.
-func (n *Node) with(key limit.Key, f func(*shard, *record)) {
-	sh := n.shardOf(key)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	if r := sh.records[key]; r != nil {
-		f(sh, r)
-	}
-}
-
 // Look returns the state of a counter by this node's copy of its record.
 func (n *Node) Look(now limit.Instant, key limit.Key, rule *Rule) (s decide.State) {
-	n.with(key, func(_ *shard, r *record) { s = n.stateUnder(now, r, rule) })
+	n.inspect(key, func(_ *shard, r *record) { s = n.stateUnder(now, r, rule) })
 	return s
 }
 
@@ -235,7 +225,7 @@ type Balance struct {
 // Balance returns the account of a counter by this node's copy of its record. Call Fetch first.
 func (n *Node) Balance(now limit.Instant, key limit.Key, rule *Rule) Balance {
 	var l, without reading
-	n.with(key, func(_ *shard, r *record) {
+	n.inspect(key, func(_ *shard, r *record) {
 		l, without = r.rows.read(now, limit.Never, n.own.Load()), r.rows.withoutOpenHolds(now).read(now, limit.Never, n.own.Load())
 	})
 	l.convert(rule, now)

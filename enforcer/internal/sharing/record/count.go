@@ -19,14 +19,21 @@ type census struct {
 	last    atomic.Pointer[map[*room.Limit]*Count]
 }
 
-// add counts a record in the current round.
-func (c *census) add(r *record, owned bool) {
-	n := c.current[r.room]
+// add counts the record in a slot for the current round. Of a large limit it takes a sample, because finding the owner of each
+// record would be most of the sweep's work.
+func (c *census) add(v *view, sh *shard, slot int) {
+	const sampleFrom, samplePart = 100_000, 16
+	part := sh.roomAt(slot)
+	n := c.current[part]
 	if n == nil {
 		n = &Count{}
-		c.current[r.room] = n
+		c.current[part] = n
 	}
-	if n.All++; owned {
+	if n.All >= sampleFrom && slot%samplePart != 0 {
+		return
+	}
+	n.All++
+	if v.owns(sh.slots[slot].key) {
 		n.Owned++
 	}
 }
@@ -60,7 +67,8 @@ func (n *Node) CountAll() map[uint64]Count {
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
-		for _, r := range sh.list {
+		for i := range sh.slots {
+			r := sh.peek(i)
 			last := len(r.rows) - 1
 			if last < 0 || r.rows[last].kind == reset {
 				continue

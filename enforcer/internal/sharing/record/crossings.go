@@ -46,9 +46,9 @@ func (n *Node) FindCrossings(w *Watch, part int, wanted func(limit.Key) bool) {
 	sh := &n.shards[part]
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	for _, r := range sh.list {
-		if wanted(r.key) {
-			w.check(r, n.own.Load())
+	for i := range sh.slots {
+		if wanted(sh.slots[i].key) {
+			w.check(sh.peek(i), n.own.Load())
 		}
 	}
 }

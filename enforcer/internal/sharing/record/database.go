@@ -105,10 +105,11 @@ func (n *Node) Export(out []Row, part int, wanted func(limit.Key) bool) []Row {
 	sh := &n.shards[part]
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	for _, r := range sh.list {
-		if !wanted(r.key) {
+	for slot := range sh.slots {
+		if !wanted(sh.slots[slot].key) {
 			continue
 		}
+		r := sh.peek(slot)
 		for i := range r.rows {
 			out = append(out, r.rows[i].export(r.key))
 		}
@@ -138,9 +139,7 @@ func Owned(t *ring.Table) *Partitions {
 // MergeStored merges rows from a database, and passes them on. It belongs to the driver.
 func (n *Node) MergeStored(now limit.Instant, b []byte) error {
 	return n.eachGroup(now, b, nil, func(sh *shard, r *record, in rows) {
-		if n.merge(now, sh, r, in, database); len(r.rows) == 0 && r.activity == nil {
-			n.remove(sh, r)
-		}
+		n.merge(now, sh, r, in, database)
 	})
 }
 

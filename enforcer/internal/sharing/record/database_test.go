@@ -190,7 +190,7 @@ func TestAnOutageLeavesARecordBounded(t *testing.T) {
 	for now := start; now < start.Add(2*hour); now = now.Add(4 * sec) {
 		n.take(now, rule, 40)
 		n.Tick(now, &recorder{})
-		most = max(most, len(n.shardOf(key).records[key].rows))
+		most = max(most, len(n.shardOf(key).look(key).rows))
 	}
 	if most < maxUnstoredRows || most > 2*maxUnstoredRows || n.Unwritten() == 0 {
 		t.Errorf("the record had up to %d rows, and was unwritten %d times", most, n.Unwritten())

@@ -65,6 +65,10 @@
 //
 // A ban is a record too, see ban.go. Some rows are only for the bill, see bills.go. For notifyAt, see crossings.go.
 //
+// # Memory
+//
+// A record is an object while it is in use, and a few seconds longer. Otherwise it is packed, see store.go.
+//
 // # Driver
 //
 // Like the other protocols, this is a state machine without I/O. tuning.go lists the constants.

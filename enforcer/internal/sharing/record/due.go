@@ -25,20 +25,28 @@ func (n *Node) schedule(now limit.Instant, sh *shard, r *record, rule *Rule, tok
 // scheduleMerged plans to pass on rows that have arrived.
 func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount, from int32) {
 	v := n.view.Load()
-	switch owner, _ := v.table.Owner(r.key); {
+	switch owner, backup := v.table.Owner(r.key); {
 	case from == self || v.nodes == 1:
 		n.schedule(now, sh, r, rule, tokens)
 	case from == owner:
 		r.tellAll = false
 	default:
 		r.latest, r.untold = sh.stamp, r.untold.Add(max(tokens, -tokens))
-		n.markDirty(sh, r, r.dueAt(now, rule, v.leaving || n.mustTellAll(now, r, rule)))
+		urgent := v.leaving || n.mustTellAll(now, r, rule)
+		if urgent || owner != self || from != backup || n.concernsOthers(now, r, rule) {
+			n.markDirty(sh, r, r.dueAt(now, rule, urgent))
+		}
 		if l := r.cached; owner == self && tokens > 0 && l.rule != nil && !rule.Exact && !rule.Params.ChargesAlways() {
 			if over := -l.rule.Params.Level(l.state, now); over > 0 {
 				n.stats.Over[rule.Limit] += min(over, float64(tokens))
 			}
 		}
 	}
+}
+
+// concernsOthers reports whether a change that both keepers have may affect holds or leases.
+func (n *Node) concernsOthers(now limit.Instant, r *record, rule *Rule) bool {
+	return r.holding || len(r.copies) > 0 || rule.Exact && n.untoldReaches(now, r, leasedPart)
 }
 
 // dueAt returns when to send a change. The times are on a grid, so that many changes share a frame.
@@ -70,6 +78,29 @@ func (n *Node) left(now limit.Instant, r *record) limit.Amount {
 	return max(0, l.rule.Params.Burst().Sub(l.rule.Params.Used(l.state, now)))
 }
 
+// untoldReaches reports whether the untold tokens are at least a part of those that are left.
+func (n *Node) untoldReaches(now limit.Instant, r *record, part limit.Amount) bool {
+	if r.untold == 0 || r.cached.rule == nil && r.untold < r.rows.leastLeft()/part {
+		return false
+	}
+	return r.untold >= n.left(now, r)/part
+}
+
+// leastLeft returns a number that is at most the tokens left. It takes much less time than the level.
+func (rs rows) leastLeft() limit.Amount {
+	if len(rs) == 0 || rs[0].rule.OnlyBills() {
+		return 0
+	}
+	left := rs[0].rule.Params.Burst()
+	for i := range rs {
+		if !rs[i].rule.equal(rs[0].rule) || rs[i].kind == reset || rs[i].kind == receipt {
+			return 0
+		}
+		left = left.Sub(max(0, rs.weigh(&rs[i])))
+	}
+	return left
+}
+
 // concernsAll reports whether nodes without requests need the record, in case its client comes to them.
 func (n *Node) concernsAll(now limit.Instant, r *record) bool {
 	return len(r.rows) > 0 && !r.rows.latestRule().Exact && n.usedPart(now, r) > 1.0/untoldPart
@@ -80,7 +111,7 @@ func (n *Node) mustTellAll(now limit.Instant, r *record, rule *Rule) bool {
 	if r.tellAll || rule.Exact {
 		return r.tellAll
 	}
-	return r.untold > 0 && r.untold >= n.left(now, r)/untoldPart && (r.told != 0 || n.concernsAll(now, r))
+	return n.untoldReaches(now, r, untoldPart) && (r.told != 0 || n.concernsAll(now, r))
 }
 
 // markDirty makes the driver look at an active record by some time.
@@ -176,7 +207,7 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 
 // tellLeases lists an Exact counter for TakeKnown if the level that its leases are based on has become too wrong.
 func (n *Node) tellLeases(now limit.Instant, r *record) {
-	if r.untold > 0 && len(r.rows) > 0 && r.rows.latestRule().Exact && r.untold >= n.left(now, r)/leasedPart {
+	if len(r.rows) > 0 && r.rows.latestRule().Exact && n.untoldReaches(now, r, leasedPart) {
 		r.untold, n.queries.known = 0, append(n.queries.known, r.key)
 	}
 }

@@ -139,13 +139,18 @@ func (n *Node) receiveRows(now limit.Instant, p *peer, e *entry, in rows) {
 	sh := n.shardOf(e.key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	r, before := sh.records[e.key], sh.stamp
+	before := sh.stamp
+	var r *record
 	if len(in) > 0 {
 		r = n.open(now, sh, e.key, in[0].rule)
 		n.merge(now, sh, r, in, p.Number)
+	} else if e.kind == kindAsk {
+		r = sh.find(e.key)
+	}
+	if r == nil {
+		return
 	}
 	switch {
-	case r == nil:
 	case e.kind == kindRows && r.activity != nil:
 		if r.haveFrom != p.Number {
 			r.have, r.haveFrom = 0, p.Number
@@ -161,6 +166,7 @@ func (n *Node) receiveRows(now limit.Instant, p *peer, e *entry, in rows) {
 			}
 		}
 	}
+	n.putAwayEarly(now, sh, r)
 }
 
 // isNews reports whether a peer that has all rows up to a stamp may lack r. The stamp 0 means that it has none.

@@ -16,9 +16,11 @@ func exercise(n *Node) {
 	other := bucket(10, hour)
 	for i := range n.shards {
 		sh := &n.shards[i]
-		for _, r := range slices.Clone(sh.list) {
+		for _, slot := range slices.Clone(sh.slots) {
 			for _, now := range []limit.Instant{start, start.Add(hour), start.Add(40 * day)} {
-				if n.sweepRecords(now, n.view.Load(), sh); len(r.rows) == 0 {
+				n.sweepRecords(now, n.view.Load(), sh)
+				r := sh.find(slot.key)
+				if r == nil || len(r.rows) == 0 {
 					break
 				}
 				for _, rule := range []*Rule{r.rows.latestRule(), other} {
@@ -28,8 +30,8 @@ func exercise(n *Node) {
 				}
 				n.rowsOf(r.key)
 			}
-			n.Reset(start, r.key, other)
-			n.rowsOf(r.key)
+			n.Reset(start, slot.key, other)
+			n.rowsOf(slot.key)
 		}
 	}
 }

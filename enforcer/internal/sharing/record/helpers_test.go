@@ -72,7 +72,7 @@ func lone(number int) *Node {
 // rowsOf returns a copy of the rows of a counter, as another node would receive them.
 func (n *Node) rowsOf(k limit.Key) (out rows) {
 	var d decoder
-	n.with(k, func(_ *shard, r *record) {
+	n.inspect(k, func(_ *shard, r *record) {
 		for b := wire.NewReader(appendGroups(nil, k, r.rows, nil)); b.Len() > 0; {
 			if _, out = d.group(&b, out); b.Failed() {
 				panic("a node cannot read its own rows")

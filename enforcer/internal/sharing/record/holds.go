@@ -127,7 +127,7 @@ func (n *Node) Defer(now limit.Instant, key limit.Key, rule *Rule, name uint64, 
 
 // Deferred returns the ticket for an estimate of Defer, or nil if this node does not have it.
 func (n *Node) Deferred(key limit.Key, name uint64) (t *Ticket) {
-	n.with(key, func(_ *shard, r *record) {
+	n.inspect(key, func(_ *shard, r *record) {
 		for i := range r.rows {
 			if c := &r.rows[i]; c.kind == cell && c.writer == name && len(c.openHolds()) > 0 {
 				t = newTicket(key, c, &c.holds[0], c.at)
@@ -244,7 +244,7 @@ const (
 // StateOf returns the state of a hold by this node's copy of its record. Call Fetch first.
 func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
 	state, deadline := Open, t.receipt.time
-	n.with(t.Key, func(_ *shard, r *record) {
+	n.inspect(t.Key, func(_ *shard, r *record) {
 		c, known := r.rows.sibling(&t.receipt, 0), r.rows.sibling(&t.receipt, t.receipt.number)
 		switch {
 		case c != nil && c.absorbed(t.receipt.number), known != nil && known.version == settled:

@@ -8,6 +8,12 @@ import (
 // Package lease carries the cells of leased tokens in its own frames. If a cell arrived before the report that
 // ends the lease of its tokens, the owner would count them twice for a moment.
 
+// ChangedAt returns about when this node last saw a change of a counter, or 0.
+func (n *Node) ChangedAt(key limit.Key) (at limit.Instant) {
+	n.inspect(key, func(_ *shard, r *record) { at = startOf(r.changedSecond) })
+	return at
+}
+
 // AddLeased is Add for tokens that AppendUndelivered will soon pass to the owner. With a Hold, it is Reserve.
 func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount, h *Hold) {
 	sh := n.shardOf(key)
@@ -28,10 +34,7 @@ func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens li
 // returns a stamp for Delivered, or false if the rows need more than room bytes.
 func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, stamp uint64, fits bool) {
 	start := len(b)
-	n.with(key, func(sh *shard, r *record) {
-		if r.activity == nil {
-			return
-		}
+	n.ifActive(key, func(sh *shard, r *record) {
 		stamp, b = sh.stamp, appendGroups(b, key, r.rows, func(c *row) bool { return c.from == self && c.stamp > r.delivered })
 		if len(b)-start > room {
 			r.waitUntil = 0
@@ -45,8 +48,8 @@ func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, s
 
 // Delivered notes that the owner has the rows of AppendUndelivered.
 func (n *Node) Delivered(now limit.Instant, key limit.Key, stamp uint64) {
-	n.with(key, func(sh *shard, r *record) {
-		if r.activity == nil || stamp == 0 || r.resends {
+	n.ifActive(key, func(sh *shard, r *record) {
+		if stamp == 0 || r.resends {
 			return
 		}
 		r.sent, r.delivered, r.waitUntil = max(r.sent, stamp), max(r.delivered, stamp), 0

@@ -189,3 +189,16 @@ func TestABudgetChargesAReservationOnlyIfItFits(t *testing.T) {
 	}
 	expectUsed(t, n, start, rule, 0)
 }
+
+func TestLeastLeftIsNeverAboveTheTokensLeft(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		h := drawHistory(t, allActions...)
+		for _, n := range h.nodes {
+			n.inspect(key, func(_ *shard, r *record) {
+				if least, left := r.rows.leastLeft(), n.left(h.now, r); least > left {
+					t.Fatalf("at least %d tokens are left, but the level has %d", least, left)
+				}
+			})
+		}
+	})
+}

@@ -113,8 +113,8 @@ func (n *Node) Clear() {
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
-		for len(sh.list) > 0 {
-			n.remove(sh, sh.list[len(sh.list)-1])
+		for sh.len() > 0 {
+			n.remove(sh, sh.unpack(sh.len()-1))
 		}
 		sh.voided = nil
 		sh.mu.Unlock()

@@ -1,6 +1,8 @@
 package record
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import (
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
 
 // With rate.from, each client has its own number and start day, and only a request says which. Its rule carries them into the
 // rows. Code that has only a key, such as a hand-over, takes them from the latest row.
@@ -26,7 +28,7 @@ func (r *Rule) Like(o *Rule) *Rule {
 
 // LatestRule returns the rule of a counter's last request, by this node's copy of its record. It returns nil without one.
 func (n *Node) LatestRule(now limit.Instant, key limit.Key) (rule *Rule) {
-	n.with(key, func(_ *shard, r *record) { rule = n.read(now, r).rule })
+	n.inspect(key, func(_ *shard, r *record) { rule = n.read(now, r).rule })
 	return rule
 }
 

@@ -222,7 +222,13 @@ func (c *cluster) expectIdle() {
 		}
 		for i := range m.shards {
 			sh := &m.shards[i]
-			left += len(sh.active) + len(sh.dirty) + len(sh.unsaved)
+			left += len(sh.dirty) + len(sh.unsaved)
+			for _, r := range sh.unpacked {
+				// The owner remembers stale copies while a hold is open, as it is if a crash has lost its settlement.
+				if r.activity != nil && (len(r.copies) == 0 || !r.rows.hasOpenHold(m.now())) {
+					left++
+				}
+			}
 		}
 		if s := m.Status(); left > 0 || !s.Joined || !s.Drained {
 			c.t.Errorf("%s has %d entries in its queues, and status %+v", m.name, left, s)

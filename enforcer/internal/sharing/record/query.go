@@ -249,7 +249,7 @@ func (n *Node) answer(now limit.Instant, p *peer, e *entry, out pool.Outbox) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	var rest rows
-	if r := sh.records[e.key]; r != nil && e.flag {
+	if r := sh.look(e.key); r != nil && e.flag {
 		rest = r.rows
 	}
 	for position := uint64(0); position == 0 || len(rest) > 0; position++ {

@@ -37,7 +37,8 @@ type peer struct {
 
 // delivery is a task: send a peer the latest version of each row that has changed after a stamp.
 type delivery struct {
-	*record
+	*record // nil for a part of a scan that has been sent, because that does not keep its record unpacked
+	key     limit.Key
 	after   uint64
 	number  uint64 // see peer.enqueued; 0 for a part of a scan
 	asks    bool   // this node wants the peer's rows too
@@ -97,7 +98,7 @@ func (p *peer) enqueue(sh *shard, r *record, after uint64, asks bool) *delivery 
 		if at = p.taken + len(p.queue); len(p.queue) >= longQueue {
 			p.queued[r] = at
 		}
-		p.queue = append(p.queue, delivery{record: r, after: after, number: p.enqueued, tracked: true})
+		p.queue = append(p.queue, delivery{record: r, key: r.key, after: after, number: p.enqueued, tracked: true})
 	}
 	d := &p.queue[at-p.taken]
 	d.after, d.asks = min(d.after, after), d.asks || asks
@@ -115,27 +116,30 @@ func (d *delivery) release(acknowledged bool) {
 	}
 }
 
-func (n *Node) releaseAll(deliveries []delivery, acknowledged bool) {
+func (n *Node) releaseAll(now limit.Instant, deliveries []delivery, acknowledged bool) {
 	for i := range deliveries {
 		if d := &deliveries[i]; d.tracked {
 			sh := n.shardOf(d.key)
 			sh.mu.Lock()
 			d.release(acknowledged)
+			if acknowledged {
+				n.putAwayEarly(now, sh, d.record)
+			}
 			sh.mu.Unlock()
 		}
 	}
 }
 
 // abandon ends the deliveries to peers that have gone. If such a peer returns, it gets a hand-over.
-func (n *Node) abandon(old []*peer) {
+func (n *Node) abandon(now limit.Instant, old []*peer) {
 	for _, p := range old {
 		if n.peer(p.Number) == p {
 			continue
 		}
-		n.releaseAll(p.queue, false)
-		n.releaseAll(p.pending, false)
+		n.releaseAll(now, p.queue, false)
+		n.releaseAll(now, p.pending, false)
 		for _, f := range p.unacked {
-			n.releaseAll(f.deliveries, false)
+			n.releaseAll(now, f.deliveries, false)
 		}
 	}
 }
@@ -145,7 +149,7 @@ func (n *Node) receiveAck(now limit.Instant, p *peer, number uint32) {
 		p.backoff.Answered(now, p.sentAt[number%timedFrames])
 	}
 	if i := slices.IndexFunc(p.unacked, func(f sentFrame) bool { return f.number == number }); i >= 0 {
-		n.releaseAll(p.unacked[i].deliveries, true)
+		n.releaseAll(now, p.unacked[i].deliveries, true)
 		clear(p.unacked[i].deliveries)
 		if len(p.spare) < window {
 			p.spare = append(p.spare, p.unacked[i].deliveries[:0])
@@ -176,6 +180,12 @@ func (n *Node) resendLost(now limit.Instant, p *peer) {
 // requeue queues a lost delivery. If the peer is the owner and silent, the backup gets the delivery too. The lock of
 // the record must be held.
 func (n *Node) requeue(now limit.Instant, sh *shard, p *peer, lost delivery) {
+	if !lost.tracked {
+		lost.record = sh.find(lost.key)
+	}
+	if lost.record == nil { // it has been removed
+		return
+	}
 	again := p.enqueue(sh, lost.record, lost.after, lost.asks)
 	again.number = min(again.number, lost.number)
 	owner, backup := n.view.Load().table.Owner(lost.key)
@@ -212,12 +222,12 @@ func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 	for budget := scanBatch; s.running && budget > 0 && len(p.unacked) < scanWindow; {
 		sh := &n.shards[s.shard]
 		sh.mu.Lock()
-		if s.left < 0 || s.left > len(sh.list) {
-			s.left = len(sh.list)
+		if s.left < 0 || s.left > sh.len() {
+			s.left = sh.len()
 		}
 		for ; s.left > 0 && budget > 0 && len(p.unacked) < scanWindow; s.left, budget = s.left-1, budget-1 {
-			if r := sh.list[s.left-1]; len(r.rows) > 0 && (s.wanted.Has(ring.Partition(r.key)) || s.told.Has(ring.Partition(r.key)) && v.owns(r.key) && n.concernsAll(now, r)) {
-				n.deliver(now, sh, p, delivery{record: r}, out)
+			if r := n.scanned(now, v, s, sh); r != nil {
+				n.deliver(now, sh, p, delivery{record: r, key: r.key}, out)
 			}
 		}
 		sh.mu.Unlock()
@@ -228,6 +238,20 @@ func (n *Node) scan(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 			*s.wanted, *s.told, s.running = pool.Partitions{}, pool.Partitions{}, false
 		}
 	}
+}
+
+// scanned returns the record at which a scan stands, if its peer needs it. The result is as for store.peek.
+func (n *Node) scanned(now limit.Instant, v *view, s *scan, sh *shard) *record {
+	key := sh.slots[s.left-1].key
+	wanted := s.wanted.Has(ring.Partition(key))
+	told := s.told.Has(ring.Partition(key)) && v.owns(key)
+	if !wanted && !told {
+		return nil
+	}
+	if r := sh.peek(s.left - 1); len(r.rows) > 0 && (wanted || n.concernsAll(now, r)) {
+		return r
+	}
+	return nil
 }
 
 // deliver puts the rows of a delivery into frames. The lock of the record must be held.
@@ -247,8 +271,11 @@ func (n *Node) deliver(now limit.Instant, sh *shard, p *peer, d delivery, out po
 			break
 		}
 		n.send(now, p, n.buffer, out)
-		if p.pending = append(p.pending, d); d.tracked {
+		if d.tracked {
 			d.inFlight++
+			p.pending = append(p.pending, d)
+		} else {
+			p.pending = append(p.pending, delivery{key: d.key})
 		}
 	}
 	n.noteCopy(now, p, d)

@@ -173,7 +173,7 @@ func (w *watched) slack() limit.Amount {
 	return 0
 }
 
-// A million counters must fit into 600 MB, of which the garbage collector needs half.
+// The default memory of a pool depends on this size.
 func TestTheMemoryOfACounterThatWasUsedOnce(t *testing.T) {
 	const counters = 100_000
 	n, rule := lone(0), monthly(1000)
@@ -183,9 +183,10 @@ func TestTheMemoryOfACounterThatWasUsedOnce(t *testing.T) {
 	}
 	active := float64(memory.Live()-empty) / counters
 	n.Tick(start.Add(activeTime), nil)
+	n.Tick(start.Add(activeTime+releaseInterval), nil) // drops the spare memory
 	idle := float64(memory.Live()-empty) / counters
 	t.Logf("%.0f bytes of heap while active, then %.0f; %d bytes in a file", active, idle, len(appendGroups(nil, key, n.rowsOf(key), nil)))
-	if idle > 300 || n.Len() != counters {
-		t.Errorf("each of %d counters needs %.0f bytes, want at most 300", n.Len(), idle)
+	if idle > 130 || n.Len() != counters {
+		t.Errorf("each of %d counters needs %.0f bytes, want at most 130", n.Len(), idle)
 	}
 }

@@ -76,7 +76,7 @@ func (n *Node) Keeps(key limit.Key) bool { return n.view.Load().keeps(key) }
 
 // RuleInUse is LatestRule, but returns nil if no usage counts, and no hold can still be settled.
 func (n *Node) RuleInUse(now limit.Instant, key limit.Key) (rule *Rule) {
-	n.with(key, func(_ *shard, r *record) {
+	n.inspect(key, func(_ *shard, r *record) {
 		mayBeSettled := slices.ContainsFunc(r.rows, func(c row) bool { return len(c.openHolds()) > 0 })
 		if l := n.read(now, r); l.rule != nil && (mayBeSettled || l.rule.Params.IdleAt(l.state) > now) {
 			rule = l.rule

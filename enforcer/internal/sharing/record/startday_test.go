@@ -90,7 +90,6 @@ func TestUsageGoesOnAfterTheOldDayWhicheverCellIsUsedLast(t *testing.T) {
 				marker.add(midnight.Add(2*minute), 10)
 			}
 		}
-		r.cached.rule = nil
 	})
 	expectUsed(t, n, midnight.Add(3*minute), fromDay(20), 920)
 }

@@ -31,7 +31,8 @@ func (n *Node) AppendPart(b []byte, part int) []byte {
 	sh := &n.shards[part]
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	for _, r := range sh.list {
+	for i := range sh.slots {
+		r := sh.peek(i)
 		b = appendGroups(b, r.key, r.rows, nil)
 	}
 	return b
@@ -74,7 +75,11 @@ func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool
 		sh := n.shardOf(key)
 		sh.mu.Lock()
 		defer sh.mu.Unlock()
-		f(sh, n.open(now, sh, key, in[0].rule), in)
+		r := n.open(now, sh, key, in[0].rule)
+		f(sh, r, in)
+		if len(r.rows) <= crowdedStoredRows { // a larger one may have many more groups
+			n.putAway(now, sh, r)
+		}
 	})
 }
 
@@ -129,10 +134,11 @@ func (n *Node) summarize(now limit.Instant, sh *shard, wanted func(uint64) bool,
 	v := n.view.Load()
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	for _, r := range sh.list {
-		if !wanted(r.room.ID()) {
+	for i := range sh.slots {
+		if !wanted(sh.roomAt(i).ID()) {
 			continue
 		}
+		r := sh.peek(i)
 		if l := n.read(now, r); l.rule != nil && l.rule.Params.IdleAt(l.state) > now {
 			written := slices.ContainsFunc(r.rows, func(c row) bool { return c.own })
 			out = append(out, Summary{Written: written, Key: r.key, Rule: l.rule, State: l.state, Changed: l.at, Rows: len(r.rows), Owned: v.owns(r.key), Kept: v.keeps(r.key)})

@@ -12,7 +12,7 @@ type sweeper struct {
 	active, records, holds       int           // the next shards
 }
 
-// sweep visits the shards in turn. It repeats the Asks for refunds twice a second, releases the activities of quiet
+// sweep visits the shards in turn. It repeats the Asks for refunds twice a second, packs quiet
 // records, counts the holds once a second, and looks at each record once in sweepTime.
 func (n *Node) sweep(now limit.Instant, v *view) {
 	s := &n.sweeper
@@ -34,24 +34,27 @@ func (n *Node) sweepActive(now limit.Instant, v *view, sh *shard) {
 		return
 	}
 	sh.refunds, sh.releaseAt = false, now.Add(releaseInterval)
-	sh.active = slices.DeleteFunc(sh.active, func(r *record) bool {
-		switch p := r.refund; {
-		case p == nil:
-		case now >= p.until || p.tokens == 0:
-			r.refund = nil
-		case !v.owns(r.key):
-			r.asks = true
-			n.markDirty(sh, r, now)
+	sh.spare, sh.spareActivities = nil, nil
+	for i := len(sh.unpacked) - 1; i >= 0; i-- { // putAway moves the last record to this place
+		r := sh.unpacked[i]
+		if r.activity != nil {
+			n.repeatRefund(now, v, sh, r)
+			n.refreshCopies(now, sh, r) // the last open hold may have expired
 		}
-		n.refreshCopies(now, sh, r) // the last open hold may have expired
-		if !r.quiet() || len(r.copies) > 0 || r.index >= 0 && now.Sub(r.usedAt) < activeTime {
-			return false
-		}
-		if r.activity = nil; r.index >= 0 && len(r.rows) == 0 {
-			n.remove(sh, r)
-		}
-		return true
-	})
+		n.putAway(now, sh, r)
+	}
+}
+
+// repeatRefund asks the owner again for the usage that a pending refund waits for, or drops that refund.
+func (n *Node) repeatRefund(now limit.Instant, v *view, sh *shard, r *record) {
+	switch p := r.refund; {
+	case p == nil:
+	case now >= p.until || p.tokens == 0:
+		r.refund = nil
+	case !v.owns(r.key):
+		r.asks = true
+		n.markDirty(sh, r, now)
+	}
 }
 
 func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
@@ -60,29 +63,36 @@ func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 		n.census.finishRound()
 	}
 	n.dropVoided(now, sh)
-	for i := len(sh.list) - 1; i >= 0; i-- {
-		r := sh.list[i]
-		n.census.add(r, v.owns(r.key))
-		if now < r.checkAt && (r.epoch == v.epoch || !stable) {
+	for i := sh.len() - 1; i >= 0; i-- {
+		n.census.add(v, sh, i)
+		if checkAt, epoch := sh.lastCheck(i); now < checkAt && (epoch == v.epoch || !stable) {
 			continue
 		}
-		endsAt := r.rows.endsAt(now, n.own.Load())
-		r.checkAt = endsAt
-		if stable {
-			r.epoch = v.epoch
-		}
-		switch owner, _ := v.table.Owner(r.key); {
-		case r.activity == nil && endsAt <= now && (!v.keeps(r.key) && stable || endsAt <= n.storedUntil(now, r)):
-			n.noteUnwritten(now, sh, r, false)
-			n.remove(sh, r)
-		case v.keeps(r.key) || owner < 0:
-			n.compact(now, v, sh, r)
-		case stable:
-			n.dropBills(now, r)
-			n.trimCopy(now, sh, r)
-		default:
-			r.checkAt = 0
-		}
+		r := sh.unpack(i)
+		n.check(now, v, sh, r, stable)
+		sh.pack(r)
+	}
+}
+
+// check removes a record that has ended, or else the rows that it no longer needs. It sets the time of the next check. Stable
+// means that the keepers of all records have them.
+func (n *Node) check(now limit.Instant, v *view, sh *shard, r *record, stable bool) {
+	endsAt := r.rows.endsAt(now, n.own.Load())
+	r.checkAt = endsAt
+	if stable {
+		r.epoch = v.epoch
+	}
+	switch owner, _ := v.table.Owner(r.key); {
+	case r.activity == nil && endsAt <= now && (!v.keeps(r.key) && stable || endsAt <= n.storedUntil(now, r)):
+		n.noteUnwritten(now, sh, r, false)
+		n.remove(sh, r)
+	case v.keeps(r.key) || owner < 0:
+		n.compact(now, v, sh, r)
+	case stable:
+		n.dropBills(now, r)
+		n.trimCopy(now, sh, r)
+	default:
+		r.checkAt = 0
 	}
 }
 

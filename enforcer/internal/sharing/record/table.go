@@ -1,7 +1,6 @@
 package record
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -21,8 +20,10 @@ type record struct {
 	untold limit.Amount
 	told   uint64 // stamp of the last row that it sent then
 
+	changedSecond uint32 // when a row last changed, in seconds since 1970; see Node.ChangedAt
+
 	checkAt limit.Instant // when the sweep has something to do
-	index   int32         // in shard.list; -1 after its removal
+	index   int32         // in store.slots; -1 after its removal
 	epoch   uint32        // of the view in which the sweep saw it last
 	unsaved bool          // is in shard.unsaved
 	holding bool          // is in shard.holding
@@ -66,14 +67,12 @@ type activity struct {
 
 // shard is a part of the records, with its own lock.
 type shard struct {
-	mu      sync.Mutex
-	records map[limit.Key]*record
-	list    []*record // in an order that makes simulations repeatable
+	mu sync.Mutex
+	store
 
 	stamp uint64        // counts the changes of rows
 	since limit.Instant // of the newest cell of this process, so that no two are equal
 
-	active  []*record // with an activity
 	dirty   []*record // with changes for other nodes
 	holding []*record // with open holds
 	unsaved []*record
@@ -98,9 +97,39 @@ func PartOf(k limit.Key) int { return int(k.Hi >> (64 - partBits)) }
 
 func (n *Node) shardOf(k limit.Key) *shard { return &n.shards[PartOf(k)] }
 
+// with calls f under the lock of a record, if there is one.
+func (n *Node) with(key limit.Key, f func(*shard, *record)) {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if r := sh.find(key); r != nil {
+		f(sh, r)
+	}
+}
+
+// inspect is with for a function that changes no rows. It leaves a packed record packed.
+func (n *Node) inspect(key limit.Key, f func(*shard, *record)) {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if r := sh.look(key); r != nil {
+		f(sh, r)
+	}
+}
+
+// ifActive is with for a record that has an activity.
+func (n *Node) ifActive(key limit.Key, f func(*shard, *record)) {
+	sh := n.shardOf(key)
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	if r := sh.active(key); r != nil {
+		f(sh, r)
+	}
+}
+
 // open returns the record of a key, and creates it if necessary. A full table evicts another one.
 func (n *Node) open(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *record {
-	r := sh.records[key]
+	r := sh.find(key)
 	if r != nil {
 		return r
 	}
@@ -109,29 +138,20 @@ func (n *Node) open(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *re
 		n.evict(now, sh, key, part) // shards without a victim have grown
 	}
 	part.Add(1)
-	if sh.records == nil {
-		sh.records = map[limit.Key]*record{}
-	}
-	r = &record{key: key, room: part, index: int32(len(sh.list))}
-	sh.records[key], sh.list = r, append(sh.list, r)
 	n.count.Add(1)
-	return r
+	return sh.add(key, part)
 }
 
 // remove deletes a record. Queues skip it when they get to it.
 func (n *Node) remove(sh *shard, r *record) {
-	last := sh.list[len(sh.list)-1]
-	sh.list[r.index], last.index = last, r.index
-	sh.list[len(sh.list)-1] = nil
-	sh.list, r.index, r.rows = sh.list[:len(sh.list)-1], -1, nil
-	delete(sh.records, r.key)
+	sh.delete(r)
 	n.count.Add(-1)
 	r.room.Add(-1)
 }
 
 // full reports whether a shard may not grow. One with less than its equal part always may.
 func (n *Node) full(sh *shard) bool {
-	return n.count.Load() >= n.maxRecords && int64(len(sh.list)) > n.maxRecords/Parts
+	return n.count.Load() >= n.maxRecords && int64(sh.len()) > n.maxRecords/Parts
 }
 
 // evict makes room for a key, and reports whether it removed a record. Of the limits that have to give one up, the record
@@ -144,13 +164,14 @@ func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *room.Lim
 	v := n.view.Load()
 	isCopy := func(r *record) bool { return !v.keeps(r.key) && r.quiet() }
 	slots := room.Slots{
-		Len: len(sh.list), Key: key, Sample: evictionSample,
-		Limit: func(i int) *room.Limit { return sh.list[i].room },
+		Len: sh.len(), Key: key, Sample: evictionSample,
+		Limit: sh.roomAt,
 		Worth: func(i int) float64 {
-			if r := sh.list[i]; isCopy(r) {
+			r := sh.peek(i)
+			if isCopy(r) {
 				return n.usedPart(now, r) * copyWeight
 			}
-			return n.usedPart(now, sh.list[i])
+			return n.usedPart(now, r)
 		},
 	}
 	i := n.recordRoom.Victim(now, part, &slots)
@@ -160,7 +181,7 @@ func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *room.Lim
 	if i < 0 {
 		return false
 	}
-	victim := sh.list[i]
+	victim := sh.unpack(i)
 	if !victim.room.Deleted() && !isCopy(victim) && n.usedPart(now, victim) > 0 {
 		sh.evicted++
 		victim.room.NoteLost(now)
@@ -187,8 +208,37 @@ func (r *record) quiet() bool {
 // activate gives a record an activity. Its rows count as delivered: hand-overs send those that are not.
 func (sh *shard) activate(r *record) {
 	if r.activity == nil {
-		r.activity = &activity{sent: sh.stamp, delivered: sh.stamp}
-		sh.active = append(sh.active, r)
+		r.activity = sh.newActivity()
+		r.sent, r.delivered = sh.stamp, sh.stamp
+	}
+}
+
+// needsActivity reports whether a record has an activity that must stay.
+func (r *record) needsActivity(now limit.Instant) bool {
+	return r.activity != nil && (!r.quiet() || len(r.copies) > 0 || now.Sub(r.usedAt) < activeTime)
+}
+
+// putAway ends the activity of a record unless it must stay, and then packs the record if it can. The caller must not use the
+// record afterwards.
+func (n *Node) putAway(now limit.Instant, sh *shard, r *record) {
+	if r.index < 0 || r.needsActivity(now) {
+		return
+	}
+	if r.activity != nil {
+		sh.dropActivity(r)
+	}
+	if len(r.rows) == 0 {
+		n.remove(sh, r)
+	} else {
+		sh.pack(r)
+	}
+}
+
+// putAwayEarly is putAway before the sweep, while the record is still in the processor's cache. It skips a large record, and
+// one that this node does not keep: its view may be about to change, and until then only the activity protects the record.
+func (n *Node) putAwayEarly(now limit.Instant, sh *shard, r *record) {
+	if len(r.rows) <= crowdedRows && n.view.Load().keeps(r.key) {
+		n.putAway(now, sh, r)
 	}
 }
 
@@ -241,105 +291,4 @@ func (n *Node) use(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *rec
 		n.changed(now, sh, r, c, 0)
 	}
 	return r
-}
-
-// ownCell returns the cell to which this process adds usage now. It has room for another hold.
-func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row {
-	covered := n.cellsBeginAt(r, rule)
-	for i := len(r.rows) - 1; i >= 0 && r.rows[i].end > now; i-- {
-		if c := &r.rows[i]; c.own && c.since >= covered && c.rule.equal(rule) && c.hasRoom() {
-			if r.rows.hides(now, c) {
-				break
-			}
-			return c
-		}
-	}
-	return n.newCell(now, sh, r, rule)
-}
-
-// cellsBeginAt returns the earliest beginning of a cell that can still take usage.
-func (n *Node) cellsBeginAt(r *record, rule *Rule) limit.Instant {
-	if rule.OnlyBills() {
-		return r.rows.resetAt()
-	}
-	return max(r.rows.coveredUntil(), limit.Instant(n.cellsFrom.Load()))
-}
-
-// newCell adds an empty cell of this process to a record.
-func (n *Node) newCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row {
-	rule = r.rows.shared(rule)
-	sh.since = max(now, n.cellsBeginAt(r, rule), sh.since+1, imported+1)
-	c := row{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: n.writer, at: now, own: true}
-	i, _ := r.rows.find(&c)
-	r.rows = slices.Insert(r.rows, i, c)
-	return &r.rows[i]
-}
-
-// changed notes that this process has changed a row. Tokens is the rough size of the change, for its urgency.
-func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *row, tokens limit.Amount) {
-	sh.activate(r)
-	sh.stamp++
-	changed.stamp, changed.from = sh.stamp, self
-	n.noteChange(sh, r, changed)
-	n.schedule(now, sh, r, changed.rule, tokens)
-}
-
-// noteChange lists a record for the disk, the database and the sweep.
-func (n *Node) noteChange(sh *shard, r *record, changed *row) {
-	r.checkAt = 0
-	if n.saves && !r.unsaved {
-		r.unsaved, sh.unsaved = true, append(sh.unsaved, r)
-	}
-	n.listChange(sh, r)
-	sh.trackHolds(r, changed)
-}
-
-func (sh *shard) trackHolds(r *record, changed *row) {
-	if !r.holding && (len(changed.openHolds()) > 0 || changed.kind == receipt) {
-		r.holding, sh.holding = true, append(sh.holding, r)
-	}
-}
-
-// merge adds rows of another node, or receipts and resets of this one. It passes on what has changed.
-func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int32) (changed bool) {
-	sum := limit.Amount(0)
-	for i := range in {
-		row := &in[i]
-		row.stamp, row.from, row.rule = sh.stamp+1, from, r.rows.shared(row.rule)
-		n.keepVoided(sh, r, row, from != database)
-		tokens, isNew := r.rows.merge(row)
-		if from != self && row.kind == cell && row.end > now && (isNew && row.since < r.rows.coveredUntil() && !row.rule.OnlyBills() || row.since < r.rows.resetAt()) {
-			n.correctWriter(sh, r, row, from)
-		}
-		if !isNew {
-			continue
-		}
-		sh.activate(r)
-		sh.stamp++
-		changed, sum, r.cached.rule = true, sum.Add(tokens), nil
-		r.tellAll = r.tellAll || row.kind == reset
-		n.noteChange(sh, r, row)
-		if row.kind == receipt && !n.awaitsOtherPools(now, r, row) {
-			n.absorb(now, sh, r, row, 0)
-		}
-	}
-	if changed {
-		n.applyRefund(now, sh, r, sum)
-		rule := in[len(in)-1].rule
-		if rule.OnlyBills() {
-			rule = in.latestRule()
-		}
-		if n.scheduleMerged(now, sh, r, rule, sum, from); !rule.OnlyBills() {
-			n.banAfterMerge(now, sh, r, in)
-		}
-	}
-	return changed
-}
-
-// correctWriter sends a record to a peer that still writes to a cell from before a reset or checkpoint. Such a cell
-// no longer adds to the level.
-func (n *Node) correctWriter(sh *shard, r *record, c *row, from int32) {
-	if p := n.peer(from); p != nil && p.writer == c.writer {
-		p.enqueue(sh, r, 0, false)
-	}
 }

@@ -1,6 +1,8 @@
 package record
 
-import "github.com/sluice-dev/sluice/enforcer/limit"
+import (
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
 
 // The size of a record.
 const (
@@ -153,6 +155,10 @@ const (
 
 	// sweepTime is the time in which the sweep visits all records.
 	sweepTime = 10 * limit.Second
+
+	// sparePart: the memory for the packed records of a shard has room for a quarter more. Larger: it is copied more often.
+	// Smaller: more memory.
+	sparePart = 4
 
 	// evictionSample is the number of records among which a full table evicts one.
 	evictionSample = 8

@@ -70,7 +70,7 @@ func (n *Node) SetView(now limit.Instant, v *pool.View) {
 	}
 	n.greetFreshPeers()
 	n.view.Store(next)
-	n.abandon(oldPeers)
+	n.abandon(now, oldPeers)
 	n.resendActive(now, old, next)
 	n.startSync(now)
 }
@@ -144,7 +144,10 @@ func (n *Node) resendActive(now limit.Instant, old, next *view) {
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
-		for _, r := range sh.active {
+		for _, r := range sh.unpacked {
+			if r.activity == nil {
+				continue
+			}
 			before, _ := old.table.Owner(r.key)
 			if after, _ := next.table.Owner(r.key); after != before && (r.usedAt != 0 || r.dirty) {
 				r.sent, r.delivered, r.resends = 0, 0, true

@@ -1,0 +1,203 @@
+package record
+
+import (
+	"encoding/binary"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// packedRecords has the bytes of a store's packed records. Unlike a group (see codec.go), they have every field of a row, and
+// never leave the process. A record is
+//
+//	size of the rest, number of rows, the numbers of each row's rule and writer, the fields of the record, the fields of each row
+type packedRecords struct {
+	bytes  []byte
+	unused int // bytes of records that have been unpacked
+	buffer []byte
+
+	rules   numbering[ruleKey, *Rule]
+	writers numbering[uint64, struct{}]
+}
+
+// ruleKey identifies a rule, and the room of the records that have it.
+type ruleKey struct {
+	code string
+	room *room.Limit
+}
+
+// The flags of a packed row, beside its kind. Most rows are cells without details, whose slices end at a whole second.
+const (
+	ownRow       = 1 << (2 + iota)
+	endInSeconds // relative to the row before
+	withNumberAndTime
+	withDetails
+
+	kindBits = ownRow - 1
+)
+
+// add appends a record. It returns its place, and the number of one of its rules. It may move the packed records of the slots.
+func (p *packedRecords) add(r *record, slots []slot) (place, rule uint32) {
+	b := binary.AppendUvarint(p.buffer[:0], uint64(len(r.rows)))
+	for i := range r.rows {
+		row := &r.rows[i]
+		rule = p.rules.use(ruleKey{row.rule.code, r.room}, row.rule)
+		writer := p.writers.use(row.writer, struct{}{})
+		b = appendUvarints(b, uint64(rule), uint64(writer))
+	}
+	b = appendUvarints(b, uint64(r.untold), r.told, uint64(r.changedSecond))
+	previousEnd := limit.Instant(0)
+	for i := range r.rows {
+		b = packRow(b, &r.rows[i], previousEnd)
+		previousEnd = r.rows[i].end
+	}
+	if needed := binary.MaxVarintLen32 + len(b); needed > cap(p.bytes)-len(p.bytes) {
+		p.compact(slots, needed)
+	}
+	place = uint32(len(p.bytes))
+	p.bytes = append(binary.AppendUvarint(p.bytes, uint64(len(b))), b...)
+	if len(r.rows) <= crowdedStoredRows {
+		p.buffer = b
+	}
+	return place, rule
+}
+
+// compact copies the records that are still packed to new memory, with room for some more bytes.
+func (p *packedRecords) compact(slots []slot, more int) {
+	size := len(p.bytes) - p.unused + more
+	bytes := make([]byte, 0, size+size/sparePart)
+	for i := range slots {
+		if s := &slots[i]; s.place&isUnpacked == 0 {
+			whole, _ := p.at(s.place)
+			s.place = uint32(len(bytes))
+			bytes = append(bytes, whole...)
+		}
+	}
+	p.bytes = bytes
+	p.unused = 0
+}
+
+// at returns the bytes of a record, with and without its size.
+func (p *packedRecords) at(place uint32) (whole []byte, rest unpacker) {
+	size, length := binary.Uvarint(p.bytes[place:])
+	whole = p.bytes[place:][:length+int(size)]
+	return whole, unpacker{bytes: whole[length:]}
+}
+
+// free marks the bytes of a record as unused.
+func (p *packedRecords) free(place uint32) {
+	whole, u := p.at(place)
+	for range u.uvarint() {
+		p.rules.release(uint32(u.uvarint()))
+		p.writers.release(uint32(u.uvarint()))
+	}
+	p.unused += len(whole)
+	if p.unused == len(p.bytes) {
+		p.bytes = nil
+		p.unused = 0
+	}
+}
+
+// read reverses add.
+func (p *packedRecords) read(place uint32, r *record) {
+	_, u := p.at(place)
+	count := int(u.uvarint())
+	r.rows = r.rows[:0]
+	if cap(r.rows) < count {
+		r.rows = make(rows, 0, count+1) // the next change often adds a cell
+	}
+	for range count {
+		rule := p.rules.entries[u.uvarint()].value
+		writer := p.writers.entries[u.uvarint()].key
+		r.rows = append(r.rows, row{rule: rule, writer: writer})
+	}
+	r.untold = limit.Amount(u.uvarint())
+	r.told = u.uvarint()
+	r.changedSecond = uint32(u.uvarint())
+	previousEnd := limit.Instant(0)
+	for i := range r.rows {
+		u.row(&r.rows[i], previousEnd)
+		previousEnd = r.rows[i].end
+	}
+}
+
+// packRow appends a row without its rule and writer. Times are differences, which wrap around if they must.
+func packRow(b []byte, r *row, previousEnd limit.Instant) []byte {
+	flags := byte(r.kind) | flagIf(r.own, ownRow) | flagIf(r.number != 0 || r.time != 0, withNumberAndTime) | flagIf(r.details != nil, withDetails)
+	end := limit.Span(r.end - previousEnd)
+	if end%limit.Second == 0 {
+		flags |= endInSeconds
+		end /= limit.Second
+	}
+	b = append(b, flags)
+	b = binary.AppendVarint(b, int64(end))
+	b = binary.AppendVarint(b, int64(r.since-r.end))
+	b = binary.AppendVarint(b, int64(r.at-r.since))
+	b = binary.AppendVarint(b, int64(r.from))
+	b = appendUvarints(b, uint64(r.version), uint64(r.charged), uint64(r.refunded), r.stamp)
+	if flags&withNumberAndTime != 0 {
+		b = appendUvarints(b, uint64(r.number), uint64(r.time))
+	}
+	if r.details == nil {
+		return b
+	}
+	words := r.state.Words()
+	b = appendUvarints(b, words[0], words[1], words[2], uint64(len(r.holds)))
+	for _, h := range r.holds {
+		b = appendUvarints(b, uint64(h.number), uint64(flagIf(h.keeps, 1)), uint64(h.estimate), uint64(h.deadline))
+	}
+	return b
+}
+
+// unpacker reads what this file has written, so it expects no errors.
+type unpacker struct {
+	bytes []byte
+	read  int
+}
+
+func (u *unpacker) uvarint() (value uint64) {
+	for shift := 0; ; shift += 7 {
+		b := u.bytes[u.read]
+		u.read++
+		value |= uint64(b&0x7f) << shift
+		if b < 0x80 {
+			return value
+		}
+	}
+}
+
+func (u *unpacker) varint() int64 {
+	zigzag := u.uvarint()
+	return int64(zigzag>>1) ^ -int64(zigzag&1)
+}
+
+// row reverses packRow.
+func (u *unpacker) row(r *row, previousEnd limit.Instant) {
+	flags := u.uvarint()
+	r.kind = kind(flags & kindBits)
+	r.own = flags&ownRow != 0
+	end := limit.Span(u.varint())
+	if flags&endInSeconds != 0 {
+		end *= limit.Second
+	}
+	r.end = previousEnd + limit.Instant(end)
+	r.since = r.end + limit.Instant(u.varint())
+	r.at = r.since + limit.Instant(u.varint())
+	r.from = int32(u.varint())
+	r.version = uint32(u.uvarint())
+	r.charged = limit.Amount(u.uvarint())
+	r.refunded = limit.Amount(u.uvarint())
+	r.stamp = u.uvarint()
+	if flags&withNumberAndTime != 0 {
+		r.number = uint32(u.uvarint())
+		r.time = limit.Instant(u.uvarint())
+	}
+	if flags&withDetails == 0 {
+		return
+	}
+	r.details = &details{}
+	r.state, _ = r.rule.Params.StateOf([3]uint64{u.uvarint(), u.uvarint(), u.uvarint()}) // no need to check it
+	for range u.uvarint() {
+		r.holds = append(r.holds, hold{uint32(u.uvarint()), u.uvarint() == 1, limit.Amount(u.uvarint()), limit.Instant(u.uvarint())})
+	}
+}

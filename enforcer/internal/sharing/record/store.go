@@ -1,0 +1,292 @@
+package record
+
+import (
+	"math"
+	"math/bits"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// Most clients of a quota are quiet most of the time. So a record is an object only while something happens to it. Otherwise
+// it is packed: about 25 bytes for each row, in memory without pointers, which the garbage collector does not read.
+//
+// A pointer to a record is valid until the record is packed, because another one then reuses its memory. A record that is in
+// any queue is never packed, see record.atRest.
+
+// store has the records of one shard. The zero value is empty.
+type store struct {
+	slots []slot   // in an order that makes simulations repeatable
+	index []uint32 // a hash table with linear probing; an entry is the number of a slot plus 1
+
+	unpacked []*record
+	packed   packedRecords
+
+	peeked record // see peek
+
+	// To use again. The sweep drops those that are left.
+	spare           []*record
+	spareActivities []*activity
+}
+
+// slot is the place of one record.
+type slot struct {
+	key   limit.Key
+	place uint32 // position in store.packed, or with isUnpacked in store.unpacked
+
+	// The rest is valid only for a packed record. It lets the sweep and eviction skip the record without unpacking it.
+	rule        uint32 // number of one of its rules, see packedRecords.rules
+	checkSecond uint32 // record.checkAt, rounded down
+	epoch       uint32
+}
+
+const isUnpacked = 1 << 31
+
+func (s *store) len() int { return len(s.slots) }
+
+// home returns the first position in the index at which a key may be.
+func (s *store) home(key limit.Key) int {
+	position, _ := bits.Mul64((key.Hi^key.Lo)*0x9e3779b97f4a7c15, uint64(len(s.index)))
+	return int(position)
+}
+
+func (s *store) next(position int) int {
+	if position+1 == len(s.index) {
+		return 0
+	}
+	return position + 1
+}
+
+// position returns where a key is in the index, or else where it belongs. The index must not be empty.
+func (s *store) position(key limit.Key) int {
+	p := s.home(key)
+	for s.index[p] != 0 && s.slots[s.index[p]-1].key != key {
+		p = s.next(p)
+	}
+	return p
+}
+
+// slotOf returns the number of a key's slot, or -1.
+func (s *store) slotOf(key limit.Key) int {
+	if len(s.index) == 0 {
+		return -1
+	}
+	return int(s.index[s.position(key)]) - 1
+}
+
+// find returns the record of a key for a change, or nil.
+func (s *store) find(key limit.Key) *record {
+	i := s.slotOf(key)
+	if i < 0 {
+		return nil
+	}
+	return s.unpack(i)
+}
+
+// look is find for a caller that only reads. The result is as for peek.
+func (s *store) look(key limit.Key) *record {
+	i := s.slotOf(key)
+	if i < 0 {
+		return nil
+	}
+	return s.peek(i)
+}
+
+// active returns the record of a key if it has an activity, or nil.
+func (s *store) active(key limit.Key) *record {
+	i := s.slotOf(key)
+	if i < 0 {
+		return nil
+	}
+	if r := s.unpackedAt(i); r != nil && r.activity != nil {
+		return r
+	}
+	return nil
+}
+
+// unpackedAt returns the record in a slot, or nil if it is packed.
+func (s *store) unpackedAt(i int) *record {
+	if place := s.slots[i].place; place&isUnpacked != 0 {
+		return s.unpacked[place&^isUnpacked]
+	}
+	return nil
+}
+
+// peek returns the record in a slot, only for reading. For a packed one it is a copy, which the next call overwrites.
+func (s *store) peek(i int) *record {
+	if r := s.unpackedAt(i); r != nil {
+		return r
+	}
+	s.read(i, &s.peeked)
+	return &s.peeked
+}
+
+// unpack returns the record in a slot for a change.
+func (s *store) unpack(i int) *record {
+	if r := s.unpackedAt(i); r != nil {
+		return r
+	}
+	r := s.newRecord()
+	s.read(i, r)
+	s.packed.free(s.slots[i].place)
+	s.listUnpacked(r)
+	return r
+}
+
+// read fills a record from the packed one in a slot.
+func (s *store) read(i int, r *record) {
+	slot := &s.slots[i]
+	r.key = slot.key
+	r.index = int32(i)
+	r.room = s.roomAt(i)
+	r.checkAt = startOf(slot.checkSecond)
+	r.epoch = slot.epoch
+	s.packed.read(slot.place, r)
+}
+
+// secondOf returns the whole seconds since 1970, or the nearest number that fits.
+func secondOf(t limit.Instant) uint32 {
+	return uint32(min(max(0, limit.Span(t)/limit.Second), math.MaxUint32))
+}
+
+// startOf reverses secondOf.
+func startOf(second uint32) limit.Instant { return limit.Instant(limit.Span(second) * limit.Second) }
+
+// roomAt returns the room of the record in a slot.
+func (s *store) roomAt(i int) *room.Limit {
+	if r := s.unpackedAt(i); r != nil {
+		return r.room
+	}
+	return s.packed.rules.entries[s.slots[i].rule].key.room
+}
+
+// lastCheck returns checkAt and epoch of the record in a slot.
+func (s *store) lastCheck(i int) (checkAt limit.Instant, epoch uint32) {
+	if r := s.unpackedAt(i); r != nil {
+		return r.checkAt, r.epoch
+	}
+	return startOf(s.slots[i].checkSecond), s.slots[i].epoch
+}
+
+// atRest reports whether a record can be packed.
+func (r *record) atRest() bool {
+	return r.index >= 0 && len(r.rows) > 0 && r.activity == nil && !r.holding && !r.unsaved && !r.unexported
+}
+
+// pack packs a record if it is at rest. The caller must not use it afterwards.
+func (s *store) pack(r *record) {
+	if !r.atRest() {
+		return
+	}
+	slot := &s.slots[r.index]
+	place, rule := s.packed.add(r, s.slots)
+	s.unlistUnpacked(r)
+	slot.place = place
+	slot.rule = rule
+	slot.checkSecond = secondOf(r.checkAt)
+	slot.epoch = r.epoch
+	if cap(r.rows) <= crowdedRows {
+		s.spare = append(s.spare, r)
+	}
+}
+
+// newRecord returns an empty record.
+func (s *store) newRecord() *record {
+	last := len(s.spare) - 1
+	if last < 0 {
+		return new(record)
+	}
+	r := s.spare[last]
+	s.spare[last] = nil
+	s.spare = s.spare[:last]
+	*r = record{rows: r.rows[:0]}
+	return r
+}
+
+// newActivity returns an empty activity.
+func (s *store) newActivity() *activity {
+	last := len(s.spareActivities) - 1
+	if last < 0 {
+		return new(activity)
+	}
+	a := s.spareActivities[last]
+	s.spareActivities = s.spareActivities[:last]
+	return a
+}
+
+// dropActivity ends the activity of a record.
+func (s *store) dropActivity(r *record) {
+	*r.activity = activity{}
+	s.spareActivities = append(s.spareActivities, r.activity)
+	r.activity = nil
+}
+
+func (s *store) listUnpacked(r *record) {
+	s.slots[r.index].place = isUnpacked | uint32(len(s.unpacked))
+	s.unpacked = append(s.unpacked, r)
+}
+
+// unlistUnpacked moves the last unpacked record to the place of another one.
+func (s *store) unlistUnpacked(r *record) {
+	place := s.slots[r.index].place
+	last := len(s.unpacked) - 1
+	moved := s.unpacked[last]
+	s.unpacked[place&^isUnpacked] = moved
+	s.slots[moved.index].place = place
+	s.unpacked[last] = nil
+	s.unpacked = s.unpacked[:last]
+}
+
+// add adds an empty record for a new key.
+func (s *store) add(key limit.Key, part *room.Limit) *record {
+	if 3*len(s.slots) >= 2*len(s.index) {
+		s.growIndex()
+	}
+	r := s.newRecord()
+	r.key = key
+	r.room = part
+	r.index = int32(len(s.slots))
+	s.index[s.position(key)] = uint32(r.index) + 1
+	s.slots = append(s.slots, slot{key: key})
+	s.listUnpacked(r)
+	return r
+}
+
+// growIndex makes an index that is a third full.
+func (s *store) growIndex() {
+	s.index = make([]uint32, max(8, 3*len(s.slots)))
+	for i := range s.slots {
+		s.index[s.position(s.slots[i].key)] = uint32(i) + 1
+	}
+}
+
+// delete removes an unpacked record, and moves the last slot to its place. The record is not used again, because it may be in a queue.
+func (s *store) delete(r *record) {
+	s.unlistUnpacked(r)
+	s.unindex(r.key)
+	last := len(s.slots) - 1
+	if i := int(r.index); i != last {
+		s.index[s.position(s.slots[last].key)] = uint32(i) + 1
+		s.slots[i] = s.slots[last]
+		if moved := s.unpackedAt(i); moved != nil {
+			moved.index = r.index
+		}
+	}
+	s.slots = s.slots[:last]
+	r.index = -1
+	r.rows = nil
+}
+
+// unindex removes a key from the index. Later entries close the gap if a search for them would end there.
+func (s *store) unindex(key limit.Key) {
+	size := len(s.index)
+	gap := s.position(key)
+	for p := s.next(gap); s.index[p] != 0; p = s.next(p) {
+		home := s.home(s.slots[s.index[p]-1].key)
+		if (p-home+size)%size >= (p-gap+size)%size {
+			s.index[gap] = s.index[p]
+			gap = p
+		}
+	}
+	s.index[gap] = 0
+}

@@ -1,0 +1,124 @@
+package record
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// drawRow returns a row with any values, also ones that no frame could carry.
+func drawRow(t *rapid.T) row {
+	instant := func(name string) limit.Instant { return limit.Instant(rapid.Int64().Draw(t, name)) }
+	amount := func(name string) limit.Amount { return limit.Amount(rapid.Int64().Draw(t, name)) }
+	r := row{
+		rule: monthly(limit.Amount(rapid.IntRange(1, 3).Draw(t, "quota"))),
+		kind: rapid.SampledFrom([]kind{reset, checkpoint, cell, receipt}).Draw(t, "kind"),
+		end:  instant("end"), since: instant("since"), at: instant("at"), time: instant("time"),
+		charged: amount("charged"), refunded: amount("refunded"),
+		writer: rapid.Uint64().Draw(t, "writer"), stamp: rapid.Uint64().Draw(t, "stamp"),
+		number: rapid.Uint32().Draw(t, "number"), version: rapid.Uint32().Draw(t, "version"),
+		from: rapid.Int32().Draw(t, "from"), own: rapid.Bool().Draw(t, "own"),
+	}
+	if rapid.Bool().Draw(t, "ordinary") {
+		r.end = start.Add(day * limit.Span(rapid.IntRange(0, 2).Draw(t, "day")))
+		r.number, r.time = 0, 0
+	}
+	if rapid.Bool().Draw(t, "details") {
+		r.details = &details{}
+		r.state, _ = r.rule.Params.StateOf([3]uint64(rapid.SliceOfN(rapid.Uint64(), 3, 3).Draw(t, "state")))
+		for range rapid.IntRange(0, 2).Draw(t, "holds") {
+			r.holds = append(r.holds, hold{rapid.Uint32().Draw(t, "hold"), rapid.Bool().Draw(t, "keeps"), amount("estimate"), instant("deadline")})
+		}
+	}
+	return r
+}
+
+func TestPackingCoversAllFields(t *testing.T) {
+	for value, want := range map[reflect.Type]int{reflect.TypeFor[row](): 15, reflect.TypeFor[details](): 2, reflect.TypeFor[hold](): 4, reflect.TypeFor[record](): 13} {
+		if value.NumField() != want {
+			t.Errorf("%v has %d fields, and had %d: pack the new one in packed.go, and draw it in this file", value, value.NumField(), want)
+		}
+	}
+}
+
+// storeModel compares a store with a map.
+type storeModel struct {
+	store
+	rooms *room.Table
+	want  map[limit.Key]record
+}
+
+func (m *storeModel) drawKey(t *rapid.T) limit.Key {
+	return keyOf(rapid.IntRange(0, 20).Draw(t, "key"))
+}
+
+func (m *storeModel) change(t *rapid.T) {
+	key := m.drawKey(t)
+	r := m.find(key)
+	if r == nil {
+		r = m.add(key, m.rooms.Of(rapid.Uint64Range(1, 2).Draw(t, "limit"), 0))
+	}
+	r.rows = append(r.rows, drawRow(t))
+	r.untold = limit.Amount(rapid.Int64().Draw(t, "untold"))
+	r.told = rapid.Uint64().Draw(t, "told")
+	r.changedSecond = rapid.Uint32().Draw(t, "changed")
+	r.epoch = rapid.Uint32().Draw(t, "epoch")
+	r.checkAt = startOf(rapid.Uint32().Draw(t, "check"))
+	want := *r
+	want.rows = slices.Clone(r.rows)
+	m.want[key] = want
+	if rapid.Bool().Draw(t, "packs") {
+		m.pack(r)
+	}
+}
+
+func (m *storeModel) remove(t *rapid.T) {
+	if r := m.find(m.drawKey(t)); r != nil {
+		delete(m.want, r.key)
+		m.delete(r)
+	}
+}
+
+func (m *storeModel) packAll(*rapid.T) {
+	for len(m.unpacked) > 0 {
+		m.pack(m.unpacked[0])
+	}
+}
+
+func (m *storeModel) check(t *rapid.T) {
+	if m.len() != len(m.want) {
+		t.Fatalf("%d records, want %d", m.len(), len(m.want))
+	}
+	var packedRows, withRule, withWriter int
+	for key, want := range m.want {
+		got := m.look(key)
+		want.index = int32(m.slotOf(key))
+		if got == nil || got.room != want.room || !reflect.DeepEqual(*got, want) {
+			t.Fatalf("got %+v, want %+v", got, want)
+		}
+		if got == &m.peeked {
+			packedRows += len(got.rows)
+		}
+	}
+	for _, e := range m.packed.rules.entries {
+		withRule += e.rows
+	}
+	for _, e := range m.packed.writers.entries {
+		withWriter += e.rows
+	}
+	if withRule != packedRows || withWriter != packedRows {
+		t.Fatalf("the rules count %d rows and the writers %d, want %d", withRule, withWriter, packedRows)
+	}
+}
+
+func TestAStoreKeepsItsRecordsWhole(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		m := &storeModel{rooms: new(room.Plan).NewTable(), want: map[limit.Key]record{}}
+		t.Repeat(map[string]func(*rapid.T){"change": m.change, "add": m.change, "remove": m.remove, "pack": m.packAll, "": m.check})
+	})
+}
