@@ -86,6 +86,19 @@ func TestASlowClientOfAnExactQuotaRarelyWaits(t *testing.T) {
 	}
 }
 
+func TestARareClientOfAnExactQuotaLeavesNoLease(t *testing.T) {
+	q := newSlowQuota(t, 1, gossip.NewestRevision())
+	q.Run(2 * limit.Minute)
+	q.spend(q.others[0], 1)
+	q.Run(5 * limit.Second)
+	for i, e := range q.nodes {
+		if s := e.Report().Lease; s.Books+s.Leases > 0 {
+			t.Errorf("node %d has %d ledgers and %d leases", i, s.Books, s.Leases)
+		}
+	}
+	q.finish()
+}
+
 func TestLongLeasesWithholdNothingFromASuddenClient(t *testing.T) {
 	for node := range 3 {
 		for _, cost := range []limit.Amount{1, 300, dailyQuota} {

@@ -41,18 +41,22 @@ func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer, a *Ask
 	case n.ledgerCount.Load() > n.maxKeys/longRoomFraction:
 		return 0
 	case l.rule != nil:
-		return l.recordedShare(now, v, a)
+		return n.recordedShare(now, v, l, a)
 	case !recurring, p.Algorithm() != decide.Bucket, p.ChargesAlways(), tokens(refillRate(p), maxLongRefill) < float64(p.Burst()):
 		return 0 // only a quick refill makes up for tokens that lie at another node
 	}
 	return p.Burst() / longFraction / max(1, v.poolSize-1)
 }
 
-// recordedShare is longShare for a counter with a record. A client's first request gets none: it may be the only one.
-func (l *ledger) recordedShare(now limit.Instant, v *view, a *Ask) limit.Amount {
+// recordedShare is longShare for a counter with a record. A client's first request gets none: it may be the only one. Nor
+// does a request after a long pause, because the lease would probably end unused.
+func (n *Node) recordedShare(now limit.Instant, v *view, l *ledger, a *Ask) limit.Amount {
 	cost := max(1, a.Least)
 	calls := l.left(now) / recordedFraction / max(1, v.poolSize-1) / cost
 	if !a.wantsLong || l.recall != notRecalled || calls < minLongCalls || l.params.Used(l.state, now) == 0 {
+		return 0
+	}
+	if now.Sub(n.records.ChangedAt(l.id.Key)) > maxLongPause {
 		return 0
 	}
 	return min(calls, maxLongCalls) * cost
