@@ -13,9 +13,8 @@ import (
 // clients would collect five times a second, and use a tenth of its CPU time for that.
 const minGarbage = 32 << 20
 
-// tuneCollector runs the garbage collector when there is as much garbage as live memory, which
-// is Go's default, but not before there is minGarbage. It returns when ctx ends. It does
-// nothing if the environment sets GOGC.
+// tuneCollector runs the garbage collector when the garbage is twice what it has to read, or as much as is live. Go's
+// default is always the latter, but most memory of a large enforcer has no pointers. It returns when ctx ends. It does nothing if the environment sets GOGC.
 func tuneCollector(ctx context.Context) {
 	if os.Getenv("GOGC") != "" {
 		return
@@ -24,7 +23,11 @@ func tuneCollector(ctx context.Context) {
 }
 
 // gcPercent returns the garbage that may accumulate, in percent of the live bytes.
-func gcPercent(live int64) int64 {
-	const minHeap = 4 << 20 // Go treats smaller heaps as this large
-	return max(100, 100*minGarbage/max(live, minHeap))
+func gcPercent(use heap.Use) int64 {
+	const (
+		minHeap    = 4 << 20 // Go treats smaller heaps as this large
+		minPercent = 25
+	)
+	garbage := max(minGarbage, min(2*use.Scanned, use.Live))
+	return max(minPercent, 100*garbage/max(use.Live, minHeap))
 }

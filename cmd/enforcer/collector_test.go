@@ -1,17 +1,24 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/sluice-dev/sluice/internal/heap"
+)
 
 func TestGCPercent(t *testing.T) {
-	for live, want := range map[int64]int64{
-		0:        800, // Go counts 4 MiB, so 32 MiB of garbage
-		8 << 20:  400,
-		16 << 20: 200,
-		32 << 20: 100,
-		1 << 40:  100,
+	for use, want := range map[heap.Use]int64{
+		{}:                                   800, // Go counts 4 MiB, so 32 MiB of garbage
+		{Live: 8 << 20}:                      400,
+		{Live: 16 << 20, Scanned: 16 << 20}:  200,
+		{Live: 32 << 20}:                     100,
+		{Live: 64 << 20, Scanned: 8 << 20}:   50,
+		{Live: 200 << 20, Scanned: 40 << 20}: 40,
+		{Live: 1 << 40}:                      25,
+		{Live: 1 << 40, Scanned: 1 << 40}:    100,
 	} {
-		if got := gcPercent(live); got != want {
-			t.Errorf("%d live bytes: %d %%, want %d", live, got, want)
+		if got := gcPercent(use); got != want {
+			t.Errorf("%+v: %d %%, want %d", use, got, want)
 		}
 	}
 }

@@ -26,7 +26,8 @@ func stayLean(ctx context.Context) {
 		return
 	}
 	debug.SetGCPercent(garbagePercent)
-	heap.Follow(ctx, 20, memoryLimit, func(bytes int64) { debug.SetMemoryLimit(bytes) })
+	limit := func(use heap.Use) int64 { return memoryLimit(use.Live) }
+	heap.Follow(ctx, 20, limit, func(bytes int64) { debug.SetMemoryLimit(bytes) })
 }
 
 // memoryLimit returns how much memory the runtime may keep, for a number of live bytes. It

@@ -3,24 +3,35 @@ package heap
 
 import (
 	"context"
+	"runtime"
 	"runtime/metrics"
+	"sync/atomic"
 	"time"
 )
 
 // lookEvery is how often the setting follows what is in use.
 const lookEvery = time.Second
 
-// Follow calls set with what want makes of the bytes of the heap that are in use: at
+// Use is the size of the heap after the last collection, in bytes.
+type Use struct {
+	Live    int64
+	Scanned int64 // about the part that has pointers, which each collection reads
+}
+
+// Follow calls set with what want makes of the heap that is in use: at
 // once, and when a look each second finds it another by more than one in parts, which
 // is at least 2. Setting stops the program for a moment, so small differences are left
 // alone. It returns when ctx ends.
-func Follow(ctx context.Context, parts int64, want func(live int64) int64, set func(int64)) {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+func Follow(ctx context.Context, parts int64, want func(Use) int64, set func(int64)) {
+	var scanned scanMeter
+	scanned.start()
+	defer scanned.stopped.Store(true)
 	ticks := time.NewTicker(lookEvery)
 	defer ticks.Stop()
 	for last := int64(0); ; {
-		metrics.Read(live)
-		if next := want(int64(live[0].Value.Uint64())); next < last*(parts-1)/parts || next > last*(parts+1)/parts {
+		live := read("/gc/heap/live:bytes")
+		next := want(Use{Live: live, Scanned: min(live, scanned.bytes.Load())})
+		if next < last*(parts-1)/parts || next > last*(parts+1)/parts {
 			set(next)
 			last = next
 		}
@@ -30,4 +41,25 @@ func Follow(ctx context.Context, parts int64, want func(live int64) int64, set f
 		case <-ticks.C:
 		}
 	}
+}
+
+// scanMeter reads the size of the heap with pointers just after each collection. Later, Go's figure includes the new garbage.
+type scanMeter struct {
+	bytes   atomic.Int64
+	stopped atomic.Bool
+}
+
+func (m *scanMeter) start() { runtime.AddCleanup(new(*byte), (*scanMeter).afterCollection, m) }
+
+func (m *scanMeter) afterCollection() {
+	m.bytes.Store(read("/gc/scan/heap:bytes"))
+	if !m.stopped.Load() {
+		m.start()
+	}
+}
+
+func read(metric string) int64 {
+	sample := []metrics.Sample{{Name: metric}}
+	metrics.Read(sample)
+	return int64(sample[0].Value.Uint64())
 }

@@ -2,10 +2,13 @@ package heap
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
 
 func TestFollowSetsWhatIsAnotherByMoreThanAPart(t *testing.T) {
@@ -15,9 +18,9 @@ func TestFollowSetsWhatIsAnotherByMoreThanAPart(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Duration(len(wanted))*lookEvery-lookEvery/2)
 		defer cancel()
 		looks := 0
-		Follow(ctx, 10, func(live int64) int64 {
-			if live < 0 {
-				t.Errorf("%d bytes are in use", live)
+		Follow(ctx, 10, func(use Use) int64 {
+			if use.Scanned < 0 || use.Scanned > use.Live {
+				t.Errorf("%+v is in use", use)
 			}
 			looks++
 			return wanted[looks-1]
@@ -26,4 +29,21 @@ func TestFollowSetsWhatIsAnotherByMoreThanAPart(t *testing.T) {
 			t.Errorf("%d looks set %v, want %d and %v", looks, set, len(wanted), want)
 		}
 	})
+}
+
+func TestMemoryWithoutPointersIsNotScanned(t *testing.T) {
+	const size = 32 << 20
+	plain, pointers := make([]byte, 4*size), make([]*byte, size/8)
+	var m scanMeter
+	m.start()
+	defer m.stopped.Store(true)
+	wait.Until(t, "a collection", func() bool {
+		runtime.GC()
+		return m.bytes.Load() > 0
+	})
+	if got := m.bytes.Load(); got < size || got > 2*size {
+		t.Errorf("%d bytes are scanned, want about %d", got, size)
+	}
+	runtime.KeepAlive(plain)
+	runtime.KeepAlive(pointers)
 }
