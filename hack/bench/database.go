@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/internal/testkit/load"
 	"github.com/sluice-dev/sluice/internal/testkit/pgtest"
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 const (
@@ -52,9 +54,11 @@ func (s *stage) startDatabase() (*pgtest.Instance, error) {
 	return pgtest.Run(s.Context, pgtest.Options{Settings: []string{"fsync=on", "shared_buffers=128MB"}})
 }
 
-// withDatabase returns the arguments for startPool that give a pool a database.
-func withDatabase(server *pgtest.Instance, more ...string) func(string) []string {
-	return func(string) []string { return append([]string{"--postgres-url", server.URL()}, more...) }
+// withDatabase returns the argument of startPool that gives a pool a database.
+func withDatabase(server *pgtest.Instance, more ...string) func(*program.Enforcer) {
+	return func(e *program.Enforcer) {
+		e.Flags = slices.Concat(e.Flags, []string{"--postgres-url", server.URL()}, more)
+	}
 }
 
 // databaseOf returns what an enforcer reports about its database.

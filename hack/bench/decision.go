@@ -1,18 +1,12 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"text/tabwriter"
 	"time"
 
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/sluice-dev/sluice/internal/testkit/load"
 )
@@ -139,129 +133,19 @@ func (s *stage) takeTurns(servers []*server, counting int) error {
 		requests[i] = load.Call(clientsQuota.domain, name)
 	}
 	for _, one := range servers[:counting] {
-		if _, err := s.turn(one, requests, loopWarmUp); err != nil {
+		if _, err := s.turn(one, oneOf(requests)); err != nil {
 			return err
 		}
 	}
-	return s.runRounds(servers, requests, loopWarmUp)
-}
-
-// runRounds gives each server one turn in each round, and keeps the results.
-func (s *stage) runRounds(servers []*server, requests []*rlsv3.RateLimitRequest, warmUp time.Duration) error {
-	for round := range s.opts.rounds {
-		for _, one := range servers {
-			r, err := s.turn(one, requests, warmUp)
-			if err != nil {
-				return err
-			}
-			one.results = append(one.results, r)
-			s.Say("round %d, %s: %.1f µs, %.0f/s, %.1f %% denied, p50 %s p99 %s ms, load %s", round+1, one.name,
-				micros(r.perDecision), r.perSecond, 100*r.denied, millis(r.median), millis(r.p99), loadAverage())
-		}
-	}
-	return nil
-}
-
-// loop is one run of the closed loop. Its callers stop when ctx ends.
-type loop struct {
-	ctx      context.Context // a loop is one call of turn
-	server   *server
-	requests []*rlsv3.RateLimitRequest
-
-	measuring        atomic.Bool
-	answered, denied atomic.Int64
-
-	mu        sync.Mutex // guards latencies
-	latencies []time.Duration
-}
-
-// call makes one call after the other, until a call fails or the loop ends.
-func (l *loop) call(caller int) error {
-	random := rand.New(rand.NewPCG(uint64(caller), 3))
-	conn := l.server.conns[caller%len(l.server.conns)]
-	var took []time.Duration
-	for {
-		var got rlsv3.RateLimitResponse
-		began := time.Now()
-		admitted, err := load.Ask(l.ctx, conn, l.requests[random.IntN(len(l.requests))], &got)
-		switch {
-		case l.ctx.Err() != nil:
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.latencies = append(l.latencies, took...)
-			return nil
-		case err != nil:
-			return fmt.Errorf("%s: %w", l.server.name, err)
-		case l.measuring.Load():
-			took = append(took, time.Since(began))
-			l.answered.Add(1)
-			if !admitted {
-				l.denied.Add(1)
-			}
-		}
-	}
-}
-
-// turn runs the closed loop on a server, for warmUp and then loopFor.
-func (s *stage) turn(one *server, requests []*rlsv3.RateLimitRequest, warmUp time.Duration) (r result, err error) {
-	ctx, end := context.WithCancel(s.Context)
-	defer end()
-	running, ctx := errgroup.WithContext(ctx)
-	l := &loop{ctx: ctx, server: one, requests: requests}
-	for i := range callers {
-		running.Go(func() error { return l.call(i) })
-	}
-	measured := s.measureLoop(l, warmUp, &r)
-	end()
-	if err := errors.Join(running.Wait(), measured); err != nil {
-		return r, err
-	}
-	slices.Sort(l.latencies)
-	r.median, r.p99 = l.latencies[len(l.latencies)/2], l.latencies[len(l.latencies)*99/100]
-	return r, nil
-}
-
-// measureLoop waits for warmUp, and then measures for loopFor.
-func (s *stage) measureLoop(l *loop, warmUp time.Duration, r *result) error {
-	if err := s.wait(warmUp); err != nil {
-		return err
-	}
-	sentBefore, err := gossipOf(l.server.pods)
-	if err != nil {
-		return err
-	}
-	before, err := cpuOf(l.server.processes)
-	if err != nil {
-		return err
-	}
-	began := time.Now()
-	l.measuring.Store(true)
-	if err := s.wait(loopFor); err != nil {
-		return err
-	}
-	n, denied, lasted := l.answered.Load(), l.denied.Load(), time.Since(began)
-	after, err := cpuOf(l.server.processes)
-	if err != nil {
-		return err
-	}
-	sent, err := gossipOf(l.server.pods)
-	if err != nil {
-		return err
-	}
-	r.sent, _ = rates(sentBefore, sent, lasted)
-	if n == 0 {
-		return fmt.Errorf("%s answered no call in %v", l.server.name, lasted)
-	}
-	r.perDecision, r.perSecond, r.denied = (after-before)/time.Duration(n), float64(n)/lasted.Seconds(), float64(denied)/float64(n)
-	return nil
+	return s.runRounds(servers, oneOf(requests))
 }
 
 // printCPU prints the median of all rounds for each server.
 func printCPU(t *tabwriter.Writer, servers []*server) {
 	for _, one := range servers {
-		cpu, rate, slow := median(one.results, perDecision),
-			median(one.results, func(r result) float64 { return r.perSecond }),
-			median(one.results, func(r result) float64 { return float64(r.p99) })
+		cpu := median(one.results, perDecision)
+		rate := median(one.results, callsPerSecond)
+		slow := median(one.results, p99)
 		line(t, "CPU of a decision: "+one.name, fmt.Sprintf("%.1f µs (%.0f/s, p99 %s ms)", cpu, rate, millis(time.Duration(slow))), "", true)
 	}
 }
@@ -282,6 +166,10 @@ func printRatios(t *tabwriter.Writer, servers []*server, goal string) (met bool)
 }
 
 func perDecision(r result) float64 { return micros(r.perDecision) }
+
+func callsPerSecond(r result) float64 { return r.perSecond }
+
+func p99(r result) float64 { return float64(r.p99) }
 
 func micros(d time.Duration) float64 { return float64(d) / float64(time.Microsecond) }
 

@@ -24,6 +24,7 @@ Usage:
   bench accuracy  compare the calls that 3 and 10 enforcers admit with the limit
   bench cost      measure the CPU of a decision and of an idle pool, the traffic between
                   enforcers, the cost of sharing: Exact, and an overloaded enforcer
+  bench clients   measure the CPU and memory of a monthly quota with up to a million clients
   bench database  measure the latency with a frozen PostgreSQL, and the rows, sizes and
                   time to start with many clients
 
@@ -56,16 +57,20 @@ type options struct {
 	rounds         int
 	parts          []string
 	release        string
-	quotaClients   []int
 	gubernator     []string
 	gubernatorPIDs []int
+
+	crowds, sharings     []string
+	lastRelease, profile bool
 
 	frozen  bool
 	clients []int
 }
 
-// parts are the parts of the command cost. The last one takes longer than all others, and runs only on request.
-var parts = []string{"speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "release", "hook", "quotas"}
+// parts are the parts of the command cost.
+var parts = []string{"speed", "decision", "idle", "gossip", "cold", "hot", "exact", "overload", "storage", "release", "hook"}
+
+var sharings = []string{"Gossip", exactSharing}
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
@@ -127,12 +132,15 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	set.IntVar(&opts.rate, "rate", 1000, "accuracy: requests per second of the main limit; 500 for a machine that cannot offer ten times 1000")
 	set.DurationVar(&opts.warmUp, "warm-up", 3*time.Second, "accuracy: time under load before the measurement")
 	set.DurationVar(&opts.measure, "measure", 15*time.Second, "accuracy: length of the measurement; at least 10s")
-	set.IntVar(&opts.rounds, "rounds", 4, "cost, database: number of rounds, each with a run of every server")
-	set.StringSliceVar(&opts.parts, "parts", parts[:len(parts)-1], "cost: `parts` to measure; there is also quotas")
-	set.IntSliceVar(&opts.quotaClients, "quota-clients", []int{manyClients, 100_000}, "cost, part quotas: `numbers` of clients")
+	set.IntVar(&opts.rounds, "rounds", 4, "cost, clients, database: number of rounds, each with a run of every server")
+	set.StringSliceVar(&opts.parts, "parts", parts, "cost: `parts` to measure")
 	set.StringVar(&opts.release, "release", "2d85226", "cost, part release: `commit` to compare with")
 	set.StringSliceVar(&opts.gubernator, "gubernator", nil, "cost, part exact: gRPC `addresses` of a running gubernator cluster to compare with")
 	set.IntSliceVar(&opts.gubernatorPIDs, "gubernator-pids", nil, "cost, part exact: process `IDs` of gubernator, to measure its CPU")
+	set.StringSliceVar(&opts.crowds, "cases", crowdNames(), "clients: `cases` to measure")
+	set.StringSliceVar(&opts.sharings, "sharings", sharings, "clients: `kinds` of sharing to measure")
+	set.BoolVar(&opts.lastRelease, "last-release", true, "clients: measure the last release too")
+	set.BoolVar(&opts.profile, "profile", false, "clients: write profiles of one enforcer, in a further turn")
 	set.BoolVar(&opts.frozen, "frozen", true, "database: compare the latency with a frozen, a healthy and no database")
 	set.IntSliceVar(&opts.clients, "clients", []int{100_000, 1_000_000}, "database: `numbers` of clients for the rows, sizes and time to start; 0 for none")
 	if err := set.Parse(args); err != nil {
@@ -144,9 +152,9 @@ func parse(args []string, out io.Writer) (command func(*stage) (bool, error), op
 	if err := opts.validate(); err != nil {
 		return nil, opts, err
 	}
-	commands := map[string]func(*stage) (bool, error){"accuracy": accuracy, "cost": cost, "database": database}
+	commands := map[string]func(*stage) (bool, error){"accuracy": accuracy, "cost": cost, "clients": clientsCost, "database": database}
 	if command = commands[set.Arg(0)]; command == nil || set.NArg() != 1 {
-		return nil, opts, fmt.Errorf("%q is no command: use accuracy, cost or database", set.Args())
+		return nil, opts, fmt.Errorf("%q is no command: use accuracy, cost, clients or database", set.Args())
 	}
 	return command, opts, nil
 }
@@ -157,20 +165,19 @@ func (o *options) validate() error {
 			return fmt.Errorf("--sizes %d: use 1 to 50 enforcers", n)
 		}
 	}
-	for _, part := range o.parts {
-		if !slices.Contains(parts, part) {
-			return fmt.Errorf("--parts %s: use %s", part, strings.Join(parts, ", "))
-		}
-	}
+	err := errors.Join(
+		allAmong("--parts", o.parts, parts),
+		allAmong("--cases", o.crowds, crowdNames()),
+		allAmong("--sharing", []string{o.sharing}, sharings),
+		allAmong("--sharings", o.sharings, sharings),
+	)
 	switch {
-	case o.sharing != "Gossip" && o.sharing != exactSharing:
-		return fmt.Errorf("--sharing %s: use Gossip or Exact", o.sharing)
+	case err != nil:
+		return err
 	case o.measure < window:
 		return fmt.Errorf("--measure %v: use at least %v, the length of the worst window", o.measure, window)
 	case slices.ContainsFunc(o.clients, func(n int) bool { return n < 0 }):
 		return fmt.Errorf("--clients %v: use 0 or more", o.clients)
-	case slices.ContainsFunc(o.quotaClients, func(n int) bool { return n < 1 }):
-		return fmt.Errorf("--quota-clients %v: use 1 or more", o.quotaClients)
 	case o.warmUp < 0:
 		return fmt.Errorf("--warm-up %v: use 0s or more", o.warmUp)
 	case o.rate < 50:
@@ -183,6 +190,17 @@ func (o *options) validate() error {
 		return errors.New("--rounds: use 1 or more")
 	case o.basePort < 1024 || o.basePort > 60000:
 		return fmt.Errorf("--base-port %d: use 1024 to 60000", o.basePort)
+	}
+	return nil
+}
+
+// allAmong checks that a flag has only valid values.
+func allAmong(flag string, values, valid []string) error {
+	for _, value := range values {
+		if !slices.Contains(valid, value) {
+			last := len(valid) - 1
+			return fmt.Errorf("%s %s: use %s or %s", flag, value, strings.Join(valid[:last], ", "), valid[last])
+		}
 	}
 	return nil
 }

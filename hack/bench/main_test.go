@@ -16,14 +16,15 @@ func TestCommandLine(t *testing.T) {
 		out, error string
 	}{
 		{"--help", 0, "bench cost", ""},
-		{"", 2, "", "is no command: use accuracy, cost or database"},
-		{"speed", 2, "", "is no command: use accuracy, cost or database"},
+		{"", 2, "", "is no command: use accuracy, cost, clients or database"},
+		{"speed", 2, "", "is no command: use accuracy, cost, clients or database"},
 		{"accuracy --sizes 0", 2, "", "--sizes 0: use 1 to 50 enforcers"},
 		{"accuracy --only (", 2, "", `--only "(" is no regular expression`},
 		{"accuracy --sizes 10 --only killed", 2, "", `--only "killed" matches no scenario for --sizes [10]`},
 		{"accuracy --measure 5s", 2, "", "--measure 5s: use at least 10s"},
 		{"accuracy --sharing exact", 2, "", "--sharing exact: use Gossip or Exact"},
 		{"cost --parts decisions", 2, "", "--parts decisions: use speed, decision, idle"},
+		{"clients --cases 2m", 2, "", "--cases 2m: use 10k, 100k, 1m, postgres or few-busy"},
 		{"cost --rounds 0", 2, "", "use 1 or more"},
 	} {
 		var stdout, stderr bytes.Buffer

@@ -17,16 +17,17 @@ import (
 
 // quota is a limit for each client, in its own domain.
 type quota struct {
-	domain   string
-	requests int
-	per      string // a duration of the policy language: 1s, 1m
-	seconds  float64
-	burst    int
-	key      string // an expression; "" for the entry client of the descriptor
-	when     string // a condition; "" for none
-	route    string // the name of an HTTPRoute to attach to; "" for none
-	sharing  string // as in a policy; "" for the default of the pool
-	scope    string // as in a policy; "" for the default
+	domain    string
+	requests  int
+	per       string // a duration of the policy language: 1s, 1m
+	seconds   float64
+	burst     int
+	key       string // an expression; "" for the entry client of the descriptor
+	when      string // a condition; "" for none
+	route     string // the name of an HTTPRoute to attach to; "" for none
+	sharing   string // as in a policy; "" for the default of the pool
+	algorithm string // as in a policy; "" for the default
+	scope     string // as in a policy; "" for the default
 
 	// over is the quota of clients named over-*; nil if it is the same.
 	over *quota
@@ -61,8 +62,13 @@ spec:
   - name: per-client
     key: [%q]
     rate: {requests: %d, per: %s}
-    burst: %d
-`, q.domain, q.domain, cmp.Or(q.key, "descriptor['client']"), q.requests, q.per, q.burst)
+`, q.domain, q.domain, cmp.Or(q.key, "descriptor['client']"), q.requests, q.per)
+	if q.burst != 0 {
+		text += fmt.Sprintf("    burst: %d\n", q.burst)
+	}
+	if q.algorithm != "" {
+		text += "    algorithm: " + q.algorithm + "\n"
+	}
 	if q.when != "" {
 		text += fmt.Sprintf("    when: [%q]\n", q.when)
 	}
@@ -94,16 +100,16 @@ type conn interface {
 }
 
 // startPool starts n enforcers with the quotas, and waits until all are ready and connected to
-// each other. The functions return more arguments for the enforcer of a name.
-func (s *stage) startPool(n int, quotas []quota, more ...func(name string) []string) ([]*pod, error) {
-	return s.startPoolOf(s.enforcer(), n, quotas, more...)
+// each other. The functions may change each enforcer before it starts.
+func (s *stage) startPool(n int, quotas []quota, configure ...func(*program.Enforcer)) ([]*pod, error) {
+	return s.startPoolOf(s.enforcer(), n, quotas, configure...)
 }
 
 // enforcer returns the path of the binary to measure.
 func (s *stage) enforcer() string { return filepath.Join(s.opts.bin, "enforcer") }
 
 // startPoolOf is startPool for any binary.
-func (s *stage) startPoolOf(binary string, n int, quotas []quota, more ...func(name string) []string) ([]*pod, error) {
+func (s *stage) startPoolOf(binary string, n int, quotas []quota, configure ...func(*program.Enforcer)) ([]*pod, error) {
 	s.pools++
 	policies := filepath.Join(s.Dir, fmt.Sprintf("policies-%d.yaml", s.pools)) // one file for each pool, because enforcers reload it
 	var text []string
@@ -117,8 +123,8 @@ func (s *stage) startPoolOf(binary string, n int, quotas []quota, more ...func(n
 		Name: fmt.Sprintf("pool-%d-enforcer", s.pools), Size: n, Binary: binary,
 		Flags: []string{"--policies", policies}, Env: podEnvironment,
 		Configure: func(e *program.Enforcer) {
-			for _, flags := range more {
-				e.Flags = append(e.Flags, flags(e.Name)...)
+			for _, f := range configure {
+				f(e)
 			}
 		},
 	})

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"text/tabwriter"
+
+	"github.com/sluice-dev/sluice/internal/testkit/program"
 )
 
 // mostStorageRatio is the goal for the CPU of a decision, relative to a pool that does not store its counts.
@@ -20,12 +22,14 @@ func longQuota(per string, days float64) quota {
 // storageCost compares two pools with daily quotas. One of them stores its counts.
 func storageCost(s *stage, t *tabwriter.Writer) (met bool, err error) {
 	daily := longQuota("24h", 1)
-	stored := func(name string) []string { return []string{"--storage", filepath.Join(s.Dir, "counts-of-"+name)} }
+	stored := func(e *program.Enforcer) {
+		e.Flags = append(e.Flags, "--storage", filepath.Join(s.Dir, "counts-of-"+e.Name))
+	}
 	var servers []*server
 	for _, c := range []struct {
 		name string
-		args []func(string) []string
-	}{{"three enforcers that store their counts", []func(string) []string{stored}}, {"three enforcers without storage", nil}} {
+		args []func(*program.Enforcer)
+	}{{"three enforcers that store their counts", []func(*program.Enforcer){stored}}, {"three enforcers without storage", nil}} {
 		pods, err := s.startPool(3, []quota{daily}, c.args...)
 		if err != nil {
 			return false, err

@@ -77,8 +77,8 @@ func start(t *testing.T, limits, commit string) *pool {
 	return p
 }
 
-// launch is start with any store. It does not wait for the enforcers.
-func launch(t *testing.T, limits, commit string, s store) *pool {
+// launch is start with any store, and more variables. It does not wait for the enforcers.
+func launch(t *testing.T, limits, commit string, s store, env ...string) *pool {
 	t.Helper()
 	p := &pool{t: t, store: s}
 	var err error
@@ -93,7 +93,7 @@ func launch(t *testing.T, limits, commit string, s store) *pool {
 		p.must(err)
 	}
 	p.must(os.WriteFile(p.policyFile(), []byte(policyHeader+limits), 0o600))
-	p.enforcers, err = p.stage.LaunchPool(program.PoolOptions{Name: s.name, Size: poolSize, Binary: binary, Configure: p.setFlags})
+	p.enforcers, err = p.stage.LaunchPool(program.PoolOptions{Name: s.name, Size: poolSize, Binary: binary, Env: env, Configure: p.setFlags})
 	p.must(err)
 	return p
 }

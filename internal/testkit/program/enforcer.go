@@ -122,8 +122,11 @@ func (m Metrics) Sum(metric string, labels ...string) (sum float64) {
 // not verify certificates. The timeout keeps a paused enforcer from blocking its caller forever.
 var adminClient = &http.Client{
 	Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true},
-	Timeout:   10 * time.Second,
+	Timeout:   20 * time.Second,
 }
+
+// Profile returns a profile of an enforcer with --profiling, such as "heap". It may take up to 15 s.
+func (e *Enforcer) Profile(name string) ([]byte, error) { return e.get("/debug/pprof/" + name) }
 
 // get returns the body of a successful answer of the admin port.
 func (e *Enforcer) get(path string) ([]byte, error) {

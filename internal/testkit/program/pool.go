@@ -3,6 +3,7 @@ package program
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sluice-dev/sluice/internal/testkit/loopback"
@@ -52,7 +53,8 @@ func (s *Stage) LaunchPool(o PoolOptions) (Pool, error) {
 		}
 	}
 	for _, e := range pool {
-		e.Env, e.Peers = o.Env, pool.Each(func(peer *Enforcer) string { return peer.Gossip })
+		e.Env = slices.Clone(o.Env)
+		e.Peers = pool.Each(func(peer *Enforcer) string { return peer.Gossip })
 		if o.Configure != nil {
 			o.Configure(e)
 		}
