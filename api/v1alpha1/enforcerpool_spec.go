@@ -256,7 +256,7 @@ type EnforcerPoolSpec struct {
 
 	// MaxKeys is the number of clients that an enforcer can count at the same
 	// time. Each takes about 80 bytes. The enforcer can also keep as many usage
-	// records of long limits and budgets, of at least 260 bytes each. When it is
+	// records of long limits and budgets, of at least 100 bytes each. When it is
 	// full, the namespace with the most clients loses those that used the least of
 	// their quota. The default is 1000000.
 	//

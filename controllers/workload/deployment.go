@@ -149,7 +149,8 @@ func join[T ~string](values []T) string {
 
 // Memory for each of maxKeys, in bytes.
 const (
-	// recordBytes is the size of a usage record with one cell, see BenchmarkLoadRecords of package counts.
+	// recordBytes is what a usage record takes at the peak, with a cell of three enforcers and with the garbage beside it. See
+	// make bench-clients. In a flood of new clients it takes twice as much for a few seconds.
 	recordBytes = 260
 
 	// counterBytes is the size of a counter without a record. An enforcer may have maxKeys of both.

@@ -45,6 +45,8 @@ manager:
   logLevel: ""
   # text or json. The default is text.
   logFormat: ""
+  # Serves Go's profiles at 127.0.0.1:6060 in the pod, for kubectl port-forward.
+  profiling: false
   nodeSelector: {}
   tolerations: []
   affinity: {}

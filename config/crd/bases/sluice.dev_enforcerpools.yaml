@@ -1968,7 +1968,7 @@ spec:
                 description: |-
                   MaxKeys is the number of clients that an enforcer can count at the same
                   time. Each takes about 80 bytes. The enforcer can also keep as many usage
-                  records of long limits and budgets, of at least 260 bytes each. When it is
+                  records of long limits and budgets, of at least 100 bytes each. When it is
                   full, the namespace with the most clients loses those that used the least of
                   their quota. The default is 1000000.
 
@@ -2251,6 +2251,13 @@ spec:
                 maxLength: 253
                 minLength: 1
                 type: string
+              profiling:
+                description: |-
+                  Profiling makes the enforcers serve Go's profiles at their admin port, to
+                  callers who may reset a client. A change restarts the enforcers one by one,
+                  and those of release 0.4 or earlier do not start with it. The section
+                  Profiles of docs/runbook.md has the commands.
+                type: boolean
               protection:
                 description: |-
                   Protection is Open, Baseline or Restricted. The default is Open. The
@@ -3043,9 +3050,10 @@ spec:
                 || has(self.podLabels) || has(self.podAnnotations) || has(self.serviceMesh)
                 || has(self.podSecurityContext) || has(self.securityContext) || has(self.env)
                 || has(self.maxKeys) || has(self.trustedProxies) || has(self.unavailableStatus)
-                || has(self.drainTime) || has(self.gossipKeyRotation) || has(self.allowedClients)
-                || has(self.guests) || has(self.callers) || has(self.storage) || (has(self.tls)
-                && (has(self.tls.clientValidation) || has(self.tls.mode))))'
+                || has(self.drainTime) || has(self.profiling) || has(self.gossipKeyRotation)
+                || has(self.allowedClients) || has(self.guests) || has(self.callers)
+                || has(self.storage) || (has(self.tls) && (has(self.tls.clientValidation)
+                || has(self.tls.mode))))'
             - message: 'replicas and autoscaling exclude each other: remove replicas,
                 and set autoscaling.minReplicas and maxReplicas'
               rule: '!(has(self.replicas) && has(self.autoscaling))'
