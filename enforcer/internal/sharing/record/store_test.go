@@ -122,3 +122,51 @@ func TestAStoreKeepsItsRecordsWhole(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){"change": m.change, "add": m.change, "remove": m.remove, "pack": m.packAll, "": m.check})
 	})
 }
+
+func (n *Node) countUnpacked() (count int) {
+	for i := range n.shards {
+		count += len(n.shards[i].unpacked)
+	}
+	return count
+}
+
+func TestPackedRecordsAreHandedOverOnAPoorLink(t *testing.T) {
+	const keys = 2000
+	c, rule := newCluster(t, 1, 3, goodLink), monthly(1000)
+	for i := range keys {
+		for _, m := range c.members {
+			m.Add(c.Now(), keyOf(i), rule, 1)
+		}
+	}
+	c.Run(2 * activeTime)
+	for _, m := range c.members {
+		if unpacked := m.countUnpacked(); unpacked > 0 {
+			t.Fatalf("%s has not packed %d quiet records", m.name, unpacked)
+		}
+	}
+	c.link = poorLink
+	c.boot("", nil)
+	c.sendViews()
+	c.Run(2 * activeTime)
+	for i := range keys {
+		c.expectKept(keyOf(i), rule, 3, 3)
+	}
+	c.expectIdle()
+}
+
+// Otherwise a start, or a pass over all clients, would need several times the memory.
+func TestLoadingAndReadingLeaveRecordsPacked(t *testing.T) {
+	writer, n, rule := lone(1), lone(2), monthly(1000)
+	writer.take(start, rule, 5)
+	if err := n.Load(start, writer.AppendPart(nil, PartOf(key))); err != nil {
+		t.Fatal(err)
+	}
+	expectUsed(t, n, start, rule, 5)
+	n.RuleInUse(start, key)
+	n.Balance(start, key, rule)
+	n.Undelivered([]limit.Key{key}, n.Stamps())
+	n.Export(nil, PartOf(key), func(limit.Key) bool { return true })
+	if got := n.CountAll()[rule.Limit].All; got != 1 || n.countUnpacked() > 0 {
+		t.Errorf("%d records, of which %d are unpacked; want 1 and 0", got, n.countUnpacked())
+	}
+}

@@ -234,10 +234,12 @@ func (n *Node) putAway(now limit.Instant, sh *shard, r *record) {
 	}
 }
 
-// putAwayEarly is putAway before the sweep, while the record is still in the processor's cache. It skips a large record, and
-// one that this node does not keep: its view may be about to change, and until then only the activity protects the record.
+// putAwayEarly is putAway before the sweep, while the record is still in the processor's cache. It skips these:
+//   - A large record, which would take long to pack.
+//   - One that is sent to all nodes, because its activity limits how often.
+//   - One that this node does not keep. Its view may be about to change, and until then only the activity protects the record.
 func (n *Node) putAwayEarly(now limit.Instant, sh *shard, r *record) {
-	if len(r.rows) <= crowdedRows && n.view.Load().keeps(r.key) {
+	if len(r.rows) <= crowdedRows && r.told == 0 && n.view.Load().keeps(r.key) {
 		n.putAway(now, sh, r)
 	}
 }
