@@ -151,6 +151,9 @@ func (n *Node) receiveRows(now limit.Instant, p *peer, e *entry, in rows) {
 		return
 	}
 	switch {
+	case e.kind == kindAnswer: // otherwise the sweep might remove this copy before the caller of Fetch has read it
+		sh.activate(r)
+		r.usedAt = now
 	case e.kind == kindRows && r.activity != nil:
 		if r.haveFrom != p.Number {
 			r.have, r.haveFrom = 0, p.Number

@@ -72,6 +72,20 @@ func TestFetchGetsALargeRecordFromAllNodes(t *testing.T) {
 	}
 }
 
+func TestAFetchedRecordStaysUntilItsCallerHasReadIt(t *testing.T) {
+	c, rule := newCluster(t, 1, 3, goodLink), exact(monthly(10))
+	owner, asker := c.roles(key)[0], c.roles(key)[2]
+	owner.Add(c.Now(), key, rule, 10)
+	c.Run(stableTime + sec)
+	for range int(2 * sweepTime / sec) { // one of them meets the sweep
+		q := asker.Fetch(c.Now(), key, nil)
+		c.Run(sec)
+		if b := asker.Balance(c.Now(), key, rule); q.Result() != Done || b.Used != 10 {
+			t.Fatalf("result %d with %d used tokens, want Done and 10", q.Result(), b.Used)
+		}
+	}
+}
+
 func TestQueriesWithoutAnswersAreBoundedAndEnd(t *testing.T) {
 	c, rule := newCluster(t, 1, 3, goodLink), monthly(1000)
 	m := c.roles(key)[2]
