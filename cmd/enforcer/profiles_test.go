@@ -12,7 +12,7 @@ func TestProfilesOmitTheCommandLine(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, want := range map[string]int{"": http.StatusOK, "heap": http.StatusOK, "goroutine": http.StatusOK, "cmdline": http.StatusNotFound} {
+	for name, want := range map[string]int{"": http.StatusOK, "heap": http.StatusOK, "symbol": http.StatusOK, "cmdline": http.StatusNotFound} {
 		w := httptest.NewRecorder()
 		f.options.Profiles.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/debug/pprof/"+name, nil))
 		if w.Code != want {
