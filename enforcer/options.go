@@ -117,7 +117,7 @@ type Options struct {
 	// Protection says whom the ports trust, as spec.protection of an EnforcerPool does. The default is Open.
 	Protection v1alpha1.Protection
 
-	// Profiles serves the paths below /debug/pprof/ at the admin port, to callers who may reset a client. By default there are none.
+	// Profiles serves the paths below /debug/pprof/ at the admin port, to callers who may reset a client. By default, profiling is off.
 	Profiles http.Handler
 
 	// Callers bind callers to namespaces, as spec.callers of an EnforcerPool does. Each is

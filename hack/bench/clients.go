@@ -43,7 +43,7 @@ type crowd struct {
 	fewBusy  bool // see busyClients
 	database bool
 
-	// The goals, or 0. Those of the CPU are relative to a server that allows every call.
+	// A goal of 0 is not checked. The goals for CPU are ratios to a server that allows every call.
 	mostGossip, mostExact float64
 	mostMemory            float64 // bytes of an enforcer
 }
