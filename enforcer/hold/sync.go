@@ -182,9 +182,7 @@ func (n *Node) merge(now limit.Instant, next *record, from int32) bool {
 	if next.open() && (r == nil || !r.open()) && !n.mayKeep(now, next) {
 		return false
 	}
-	if e := n.byHold[next.id]; e != nil && e.status == inLine { // another node has granted or ended it
-		n.call(now, e, pushedOut)
-	}
+	n.endWait(now, next.id)
 	if r == nil || next.replaces(r) {
 		n.store(next, from)
 		n.forgetEnded(now)

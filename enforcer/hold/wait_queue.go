@@ -286,6 +286,18 @@ func (n *Node) giveUp(id ID) {
 	n.dequeue(e)
 }
 
+// endWait ends the wait for a hold that another node has granted or ended. Its asker has taken that node for the owner, so no
+// message of it would release what is kept here.
+func (n *Node) endWait(now limit.Instant, id ID) {
+	switch e := n.byHold[id]; {
+	case e == nil:
+	case e.status == inLine:
+		n.call(now, e, pushedOut)
+	case e.status == kept:
+		n.dequeue(e)
+	}
+}
+
 // sweepQueues does the periodic work of the queues.
 func (n *Node) sweepQueues(now limit.Instant) {
 	if now.Sub(n.sweptAt) < sweepTime {
