@@ -23,7 +23,7 @@ func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a
 	spare, totalDemand := left-granted, l.totalDemand(now)
 	expected := tokens(b.demand, prefetchTime(l.params))
 	missing := expected - float64(l.heldAfterRequests(b, a)+granted-needed)
-	kept := l.keptTokens(totalDemand)
+	kept := l.keptTokens(now, totalDemand)
 	if missing > 0 && expected >= 1 && spare > kept && !unmet {
 		ahead := l.prefetch(now, sinceLastAsk, b, missing, spare-kept, totalDemand)
 		granted, spare, l.ahead = granted+ahead, spare-ahead, l.ahead || ahead > 0
@@ -57,11 +57,22 @@ func (l *ledger) busyDenial(now limit.Instant, needed limit.Span) limit.Span {
 
 // keptTokens returns how many of its last tokens the owner grants only to waiting requests. Otherwise a client would be
 // denied while another node has them: by a quota that hardly refills, or by a window that the client nearly fills.
-func (l *ledger) keptTokens(totalDemand float64) limit.Amount {
-	if refillsSlowly(l.params) || l.params.Algorithm() != decide.Bucket && totalDemand < overload*refillRate(l.params) {
+func (l *ledger) keptTokens(now limit.Instant, totalDemand float64) limit.Amount {
+	if refillsSlowly(l.params) || l.params.Algorithm() != decide.Bucket && !l.isOverloaded(now, totalDemand) {
 		return lastTokens
 	}
 	return 0
+}
+
+// isOverloaded reports whether a client wants far more than its window has. The demand alone does not show that, because
+// a few requests that arrive together make it very high.
+func (l *ledger) isOverloaded(now limit.Instant, totalDemand float64) bool {
+	return totalDemand >= overload*refillRate(l.params) && !l.hasPlenty(now)
+}
+
+// hasPlenty reports whether less than half of the burst is used.
+func (l *ledger) hasPlenty(now limit.Instant) bool {
+	return l.params.Used(l.state, now) < l.params.Burst()/plentyFraction
 }
 
 func refillsSlowly(p *decide.Params) bool {
@@ -118,8 +129,7 @@ func (l *ledger) heldAfterRequests(b *balance, a *Ask) limit.Amount {
 // less than half of the burst is used: then the measured demand may include nodes that the
 // clients have left. A window has no refill before its end.
 func (l *ledger) refillSuffices(now limit.Instant, totalDemand float64) bool {
-	return l.params.Algorithm() == decide.Bucket &&
-		(totalDemand <= refillRate(l.params) || l.params.Used(l.state, now) < l.params.Burst()/plentyFraction)
+	return l.params.Algorithm() == decide.Bucket && (totalDemand <= refillRate(l.params) || l.hasPlenty(now))
 }
 
 // totalDemand returns the demand of all nodes, in tokens per second, always above 0.

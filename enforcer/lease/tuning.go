@@ -185,7 +185,7 @@ const (
 	// requests of a greedy client wait for a denial. Smaller: an uneven client within its limit looks greedy.
 	overload = 2
 
-	// plentyFraction: a bucket with less than 1/2 of its burst used is never rationed. Larger:
+	// plentyFraction: a counter with less than 1/2 of its burst used is never rationed. Larger:
 	// nodes deny without asking while more of the burst is left. Smaller: requests at the owner
 	// take more than their share.
 	plentyFraction = 2
