@@ -61,7 +61,8 @@ func (h *History) isFalseDenial(c *Call) bool {
 	case c.Outcome != Denied:
 		return c.Outcome == Unavailable && !c.drained && !h.mayLackOwner(c)
 	case c.Client == patient: // it is always at its limit, and does not wait for a bucket that cannot be checked
-		return !slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(0) && e.effect().overlaps(c.Interval) })
+		lacksOwner := slices.ContainsFunc(h.Events, func(e Event) bool { return e.hidesOwner(0) && e.effect().overlaps(c.Interval) })
+		return !lacksOwner && !h.mayFindQueueFull(c) && !h.mayLackReturnedSlots(c)
 	case (l.hasSlots() || l.isSharedQueue()) && c.Wait > 0 && c.To-c.From >= upTo: // the owner may have returned too late for it
 		return !h.mayLackOwner(c) && !h.mayHaveLeakedAll(c.Limits[0]) && (!l.hasSlots() || !h.mayLackSlots(c))
 	case c.client.paced && l.Kind == Rate:
@@ -80,6 +81,20 @@ func (h *History) mayLackOwner(c *Call) bool {
 // mayLackSlots reports whether a split may have kept slots from returning during a call. The slots of the other side stay in use.
 func (h *History) mayLackSlots(c *Call) bool {
 	return slices.ContainsFunc(h.Events, func(e Event) bool { return e.Kind == Split && e.effect().overlaps(c.Interval) })
+}
+
+// mayFindQueueFull reports whether a call may have lost its place to the requests of a node that has just crashed. They stay
+// in the queue until the owner has called one of them in vain, while their clients already send new ones.
+func (h *History) mayFindQueueFull(c *Call) bool {
+	justCrashed := func(e Event) bool { return e.crashes() && Interval{e.From, e.From + refillTime}.contains(c.To) }
+	return c.To-c.From < upTo && slices.ContainsFunc(h.Events, justCrashed)
+}
+
+// mayLackReturnedSlots reports whether a call has waited in vain at a capacity whose slots came from the storage. If they had
+// returned in the last second before all enforcers stopped, they stay in use until their timeout.
+func (h *History) mayLackReturnedSlots(c *Call) bool {
+	restarted := slices.ContainsFunc(h.Events, func(e Event) bool { return e.stopsAll() && e.From < c.To })
+	return restarted && h.Script.stores() && c.To-c.From >= upTo && h.mayHaveLeakedAll(c.Limits[0])
 }
 
 // ownerless returns when a node may lack an owner because of a fault: until the takeover, or while it is in a minority.
@@ -113,13 +128,22 @@ func (h *History) repaysSplit(c *client, refused []*Call) bool {
 		return l.Kind == FairRate && !l.Wait || l.Kind == Rate && l.Sharing == ""
 	}
 	splits := slices.DeleteFunc(slices.Clone(h.Events), func(e Event) bool { return e.Kind != Split })
+	var deniedFor time.Duration
 	for _, call := range refused {
 		if call.Outcome != Denied || !slices.ContainsFunc(splits, func(e Event) bool { return e.effect().overlaps(call.Interval) }) {
 			return false
 		}
+		if !slices.ContainsFunc(splits, func(e Event) bool { return e.leavesOnlyShare(call) }) {
+			deniedFor += c.every
+		}
 	}
-	deniedFor := time.Duration(len(refused)) * c.every
 	return slices.ContainsFunc(c.limits, isShortGossip) && deniedFor <= time.Duration(len(splits))*2*time.Second
+}
+
+// leavesOnlyShare reports whether a split has kept the node of a call in a minority for so long that it admits only its share.
+func (e *Event) leavesOnlyShare(c *Call) bool {
+	inMinority := slices.Contains(e.Nodes, c.Node) && 2*len(e.Nodes) <= e.Before
+	return inMinority && Interval{e.From + prediction, e.To}.contains(c.To)
 }
 
 // FalseDenials returns how many calls honest clients made, and how many of them were not admitted.

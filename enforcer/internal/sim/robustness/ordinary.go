@@ -177,6 +177,10 @@ func (a *account) checkYield() string {
 		switch {
 		case call.Op == Reserve && a.isSharedQueue() && call.To <= calm.To:
 			c.charge(call.To, a.tokens(call))
+			if call.To >= calm.From {
+				got += a.tokens(call)
+				want += a.tokens(call)
+			}
 		case call.Op != Check || call.To > calm.To:
 		case call.Outcome == NoAnswer:
 			c.charge(call.To, call.Cost)
