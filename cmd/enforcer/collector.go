@@ -13,8 +13,9 @@ import (
 // clients would collect five times a second, and use a tenth of its CPU time for that.
 const minGarbage = 32 << 20
 
-// tuneCollector runs the garbage collector when the garbage is twice what it has to read, or as much as is live. Go's
-// default is always the latter, but most memory of a large enforcer has no pointers. It returns when ctx ends. It does nothing if the environment sets GOGC.
+// tuneCollector runs the garbage collector when the garbage is twice what it has to read, or as much as is live if that is less. Go's
+// default is always the latter, but most memory of a large enforcer has no pointers. It returns when ctx ends.
+// It does nothing if the environment sets GOGC.
 func tuneCollector(ctx context.Context) {
 	if os.Getenv("GOGC") != "" {
 		return

@@ -1,8 +1,6 @@
 package record
 
-import (
-	"github.com/sluice-dev/sluice/enforcer/limit"
-)
+import "github.com/sluice-dev/sluice/enforcer/limit"
 
 // With rate.from, each client has its own number and start day, and only a request says which. Its rule carries them into the
 // rows. Code that has only a key, such as a hand-over, takes them from the latest row.

@@ -1,8 +1,6 @@
 package record
 
-import (
-	"github.com/sluice-dev/sluice/enforcer/limit"
-)
+import "github.com/sluice-dev/sluice/enforcer/limit"
 
 // The size of a record.
 const (
