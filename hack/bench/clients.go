@@ -26,6 +26,10 @@ const (
 	// while the other servers had their turns.
 	clientsWarmUp, clientsFor = 3 * time.Second, 10 * time.Second
 
+	// mostLeaseCalls bounds the further warm-up of a turn with sharing Exact, see crowd.turn. With more clients than this
+	// number of calls can reach, hardly any has a lease.
+	mostLeaseCalls = 300_000
+
 	// With few busy clients, busyClients of them make busyPart of the calls.
 	busyClients, busyPart = 100, .9
 
@@ -70,6 +74,16 @@ func (c crowd) call(random *rand.Rand) *rlsv3.RateLimitRequest {
 		clients = busyClients
 	}
 	return load.Call(monthlyQuota.domain, "client-"+strconv.Itoa(random.IntN(clients)))
+}
+
+// turn returns the plan for one turn of a server. With sharing Exact, the clients first get their leases again: a client
+// that has paused during the other turns has none, unlike one of a pool that is always busy.
+func (c crowd) turn(sharing string) plan {
+	p := plan{call: c.call, warmUp: clientsWarmUp, lasts: clientsFor}
+	if sharing == exactSharing {
+		p.warmUpCalls = int64(min(warmUpCalls*c.clients, mostLeaseCalls))
+	}
+	return p
 }
 
 // build is an enforcer binary to measure.
@@ -143,7 +157,7 @@ func (s *stage) measureCrowd(t *tabwriter.Writer, c crowd, sharing string, build
 	}
 	allowAll.conns = allowAll.conns[:poolSize]
 	servers = append(servers, allowAll)
-	if err := s.runRounds(servers, plan{call: c.call, warmUp: clientsWarmUp, lasts: clientsFor}); err != nil {
+	if err := s.runRounds(servers, c.turn(sharing)); err != nil {
 		return false, err
 	}
 	if met, err = c.print(t, sharing, servers); err != nil || !s.opts.profile {

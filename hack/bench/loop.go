@@ -119,6 +119,9 @@ func (s *stage) awaitWarmUp(l *loop) error {
 	if err := s.wait(l.warmUp); err != nil {
 		return err
 	}
+	if len(l.server.pods) == 0 { // it keeps nothing about clients
+		return nil
+	}
 	for seconds := 0; l.calls.Load() < l.warmUpCalls && l.ctx.Err() == nil; seconds++ {
 		if seconds%20 == 0 {
 			s.Say("warming up %s: %d of %d calls", l.server.name, l.calls.Load(), l.warmUpCalls)
