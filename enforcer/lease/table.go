@@ -3,6 +3,7 @@ package lease
 import (
 	"sync/atomic"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/keyindex"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -13,7 +14,7 @@ import (
 type table[T any] struct {
 	total *atomic.Int64 // number of values in all shards; nil counts nothing
 
-	index  map[limit.Key]uint32 // slot of each key
+	index  keyindex.Index
 	chunks []*[chunkSize]slot[T]
 	slots  int      // used so far, including the free ones
 	free   []uint32 // slots
@@ -29,23 +30,22 @@ type slot[T any] struct {
 	value T
 }
 
-func (t *table[T]) len() int { return len(t.index) }
+func (t *table[T]) len() int { return t.index.Len() }
 
 func (t *table[T]) at(i uint32) *slot[T] { return &t.chunks[i/chunkSize][i%chunkSize] }
 
+func (t *table[T]) keyAt(i int) limit.Key { return t.at(uint32(i)).key }
+
 // find returns the value of a key, or nil.
 func (t *table[T]) find(k limit.Key) *T {
-	if i, ok := t.index[k]; ok {
-		return &t.at(i).value
+	if i := t.index.Find(k, t.keyAt); i >= 0 {
+		return &t.at(uint32(i)).value
 	}
 	return nil
 }
 
 // add adds the zero value for a new key, whose limit has a part of the table.
 func (t *table[T]) add(k limit.Key, part *room.Limit) *T {
-	if t.index == nil {
-		t.index = map[limit.Key]uint32{}
-	}
 	i := uint32(t.slots)
 	if n := len(t.free); n > 0 {
 		i, t.free = t.free[n-1], t.free[:n-1]
@@ -56,7 +56,9 @@ func (t *table[T]) add(k limit.Key, part *room.Limit) *T {
 		t.slots++
 	}
 	s := t.at(i)
-	t.index[k], s.key, s.room = i, k, part
+	s.key = k
+	s.room = part
+	t.index.Add(k, int(i))
 	part.Add(1)
 	t.added++
 	t.count(1)
@@ -64,14 +66,15 @@ func (t *table[T]) add(k limit.Key, part *room.Limit) *T {
 }
 
 func (t *table[T]) remove(k limit.Key) {
-	i, ok := t.index[k]
-	if !ok {
+	i := t.index.Find(k, t.keyAt)
+	if i < 0 {
 		return
 	}
-	delete(t.index, k)
-	t.at(i).room.Add(-1)
-	*t.at(i) = slot[T]{}
-	t.free = append(t.free, i)
+	t.index.Remove(k, i)
+	s := t.at(uint32(i))
+	s.room.Add(-1)
+	*s = slot[T]{}
+	t.free = append(t.free, uint32(i))
 	t.count(-1)
 }
 
@@ -83,8 +86,10 @@ func (t *table[T]) count(n int64) {
 
 // clear removes all values.
 func (t *table[T]) clear() {
-	for _, i := range t.index {
-		t.at(i).room.Add(-1)
+	for i := range uint32(t.slots) {
+		if s := t.at(i); !s.key.IsZero() {
+			s.room.Add(-1)
+		}
 	}
 	t.count(-int64(t.len()))
 	*t = table[T]{total: t.total}

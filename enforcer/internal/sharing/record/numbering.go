@@ -16,12 +16,27 @@ type numbered[K comparable, V any] struct {
 
 // use returns the number of a value, and counts one more row that has it.
 func (t *numbering[K, V]) use(key K, value V) uint32 {
-	number, ok := t.numbers[key]
+	number, ok := t.find(key)
 	if !ok {
 		number = t.add(key, value)
 	}
 	t.entries[number].rows++
 	return number
+}
+
+// find returns the number of a key. Most shards have only a few rules and writers, and a search is then faster than the map.
+func (t *numbering[K, V]) find(key K) (number uint32, ok bool) {
+	const few = 8
+	if len(t.entries) > few {
+		number, ok = t.numbers[key]
+		return number, ok
+	}
+	for i := range t.entries {
+		if e := &t.entries[i]; e.rows > 0 && e.key == key {
+			return uint32(i), true
+		}
+	}
+	return 0, false
 }
 
 func (t *numbering[K, V]) add(key K, value V) uint32 {

@@ -2,8 +2,8 @@ package record
 
 import (
 	"math"
-	"math/bits"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/keyindex"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -16,8 +16,8 @@ import (
 
 // store has the records of one shard. The zero value is empty.
 type store struct {
-	slots []slot   // in an order that makes simulations repeatable
-	index []uint32 // a hash table with linear probing; an entry is the number of a slot plus 1
+	slots []slot // in an order that makes simulations repeatable
+	index keyindex.Index
 
 	unpacked []*record
 	packed   packedRecords
@@ -44,35 +44,10 @@ const isUnpacked = 1 << 31
 
 func (s *store) len() int { return len(s.slots) }
 
-// home returns the first position in the index at which a key may be.
-func (s *store) home(key limit.Key) int {
-	position, _ := bits.Mul64((key.Hi^key.Lo)*0x9e3779b97f4a7c15, uint64(len(s.index)))
-	return int(position)
-}
-
-func (s *store) next(position int) int {
-	if position+1 == len(s.index) {
-		return 0
-	}
-	return position + 1
-}
-
-// position returns where a key is in the index, or else where it belongs. The index must not be empty.
-func (s *store) position(key limit.Key) int {
-	p := s.home(key)
-	for s.index[p] != 0 && s.slots[s.index[p]-1].key != key {
-		p = s.next(p)
-	}
-	return p
-}
+func (s *store) keyAt(i int) limit.Key { return s.slots[i].key }
 
 // slotOf returns the number of a key's slot, or -1.
-func (s *store) slotOf(key limit.Key) int {
-	if len(s.index) == 0 {
-		return -1
-	}
-	return int(s.index[s.position(key)]) - 1
-}
+func (s *store) slotOf(key limit.Key) int { return s.index.Find(key, s.keyAt) }
 
 // find returns the record of a key for a change, or nil.
 func (s *store) find(key limit.Key) *record {
@@ -239,34 +214,23 @@ func (s *store) unlistUnpacked(r *record) {
 
 // add adds an empty record for a new key.
 func (s *store) add(key limit.Key, part *room.Limit) *record {
-	if 3*len(s.slots) >= 2*len(s.index) {
-		s.growIndex()
-	}
 	r := s.newRecord()
 	r.key = key
 	r.room = part
 	r.index = int32(len(s.slots))
-	s.index[s.position(key)] = uint32(r.index) + 1
+	s.index.Add(key, len(s.slots))
 	s.slots = append(s.slots, slot{key: key})
 	s.listUnpacked(r)
 	return r
 }
 
-// growIndex makes an index that is a third full.
-func (s *store) growIndex() {
-	s.index = make([]uint32, max(8, 3*len(s.slots)))
-	for i := range s.slots {
-		s.index[s.position(s.slots[i].key)] = uint32(i) + 1
-	}
-}
-
 // delete removes an unpacked record, and moves the last slot to its place. The record is not used again, because it may be in a queue.
 func (s *store) delete(r *record) {
 	s.unlistUnpacked(r)
-	s.unindex(r.key)
+	s.index.Remove(r.key, int(r.index))
 	last := len(s.slots) - 1
 	if i := int(r.index); i != last {
-		s.index[s.position(s.slots[last].key)] = uint32(i) + 1
+		s.index.Move(s.keyAt(last), last, i)
 		s.slots[i] = s.slots[last]
 		if moved := s.unpackedAt(i); moved != nil {
 			moved.index = r.index
@@ -275,18 +239,4 @@ func (s *store) delete(r *record) {
 	s.slots = s.slots[:last]
 	r.index = -1
 	r.rows = nil
-}
-
-// unindex removes a key from the index. Later entries close the gap if a search for them would end there.
-func (s *store) unindex(key limit.Key) {
-	size := len(s.index)
-	gap := s.position(key)
-	for p := s.next(gap); s.index[p] != 0; p = s.next(p) {
-		home := s.home(s.slots[s.index[p]-1].key)
-		if (p-home+size)%size >= (p-gap+size)%size {
-			s.index[gap] = s.index[p]
-			gap = p
-		}
-	}
-	s.index[gap] = 0
 }
