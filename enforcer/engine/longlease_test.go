@@ -89,12 +89,15 @@ func TestASlowClientOfAnExactQuotaRarelyWaits(t *testing.T) {
 func TestARareClientOfAnExactQuotaLeavesNoLease(t *testing.T) {
 	q := newSlowQuota(t, 1, gossip.NewestRevision())
 	q.Run(2 * limit.Minute)
-	q.spend(q.others[0], 1)
-	q.Run(5 * limit.Second)
-	for i, e := range q.nodes {
-		if s := e.Report().Lease; s.Books+s.Leases > 0 {
-			t.Errorf("node %d has %d ledgers and %d leases", i, s.Books, s.Leases)
+	for request := range 4 {
+		q.spend(q.others[request%2], 1)
+		q.Run(5 * limit.Second)
+		for i, e := range q.nodes {
+			if s := e.Report().Lease; s.Books+s.Leases > 0 {
+				t.Fatalf("after request %d, node %d has %d ledgers and %d leases", request, i, s.Books, s.Leases)
+			}
 		}
+		q.Run(10 * limit.Second)
 	}
 	q.finish()
 }

@@ -72,9 +72,10 @@ const (
 	// Smaller: more requests wait for the owner.
 	recordedTerm = limit.Minute
 
-	// maxLongPause is the longest time since a client's previous request after which it gets such a lease. Larger: more
-	// leases end unused, which costs messages and memory. Smaller: more requests wait for the owner.
-	maxLongPause = recordedTerm / 3
+	// maxLongPause is the longest time since a client's previous request after which it gets such a lease. A lease pays
+	// off after about three requests at its node, and a client may spread them over all nodes. Larger: more leases end
+	// unused, which costs messages and memory. Smaller: more requests wait for the owner.
+	maxLongPause = recordedTerm / 10
 
 	// recordedFraction: a node's long lease of such a counter is its equal part of 1/64 of what is left. Larger: fewer
 	// clients get one. Smaller: headers show less than is left, and a crash withholds more.
