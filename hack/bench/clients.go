@@ -163,7 +163,7 @@ func (s *stage) measureCrowd(t *tabwriter.Writer, c crowd, sharing string, build
 	if met, err = c.print(t, sharing, servers); err != nil || !s.opts.profile {
 		return met, err
 	}
-	return met, s.profile(servers[0], c.call, c.name+"-"+sharing)
+	return met, s.profile(servers[0], c.turn(sharing), c.name+"-"+sharing)
 }
 
 // startCrowdPool starts the enforcers of one build, and their database if the case has one.

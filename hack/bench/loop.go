@@ -28,6 +28,9 @@ type plan struct {
 	warmUpCalls int64
 
 	lasts time.Duration
+
+	// observe replaces the wait while the turn lasts. It is optional.
+	observe func() error
 }
 
 // oneOf returns the usual plan, in which each call is one of some requests.
@@ -148,7 +151,12 @@ func (s *stage) measureLoop(l *loop, r *result) error {
 	}
 	began := time.Now()
 	l.measuring.Store(true)
-	if err := s.wait(l.lasts); err != nil {
+	if l.observe != nil {
+		err = l.observe()
+	} else {
+		err = s.wait(l.lasts)
+	}
+	if err != nil {
 		return err
 	}
 	n, denied, lasted := l.answered.Load(), l.denied.Load(), time.Since(began)

@@ -8,7 +8,7 @@ import (
 )
 
 // profile gives a pool one more turn, and writes the profiles of its first enforcer to NAME.cpu and NAME.heap.
-func (s *stage) profile(pool *server, call randomCall, name string) error {
+func (s *stage) profile(pool *server, p plan, name string) error {
 	path := filepath.Join(s.Dir, name)
 	save := func(suffix, profile string) error {
 		b, err := pool.pods[0].Profile(profile)
@@ -17,11 +17,12 @@ func (s *stage) profile(pool *server, call randomCall, name string) error {
 		}
 		return os.WriteFile(path+suffix, b, 0o644)
 	}
-	saved := make(chan error)
-	go func() {
-		saved <- errors.Join(s.wait(clientsWarmUp), save(".cpu", fmt.Sprint("profile?seconds=", clientsFor.Seconds())), save(".heap", "heap"))
-	}()
-	_, err := s.turn(pool, plan{call: call, warmUp: clientsWarmUp, lasts: clientsFor})
+	p.observe = func() error {
+		return errors.Join(save(".cpu", fmt.Sprint("profile?seconds=", p.lasts.Seconds())), save(".heap", "heap"))
+	}
+	if _, err := s.turn(pool, p); err != nil {
+		return err
+	}
 	s.Say("profiles: %[1]s.cpu and %[1]s.heap", path)
-	return errors.Join(err, <-saved)
+	return nil
 }
