@@ -13,7 +13,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/gate"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/inspector"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/apiserver"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
@@ -75,7 +74,7 @@ func (m policyMode) watchAPIServer(l *loader.Loader) error {
 }
 
 func (m policyMode) newServers() error {
-	calls := gate.New()
+	calls := m.newGate()
 	m.newExtProc()
 	m.newRLS(calls, nil)
 	m.extProc.Register(m.grpc)

@@ -18,7 +18,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin/xds"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/gate"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/network"
@@ -223,7 +222,7 @@ func (m *dropInMode) newServers() error {
 		},
 	})
 	m.loader.Service, m.reporter.Usage = service, service.Usage
-	m.newRLS(gate.New(), service)
+	m.newRLS(m.newGate(), service)
 	localOnly := len(o.TLSClientCAFiles) > 0 && !o.TLSPermissive
 	m.http = m.newHTTPServer(nil, dropin.Handler(m.admission("http").Handler(m.withCallHeaders(m.rls)), m.ready, localOnly))
 	m.debug = m.newHTTPServer(nil, service.DebugHandler(localOnly))

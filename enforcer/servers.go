@@ -78,6 +78,15 @@ func (e *Enforcer) newLimits(callers *caller.Frontend) *limitsgrpc.Service {
 	return service
 }
 
+// newGate returns the gate for all calls. An enforcer without ports never delays a call, which may be on a worker thread of Envoy.
+func (e *Enforcer) newGate() *gate.Gate {
+	calls := gate.New()
+	if e.listeners.rls != nil || e.listeners.http != nil {
+		e.runner.Yield = calls.Yield
+	}
+	return calls
+}
+
 func (e *Enforcer) admission(frontend string) *gate.Filter {
 	return gate.NewFilter(&e.opened, e.observer.Refused, frontend)
 }

@@ -63,7 +63,7 @@ func (f *Frontend) Decide(req *request.Request, ans *request.Answer) {
 	}
 }
 
-// Begin is the part of Decide that does not block. It returns nil if the request is decided.
+// Begin is the part of Decide that does not wait for other enforcers. It returns nil if the request is decided.
 func (f *Frontend) Begin(req *request.Request, ans *request.Answer) *Pending {
 	if f.decideDirectly(req, ans) {
 		return nil
@@ -136,7 +136,11 @@ func (f *Frontend) ReturnSlots(handle string) {
 
 // decideDirectly decides a request without an Operation, unless some limit may have to wait.
 func (f *Frontend) decideDirectly(req *request.Request, ans *request.Answer) (decided bool) {
-	if f.Engine.MayWait() || hasLeft(req.Caller) {
+	if f.Engine.MayWait() {
+		return false
+	}
+	f.Runner.Yield()
+	if f.Engine.MayWait() || hasLeft(req.Caller) { // either may have changed meanwhile
 		return false
 	}
 	now := f.Runner.now()

@@ -70,6 +70,9 @@ func (c *Call) Release() {
 
 // Runner drives Operations in real time. An enforcer has one. It is safe for concurrent use.
 type Runner struct {
+	// Yield is called before each decision, and may let other goroutines run first. Set it before the first call.
+	Yield func()
+
 	now     func() limit.Instant
 	waiting atomic.Int64 // pending calls
 	waiters sync.Pool    // of *waiter
@@ -80,7 +83,7 @@ type Runner struct {
 
 // NewRunner returns a Runner that reads the time from now.
 func NewRunner(now func() limit.Instant) *Runner {
-	r := &Runner{now: now}
+	r := &Runner{now: now, Yield: func() {}}
 	r.serving, r.drain = context.WithCancel(context.Background())
 	r.waiters.New = func() any { return &waiter{woken: make(chan struct{}, 1), timer: time.NewTimer(time.Hour)} }
 	return r
@@ -153,8 +156,9 @@ func (r *Runner) Run(caller request.Caller, op Operation) error {
 	return r.Wait(&c)
 }
 
-// Start is the part of Run that does not block. If the call is pending, pass it to Wait.
+// Start is the part of Run that does not wait for other enforcers. If the call is pending, pass it to Wait.
 func (r *Runner) Start(c *Call) (pending bool, err error) {
+	r.Yield()
 	w := r.waiters.Get().(*waiter)
 	w.clear()
 	if pending, err = r.Step(c, w); pending {

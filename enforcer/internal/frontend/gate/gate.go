@@ -5,6 +5,8 @@
 //
 // The measure of work in progress is the number of runnable goroutines. It covers
 // everything that competes for the CPU, and excludes calls that wait for something else.
+//
+// The calls that have been read must still leave CPU time for sharing counts, see timeslice.go.
 package gate
 
 import (
@@ -39,6 +41,8 @@ const (
 type Gate struct {
 	runnable func() int // goroutines
 	now      func() time.Time
+	created  time.Time
+	slice    timeSlice
 
 	unmeasured atomic.Int64 // bytes read since the last measurement
 	behind     atomic.Bool  // connections wait, or did at the last measurement
@@ -56,7 +60,14 @@ type arrival struct {
 }
 
 // New returns a Gate for this process.
-func New() *Gate { return &Gate{runnable: runnable(), now: time.Now} }
+func New() *Gate {
+	g := &Gate{runnable: runnable(), now: time.Now, created: time.Now()}
+	g.slice.front = make(chan struct{}, runtime.GOMAXPROCS(0))
+	return g
+}
+
+// inProgress returns the number of goroutines that wait for the CPU.
+func (g *Gate) inProgress() int { return g.runnable() + int(g.slice.waiting.Load()) }
 
 // runnable returns a function that counts the runnable goroutines of this process.
 func runnable() func() int {
@@ -78,7 +89,7 @@ func (g *Gate) wait(size int, patience time.Duration) (behind, late bool) {
 		return false, false
 	}
 	g.unmeasured.Store(0)
-	if !g.behind.Load() && g.runnable() <= mostRunnable {
+	if !g.behind.Load() && g.inProgress() <= mostRunnable {
 		return false, false
 	}
 	a := &arrival{size: size, deadline: g.now().Add(patience), late: make(chan bool, 1)}
@@ -107,7 +118,7 @@ func (g *Gate) release() {
 func (g *Gate) step() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	now, room := g.now(), mostRunnable-g.runnable()
+	now, room := g.now(), mostRunnable-g.inProgress()
 	for room > 0 && len(g.waiting) > 0 {
 		last := len(g.waiting) - 1
 		newest := g.waiting[last]
