@@ -107,7 +107,7 @@ func (n *Node) dropBills(now limit.Instant, r *record) {
 	excess := 0
 	if count > maxBills {
 		excess = count / 2
-		n.noteUnwritten(now, n.shardOf(r.key), r, false)
+		n.noteUnwritten(now, n.shardOf(r.key), r)
 	}
 	r.rows = slices.DeleteFunc(r.rows, func(c row) bool {
 		if !onlyBills(c) {

@@ -85,12 +85,10 @@ func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 		if owner == self {
 			w.check(r, n.own.Load())
 		}
-		for i := range r.rows {
-			if c := &r.rows[i]; c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self) {
-				out = append(out, c.export(r.key))
-			}
-		}
+		out = sh.appendUnexported(out, r, owner)
 	}
+	out = append(out, sh.evictedRows...)
+	sh.evictedRows = nil
 	for i := range sh.voided {
 		if c := &sh.voided[i]; c.listed {
 			c.listed, out = false, append(out, c.row.export(c.key))
@@ -98,6 +96,33 @@ func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 	}
 	sh.unexported, sh.exported = nil, sh.stamp
 	return out
+}
+
+// appendUnexported appends the rows of one record for TakeChanges.
+func (sh *shard) appendUnexported(out []Row, r *record, owner int32) []Row {
+	for i := range r.rows {
+		if c := &r.rows[i]; c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self) {
+			out = append(out, c.export(r.key))
+		}
+	}
+	return out
+}
+
+// keepChanges keeps the billed changes of a record for TakeChanges, because the record is about to be evicted. It counts
+// the record as unwritten if the database may still lack rows.
+func (n *Node) keepChanges(sh *shard, r *record) {
+	s := n.stored.Load()
+	if s == nil || !r.rows.billed() {
+		return
+	}
+	owner, _ := n.view.Load().table.Owner(r.key)
+	hasRoom := len(sh.evictedRows) < maxEvictedRows
+	if r.unexported && hasRoom {
+		sh.evictedRows = sh.appendUnexported(sh.evictedRows, r, owner)
+	}
+	if owner == self && (s.Behind || r.unexported && !hasRoom) {
+		sh.unwritten++
+	}
 }
 
 // Export appends all rows of the wanted keys in one of the Parts.
@@ -206,14 +231,14 @@ func (n *Node) storedUntil(now limit.Instant, r *record) limit.Instant {
 	return min(max(until, now.Add(-maxOutage)), now).Add(-repairTime)
 }
 
-// noteUnwritten counts a record that is about to lose rows which the database may lack.
-func (n *Node) noteUnwritten(now limit.Instant, sh *shard, r *record, evicted bool) {
+// noteUnwritten counts a record that is about to lose old rows which the database may lack.
+func (n *Node) noteUnwritten(now limit.Instant, sh *shard, r *record) {
 	s := n.stored.Load()
 	if s == nil || !r.rows.billed() || !n.view.Load().owns(r.key) {
 		return
 	}
-	forced := evicted || len(r.rows) > maxUnstoredRows || s.Pool != 0 && now.Sub(s.Pool) > maxOutage
-	if s.Behind && forced || evicted && r.unexported {
+	forced := len(r.rows) > maxUnstoredRows || s.Pool != 0 && now.Sub(s.Pool) > maxOutage
+	if s.Behind && forced {
 		sh.unwritten++
 	}
 }

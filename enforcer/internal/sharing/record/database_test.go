@@ -236,3 +236,27 @@ func TestANewNodeCanRepairTheUsageBeforeAReset(t *testing.T) {
 		}
 	}
 }
+
+func TestAFullTableErasesNothingFromTheBill(t *testing.T) {
+	for name, c := range map[string]struct {
+		clients int
+		loses   bool
+	}{
+		"ten times its size between two writes": {10 * Parts, false},
+		"unless it says so":                     {2 * maxEvictedRows * Parts, true},
+	} {
+		n := New(Options{Name: "n", MaxRecords: Parts, Wake: func() {}})
+		n.SetStored(&Stored{Lists: true})
+		rule := monthly(100)
+		for i := range c.clients {
+			n.Add(start, keyOf(i), rule, 1)
+		}
+		var rows []Row
+		for part := range 2 * Parts { // the second round must repeat nothing
+			rows = n.TakeChanges(rows, part%Parts, &Watch{})
+		}
+		if lost := c.clients - len(rows); lost != int(n.Unwritten()) || (lost > 0) != c.loses {
+			t.Errorf("%s: the database lacks %d of %d clients, and %d count as unwritten", name, lost, c.clients, n.Unwritten())
+		}
+	}
+}

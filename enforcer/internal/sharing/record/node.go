@@ -117,6 +117,7 @@ func (n *Node) Clear() {
 			n.remove(sh, sh.unpack(sh.len()-1))
 		}
 		sh.voided = nil
+		sh.evictedRows = nil
 		sh.mu.Unlock()
 	}
 }

@@ -84,7 +84,7 @@ func (n *Node) check(now limit.Instant, v *view, sh *shard, r *record, stable bo
 	}
 	switch owner, _ := v.table.Owner(r.key); {
 	case r.activity == nil && endsAt <= now && (!v.keeps(r.key) && stable || endsAt <= n.storedUntil(now, r)):
-		n.noteUnwritten(now, sh, r, false)
+		n.noteUnwritten(now, sh, r)
 		n.remove(sh, r)
 	case v.keeps(r.key) || owner < 0:
 		n.compact(now, v, sh, r)
@@ -155,7 +155,7 @@ func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
 		return
 	}
 	if billed {
-		n.noteUnwritten(now, sh, r, false)
+		n.noteUnwritten(now, sh, r)
 	}
 	if c := n.replace(now, r, before); v.owns(r.key) {
 		n.changed(now, sh, r, c, 0)

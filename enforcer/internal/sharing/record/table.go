@@ -83,10 +83,11 @@ type shard struct {
 	refunds   bool          // a record has asked its owner because of a pending refund, so the sweep must repeat that
 
 	// For a database.
-	unexported []*record
-	exported   uint64 // stamp up to which TakeChanges has returned the rows
-	voided     []voided
-	unwritten  uint64
+	unexported  []*record
+	exported    uint64 // stamp up to which TakeChanges has returned the rows
+	voided      []voided
+	evictedRows []Row // for TakeChanges
+	unwritten   uint64
 
 	holds   holdCount
 	evicted uint64
@@ -186,7 +187,7 @@ func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *room.Lim
 		sh.evicted++
 		victim.room.NoteLost(now)
 	}
-	n.noteUnwritten(now, sh, victim, true)
+	n.keepChanges(sh, victim)
 	n.remove(sh, victim)
 	return true
 }

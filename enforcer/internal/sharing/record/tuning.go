@@ -54,6 +54,10 @@ const (
 
 	// maxVoided is the number of rows in each part of the table that stay after their reset.
 	maxVoided = 256
+
+	// maxEvictedRows is the number of rows in each part that wait for the database after their record was evicted. Larger: more
+	// memory. Smaller: a flood loses billed usage while the database is slow.
+	maxEvictedRows = 256
 )
 
 // When changes are sent.
