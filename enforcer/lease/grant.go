@@ -25,7 +25,7 @@ func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a
 	missing := expected - float64(l.heldAfterRequests(b, a)+granted-needed)
 	kept := l.keptTokens(now, totalDemand)
 	if missing > 0 && expected >= 1 && spare > kept && !unmet {
-		ahead := l.prefetch(now, sinceLastAsk, b, missing, spare-kept, totalDemand)
+		ahead := l.prefetch(now, sinceLastAsk, b, missing, l.mostAhead(spare, kept), totalDemand)
 		granted, spare, l.ahead = granted+ahead, spare-ahead, l.ahead || ahead > 0
 	}
 	b.granted += uint64(granted)
@@ -62,6 +62,18 @@ func (l *ledger) keptTokens(now limit.Instant, totalDemand float64) limit.Amount
 		return lastTokens
 	}
 	return 0
+}
+
+// mostAhead returns how many of the spare tokens the busy nodes may get ahead of their requests. Of a quota that is a small
+// part, and nothing of what its last requests need: no refill would make up for tokens that lie at the wrong node.
+func (l *ledger) mostAhead(spare, kept limit.Amount) limit.Amount {
+	switch {
+	case l.rule == nil || !refillsSlowly(l.params):
+		return spare - kept
+	case spare/lastTokens < l.lastCost:
+		return 0
+	}
+	return max(0, spare/aheadFraction-l.leased)
 }
 
 // isOverloaded reports whether a client wants far more than its window has. The demand alone does not show that, because
@@ -122,8 +134,11 @@ func (l *ledger) heldAfterRequests(b *balance, a *Ask) limit.Amount {
 	if a.Want > 0 {
 		return max(0, inFlight-a.Want)
 	}
-	return limit.Amount(excess(a.Granted, a.Settled+a.Returned)) + inFlight
+	return a.held() + inFlight
 }
+
+// held returns the unused tokens of the node that asks.
+func (a *Ask) held() limit.Amount { return limit.Amount(excess(a.Granted, a.Settled+a.Returned)) }
 
 // refillSuffices reports whether the refill covers the total demand. It also returns true while
 // less than half of the burst is used: then the measured demand may include nodes that the

@@ -35,8 +35,9 @@ type ledger struct {
 	promised limit.Amount // tokens that waiting requests want, see wait.go
 	spent    limit.Amount // all tokens that charge has counted
 
-	localDemand demandMeter // of requests at the owner itself
-	throttle    throttle    // limits these requests
+	lastCost    limit.Amount // of a request, here or at a node that has asked
+	localDemand demandMeter  // of requests at the owner itself
+	throttle    throttle     // limits these requests
 	usedAt      limit.Instant
 	startedAt   limit.Instant // when this node created the ledger or received its last copy
 
@@ -121,6 +122,9 @@ func (l *ledger) take(now limit.Instant, cost limit.Amount) bool {
 	l.expireLeases(now)
 	l.localDemand.count(now, max(0, cost))
 	l.usedAt = now
+	if cost > 0 {
+		l.lastCost = cost
+	}
 	left := l.left(now)
 	if cost >= 0 && (max(1, cost) > left || !l.params.ChargesAlways() && !l.allowsLocal(now, left, cost)) {
 		return false
@@ -243,6 +247,9 @@ func (l *ledger) report(now limit.Instant, node int32, a *Ask) (b *balance, used
 func (l *ledger) respond(now limit.Instant, b *balance, a *Ask) Grant {
 	sinceLastAsk := now.Sub(b.askedAt)
 	b.demand, b.askedAt, l.usedAt = a.Demand, now, now
+	if a.Want > 0 {
+		l.lastCost = a.Least.Add(a.held())
+	}
 	if b.leased() == 0 || l.rule != nil && a.Granted >= b.granted { // a long lease is over: each Ask after its Grant ends it
 		b.expiresAt = min(b.expiresAt, now.Add(Term))
 	}

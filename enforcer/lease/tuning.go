@@ -182,6 +182,10 @@ const (
 	// the owner. Fewer: a quick client is denied shortly before its limit, because other nodes have the rest.
 	lastTokens, slowPeriod = 16, 10 * limit.Second
 
+	// aheadFraction: busy nodes together get at most 1/16 of what is left of a quota ahead. Larger: more requests wait for
+	// the owner near the limit. Smaller: a client that moves to another node may be denied with more of its quota left.
+	aheadFraction = 16
+
 	// overload: the lastTokens of a short window are leased ahead only if the demand is twice its rate. Larger: more
 	// requests of a greedy client wait for a denial. Smaller: an uneven client within its limit looks greedy.
 	overload = 2
