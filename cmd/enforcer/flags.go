@@ -89,7 +89,7 @@ func parse(args []string, env func(string) (string, bool), out io.Writer) (*flag
 	postgresFlags(set, &o.Postgres)
 	set.StringArrayVar(&o.Tables, "table", nil, "`[NAMESPACE/]NAME[:KEY_COLUMN]=FILE` with the rows of a policy's spec.table, as CSV or JSON lines; the key is in the column \"key\", or else in the first one; changes take effect within seconds; needs --policies; repeat it for several tables")
 	set.StringSliceVar(&o.TableBudgets, "table-budget", nil, "`NAMESPACE=SIZE` of the memory for a namespace's tables, such as shop=64Mi; repeat it for several namespaces (default: 256Mi with --policies, and otherwise no tables)")
-	set.IntVar(&o.MaxKeys, "max-keys", account.DefaultMaxKeys, "highest number of clients to count at the same time, and of usage records to keep; above it, the enforcer drops the clients that used the least; with sharing Exact at most 250000, or a quarter of this if that is more; docs/runbook.md says how much memory they need")
+	set.IntVar(&o.MaxKeys, "max-keys", account.DefaultMaxKeys, "highest number of clients to count at the same time, and of usage records to keep; above it, the enforcer forgets clients, mostly those that used little; with sharing Exact at most 250000, or a quarter of this if that is more; docs/runbook.md says how much memory they need")
 	set.IntVar(&o.DenialLog, "denial-log", 0, "log which limits deny which clients, in at most this `number` of lines per second, such as 100; Envoy then gets the limit of a denial as dynamic metadata; guests follow it (default: no log, or for a guest that of its pool)")
 	profiling := set.Bool("profiling", false, "serve Go's profiles below /debug/pprof/ at the admin port, to callers who may reset a client")
 	ratelimitFlags(set, &o.Ratelimit)
