@@ -2,31 +2,59 @@ package storage
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/sluice-dev/sluice/internal/testkit/podspec"
+	"github.com/sluice-dev/sluice/internal/testkit/stall"
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-// Each client has a counter of ten limits, so a pool gets ten times as many as maxKeys allows. At full length, that is the default.
+// launchForFlood starts a pool with the settings of default pods. It has ten quotas, so each client needs ten counters.
+func launchForFlood(t *testing.T, sharing string, maxKeys int, volumes bool) (*pool, podspec.Defaults) {
+	var policy strings.Builder
+	for i := range 10 {
+		fmt.Fprintf(&policy, "  - {name: l%d, key: [\"request.headers['x-api-key']\"], rate: {requests: 1000, per: Month}, algorithm: FixedWindow, sharing: %s}\n", i, sharing)
+	}
+	defaults := podspec.DefaultsFor(int32(maxKeys), volumes)
+	env := append(defaults.Env, fmt.Sprint("SLUICE_MAX_KEYS=", maxKeys))
+	p := launch(t, policy.String(), "", store{volumes: volumes}, env...)
+	p.must(p.enforcers.AwaitConnected())
+	return p, defaults
+}
+
+// The enforcers have no CPU time to spare, and must still answer each other.
+func TestAFloodOfClientsDoesNotSplitThePool(t *testing.T) {
+	suite.Only(t, suite.Timing)
+	const maxKeys, callers = 100_000, 600
+	p, _ := launchForFlood(t, "Gossip", maxKeys, false)
+	losses := func() (count int) {
+		for _, e := range p.enforcers {
+			log, err := os.ReadFile(e.Log)
+			p.must(err)
+			count += strings.Count(string(log), "State:Unreachable")
+		}
+		return count
+	}
+	before := losses()
+	stalls := stall.Start()
+	p.useOnceInParallel(maxKeys, callers)
+	if lost := losses() - before; lost > 0 {
+		stalls.Missed(t, "enforcers have lost a peer %d times", lost)
+	}
+}
+
+// The pool gets ten times as many counters as maxKeys allows. At full length, maxKeys has its default.
 func TestAFloodOfClientsStaysWithinTheDefaultMemory(t *testing.T) {
 	suite.Only(t, suite.Scale)
-	const limits = 10
 	maxKeys := suite.Length(50_000, 1_000_000)
 	for _, c := range []struct {
 		sharing string
 		volumes bool
 	}{{"Gossip", false}, {"Exact", false}, {"Local", false}, {"Gossip", true}} {
 		t.Run(fmt.Sprintf("%s, volumes %v", c.sharing, c.volumes), func(t *testing.T) {
-			var policy strings.Builder
-			for i := range limits {
-				fmt.Fprintf(&policy, "  - {name: l%d, key: [\"request.headers['x-api-key']\"], rate: {requests: 1000, per: Month}, algorithm: FixedWindow, sharing: %s}\n", i, c.sharing)
-			}
-			defaults := podspec.DefaultsFor(int32(maxKeys), c.volumes)
-			env := append(defaults.Env, fmt.Sprint("SLUICE_MAX_KEYS=", maxKeys))
-			p := launch(t, policy.String(), "", store{volumes: c.volumes}, env...)
-			p.must(p.enforcers.AwaitConnected())
+			p, defaults := launchForFlood(t, c.sharing, maxKeys, c.volumes)
 			p.useOnce(maxKeys)
 			for _, e := range p.enforcers {
 				peak := p.peakMemory(e)

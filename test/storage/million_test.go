@@ -79,9 +79,11 @@ func TestARestartWithVeryManyCounters(t *testing.T) {
 }
 
 // useOnce sends one request for each client, to all enforcers in turn.
-func (p *pool) useOnce(clients int) {
+func (p *pool) useOnce(clients int) { p.useOnceInParallel(clients, 32) }
+
+func (p *pool) useOnceInParallel(clients, atOnce int) {
 	var callers errgroup.Group
-	callers.SetLimit(32)
+	callers.SetLimit(atOnce)
 	for client := range clients {
 		callers.Go(func() error {
 			return p.stage.Eventually("an admission", func() error { // on a busy machine, an owner may answer too late
