@@ -141,3 +141,19 @@ func read(t *testing.T, name string) string {
 	}
 	return string(text)
 }
+
+func TestTheIndexListsEachPage(t *testing.T) {
+	index := read(t, "docs/README.md")
+	for _, pattern := range []string{"*.md", "switch/*.md", "reference/*.md"} {
+		pages, err := fs.Glob(os.DirFS(filepath.Join(root, "docs")), pattern)
+		if err != nil || len(pages) == 0 {
+			t.Fatalf("found no page for %s: %v", pattern, err)
+		}
+		for _, page := range pages {
+			hasMoved := strings.HasPrefix(read(t, "docs/"+page), "# This page has moved")
+			if page != "README.md" && !hasMoved && !strings.Contains(index, "]("+page+")") {
+				t.Errorf("docs/README.md has no link to %s", page)
+			}
+		}
+	}
+}

@@ -66,7 +66,7 @@ var facts = []fact{
 	{"requests at both Envoys wait their turn", (*guests).checkQueue},
 	{"a client that leaves frees its turn", (*guests).checkLeaving},
 	{"the response has the cost of a request", (*guests).checkCost},
-	{"the table of front ends in docs/guarantees.md holds", (*guests).checkTable},
+	{"the table in docs/front-ends.md holds", (*guests).checkTable},
 	{"pairs: each feature is enforced or reported, as package capability says", (*guests).checkPairs},
 	{"a request that ends unusually pays what it should", (*guests).checkEnds},
 	{"limits count by verified claim, route and cookie", (*guests).checkIdentity},

@@ -1,7 +1,7 @@
 // Package capability has the one table of what each front end gives a limit.
 //
 // A limit needs some features, such as the body of a request, and a front end gives some. The manager, the enforcers,
-// kubectl sluice and docs/guarantees.md all compare the two here:
+// kubectl sluice and docs/front-ends.md all compare the two here:
 //
 //	for f := range capability.ForwardAuth.Lacks(limit.Features()).All() {
 //		warn(capability.ForwardAuth.Explain(limit.Name, f))

@@ -19,13 +19,13 @@ import (
 )
 
 func TestTheDocsShowTheTable(t *testing.T) {
-	page, err := os.ReadFile("../../docs/guarantees.md")
+	page, err := os.ReadFile("../../docs/front-ends.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, table := range []string{frontends.FeaturesMarkdown(), frontends.Markdown()} {
 		if !strings.Contains(string(page), "\n\n"+table+"\n") {
-			t.Errorf("docs/guarantees.md must have this table under Front ends:\n%s", table)
+			t.Errorf("docs/front-ends.md must have this table:\n%s", table)
 		}
 	}
 }

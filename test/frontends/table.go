@@ -1,6 +1,6 @@
 // Package frontends has one table of behaviour for all front ends, and the checks for its cells. Its test runs them against
 // every front end but two, which need a real Envoy: hack/envoy checks the module, and hack/proxies checks ext_proc.
-// docs/guarantees.md shows the table.
+// docs/front-ends.md shows the table.
 package frontends
 
 import (
