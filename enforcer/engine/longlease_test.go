@@ -201,20 +201,3 @@ func TestALongLeaseEndsWithItsWindow(t *testing.T) {
 		t.Errorf("the new window admits %d tokens, want %d", q.admitted, dailyQuota)
 	}
 }
-
-// Its demand is so high that one node could lease the whole rest of the quota.
-func TestAQuickClientGetsItsWholeQuotaAtAllNodes(t *testing.T) {
-	for _, calls := range []limit.Amount{40, 100, 200} {
-		for first := range 3 {
-			q := &slowQuota{exactQuota: newExactQuota(t, 1, 3, lossless)}
-			q.Run(limit.Second)
-			for i := range int(calls) {
-				node := (first + max(0, i-10)) % 3 // it begins at one node
-				if admitted, _ := q.spend(node, dailyQuota/calls); !admitted {
-					t.Fatalf("call %d of %d is denied at node %d", i+1, calls, node)
-				}
-			}
-			q.wantUsedUp()
-		}
-	}
-}

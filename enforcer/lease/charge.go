@@ -65,6 +65,7 @@ type Charge struct {
 	long       bool         // that lease is a long one
 	recorded   limit.Amount // tokens added to the record
 	onlyBilled limit.Amount // the part of a refund that the record could not take
+	deferred   limit.Amount // the tokens of that part that wait for their usage, see Node.deferRefund
 	taken      limit.Amount // from a ledger or a local share; a refund gives back at most what was used
 }
 
@@ -90,6 +91,7 @@ func (n *Node) Take(now limit.Instant, c *Charge, w Waiter) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	c.chargedTo, c.Unavailable, c.recorded, c.onlyBilled, c.long = notCharged, false, 0, 0, false
+	c.deferred = 0
 	n.takeLocked(now, sh, c, w)
 	n.record(now, c)
 }
@@ -321,6 +323,7 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	}
 	if c.onlyBilled != 0 {
 		n.records.Bill(now, c.ID.Key, c.Rule, -c.onlyBilled)
+		n.records.CancelRefund(c.ID.Key, c.deferred)
 	}
 	c.chargedTo, c.recorded, c.onlyBilled = notCharged, 0, 0
 }

@@ -54,6 +54,8 @@ type holder struct {
 	waiters     []Waiter
 	waitingCost limit.Amount // of all waiters
 	leastCost   limit.Amount // of the cheapest one; it stays when they are woken
+	askedCost   limit.Amount // of the cheapest waiter at the last Ask, or 0
+	deniedCost  limit.Amount // the same for the Ask that has set denyUntil
 
 	demand    demandMeter
 	usedAt    limit.Instant // time of the last request
@@ -170,7 +172,15 @@ func (h *holder) undo(now limit.Instant, generation uint32, cost limit.Amount) {
 // mayGetLess reports whether the owner has denied only requests or reservations above a cost. A request then asks again
 // with what is left.
 func (h *holder) mayGetLess(cost limit.Amount) bool {
-	return (h.params.ChargesAlways() || cost < h.leastCost) && !h.ownerFull && max(1, cost) <= h.left.Add(h.held())
+	needed := max(1, cost)
+	switch {
+	case h.ownerFull:
+		return false
+	case h.rule != nil && !h.params.ChargesAlways() && needed < h.deniedCost:
+		return true // even if all is leased, because retryAt may be weeks too late for this request
+	}
+	isCheaper := h.params.ChargesAlways() || cost < max(h.leastCost, h.deniedCost)
+	return isCheaper && needed <= h.left.Add(h.held())
 }
 
 // wait adds a request that waits for the owner's answer.
@@ -284,9 +294,10 @@ func (h *holder) newAsk(now limit.Instant) Ask {
 	h.followBurst()
 	h.askedAt, h.mustAsk, h.reported, h.unconfirmedAsked = now, false, h.settled, h.unconfirmed
 	h.attempts = min(h.attempts+1, maxAttempts)
+	h.askedCost = min(h.leastCost, h.waitingCost)
 	return Ask{
 		Life: h.generation, Carried: h.carried, Granted: h.granted, Settled: h.settled, Returned: h.returned,
-		Refunded: h.refunded, Owed: h.owed, Want: max(0, h.waitingCost-h.held()), Least: max(0, min(h.leastCost, h.waitingCost)-h.held()),
+		Refunded: h.refunded, Owed: h.owed, Want: max(0, h.waitingCost-h.held()), Least: max(0, h.askedCost-h.held()),
 		Demand: demand, Stamp: stampOf(now),
 	}
 }
@@ -338,6 +349,7 @@ func (h *holder) receiveGrant(now limit.Instant, g *Grant) {
 	h.attempts, h.denyUntil, h.ownerFull, h.newBurst = 0, 0, false, false
 	if g.Deny > 0 {
 		h.denyUntil = max(askedAt.Add(g.Deny), now.Add(minDenial))
+		h.deniedCost = h.askedCost
 	}
 	h.retryAt = now.Add(g.Retry)
 	h.answeredAt, h.left, h.resetAt = now, g.Left, now.Add(g.Reset)

@@ -154,8 +154,19 @@ func (n *Node) recordReport(now limit.Instant, l *ledger, a *Ask, used, refunded
 	if refunded > 0 {
 		_, taken := n.records.Add(now, l.id.Key, l.rule, -refunded)
 		n.records.Bill(now, l.id.Key, l.rule, -refunded-taken)
+		n.deferRefund(now, l, refunded+taken)
 	}
 	n.readRecord(now, l)
+}
+
+// deferRefund keeps the part of a refund for which the record has no usage yet, and returns how much it has kept. Another node
+// may have just used its leased tokens, and the refund has overtaken its report.
+func (n *Node) deferRefund(now limit.Instant, l *ledger, rest limit.Amount) limit.Amount {
+	tokens := min(rest, l.leased)
+	if tokens > 0 {
+		n.records.DeferRefund(now, l.id.Key, l.rule, tokens)
+	}
+	return tokens
 }
 
 // record writes an admitted charge into this node's cell. A refund from a lease goes to the owner instead.
@@ -172,6 +183,10 @@ func (n *Node) record(now limit.Instant, c *Charge) {
 		_, c.recorded = n.records.Add(now, c.ID.Key, c.Rule, c.Cost)
 		c.onlyBilled = c.Cost - c.recorded
 		n.records.Bill(now, c.ID.Key, c.Rule, c.onlyBilled)
+		if c.onlyBilled < 0 && c.chargedTo == toLedger {
+			l := n.shardOf(c.ID.Key).ledgers.find(c.ID.Key)
+			c.deferred = n.deferRefund(now, l, -c.onlyBilled)
+		}
 	case c.Cost > 0:
 		c.recorded = c.Cost
 		n.records.AddLeased(now, c.ID.Key, c.Rule, c.Cost, c.Hold)

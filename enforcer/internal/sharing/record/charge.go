@@ -94,11 +94,7 @@ func (n *Node) Undo(now limit.Instant, c *Charge) {
 	n.Revert(now, c.Key, c.Rule, c.taken)
 	n.Bill(now, c.Key, c.Rule, -c.onlyBilled)
 	if c.Cost < 0 {
-		n.ifActive(c.Key, func(_ *shard, r *record) {
-			if r.refund != nil {
-				r.refund.tokens = max(0, r.refund.tokens-(c.taken-c.Cost))
-			}
-		})
+		n.CancelRefund(c.Key, c.taken-c.Cost)
 	}
 	c.taken, c.onlyBilled = 0, 0
 }
@@ -175,6 +171,20 @@ func (r *record) deferRefund(now limit.Instant, rule *Rule, tokens limit.Amount)
 		r.refund = &pendingRefund{}
 	}
 	*r.refund = pendingRefund{rule, r.refund.tokens.Add(tokens), now.Add(refundTime)}
+}
+
+// DeferRefund refunds tokens if their usage arrives within refundTime. The caller has passed them to Bill.
+func (n *Node) DeferRefund(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount) {
+	n.ifActive(key, func(_ *shard, r *record) { r.deferRefund(now, rule, tokens) })
+}
+
+// CancelRefund reverts DeferRefund.
+func (n *Node) CancelRefund(key limit.Key, tokens limit.Amount) {
+	n.ifActive(key, func(_ *shard, r *record) {
+		if r.refund != nil {
+			r.refund.tokens = max(0, r.refund.tokens-tokens)
+		}
+	})
 }
 
 // applyRefund refunds at most the tokens that have just arrived from another node.
