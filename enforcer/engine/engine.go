@@ -181,7 +181,8 @@ func New(o Options) (*Engine, error) {
 	e.balances = balance.Reader{Records: e.records, Holds: e.holds, Estimate: e.read}
 	e.fair = fair.NewNode(e.gossip.Life())
 	e.tallies = tally.New(store.Stats().MaxKeys)
-	if e.names = names.New(store.Stats().MaxKeys, plan); o.KeepNames {
+	e.names = names.New(max(store.Stats().MaxKeys, minNames), plan)
+	if o.KeepNames {
 		e.noteName = e.names.Note
 	}
 	e.holds.SetBuckets(e.lease)

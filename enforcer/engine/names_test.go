@@ -2,6 +2,7 @@ package engine_test
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -148,5 +149,21 @@ func TestScopeAndKeyVisibilityKeepTheCounts(t *testing.T) {
 	}
 	if got != 100 {
 		t.Errorf("%d requests were admitted, want 100", got)
+	}
+}
+
+// The usage of evicted clients is still billed, so the database needs their names.
+func TestASmallTableKeepsTheNamesOfAFlood(t *testing.T) {
+	const maxKeys, clients = 500, 20_000
+	e, err := engine.New(engine.Options{Node: "node", MaxKeys: maxKeys, Seed: match.Seed{15: 1}, Born: start, KeepNames: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	e.SetPolicy(start, compile(t, plainKey("month", "1h")))
+	for i := range clients {
+		ask(e, start, client(strconv.Itoa(i)))
+	}
+	if got := len(takeNames(e, false)); got != clients {
+		t.Errorf("%d names, want %d", got, clients)
 	}
 }

@@ -98,6 +98,10 @@ func (e *Engine) GlobalLimits() map[uint64]bool {
 // any bytes. If it had more than 255, it is cut and ends in "…".
 type Name = names.Name
 
+// minNames is the smallest size of the table of names, which takes about 10 MB when it is full. Smaller: a flood evicts
+// names before the database has them.
+const minNames = 100_000
+
 // Names returns the names of the clients of limits with keyVisibility: Plain. A database and the host of a guest take
 // them from there. It returns nil without Options.KeepNames.
 func (e *Engine) Names() *names.Table {
