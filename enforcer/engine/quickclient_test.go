@@ -72,3 +72,20 @@ func TestARefundMayOvertakeItsCharge(t *testing.T) {
 		}
 	}
 }
+
+// The owner sees only the sum of the waiting costs, and the lowest one.
+func TestACallThatCostsTooMuchLeavesTokensForOtherNodes(t *testing.T) {
+	q := newUnusedQuota(t)
+	q.spend(0, dailyQuota/5)
+	q.Run(10 * limit.Second)
+	owner, others := q.roles()
+	expensive := client("a")
+	expensive.Cost = dailyQuota - 1
+	q.askAndWait(others[0], expensive, func(*request.Answer, limit.Span) {})
+	for _, node := range []int{others[0], others[1], owner} {
+		if admitted, _ := q.spend(node, 1); !admitted {
+			t.Errorf("a cheap call is denied at node %d", node)
+		}
+	}
+	q.finish()
+}

@@ -16,7 +16,8 @@ func (l *ledger) grant(now limit.Instant, sinceLastAsk limit.Span, b *balance, a
 	needed, least := max(0, a.Want-inFlight), max(1, a.Least-inFlight)
 	left, granted := l.left(now), limit.Amount(0)
 	if needed > 0 && left >= least {
-		granted = min(needed, left-left%least) // no request can use a fraction of its cost
+		most := l.mostAtOnce(needed, least, left)
+		granted = min(needed, most-most%least) // no request can use a fraction of its cost
 	}
 	unmet := needed > 0 && granted == 0
 
@@ -64,11 +65,23 @@ func (l *ledger) keptTokens(now limit.Instant, totalDemand float64) limit.Amount
 	return 0
 }
 
+// isQuota reports whether a counter has a record, and refills too slowly to make up for tokens that lie at the wrong node.
+func (l *ledger) isQuota() bool { return l.rule != nil && refillsSlowly(l.params) }
+
+// mostAtOnce returns how many tokens one grant may have for waiting requests, of which the cheapest costs least. If they need
+// more than a quota has left, a single request that can never pass may be the cause. So the node gets half, and asks again.
+func (l *ledger) mostAtOnce(needed, least, left limit.Amount) limit.Amount {
+	if l.isQuota() && needed > left && left/lastTokens > least {
+		return left / 2
+	}
+	return left
+}
+
 // mostAhead returns how many of the spare tokens the busy nodes may get ahead of their requests. Of a quota that is a small
-// part, and nothing of what its last requests need: no refill would make up for tokens that lie at the wrong node.
+// part, and nothing of what its last requests need.
 func (l *ledger) mostAhead(spare, kept limit.Amount) limit.Amount {
 	switch {
-	case l.rule == nil || !refillsSlowly(l.params):
+	case !l.isQuota():
 		return spare - kept
 	case spare/lastTokens < l.lastCost:
 		return 0
