@@ -3,6 +3,7 @@ package storage
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -41,7 +42,9 @@ func TestAFloodOfClientsDoesNotSplitThePool(t *testing.T) {
 	stalls := stall.Start()
 	p.useOnceInParallel(maxKeys, callers)
 	if lost := losses() - before; lost > 0 {
-		stalls.Missed(t, "enforcers have lost a peer %d times", lost)
+		// The flood itself causes many short stalls of this process, so only long ones count.
+		long := slices.DeleteFunc(slices.Clone(stalls.Stalls()), func(s stall.Interval) bool { return s.To-s.From < 2*stall.Threshold })
+		long.Missed(t, "enforcers have lost a peer %d times", lost)
 	}
 }
 
