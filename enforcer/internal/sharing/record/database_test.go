@@ -243,7 +243,7 @@ func TestAFullTableErasesNothingFromTheBill(t *testing.T) {
 		loses   bool
 	}{
 		"ten times its size between two writes": {10 * Parts, false},
-		"unless it says so":                     {2 * maxEvictedRows * Parts, true},
+		"a larger backlog is reported":          {2 * maxEvictedRows * Parts, true},
 	} {
 		n := New(Options{Name: "n", MaxRecords: Parts, Wake: func() {}})
 		n.SetStored(&Stored{Lists: true})

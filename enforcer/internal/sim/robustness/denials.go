@@ -84,13 +84,13 @@ func (h *History) mayLackSlots(c *Call) bool {
 }
 
 // mayFindQueueFull reports whether a call may have lost its place to the requests of a node that has just crashed. They stay
-// in the queue until the owner has called one of them in vain, while their clients already send new ones.
+// in the queue until one of them fails to take its turn, while their clients already send new ones.
 func (h *History) mayFindQueueFull(c *Call) bool {
 	justCrashed := func(e Event) bool { return e.crashes() && Interval{e.From, e.From + refillTime}.contains(c.To) }
 	return c.To-c.From < upTo && slices.ContainsFunc(h.Events, justCrashed)
 }
 
-// mayLackReturnedSlots reports whether a call has waited in vain at a capacity whose slots came from the storage. If they had
+// mayLackReturnedSlots reports whether a call has timed out at a capacity whose slots came from the storage. If they had
 // returned in the last second before all enforcers stopped, they stay in use until their timeout.
 func (h *History) mayLackReturnedSlots(c *Call) bool {
 	restarted := slices.ContainsFunc(h.Events, func(e Event) bool { return e.stopsAll() && e.From < c.To })
