@@ -102,6 +102,27 @@ func TestARareClientOfAnExactQuotaLeavesNoLease(t *testing.T) {
 	q.finish()
 }
 
+// A request often follows a pause that is longer than the client's usual one.
+func TestAnUnevenClientOfAnExactQuotaGetsALease(t *testing.T) {
+	q := newSlowQuota(t, 1, gossip.NewestRevision())
+	q.Run(2 * limit.Minute)
+	waits := 0
+	for range 20 {
+		for range 2 {
+			q.spend(q.owner, 1)
+			q.Run(limit.Second)
+		}
+		q.Run(9 * limit.Second)
+		if _, waited := q.spend(q.others[0], 1); waited {
+			waits++
+		}
+	}
+	if waits > 5 {
+		t.Errorf("%d of 20 requests waited, want one for each minute", waits)
+	}
+	q.finish()
+}
+
 func TestLongLeasesWithholdNothingFromASuddenClient(t *testing.T) {
 	for node := range 3 {
 		for _, cost := range []limit.Amount{1, 300, dailyQuota} {

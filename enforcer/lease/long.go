@@ -49,14 +49,14 @@ func (n *Node) longShare(now limit.Instant, v *view, l *ledger, to *peer, a *Ask
 }
 
 // recordedShare is longShare for a counter with a record. A client's first request gets none: it may be the only one. Nor
-// does a request after a long pause, because the lease would probably end unused.
+// does a client that makes long pauses, because the lease would probably end unused.
 func (n *Node) recordedShare(now limit.Instant, v *view, l *ledger, a *Ask) limit.Amount {
 	cost := max(1, a.Least)
 	calls := l.left(now) / recordedFraction / max(1, v.poolSize-1) / cost
 	if !a.wantsLong || l.recall != notRecalled || calls < minLongCalls || l.params.Used(l.state, now) == 0 {
 		return 0
 	}
-	if now.Sub(n.records.ChangedAt(l.id.Key)) > maxLongPause {
+	if n.records.UsualPause(now, l.id.Key) > maxLongPause {
 		return 0
 	}
 	return min(calls, maxLongCalls) * cost

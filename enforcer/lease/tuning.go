@@ -72,10 +72,10 @@ const (
 	// Smaller: more requests wait for the owner.
 	recordedTerm = limit.Minute
 
-	// maxLongPause is the longest time since a client's previous request after which it gets such a lease. A lease pays
-	// off after about three requests at its node, and a client may spread them over all nodes. Larger: more leases end
-	// unused, which costs messages and memory. Smaller: more requests wait for the owner.
-	maxLongPause = recordedTerm / 10
+	// maxLongPause is the longest usual pause of a client that gets such a lease. A lease pays off after about two more
+	// requests at its node, and a client may spread them over all nodes. Larger: more leases end unused, which costs
+	// messages and memory. Smaller: more requests wait for the owner.
+	maxLongPause = recordedTerm / 5
 
 	// recordedFraction: a node's long lease of such a counter is its equal part of 1/64 of what is left. Larger: fewer
 	// clients get one. Smaller: headers show less than is left, and a crash withholds more.
@@ -290,7 +290,7 @@ const (
 
 	// chunkSize is how many values a table allocates at a time. Larger: an idle node needs more
 	// memory. Smaller: more allocations. With this one, the chunks of ledgers and holders nearly fill their size classes.
-	chunkSize = 14
+	chunkSize = 18
 
 	// evictionSample is how many ledgers an eviction compares. Larger: a new client costs more while
 	// the store is full. Smaller: ledgers near their limit are evicted more often.

@@ -45,13 +45,13 @@ func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *row, to
 	sh.activate(r)
 	sh.stamp++
 	changed.stamp, changed.from = sh.stamp, self
-	n.noteChange(now, sh, r, changed)
+	r.endPause(now)
+	n.noteChange(sh, r, changed)
 	n.schedule(now, sh, r, changed.rule, tokens)
 }
 
 // noteChange lists a record for the disk, the database and the sweep.
-func (n *Node) noteChange(now limit.Instant, sh *shard, r *record, changed *row) {
-	r.changedSecond = secondOf(now)
+func (n *Node) noteChange(sh *shard, r *record, changed *row) {
 	if !r.rows.onlyLastLonger(changed) {
 		r.checkAt = 0
 	}
@@ -92,12 +92,13 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 		sh.stamp++
 		changed, sum, r.cached.rule = true, sum.Add(tokens), nil
 		r.tellAll = r.tellAll || row.kind == reset
-		n.noteChange(now, sh, r, row)
+		n.noteChange(sh, r, row)
 		if row.kind == receipt && !n.awaitsOtherPools(now, r, row) {
 			n.absorb(now, sh, r, row, 0)
 		}
 	}
 	if changed {
+		r.endPause(now)
 		n.applyRefund(now, sh, r, sum)
 		rule := in[len(in)-1].rule
 		if rule.OnlyBills() {

@@ -8,12 +8,6 @@ import (
 // Package lease carries the cells of leased tokens in its own frames. If a cell arrived before the report that
 // ends the lease of its tokens, the owner would count them twice for a moment.
 
-// ChangedAt returns about when this node last saw a change of a counter, or 0.
-func (n *Node) ChangedAt(key limit.Key) (at limit.Instant) {
-	n.inspect(key, func(_ *shard, r *record) { at = startOf(r.changedSecond) })
-	return at
-}
-
 // AddLeased is Add for tokens that AppendUndelivered will soon pass to the owner. With a Hold, it is Reserve.
 func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens limit.Amount, h *Hold) {
 	sh := n.shardOf(key)

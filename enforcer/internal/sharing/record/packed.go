@@ -45,7 +45,7 @@ func (p *packedRecords) add(r *record, slots []slot) (place, rule uint32) {
 		writer := p.writers.use(row.writer, struct{}{})
 		b = appendUvarints(b, uint64(rule), uint64(writer))
 	}
-	b = appendUvarints(b, uint64(r.untold), r.told, uint64(r.changedSecond))
+	b = appendUvarints(b, uint64(r.untold), r.told, uint64(r.paceSecond))
 	previousEnd := limit.Instant(0)
 	for i := range r.rows {
 		b = packRow(b, &r.rows[i], previousEnd)
@@ -113,7 +113,7 @@ func (p *packedRecords) read(place uint32, r *record) {
 	}
 	r.untold = limit.Amount(u.uvarint())
 	r.told = u.uvarint()
-	r.changedSecond = uint32(u.uvarint())
+	r.paceSecond = uint32(u.uvarint())
 	previousEnd := limit.Instant(0)
 	for i := range r.rows {
 		u.row(&r.rows[i], previousEnd)

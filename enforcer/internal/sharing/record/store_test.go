@@ -66,7 +66,7 @@ func (m *storeModel) change(t *rapid.T) {
 	r.rows = append(r.rows, drawRow(t))
 	r.untold = limit.Amount(rapid.Int64().Draw(t, "untold"))
 	r.told = rapid.Uint64().Draw(t, "told")
-	r.changedSecond = rapid.Uint32().Draw(t, "changed")
+	r.paceSecond = rapid.Uint32().Draw(t, "changed")
 	r.epoch = rapid.Uint32().Draw(t, "epoch")
 	r.checkAt = startOf(rapid.Uint32().Draw(t, "check"))
 	want := *r

@@ -20,7 +20,7 @@ type record struct {
 	untold limit.Amount
 	told   uint64 // stamp of the last row that it sent then
 
-	changedSecond uint32 // when a row last changed, in seconds since 1970; see Node.ChangedAt
+	paceSecond uint32 // in seconds since 1970, see pace.go
 
 	checkAt limit.Instant // when the sweep has something to do
 	index   int32         // in store.slots; -1 after its removal

@@ -147,6 +147,10 @@ const (
 	// Smaller: more CPU, because each search reads all active records.
 	releaseInterval = activeTime / 2
 
+	// longestPause caps the usual pause of a client. Larger: a client that returns needs more quick requests to get a long
+	// lease. Smaller: more rare clients get one by chance.
+	longestPause = 21 * limit.Second
+
 	// stableTime is how long a view must be stable before a node deletes records that it does not keep. By
 	// then their keepers have written them to disk.
 	stableTime = 10 * limit.Second
