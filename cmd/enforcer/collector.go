@@ -13,8 +13,8 @@ import (
 // clients would collect five times a second, and use a tenth of its CPU time for that.
 const minGarbage = 32 << 20
 
-// tuneCollector runs the garbage collector when the garbage is twice what it has to read, or as much as is live if that is less. Go's
-// default is always the latter, but most memory of a large enforcer has no pointers. It returns when ctx ends.
+// tuneCollector runs the garbage collector when the garbage is as large as the memory that it has to read. Go's default
+// is all live memory, but most memory of a large enforcer has no pointers. It returns when ctx ends.
 // It does nothing if the environment sets GOGC.
 func tuneCollector(ctx context.Context) {
 	if os.Getenv("GOGC") != "" {
@@ -29,6 +29,6 @@ func gcPercent(use heap.Use) int64 {
 		minHeap    = 4 << 20 // Go treats smaller heaps as this large
 		minPercent = 25
 	)
-	garbage := max(minGarbage, min(2*use.Scanned, use.Live))
+	garbage := max(minGarbage, min(use.Scanned, use.Live))
 	return max(minPercent, 100*garbage/max(use.Live, minHeap))
 }

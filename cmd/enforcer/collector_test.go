@@ -13,7 +13,7 @@ func TestGCPercent(t *testing.T) {
 		{Live: 16 << 20, Scanned: 16 << 20}:  200,
 		{Live: 32 << 20}:                     100,
 		{Live: 64 << 20, Scanned: 8 << 20}:   50,
-		{Live: 200 << 20, Scanned: 40 << 20}: 40,
+		{Live: 200 << 20, Scanned: 80 << 20}: 40,
 		{Live: 1 << 40}:                      25,
 		{Live: 1 << 40, Scanned: 1 << 40}:    100,
 	} {
