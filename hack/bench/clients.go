@@ -26,9 +26,8 @@ const (
 	// while the other servers had their turns.
 	clientsWarmUp, clientsFor = 3 * time.Second, 10 * time.Second
 
-	// mostLeaseCalls bounds the further warm-up of a turn with sharing Exact, see crowd.turn. With more clients than this
-	// number of calls can reach, hardly any has a lease.
-	mostLeaseCalls = 300_000
+	// leaseWarmUp is the term of a long lease, see crowd.leases.
+	leaseWarmUp = time.Minute
 
 	// With few busy clients, busyClients of them make busyPart of the calls.
 	busyClients, busyPart = 100, .9
@@ -47,6 +46,10 @@ type crowd struct {
 	fewBusy  bool // see busyClients
 	database bool
 
+	// leases means that granting and returning long leases is much of the work of sharing Exact. In a short turn, they would
+	// return while the pool is idle, and that work would not be measured.
+	leases bool
+
 	// A goal of 0 is not checked. The goals for CPU are ratios to a server that allows every call.
 	mostGossip, mostExact float64
 	mostMemory            float64 // bytes of an enforcer
@@ -54,9 +57,9 @@ type crowd struct {
 
 var crowds = []crowd{
 	{name: "10k", clients: 10_000, mostGossip: 1, mostExact: 1.2},
-	{name: "100k", clients: 100_000, mostGossip: 1.2, mostExact: 1.6},
+	{name: "100k", clients: 100_000, leases: true, mostGossip: 1.2, mostExact: 1.6},
 	{name: "1m", clients: 1_000_000, mostGossip: 1.4, mostExact: 2, mostMemory: 300 * mebibyte},
-	{name: "postgres", clients: 100_000, database: true},
+	{name: "postgres", clients: 100_000, leases: true, database: true},
 	{name: "few-busy", clients: 100_000, fewBusy: true},
 }
 
@@ -76,12 +79,11 @@ func (c crowd) call(random *rand.Rand) *rlsv3.RateLimitRequest {
 	return load.Call(monthlyQuota.domain, "client-"+strconv.Itoa(random.IntN(clients)))
 }
 
-// turn returns the plan for one turn of a server. With sharing Exact, the clients first get their leases again: a client
-// that has paused during the other turns has none, unlike one of a pool that is always busy.
+// turn returns the plan for one turn of a server.
 func (c crowd) turn(sharing string) plan {
 	p := plan{call: c.call, warmUp: clientsWarmUp, lasts: clientsFor}
-	if sharing == exactSharing {
-		p.warmUpCalls = int64(min(warmUpCalls*c.clients, mostLeaseCalls))
+	if sharing == exactSharing && c.leases {
+		p.poolWarmUp = leaseWarmUp
 	}
 	return p
 }

@@ -26,6 +26,7 @@ type plan struct {
 	// The measurement begins after this time and this number of calls.
 	warmUp      time.Duration
 	warmUpCalls int64
+	poolWarmUp  time.Duration // replaces warmUp for enforcers, if it is longer
 
 	lasts time.Duration
 
@@ -119,7 +120,11 @@ func (s *stage) turn(one *server, p plan) (r result, err error) {
 
 // awaitWarmUp returns when the measurement can begin.
 func (s *stage) awaitWarmUp(l *loop) error {
-	if err := s.wait(l.warmUp); err != nil {
+	warmUp := l.warmUp
+	if l.server.pods != nil {
+		warmUp = max(warmUp, l.poolWarmUp)
+	}
+	if err := s.wait(warmUp); err != nil {
 		return err
 	}
 	if len(l.server.pods) == 0 { // it keeps nothing about clients
