@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -195,6 +196,56 @@ func TestTheEnvironmentTurnsTracesOff(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTracesGoOnDespiteAWrongSetting(t *testing.T) {
+	for _, variable := range []string{
+		"OTEL_BSP_MAX_QUEUE_SIZE=-1", "OTEL_BSP_MAX_QUEUE_SIZE=999999999999999", "OTEL_BSP_MAX_EXPORT_BATCH_SIZE=-1",
+		"OTEL_BSP_SCHEDULE_DELAY=0", "OTEL_BSP_EXPORT_TIMEOUT=5s",
+		"OTEL_PROPAGATORS=jaeger,tracecontext", "OTEL_PROPAGATORS=xray", "OTEL_TRACES_EXPORTER=console, otlp",
+	} {
+		t.Run(variable, func(t *testing.T) {
+			enforcertest.InMemory(t, func(t *testing.T) {
+				c := startCollector(t, "")
+				name, value, _ := strings.Cut(variable, "=")
+				t.Setenv(name, value)
+				t.Setenv("OTEL_TRACES_SAMPLER", "parentbased_always_off")
+				o, log := withLog(t, enforcer.Options{Traces: true})
+				e := start(t, o)
+				e.send(http.MethodPost, "/v1/check/web", "{}", "Traceparent", traceParent)
+				c.received(e, 1)
+				if !strings.Contains(log.String(), name) {
+					t.Errorf("the log does not name the variable:\n%s", log)
+				}
+			})
+		})
+	}
+}
+
+func TestAnEndpointForGRPCNeedsNoScheme(t *testing.T) {
+	c := startCollector(t, "grpc")
+	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", strings.TrimPrefix(os.Getenv("OTEL_EXPORTER_OTLP_ENDPOINT"), "http://"))
+	t.Setenv("OTEL_EXPORTER_OTLP_INSECURE", "true")
+	o, _ := withLog(t, enforcer.Options{Traces: true})
+	e := start(t, o)
+	e.check("web", "alice", 1)
+	c.received(e, 1)
+}
+
+func TestABrokenCollectorIsRarelyLogged(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", enforcertest.Serve(t, http.NotFoundHandler()).URL)
+		t.Setenv("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "1")
+		o, log := withLog(t, enforcer.Options{Traces: true})
+		e := start(t, o)
+		for range 100 {
+			e.check("web", "alice", 1)
+		}
+		e.Stop()
+		if lines := strings.Count(log.String(), "traces may be missing"); lines < 1 || lines > 10 {
+			t.Errorf("100 failed exports cause %d lines, want 1 to 10", lines)
+		}
+	})
 }
 
 func TestAWrongHeaderOfTheExporterStaysSecret(t *testing.T) {
