@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	rlsv3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc/metadata"
@@ -51,15 +52,47 @@ func (r *running) rateLimitClient() rlsv3.RateLimitServiceClient {
 	return rlsv3.NewRateLimitServiceClient(r.connect())
 }
 
+func entriesOf(t testing.TB, log *buffer) (all []denial.Entry) {
+	s := denial.Scanner{
+		Found:   func(e denial.Entry) { all = append(all, e) },
+		Damaged: func(line int, reason error) { t.Errorf("line %d: %v", line, reason) },
+	}
+	for line := range strings.Lines(log.String()) {
+		s.Line(line)
+	}
+	return all
+}
+
+func TestTheLogShowsWhatASearchMayMiss(t *testing.T) {
+	enforcertest.InMemory(t, func(t *testing.T) {
+		from := time.Now().Add(-time.Hour)
+		o, log := withLog(t, enforcer.Options{DenialLog: 1})
+		writePolicy(t, o.Policies, strings.ReplaceAll(perHour(2), "['x-api-key']", "['x-api-key'] + '!'"))
+		e := start(t, o)
+		e.check("web", "alice", 3)
+		e.Stop()
+		coverage := denial.NewCoverage()
+		computed := false
+		for _, entry := range entriesOf(t, log) {
+			coverage.Add(denial.Source{}, entry)
+			computed = computed || entry.Sum != nil && entry.Sum.Computed
+		}
+		gaps := fmt.Sprint(coverage.Gaps(from, time.Now().Add(time.Hour), time.Time.String))
+		if !computed || !strings.Contains(gaps, "started only at") || !strings.Contains(gaps, "stopped at") {
+			t.Errorf("want a computed key, a start and a stop; got the gaps %s in:\n%s", gaps, log)
+		}
+	})
+}
+
 // logged stops an enforcer, and compares what its log says about some clients: their limit, count and IDs.
 func (r *running) logged(log *buffer, want map[string]string) {
 	r.t.Helper()
 	r.Stop()
 	for key, want := range want {
 		search := denial.NewSearch(denial.Question{Key: []string{key}})
-		for line := range strings.Lines(log.String()) {
-			if s, _ := denial.Parse(line); s != nil {
-				search.Add(s)
+		for _, e := range entriesOf(r.t, log) {
+			if e.Sum != nil {
+				search.Add(e.Sum)
 			}
 		}
 		got := ""

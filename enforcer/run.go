@@ -70,7 +70,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	e.leave(background)
 	stop()
 	err := errors.Join(e.admin.Close(), g.Wait(), e.storage.stop(e.clock.Now()))
-	e.opts.Log.Info("stopped")
+	e.opts.Log.Info("stopped", "node", e.opts.Node)
 	return err
 }
 

@@ -38,28 +38,51 @@ type whyResult struct {
 
 	damaged      int
 	firstDamaged string
-	began, ended time.Time // the times of the oldest and the newest line of any kind
+	coverage     *denial.Coverage
 }
 
-// noteTime extends the time that the logs cover.
-func (r *whyResult) noteTime(t time.Time) {
-	if r.began.IsZero() || t.Before(r.began) {
-		r.began = t
+// kubectlPrefix matches what kubectl logs --prefix puts before a line.
+var kubectlPrefix = regexp.MustCompile(`^\[pod/([^/]+)/`)
+
+// whyInput passes the lines of all logs to a search.
+type whyInput struct {
+	search  *denial.Search
+	result  *whyResult
+	scanner *denial.Scanner // of the current file
+	source  denial.Source
+	lines   int
+}
+
+func (in *whyInput) line(file string, number int, line string) {
+	if number == 1 {
+		in.endFile()
+		in.scanner = &denial.Scanner{Found: in.found, Damaged: in.damaged}
 	}
-	if t.After(r.ended) {
-		r.ended = t
+	in.lines++
+	in.source = denial.Source{File: file}
+	if m := kubectlPrefix.FindStringSubmatch(line); m != nil {
+		in.source.Pod = strings.Clone(m[1])
+	}
+	in.scanner.Line(line)
+}
+
+func (in *whyInput) endFile() {
+	if in.scanner != nil {
+		in.scanner.Flush()
 	}
 }
 
-// lineTime matches the time in a line of an enforcer's log, as text or JSON.
-var lineTime = regexp.MustCompile(`\btime\\?"*[=:]\\?"*(\d{4}-\d\d-\d\dT[\d:.]+(?:Z|[+-]\d\d:\d\d))`)
+func (in *whyInput) found(e denial.Entry) {
+	in.result.coverage.Add(in.source, e)
+	if e.Sum != nil {
+		in.search.Add(e.Sum)
+	}
+}
 
-// noteTimeOf takes the time of a line without denials, if it has one.
-func (r *whyResult) noteTimeOf(line string) {
-	if m := lineTime.FindStringSubmatch(line); m != nil {
-		if t, err := time.Parse(time.RFC3339, strings.Clone(m[1])); err == nil {
-			r.noteTime(t)
-		}
+func (in *whyInput) damaged(line int, reason error) {
+	in.result.damaged++
+	if in.result.damaged == 1 {
+		in.result.firstDamaged = fmt.Sprintf("%s:%d, because %v", in.source.File, line, reason)
 	}
 }
 
@@ -108,29 +131,19 @@ func (c Why) search(ctx context.Context, o *Options) (*whyResult, error) {
 	if !o.ErrTerminal {
 		report = nil
 	}
-	search, r, lines := denial.NewSearch(q), &whyResult{}, 0
-	err := accesslog.Lines(ctx, c.Paths, o.In, report, func(file string, number int, line string) {
-		lines++
-		if sum, err := denial.Parse(line); sum != nil {
-			search.Add(sum)
-			r.noteTime(sum.First)
-			r.noteTime(sum.Last)
-		} else if err != nil {
-			if r.damaged++; r.damaged == 1 {
-				r.firstDamaged = fmt.Sprintf("%s:%d, because %v", file, number, err)
-			}
-		} else if !c.To.IsZero() { // only a search for some time needs to know what the logs cover
-			r.noteTimeOf(line)
-		}
-	})
-	if r.Answer = search.Answer(); err != nil || len(r.Nodes) > 0 {
+	r := &whyResult{coverage: denial.NewCoverage()}
+	in := &whyInput{search: denial.NewSearch(q), result: r}
+	err := accesslog.Lines(ctx, c.Paths, o.In, report, in.line)
+	in.endFile()
+	r.Answer = in.search.Answer()
+	if err != nil || len(r.Nodes) > 0 {
 		return r, err
 	}
 	if r.damaged > 0 {
 		return nil, fmt.Errorf("no line with denials is readable, such as %s: export the lines as the enforcers wrote them", r.firstDamaged)
 	}
 	return nil, fmt.Errorf("%w: the input has %s, and none with denials. Either no client was denied, or the pool lacks spec.denialLog (--denial-log). "+
-		"Lines appear up to %v after a denial, and kubectl logs -l needs --tail=-1", ErrIncomplete, counted(lines, "line"), denial.Interval)
+		"Lines appear up to %v after a denial, and kubectl logs -l needs --tail=-1", ErrIncomplete, counted(in.lines, "line"), denial.Interval)
 }
 
 // gaps returns the reasons why the logs may lack denials of the client.
@@ -149,11 +162,30 @@ func (c Why) gaps(r *whyResult, zone *time.Location) []string {
 	if r.damaged > 0 {
 		gaps = append(gaps, fmt.Sprintf("%s with denials could not be read, such as %s", counted(r.damaged, "line"), r.firstDamaged))
 	}
-	if !c.To.IsZero() && (r.began.After(c.From) || r.ended.Before(c.From)) {
-		gaps = append(gaps, fmt.Sprintf("the logs have lines only %s: add those of other days and of earlier pods, or check --at", between(r.began, r.ended, zone)))
+	for _, name := range r.Computed {
+		gaps = append(gaps, accesslog.Printable(name)+" computes its key, so the search may have missed the client: "+
+			"add the result of its expression as another --key, or select other limits with --limit")
 	}
+	gaps = append(gaps, c.missingLogs(r, zone)...)
 	if !r.HasLimit {
 		gaps = append(gaps, "the logs have no denial of any client by the selected limits: check -n and --limit")
+	}
+	return gaps
+}
+
+// missingLogs returns the signs that lines are missing in the time to search. By default, that is the time that has denials.
+func (c Why) missingLogs(r *whyResult, zone *time.Location) (gaps []string) {
+	logs := r.coverage
+	from, to := r.First, r.Last
+	if !c.To.IsZero() {
+		from, to = c.From, c.To
+	}
+	if logs.Began.After(from) || logs.Ended.Before(from) {
+		gaps = append(gaps, fmt.Sprintf("the logs have lines only %s: add those of other days and of earlier pods, or check --at",
+			between(logs.Began, logs.Ended, zone)))
+	}
+	for _, gap := range logs.Gaps(from, to, func(t time.Time) string { return t.In(zone).Format(momentLayout) }) {
+		gaps = append(gaps, accesslog.Printable(gap))
 	}
 	return gaps
 }

@@ -20,7 +20,7 @@ func (c Why) text(r *whyResult, zone *time.Location) string {
 		fmt.Fprintf(&out, "Searched %s.\n", between(c.From, c.To, zone))
 	}
 	if len(r.Denials) == 0 {
-		out.WriteString("\nFound no denial of this client. A limit may know it by another key, such as its address.\n")
+		out.WriteString("\nFound no denial of this client. A limit may know it by another key, such as its address, or a value that the policy computes.\n")
 	}
 	writeEpisodes(&out, r.Denials, zone)
 	if len(r.Shared) > 0 {
@@ -44,7 +44,7 @@ func writeEpisodes(out *strings.Builder, all []denial.Sum, zone *time.Location) 
 		for _, field := range [][2]string{
 			{"reason", reasonText(s.Reason)},
 			{"rate", s.Rate},
-			{"key", cmp.Or(s.Key, strings.Join(s.Client, ","))},
+			{"key", deniedKeyText(s)},
 			{"retry", retryText(s, zone)},
 			{"request", s.RequestID},
 			{"trace", s.TraceID},
@@ -54,6 +54,14 @@ func writeEpisodes(out *strings.Builder, all []denial.Sum, zone *time.Location) 
 			}
 		}
 	}
+}
+
+func deniedKeyText(s *denial.Sum) string {
+	text := cmp.Or(s.Key, strings.Join(s.Client, ","))
+	if s.Respelled {
+		text += " (differs from --key in case or spaces: it is the same client only if the limit ignores those)"
+	}
+	return text
 }
 
 func reasonText(r denial.Reason) string {

@@ -3,7 +3,6 @@ package main
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/sluice-dev/sluice/plugin"
 )
@@ -44,27 +43,18 @@ func TestWhy(t *testing.T) {
 		{"--key alice --limit logins", denialLog + "msg=denied namespace=sh", 4, "denied 3 requests", "1 line with denials could not be read, such as standard input:5"},
 		{"--key alice", "msg=ready\n", 4, "", "the input has 1 line, and none with denials"},
 		{"--key alice missing.log", "", 1, "", "missing.log"},
+		{"--key Alice --limit logins", denialLog, 0, "differs from --key in case", ""},
+		{"--key bob --limit logins", strings.Replace(denialLog, "reason=", "computed=true reason=", 1), 4, "Found no denial", "shop/web/logins computes its key"},
+		{"--key alice --at 2026-03-02T14:00Z", denialLog + "time=2026-03-03T09:00:00Z level=INFO msg=starting node=c", 4, "denied 3", "c started only at 2026-03-03"},
+		{"--key alice --at 2026-03-02T14:00Z", denialLog + "[pod/c/enforcer] time=2026-03-03T09:00:00Z level=INFO msg=ready", 4, "denied 3", "the log of c lacks its start"},
 		{"alice", "", 2, "", "add --key VALUE"},
-		{"--key alice --at noon", "", 2, "", `--at "noon": write yesterday`},
+		{"--key alice --at lunch", "", 2, "", `--at "lunch": write yesterday`},
 		{"--key alice --at today --within 5m", "", 2, "", "--within needs a time of day"},
 	} {
 		var out, stderr strings.Builder
 		code := run(t.Context(), strings.Fields("why "+c.args), plugin.Options{In: strings.NewReader(c.log), Out: &out}, &stderr)
 		if code != c.code || !strings.Contains(out.String(), c.out) || !strings.Contains(stderr.String(), c.stderr) {
 			t.Errorf("%s: exit code %d\n%s\n%s", c.args, code, &out, &stderr)
-		}
-	}
-}
-
-func TestParseTime(t *testing.T) {
-	now := time.Date(2026, time.March, 1, 0, 30, 0, 0, time.FixedZone("", 3600))
-	for text, want := range map[string]string{
-		"Yesterday": "2026-02-28T00:00:00+01:00", "today": "2026-03-01T00:00:00+01:00", "2026-01-05": "2026-01-05T00:00:00+01:00",
-		"2026-01-05 14:05": "2026-01-05T14:05:00+01:00", "2026-01-05 14:05:06 UTC": "2026-01-05T14:05:06Z",
-		"2026-01-05T14:05:06.789Z": "2026-01-05T14:05:06Z", "2026-01-05 14:05:06 -0800": "2026-01-05T14:05:06-08:00",
-	} {
-		if got, isDay, err := parseTime(text, now); err != nil || got.Format(time.RFC3339) != want || isDay == strings.Contains(text, ":") {
-			t.Errorf("%s: %v, %t, %v; want %s", text, got, isDay, err, want)
 		}
 	}
 }

@@ -101,7 +101,7 @@ func (r *Reader) parseInput(p *parser, index int) error {
 	p.begin(index, in.name)
 	text, err := openText(counter{raw, r.countRead})
 	if err == nil {
-		err = eachLine(r.options.Context, text, p.parse)
+		err = eachLine(r.options.Context, text, maxLine, p.parse)
 	}
 	p.end()
 	switch {
@@ -181,15 +181,15 @@ func isBinary(head []byte) bool {
 var errLongLine = fmt.Errorf("the line has %d MiB or more", maxLine>>20)
 
 // eachLine calls f with each line of r, which is valid only during the call. After an error it drops an incomplete line.
-// Of a long line, f gets only the first maxLine bytes.
-func eachLine(ctx context.Context, r io.Reader, f func(line string) error) error {
+// Of a long line, f gets only the first bytes. Longest is their number, and must be a power of two above blockSize.
+func eachLine(ctx context.Context, r io.Reader, longest int, f func(line string) error) error {
 	buffer := make([]byte, 0, blockSize)
 	skipping := false // the rest of a long line
 	for {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if len(buffer) == maxLine {
+		if len(buffer) == longest {
 			if err := f(view(buffer)); err != nil {
 				return err
 			}

@@ -6,6 +6,9 @@ import (
 	"io"
 )
 
+// maxOtherLine is the number of bytes at which Lines cuts a line. The API of a log store may return a whole export in one.
+const maxOtherLine = 256 << 20
+
 // Lines calls f with each line of some other log, and with its file and number. The paths are as for Open: they may be
 // compressed, or "-" for stdin. A line is valid only during the call. Progress is as in Options, and may be nil.
 func Lines(ctx context.Context, paths []string, stdin io.Reader, progress func(read, total int64), f func(file string, number int, line string)) error {
@@ -38,7 +41,7 @@ func (in *input) lines(ctx context.Context, count func(int), f func(file string,
 		return err
 	}
 	number := 0
-	return eachLine(ctx, text, func(line string) error {
+	return eachLine(ctx, text, maxOtherLine, func(line string) error {
 		number++
 		f(in.name, number, line)
 		return nil

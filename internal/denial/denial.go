@@ -63,6 +63,12 @@ type Sum struct {
 	Shadow bool     `json:"shadow,omitempty"` // the requests were admitted anyway
 	Rate   string   `json:"rate,omitempty"`   // that applied to the client
 
+	// Computed means that the limit has a key for which IsComputed is true.
+	Computed bool `json:"computed,omitempty"`
+
+	// Respelled is set only in an Answer. It means that the key differs from that of the Question in case or spaces.
+	Respelled bool `json:"respelled,omitempty"`
+
 	Count int64     `json:"count"`
 	First time.Time `json:"first"`
 	Last  time.Time `json:"last"`
@@ -129,6 +135,9 @@ func (s *Sum) Attrs() (all []slog.Attr) {
 	text("limit", s.Limit)
 	text("client", strings.Join(s.Client, ","))
 	text("key", s.Key)
+	if s.Computed {
+		all = append(all, slog.Bool("computed", true))
+	}
 	text("reason", string(s.Reason))
 	if s.Shadow {
 		all = append(all, slog.Bool("shadow", true))

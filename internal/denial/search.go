@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/maphash"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -39,6 +38,9 @@ type Answer struct {
 	// Omitted has the episodes in which the log had no room for some clients.
 	Omitted []Sum `json:"omitted"`
 
+	// Computed are the limits that compute their keys, and have denied only clients that the search does not recognize.
+	Computed []string `json:"-"`
+
 	// Nodes are the enforcers with a line in the log. First and Last are the times of its first and last denial.
 	Nodes []string  `json:"enforcers"`
 	First time.Time `json:"first"`
@@ -55,21 +57,16 @@ type Search struct {
 	nodes    map[string]bool
 	whole    Sum // of all lines
 	hasLimit bool
+	computed map[Name]bool // limits with such a key and a denial in the time of the Question
 
 	kept []Sum
 	seed maphash.Seed
 	seen map[uint64]bool // the kept lines, because exports of a log often overlap
 }
 
-// wanted is a part of the key in a Question.
-type wanted struct {
-	hashes map[string]bool
-	prefix string // if the part looks like a hash itself
-}
-
 // NewSearch returns a Search without lines.
 func NewSearch(q Question) *Search {
-	s := &Search{question: q, nodes: map[string]bool{}, seed: maphash.MakeSeed(), seen: map[uint64]bool{}}
+	s := &Search{question: q, nodes: map[string]bool{}, computed: map[Name]bool{}, seed: maphash.MakeSeed(), seen: map[uint64]bool{}}
 	for _, value := range q.Key {
 		s.keys = append(s.keys, []wanted{wantedOf(value)})
 		if parts := strings.Split(value, ","); len(parts) > 1 {
@@ -83,37 +80,6 @@ func NewSearch(q Question) *Search {
 	return s
 }
 
-func wantedOf(part string) wanted {
-	w := wanted{hashes: map[string]bool{}}
-	for _, form := range formsOf(part) {
-		w.hashes[Hash(form)] = true
-	}
-	digits := part[strings.IndexByte(part, '#')+1:] // kubectl sluice requests shows a network before the hash
-	if len(digits) >= 8 && strings.Trim(digits, "0123456789abcdef") == "" {
-		w.prefix = "#" + digits
-	} else if part == Empty {
-		w.prefix = Empty
-	}
-	return w
-}
-
-func (w wanted) matches(hash string) bool {
-	return w.hashes[hash] || w.prefix != "" && strings.HasPrefix(hash, w.prefix)
-}
-
-// formsOf returns the keys that a limit may make of a value: a token has a scheme in its header, and an address is in networks.
-func formsOf(part string) []string {
-	forms := []string{part, "Bearer " + part}
-	if address, err := netip.ParseAddr(part); err == nil {
-		address = address.Unmap().WithZone("")
-		forms = append(forms, address.String())
-		for bits := 1; bits <= address.BitLen(); bits++ {
-			forms = append(forms, netip.PrefixFrom(address, bits).Masked().String())
-		}
-	}
-	return forms
-}
-
 // Add takes one line. Lines may come in any order, and more than once.
 func (s *Search) Add(line *Sum) {
 	s.nodes[line.Node] = true
@@ -121,7 +87,11 @@ func (s *Search) Add(line *Sum) {
 	if !s.question.Limit.overlaps(line.Name) {
 		return
 	}
-	if s.hasLimit = true; !line.isShared() && !s.isClient(line) {
+	s.hasLimit = true
+	if !line.isShared() && !s.isClient(line, wanted.matches) {
+		if line.Computed && s.question.covers(line) {
+			s.computed[line.Name] = true
+		}
 		return
 	}
 	if id := maphash.String(s.seed, fmt.Sprint(line.Attrs())); !s.seen[id] {
@@ -140,8 +110,15 @@ func (s *Sum) isShared() bool {
 	return !slices.ContainsFunc(s.Client, func(hash string) bool { return hash != Empty })
 }
 
-func (s *Search) isClient(line *Sum) bool {
-	isMissing := func(w wanted) bool { return !slices.ContainsFunc(line.Client, w.matches) }
+// covers reports whether some denials are in the time of interest.
+func (q *Question) covers(s *Sum) bool {
+	return q.To.IsZero() || s.First.Before(q.To) && !s.end().Before(q.From)
+}
+
+func (s *Search) isClient(line *Sum, matches func(wanted, string) bool) bool {
+	isMissing := func(w wanted) bool {
+		return !slices.ContainsFunc(line.Client, func(hash string) bool { return matches(w, hash) })
+	}
 	return slices.ContainsFunc(s.keys, func(key []wanted) bool { return !slices.ContainsFunc(key, isMissing) })
 }
 
@@ -152,7 +129,7 @@ func (s *Search) Answer() Answer {
 		Nodes: slices.Sorted(maps.Keys(s.nodes)), First: s.whole.First, Last: s.whole.Last, HasLimit: s.hasLimit,
 	}
 	for _, e := range episodes(s.kept) {
-		if q := &s.question; !q.To.IsZero() && (!e.First.Before(q.To) || e.end().Before(q.From)) {
+		if !s.question.covers(&e) {
 			continue
 		}
 		switch {
@@ -161,9 +138,16 @@ func (s *Search) Answer() Answer {
 		case e.isShared():
 			a.Shared = append(a.Shared, e)
 		default:
+			e.Respelled = !s.isClient(&e, wanted.matchesExactly)
 			a.Denials = append(a.Denials, e)
 		}
 	}
+	for name := range s.computed {
+		if !slices.ContainsFunc(a.Denials, func(e Sum) bool { return e.Name == name }) {
+			a.Computed = append(a.Computed, name.String())
+		}
+	}
+	slices.Sort(a.Computed)
 	return a
 }
 

@@ -1,6 +1,7 @@
 package denial
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"testing"
@@ -25,6 +26,7 @@ func TestSearch(t *testing.T) {
 		line("a", "orders", 1, "alice"), line("b", "orders", 0, "alice"), line("a", "orders", 0, "alice"), line("a", "orders", 0, "alice"), // one is repeated
 		line("a", "orders", 30, "alice"), line("a", "orders", 0, "bob"), line("a", "paths", 60, "/a", "Bearer alice"), line("a", "paths", 60, "/b", "Bearer alice"),
 		line("a", "networks", 90, "2001:db8::/64"), line("a", "all", 100), line("a", "orders", 110, ""), ban, flood, lost,
+		line("a", "hashed", 120, fmt.Sprintf("%x", sha256.Sum256([]byte("alice")))),
 	}
 	at := func(minute int, key ...string) Question {
 		return Question{Key: key, From: noon.Add(time.Duration(minute) * time.Minute), To: noon.Add(time.Duration(minute+1) * time.Minute)}
@@ -36,6 +38,8 @@ func TestSearch(t *testing.T) {
 	}{
 		{"an episode is whole, although the time is a part of it", at(0, "alice"), []string{"denied orders 6 12:00:00-12:01:31"}},
 		{"the hash of kubectl sluice requests", at(1, "#2bd806c9"), []string{"denied orders 6 12:00:00-12:01:31"}},
+		{"a key that the limit lowers", at(1, " Alice"), []string{"denied orders 6 12:00:00-12:01:31"}},
+		{"a key that the limit hashes", at(120, "alice"), []string{"denied hashed 2 14:00:00-14:00:31"}},
 		{"a flood on the same limit", at(30, "alice"), []string{"denied orders 2 12:30:00-12:30:31", "omitted orders 2 12:30:00-12:30:31"}},
 		{"a part of the key", at(60, "alice"), []string{"denied paths 2 13:00:00-13:00:31", "denied paths 2 13:00:00-13:00:31"}},
 		{"all parts", at(60, "/b,alice"), []string{"denied paths 2 13:00:00-13:00:31"}},
@@ -62,6 +66,22 @@ func TestSearch(t *testing.T) {
 		}
 		if !slices.Equal(got, c.want) || !slices.Equal(a.Nodes, []string{"a", "b"}) {
 			t.Errorf("%s: %q of %v, want %q", c.name, got, a.Nodes, c.want)
+		}
+	}
+}
+
+func TestIsComputed(t *testing.T) {
+	for expression, want := range map[string]bool{
+		"source.address.network(64)":               false,
+		`request.json["user"].trim().lowerAscii()`: false,
+		"sha256(request.headers['x-api-key'])":     false,
+		"jwt['iss'] + jwt['sub']":                  true,
+		"request.path.split('/')[2]":               true,
+		"sha256(jwt['sub']).upperAscii()":          true,
+		"row['account']":                           true,
+	} {
+		if got := IsComputed(expression); got != want {
+			t.Errorf("%s: %t, want %t", expression, got, want)
 		}
 	}
 }

@@ -42,8 +42,9 @@ type reader struct {
 // known is a limit of a policy.
 type known struct {
 	*policy.CompiledLimit
-	ban   *record.Rule // nil without one
-	waits bool
+	ban      *record.Rule // nil without one
+	waits    bool
+	computed bool // see denial.IsComputed
 }
 
 // client is who a limit has denied.
@@ -134,6 +135,7 @@ func (r *reader) limitOf(name denial.Name) *known {
 	l := domain.Limits[at]
 	m := &r.snapshot.Meters[l.Meter]
 	k := &known{CompiledLimit: l, waits: m.Waits}
+	k.computed = slices.ContainsFunc(l.Key, func(key *expression.String) bool { return denial.IsComputed(key.Source()) })
 	if m.Ban > 0 {
 		k.ban = record.NewBan(l.ID, m.Ban)
 	}

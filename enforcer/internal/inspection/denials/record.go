@@ -95,6 +95,7 @@ func describe(s denial.Sum, req *request.Request, q *request.Quota, c client, id
 			plain = append(plain, recent.PlainPart(part))
 		}
 	}
+	s.Computed = c.limit != nil && c.limit.computed
 	s.Key = strings.Join(plain, ",")
 	if q != nil && q.Per > 0 {
 		s.Rate = inspect.RateOf(q).String()

@@ -1,0 +1,73 @@
+package denial
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"strings"
+)
+
+// A log has only the hashes of keys. So a search hashes each form that a limit may have given the client's value.
+
+// searchable matches a value of the request with the functions that formsOf tries.
+const searchable = `(request|source|route|jwt|descriptor)(\.\w+)*(\[['"][^'"]*['"]\]|\.anyCase\(['"][^'"]*['"]\))?` +
+	`(\.(lowerAscii|upperAscii|trim|network)\([\d, ]*\))*`
+
+var isSearchable = regexp.MustCompile(`^\s*(` + searchable + `|sha256\(` + searchable + `\))\s*$`).MatchString
+
+// IsComputed reports whether the expression of a key changes the client's value in a way that a search cannot repeat.
+func IsComputed(expression string) bool { return !isSearchable(expression) }
+
+// wanted is a part of the key in a Question.
+type wanted struct {
+	hashes map[string]bool // true if the form has the spelling of the Question
+	prefix string          // if the part looks like a hash itself
+}
+
+func wantedOf(part string) wanted {
+	w := wanted{hashes: map[string]bool{}}
+	for _, form := range formsOf(part) {
+		trimmed := strings.TrimSpace(form)
+		for _, spelling := range []string{strings.ToLower(trimmed), lowerASCII(trimmed), upperASCII(trimmed), trimmed, form} {
+			for _, hash := range []string{Hash(spelling), Hash(fmt.Sprintf("%x", sha256.Sum256([]byte(spelling))))} {
+				w.hashes[hash] = w.hashes[hash] || spelling == form
+			}
+		}
+	}
+	digits := part[strings.IndexByte(part, '#')+1:] // kubectl sluice requests shows a network before the hash
+	if len(digits) >= 8 && strings.Trim(digits, "0123456789abcdef") == "" {
+		w.prefix = "#" + digits
+	} else if part == Empty {
+		w.prefix = Empty
+	}
+	return w
+}
+
+var asciiLetters = regexp.MustCompile(`[A-Za-z]+`)
+
+func lowerASCII(text string) string { return asciiLetters.ReplaceAllStringFunc(text, strings.ToLower) }
+func upperASCII(text string) string { return asciiLetters.ReplaceAllStringFunc(text, strings.ToUpper) }
+
+// matches reports whether a hash is that of the part in any spelling.
+func (w wanted) matches(hash string) bool {
+	_, ok := w.hashes[hash]
+	return ok || w.matchesExactly(hash)
+}
+
+func (w wanted) matchesExactly(hash string) bool {
+	return w.hashes[hash] || w.prefix != "" && strings.HasPrefix(hash, w.prefix)
+}
+
+// formsOf returns the keys that a limit may make of a value: a token has a scheme in its header, and an address is in networks.
+func formsOf(part string) []string {
+	forms := []string{part, "Bearer " + part}
+	if address, err := netip.ParseAddr(part); err == nil {
+		address = address.Unmap().WithZone("")
+		forms = append(forms, address.String())
+		for bits := 1; bits <= address.BitLen(); bits++ {
+			forms = append(forms, netip.PrefixFrom(address, bits).Masked().String())
+		}
+	}
+	return forms
+}
