@@ -18,6 +18,7 @@ type Test struct {
 	Paths   []string       // files, or folders to search for *_test.yaml
 	Run     *regexp.Regexp // selects tests by their names; nil selects all
 	Verbose bool           // also list the tests that pass
+	Strict  bool           // a test with a warning fails
 }
 
 // The values of testResult.Result. An error is a mistake in a file, or a test without a result.
@@ -31,6 +32,8 @@ type testResult struct {
 	Name    string       `json:"name,omitempty"`
 	Error   string       `json:"error,omitempty"`
 	Failure *testFailure `json:"failure,omitempty"`
+
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 func (c Test) run(ctx context.Context, o *Options) error {
@@ -45,7 +48,7 @@ func (c Test) run(ctx context.Context, o *Options) error {
 	for _, path := range paths {
 		ofFile := c.runFile(ctx, o, path)
 		for i := range ofFile {
-			if o.Output != outputJSON && (c.Verbose || ofFile[i].Result != testPassed) {
+			if o.Output != outputJSON && (c.Verbose || ofFile[i].Result != testPassed || ofFile[i].Warnings != nil) {
 				fmt.Fprint(o.Out, ofFile[i].text())
 			}
 		}
@@ -86,6 +89,11 @@ func (c Test) runFile(ctx context.Context, o *Options, path string) (results []t
 			r.Result, r.Error = testError, err.Error()
 		case failure != nil:
 			r.Result, r.Line, r.Failure = testFailed, failure.Step.Line, s.describe(failure)
+		case c.Strict && t.Doubts != nil:
+			r.Result = testFailed
+		}
+		for _, doubt := range t.Doubts {
+			r.Warnings = append(r.Warnings, doubt.Error())
 		}
 		results = append(results, r)
 	}

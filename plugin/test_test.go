@@ -68,7 +68,7 @@ func TestEachRecipeIsListedAndPassesItsTests(t *testing.T) {
 			t.Errorf("%s does not test %s", test, name)
 		}
 	}
-	if out, passed := runTests(t, plugin.Test{Paths: []string{"../config/cookbook"}}); !passed {
+	if out, passed := runTests(t, plugin.Test{Paths: []string{"../config/cookbook"}, Strict: true}); !passed {
 		t.Error(out)
 	}
 }
@@ -140,6 +140,7 @@ func TestAWrongTestDoesNotPass(t *testing.T) {
 		paced + "expect: {status: 429}":                                      "got:      {outcome: admitted, status: 200}",
 		paced + "expect: {outcome: not_limited}":                             "FAIL",
 		paced + "expect: {limit: paced}":                                     "FAIL",
+		paced + "expect: {emptyKey: true}":                                   "FAIL",
 		paced + "expect: {waited: 1s}":                                       "FAIL",
 		paced + "expect: {remaining: {paced: 1}}":                            "1 of 1 used, 0 remaining",
 		paced + "expect: {remaining: {queue: 0}}":                            "FAIL",
@@ -177,6 +178,33 @@ func TestAWrongTestDoesNotPass(t *testing.T) {
 		}
 		if out, passed := runTests(t, currentFolder); passed || !strings.Contains(out, want) {
 			t.Errorf("%s: want a failure with %q, got\n%s", steps, want, out)
+		}
+	}
+}
+
+func TestAStepThatMayPassByAccidentGetsAWarning(t *testing.T) {
+	const policy = `{apiVersion: sluice.dev/v1alpha1, kind: RateLimitPolicy, metadata: {name: web, namespace: shop}, spec: {domain: web, limits: [
+  {name: login, when: ["request.path == '/login'"], key: [source.address, "request.headers['x-user']"], rate: {requests: 5, per: 1m}},
+  {name: body, when: ["request.path == '/body'"], key: ["request.json['user']", "request.headers['content-type']"], rate: {requests: 5, per: 1m}},
+  {name: proxy, when: ["request.path == '/proxy'"], key: ["request.headers['host']", "request.headers['x-forwarded-for']"], rate: {requests: 5, per: 1m}}]}}`
+	inFolderWith(t, map[string]string{"web.yaml": policy})
+	for step, want := range map[string]string{
+		"request: {source: 10.1.2.3}, expect: {status: 200}":                  "a_test.yaml:3: step: no limit applies to GET example.com/ from 10.1.2.3",
+		"request: {source: 10.1.2.3}, expect: {outcome: not_limited}":         "",
+		"request: {path: /login, headers: {x-usr: a}}, expect: {status: 200}": "request.headers['x-user'] is empty in the key of shop/web/login",
+		"request: {path: /login}, expect: {emptyKey: true}":                   "",
+		"request: {path: /body, json: {usr: a}}, expect: {status: 200}":       "request.json['user'] is empty",
+		"request: {path: /body, json: {user: a}}, expect: {emptyKey: false}":  "",
+	} {
+		text := "policies: web.yaml\ntests: [{name: a, steps: [{request: {path: /proxy}, expect: {status: 200}},\n  {" + step + "}]}]"
+		if err := os.WriteFile("a_test.yaml", []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for _, strict := range []bool{false, true} {
+			out, passed := runTests(t, plugin.Test{Paths: []string{"."}, Strict: strict})
+			if passed != (want == "" || !strict) || !strings.Contains(out, want) {
+				t.Errorf("%s, strict %t: want the warning %q, got\n%s", step, strict, want, out)
+			}
 		}
 	}
 }

@@ -102,6 +102,9 @@ func (s *suite) prepare(step *testfile.Step) error {
 	if err := checkFrontEnd(s.FrontEnd, r, limits); err != nil {
 		return r.Errorf("%w", err)
 	}
+	if s.FrontEnd != nil && s.FrontEnd.Name == "http-api" { // a program sends only the headers that it names
+		r.ProxyHeaders = nil
+	}
 	r.Fields.JWT = deliveredClaims(r.Fields.JWT, s.FrontEnd, isAttached(s.snapshot, r.Domain))
 	if e.Limit.Text != "" {
 		if l, err := completeName(&e.Limit, limits); err != nil {

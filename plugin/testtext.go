@@ -86,6 +86,9 @@ func testAnswerText(a *testfile.Answer) string {
 	if a.WouldDeny != nil {
 		text += ", wouldDeny: [" + strings.Join(a.WouldDeny, ", ") + "]"
 	}
+	if a.EmptyKey != "" {
+		text += ", emptyKey: true"
+	}
 	if !a.Limited {
 		return text + "} no limit applied; kubectl sluice explain shows why"
 	}
@@ -124,6 +127,9 @@ func (r *testResult) text() string {
 		for _, l := range f.Limits {
 			line("  limit:    %s", l)
 		}
+	}
+	for _, warning := range r.Warnings {
+		line("  warning:  %s", warning)
 	}
 	return b.String()
 }

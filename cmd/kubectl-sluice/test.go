@@ -31,12 +31,13 @@ Usage:
   kubectl sluice test PATH... [flags]
 
 Examples:
-  kubectl sluice test policies/
+  kubectl sluice test --strict policies/
   kubectl sluice test policies/tests/login_test.yaml -v --run sixth
 `,
 	read: func(set *pflag.FlagSet) func([]string) (plugin.Command, error) {
 		var c plugin.Test
 		set.BoolVarP(&c.Verbose, "verbose", "v", false, "also list the tests that pass")
+		set.BoolVar(&c.Strict, "strict", false, "fail a test with a warning: a step that reaches no limit or has an empty key, and does not expect that")
 		pattern := set.StringP("run", "r", "", "run only the tests whose names match this `regexp`")
 		return func(args []string) (_ plugin.Command, err error) {
 			if c.Paths = args; len(args) == 0 {

@@ -154,6 +154,14 @@ func (n node) number(lowest, highest int64) int64 {
 	return number
 }
 
+func (n node) boolean() bool {
+	value, err := strconv.ParseBool(n.text())
+	if err != nil {
+		n.fail("%.40q: write true or false", n.yaml.Value)
+	}
+	return value
+}
+
 var withoutUnit = regexp.MustCompile(`^[0-9.]{1,12}$`)
 
 func (n node) duration() time.Duration {

@@ -11,6 +11,7 @@ import (
 	"net/netip"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -249,6 +250,13 @@ func (r *Request) setDefaults() {
 	}
 	f.Method, f.Path = cmp.Or(f.Method, http.MethodGet), cmp.Or(f.Path, "/")
 	f.Host, f.Source.Address = cmp.Or(f.Host, f.Headers["host"], "example.com"), cmp.Or(f.Source.Address, "192.0.2.1")
+	r.ProxyHeaders = map[string]string{"host": f.Host, "x-forwarded-for": f.Source.Address, "x-forwarded-proto": "https"}
+	if r.Body != nil {
+		r.ProxyHeaders["content-length"] = strconv.Itoa(len(r.Body))
+	}
+	if json.Valid(r.Body) {
+		r.ProxyHeaders["content-type"] = "application/json"
+	}
 }
 
 func readDescriptors(n node) (all []requestjson.Descriptor) {
@@ -308,7 +316,8 @@ func readExpect(n node) (e Expect) {
 				n.fail("the header Retry-After has whole seconds: round up, to at least 1s")
 			}
 		},
-		"waited": func(n node) { e.Waited = new(n.duration()) },
+		"waited":   func(n node) { e.Waited = new(n.duration()) },
+		"emptyKey": func(n node) { e.EmptyKey = new(n.boolean()) },
 		"wouldDeny": func(n node) {
 			e.WouldDeny = []Value{}
 			for _, item := range n.oneOrMore() {

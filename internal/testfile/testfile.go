@@ -50,6 +50,9 @@ type Test struct {
 	Name  string
 	Start time.Time
 	Steps []Step
+
+	// Doubts are set by a run. They name the steps that may have passed by accident.
+	Doubts []error
 }
 
 // Step sends a request once or several times. Steps that repeat the previous request share its Request.
@@ -74,6 +77,9 @@ type Request struct {
 	Fields  requestjson.Request // without JSON, which the front end reads from Body
 	Body    []byte
 	MaxWait time.Duration
+
+	// ProxyHeaders are those that a client or a proxy adds by itself. Fields.Headers replace them.
+	ProxyHeaders map[string]string
 }
 
 // Response is what the application answers to an admitted request.
@@ -96,6 +102,7 @@ type Expect struct {
 	Waited     *time.Duration
 	WouldDeny  []Value // empty but not nil: no limit would
 	Remaining  []Remaining
+	EmptyKey   *bool
 }
 
 // Remaining is what is left of a limit after the last request of a step.
@@ -114,6 +121,7 @@ type Answer struct {
 	RetryAfter time.Duration
 	Waited     time.Duration
 	WouldDeny  []string
+	EmptyKey   string  // describes a part of a key that has no value, or is ""
 	Counts     []Count // only for the last request of a step, and for one that fails
 }
 
@@ -140,6 +148,7 @@ func (s *Step) Accepts(a *Answer) bool {
 		e.Status != 0 && e.Status != a.Status,
 		e.Limit.Text != "" && e.Limit.Text != a.Limit,
 		e.RetryAfter != 0 && e.RetryAfter != a.RetryAfter,
+		e.EmptyKey != nil && *e.EmptyKey != (a.EmptyKey != ""),
 		e.Waited != nil && *e.Waited != a.Waited:
 		return false
 	case denied && e.Status == s.Response.Status && e.Outcome == "" && e.Limit.Text == "" && e.RetryAfter == 0:
@@ -152,6 +161,21 @@ func (s *Step) Accepts(a *Answer) bool {
 		names = append(names, v.Text)
 	}
 	return slices.Equal(distinct(names), distinct(a.WouldDeny))
+}
+
+// Doubt says why an accepted answer may not show what its author means, or returns nil.
+func (s *Step) Doubt(a *Answer) error {
+	switch {
+	case !a.Limited && s.Expect.Outcome != request.NotLimited.String():
+		sent := "its descriptors"
+		if f := &s.Request.Fields; f.Method != "" {
+			sent = fmt.Sprintf("%s %s%.200s from %s", f.Method, f.Host, f.Path, f.Source.Address)
+		}
+		return s.Errorf("no limit applies to %s: write the whole request, or expect outcome: not_limited", sent)
+	case a.EmptyKey != "" && s.Expect.EmptyKey == nil && a.Reason == "": // a request that is refused as invalid needs no key
+		return s.Errorf("%s: add that value to the request, or expect emptyKey: true", a.EmptyKey)
+	}
+	return nil
 }
 
 func distinct(all []string) []string { return slices.Compact(slices.Sorted(slices.Values(all))) }

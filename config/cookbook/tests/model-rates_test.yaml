@@ -3,37 +3,37 @@ tests:
 - name: each family of models has its own rate
   steps:
   # Unknown and missing names share the lowest rate.
-  - request: {method: POST, path: /v1/chat/completions, json: {model: gpt-5-pro}}
+  - request: {method: POST, claims: {org: acme}, path: /v1/chat/completions, json: {model: gpt-5-pro}}
     repeat: 10
     expect: {outcome: admitted}
-  - request: {method: POST, path: /v1/chat/completions, json: {model: gpt-5-mini-pro}}
+  - request: {method: POST, claims: {org: acme}, path: /v1/chat/completions, json: {model: gpt-5-mini-pro}}
     repeat: 10
     expect: {outcome: admitted}
   - expect: {status: 429, limit: by-body}
-  - request: {method: POST, path: /v1/chat/completions, json: {model: ""}}
+  - request: {method: POST, claims: {org: acme}, path: /v1/chat/completions, json: {model: ""}}
     expect: {status: 429, limit: by-body}
-  - request: {method: POST, path: /v1beta/interactions, json: {model: gemini-2.5-pro}}
+  - request: {method: POST, claims: {org: acme}, path: /v1beta/interactions, json: {model: gemini-2.5-pro}}
     expect: {status: 429, limit: by-body}
   # A dated name belongs to its family.
-  - request: {method: POST, path: /v1/chat/completions, json: {model: claude-sonnet-4-5}}
+  - request: {method: POST, claims: {org: acme}, path: /v1/chat/completions, json: {model: claude-sonnet-4-5}}
     repeat: 50
     expect: {outcome: admitted}
-  - request: {method: POST, path: /v1/chat/completions, json: {model: claude-sonnet-4-5-20250929}}
+  - request: {method: POST, claims: {org: acme}, path: /v1/chat/completions, json: {model: claude-sonnet-4-5-20250929}}
     repeat: 50
     expect: {outcome: admitted}
   - expect: {status: 429, limit: by-body}
-  - request: {method: POST, path: /v1/chat/completions, json: {model: gpt-5-mini}}
+  - request: {method: POST, claims: {org: acme}, path: /v1/chat/completions, json: {model: gpt-5-mini}}
     repeat: 600
     expect: {outcome: admitted}
   - expect: {status: 429, limit: by-body}
   # An upload is not refused, although it is no JSON.
   - request: {method: POST, path: /upload/v1beta/files, body: an image}
     expect: {outcome: not_limited}
-  - request: {method: POST, path: "/v1beta/models/gemini-2.5-pro:generateContent"}
+  - request: {method: POST, claims: {org: acme}, path: "/v1beta/models/gemini-2.5-pro:generateContent"}
     repeat: 20
     expect: {outcome: admitted}
   - expect: {status: 429, limit: by-path}
-  - request: {method: POST, path: "/v1beta/models/gemini-2.5-flash:streamGenerateContent"}
+  - request: {method: POST, claims: {org: acme}, path: "/v1beta/models/gemini-2.5-flash:streamGenerateContent"}
     repeat: 600
     expect: {outcome: admitted}
   - expect: {status: 429, limit: by-path}

@@ -1,11 +1,16 @@
 package policytest
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/testfile"
@@ -23,7 +28,12 @@ type exchange struct {
 
 func newExchange(r *testfile.Request, response *testfile.Response) (*exchange, error) {
 	x := &exchange{req: request.Request{Domain: r.Domain, Cost: 1, MaxWait: limit.Span(r.MaxWait)}, response: response}
-	if err := r.Fields.Fill(&x.req, &x.http); err != nil {
+	fields := r.Fields
+	if r.ProxyHeaders != nil {
+		fields.Headers = maps.Clone(r.ProxyHeaders)
+		maps.Copy(fields.Headers, r.Fields.Headers)
+	}
+	if err := fields.Fill(&x.req, &x.http); err != nil {
 		return nil, err
 	}
 	if route, ok := request.ParseRoute(r.Domain); ok {
@@ -117,6 +127,32 @@ func (x *exchange) answer() testfile.Answer {
 		}
 	}
 	return a
+}
+
+// emptyKey describes the first part of a key that is empty for a request, or returns "".
+func (n *node) emptyKey(x *exchange) string {
+	domain := n.engine.Snapshot().Domain(x.req.Domain)
+	if domain == nil {
+		return ""
+	}
+	matcher := match.Matcher{Now: n.now}
+	charges, _ := matcher.Match(domain, match.Seed{}, &x.req, nil)
+	for _, c := range charges {
+		at := slices.IndexFunc(domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == c.Limit })
+		if at < 0 {
+			continue
+		}
+		in := expression.Input{HTTP: x.req.HTTP}
+		if c.Descriptor != match.AllDescriptors {
+			in.Descriptor = &x.req.Descriptors[c.Descriptor]
+		}
+		for _, key := range domain.Limits[at].Key {
+			if part, _ := key.Eval(&in); part == "" { // an enforcer takes a failure for empty too
+				return fmt.Sprintf("%s is empty in the key of %s", key.Source(), quotafields.FullName(c.Quota))
+			}
+		}
+	}
+	return ""
 }
 
 // counts returns the balances of the limits that applied to a request. Its verdicts would lack the cost of the response.

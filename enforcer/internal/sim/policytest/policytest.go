@@ -14,7 +14,7 @@ import (
 )
 
 // Run runs a test on a new enforcer, and returns its first unexpected answer or nil. An error means that the test has no
-// result.
+// result. It sets the test's Doubts.
 func Run(ctx context.Context, snapshot *policy.Snapshot, t *testfile.Test) (*testfile.Failure, error) {
 	n, err := newNode(snapshot, limit.Instant(t.Start.UnixNano()))
 	if err != nil {
@@ -23,7 +23,7 @@ func Run(ctx context.Context, snapshot *policy.Snapshot, t *testfile.Test) (*tes
 	defer n.close()
 	for i := range t.Steps {
 		s := &t.Steps[i]
-		if failure, err := n.play(ctx, s); err != nil {
+		if failure, err := n.play(ctx, t, s); err != nil {
 			return nil, s.Errorf("%w", err)
 		} else if failure != nil {
 			return failure, nil
@@ -38,7 +38,8 @@ func Run(ctx context.Context, snapshot *policy.Snapshot, t *testfile.Test) (*tes
 }
 
 // play sends the requests of a step, up to the first unexpected answer.
-func (n *node) play(ctx context.Context, s *testfile.Step) (*testfile.Failure, error) {
+func (n *node) play(ctx context.Context, t *testfile.Test, s *testfile.Step) (*testfile.Failure, error) {
+	var emptyKey string // the same for all requests of the step
 	for number, pause := 1, s.After; number <= s.Repeat; number, pause = number+1, s.Every {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -51,7 +52,11 @@ func (n *node) play(ctx context.Context, s *testfile.Step) (*testfile.Failure, e
 		if err != nil {
 			return nil, err
 		}
+		if number == 1 {
+			emptyKey = n.emptyKey(x)
+		}
 		got := x.answer()
+		got.EmptyKey = emptyKey
 		n.limited = n.limited || got.Limited
 		accepted := s.Accepts(&got)
 		if accepted && number < s.Repeat {
@@ -62,6 +67,9 @@ func (n *node) play(ctx context.Context, s *testfile.Step) (*testfile.Failure, e
 		}
 		if !accepted || !s.AcceptsCounts(got.Counts) {
 			return &testfile.Failure{Step: s, Number: number, Time: sent.Time().In(time.UTC), Got: got}, nil
+		}
+		if doubt := s.Doubt(&got); doubt != nil {
+			t.Doubts = append(t.Doubts, doubt)
 		}
 	}
 	return nil, nil //nolint:nilnil // all answers are as expected
