@@ -90,7 +90,7 @@ func afterPrefix(line string) string {
 		if i < 0 || i+1 == len(line) || strings.HasSuffix(line[:i], `="`) || strings.Contains(line[:i], `,"`) {
 			break
 		}
-		if line = line[i+1:]; isEnvoy(line) || isMessage(line) || strings.HasPrefix(line, `{"`) {
+		if line = line[i+1:]; isEnvoy(line) || isALB(line) || isMessage(line) || strings.HasPrefix(line, `{"`) {
 			return line
 		}
 	}

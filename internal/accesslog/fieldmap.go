@@ -14,6 +14,7 @@ type role int
 const (
 	startRole role = iota
 	endRole
+	dateRole // the day of a time that has only the clock
 	clientRole
 	requestRole // the request line
 	methodRole

@@ -46,7 +46,8 @@ type fields struct {
 	found   names     // of all inputs if there is a map, and otherwise of the current one
 	name    []byte    // of the current field
 
-	fractions bool // a time of the current input has had a fraction above zero
+	columns   []string // from the last heading of CloudFront in the current input, or nil
+	fractions bool     // a time of the current input has had a fraction above zero
 }
 
 type values struct {

@@ -21,6 +21,8 @@ const (
 	EnvoyGateway Format = "envoy-gateway" // JSON
 	Traefik      Format = "traefik"       // JSON; its default text is Combined
 	Caddy        Format = "caddy"         // JSON
+	ALB          Format = "aws-alb"       // AWS's Application Load Balancer
+	CloudFront   Format = "cloudfront"    // standard logs, as text or JSON
 
 	// Mapped is JSON or CSV that Options.Fields describe. It is not a value for Options.Format.
 	Mapped Format = "mapped fields"
@@ -30,7 +32,7 @@ const (
 func Formats() []string {
 	return []string{
 		string(Combined), string(IngressNginx), string(NginxJSON), string(HAProxy),
-		string(Envoy), string(Istio), string(EnvoyGateway), string(Traefik), string(Caddy),
+		string(Envoy), string(Istio), string(EnvoyGateway), string(Traefik), string(Caddy), string(ALB), string(CloudFront),
 	}
 }
 
@@ -57,6 +59,12 @@ func (f *fields) parsePlain(line string) (err error) {
 		return f.parseJSON(line)
 	case isEnvoy(line):
 		err = f.parseEnvoy(line)
+	case isALB(line):
+		err = f.parseALB(line)
+	case strings.HasPrefix(line, cloudFrontHeading):
+		return errMessage
+	case f.isCloudFront(line):
+		err = f.parseCloudFront(line)
 	case isMessage(line): // a message can quote a request
 		return errMessage
 	default:
@@ -111,6 +119,7 @@ var banners = []string{
 	"-----", "NGINX Ingress controller", "Release: ", "Build: ", "Repository: ", "nginx version: ",
 	"[NOTICE] ", "[WARNING] ", "[ALERT] ", // HAProxy
 	"Defaulted container ", "==> ", // kubectl, tail
+	"#Version:", // CloudFront
 }
 
 func isBanner(line string) bool {

@@ -18,13 +18,14 @@ type object struct {
 	start, end, duration, status string
 	message                      bool   // the line has a level or a message
 	nginx                        bool   // the line has remote_addr
+	cloudFront                   bool   // the line has one of its names
 	wrapper                      bool   // a collector has kept the original line, which is more reliable than its fields
 	logger                       string // Caddy
 	clientHost                   string // Traefik
 }
 
 // parseJSON reads the JSON of any proxy. Their names for a value don't overlap, so one pass also finds the format.
-// Only nginx needs a second pass, because its users choose the names.
+// Only nginx and CloudFront need a second pass, because their users choose the fields.
 func (f *fields) parseJSON(line string) error {
 	var o object
 	s := scanner{text: line, scratch: &f.scratch}
@@ -35,6 +36,11 @@ func (f *fields) parseJSON(line string) error {
 			f.setTraefik(&o, key, value)
 		} else {
 			f.setMember(&o, key, value)
+		}
+	}
+	if o.cloudFront {
+		if err := f.parseMapped(cloudFrontFields, line); !errors.Is(err, errFields) {
+			return err
 		}
 	}
 	// The first pass stops at an escape that only nginx writes.
@@ -130,6 +136,8 @@ func (f *fields) setMember(o *object, key, value string) {
 		o.wrapper = true
 	case "remote_addr":
 		o.nginx = true
+	case "x-edge-location", "cs-uri-stem", "c-ip":
+		o.cloudFront = true
 	case "logger":
 		o.logger = value
 	case "ts":

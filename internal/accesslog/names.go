@@ -1,7 +1,9 @@
 package accesslog
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -62,7 +64,7 @@ var usualNames = []struct {
 	value, endings string
 	needed         bool // the example has the value even without a guess
 }{
-	{"time", "starttimestamp starttime timestamp ^time ^timeiso8601 ^timelocal ^ts datetime ^date", true},
+	{"time", "starttimestamp starttime requestcreationtime requesttimestamp timeiso8601 timelocal ^timestamp timestamp ^time ^ts datetime ^date", true},
 	{"client", "clientip remoteaddr remoteaddress remoteip sourceip clientaddress ^ip ^client", true},
 	{"request", "^request", false},
 	{"method", "method ^verb", false},
@@ -73,11 +75,12 @@ var usualNames = []struct {
 	{"header." + forwardedFor, "forwardedfor", false},
 }
 
-// exampleFlags returns the flags that probably read a log with these names.
+// exampleFlags returns the flags that probably read a log with these names. It avoids the times that a collector may have added.
 func (n names) exampleFlags() string {
 	var flags []string
+	original := slices.DeleteFunc(slices.Clone(n), func(name string) bool { return name == "@timestamp" || isIngestionTime(name) })
 	for _, usual := range usualNames {
-		switch name := n.endingWith(usual.endings); {
+		switch name := cmp.Or(original.endingWith(usual.endings), n.endingWith(usual.endings)); {
 		case strings.ContainsFunc(name, func(r rune) bool { return !isWordRune(r) && !strings.ContainsRune("@._-", r) }):
 			flags = append(flags, "--field '"+usual.value+"="+strings.ReplaceAll(name, "'", `'\''`)+"'")
 		case name != "":
@@ -87,6 +90,21 @@ func (n names) exampleFlags() string {
 		}
 	}
 	return strings.Join(flags, " ")
+}
+
+// isIngestionTime reports whether a field seems to say when a log store has received the line.
+var isIngestionTime = regexp.MustCompile(`(?i)^@?(received?|observed|collected|indexed)[_.]?(time|at)|ingest(ed|ion|[_.]?time)`).MatchString
+
+// checkTimeField warns if the user has named such a field as the time of the requests.
+func (p *parser) checkTimeField() {
+	if p.fields.custom == nil || p.file > 0 {
+		return
+	}
+	for _, f := range p.fields.custom.fields {
+		if f.isTime() && isIngestionTime(f.name) {
+			p.warn("is read by %s, which seems to be the time of ingestion. Its batches look like bursts, so name the time of the request", f.name)
+		}
+	}
 }
 
 // endingWith returns the first name with the first of some endings that any name has, or "".

@@ -70,6 +70,7 @@ func newParser(o *Options, files int, summary *Summary, s *sorter) *parser {
 func (p *parser) begin(file int, name string) {
 	p.file, p.name, p.number, p.counted, p.plain, p.pods = file, name, 0, lineCounts{}, nil, map[string]*stream{}
 	p.table, p.spread, p.fields.fractions = table{}, false, false
+	p.fields.columns = nil
 	if p.fields.custom == nil {
 		p.fields.found = nil
 	}
@@ -96,6 +97,7 @@ func (p *parser) end() {
 	if original := p.copies.end(p.name); original != "" {
 		p.warn("begins with the same requests as %s. If it is a copy, name only one of them, or their requests count twice", original)
 	}
+	p.checkTimeField()
 	longest := 0
 	for _, s := range p.pods {
 		longest = max(longest, s.lines)
@@ -150,6 +152,9 @@ func (p *parser) parse(line string) error {
 	}
 	if line = strings.TrimSpace(line); line == "" {
 		return nil
+	}
+	if columns, ok := strings.CutPrefix(line, cloudFrontHeading); ok {
+		p.fields.columns = strings.Fields(strings.Clone(columns))
 	}
 	err := p.fields.parse(line)
 	if p.number <= sampledLines {

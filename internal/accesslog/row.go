@@ -53,6 +53,9 @@ func (f *fields) setRow(r *row) error {
 	if !has[startRole] && !has[endRole] || !hasRequest && (r.format == NginxJSON || !has[clientRole] && !has[hostRole] && !has[forwardedRole] && !has[headerRole]) {
 		return errFields
 	}
+	if r.format == CloudFront {
+		f.decodeCloudFront(r)
+	}
 	f.format, f.ended, f.client, f.host = r.format, has[endRole], v[clientRole], v[hostRole]
 	if err := f.setExportedTime(cmp.Or(v[startRole], v[endRole])); err != nil {
 		return err
