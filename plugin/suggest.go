@@ -36,12 +36,15 @@ type Suggest struct {
 	HideKeys   bool // replace the keys of clients by numbers, and show no agents or paths
 
 	HTML string // path of a page to write
+
+	// SpareScripts counts all clients for Untouched. By default, those far above every browser count only if it is 100.
+	SpareScripts bool
 }
 
 func (c Suggest) run(ctx context.Context, o *Options) error {
 	options := suggest.Options{
 		Key: c.Key, When: c.When, Untouched: c.Untouched, Headroom: c.Headroom, Name: c.Name, Namespace: o.Namespace, Domain: c.Domain,
-		Top: c.Top, MaxClients: c.MaxClients, HideKeys: c.HideKeys,
+		Top: c.Top, MaxClients: c.MaxClients, HideKeys: c.HideKeys, SpareScripts: c.SpareScripts,
 	}
 	if c.Target != "" {
 		a, err := parseTarget(c.Target, o.Namespace, "")

@@ -12,8 +12,9 @@ import (
 var suggestCommand = command{
 	name: "suggest", offline: true, namespace: "`namespace` of the policy (default: none, so kubectl apply chooses it)",
 	usage: `Prints a RateLimitPolicy with limits per second, minute and hour. They allow twice the peaks of the
-busiest browser in some access logs, and deny no request of at least 99% of all clients. It needs
-no cluster. A LOG may be compressed with gzip; - is standard input.
+busiest browser in some access logs, and deny no request of at least 99% of the clients. Scripts far
+above every browser are not spared. It needs no cluster.
+A LOG may be compressed with gzip; - is standard input.
 
 The policy goes to standard output, and is in mode Shadow. The clients' peaks, a tighter and a more
 generous candidate, and the clients that the policy would deny go to standard error.
@@ -32,6 +33,7 @@ Examples:
 		set.StringArrayVar(&c.Key, "key", nil, "`expression` that identifies a client, as in the key of a limit; repeat it for several parts")
 		set.StringArrayVar(&c.When, "when", nil, "`condition` that selects the requests to limit; repeat it for several, which must all hold")
 		untouched := set.String("untouched", "99%", "`percentage` of the clients that must have no denied request")
+		set.BoolVar(&c.SpareScripts, "spare-scripts", false, "let --untouched also spare scripts far above every browser, such as the customers of an API")
 		set.Float64Var(&c.Headroom, "headroom", plugin.DefaultHeadroom,
 			"`factor` between the peaks of ordinary clients and the limits; 0 gives the tightest limits that --untouched allows")
 		logFlags(set, &c.Logs)

@@ -1,6 +1,7 @@
 package suggest
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -36,6 +37,9 @@ const (
 	// minToJudge is the number of requests from which a lack of static files means something. A returning visitor has
 	// them in its cache.
 	minToJudge = 10
+
+	// hour is the index of that period.
+	hour = len(periods) - 1
 
 	// outlierFactor is how many times as busy as the 99th percentile of the browsers a browser may be, in one hour.
 	outlierFactor = 5
@@ -141,8 +145,23 @@ func classify(clients []*client, hasAgents bool) (byPaths bool) {
 			c.kind = Suspect
 		}
 	}
+	markDisguised(browsers)
 	markOutliers(slices.DeleteFunc(browsers, func(c *client) bool { return c.kind != Browser }))
 	return byPaths
+}
+
+// markDisguised makes suspects of a whole group that is far busier than all other browsers, and loads no static files.
+// Such a group would hide from markOutliers, because it raises the percentile.
+func markDisguised(browsers []*client) {
+	slices.SortFunc(browsers, func(a, b *client) int { return cmp.Compare(a.peaks[hour], b.peaks[hour]) })
+	aboveGap := false
+	for i := minToCompare; i < len(browsers); i++ {
+		c := browsers[i]
+		aboveGap = aboveGap || c.peaks[hour] > heavyFactor*max(minToJudge, browsers[i-1].peaks[hour])
+		if aboveGap && !c.loadsFiles() {
+			c.kind = Suspect
+		}
+	}
 }
 
 // markOutliers makes suspects of the browsers that are far busier than the rest, such as a scraper that renders pages.
@@ -151,7 +170,6 @@ func markOutliers(browsers []*client) {
 	if len(browsers) < minClients {
 		return
 	}
-	const hour = len(periods) - 1
 	peaks := make([]int64, len(browsers))
 	for i, c := range browsers {
 		peaks[i] = c.peaks[hour]

@@ -40,6 +40,9 @@ type Options struct {
 	// Untouched is the percentage of the clients that must have no denied request. It is above 0, and at most 100.
 	Untouched float64
 
+	// SpareScripts counts all clients for Untouched. By default, those far above every browser count only if it is 100.
+	SpareScripts bool
+
 	// Headroom is how many times the peaks of ordinary clients the limits are at least. With 0, they are the tightest
 	// that Untouched allows.
 	Headroom float64
@@ -202,8 +205,11 @@ func (m *measurement) coveredPeriods() (n int) {
 func (m *measurement) result(ctx context.Context, log *accesslog.Reader) (*Result, error) {
 	o, byPaths := m.options, classify(m.clients, m.observer.sawAgent)
 	sorted, covered := sortedPeaks(m.clients), m.coveredPeriods()
-	b := newBaseline(m.clients, choose(m.clients, sorted, covered, mayDeny(len(m.clients), o.Untouched)), covered)
-	if len(o.When) == 0 && isSmallSite(m.clients) { // a condition may select logins, which need far lower limits
+	ordinary, heavy := setAsideHeavy(m.clients, o)
+	// The heavy clients use up the denials that Untouched allows, so that no further ordinary client is denied in their place.
+	allowed := max(0, mayDeny(len(m.clients), o.Untouched)-(len(m.clients)-len(ordinary)))
+	b := newBaseline(ordinary, choose(ordinary, sortedPeaks(ordinary), covered, allowed), covered)
+	if len(o.When) == 0 && isSmallSite(ordinary) { // a condition may select logins, which need far lower limits
 		b.assumeVisitor()
 	}
 	limits := b.limits(o.Headroom)
@@ -232,7 +238,9 @@ func (m *measurement) result(ctx context.Context, log *accesslog.Reader) (*Resul
 	if o.HideKeys {
 		r.hideKeys()
 	}
-	r.Warnings, r.Assumptions, r.Hint = m.warnings(r), m.assumptions(r, &b, byPaths), staticHint(r)
+	r.Warnings = slices.Insert(m.warnings(r), 0, heavy.warnings(r.Clients, o.Untouched)...)
+	r.Assumptions = m.assumptions(r, &b, byPaths)
+	r.Hint = staticHint(r)
 	r.YAML = r.heading() + m.hopsComment() + o.domainComment() + o.manifest(limits)
 	var err error
 	r.Policy, err = yaml.YAMLToJSON([]byte(r.YAML))

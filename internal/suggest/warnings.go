@@ -9,7 +9,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/replay"
 )
 
-// FewClients is the kind of the warning that the busiest client decides the limits. The other kinds are those of replay.
+// FewClients is the kind of the warning that the busiest client decides the limits. Package replay has further kinds.
 const FewClients = "FewClients"
 
 // minClients is the number of clients below which a log says little about the next one.
