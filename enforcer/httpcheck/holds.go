@@ -112,7 +112,11 @@ func writeReserve(w http.ResponseWriter, s *scratch) {
 		if s.hold == "" {
 			return body
 		}
-		return append(strconv.AppendQuote(append(body[:len(body)-1], `,"hold":`...), s.hold), '}')
+		body = body[:len(body)-1]
+		if timeout, ok := s.ans.SlotTimeout(&s.req); ok {
+			body = strconv.AppendQuote(append(body, `,"slotTimeout":`...), timeout.Duration().String())
+		}
+		return append(strconv.AppendQuote(append(body, `,"hold":`...), s.hold), '}')
 	})
 }
 

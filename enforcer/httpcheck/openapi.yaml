@@ -494,6 +494,7 @@ components:
       properties:
         <<: *decisionFields
         hold: {type: string, description: Opaque text that is safe in a URL.}
+        slotTimeout: {type: string, description: "When the first slot of the hold returns unless it is renewed, such as 30s. It is absent without slots."}
     Done:
       type: object
       required: [outcome]

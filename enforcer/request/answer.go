@@ -177,3 +177,18 @@ type Quota struct {
 	// Shadow limits count and report their decisions, but never deny.
 	Shadow bool
 }
+
+// SlotTimeout returns when the first slot of a reservation returns unless it is renewed. Ok is false if it has no slot.
+func (a *Answer) SlotTimeout(req *Request) (first limit.Span, ok bool) {
+	first = limit.Forever
+	if req.MaxDuration > 0 {
+		first = req.MaxDuration
+	}
+	for _, v := range a.Applied {
+		if v.Quota.InFlight && !v.Denied && v.Quota.Per > 0 {
+			first = min(first, v.Quota.Per)
+			ok = true
+		}
+	}
+	return first, ok
+}

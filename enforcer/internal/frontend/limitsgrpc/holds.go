@@ -1,7 +1,6 @@
 package limitsgrpc
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -61,23 +60,11 @@ func (s *Service) Reserve(ctx context.Context, in *limitsv1.ReserveRequest) (*li
 	}
 	out := &limitsv1.ReserveResponse{Decision: c.decision(), Hold: s.callers.Bind(hold, namespace)}
 	if hold != "" {
-		out.SlotTimeout = c.slotTimeout()
-	}
-	return out, nil
-}
-
-// slotTimeout returns when the first slot of a reservation returns, or nil if it has no slot.
-func (c *check) slotTimeout() *durationpb.Duration {
-	first := limit.Forever
-	for _, v := range c.ans.Applied {
-		if v.Quota.InFlight && !v.Denied && v.Quota.Per > 0 {
-			first = min(first, v.Quota.Per, cmp.Or(c.req.MaxDuration, limit.Forever))
+		if timeout, ok := c.ans.SlotTimeout(&c.req); ok {
+			out.SlotTimeout = durationpb.New(timeout.Duration())
 		}
 	}
-	if first == limit.Forever {
-		return nil
-	}
-	return durationpb.New(first.Duration())
+	return out, nil
 }
 
 // Settle implements limitsv1.LimitsServer.
