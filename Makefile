@@ -56,6 +56,10 @@ build: ## Build bin/manager, bin/enforcer, bin/kubectl-sluice and bin/local/loca
 module: ## Build the module for Envoy, bin/module/ARCH/libsluice.so; MODULE='amd64 arm64' selects architectures
 	@LDFLAGS='$(LDFLAGS)' hack/module.sh $(MODULE)
 
+.PHONY: packages
+packages: ## Build the packages for Python and TypeScript in bin/packages/dist; needs Python and npm
+	hack/packages.sh build
+
 ##@ Install and release (IMAGES=--help lists the flags)
 
 .PHONY: deploy
@@ -122,11 +126,12 @@ generated: generate manifests docs tidy ## Check that generated files and go.mod
 	@test -z "$$(git status --porcelain)" || { git status --short; echo "generated: these files are not committed"; exit 1; }
 
 .PHONY: lint
-lint: $(LINT) bin/actionlint ## Run golangci-lint on all Go code, and actionlint on the GitHub workflows; needs a C compiler
+lint: $(LINT) bin/actionlint ## Lint all Go code, the GitHub workflows, and the packages for Python and TypeScript; needs a C compiler, Python and npm
 	@$(LINT) run $$(go list -e -f '{{.Dir}}' ./... | grep -v /enforcer/module$$)
 	for module in $(MODULES); do (cd $$module && "$(CURDIR)/$(LINT)" run ./...) || exit; done
 	CGO_ENABLED=1 GOFLAGS='$(GOFLAGS) -race' $(LINT) run ./enforcer/module # needs cgo, so it shares the build of make race
 	bin/actionlint
+	hack/packages.sh lint
 
 .PHONY: test
 test: bin/local/suite ## Run the tests that need only Go
@@ -163,7 +168,7 @@ robustness: bin/local/suite ## Check the guarantees under faults with real enfor
 		-seeds $(or $(SEEDS),$(call length,4,20)) -first $(or $(FIRST),1) -script "$$SCRIPT" $(ROBUSTNESS)
 
 .PHONY: robustness-sim
-robustness-sim: ## Check the same in virtual time (a second of CPU for each seed); the same variables, with SEEDS=2000
+robustness-sim: ## Check the same in virtual time (about 2 s of CPU for each seed); the same variables, with SEEDS=2000
 	go -C enforcer/internal/sim/robustness/simulated test -run TestSeeds -timeout 0 \
 		-seeds $(or $(SEEDS),2000) -first $(or $(FIRST),1) -script "$$SCRIPT" $(ROBUSTNESS)
 
@@ -231,10 +236,6 @@ gateway-envoys: build module ## Repeat the tests of bodies and WebSockets with t
 .PHONY: traefik
 traefik: bin/local/suite build kube ## Follow a policy with targetRefs to a 429 of the real Traefik, which must be in PATH, and of Envoy with Istio's hook
 	@KUBEBUILDER_ASSETS="$(ASSETS)" SLUICE_PROGRAMS="$(CURDIR)/bin" $(SUITE) gateway $(ALONE) $(TEST)
-
-.PHONY: http-examples
-http-examples: bin/local/suite ## Type-check, lint and run the Python and TypeScript of docs/http.md; needs pip and npm
-	@tools=$$(test/openapi/tools/install.sh) && $(SUITE) examples $(ALONE) $(TEST) -tools "$$tools"
 
 .PHONY: alerts
 alerts: bin/local/suite ## Check the alerts with promtool, and run their tests

@@ -17,6 +17,8 @@ install() {
 prepare() {
   install 'command -v gcc' gcc libc6-dev         # for the race detector
   install 'python3 -m pip --version' python3-pip # Envoy comes in a Python package
+  install 'python3 -m ensurepip --version' python3-venv
+  install 'command -v npm' nodejs npm
   install 'command -v curl' curl                 # for the commands of docs/plans.md
   if can_install && ! command -v initdb >/dev/null && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; then
     install false postgresql-common

@@ -37,8 +37,6 @@ const (
 	Scale Name = "scale"
 	// Gateway has the tests with a real controller of the Gateway API.
 	Gateway Name = "gateway"
-	// Examples has the tests of programs in Python and TypeScript.
-	Examples Name = "examples"
 	// Monitoring has the tests with promtool.
 	Monitoring Name = "monitoring"
 	// Browser has the tests with Chromium.
@@ -47,7 +45,7 @@ const (
 	Cluster Name = "cluster"
 )
 
-var all = []Name{Quick, Integration, Checker, Long, Timing, Faults, Scale, Gateway, Examples, Monitoring, Browser, Cluster}
+var all = []Name{Quick, Integration, Checker, Long, Timing, Faults, Scale, Gateway, Monitoring, Browser, Cluster}
 
 // Variable is the environment variable that names the suite of a run.
 const Variable = "SLUICE_SUITE"

@@ -1,0 +1,39 @@
+#!/usr/bin/env bash
+# Builds or checks the packages for Python and TypeScript. It works on a copy in bin/packages, so the tree stays clean.
+#
+#   hack/packages.sh build    write the wheel and the npm archive to bin/packages/dist
+#   hack/packages.sh lint     lint and type-check the packages, and the drivers of their tests
+set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+work=$PWD/bin/packages
+export PIP_DISABLE_PIP_VERSION_CHECK=1
+
+copy_sources() {
+  mkdir -p "$work"
+  rm -rf "$work"/{python,typescript/{src,dist}}
+  cp -R packages/. "$work"
+  npm install --prefix "$work/typescript" --include=dev --no-package-lock --ignore-scripts --no-audit --no-fund --loglevel error
+  [[ -x $work/venv/bin/pip ]] || python3 -m venv "$work/venv"
+}
+
+build() {
+  rm -rf "$work/dist"
+  "$work/venv/bin/pip" wheel -q --no-deps --wheel-dir "$work/dist" "$work/python"
+  (cd "$work/typescript" && npm pack --loglevel warn --pack-destination "$work/dist")
+}
+
+lint() {
+  "$work/venv/bin/pip" install -q -r test/packages/testdata/requirements.txt
+  cp test/packages/testdata/driver.py "$work/python/src"
+  cp test/packages/testdata/driver.ts "$work/typescript" # the tests compile it against the installed package
+  cd "$work/python"
+  ../venv/bin/ruff check --no-respect-gitignore src
+  ../venv/bin/ruff format --no-respect-gitignore --diff src
+  ../venv/bin/mypy --cache-dir ../mypy src
+  npm run --prefix ../typescript --silent lint
+}
+
+case ${1-} in
+  build | lint) copy_sources; "$1" ;;
+  *) echo "usage: $0 build|lint" >&2; exit 2 ;;
+esac

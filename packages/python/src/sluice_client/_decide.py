@@ -1,0 +1,122 @@
+"""Checks and reservations: when to ask again, and when to fail open."""
+
+import math
+import re
+from collections.abc import Mapping
+from typing import Any
+
+import httpx
+
+from ._call import Call, Pool, Result, body_of, describe, parse_duration
+from ._errors import DeniedError, RejectedError, UnavailableError, UnknownDomainError
+from ._types import Decision, Request
+
+LONGEST_WAIT = 60.0  # seconds of one attempt; no limit allows more
+MAX_FAILURES = 3  # of a call that does not wait
+
+QUOTA_HEADER = re.compile("ratelimit|^retry-after|^x-should-retry$")
+
+
+class Decide(Call):
+    """A check or a reservation. It is repeated only if it has certainly charged nothing."""
+
+    decision: Decision
+
+    def __init__(
+        self,
+        pool: Pool,
+        domain: str,
+        request: Request | None,
+        cost: int,
+        wait: float,
+        fail_open: bool | None,
+        expires_after: float | None = None,
+    ) -> None:
+        if not 0 <= wait < math.inf:
+            raise ValueError(f"wait is {wait}: pass a number of seconds, or 0")
+        self.fields = dict(request or {})
+        for name in self.fields.keys() & {"cost", "wait", "timeout"}:
+            raise ValueError(f"the request has the field {name}: use the arguments of the call instead")
+        super().__init__(pool, wait or pool.timeout)
+        self.domain = domain
+        self.cost = cost
+        self.waits = wait > 0
+        self.answer: Mapping[str, Any] = {}
+        self._fails_open = not self.waits if fail_open is None else fail_open
+        self._expires_after = expires_after
+        self._failures = 0
+
+    def request(self) -> httpx.Request:
+        body = {**self.fields, "cost": self.cost}
+        wait = 0.0
+        if self.waits:
+            wait = min(self.time_left(), LONGEST_WAIT)
+            body["wait"] = f"{wait:.3f}s"
+        if self._expires_after is None:
+            return self.pool.request("check", self.domain, body, wait)
+        body["timeout"] = f"{self._expires_after:.3f}s"
+        body["keepEstimate"] = True  # the work may have been done, although its worker has crashed
+        return self.pool.request("reserve", self.domain, body, wait)
+
+    def read(self, result: Result) -> float | None:
+        if isinstance(result, httpx.TransportError):
+            was_sent = not isinstance(result, httpx.ConnectError | httpx.ConnectTimeout)
+            return self._failed(result, may_be_charged=was_sent)
+        answer = body_of(result)
+        status = result.status_code
+        if status == 200 and "outcome" in answer:
+            self._admitted(result, answer)
+            return None
+        if status in (429, 503) and answer.get("outcome") == "denied":
+            return self._denied(result, answer)
+        if status >= 500:  # a proxy on the way may have lost an enforcer's answer
+            return self._failed(result, may_be_charged=answer.get("status") != 503)
+        raise RejectedError(f"domain {self.domain!r}: {describe(result)}", 400 if status == 400 else 500)
+
+    def give_up(self, reason: str) -> None:
+        """Ends a call that no enforcer has decided."""
+        if not self._fails_open:
+            raise UnavailableError(f"no enforcer answers: {reason}", 503, {"retry-after": "1"})
+        self.pool.warn_rarely("no enforcer answers, so requests pass without a limit", reason)
+        self.decision = Decision("failed_open")
+
+    def _admitted(self, response: httpx.Response, answer: Mapping[str, Any]) -> None:
+        if response.headers.get("X-Sluice-Domain") != "unknown":
+            self.answer = answer
+            headers = quota_headers(response)
+            self.decision = Decision(answer["outcome"], answer.get("limit"), answer.get("remaining"), headers)
+            return
+        reason = f"no policy has the domain {self.domain!r}: correct it, or apply its policy"
+        if not self._fails_open:
+            raise UnknownDomainError(reason)
+        self.pool.warn_rarely("requests pass without a limit", reason)
+        self.decision = Decision("unknown_domain")
+
+    def _denied(self, response: httpx.Response, answer: Mapping[str, Any]) -> float:
+        unavailable = answer.get("unavailable") or response.status_code == 503
+        retry_after = parse_duration(answer["retryAfter"]) if "retryAfter" in answer else None
+        if self.waits and (unavailable or retry_after is not None):
+            pause = self.backoff(retry_after or 0)
+            if pause is not None:
+                return pause
+        if unavailable:
+            raise UnavailableError(answer["detail"], response.status_code, quota_headers(response))
+        error = DeniedError(answer["detail"], response.status_code, quota_headers(response))
+        error.limit = answer.get("limit")
+        error.retry_after = retry_after
+        error.on_deny = answer.get("onDeny")
+        raise error
+
+    def _failed(self, result: Result, *, may_be_charged: bool) -> float | None:
+        self._failures += 1
+        may_repeat = not may_be_charged and (self.waits or self._failures < MAX_FAILURES)
+        pause = self.backoff() if may_repeat else None
+        if pause is None:
+            self.give_up(describe(result))
+        elif self._failures >= MAX_FAILURES:
+            self.pool.warn_rarely("no enforcer answers, so waiting calls keep trying", describe(result))
+        return pause
+
+
+def quota_headers(response: httpx.Response) -> dict[str, str]:
+    return {name: value for name, value in response.headers.items() if QUOTA_HEADER.search(name)}

@@ -1,0 +1,127 @@
+"""Holds, with their renewals and their settlement."""
+
+import time
+from collections.abc import Mapping
+from typing import Any
+
+import httpx
+
+from ._call import Call, Result, describe, log, parse_duration
+from ._decide import Decide
+
+RENEWALS_PER_LIFETIME = 3  # so that there is time for retries
+SETTLE_PATIENCE = 10.0  # seconds; a pool replaces a crashed enforcer sooner
+
+
+class Reservation:
+    """The state of a hold. Its id is empty if the request has passed without a decision."""
+
+    def __init__(self, call: Decide, expires_after: float) -> None:
+        self.call = call
+        self.id: str = call.answer.get("hold", "")
+        self.timeout = f"{expires_after:.3f}s"
+        self.lifetime = parse_duration(call.answer.get("slotTimeout", self.timeout))
+        self.renewal_interval = self.lifetime / RENEWALS_PER_LIFETIME
+        self.expires_at = time.monotonic() + self.lifetime
+        self.lapsed = False
+        self.ended = False
+        self.settlement: dict[str, Any] = {"cost": call.cost}
+
+    def is_lost(self) -> bool:
+        if self.id and not self.ended and time.monotonic() > self.expires_at:
+            self.lapsed = True
+        return self.lapsed
+
+    def end(self) -> None:
+        if self.is_lost():
+            log.warning("a hold of %r was not renewed in time, so its work lost its slots", self.call.domain)
+        self.ended = True
+
+
+class Hold:
+    """The slots and the estimated cost of some work."""
+
+    def __init__(self, reservation: Reservation) -> None:
+        self.decision = reservation.call.decision
+        self._reservation = reservation
+
+    @property
+    def lost(self) -> bool:
+        """Whether the hold was not renewed in time. Other work may have its slots by now."""
+        return self._reservation.is_lost()
+
+    def report(
+        self,
+        *,
+        cost: int | None = None,
+        costs: Mapping[str, int] | None = None,
+        usage: Mapping[str, int | str] | None = None,
+        response: Mapping[str, Any] | None = None,
+    ) -> None:
+        """Sets what the work has really cost. It replaces the estimate when the block ends.
+
+        The arguments are the fields of a settlement in the HTTP API.
+        """
+        reservation = self._reservation
+        if reservation.ended:
+            raise RuntimeError("the hold is settled: call report inside the with block")
+        if cost is not None and (not isinstance(cost, int) or cost < 0):
+            raise ValueError(f"cost is {cost!r}: pass a whole number from 0")
+        fields = {"cost": cost, "costs": costs, "usage": usage, "response": response}
+        if usage is not None or response is not None:  # a cost expression may read the request too
+            fields["request"] = reservation.call.fields
+        reservation.settlement.update({name: value for name, value in fields.items() if value is not None})
+
+
+class Renew(Call):
+    """One renewal. It is repeated until the hold has expired."""
+
+    def __init__(self, reservation: Reservation) -> None:
+        super().__init__(reservation.call.pool, reservation.expires_at - time.monotonic())
+        self._reservation = reservation
+        self._sent_at = 0.0
+
+    def request(self) -> httpx.Request:
+        self._sent_at = time.monotonic()
+        return self.pool.request("renew", self._reservation.id, {"timeout": self._reservation.timeout})
+
+    def read(self, result: Result) -> float | None:
+        reservation = self._reservation
+        if reservation.ended:
+            return None
+        if isinstance(result, httpx.TransportError) or result.status_code >= 500:
+            return self.backoff()
+        if result.status_code != 200:
+            self.pool.warn_rarely("cannot renew a hold", describe(result))
+            reservation.lapsed = True
+        elif not reservation.is_lost():
+            reservation.expires_at = self._sent_at + reservation.lifetime
+        return None
+
+
+class Settle(Call):
+    """The settlement. Only the first one counts, so it is safe to repeat.
+
+    The work is done by now, so failures are logged, not raised.
+    """
+
+    def __init__(self, reservation: Reservation) -> None:
+        super().__init__(reservation.call.pool, SETTLE_PATIENCE)
+        self._reservation = reservation
+        self._body = reservation.settlement
+
+    def request(self) -> httpx.Request:
+        return self.pool.request("settle", self._reservation.id, self._body)
+
+    def read(self, result: Result) -> float | None:
+        call = self._reservation.call
+        status = 503 if isinstance(result, httpx.TransportError) else result.status_code
+        pause = self.backoff() if status >= 500 else None
+        if status == 200 or pause is not None:
+            return pause
+        log.warning("cannot settle a hold of %r, so its estimate counts: %s", call.domain, describe(result))
+        estimate = {"cost": call.cost}
+        if status == 400 and self._body != estimate:  # the report is invalid, but the slots must return
+            self._body = estimate
+            return 0
+        return None

@@ -1,0 +1,132 @@
+import { DeniedError, RejectedError, UnavailableError, UnknownDomainError } from "./errors.js";
+import type { Answer, Pool, Result } from "./pool.js";
+import { Backoff, formatDuration, parseDuration } from "./time.js";
+import type { CheckOptions, Decision, Request } from "./types.js";
+
+const longestWaitMs = 60_000; // of one attempt; no limit allows more
+const longestTimerMs = 2 ** 31 - 1;
+const maxFailures = 3; // of a call that does not wait
+
+/** A check or a reservation. It is repeated only if it has certainly charged nothing. */
+export class Decide {
+  readonly pool: Pool;
+  readonly domain: string;
+  readonly request: Request;
+  readonly cost: number;
+  /** Empty if the request has passed without a decision. */
+  answer: Answer = {};
+  readonly #waits: boolean;
+  readonly #failsOpen: boolean;
+  readonly #signal?: AbortSignal;
+  readonly #backoff: Backoff;
+  #failures = 0;
+
+  constructor(pool: Pool, domain: string, options: CheckOptions) {
+    const { cost = 1, waitMs = 0, failOpen, signal, ...request } = options;
+    if (typeof waitMs !== "number" || !(waitMs >= 0 && waitMs <= longestTimerMs)) {
+      throw new RangeError(`waitMs is ${waitMs}: pass a number of milliseconds, up to 24 days`);
+    }
+    if (!Number.isSafeInteger(cost)) throw new RangeError(`cost is ${cost}: pass a whole number`);
+    if ("wait" in request || "timeout" in request) {
+      throw new TypeError("the options have wait or timeout: pass waitMs or expiresAfterMs instead");
+    }
+    this.pool = pool;
+    this.domain = domain;
+    this.request = request;
+    this.cost = cost;
+    this.#waits = waitMs > 0;
+    this.#failsOpen = failOpen ?? !this.#waits;
+    this.#signal = signal;
+    this.#backoff = new Backoff(waitMs || pool.timeoutMs, signal);
+  }
+
+  run(action: "check" | "reserve", fields: object = {}): Promise<Decision> {
+    if (this.#waits) return this.#ask(action, fields);
+    return this.pool.inTurn(async () => {
+      // Otherwise the queue would only grow in an outage.
+      if (this.pool.isDown && this.#backoff.leftMs === 0) {
+        return this.#giveUp("the calls before this one have failed");
+      }
+      return this.#ask(action, fields);
+    });
+  }
+
+  async #ask(action: string, fields: object): Promise<Decision> {
+    for (;;) {
+      const waitMs = this.#waits ? Math.min(this.#backoff.leftMs, longestWaitMs) : 0;
+      const wait = waitMs > 0 ? formatDuration(waitMs) : undefined;
+      const body = { ...this.request, ...fields, cost: this.cost, wait };
+      const result = await this.pool.send(action, this.domain, body, waitMs, this.#signal);
+      const { status, answer, description } = result;
+      if (answer.outcome === "admitted" || answer.outcome === "not_limited") {
+        return this.#admit(answer.outcome, result);
+      }
+      if (result.failure) {
+        const repeats = await this.#pauseAfterFailure(result);
+        if (!repeats) return this.#giveUp(description);
+      } else if (answer.outcome === "denied" && (status === 429 || status === 503)) {
+        await this.#pauseOrDeny(result);
+      } else {
+        throw new RejectedError(
+          `domain ${JSON.stringify(this.domain)}: ${description}`,
+          status === 400 ? 400 : 500,
+        );
+      }
+    }
+  }
+
+  #admit(outcome: Decision["outcome"], { answer, headers }: Result): Decision {
+    if (headers["x-sluice-domain"] !== "unknown") {
+      this.answer = answer;
+      return { outcome, limit: answer.limit, remaining: answer.remaining, headers: quotaHeaders(headers) };
+    }
+    const reason = `no policy has the domain ${JSON.stringify(this.domain)}: correct it, or apply its policy`;
+    if (!this.#failsOpen) throw new UnknownDomainError(reason);
+    this.pool.warnRarely("requests pass without a limit", reason);
+    return { outcome: "unknown_domain", headers: {} };
+  }
+
+  async #pauseOrDeny({ status, answer, headers, description }: Result): Promise<void> {
+    const unavailable = answer.unavailable || status === 503;
+    const retryAfterMs = answer.retryAfter === undefined ? undefined : parseDuration(answer.retryAfter);
+    if (this.#waits && (unavailable || retryAfterMs !== undefined)) {
+      const repeats = await this.#backoff.pause(retryAfterMs);
+      if (repeats) return;
+    }
+    const message = answer.detail ?? description;
+    if (unavailable) throw new UnavailableError(message, status, quotaHeaders(headers));
+    const error = new DeniedError(message, status, quotaHeaders(headers));
+    error.limit = answer.limit;
+    error.retryAfterMs = retryAfterMs;
+    error.onDeny = answer.onDeny;
+    throw error;
+  }
+
+  /** Returns whether to ask again. */
+  async #pauseAfterFailure({ failure, description }: Result): Promise<boolean> {
+    this.#failures++;
+    if (failure === "maybe charged") return false;
+    if (this.#failures >= maxFailures) {
+      if (!this.#waits) return false;
+      this.pool.warnRarely("no enforcer answers, so waiting calls keep trying", description);
+    }
+    return this.#backoff.pause();
+  }
+
+  #giveUp(reason: string): Decision {
+    this.#signal?.throwIfAborted();
+    if (!this.#failsOpen) {
+      throw new UnavailableError(`no enforcer answers: ${reason}`, 503, { "retry-after": "1" });
+    }
+    this.pool.warnRarely("no enforcer answers, so requests pass without a limit", reason);
+    return { outcome: "failed_open", headers: {} };
+  }
+}
+
+function quotaHeaders(all: Result["headers"]): Record<string, string> {
+  const headers: Record<string, string> = {};
+  for (const [name, value] of Object.entries(all)) {
+    if (/ratelimit|^retry-after|^x-should-retry$/.test(name)) headers[name] = String(value);
+  }
+  return headers;
+}

@@ -1,0 +1,103 @@
+import { setTimeout } from "node:timers/promises";
+import type { Decide } from "./decide.js";
+import type { Result } from "./pool.js";
+import { Backoff, parseDuration } from "./time.js";
+import type { Decision, Hold, Report, Request } from "./types.js";
+
+const renewalsPerLifetime = 3; // so that there is time for retries
+const settlePatienceMs = 10_000; // a pool replaces a crashed enforcer sooner
+
+/** A hold, with its renewals and its settlement. The work has begun, so failures are logged, not thrown. */
+export class Reservation implements Hold {
+  readonly decision: Decision;
+  readonly #call: Decide;
+  /** Empty if the request has passed without a decision. */
+  readonly #id: string;
+  readonly #timeout: string;
+  readonly #lifetimeMs: number;
+  readonly #ended = new AbortController();
+  #expiresAt: number;
+  #lapsed = false;
+  #settlement: Report & { request?: Request };
+
+  constructor(call: Decide, decision: Decision, timeout: string) {
+    this.decision = decision;
+    this.#call = call;
+    this.#id = call.answer.hold ?? "";
+    this.#timeout = timeout;
+    this.#lifetimeMs = parseDuration(call.answer.slotTimeout ?? timeout);
+    this.#expiresAt = performance.now() + this.#lifetimeMs;
+    this.#settlement = { cost: call.cost };
+  }
+
+  get lost(): boolean {
+    if (this.#id && !this.#ended.signal.aborted && performance.now() > this.#expiresAt) this.#lapsed = true;
+    return this.#lapsed;
+  }
+
+  report(report: Report): void {
+    if (this.#ended.signal.aborted) throw new Error("the hold is settled: call report before the work ends");
+    if (typeof report !== "object") throw new TypeError("pass an object to report, such as { cost: 1234 }");
+    const cost = report.cost ?? this.#settlement.cost ?? 0;
+    if (!Number.isSafeInteger(cost) || cost < 0) {
+      throw new RangeError(`cost is ${cost}: pass a whole number from 0`);
+    }
+    this.#settlement = { ...this.#settlement, ...report, cost };
+    // A cost expression may read the request too.
+    if (report.usage || report.response) this.#settlement.request = this.#call.request;
+  }
+
+  async around<T>(work: (hold: Hold) => T | Promise<T>): Promise<T> {
+    if (!this.#id) return work(this);
+    this.#renew().catch((error) => {
+      if (!this.#ended.signal.aborted) this.#warn(`cannot be renewed: ${error}`);
+    });
+    try {
+      return await work(this);
+    } finally {
+      if (this.lost) this.#warn("was not renewed in time, so its work lost its slots");
+      this.#ended.abort();
+      await this.#settle();
+    }
+  }
+
+  /** Runs until the end of the work aborts it. */
+  async #renew(): Promise<never> {
+    const { signal } = this.#ended;
+    for (;;) {
+      await setTimeout(this.#lifetimeMs / renewalsPerLifetime, undefined, { signal, ref: false });
+      const patience = new Backoff(this.#expiresAt - performance.now(), signal);
+      const result = await this.#update("renew", { timeout: this.#timeout }, patience);
+      signal.throwIfAborted();
+      if (result.status !== 200) {
+        this.#call.pool.warnRarely("cannot renew a hold", result.description);
+        this.#lapsed = true;
+      } else if (!this.lost) {
+        this.#expiresAt = result.sentAt + this.#lifetimeMs;
+      }
+    }
+  }
+
+  async #settle(): Promise<void> {
+    const patience = new Backoff(settlePatienceMs);
+    const { status, description } = await this.#update("settle", this.#settlement, patience);
+    if (status === 200) return;
+    this.#warn(`cannot be settled, so its estimate counts: ${description}`);
+    // The report is invalid, but the slots must return.
+    if (status === 400) await this.#update("settle", { cost: this.#call.cost }, patience);
+  }
+
+  /** Renews or settles. Both are safe to repeat. */
+  async #update(action: string, body: object, patience: Backoff): Promise<Result & { sentAt: number }> {
+    for (;;) {
+      const sentAt = performance.now();
+      const result = await this.#call.pool.send(action, this.#id, body);
+      const repeats = result.failure && (await patience.pause());
+      if (!repeats) return { ...result, sentAt };
+    }
+  }
+
+  #warn(problem: string): void {
+    this.#call.pool.warn(`a hold of ${JSON.stringify(this.#call.domain)} ${problem}`);
+  }
+}

@@ -1,0 +1,167 @@
+import { readFileSync } from "node:fs";
+import { Agent, buildConnector, request } from "undici";
+import { type DeniedError, RejectedError } from "./errors.js";
+import type { ClientOptions } from "./types.js";
+
+const maxBody = 64 * 1024; // bytes that an enforcer accepts
+const warningIntervalMs = 10_000;
+
+/**
+ * The calls without a wait that run at once. Otherwise a flood would overload this process, and its calls
+ * would time out and fail open.
+ */
+const maxParallel = 64;
+
+/** The JSON of an answer. It is empty for the error page of a proxy. */
+export interface Answer {
+  outcome?: "admitted" | "not_limited" | "denied";
+  status?: number;
+  detail?: string;
+  limit?: string;
+  remaining?: number;
+  retryAfter?: string;
+  unavailable?: boolean;
+  onDeny?: DeniedError["onDeny"];
+  hold?: string;
+  slotTimeout?: string;
+}
+
+/** The result of one attempt. */
+export interface Result {
+  /** 0 if there was no answer. */
+  status: number;
+  headers: Record<string, string | string[] | undefined>;
+  answer: Answer;
+  description: string;
+  /** Set if no enforcer has decided the attempt. */
+  failure?: "not charged" | "maybe charged";
+}
+
+class ConnectError extends Error {}
+
+/** The connections to the enforcers. */
+export class Pool {
+  readonly timeoutMs: number;
+  readonly warn: (message: string) => void;
+  readonly #url: string;
+  readonly #tokenFile?: string;
+  readonly #reused: Agent;
+  readonly #unshared: Agent;
+  readonly #warnedAt = new Map<string, number>();
+  readonly #queue: (() => void)[] = [];
+  #running = 0;
+  #failuresInARow = 0;
+
+  constructor(options: ClientOptions) {
+    const url = options.url ?? process.env.SLUICE_URL ?? "";
+    if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
+      throw new TypeError("set url or SLUICE_URL to an address such as http://sluice.sluice-system:8080");
+    }
+    this.timeoutMs = options.timeoutMs ?? 1500;
+    if (!Number.isInteger(this.timeoutMs) || this.timeoutMs <= 0) {
+      throw new RangeError(`timeoutMs is ${this.timeoutMs}: pass a positive whole number`);
+    }
+    this.#url = url.replace(/\/$/, "");
+    this.#tokenFile = options.tokenFile ?? process.env.SLUICE_TOKEN_FILE;
+    this.warn = options.warn ?? ((message) => console.warn(`sluice: ${message}`));
+    const connector = buildConnector({ ...options.tls, timeout: this.timeoutMs });
+    const connect: buildConnector.connector = (target, done) =>
+      connector(target, (error, socket) => {
+        if (error) done(new ConnectError(error.message || String(error)), null);
+        else done(null, socket);
+      });
+    this.#reused = new Agent({ connect });
+    // A waiting call gets a new connection. A stopping enforcer may close an old one just as the call is
+    // sent, and the client could not tell whether it was charged.
+    this.#unshared = new Agent({ connect, pipelining: 0 });
+  }
+
+  /** Whether more attempts have failed in a row than one stall of this process explains. */
+  get isDown(): boolean {
+    return this.#failuresInARow > maxParallel;
+  }
+
+  /** Runs a call once fewer than maxParallel others run. */
+  async inTurn<T>(call: () => Promise<T>): Promise<T> {
+    if (this.#running < maxParallel) this.#running++;
+    else await new Promise<void>((resolve) => this.#queue.push(resolve));
+    try {
+      return await call();
+    } finally {
+      const next = this.#queue.shift();
+      if (next) next();
+      else this.#running--;
+    }
+  }
+
+  /** Makes one attempt. It throws only if the call is invalid or cancelled. */
+  async send(
+    action: string,
+    subject: string,
+    fields: object,
+    waitMs = 0,
+    signal?: AbortSignal,
+  ): Promise<Result> {
+    const url = `${this.#url}/v1/${action}/${encodeURIComponent(subject)}`;
+    const body = encode(fields);
+    const headers: Record<string, string> = { "content-type": "application/json" };
+    if (this.#tokenFile) {
+      headers["sluice-token"] = readFileSync(this.#tokenFile, "utf8").trim(); // the kubelet replaces the file
+    }
+    signal?.throwIfAborted();
+    let result: Result;
+    try {
+      const response = await request(url, {
+        method: "POST",
+        headers,
+        body,
+        signal,
+        dispatcher: waitMs > 0 ? this.#unshared : this.#reused,
+        headersTimeout: Math.ceil(this.timeoutMs + waitMs),
+        bodyTimeout: this.timeoutMs,
+      });
+      result = resultOf(response.statusCode, response.headers, await response.body.text());
+    } catch (error) {
+      signal?.throwIfAborted();
+      const failure = error instanceof ConnectError ? "not charged" : "maybe charged";
+      result = { status: 0, headers: {}, answer: {}, description: String(error), failure };
+    }
+    this.#failuresInARow = result.failure ? this.#failuresInARow + 1 : 0;
+    return result;
+  }
+
+  warnRarely(message: string, detail: string): void {
+    const now = performance.now();
+    if (now < (this.#warnedAt.get(message) ?? -Infinity) + warningIntervalMs) return;
+    this.#warnedAt.set(message, now);
+    this.warn(`${message}: ${detail}`);
+  }
+}
+
+function encode(fields: object): string {
+  // JSON.stringify would turn these into {}, so that all clients had the same key.
+  const isMap = (value: unknown) =>
+    value instanceof Headers || value instanceof URLSearchParams || value instanceof Map;
+  const body = JSON.stringify(fields, (_, value) => (isMap(value) ? Object.fromEntries(value) : value));
+  if (Buffer.byteLength(body) > maxBody) {
+    // An enforcer may close the connection, which looks like an outage.
+    throw new RejectedError(`the call has over ${maxBody} bytes: send only what the limits read`, 400);
+  }
+  return body;
+}
+
+function resultOf(status: number, headers: Result["headers"], text: string): Result {
+  let answer: Answer;
+  try {
+    answer = JSON.parse(text) ?? {};
+  } catch {
+    answer = {};
+  }
+  const description = `status ${status}: ${answer.detail ?? JSON.stringify(text.slice(0, 200))}`;
+  const result: Result = { status, headers, answer, description };
+  if (status >= 500 && answer.outcome === undefined) {
+    // A proxy on the way may have lost an enforcer's answer.
+    result.failure = answer.status === 503 ? "not charged" : "maybe charged";
+  }
+  return result;
+}

@@ -1,0 +1,48 @@
+import { setTimeout } from "node:timers/promises";
+
+const firstPauseMs = 50;
+const longestPauseMs = 1000;
+
+/** The pauses between the attempts of one call. */
+export class Backoff {
+  readonly #deadline: number;
+  readonly #signal?: AbortSignal;
+  #pauseMs = firstPauseMs;
+
+  constructor(patienceMs: number, signal?: AbortSignal) {
+    this.#deadline = performance.now() + patienceMs;
+    this.#signal = signal;
+  }
+
+  get leftMs(): number {
+    return Math.max(0, this.#deadline - performance.now());
+  }
+
+  /** Makes a growing pause with jitter. It returns false at once if there is no time for another attempt. */
+  async pause(atLeastMs = 0): Promise<boolean> {
+    if (atLeastMs >= this.leftMs) return false;
+    const ms = atLeastMs + (this.#pauseMs * (1 + Math.random())) / 2;
+    this.#pauseMs = Math.min(2 * this.#pauseMs, longestPauseMs);
+    try {
+      await setTimeout(Math.min(ms, this.leftMs), undefined, { signal: this.#signal });
+    } catch {
+      throw this.#signal?.reason;
+    }
+    return true;
+  }
+}
+
+const unitsMs: Record<string, number> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1, µs: 1e-3, ns: 1e-6 };
+
+/** Returns the milliseconds of a duration such as 1m2.5s. */
+export function parseDuration(text: string): number {
+  let ms = 0;
+  for (const [, amount, unit = ""] of text.matchAll(/([\d.]+)([^\d.]+)/g)) {
+    ms += Number(amount) * (unitsMs[unit] ?? 0);
+  }
+  return ms;
+}
+
+export function formatDuration(ms: number): string {
+  return `${Math.round(ms)}ms`;
+}

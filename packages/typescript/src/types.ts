@@ -1,0 +1,73 @@
+export interface ClientOptions {
+  /** The HTTP port of the pool. The default is SLUICE_URL. */
+  url?: string;
+  /** A ServiceAccount token, for protection Restricted. The default is SLUICE_TOKEN_FILE. */
+  tokenFile?: string;
+  /** How long an enforcer may take to answer, beyond any wait. The default is 1500. */
+  timeoutMs?: number;
+  /** The CA and the client certificate in PEM, for a pool with TLS. */
+  tls?: { ca?: string; cert?: string; key?: string };
+  /** Gets the problems that are not thrown. The default is console.warn. */
+  warn?: (message: string) => void;
+}
+
+/** A request to limit, as in the HTTP API. Set the fields that the limits of its domain read. */
+export interface Request {
+  method?: string;
+  host?: string;
+  path?: string;
+  query?: Record<string, string>;
+  headers?: Record<string, string>;
+  source?: { address: string };
+  jwt?: Record<string, unknown>;
+  json?: Record<string, unknown>;
+  route?: { namespace?: string; name?: string; rule?: string };
+  descriptors?: { entries: { key: string; value: string }[]; cost?: number }[];
+}
+
+export interface CheckOptions extends Request {
+  /** In tokens. The default is 1. */
+  cost?: number;
+  /** How long the request may wait for its turn. The default is 0. */
+  waitMs?: number;
+  /**
+   * Whether the request passes if no enforcer answers, or no policy has the domain. By default it does,
+   * unless it may wait.
+   */
+  failOpen?: boolean;
+  /** Ends the wait. The call then throws the signal's reason. */
+  signal?: AbortSignal;
+}
+
+export interface HoldOptions extends CheckOptions {
+  /** When the slots return if this process dies. The default is 30,000. */
+  expiresAfterMs?: number;
+}
+
+/** The answer for a request that may go on. */
+export interface Decision {
+  outcome: "admitted" | "not_limited" | "failed_open" | "unknown_domain";
+  /** The name of the limit that decided, as POLICY/LIMIT. */
+  limit?: string;
+  /** The tokens or slots that this limit has left. */
+  remaining?: number;
+  /** RateLimit and similar headers, which you can pass on to your caller. */
+  headers: Record<string, string>;
+}
+
+/** The fields of a settlement in the HTTP API. */
+export interface Report {
+  cost?: number;
+  costs?: Record<string, number>;
+  usage?: { input?: number; cachedInput?: number; cacheWrite?: number; output?: number; model?: string };
+  response?: { status: number; headers?: Record<string, string> };
+}
+
+/** The slots and the estimated cost of some work. */
+export interface Hold {
+  readonly decision: Decision;
+  /** Whether the hold was not renewed in time. Other work may have its slots by now. */
+  readonly lost: boolean;
+  /** Sets what the work has really cost. It replaces the estimate when the work ends. */
+  report(report: Report): void;
+}

@@ -1,0 +1,80 @@
+"""Runs one job of worker_test.go, and prints a line for each call. SIGINT cancels the job."""
+
+import asyncio
+import json
+import signal
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+import httpx
+
+from sluice_client import AsyncClient, Client, DeniedError, Hold, Request, SluiceError
+
+job = json.loads(sys.argv[2])
+request: Request = {"headers": {"x-work": job["Key"]}}
+options: dict[str, Any] = {"cost": job["Cost"], "wait": job["Wait"], "fail_open": job["FailOpen"]}
+
+
+@contextmanager
+def printed_errors() -> Iterator[None]:
+    try:
+        yield
+    except DeniedError as denied:
+        print("DeniedError", denied.limit, "later" if denied.retry_after else "never")
+    except SluiceError as error:
+        print(type(error).__name__)
+    except httpx.HTTPStatusError:
+        print("work failed")
+
+
+def finish(hold: Hold, response: httpx.Response) -> None:
+    hold.report(**response.raise_for_status().json())
+
+
+def run_blocking() -> None:
+    limits = Client(timeout=job["Timeout"])
+    web = httpx.Client(trust_env=False, timeout=None)
+    for _ in range(job["Repeat"] * job["Parallel"]):
+        with printed_errors():
+            if not job["Work"]:
+                print(limits.check(job["Domain"], request, **options).outcome)
+                continue
+            with limits.hold(job["Domain"], request, expires_after=job["Expires"], **options) as hold:
+                finish(hold, web.get(job["Work"]))
+            print("lost" if hold.lost else hold.decision.outcome)
+
+
+async def call(limits: AsyncClient, web: httpx.AsyncClient) -> None:
+    with printed_errors():
+        if not job["Work"]:
+            print((await limits.check(job["Domain"], request, **options)).outcome)
+            return
+        async with limits.hold(job["Domain"], request, expires_after=job["Expires"], **options) as hold:
+            finish(hold, await web.get(job["Work"]))
+        print("lost" if hold.lost else hold.decision.outcome)
+
+
+async def run_async() -> None:
+    web = httpx.AsyncClient(trust_env=False, timeout=None)
+    async with AsyncClient(timeout=job["Timeout"]) as limits:
+        try:
+            for _ in range(job["Repeat"]):
+                calls = asyncio.gather(*(call(limits, web) for _ in range(job["Parallel"])))
+                asyncio.get_running_loop().add_signal_handler(signal.SIGINT, calls.cancel)
+                await calls
+        except asyncio.CancelledError:
+            print("cancelled")
+            await asyncio.Event().wait()  # an exit would close the connection too
+
+
+if sys.argv[1] == "asyncio":
+    asyncio.run(run_async())
+else:
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell may have disabled it
+    try:
+        run_blocking()
+    except KeyboardInterrupt:
+        print("cancelled")
+        signal.pause()

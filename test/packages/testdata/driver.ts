@@ -1,0 +1,49 @@
+// Runs one job of worker_test.go, and prints a line for each call. SIGINT cancels the job.
+
+import { setTimeout } from "node:timers/promises";
+import { Client, DeniedError, type Hold, type Report, SluiceError } from "@sluice-dev/client";
+
+const job = JSON.parse(process.argv[2] ?? "");
+const limits = new Client({ timeoutMs: job.Timeout * 1000 });
+const cancel = new AbortController();
+process.on("SIGINT", () => cancel.abort());
+
+const options = {
+  headers: { "x-work": job.Key },
+  cost: job.Cost,
+  waitMs: job.Wait * 1000,
+  failOpen: job.FailOpen ?? undefined,
+  signal: job.Parallel === 1 ? cancel.signal : undefined,
+};
+
+class WorkError extends Error {}
+
+async function work(hold: Hold): Promise<string> {
+  const response = await fetch(job.Work, { signal: cancel.signal });
+  if (!response.ok) throw new WorkError();
+  hold.report((await response.json()) as Report);
+  return hold.lost ? "lost" : hold.decision.outcome;
+}
+
+async function call(): Promise<string> {
+  try {
+    if (job.Work) {
+      return await limits.hold(job.Domain, { ...options, expiresAfterMs: job.Expires * 1000 }, work);
+    }
+    return (await limits.check(job.Domain, options)).outcome;
+  } catch (error) {
+    if (error instanceof DeniedError) {
+      return `DeniedError ${error.limit} ${error.retryAfterMs ? "later" : "never"}`;
+    }
+    if (error instanceof SluiceError) return error.name;
+    if (error instanceof WorkError) return "work failed";
+    if (error === cancel.signal.reason) return "cancelled";
+    throw error;
+  }
+}
+
+for (let i = 0; i < job.Repeat; i++) {
+  const results = await Promise.all(Array.from({ length: job.Parallel }, call));
+  console.log(results.join("\n"));
+}
+if (cancel.signal.aborted) await setTimeout(3_600_000); // an exit would close the connection too
