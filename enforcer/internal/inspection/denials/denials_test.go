@@ -183,13 +183,19 @@ func flood(t *testing.T, flooded string) (answer denial.Answer) {
 		stop()
 		synctest.Wait()
 		search, lines, denied := denial.NewSearch(denial.Question{Key: []string{"secret-of-alice"}, Limit: denial.Name{Limit: "quiet"}}), 0, int64(0)
+		scanner := denial.Scanner{
+			Found: func(e denial.Entry) {
+				search.Add(e.Sum)
+				lines++
+				denied += e.Sum.Count
+			},
+			Damaged: func(line int, reason error) { t.Errorf("line %d: %v", line, reason) },
+		}
 		for line := range strings.Lines(n.out.String()) {
-			s, err := denial.Parse(line)
-			if err != nil || strings.Contains(line, "secret") {
-				t.Fatal(line, err)
+			if strings.Contains(line, "secret") {
+				t.Fatal(line)
 			}
-			search.Add(s)
-			lines, denied = lines+1, denied+s.Count
+			scanner.Line(line)
 		}
 		if answer = search.Answer(); lines > rate*seconds || denied != 2*clients+3 {
 			t.Errorf("%d lines with %d denials", lines, denied)
