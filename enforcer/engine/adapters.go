@@ -35,7 +35,7 @@ type holdProtocol struct {
 func (p holdProtocol) Receive(now limit.Instant, from string, frame []byte, out pool.Outbox) error {
 	err := p.Node.Receive(now, from, frame, out)
 	p.engine.correctAllLocked(now)
-	p.engine.holds.SendLocked()
+	p.engine.holds.sendLocked()
 	return err
 }
 
@@ -65,7 +65,7 @@ type fairProtocol struct {
 func (p *fairProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
 	if now >= p.due {
 		p.due = now.Add(p.Node.Tick(now, out))
-		p.engine.store.SetPrices(p.engine.meters.Rules().Prices)
+		p.engine.store.SetPrices(p.engine.meters.rules().Prices)
 	}
 	return p.due.Sub(now)
 }
@@ -81,7 +81,7 @@ func (p tallyProtocol) Receive(now limit.Instant, from string, frame []byte, out
 	return p.Node.Receive(now, from, frame, out)
 }
 
-// recordProtocol keeps the records from nodes of earlier releases, see package upgrade. It also tells package lease
+// recordProtocol keeps the records from nodes of earlier releases, see upgrade.go. It also tells package lease
 // which records have arrived.
 type recordProtocol struct {
 	*record.Node
@@ -89,11 +89,11 @@ type recordProtocol struct {
 }
 
 func (p recordProtocol) SetView(now limit.Instant, v *pool.View) {
-	p.Node.SetView(now, p.engine.upgrade.ViewOfRecords(v, p.engine.meters.Rules().Bans != nil))
+	p.Node.SetView(now, p.engine.upgrade.viewOfRecords(v, p.engine.meters.rules().Bans != nil))
 }
 
 func (p recordProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
-	if p.engine.upgrade.Mixed && p.Len() == 0 && p.engine.meters.Rules().Bans == nil {
+	if p.engine.upgrade.mixed && p.Len() == 0 && p.engine.meters.rules().Bans == nil {
 		return limit.Forever
 	}
 	defer p.passKnown(now, out)

@@ -53,14 +53,14 @@ func (c counters) Leave() { c.store.Leave() }
 // Reset implements gossip.Counters. Concurrent requests may still charge keys of the old seed.
 // Their counters expire like any other.
 func (c counters) Reset(limit.Instant) {
-	next := *c.meters.Rules()
+	next := *c.meters.rules()
 	if next.Seed != c.gossip.Seed().Value { // otherwise the keys stay the same
 		c.records.Clear()
 		c.names.Clear()
 		c.clears++
 	}
 	next.Seed = c.gossip.Seed().Value
-	c.meters.PublishLocked(&next)
+	c.meters.publishLocked(&next)
 	c.store.Reset()
 }
 
@@ -68,7 +68,7 @@ func (c counters) Reset(limit.Instant) {
 // of a limit that the peer's caller sent. It returns false if this node does not share the
 // counter, because the policies of two nodes may differ for a moment.
 func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref, bool) {
-	if now < c.upgrade.QuietUntil {
+	if now < c.upgrade.quietUntil {
 		if rule := c.RecordRule(id, variant); rule != nil && !rule.Exact {
 			return 0, false
 		}
@@ -77,7 +77,7 @@ func (c counters) ref(now limit.Instant, id uint64, variant uint16) (account.Ref
 		return ref, !c.store.Local(ref)
 	}
 	if r, ok := callerrate.ByID(id, variant); ok {
-		return c.meters.AddCallerMeterLocked(now, r)
+		return c.meters.addCallerMeterLocked(now, r)
 	}
 	return 0, false
 }

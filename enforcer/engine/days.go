@@ -19,7 +19,7 @@ import (
 //
 // A client whose rows have different days keeps its day. The error describes one of them, and all others are moved.
 func (e *Engine) FollowTable(now limit.Instant, name table.Name, old, next *table.Table) (disagreement error) {
-	rules := e.meters.Rules()
+	rules := e.meters.rules()
 	if rules.Snapshot == nil {
 		return nil
 	}

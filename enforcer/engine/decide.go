@@ -5,9 +5,6 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
@@ -39,14 +36,12 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 	if !kept {
 		s, kept = e.scratchFor(ans)
 	}
-	if e.match(now, req, ans, s) && !e.backends.DecideOne(now, &s.Scratch, ans) && !e.backends.DecideInStore(now, &s.Scratch, ans) {
-		if s.Rules.Queues {
-			s.Turn = turn
-			waits = e.decideAll(now, s, ans, w)
-			s.Turn = nil
-		} else { // saves two calls
-			waits = e.decide(now, s, e.gather(now, s), ans, w)
+	if e.match(now, req, ans, s) {
+		if s.rules.Queues {
+			s.turn = turn
 		}
+		waits = e.decideMatches(now, s, ans, nil, w)
+		s.turn = nil
 	}
 	if !kept {
 		e.scratches.Put(s)
@@ -56,7 +51,7 @@ func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *requ
 
 // match finds the limits of a request, and reports whether there are any.
 func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Answer, s *scratch) bool {
-	domain := s.DomainOf(e.meters.Rules(), req)
+	domain := s.domainOf(e.meters.rules(), req)
 	if domain == nil {
 		return false
 	}
@@ -66,7 +61,7 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 	}
 	failed := 0
 	s.matcher.NoteName, s.matcher.Now = e.noteName, now
-	s.Matched, failed = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched[:0])
+	s.matched, failed = s.matcher.Match(domain, s.rules.Seed, req, s.matched[:0])
 	if failed > 0 {
 		e.failed.Add(uint64(failed))
 		if s.matcher.WithoutTable > 0 {
@@ -79,44 +74,59 @@ func (e *Engine) match(now limit.Instant, req *request.Request, ans *request.Ans
 		}
 	}
 	if req.Counted != nil {
-		s.Matched = slices.DeleteFunc(s.Matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
+		s.matched = slices.DeleteFunc(s.matched, func(c match.Charge) bool { return req.Counted(c.Quota) })
 	}
 	if req.UnknownCost {
-		e.expect(s.Rules, req, s.Matched)
+		e.expect(s.rules, req, s.matched)
 	}
-	return len(s.Matched) > 0
+	return len(s.matched) > 0
 }
 
-// decideAll decides a request that keeps nothing, and to which any limits may apply.
-func (e *Engine) decideAll(now limit.Instant, s *scratch, ans *request.Answer, w lease.Waiter) (waits bool) {
-	allowed, waits := e.gatherInTurn(now, s, w)
-	return waits || e.decide(now, s, allowed, ans, w)
+// decideMatches chooses the path of every decision. The planner is nil unless the request gets holds or slots.
+//
+// The two fast paths are for requests whose counters are all in the store. All other requests first wait their turn, if they
+// have to, and then ask each backend.
+func (e *Engine) decideMatches(now limit.Instant, s *scratch, ans *request.Answer, planner *holdPlanner, w lease.Waiter) (waits bool) {
+	if planner == nil && (e.backends.decideOne(now, s, ans) || e.backends.decideInStore(now, s, ans)) {
+		return false
+	}
+	allowed := e.gather(now, s)
+	if allowed && (s.rules.Queues || s.turn != nil) {
+		allowed, waits = e.passQueues(now, s, w)
+		if waits {
+			return true
+		}
+	}
+	if planner != nil {
+		planner.plan(now, s)
+	}
+	return e.decide(now, s, allowed, ans, w)
 }
 
 // decide asks the backends, and fills in ans. If another node must decide first, it returns waits.
 // Allowed is the result of gather.
 func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *request.Answer, w lease.Waiter) (waits bool) {
-	outcome := e.backends.Take(now, &s.Scratch, allowed, w)
-	if outcome == backend.Pending {
+	outcome := e.backends.takeAll(now, s, allowed, w)
+	if outcome == outcomePending {
 		return true
 	}
-	allowed = outcome == backend.Admitted
-	if s.Rules.Queues || s.Turn != nil {
-		if !allowed && e.queues.WaitsAgain(now, &s.Scratch, w) {
+	allowed = outcome == outcomeAdmitted
+	if s.rules.Queues || s.turn != nil {
+		if !allowed && e.queues.waitsAgain(now, s, w) {
 			return true
 		}
-		e.queues.End(now, &s.Scratch, allowed)
+		e.queues.end(now, s, allowed)
 	}
-	if s.Rules.Bans != nil {
-		ban.Apply(&s.State)
-		e.bans.Begin(now, &s.State, allowed)
+	if s.rules.Bans != nil {
+		applyBans(&s.decision)
+		e.beginBans(now, &s.decision, allowed)
 	}
 	e.countUsage(now, s, allowed)
 	if !allowed {
-		e.backends.Reread(now, &s.Scratch)
+		e.backends.reread(now, s)
 		e.shortenRetries(now, s)
 	}
-	s.Answer(allowed, ans)
+	s.answer(allowed, ans)
 	return false
 }
 
@@ -125,7 +135,7 @@ func (e *Engine) decide(now limit.Instant, s *scratch, allowed bool, ans *reques
 func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answer) (owners []limit.NodeID) {
 	ans.Reset(len(req.Descriptors))
 	s := newScratch()
-	domain := s.DomainOf(e.meters.Rules(), req)
+	domain := s.domainOf(e.meters.rules(), req)
 	if domain == nil {
 		return nil
 	}
@@ -134,73 +144,73 @@ func (e *Engine) Try(now limit.Instant, req *request.Request, ans *request.Answe
 		return nil
 	}
 	s.matcher.Now = now
-	s.Matched, _ = s.matcher.Match(domain, s.Rules.Seed, req, s.Matched)
+	s.matched, _ = s.matcher.Match(domain, s.rules.Seed, req, s.matched)
 	if refuseUnreadable(s.matcher.Unreadable(), ans) {
 		return nil
 	}
 	e.decideWithoutTable(now, s, e.lease.HasShare)
-	if len(s.Matched) > 0 {
+	if len(s.matched) > 0 {
 		allowed := e.peek(now, s)
 		if !allowed {
-			e.backends.Reread(now, &s.Scratch)
+			e.backends.reread(now, s)
 		}
-		s.Answer(allowed, ans)
+		s.answer(allowed, ans)
 	}
-	for i := range s.Matched {
-		owners = append(owners, e.backends.Owner(s.Rules, &s.Matched[i]))
+	for i := range s.matched {
+		owners = append(owners, e.backends.ownerOf(s.rules, &s.matched[i]))
 	}
 	return owners
 }
 
 // peek writes the results of the matches without charging, and reports whether the request would be admitted.
 func (e *Engine) peek(now limit.Instant, s *scratch) bool {
-	allowed := e.backends.Peek(now, &s.Scratch, e.gather(now, s))
-	ban.Apply(&s.State)
+	allowed := e.backends.peekAll(now, s, e.gather(now, s))
+	applyBans(&s.decision)
 	return allowed
 }
 
 // gather gives each match to its backend. It returns false if an enforced limit denies the client without
 // a counter.
 func (e *Engine) gather(now limit.Instant, s *scratch) (allowed bool) {
-	s.Reset()
-	for i := range s.Matched {
-		m, r := &s.Matched[i], decision.Result{First: int32(i)}
+	s.reset()
+	for i := range s.matched {
+		m, r := &s.matched[i], matchResult{first: int32(i)}
 		if m.Descriptor > 0 {
-			r.First = int32(s.FirstOf(i))
+			r.first = int32(s.firstOf(i))
 		}
-		if int(r.First) < i {
-			s.Join(int(r.First), m)
+		if int(r.first) < i {
+			s.join(int(r.first), m)
 		} else {
-			r.Ref, r.Kind, r.Rule = e.meter(now, s.Rules, m)
-			r.Bill = s.Rules.BillRule(m)
+			r.ref, r.kind, r.rule = e.meter(now, s.rules, m)
+			r.bill = s.rules.BillRule(m)
 		}
-		s.Results = append(s.Results, r)
+		s.results = append(s.results, r)
 	}
 	allowed = true
-	for i, r := range s.Counters {
-		m := &s.Matched[i]
-		r.Tokens = m.Cost
-		if m.Cost < 0 && r.Kind.CountsTokens() && s.RefusesRefunds(m) {
-			r.Kind, r.Ref, r.Tokens, m.Group = ruleset.RefusedRefund, decision.NoRef, 0, 0
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		r.tokens = m.Cost
+		if m.Cost < 0 && r.kind.CountsTokens() && s.refusesRefunds(m) {
+			r.kind, r.ref, r.tokens, m.Group = ruleset.RefusedRefund, noRef, 0, 0
 		}
-		if s.Rules.Bans != nil && e.bans.Check(now, &s.State, m, r) {
+		if s.rules.Bans != nil && e.checkBan(now, &s.decision, m, r) {
 			allowed = allowed && m.Quota.Shadow
 		}
-		if len(s.Refusals) > 0 {
+		if len(s.refusals) > 0 {
 			s.applyRefusal(i)
 		}
-		switch r.Kind {
+		switch r.kind {
 		case ruleset.Banned, ruleset.RefusedRefund:
-			r.Reading.RetryAfter, allowed = cmp.Or(r.BanLeft, limit.Forever), allowed && m.Quota.Shadow
+			r.reading.RetryAfter, allowed = cmp.Or(r.banLeft, limit.Forever), allowed && m.Quota.Shadow
 			if m.Unavailable {
-				r.Unavailable, r.Reading.RetryAfter = true, retryWithoutTable
+				r.unavailable, r.reading.RetryAfter = true, retryWithoutTable
 			}
 		case ruleset.Unlimited:
-			if r.Reading.Remaining, r.Admits = limit.MaxAmount, true; m.Awaited {
-				r.Tokens = 0 // the estimate is only for the bill
+			if r.reading.Remaining, r.admits = limit.MaxAmount, true; m.Awaited {
+				r.tokens = 0 // the estimate is only for the bill
 			}
 		default:
-			e.backends.Add(&s.Scratch, i)
+			e.backends.assign(s, i)
 		}
 	}
 	return allowed
@@ -216,13 +226,13 @@ func (e *Engine) meter(now limit.Instant, rules *ruleset.Rules, m *match.Charge)
 	case m.Meter != match.OwnMeter:
 		return rules.Refs[m.Meter], rules.Kinds[m.Meter], rules.RuleFor(m)
 	}
-	if ref, ok := e.meters.CallerMeter(now, &m.Own.Quota); ok {
-		if rule := e.meters.CallerRule(rules, &m.Own.Quota); rule != nil {
+	if ref, ok := e.meters.callerMeter(now, &m.Own.Quota); ok {
+		if rule := e.meters.callerRule(rules, &m.Own.Quota); rule != nil {
 			return ref, ruleset.Recorded, rule
 		}
 		return ref, ruleset.InStore, nil
 	}
-	return decision.NoRef, ruleset.Banned, nil
+	return noRef, ruleset.Banned, nil
 }
 
 // limitRef returns the meter of the limit to which an override without a rate belongs.
@@ -230,26 +240,23 @@ func (e *Engine) limitRef(m *match.Charge) account.Ref {
 	if ref, ok := e.store.Ref(m.Limit, 0); ok && m.Own == nil {
 		return ref
 	}
-	return decision.NoRef
+	return noRef
 }
 
-// gatherInTurn is gather for a request that may have to wait. If waits is true, it cannot be decided yet.
-func (e *Engine) gatherInTurn(now limit.Instant, s *scratch, w lease.Waiter) (allowed, waits bool) {
-	allowed = e.gather(now, s)
-	if !allowed || !s.Rules.Queues && s.Turn == nil {
-		return allowed, false
-	}
-	defer func() { s.Refusals = s.Refusals[:0] }()
-	if e.queues.JudgeShadows(now, &s.Scratch) {
+// passQueues lets a request wait at its limits with a queue. If waits is true, it cannot be decided yet. Allowed is false if a
+// queue has refused it.
+func (e *Engine) passQueues(now limit.Instant, s *scratch, w lease.Waiter) (allowed, waits bool) {
+	defer func() { s.refusals = s.refusals[:0] }()
+	if e.queues.judgeShadows(now, s) {
 		e.gather(now, s)
 	}
-	if s.Turn == nil {
+	if s.turn == nil {
 		return true, false
 	}
-	switch e.queues.Await(now, &s.Scratch, w) {
-	case backend.Pending:
+	switch e.queues.awaitTurn(now, s, w) {
+	case outcomePending:
 		return false, true
-	case backend.Denied:
+	case outcomeDenied:
 		return e.gather(now, s), false
 	}
 	return true, false
@@ -257,20 +264,20 @@ func (e *Engine) gatherInTurn(now limit.Instant, s *scratch, w lease.Waiter) (al
 
 // applyRefusal makes a match deny without its counter, if it is among the refusals.
 func (s *scratch) applyRefusal(i int) {
-	at := slices.IndexFunc(s.Refusals, func(r decision.Refusal) bool { return r.Match == i })
+	at := slices.IndexFunc(s.refusals, func(r refusal) bool { return r.match == i })
 	if at < 0 {
 		return
 	}
-	r := &s.Results[i]
-	if r.Kind == ruleset.InFlight {
-		r.Tokens = 1
+	r := &s.results[i]
+	if r.kind == ruleset.InFlight {
+		r.tokens = 1
 	}
-	r.Kind, r.Rule, r.BanLeft = ruleset.Banned, nil, s.Refusals[at].RetryAfter
+	r.kind, r.rule, r.banLeft = ruleset.Banned, nil, s.refusals[at].retryAfter
 }
 
 // EndTurn ends the wait of a request that will not be decided again.
 func (e *Engine) EndTurn(now limit.Instant, t *waiting.Turn, end waiting.End) {
-	e.queues.Leave(now, t, end)
+	e.queues.leave(now, t, end)
 }
 
 // refuseConflict denies a request with different values for a header that an enforced limit of its domain reads.

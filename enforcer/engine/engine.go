@@ -12,17 +12,10 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/balance"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/upgrade"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/wait"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
@@ -104,9 +97,9 @@ type Engine struct {
 	savesRecords bool
 	store        *account.Store
 	room         *room.Plan
-	meters       *meters.Table
+	meters       *meterTable
 	index        ruleset.IndexCache
-	backends     *backend.Set
+	backends     *backendSet
 	scratches    sync.Pool     // of *scratch, see scratchFor
 	failed       atomic.Uint64 // expressions that failed on a request
 	withoutTable atomic.Uint64 // see Report.WithoutTable
@@ -114,9 +107,7 @@ type Engine struct {
 	busyUntil    atomic.Int64  // an Instant, see OwnersAreBusy
 	startedAt    atomic.Int64  // the Instant of the first SetPolicy
 
-	balances balance.Reader
-	bans     ban.Keeper
-	queues   wait.Queues
+	queues   queues
 	names    *names.Table
 	noteName func(uint64, limit.Key, []string) // adds to names; nil without Options.KeepNames
 
@@ -132,13 +123,13 @@ type Engine struct {
 	joined bool              // guarded by mu
 
 	// The protocols beside gossip, see protocols.go. All are guarded by mu.
-	protocols driver.Protocols
+	protocols protocolList
 	lease     *lease.Node // Take, Undo and Look do not need mu
-	holds     *driver.Holds
+	holds     *lockedHolds
 	fair      *fair.Node
 	tallies   *tally.Node
 	records   *record.Node // most methods do not need mu
-	upgrade   upgrade.Progress
+	upgrade   upgradeProgress
 
 	costs                     costs.Averages
 	refunds                   limitstats.RefundCounts
@@ -154,7 +145,7 @@ func New(o Options) (*Engine, error) {
 	}
 	e := &Engine{store: store, room: plan, savesRecords: o.KeepRecords}
 	e.scratches.New = func() any { return newScratch() }
-	e.meters = meters.New(store, o.Seed, &e.mu, &e.protocols)
+	e.meters = newMeterTable(store, o.Seed, &e.mu, &e.protocols)
 	e.gossip, err = gossip.New(gossip.Options{
 		Name: o.Node, Seed: gossip.Seed{Value: o.Seed, Born: o.Born}, Incarnation: o.Incarnation, Guest: o.Guest,
 		Counters: counters{e}, MaxHomes: max(minLedgers, store.Stats().MaxKeys/ledgerPart), Room: plan, KeepLevels: o.KeepLevels,
@@ -170,15 +161,13 @@ func New(o Options) (*Engine, error) {
 	e.lease, err = lease.New(lease.Options{
 		Name: o.Node, Life: e.gossip.Life(), Params: counters{e}.params, Wake: o.Wake, Hurry: o.Hurry,
 		MaxKeys: exactKeys(store.Stats().MaxKeys), Room: plan, Rule: e.RecordRule, Records: e.records, KeepLevels: o.KeepLevels,
-		KeepsDebt: meters.IsSharedRate,
+		KeepsDebt: isSharedRate,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e.holds = &driver.Holds{Mutex: &e.mu, Protocols: &e.protocols, RequestTick: e.requestTick, RequestFlush: e.requestFlush}
+	e.holds = &lockedHolds{Mutex: &e.mu, protocols: &e.protocols, requestTick: e.requestTick, requestFlush: e.requestFlush}
 	e.holds.Node = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), Room: plan, KeepChanges: o.KeepOwn})
-	e.bans = ban.Keeper{Records: e.records, Store: store}
-	e.balances = balance.Reader{Records: e.records, Holds: e.holds, Estimate: e.read}
 	e.fair = fair.NewNode(e.gossip.Life())
 	e.tallies = tally.New(store.Stats().MaxKeys)
 	e.names = names.New(max(store.Stats().MaxKeys, minNames), plan)
@@ -187,13 +176,13 @@ func New(o Options) (*Engine, error) {
 	}
 	e.holds.SetBuckets(e.lease)
 	table := waiting.NewTable(plan, ring.Hash(limit.NodeID(fmt.Sprint(o.Node, "/", e.gossip.Life()))))
-	e.backends = backend.New(backend.Parts{
-		Meters: e.meters, Store: store, Lease: e.lease, Records: e.records, Holds: e.holds, Waiting: table, FailOpen: o.FailOpen, SavesRecords: o.KeepRecords,
+	e.backends = newBackendSet(backendSet{
+		meters: e.meters, store: store, lease: e.lease, records: e.records, holds: e.holds, waiting: table, failOpen: o.FailOpen, savesRecords: o.KeepRecords,
 	})
-	e.queues = wait.Queues{Table: table, Backends: e.backends, Store: store, RequestTick: e.requestTick}
+	e.queues = queues{table: table, backends: e.backends, store: store, requestTick: e.requestTick}
 	e.registerProtocols()
 	if o.Tallies {
-		e.protocols.Start(o.Born, tally.Version)
+		e.protocols.start(o.Born, tally.Version)
 	}
 	return e, nil
 }
@@ -215,17 +204,17 @@ func (e *Engine) Room() *room.Plan { return e.room }
 // MayWait reports whether a limit needs the owner of its counters or has a queue, so that DecideInTurn may return
 // true.
 func (e *Engine) MayWait() bool {
-	rules := e.meters.Rules()
+	rules := e.meters.rules()
 	return rules.MayWait || rules.Queues
 }
 
 // HasSlots reports whether a policy limits requests in flight. Then a caller that sees the end of a
 // request should take its slots with Reserve.
-func (e *Engine) HasSlots() bool { return e.meters.Rules().Slots }
+func (e *Engine) HasSlots() bool { return e.meters.rules().Slots }
 
 // DomainHasSlots is HasSlots for the policies of one domain.
 func (e *Engine) DomainHasSlots(name string) bool {
-	rules := e.meters.Rules()
+	rules := e.meters.rules()
 	if !rules.Slots {
 		return false
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -85,9 +84,9 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 			return waits, err
 		}
 	}
-	result := e.keepResponseHolds(now, r, driver.Waiter(w))
+	result := e.keepResponseHolds(now, r, holdWaiter(w))
 	if result == hold.Done && r.HasHold() {
-		result = e.keepReservation(now, r.ask(), driver.Waiter(w))
+		result = e.keepReservation(now, r.ask(), holdWaiter(w))
 	}
 	if result == hold.Full {
 		return false, e.refuseHold(now, r)
@@ -114,7 +113,7 @@ func (e *Engine) keepResponseHolds(now limit.Instant, r *Reservation, w hold.Wai
 		if h.IsTicket {
 			continue
 		}
-		ask := hold.Ask{Op: hold.Reserve, Hold: h.ID, Number: driver.AskNumber(hold.Reserve, h.ID), Timeout: r.Timeout, Parts: []hold.Part{h.part, hold.StaysCharged()}}
+		ask := hold.Ask{Op: hold.Reserve, Hold: h.ID, Number: askNumber(hold.Reserve, h.ID), Timeout: r.Timeout, Parts: []hold.Part{h.part, hold.StaysCharged()}}
 		if result := e.keepReservation(now, ask, w); result == hold.Waiting || result == hold.Full {
 			return result
 		}
@@ -139,7 +138,7 @@ func (e *Engine) undoAll(now limit.Instant, r *Reservation) {
 		switch h := &r.responses[i]; {
 		case h.IsTicket:
 		case i < r.kept:
-			e.AskHold(now, hold.Ask{Op: hold.Settle, Hold: h.ID, Number: driver.AskNumber(hold.Settle, h.ID)}, nil)
+			e.AskHold(now, hold.Ask{Op: hold.Settle, Hold: h.ID, Number: askNumber(hold.Settle, h.ID)}, nil)
 		default:
 			parts = append(parts, h.part)
 		}
@@ -162,8 +161,8 @@ func (e *Engine) holdStatsLocked(records *record.Stats) HoldStats {
 
 // keepReservation gives a hold to its owner. Without an answer, this node keeps it until the owner has it.
 func (e *Engine) keepReservation(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
-	e.holds.Open(now)
-	defer e.holds.Close()
+	e.holds.open(now)
+	defer e.holds.close()
 	if !e.holds.Unreachable(now, a.Hold) {
 		if result := e.holds.Do(now, a, w); result != hold.NoAnswer {
 			return result
@@ -189,15 +188,15 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 	s.beginReservation(req, r)
 	var plans []holdPlan
 	if e.match(now, req, ans, s) && (r.Stage == nil || e.selectMatches(now, s, r.Stage)) {
-		plans, waits = e.decideMatches(now, s, req, ans, r, w)
+		plans, waits = e.reserveMatches(now, s, req, ans, r, w)
 	} else {
-		s.Matched = s.Matched[:0] // they and their charges may be from an earlier request
-		s.Reset()
+		s.matched = s.matched[:0] // they and their charges may be from an earlier request
+		s.reset()
 	}
 	if waits {
-		r.waited = !s.SlotsReturned
-		if s.SlotsReturned {
-			r.Hold.Lo = driver.AskNumber(hold.Take, r.Hold)
+		r.waited = !s.slotsReturned
+		if s.slotsReturned {
+			r.Hold.Lo = askNumber(hold.Take, r.Hold)
 		}
 		return true, nil
 	}
@@ -216,34 +215,31 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 
 // beginReservation makes a scratch decide a reservation. Call endReservation before it decides another request.
 func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
-	s.Hold, s.SlotTimeout, s.Waited, s.Turn, s.SlotsReturned = r.Hold, r.SlotTimeout, r.waited, r.Turn, false
-	s.MaxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
+	s.hold, s.slotTimeout, s.waited, s.turn, s.slotsReturned = r.Hold, r.SlotTimeout, r.waited, r.Turn, false
+	s.maxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
 	if r.Stage != nil {
 		s.expected = r.Stage.Expected
 	}
 	if !r.SlotsOnly {
-		s.Work, s.matcher.Reserves = account.Reserved, true
+		s.work, s.matcher.Reserves = account.Reserved, true
 	}
 }
 
 func (s *scratch) endReservation() {
-	s.Hold, s.Waited, s.Work, s.matcher.Reserves, s.Turn, s.expected = hold.ID{}, false, 0, false, nil, nil
+	s.hold, s.waited, s.work, s.matcher.Reserves, s.turn, s.expected = hold.ID{}, false, 0, false, nil, nil
 }
 
-// decideMatches is decideHold for a request to which limits apply.
-func (e *Engine) decideMatches(now limit.Instant, s *scratch, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (plans []holdPlan, waits bool) {
+// reserveMatches decides a reservation to which limits apply. It returns what to keep of each charge.
+func (e *Engine) reserveMatches(now limit.Instant, s *scratch, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (plans []holdPlan, waits bool) {
 	ans.AwaitsResponse = !r.SlotsOnly || r.AwaitsResponse
 	estimates := ans.AwaitsResponse && e.estimateResponseCosts(now, s, req, r)
 	if r.SlotsOnly && !estimates && !s.takesSlots() && !r.Stage.defers() {
-		s.Reset()
-		return nil, !e.backends.DecideOne(now, &s.Scratch, ans) && !e.backends.DecideInStore(now, &s.Scratch, ans) && e.decideAll(now, s, ans, w)
+		s.reset()
+		return nil, e.decideMatches(now, s, ans, nil, w)
 	}
-	allowed, waits := e.gatherInTurn(now, s, w)
-	if waits {
-		return nil, true
-	}
-	plans = s.planHolds(now, req, r, estimates)
-	return plans, e.decide(now, s, allowed, ans, w)
+	planner := holdPlanner{request: req, reservation: r, estimates: estimates}
+	waits = e.decideMatches(now, s, ans, &planner, w)
+	return planner.plans, waits
 }
 
 // checkRoom undoes an admitted reservation and returns an error, if its handle or this node has no room for its holds.
@@ -281,12 +277,12 @@ func (e *Engine) undoReservation(now limit.Instant, parts []hold.Part, h hold.Ha
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, id := range h.IDs()[1:] {
-		e.holds.Do(now, hold.Ask{Op: hold.Settle, Hold: id, Number: driver.AskNumber(hold.Settle, id)}, nil)
+		e.holds.Do(now, hold.Ask{Op: hold.Settle, Hold: id, Number: askNumber(hold.Settle, id)}, nil)
 	}
 	for _, p := range parts {
-		e.backends.CorrectLocked(now, hold.Correction{Part: hold.Part{Counter: p.Counter, Tokens: -p.Tokens}, Since: now})
+		e.backends.correctLocked(now, hold.Correction{Part: hold.Part{Counter: p.Counter, Tokens: -p.Tokens}, Since: now})
 	}
-	e.holds.SendLocked()
+	e.holds.sendLocked()
 }
 
 // RefundFinal refunds the charges of a granted reservation that no settlement changes. Call it once, if the
@@ -299,11 +295,11 @@ func (e *Engine) RefundFinal(now limit.Instant, r *Reservation) {
 func (e *Engine) AskHold(now limit.Instant, a hold.Ask, w hold.Waiter) hold.Result {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.protocols.Start(now, hold.Version)
-	a.Cost = e.meters.Rules().BoundCost(a.Cost)
+	e.protocols.start(now, hold.Version)
+	a.Cost = e.meters.rules().BoundCost(a.Cost)
 	result := e.holds.Do(now, a, w)
 	e.correctAllLocked(now)
-	e.holds.SendLocked()
+	e.holds.sendLocked()
 	return result
 }
 
@@ -313,6 +309,6 @@ func (e *Engine) correctAllLocked(now limit.Instant) {
 		if c.Cost > 0 {
 			e.costs.Observe(c.Counter.Limit, c.Cost)
 		}
-		e.backends.CorrectLocked(now, c)
+		e.backends.correctLocked(now, c)
 	}
 }

@@ -23,7 +23,7 @@ func (e *Engine) BesideOwnCounts() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	older := func(m pool.Member) bool { return m.Reachable && !m.Guest && m.Revision < levelRevision }
-	return e.upgrade.Mixed || slices.ContainsFunc(e.protocols.View.Peers, older)
+	return e.upgrade.mixed || slices.ContainsFunc(e.protocols.view.Peers, older)
 }
 
 // levelList collects changes.
@@ -75,7 +75,7 @@ func (e *Engine) TakeLevels(now limit.Instant, all bool) []record.LevelChange {
 
 // TakeCharges returns what clients have used at this node since the last call of either TakeLevels or TakeCharges.
 func (e *Engine) TakeCharges(now limit.Instant) []record.LevelChange {
-	l, rules := levelList{now: now, rules: map[levelRule]*record.Rule{}}, e.meters.Rules()
+	l, rules := levelList{now: now, rules: map[levelRule]*record.Rule{}}, e.meters.rules()
 	e.store.TakeOwn(func(o *account.Own) {
 		ref, _ := e.store.Ref(o.Limit, o.Variant)
 		m, c := rules.ByRef[ref], record.LevelChange{Level: record.Level{Unshared: float64(o.Tokens)}, Source: record.Charged, Used: o.Used}
@@ -91,8 +91,8 @@ func (e *Engine) TakeCharges(now limit.Instant) []record.LevelChange {
 func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule *record.Rule, local bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	current, ref, ok := e.meters.StoredMeterLocked(now, estimate.ID{Limit: id, Variant: variant})
-	m := e.meters.Rules().ByRef[ref]
+	current, ref, ok := e.meters.storedMeterLocked(now, estimate.ID{Limit: id, Variant: variant})
+	m := e.meters.rules().ByRef[ref]
 	if !ok || m != nil && m.InFlight {
 		return nil, false
 	}
@@ -105,13 +105,13 @@ func (e *Engine) StoredRule(now limit.Instant, id uint64, variant uint16) (rule 
 func (e *Engine) MergeLevel(now limit.Instant, key limit.Key, l *record.Level) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	id, ref, ok := e.meters.StoredMeterLocked(now, estimate.ID{Key: key, Limit: l.Rule.Limit, Variant: l.Rule.Variant})
+	id, ref, ok := e.meters.storedMeterLocked(now, estimate.ID{Key: key, Limit: l.Rule.Limit, Variant: l.Rule.Variant})
 	if !ok || l.Rule.Params.IdleAt(l.State) <= now {
 		return
 	}
 	params, _ := e.store.Rule(ref)
 	state := decide.Rescale(l.State, now, &l.Rule.Params, params)
-	if m := e.meters.Rules().ByRef[ref]; m != nil && m.Sharing == policy.Exact {
+	if m := e.meters.rules().ByRef[ref]; m != nil && m.Sharing == policy.Exact {
 		e.lease.Raise(now, id, &m.Params, state)
 	} else {
 		e.store.Raise(now, key, ref, state)
@@ -122,7 +122,7 @@ func (e *Engine) MergeLevel(now limit.Instant, key limit.Key, l *record.Level) {
 func (e *Engine) OwnsLevel(key limit.Key, rule *record.Rule) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	v := e.protocols.View
+	v := e.protocols.view
 	owner, _ := v.Ring().Owner(key)
 	if rule.Exact {
 		owner, _ = v.Table().Owner(key)

@@ -12,7 +12,7 @@ import (
 
 // MayHaveMoved reports whether the hold of a ticket may have left its record. Then call AskMovedHold first.
 func (e *Engine) MayHaveMoved(t *record.Ticket) bool {
-	rules, id := e.meters.Rules(), t.Rule().Limit
+	rules, id := e.meters.rules(), t.Rule().Limit
 	if t.Rule().OnlyBills() {
 		return false
 	}
@@ -44,7 +44,7 @@ func (e *Engine) AskMovedHold(now limit.Instant, t *record.Ticket, a hold.Ask, w
 	if result = e.AskHold(now, movedAsk(t, &a), w); result != hold.Unknown {
 		return result, false
 	}
-	rules := e.meters.Rules()
+	rules := e.meters.rules()
 	if rules.Records(t.Rule().Limit, 0) {
 		return result, true
 	}
@@ -61,4 +61,4 @@ type LimitIndex = ruleset.Index
 type IndexedLimit = ruleset.IndexedLimit
 
 // LimitIndex returns the index of the policies in force. It is built when a settlement first needs it.
-func (e *Engine) LimitIndex() *LimitIndex { return e.index.Of(e.meters.Rules()) }
+func (e *Engine) LimitIndex() *LimitIndex { return e.index.Of(e.meters.rules()) }

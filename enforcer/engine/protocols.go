@@ -5,7 +5,6 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/driver"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
@@ -18,12 +17,12 @@ import (
 // registerProtocols lists the protocols. Released versions never change their meaning. Records come before leases,
 // which read them.
 func (e *Engine) registerProtocols() {
-	e.protocols.Register(e.gossip.PoolView(),
-		driver.Protocol{Version: record.Version, Protocol: recordProtocol{e.records, e}, OnDemand: true},
-		driver.Protocol{Version: lease.Version, Protocol: leaseProtocol{e.lease}},
-		driver.Protocol{Version: hold.Version, Protocol: holdProtocol{e.holds.Node, e}, OnDemand: true},
-		driver.Protocol{Version: fair.Version, Protocol: &fairProtocol{Node: e.fair, engine: e}},
-		driver.Protocol{Version: tally.Version, Protocol: tallyProtocol{e.tallies, e}},
+	e.protocols.register(e.gossip.PoolView(),
+		listedProtocol{version: record.Version, Protocol: recordProtocol{e.records, e}, onDemand: true},
+		listedProtocol{version: lease.Version, Protocol: leaseProtocol{e.lease}},
+		listedProtocol{version: hold.Version, Protocol: holdProtocol{e.holds.Node, e}, onDemand: true},
+		listedProtocol{version: fair.Version, Protocol: &fairProtocol{Node: e.fair, engine: e}},
+		listedProtocol{version: tally.Version, Protocol: tallyProtocol{e.tallies, e}},
 	)
 }
 
@@ -31,16 +30,16 @@ func (e *Engine) registerProtocols() {
 // the earlier policies.
 func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
 	if rules.NeedsRecords() {
-		e.protocols.Start(now, record.Version)
+		e.protocols.start(now, record.Version)
 	}
 	if rules.MayWait {
-		e.protocols.Start(now, lease.Version)
+		e.protocols.start(now, lease.Version)
 	}
 	if rules.Slots || rules.Queues && rules.MayWait {
-		e.protocols.Start(now, hold.Version)
+		e.protocols.start(now, hold.Version)
 	}
 	if rules.Capacities != nil {
-		e.protocols.Start(now, fair.Version)
+		e.protocols.start(now, fair.Version)
 	}
 }
 
@@ -49,9 +48,9 @@ func (e *Engine) startProtocolsLocked(now limit.Instant, rules *ruleset.Rules) {
 func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	next = min(e.gossip.Tick(now, out), e.queues.Table.Tick(now))
+	next = min(e.gossip.Tick(now, out), e.queues.table.Tick(now))
 	e.updateViewLocked(now)
-	for _, p := range e.protocols.Started {
+	for _, p := range e.protocols.started {
 		next = min(next, p.Tick(now, e.carry(now, out)))
 	}
 	if now >= e.expireAt {
@@ -67,22 +66,22 @@ func (e *Engine) Tick(now limit.Instant, out gossip.Outbox) (next limit.Span) {
 func (e *Engine) Receive(now limit.Instant, from string, frame []byte, out gossip.Outbox) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	p := e.protocols.Of(frame)
+	p := e.protocols.of(frame)
 	if p == nil {
 		err := e.gossip.Receive(now, from, frame, out)
 		e.updateViewLocked(now)
 		if from, frame = e.gossip.Tunneled(); frame == nil {
 			return err
 		}
-		if p = e.protocols.Of(frame); p == nil {
+		if p = e.protocols.of(frame); p == nil {
 			return nil // of a later release
 		}
 	}
 	e.gossip.Heard(now, from)
-	if p.Version == record.Version && e.upgrade.FollowPeer(now, e.meters.Rules().Bans != nil) {
+	if p.version == record.Version && e.upgrade.followPeer(now, e.meters.rules().Bans != nil) {
 		e.setMixedLocked(now, false)
 	}
-	return e.protocols.Receive(now, p, from, frame, e.carry(now, out))
+	return e.protocols.receive(now, p, from, frame, e.carry(now, out))
 }
 
 // carry returns the Outbox for the protocols, which finds a way around broken links.
@@ -95,7 +94,7 @@ func (e *Engine) carry(now limit.Instant, out gossip.Outbox) pool.Outbox {
 func (e *Engine) Minority() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.protocols.View.Minority
+	return e.protocols.view.Minority
 }
 
 // handOverTime is how long after a change of the pool owners may answer late. Larger: requests wait longer
@@ -107,7 +106,7 @@ const handOverTime = 3 * limit.Second
 func (e *Engine) HandingOver(now limit.Instant) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return !e.protocols.View.Minority && now.Sub(e.protocols.ChangedAt) < handOverTime
+	return !e.protocols.view.Minority && now.Sub(e.protocols.changedAt) < handOverTime
 }
 
 // busyTime is how long owners count as busy after a slow answer. It must be above the time between two garbage collections
@@ -125,7 +124,7 @@ func (e *Engine) OwnersAreBusy(now limit.Instant) bool { return int64(now) < e.b
 func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	for _, p := range e.protocols.Started {
+	for _, p := range e.protocols.started {
 		p.Flush(now, e.carry(now, out))
 	}
 }
@@ -135,7 +134,7 @@ func (e *Engine) Flush(now limit.Instant, out gossip.Outbox) {
 func (e *Engine) Prompt(now limit.Instant) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return slices.ContainsFunc(e.protocols.Started, func(p pool.Protocol) bool { return p.HasWaiters(now) })
+	return slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return p.HasWaiters(now) })
 }
 
 // Joined reports whether the node has policies and the counts of its peers, or has waited long
@@ -143,7 +142,7 @@ func (e *Engine) Prompt(now limit.Instant) bool {
 func (e *Engine) Joined() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.joined = e.joined || e.gossip.Joined() && !slices.ContainsFunc(e.protocols.Started, func(p pool.Protocol) bool { return !p.Status().Joined })
+	e.joined = e.joined || e.gossip.Joined() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Joined })
 	return e.joined
 }
 
@@ -151,5 +150,5 @@ func (e *Engine) Joined() bool {
 func (e *Engine) Left() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.gossip.Left() && !slices.ContainsFunc(e.protocols.Started, func(p pool.Protocol) bool { return !p.Status().Drained })
+	return e.gossip.Left() && !slices.ContainsFunc(e.protocols.started, func(p pool.Protocol) bool { return !p.Status().Drained })
 }

@@ -21,7 +21,7 @@ func (e *Engine) Records() *record.Node { return e.records }
 func (e *Engine) Recording() (recording bool, changes uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return !e.upgrade.Mixed, e.upgrade.Changes
+	return !e.upgrade.mixed, e.upgrade.changes
 }
 
 // SettleTicket replaces a hold by its real cost, see record.Node.Settle. Check MayHaveMoved first.
@@ -31,7 +31,7 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 	if e.lease.Refresh(t.Key); !isNew || rule.OnlyBills() {
 		return q
 	}
-	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.meters.Rules().Records(rule.Limit, 0) {
+	if ref, ok := e.store.Ref(rule.Limit, 0); ok && e.meters.rules().Records(rule.Limit, 0) {
 		e.store.TallyCall(ref, true, cost-t.Estimate(), false)
 		if cost > 0 && cost != t.Estimate() { // an estimate that stays says nothing about real costs
 			e.costs.Observe(rule.Limit, cost)
@@ -43,7 +43,7 @@ func (e *Engine) SettleTicket(now limit.Instant, t *record.Ticket, cost limit.Am
 // RecordRule returns the rule for the records of a limit's variant. It returns nil if there is no such variant, or
 // if the limit has no records now.
 func (e *Engine) RecordRule(id uint64, variant uint16) *record.Rule {
-	return e.meters.RecordRule(id, variant)
+	return e.meters.recordRule(id, variant)
 }
 
 // RateNamed returns the quota of a limit that a caller sent, by the identity of its meter. It returns false
@@ -80,7 +80,7 @@ func (e *Engine) NoteStoredRecords(seed match.Seed) {
 
 // GlobalLimits returns the IDs of the limits with scope Global, and those of their bans.
 func (e *Engine) GlobalLimits() map[uint64]bool {
-	ids, rules := map[uint64]bool{}, e.meters.Rules()
+	ids, rules := map[uint64]bool{}, e.meters.rules()
 	if rules.Snapshot == nil {
 		return ids
 	}
@@ -132,7 +132,7 @@ type Members struct {
 func (e *Engine) Members() Members {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	v := e.protocols.View
+	v := e.protocols.view
 	return Members{Self: v.Self, Peers: v.Peers, Expected: v.Expected, Minority: v.Minority, Table: v.Table(), MovingRecords: e.records.HandingOver()}
 }
 
@@ -141,7 +141,7 @@ func (e *Engine) Members() Members {
 func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.upgrade.Mixed {
+	if e.upgrade.mixed {
 		return ErrMixedPool
 	}
 	e.gossip.AdoptSeed(now, seed)
@@ -164,11 +164,11 @@ func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, rows []byte)
 // acceptRecordsLocked prepares for rows from outside the pool, unless it cannot use them.
 func (e *Engine) acceptRecordsLocked(now limit.Instant, seed match.Seed) error {
 	switch {
-	case e.upgrade.Mixed:
+	case e.upgrade.mixed:
 		return ErrMixedPool
 	case seed != e.gossip.Seed().Value:
 		return ErrOtherSeed
 	}
-	e.protocols.Start(now, record.Version)
+	e.protocols.start(now, record.Version)
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ban"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
@@ -72,18 +71,18 @@ type Report struct {
 type Refunds struct{ Granted, Refused uint64 }
 
 // Snapshot returns the current policies, or nil before the first SetPolicy.
-func (e *Engine) Snapshot() *policy.Snapshot { return e.meters.Rules().Snapshot }
+func (e *Engine) Snapshot() *policy.Snapshot { return e.meters.rules().Snapshot }
 
 // Report returns the state of the engine. It takes every lock of the store for a moment, one
 // after another.
 func (e *Engine) Report() Report {
-	rules := e.meters.Rules()
+	rules := e.meters.rules()
 	r := Report{
 		Snapshot: rules.Snapshot, Since: rules.Since,
 		Usage: map[uint64]account.Usage{}, Store: e.store.Stats(), Failed: e.failed.Load(), WithoutTable: e.withoutTable.Load(),
-		Refunds: map[uint64]Refunds{}, Shortages: e.room.Shortages(), Queues: e.queues.Table.Stats(),
+		Refunds: map[uint64]Refunds{}, Shortages: e.room.Shortages(), Queues: e.queues.table.Stats(),
 	}
-	ban.AddShortages(r.Shortages, rules.Bans)
+	addBanShortages(r.Shortages, rules.Bans)
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })
 	e.lease.Active(func(id uint64) {
 		u := r.Usage[id]
@@ -124,7 +123,7 @@ func (e *Engine) Report() Report {
 	e.holds.Statuses(addShares)
 	r.Lease = e.lease.Stats()
 	r.Store.Evicted += r.Lease.Evicted
-	if e.protocols.Running(tally.Version) {
+	if e.protocols.isRunning(tally.Version) {
 		r.Store.Keys, r.Store.Evicted, r.Lease.Late = e.tallies.Stats()
 	}
 	r.Gossip, r.Joined, r.Peers = e.gossip.Stats(), e.gossip.Joined(), e.gossip.Peers(nil)
@@ -134,9 +133,9 @@ func (e *Engine) Report() Report {
 	for id, tokens := range r.Records.Over {
 		r.Gossip.Over[id] += tokens
 	}
-	r.Minority = e.protocols.View.Minority
-	r.Gossip.Malformed += e.protocols.Malformed - r.Lease.Malformed
-	r.Gossip.Strange += e.protocols.Strange - r.Lease.Strange
+	r.Minority = e.protocols.view.Minority
+	r.Gossip.Malformed += e.protocols.malformed - r.Lease.Malformed
+	r.Gossip.Strange += e.protocols.strange - r.Lease.Strange
 	for id := range rules.Capacities {
 		delete(r.Gossip.Over, id) // prices, not tokens
 	}

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -55,21 +54,21 @@ func (e *Engine) HasResponseCosts() bool { return e.costs.FromResponses() }
 
 // awaitsResponse reports whether a counter or a bill needs the response for the cost of a match.
 func (s *scratch) awaitsResponse(m *match.Charge) bool {
-	return m.Awaited && !m.Deny && (!m.Unlimited || s.Rules.BillRule(m) != nil)
+	return m.Awaited && !m.Deny && (!m.Unlimited || s.rules.BillRule(m) != nil)
 }
 
 // estimateResponseCosts gives each match that awaits the response its estimate, and reports whether there is one.
 //
 // The estimate is at most what the client has left. So one token is enough to be admitted.
 func (e *Engine) estimateResponseCosts(now limit.Instant, s *scratch, req *request.Request, r *Reservation) (estimates bool) {
-	for i := range s.Matched {
-		if m := &s.Matched[i]; s.awaitsResponse(m) {
+	for i := range s.matched {
+		if m := &s.matched[i]; s.awaitsResponse(m) {
 			if estimates, m.Cost = true, e.estimate(s, m, req); m.Cost == 1 {
 				continue
 			}
-			left := max(1, e.backends.TokensLeft(now, s.Rules, m))
-			if left < m.Cost && s.expects(m) && s.Rules.Kinds[m.Meter] == ruleset.Exact {
-				left = r.Stage.lastTokens(m.Key, s.Rules.ParamsFor(m), left)
+			left := max(1, e.backends.tokensLeft(now, s.rules, m))
+			if left < m.Cost && s.expects(m) && s.rules.Kinds[m.Meter] == ruleset.Exact {
+				left = r.Stage.lastTokens(m.Key, s.rules.ParamsFor(m), left)
 			}
 			m.Cost = min(m.Cost, left)
 		}
@@ -82,7 +81,7 @@ func (e *Engine) estimate(s *scratch, m *match.Charge, req *request.Request) lim
 	if !s.expects(m) {
 		return e.costs.Of(m.Limit)
 	}
-	f := costs.Formula{Limit: s.Rules.Snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
+	f := costs.Formula{Limit: s.rules.Snapshot.BodyReaders[m.Limit], Descriptor: m.Descriptor}
 	return max(1, min(f.Expected(req, s.expected), m.Quota.Burst))
 }
 
@@ -91,7 +90,7 @@ func (s *scratch) expects(m *match.Charge) bool {
 	if s.expected == nil || !s.awaitsResponse(m) {
 		return false
 	}
-	l := s.Rules.Snapshot.BodyReaders[m.Limit]
+	l := s.rules.Snapshot.BodyReaders[m.Limit]
 	return l != nil && l.Needs.Usage != ""
 }
 
@@ -113,32 +112,32 @@ const retryWhileHeld = limit.Second
 
 // shortenRetries lowers the wait of the limits with a response cost that deny only because of open holds.
 func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
-	for i, r := range s.Counters {
-		m := &s.Matched[i]
-		if !m.ResponseCost || r.Admits || r.Rule == nil || r.BanLeft > 0 || r.Reading.RetryAfter <= retryWhileHeld || m.Cost > m.Quota.Burst {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if !m.ResponseCost || r.admits || r.rule == nil || r.banLeft > 0 || r.reading.RetryAfter <= retryWhileHeld || m.Cost > m.Quota.Burst {
 			continue
 		}
-		b, needed := e.records.Balance(now, m.Key, r.Rule), max(1, m.Cost)
+		b, needed := e.records.Balance(now, m.Key, r.rule), max(1, m.Cost)
 		if m.Awaited {
 			needed = 1
 		}
-		if b.Used.Add(needed) > m.Quota.Burst || b.Held == 0 && r.Kind != ruleset.Exact {
+		if b.Used.Add(needed) > m.Quota.Burst || b.Held == 0 && r.kind != ruleset.Exact {
 			continue
 		}
-		r.Reading.RetryAfter = retryWhileHeld
-		if r.Kind == ruleset.Exact { // this node may lack rows, so it asks the owner for them
-			e.records.Take(now, &record.Charge{Key: m.Key, Rule: r.Rule})
+		r.reading.RetryAfter = retryWhileHeld
+		if r.kind == ruleset.Exact { // this node may lack rows, so it asks the owner for them
+			e.records.Take(now, &record.Charge{Key: m.Key, Rule: r.rule})
 		}
 	}
 }
 
 // noteResponseHold notes the hold of a match with a response cost. Ticket is nil if the limit has no records.
 func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *record.Ticket) {
-	at := slices.IndexFunc(s.Domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
-	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.Domain.Limits[at], m), Descriptor: m.Descriptor, part: s.partOf(m)}
+	at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
+	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.domain.Limits[at], m), Descriptor: m.Descriptor, part: s.partOf(m)}
 	switch {
 	case ticket != nil && ticket.Rule().OnlyBills():
-		h.ID, h.IsTicket, h.part = hold.ID(ticket.ID()), true, backend.BillPart(m)
+		h.ID, h.IsTicket, h.part = hold.ID(ticket.ID()), true, billPart(m)
 	case ticket != nil:
 		h.ID, h.IsTicket, h.untallied = hold.ID(ticket.ID()), true, s.expects(m)
 	default:

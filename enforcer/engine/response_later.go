@@ -4,7 +4,6 @@ import (
 	"hash/fnv"
 
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -23,16 +22,16 @@ func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.backends.CorrectLocked(now, hold.Correction{Part: part})
+	e.backends.correctLocked(now, hold.Correction{Part: part})
 	e.requestFlush()
 }
 
 // UsedUp reports whether the client of a hold has used its whole quota, as far as this node knows. Open holds do not
 // count if the limit has records.
 func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
-	rules, key := e.meters.Rules(), h.part.Counter.Key
+	rules, key := e.meters.rules(), h.part.Counter.Key
 	l := rules.Snapshot.BodyReaders[h.LimitID]
-	if l == nil || l.Shadow() || backend.OnlyBills(h.part) {
+	if l == nil || l.Shadow() || isBillPart(h.part) {
 		return false
 	}
 	m := match.Charge{Key: key, Meter: l.Meter}
@@ -61,8 +60,8 @@ func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
 	if h.Limit.Needs.Usage == "" || h.ReadsRequest() {
 		return nil
 	}
-	if backend.OnlyBills(h.part) {
-		return e.backends.BillRuleOf(h.part)
+	if isBillPart(h.part) {
+		return e.backends.billRuleOf(h.part)
 	}
 	return e.RecordRule(h.LimitID, h.part.Counter.Variant)
 }
@@ -97,7 +96,7 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 // nameOf returns the name of a deferred estimate. The one for a bill may be in the same record as that of the counter.
 func (h *ResponseHold) nameOf(id string) uint64 {
 	hash := fnv.New64a()
-	if hash.Write([]byte(id)); backend.OnlyBills(h.part) {
+	if hash.Write([]byte(id)); isBillPart(h.part) {
 		return ^hash.Sum64()
 	}
 	return hash.Sum64()

@@ -3,7 +3,6 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/change"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
@@ -24,25 +23,24 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	e.setQueuesLocked(now, snapshot)
 	e.records.SetBans(rules.Bans)
 	e.records.SetOwnRules(rules.GlobalRules())
-	rules.SetRefs(e.meters.SetMetersLocked(now, rules.Meters))
+	rules.SetRefs(e.meters.setMetersLocked(now, rules.Meters))
 	e.setRulesLocked(now, rules)
 	e.refunds.KeepOnly(snapshot)
 	e.gossip.Start(now)
 	e.updateViewLocked(now)
-	e.startProtocolsLocked(now, e.meters.Rules())
+	e.startProtocolsLocked(now, e.meters.rules())
 }
 
 // setRulesLocked chooses the backend of each meter, and puts the rules in force.
 func (e *Engine) setRulesLocked(now limit.Instant, rules *ruleset.Rules) {
-	old := e.meters.Rules()
-	rules.ChooseBackends(!e.upgrade.Mixed)
+	old := e.meters.rules()
+	rules.ChooseBackends(!e.upgrade.mixed)
 	e.index.Clear()
 	e.costs.SetLimits(rules.Snapshot)
 	e.setNamedLimitsLocked(now, rules)
-	node := change.Node{Meters: e.meters, Store: e.store, Records: e.records, Gossip: e.gossip, Lease: e.lease, Holds: e.holds, Upgrade: &e.upgrade}
-	node.Apply(now, rules)
-	if e.upgrade.Mixed && (old.Bans == nil) != (rules.Bans == nil) {
-		e.protocols.ShowView(now, record.Version, e.gossip.PoolView())
+	e.applyRulesLocked(now, rules)
+	if e.upgrade.mixed && (old.Bans == nil) != (rules.Bans == nil) {
+		e.protocols.showView(now, record.Version, e.gossip.PoolView())
 	}
 }
 
@@ -82,7 +80,7 @@ func (e *Engine) setQueuesLocked(now limit.Instant, s *policy.Snapshot) {
 			atOwners[m.Limit] = hold.QueueRule{Rule: s.Queues[m.Limit], SharedRate: m.Fair}
 		}
 	}
-	e.queues.Table.SetRules(s.Queues)
+	e.queues.table.SetRules(s.Queues)
 	e.holds.SetQueues(now, atOwners)
 }
 
@@ -122,29 +120,29 @@ func (e *Engine) SetView(now limit.Instant, v gossip.View) {
 // updateViewLocked passes the present view to the protocols.
 func (e *Engine) updateViewLocked(now limit.Instant) {
 	v := e.gossip.PoolView()
-	if v != e.protocols.View {
-		e.upgrade.See(now, v)
+	if v != e.protocols.view {
+		e.upgrade.see(now, v)
 	}
-	if mixed := e.upgrade.StaysMixed(now); mixed != e.upgrade.Mixed {
+	if mixed := e.upgrade.staysMixed(now); mixed != e.upgrade.mixed {
 		e.setMixedLocked(now, mixed)
 	}
-	if near, changed := e.upgrade.Prepare(now); changed && near {
+	if near, changed := e.upgrade.prepare(now); changed && near {
 		e.store.ReportAll(record.Covers)
 		e.gossip.ReportUsage()
 	} else if changed {
 		e.store.ReportAll(nil)
 	}
-	if e.protocols.SetView(now, v); e.records.Len() > 0 { // such as imported ones, which no policy needs
-		e.protocols.Start(now, record.Version)
+	if e.protocols.setView(now, v); e.records.Len() > 0 { // such as imported ones, which no policy needs
+		e.protocols.start(now, record.Version)
 	}
 }
 
-// setMixedLocked ends or begins the records of all limits, see package upgrade.
+// setMixedLocked ends or begins the records of all limits, see upgrade.go.
 func (e *Engine) setMixedLocked(now limit.Instant, mixed bool) {
-	e.upgrade.Mixed = mixed
-	if rules := *e.meters.Rules(); rules.Snapshot != nil {
+	e.upgrade.mixed = mixed
+	if rules := *e.meters.rules(); rules.Snapshot != nil {
 		e.setRulesLocked(now, &rules)
 		e.startProtocolsLocked(now, &rules)
 	}
-	e.protocols.ShowView(now, record.Version, e.gossip.PoolView())
+	e.protocols.showView(now, record.Version, e.gossip.PoolView())
 }

@@ -1,23 +1,42 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
+	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// scratch is the working memory of one Decide. It is kept in Answer.Work, so a caller that uses
-// an Answer again finds it without a lock.
+// scratch is the working memory of one decision. It is kept in Answer.Work, so a caller that uses
+// an Answer again finds it without a lock. Do not copy it.
 type scratch struct {
 	matcher match.Matcher
-	backend.Scratch
+	charges []account.Charge // of the store; it begins in chargeBuffer
+	decision
+
+	// Each other backend has its own list of charges too.
+	chargeBuffer [typicalLimits]account.Charge
+	priced       []pricedCharge
+	recorded     []recordedCharge
+	exact        []exactCharge
+	slots        []slotCharge
+
 	expected *request.Usage // see Stage.Expected
 }
 
 func newScratch() *scratch {
 	s := &scratch{}
-	s.Init()
+	s.init()
+	s.charges = s.chargeBuffer[:0]
 	return s
+}
+
+// reset removes all results and charges.
+func (s *scratch) reset() {
+	s.decision.reset()
+	s.charges = s.charges[:0]
+	s.exact = s.exact[:0]
+	s.slots = s.slots[:0]
+	s.recorded = s.recorded[:0]
 }
 
 // usedOnce is the Work of an Answer that has been used for one request.

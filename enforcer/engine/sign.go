@@ -14,7 +14,7 @@ const signatureSize = 12
 
 // Sign appends a signature that all nodes of the pool can verify, for as long as it has the same hash seed.
 func (e *Engine) Sign(b []byte) []byte {
-	seed := e.meters.Rules().Seed
+	seed := e.meters.rules().Seed
 	mac := hmac.New(sha256.New, seed[:])
 	mac.Write(b)
 	return mac.Sum(b)[:len(b)+signatureSize]
@@ -33,7 +33,7 @@ func (e *Engine) Verify(signed []byte) (b []byte, ok bool) {
 // It is cheaper than Sign, whose format earlier releases depend on.
 func (e *Engine) Tag(b []byte) (tag [16]byte) {
 	// Tags have their own key. The text of a counter's key is longer than this label, so none reveals it.
-	seed := e.meters.Rules().Seed
+	seed := e.meters.rules().Seed
 	k0, k1 := siphash.Hash128(binary.LittleEndian.Uint64(seed[:8]), binary.LittleEndian.Uint64(seed[8:]), []byte("tag"))
 	hi, lo := siphash.Hash128(k0, k1, b)
 	binary.BigEndian.PutUint64(tag[:8], hi)

@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -40,7 +38,7 @@ type Stage struct {
 
 // ReadsBodies reports whether a limit of a domain needs the body of a request. Then a caller that sees it should use a Stage.
 func (e *Engine) ReadsBodies(domain string) bool {
-	s := e.meters.Rules().Snapshot
+	s := e.meters.rules().Snapshot
 	if s == nil || s.BodyReaders == nil {
 		return false
 	}
@@ -68,13 +66,13 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 	if !st.second {
 		st.Later, st.Skipped, st.counted = nil, nil, nil // of an earlier attempt
 	}
-	kept := s.Matched[:0]
-	for i := range s.Matched {
-		if m := &s.Matched[i]; st.second && st.inSecond(m) || !st.second && e.inFirst(now, s, st, m) {
+	kept := s.matched[:0]
+	for i := range s.matched {
+		if m := &s.matched[i]; st.second && st.inSecond(m) || !st.second && e.inFirst(now, s, st, m) {
 			kept = append(kept, *m)
 		}
 	}
-	s.Matched = kept
+	s.matched = kept
 	for i := 0; st.defers() && i < len(kept); i++ {
 		if kept[i].Cost > 0 {
 			st.counted = append(st.counted, kept[i].Group)
@@ -87,13 +85,13 @@ func (e *Engine) selectMatches(now limit.Instant, s *scratch, st *Stage) bool {
 // first one only asks whether a token is left, so that a client without any neither waits nor sends its body. To ask for
 // every request would lease single tokens to all nodes, and each of those could admit a request beyond the budget.
 func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Charge) bool {
-	l := s.Rules.Snapshot.BodyReaders[m.Limit]
+	l := s.rules.Snapshot.BodyReaders[m.Limit]
 	switch {
 	case l == nil:
 	case st.Stored && l.Needs.Usage != "" && !l.Reads.Response && s.awaitsResponse(m):
 		st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: limitFor(l, m), Descriptor: m.Descriptor, part: s.partOf(m)})
-		if !m.Unlimited && s.Rules.BillRule(m) != nil {
-			st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: l, Descriptor: m.Descriptor, part: backend.BillPart(m)})
+		if !m.Unlimited && s.rules.BillRule(m) != nil {
+			st.Skipped = append(st.Skipped, ResponseHold{LimitID: l.ID, Limit: l, Descriptor: m.Descriptor, part: billPart(m)})
 		}
 		return false
 	case st.BodyFollows && (l.Reads.JSON || l.AnswersCalls()):
@@ -102,7 +100,7 @@ func (e *Engine) inFirst(now limit.Instant, s *scratch, st *Stage, m *match.Char
 	case l.Needs.Usage == "" || !s.awaitsResponse(m):
 	case st.BodyFollows && st.Expected == nil:
 		st.Later, m.Awaited = append(st.Later, limitFor(l, m)), false
-		return !l.Shadow() && e.backends.TokensLeft(now, s.Rules, m) <= 0
+		return !l.Shadow() && e.backends.tokensLeft(now, s.rules, m) <= 0
 	}
 	return true
 }
@@ -136,18 +134,18 @@ func (st *Stage) lastTokens(key limit.Key, p *decide.Params, left limit.Amount) 
 // groups whose call the first one has counted.
 func (e *Engine) endSecond(st *Stage, s *scratch, ans *request.Answer) {
 	open := slices.Clone(st.counted)
-	for i := range s.Matched {
-		l := s.Rules.Snapshot.BodyReaders[s.Matched[i].Limit]
+	for i := range s.matched {
+		l := s.rules.Snapshot.BodyReaders[s.matched[i].Limit]
 		if v := &ans.Applied[i]; l != nil && v.Denied && !v.Unavailable && slices.Contains(open, l.Group) {
 			open = slices.DeleteFunc(open, func(group int32) bool { return group == l.Group })
-			e.store.TallyCall(s.Rules.Refs[l.Meter], false, 0, true)
+			e.store.TallyCall(s.rules.Refs[l.Meter], false, 0, true)
 		}
 	}
 	ans.KnownDomain, ans.Applied = true, slices.Insert(ans.Applied, 0, st.earlier...)
 	for i := 0; ans.Outcome != request.Denied && i < len(st.earlier); i++ {
 		if v := &st.earlier[i]; !v.Quota.Shadow {
 			ans.Outcome = request.Admitted
-			decision.UpdateStrictest(&ans.Verdict, v)
+			updateStrictest(&ans.Verdict, v)
 		}
 	}
 }

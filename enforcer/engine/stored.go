@@ -5,7 +5,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -54,7 +53,7 @@ func (e *Engine) FoundRunningPool() bool {
 func (e *Engine) CurrentRecordRule(id uint64, variant uint16) *record.Rule {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	current, _, _ := e.meters.CurrentMeterLocked(estimate.ID{Limit: id, Variant: variant})
+	current, _, _ := e.meters.currentMeterLocked(estimate.ID{Limit: id, Variant: variant})
 	return e.RecordRule(current.Limit, current.Variant)
 }
 
@@ -63,7 +62,7 @@ func (e *Engine) CurrentRecordRule(id uint64, variant uint16) *record.Rule {
 func (e *Engine) PoolSince() limit.Instant {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return max(e.protocols.Since, e.protocols.ChangedAt)
+	return max(e.protocols.since, e.protocols.changedAt)
 }
 
 // ChargeAgain charges tokens that clients used at this node before a restart. The function tokens returns
@@ -73,16 +72,16 @@ func (e *Engine) PoolSince() limit.Instant {
 func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*decide.Params) limit.Amount, onlyLocal bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	id, ref, ok := e.meters.StoredMeterLocked(now, id)
+	id, ref, ok := e.meters.storedMeterLocked(now, id)
 	if !ok || onlyLocal && !e.store.Local(ref) {
 		return
 	}
-	if e.savesRecords && e.meters.Rules().Records(id.Limit, id.Variant) {
+	if e.savesRecords && e.meters.rules().Records(id.Limit, id.Variant) {
 		return
 	}
 	params, _ := e.store.Rule(ref)
 	if cost := tokens(params); cost != 0 {
-		e.backends.AdjustLocked(now, id, ref, cost, backend.Restored)
+		e.backends.adjustLocked(now, id, ref, cost, causeRestored)
 	}
 }
 
@@ -91,7 +90,7 @@ func (e *Engine) ChargeAgain(now limit.Instant, id estimate.ID, tokens func(*dec
 func (e *Engine) IsLocal(id estimate.ID) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	_, ref, ok := e.meters.CurrentMeterLocked(id)
+	_, ref, ok := e.meters.currentMeterLocked(id)
 	return ok && e.store.Local(ref)
 }
 
@@ -105,7 +104,7 @@ func (e *Engine) TakeHolds(now limit.Instant, f func(id hold.ID, value []byte)) 
 
 // RestoreHold adds a hold after a restart of the whole pool, see hold.Node.Restore.
 func (e *Engine) RestoreHold(now limit.Instant, value []byte, age limit.Span) error {
-	e.holds.Open(now)
-	defer e.holds.Close()
+	e.holds.open(now)
+	defer e.holds.close()
 	return e.holds.Restore(now, value, age)
 }

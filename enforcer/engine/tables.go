@@ -12,12 +12,12 @@ const retryWithoutTable = limit.Second
 
 // decideWithoutTable completes the matches whose table is missing. Admits is lease.Node.TakeShare or HasShare.
 func (e *Engine) decideWithoutTable(now limit.Instant, s *scratch, admits func(limit.Instant, *lease.Charge) bool) {
-	for i := range s.Matched {
-		m := &s.Matched[i]
+	for i := range s.matched {
+		m := &s.matched[i]
 		if !m.WithoutTable {
 			continue
 		}
-		meter := &s.Rules.Snapshot.Meters[m.Meter]
+		meter := &s.rules.Snapshot.Meters[m.Meter]
 		c := lease.Charge{ID: estimate.ID{Limit: m.Limit}, Params: &meter.Params, Cost: max(1, m.Cost)}
 		if meter.Sharing == policy.Exact && meter.OnUnreachable == policy.LocalShare && !admits(now, &c) {
 			m.Quota = meter.Quota

@@ -14,7 +14,7 @@ func (e *Engine) Tallies() Tallies { return Tallies{e} }
 
 // Key returns the key of a tally with a window of some length.
 func (t Tallies) Key(per limit.Span, parts []string) limit.Key {
-	return match.Hash(t.e.meters.Rules().Seed, uint64(per), parts)
+	return match.Hash(t.e.meters.rules().Seed, uint64(per), parts)
 }
 
 // Begin is tally.Node.Begin.

@@ -1,10 +1,7 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/core/backend"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -17,35 +14,35 @@ import (
 
 // countUsage adds the decisions that the store has not counted to the usage, and to the bills.
 func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
-	for i, r := range s.Counters {
-		m := &s.Matched[i]
+	for i, r := range s.counters {
+		m := &s.matched[i]
 		if m.Cost < 0 {
 			e.countRefund(m, r, admitted)
 		}
-		if r.Bill != nil {
+		if r.bill != nil {
 			e.bill(now, s, m, r, admitted)
 		}
-		if r.Kind.CountsTokens() {
-			s.Rules.Uncounted.Count(m, r.Admits, admitted)
+		if r.kind.CountsTokens() {
+			s.rules.Uncounted.Count(m, r.admits, admitted)
 		}
-		if r.Kind == ruleset.InStore || r.Ref == decision.NoRef || r.Unavailable && !r.Incurred || r.Admits && !admitted && !m.Quota.Shadow && !r.Incurred {
+		if r.kind == ruleset.InStore || r.ref == noRef || r.unavailable && !r.incurred || r.admits && !admitted && !m.Quota.Shadow && !r.incurred {
 			continue
 		}
-		takes, tokens := r.Admits || r.Incurred, r.Tokens
-		if s.expected != nil && r.Rule != nil && s.expects(m) {
+		takes, tokens := r.admits || r.incurred, r.tokens
+		if s.expected != nil && r.rule != nil && s.expects(m) {
 			tokens = 1 // see ResponseHold.untallied
 		}
-		e.store.TallyCall(r.Ref, takes, tokens, m.Group != 0)
-		if r.Kind.CountsTokens() && takes {
-			e.backends.KeepOwn(s.counterKey(m, r), r.Ref, r.Rule, r.Tokens, m.Quota.Burst-r.Reading.Remaining, backend.Settled)
+		e.store.TallyCall(r.ref, takes, tokens, m.Group != 0)
+		if r.kind.CountsTokens() && takes {
+			e.backends.keepOwn(s.counterKey(m, r), r.ref, r.rule, r.tokens, m.Quota.Burst-r.reading.Remaining, causeSettled)
 		}
 	}
 }
 
 // counterKey returns the key of the counter that a match has charged.
-func (s *scratch) counterKey(m *match.Charge, r *decision.Result) limit.Key {
-	if r.Kind == ruleset.Exact {
-		return meters.CounterOf(m.Key, s.MeterOf(m)).Key
+func (s *scratch) counterKey(m *match.Charge, r *matchResult) limit.Key {
+	if r.kind == ruleset.Exact {
+		return exactCounterID(m.Key, s.meterOf(m)).Key
 	}
 	return m.Key
 }
@@ -54,11 +51,11 @@ func (s *scratch) counterKey(m *match.Charge, r *decision.Result) limit.Key {
 // request return tokens too, but the backends do that by themselves, so no limit refuses them.
 
 // countRefund counts the decision on a match with a negative cost. Admitted is the decision on the request.
-func (e *Engine) countRefund(m *match.Charge, r *decision.Result, admitted bool) {
+func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 	switch {
-	case r.Kind == ruleset.RefusedRefund:
+	case r.kind == ruleset.RefusedRefund:
 		e.refunds.Add(m.Limit, limitstats.Refunds{Refused: 1})
-	case r.Kind.CountsTokens() && r.Admits && (admitted || m.Quota.Shadow || r.Incurred):
+	case r.kind.CountsTokens() && r.admits && (admitted || m.Quota.Shadow || r.incurred):
 		e.refunds.Add(m.Limit, limitstats.Refunds{Granted: 1})
 	}
 }
@@ -67,32 +64,32 @@ func (e *Engine) countRefund(m *match.Charge, r *decision.Result, admitted bool)
 // override forgets its usage. Their usage is recorded in rows that only bill, see record.Rule.ForBills.
 
 // bill records the cost of a decided match, unless it becomes a hold. Admitted is the decision on the request.
-func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *decision.Result, admitted bool) {
-	incurred := r.Incurred || m.Unlimited && m.Cost > 0 && !s.Reserves() && s.CountsAfterDenial(m)
-	charged := incurred || r.Admits && (admitted || m.Quota.Shadow)
-	if refused := m.Cost < 0 && s.RefusesRefunds(m); charged && !refused && !r.BillsHold {
-		e.records.Bill(now, m.Key, r.Bill, m.Cost)
+func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *matchResult, admitted bool) {
+	incurred := r.incurred || m.Unlimited && m.Cost > 0 && !s.reserves() && s.countsAfterDenial(m)
+	charged := incurred || r.admits && (admitted || m.Quota.Shadow)
+	if refused := m.Cost < 0 && s.refusesRefunds(m); charged && !refused && !r.billsHold {
+		e.records.Bill(now, m.Key, r.bill, m.Cost)
 	}
 }
 
 // billsUnlimited reports whether a match bills the cost of an unlimited client.
 func (s *scratch) billsUnlimited(i int) bool {
-	return s.Matched[i].Unlimited && s.Matched[i].Cost >= 0 && s.Results[i].Bill != nil
+	return s.matched[i].Unlimited && s.matched[i].Cost >= 0 && s.results[i].bill != nil
 }
 
 // noteBills is noteCharges for the bills. A hold gets a ticket of its own, which is settled like that of the counter.
 func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans []holdPlan, undoable bool) {
 	for i, p := range plans {
-		switch m, result := &s.Matched[i], &s.Results[i]; {
-		case result.Bill == nil || !result.Admits || m.Cost < 0:
-		case result.BillsHold:
+		switch m, result := &s.matched[i], &s.results[i]; {
+		case result.bill == nil || !result.admits || m.Cost < 0:
+		case result.billsHold:
 			h := record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
-			e.records.Reserve(now, m.Key, result.Bill, m.Cost, &h)
+			e.records.Reserve(now, m.Key, result.bill, m.Cost, &h)
 			if r.tickets = append(r.tickets, *h.Ticket); p.response {
 				r.noteResponseHold(s, m, h.Ticket)
 			}
-		case undoable && (!r.Stage.defers() || !s.CountsAfterDenial(m)):
-			r.final = append(r.final, backend.BillPart(m))
+		case undoable && (!r.Stage.defers() || !s.countsAfterDenial(m)):
+			r.final = append(r.final, billPart(m))
 		}
 	}
 }

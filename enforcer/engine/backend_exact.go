@@ -1,7 +1,6 @@
-package backend
+package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/core/meters"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -11,12 +10,12 @@ import (
 )
 
 // exactBackend decides limits with sharing Exact, see package lease.
-type exactBackend struct{ *Set }
+type exactBackend struct{ *backendSet }
 
 // exactCharge is the charge of a counter with exact sharing.
 type exactCharge struct {
 	lease.Charge
-	match  int // in Scratch.Matched
+	match  int // in decision.matched
 	shadow bool
 	exempt bool // it has taken no tokens: another limit denies, or they come from a queue
 }
@@ -30,7 +29,7 @@ func leaseCharge(key limit.Key, meter *policy.Meter, rule *record.Rule, cost lim
 	if rule != nil {
 		params = &rule.Params // the client may have its own number
 	}
-	return lease.Charge{ID: meters.CounterOf(key, meter), Params: params, Rule: rule, OnUnreachable: onUnreachable(meter.OnUnreachable), Cost: cost}
+	return lease.Charge{ID: exactCounterID(key, meter), Params: params, Rule: rule, OnUnreachable: onUnreachable(meter.OnUnreachable), Cost: cost}
 }
 
 func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
@@ -43,25 +42,25 @@ func onUnreachable(u policy.OnUnreachable) lease.OnUnreachable {
 	return lease.LocalShare
 }
 
-func (exactBackend) add(s *Scratch, i int) int32 {
-	m := &s.Matched[i]
-	x := exactCharge{Charge: leaseCharge(m.Key, &s.Rules.Snapshot.Meters[m.Meter], s.Results[i].Rule, m.Cost), match: i, shadow: m.Quota.Shadow}
-	x.Reserve = s.ReservesFor(m)
+func (exactBackend) add(s *scratch, i int) int32 {
+	m := &s.matched[i]
+	x := exactCharge{Charge: leaseCharge(m.Key, &s.rules.Snapshot.Meters[m.Meter], s.results[i].rule, m.Cost), match: i, shadow: m.Quota.Shadow}
+	x.Reserve = s.reservesFor(m)
 	s.exact = append(s.exact, x)
 	return int32(len(s.exact) - 1)
 }
 
-func (b exactBackend) take(now limit.Instant, s *Scratch, so standing, w lease.Waiter) Outcome {
+func (b exactBackend) take(now limit.Instant, s *scratch, so standing, w lease.Waiter) outcome {
 	admits, waits := so.allowed, false
 	for i := range s.exact {
 		x := &s.exact[i]
-		r := &s.Results[x.match]
-		if r.FromQueue {
-			r.Hold = nil // the owner has recorded the tokens, so they cannot become a ticket of this node
+		r := &s.results[x.match]
+		if r.fromQueue {
+			r.hold = nil // the owner has recorded the tokens, so they cannot become a ticket of this node
 			b.lookAfterQueue(now, x)
 			continue
 		}
-		x.Hold = r.Hold
+		x.Hold = r.hold
 		if x.incurred() {
 			continue
 		}
@@ -69,19 +68,19 @@ func (b exactBackend) take(now limit.Instant, s *Scratch, so standing, w lease.W
 		if x.exempt = !admits && !x.shadow; x.exempt {
 			x.Cost, waiter = 0, nil
 		}
-		b.Lease.Take(now, &x.Charge, waiter)
+		b.lease.Take(now, &x.Charge, waiter)
 		x.Cost = cost
 		waits = waits || x.Outcome == lease.Pending
 		admits = admits && (x.shadow || x.Outcome != lease.Denied)
 	}
 	if waits && admits {
 		b.refund(now, s, true)
-		return Pending
+		return outcomePending
 	}
 	for i := range s.exact {
 		x := &s.exact[i]
 		if x.incurred() {
-			b.Lease.Take(now, &x.Charge, nil)
+			b.lease.Take(now, &x.Charge, nil)
 			admits = admits && (x.shadow || x.Outcome == lease.Admitted)
 		}
 		x.write(s)
@@ -96,43 +95,43 @@ func (b exactBackend) take(now limit.Instant, s *Scratch, so standing, w lease.W
 func (b exactBackend) lookAfterQueue(now limit.Instant, x *exactCharge) {
 	look := x.Charge
 	look.Cost = 0
-	b.Lease.Look(now, &look)
+	b.lease.Look(now, &look)
 	x.Outcome, x.Reading, x.exempt = lease.Admitted, look.Reading, true
 }
 
 // write writes the result of the charge.
-func (x *exactCharge) write(s *Scratch) {
-	r := &s.Results[x.match]
-	r.Admits, r.Incurred, r.Reading = x.Outcome == lease.Admitted, x.incurred(), x.Reading
-	r.Unavailable = x.Unavailable && !r.Admits || x.Outcome == lease.Pending // another limit has denied first
+func (x *exactCharge) write(s *scratch) {
+	r := &s.results[x.match]
+	r.admits, r.incurred, r.reading = x.Outcome == lease.Admitted, x.incurred(), x.Reading
+	r.unavailable = x.Unavailable && !r.admits || x.Outcome == lease.Pending // another limit has denied first
 }
 
-func (b exactBackend) undo(now limit.Instant, s *Scratch) {
+func (b exactBackend) undo(now limit.Instant, s *scratch) {
 	b.refund(now, s, false)
 	for i := range s.exact {
 		if x := &s.exact[i]; x.Outcome != lease.Denied && x.Cost > 0 && !x.incurred() {
-			b.Lease.Forgo(&x.Charge)
+			b.lease.Forgo(&x.Charge)
 		}
 	}
 }
 
 // refund refunds the admitted charges of the enforced limits, and with shadow also those of the others.
-func (b exactBackend) refund(now limit.Instant, s *Scratch, shadow bool) {
+func (b exactBackend) refund(now limit.Instant, s *scratch, shadow bool) {
 	for i := range s.exact {
 		if x := &s.exact[i]; x.Outcome == lease.Admitted && !x.exempt && !x.incurred() && (shadow || !x.shadow) {
-			b.Lease.Undo(now, &x.Charge)
+			b.lease.Undo(now, &x.Charge)
 		}
 	}
 }
 
-func (b exactBackend) peek(now limit.Instant, s *Scratch, so standing) Outcome {
+func (b exactBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 	allowed := so.allowed
 	for i := range s.exact {
 		x := &s.exact[i]
 		if !allowed && !x.shadow && !x.incurred() { // take would exempt it too
 			x.Cost = 0
 		}
-		b.Lease.Look(now, &x.Charge)
+		b.lease.Look(now, &x.Charge)
 		x.write(s)
 		allowed = allowed && (x.shadow || x.Outcome == lease.Admitted)
 	}
@@ -140,46 +139,46 @@ func (b exactBackend) peek(now limit.Instant, s *Scratch, so standing) Outcome {
 }
 
 // probe is peek for the enforced limits, but asks their owners if it has to. It then returns true, and w is woken later.
-func (b exactBackend) probe(now limit.Instant, s *Scratch, w lease.Waiter) (waits bool) {
+func (b exactBackend) probe(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
 	for _, x := range s.exact {
 		if x.incurred() || x.Cost < 0 {
 			x.Cost = 0
 		}
-		r := &s.Results[x.match]
-		r.Admits = r.FromQueue
-		if x.shadow || r.FromQueue {
+		r := &s.results[x.match]
+		r.admits = r.fromQueue
+		if x.shadow || r.fromQueue {
 			continue
 		}
-		b.Lease.Take(now, &x.Charge, w)
+		b.lease.Take(now, &x.Charge, w)
 		x.write(s)
 		if x.Outcome == lease.Admitted {
-			b.Lease.Undo(now, &x.Charge)
+			b.lease.Undo(now, &x.Charge)
 		}
 		waits = waits || x.Outcome == lease.Pending
 	}
 	return waits
 }
 
-func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why Cause) {
+func (b exactBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
 	charge := leaseCharge(c.Key, c.meter, c.rule, tokens)
 	charge.Done = true
 	switch {
-	case why == Reset && c.meter.Fair != nil: // one client's reset gives nothing back to the capacity
+	case why == causeReset && c.meter.Fair != nil: // one client's reset gives nothing back to the capacity
 		return
-	case why == Reset && c.rule != nil:
-		b.Records.Reset(now, c.Key, c.rule)
-		b.Lease.Refresh(c.Key)
-	case why == Reset:
+	case why == causeReset && c.rule != nil:
+		b.records.Reset(now, c.Key, c.rule)
+		b.lease.Refresh(c.Key)
+	case why == causeReset:
 		charge.Cost = -limit.MaxAmount // also repays an overdraft, and tokens that a lower limit has set aside
-		b.Lease.Take(now, &charge, nil)
+		b.lease.Take(now, &charge, nil)
 	default:
-		b.Lease.Take(now, &charge, nil)
+		b.lease.Take(now, &charge, nil)
 	}
-	if why != Restored {
-		b.KeepOwn(charge.ID.Key, c.ref, c.rule, tokens, charge.Params.Burst()-charge.Reading.Remaining, why)
+	if why != causeRestored {
+		b.keepOwn(charge.ID.Key, c.ref, c.rule, tokens, charge.Params.Burst()-charge.Reading.Remaining, why)
 	}
 }
 
 func (b exactBackend) owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
-	return b.Lease.Owner(meters.CounterOf(m.Key, &rules.Snapshot.Meters[m.Meter]).Key)
+	return b.lease.Owner(exactCounterID(m.Key, &rules.Snapshot.Meters[m.Meter]).Key)
 }

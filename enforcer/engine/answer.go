@@ -1,4 +1,4 @@
-package decision
+package engine
 
 import (
 	"math/bits"
@@ -10,43 +10,43 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// Answer fills in ans from the results.
-func (s *State) Answer(admitted bool, ans *request.Answer) {
-	applied := s.Applied(ans)
+// answer fills in ans from the results.
+func (s *decision) answer(admitted bool, ans *request.Answer) {
+	applied := s.applied(ans)
 	for i := range applied {
-		r := &s.Results[s.Results[i].First]
-		SetVerdict(&applied[i], s.Matched[i].Quota, &r.Reading, r.Admits)
-		applied[i].Unavailable = r.Unavailable
+		r := &s.results[s.results[i].first]
+		setVerdict(&applied[i], s.matched[i].Quota, &r.reading, r.admits)
+		applied[i].Unavailable = r.unavailable
 	}
-	s.Summarize(admitted, ans)
+	s.summarize(admitted, ans)
 	if !admitted {
 		s.nameRefusedRefund(ans)
 	}
 }
 
-// Applied gives ans a verdict for each match, and returns them.
-func (s *State) Applied(ans *request.Answer) []request.Verdict {
-	if n := len(s.Matched); cap(ans.Applied) < n {
-		ans.Applied = make([]request.Verdict, n, max(n, TypicalLimits)) // a multiple of cache lines
+// applied gives ans a verdict for each match, and returns them.
+func (s *decision) applied(ans *request.Answer) []request.Verdict {
+	if n := len(s.matched); cap(ans.Applied) < n {
+		ans.Applied = make([]request.Verdict, n, max(n, typicalLimits)) // a multiple of cache lines
 	} else {
 		ans.Applied = ans.Applied[:n]
 	}
 	return ans.Applied
 }
 
-// Summarize sets the outcome and the deciding verdicts from ans.Applied.
-func (s *State) Summarize(admitted bool, ans *request.Answer) {
+// summarize sets the outcome and the deciding verdicts from ans.Applied.
+func (s *decision) summarize(admitted bool, ans *request.Answer) {
 	strictest, ofAll := (*request.Verdict)(nil), (*request.Verdict)(nil)
-	for i := range s.Matched {
+	for i := range s.matched {
 		v := &ans.Applied[i]
-		if s.Matched[i].Quota.Shadow {
+		if s.matched[i].Quota.Shadow {
 			continue
 		}
 		if strictest == nil || stricter(v, strictest) {
 			strictest = v
 		}
-		if at := s.Matched[i].Descriptor; at != match.AllDescriptors {
-			UpdateStrictest(&ans.Descriptors[at], v)
+		if at := s.matched[i].Descriptor; at != match.AllDescriptors {
+			updateStrictest(&ans.Descriptors[at], v)
 		} else {
 			ofAll = strictest // the matches of the whole request come first
 		}
@@ -67,8 +67,8 @@ func (s *State) Summarize(admitted bool, ans *request.Answer) {
 	copyVerdict(&ans.Verdict, strictest)
 }
 
-// UpdateStrictest replaces the verdict of a descriptor by v if v is stricter.
-func UpdateStrictest(old, v *request.Verdict) {
+// updateStrictest replaces the verdict of a descriptor by v if v is stricter.
+func updateStrictest(old, v *request.Verdict) {
 	if old.Quota == nil || stricter(v, old) {
 		copyVerdict(old, v)
 	}
@@ -82,8 +82,8 @@ func copyVerdict(to, v *request.Verdict) {
 	to.NextAfter, to.RetryAfter = v.NextAfter, v.RetryAfter
 }
 
-// SetVerdict fills in v from the reading of a counter.
-func SetVerdict(v *request.Verdict, q *request.Quota, r *decide.Reading, admits bool) {
+// setVerdict fills in v from the reading of a counter.
+func setVerdict(v *request.Verdict, q *request.Quota, r *decide.Reading, admits bool) {
 	v.Quota, v.Denied, v.Unavailable, v.Remaining, v.ResetAfter = q, !admits, false, r.Remaining, r.ResetAfter
 	if admits {
 		v.NextAfter, v.RetryAfter = r.RetryAfter, 0
@@ -116,9 +116,9 @@ func lessLeft(a, b *request.Verdict) bool {
 }
 
 // nameRefusedRefund makes a refused refund the reason of a denial, because no later attempt can succeed.
-func (s *State) nameRefusedRefund(ans *request.Answer) {
-	for i, r := range s.Counters {
-		if q := s.Matched[i].Quota; r.Kind == ruleset.RefusedRefund && !q.Shadow {
+func (s *decision) nameRefusedRefund(ans *request.Answer) {
+	for i, r := range s.counters {
+		if q := s.matched[i].Quota; r.kind == ruleset.RefusedRefund && !q.Shadow {
 			ans.RefundRefused, ans.Verdict = true, request.Verdict{Quota: q, Denied: true, RetryAfter: limit.Forever}
 			return
 		}

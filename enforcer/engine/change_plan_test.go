@@ -1,4 +1,4 @@
-package change
+package engine
 
 import (
 	"slices"
@@ -35,35 +35,35 @@ func TestPlan(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		old, next *ruleset.Rules
-		want      []step
+		want      []changeStep
 	}{
-		{"the first policy", &ruleset.Rules{}, with(long), []step{publish, moveToRecords}},
-		{"the first policy in a mixed pool", &ruleset.Rules{}, mixed(long), []step{publish}},
-		{"another long rate", with(long), with(compile(t, per("a", "2h", "Gossip"))), []step{publish}},
-		{"a long limit is deleted", with(long), with(compile(t, per("b", "1s", "Gossip"))), []step{publish}},
-		{"a limit gets long", with(short), with(long), []step{publish, moveToRecords, ignoreLate}},
-		{"a limit gets long in a mixed pool", mixed(short), mixed(long), []step{publish}},
+		{"the first policy", &ruleset.Rules{}, with(long), []changeStep{publish, moveToRecords}},
+		{"the first policy in a mixed pool", &ruleset.Rules{}, mixed(long), []changeStep{publish}},
+		{"another long rate", with(long), with(compile(t, per("a", "2h", "Gossip"))), []changeStep{publish}},
+		{"a long limit is deleted", with(long), with(compile(t, per("b", "1s", "Gossip"))), []changeStep{publish}},
+		{"a limit gets long", with(short), with(long), []changeStep{publish, moveToRecords, ignoreLate}},
+		{"a limit gets long in a mixed pool", mixed(short), mixed(long), []changeStep{publish}},
 		{
 			"a limit gets short", with(long), with(short),
-			[]step{noteMove, startAdopting, publish, moveToStore, updateLeases, moveHolds, finishAdopting},
+			[]changeStep{noteMove, startAdopting, publish, moveToStore, updateLeases, moveHolds, finishAdopting},
 		},
 		{
 			"an Exact limit gets short", with(longExact), with(shortExact),
-			[]step{noteMove, startAdopting, publish, moveToStore, updateLeases, moveToLeases, moveHolds, finishAdopting},
+			[]changeStep{noteMove, startAdopting, publish, moveToStore, updateLeases, moveToLeases, moveHolds, finishAdopting},
 		},
 		{
 			"one limit gets long and one short",
 			with(compile(t, per("a", "1s", "Gossip"), per("b", "1h", "Gossip"))), with(compile(t, per("a", "1h", "Gossip"), per("b", "1s", "Gossip"))),
-			[]step{noteMove, startAdopting, publish, moveToRecords, ignoreLate, moveToStore, updateLeases, moveHolds, finishAdopting},
+			[]changeStep{noteMove, startAdopting, publish, moveToRecords, ignoreLate, moveToStore, updateLeases, moveHolds, finishAdopting},
 		},
 		{
 			"an earlier release joins", with(long), mixed(long),
-			[]step{noteMove, moveToStore, startAdopting, publish, updateLeases, moveHolds, finishAdopting},
+			[]changeStep{noteMove, moveToStore, startAdopting, publish, updateLeases, moveHolds, finishAdopting},
 		},
-		{"it leaves", mixed(long), with(long), []step{publish, moveToRecords, ignoreLate}},
-		{"it leaves, and only callers may have long limits", mixed(short), with(short), []step{publish, moveToRecords, ignoreLate}},
+		{"it leaves", mixed(long), with(long), []changeStep{publish, moveToRecords, ignoreLate}},
+		{"it leaves, and only callers may have long limits", mixed(short), with(short), []changeStep{publish, moveToRecords, ignoreLate}},
 	} {
-		if got := plan(c.old, c.next); !slices.Equal(got, c.want) {
+		if got := planChange(c.old, c.next); !slices.Equal(got, c.want) {
 			t.Errorf("%s:\n got %q\nwant %q", c.name, got, c.want)
 		}
 	}

@@ -1,4 +1,4 @@
-package meters
+package engine
 
 import (
 	"sync"
@@ -25,12 +25,12 @@ const (
 // its first use. A full list is cleared. Meters that are still in use are then created again,
 // with the same counters.
 type callerMeters struct {
-	meters    []account.Meter // guarded by Table.mu
-	startedAt limit.Instant   // when the first meter was added; guarded by Table.mu
+	meters    []account.Meter // guarded by meterTable.mu
+	startedAt limit.Instant   // when the first meter was added; guarded by meterTable.mu
 
-	mu    sync.RWMutex
-	refs  map[callerrate.Rate]account.Ref
-	rules map[callerrate.Rate]*record.Rule // of the long rates
+	mu      sync.RWMutex
+	refs    map[callerrate.Rate]account.Ref
+	current map[callerrate.Rate]*record.Rule // of the long rates
 }
 
 func (o *callerMeters) get(r callerrate.Rate) (account.Ref, bool) {
@@ -58,7 +58,7 @@ func (o *callerMeters) clear() {
 // rule returns the rule for the records of a long rate.
 func (o *callerMeters) rule(r callerrate.Rate) *record.Rule {
 	o.mu.RLock()
-	rule := o.rules[r]
+	rule := o.current[r]
 	o.mu.RUnlock()
 	if rule != nil {
 		return rule
@@ -69,15 +69,15 @@ func (o *callerMeters) rule(r callerrate.Rate) *record.Rule {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.rules == nil || len(o.rules) >= maxCallerMeters {
-		o.rules = map[callerrate.Rate]*record.Rule{}
+	if o.current == nil || len(o.current) >= maxCallerMeters {
+		o.current = map[callerrate.Rate]*record.Rule{}
 	}
-	o.rules[r] = record.NewRule(m.Limit, m.Variant, m.Params, false)
-	return o.rules[r]
+	o.current[r] = record.NewRule(m.Limit, m.Variant, m.Params, false)
+	return o.current[r]
 }
 
-// CallerRule returns the rule for the records of a limit that a caller sent, or nil if it has none.
-func (t *Table) CallerRule(rules *ruleset.Rules, q *request.Quota) *record.Rule {
+// callerRule returns the rule for the records of a limit that a caller sent, or nil if it has none.
+func (t *meterTable) callerRule(rules *ruleset.Rules, q *request.Quota) *record.Rule {
 	if q.Per <= limit.Minute && q.Calendar == "" && q.Requests <= decide.MaxRequests || !rules.Recording { // the common case needs no rate
 		return nil
 	}
@@ -87,9 +87,9 @@ func (t *Table) CallerRule(rules *ruleset.Rules, q *request.Quota) *record.Rule 
 	return nil
 }
 
-// CallerMeter returns the meter of a limit that a caller sent. It returns false if the limit admits
+// callerMeter returns the meter of a limit that a caller sent. It returns false if the limit admits
 // no request, or if there are too many different limits.
-func (t *Table) CallerMeter(now limit.Instant, q *request.Quota) (account.Ref, bool) {
+func (t *meterTable) callerMeter(now limit.Instant, q *request.Quota) (account.Ref, bool) {
 	r, ok := callerrate.Of(q)
 	if !ok {
 		return 0, false
@@ -99,11 +99,11 @@ func (t *Table) CallerMeter(now limit.Instant, q *request.Quota) (account.Ref, b
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.AddCallerMeterLocked(now, r)
+	return t.addCallerMeterLocked(now, r)
 }
 
-// AddCallerMeterLocked returns the meter of a rate, and creates it if necessary.
-func (t *Table) AddCallerMeterLocked(now limit.Instant, r callerrate.Rate) (account.Ref, bool) {
+// addCallerMeterLocked returns the meter of a rate, and creates it if necessary.
+func (t *meterTable) addCallerMeterLocked(now limit.Instant, r callerrate.Rate) (account.Ref, bool) {
 	o := &t.callers
 	if ref, ok := o.get(r); ok {
 		return ref, true
@@ -124,9 +124,9 @@ func (t *Table) AddCallerMeterLocked(now limit.Instant, r callerrate.Rate) (acco
 	}
 	o.meters = append(o.meters, m)
 	if r.IsLong() {
-		t.protocols.Start(now, record.Version)
+		t.protocols.start(now, record.Version)
 	}
-	t.SetMetersLocked(now, t.Rules().Meters)
+	t.setMetersLocked(now, t.rules().Meters)
 	ref, ok := t.store.Ref(m.Limit, m.Variant)
 	if ok {
 		o.set(r, ref)

@@ -1,4 +1,4 @@
-package decision
+package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -17,9 +17,9 @@ type firsts struct {
 // maxCompared is the highest number of matches for which a search is faster than a map.
 const maxCompared = 32
 
-// FirstOf returns the position of the first match with the same key as match i, which may be i. For
-// each request, call Reset first, and then FirstOf in ascending order.
-func (s *State) FirstOf(i int) int { return s.firsts.of(s.Matched, i) }
+// firstOf returns the position of the first match with the same key as match i, which may be i. For
+// each request, call reset first, and then firstOf in ascending order.
+func (s *decision) firstOf(i int) int { return s.firsts.of(s.matched, i) }
 
 func (f *firsts) of(matched []match.Charge, i int) int {
 	key := matched[i].Key
@@ -46,9 +46,9 @@ func (f *firsts) of(matched []match.Charge, i int) int {
 	return first
 }
 
-// Join makes a match share the charge of the first match on the same counter.
-func (s *State) Join(first int, m *match.Charge) {
-	f := &s.Matched[first]
+// join makes a match share the charge of the first match on the same counter.
+func (s *decision) join(first int, m *match.Charge) {
+	f := &s.matched[first]
 	f.Cost, m.Cost = jointCost(f.Cost, m.Cost), 0
 }
 

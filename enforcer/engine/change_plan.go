@@ -1,6 +1,4 @@
-// Package change puts new rules in force, and moves the counters of the limits that get or lose their records. That happens
-// with a new policy, and when a node of an earlier release joins or leaves the pool.
-package change
+package engine
 
 import (
 	"slices"
@@ -9,32 +7,35 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
-// step is one action of a change.
-type step string
+// This file puts new rules in force, and moves the counters of the limits that get or lose their records. That happens
+// with a new policy, and when a node of an earlier release joins or leaves the pool.
+
+// changeStep is one action of a change.
+type changeStep string
 
 const (
-	noteMove       step = "note the time at which holds move"
-	moveToStore    step = "move records to the store"
-	startAdopting  step = "let leases adopt records"
-	publish        step = "put the rules in force"
-	moveToRecords  step = "move counters to records"
-	ignoreLate     step = "ignore late gossip"
-	updateLeases   step = "tell leases the new rules"
-	moveToLeases   step = "move records to leases"
-	moveHolds      step = "move holds out of records"
-	finishAdopting step = "stop adopting"
+	noteMove       changeStep = "note the time at which holds move"
+	moveToStore    changeStep = "move records to the store"
+	startAdopting  changeStep = "let leases adopt records"
+	publish        changeStep = "put the rules in force"
+	moveToRecords  changeStep = "move counters to records"
+	ignoreLate     changeStep = "ignore late gossip"
+	updateLeases   changeStep = "tell leases the new rules"
+	moveToLeases   changeStep = "move records to leases"
+	moveHolds      changeStep = "move holds out of records"
+	finishAdopting changeStep = "stop adopting"
 )
 
-// selection says whether a change affects the counters of a meter.
-type selection func(limit uint64, variant uint16) bool
+// meterSelection says whether a change affects the counters of a meter.
+type meterSelection func(limit uint64, variant uint16) bool
 
 // gained selects the meters that have records only under the second rules.
-func gained(from, to *ruleset.Rules) selection {
+func gained(from, to *ruleset.Rules) meterSelection {
 	return func(id uint64, variant uint16) bool { return to.Records(id, variant) && !from.Records(id, variant) }
 }
 
-// plan returns the steps that replace the old rules by the next ones. Requests are decided meanwhile, so their order matters.
-func plan(old, next *ruleset.Rules) (steps []step) {
+// planChange returns the steps that replace the old rules by the next ones. Requests are decided meanwhile, so their order matters.
+func planChange(old, next *ruleset.Rules) (steps []changeStep) {
 	anyGained := func(from, to *ruleset.Rules) bool { // a deleted limit has no counters to move
 		gains := gained(from, to)
 		return to.Recording && !from.Recording || slices.ContainsFunc(next.Snapshot.Meters, func(m policy.Meter) bool { return gains(m.Limit, 0) })
@@ -43,7 +44,7 @@ func plan(old, next *ruleset.Rules) (steps []step) {
 	// With the same meters, the store can get its counters first. Then no request finds a full one.
 	storeFirst := old.Snapshot == next.Snapshot
 	for _, s := range []struct {
-		step   step
+		step   changeStep
 		needed bool
 	}{
 		{noteMove, ends},

@@ -1,6 +1,4 @@
-// Package upgrade decides when a pool may keep usage records. While a node of an earlier release is in the pool, no limit
-// has any. Only bans stay records then, which the other nodes share among themselves.
-package upgrade
+package engine
 
 import (
 	"slices"
@@ -9,6 +7,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
+
+// This file decides when a pool may keep usage records. While a node of an earlier release is in the pool, no limit
+// has any. Only bans stay records then, which the other nodes share among themselves.
 
 const (
 	// cutOverDelay is how long after the last node of an earlier release the pool begins to record. It must be
@@ -20,21 +21,21 @@ const (
 	missingOldTime = 10 * limit.Minute
 )
 
-// Progress is the progress of a pool with nodes of earlier releases.
-type Progress struct {
-	Mixed     bool
+// upgradeProgress is the progress of a pool with nodes of earlier releases.
+type upgradeProgress struct {
+	mixed     bool
 	old       []limit.NodeID // the nodes of earlier releases that are in the view
 	reachable bool           // one of them
 	reachedAt limit.Instant  // when one was last reachable
 	cutOverAt limit.Instant
 	preparing bool   // the cut-over is near, so long limits report every token to their owners
-	Changes   uint64 // of the limits with records
+	changes   uint64 // of the limits with records
 
-	QuietUntil limit.Instant // until then, late messages of package gossip about limits with records are ignored
+	quietUntil limit.Instant // until then, late messages of package gossip about limits with records are ignored
 }
 
-// See notes the releases in a new view.
-func (u *Progress) See(now limit.Instant, v *pool.View) {
+// see notes the releases in a new view.
+func (u *upgradeProgress) see(now limit.Instant, v *pool.View) {
 	if u.reachable {
 		u.reachedAt = now
 	}
@@ -55,25 +56,25 @@ func (u *Progress) See(now limit.Instant, v *pool.View) {
 	}
 }
 
-// StaysMixed reports whether the pool has to count as the earlier release does.
-func (u *Progress) StaysMixed(now limit.Instant) bool {
-	return u.reachable || u.Mixed && now < u.cutOverAt
+// staysMixed reports whether the pool has to count as the earlier release does.
+func (u *upgradeProgress) staysMixed(now limit.Instant) bool {
+	return u.reachable || u.mixed && now < u.cutOverAt
 }
 
-// Prepare reports whether the cut-over is near, and whether that has changed since the last call.
-func (u *Progress) Prepare(now limit.Instant) (near, changed bool) {
-	near = u.Mixed && u.cutOverAt.Sub(now) <= cutOverDelay
+// prepare reports whether the cut-over is near, and whether that has changed since the last call.
+func (u *upgradeProgress) prepare(now limit.Instant) (near, changed bool) {
+	near = u.mixed && u.cutOverAt.Sub(now) <= cutOverDelay
 	changed, u.preparing = near != u.preparing, near
 	return near, changed
 }
 
-// IgnoreLateGossip sets QuietUntil, after some limits have got records.
-func (u *Progress) IgnoreLateGossip(now limit.Instant) { u.QuietUntil = now.Add(cutOverDelay) }
+// ignoreLateGossip sets quietUntil, after some limits have got records.
+func (u *upgradeProgress) ignoreLateGossip(now limit.Instant) { u.quietUntil = now.Add(cutOverDelay) }
 
-// FollowPeer notes that a peer sends records, and reports whether this node should begin to record at once. It does not
+// followPeer notes that a peer sends records, and reports whether this node should begin to record at once. It does not
 // while it still reaches an earlier release.
-func (u *Progress) FollowPeer(now limit.Instant, hasBans bool) (begins bool) {
-	if !u.Mixed || u.reachable {
+func (u *upgradeProgress) followPeer(now limit.Instant, hasBans bool) (begins bool) {
+	if !u.mixed || u.reachable {
 		return false
 	}
 	if hasBans { // the peer may only be sharing bans, so the pool needs its usual time
@@ -82,9 +83,9 @@ func (u *Progress) FollowPeer(now limit.Instant, hasBans bool) (begins bool) {
 	return !hasBans
 }
 
-// ViewOfRecords returns the nodes that share records. In a mixed pool, records stay at their writers unless a limit has a ban.
-func (u *Progress) ViewOfRecords(v *pool.View, hasBans bool) *pool.View {
-	if !u.Mixed {
+// viewOfRecords returns the nodes that share records. In a mixed pool, records stay at their writers unless a limit has a ban.
+func (u *upgradeProgress) viewOfRecords(v *pool.View, hasBans bool) *pool.View {
+	if !u.mixed {
 		return v
 	}
 	peers := slices.DeleteFunc(slices.Clone(v.Peers), func(m pool.Member) bool { return m.Revision < record.Revision })

@@ -1,8 +1,7 @@
-package backend
+package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/decision"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/lease"
@@ -18,12 +17,12 @@ type fairBackend struct{ storeBackend }
 type pricedCharge struct {
 	fair.Charge
 	bucket *account.Charge
-	result *decision.Result
+	result *matchResult
 	meter  *policy.Meter
 }
 
-func (b fairBackend) take(now limit.Instant, s *Scratch, so standing, w lease.Waiter) Outcome {
-	if s.Rules.Capacities == nil {
+func (b fairBackend) take(now limit.Instant, s *scratch, so standing, w lease.Waiter) outcome {
+	if s.rules.Capacities == nil {
 		return b.storeBackend.take(now, s, so, w)
 	}
 	defer s.releaseClaims()
@@ -35,20 +34,20 @@ func (b fairBackend) take(now limit.Instant, s *Scratch, so standing, w lease.Wa
 		p := &s.priced[i]
 		tokens, fee := p.Take(now, p.verdict(admits && so.allowed, othersAdmit))
 		if tokens != 0 {
-			b.Store.Charge(now, []account.Charge{totalCharge(s.Rules, p.meter, tokens)})
+			b.store.Charge(now, []account.Charge{totalCharge(s.rules, p.meter, tokens)})
 		}
 		if fee > 0 {
 			charge := []account.Charge{p.feeCharge(fee)}
-			b.Store.Charge(now, charge)
-			p.result.Reading = charge[0].Reading
+			b.store.Charge(now, charge)
+			p.result.reading = charge[0].Reading
 		}
-		p.Count(tokens, fee, p.result.Reading.Remaining, p.result.Admits)
-		p.Describe(&p.result.Reading, p.result.Admits)
+		p.Count(tokens, fee, p.result.reading.Remaining, p.result.admits)
+		p.Describe(&p.result.reading, p.result.admits)
 	}
 	return outcomeOf(admits)
 }
 
-func (b fairBackend) peek(now limit.Instant, s *Scratch, so standing) Outcome {
+func (b fairBackend) peek(now limit.Instant, s *scratch, so standing) outcome {
 	defer s.releaseClaims()
 	blocked := b.prepare(now, s, so.allowed)
 	admits := b.ask(now, s, so) && !blocked
@@ -57,10 +56,10 @@ func (b fairBackend) peek(now limit.Instant, s *Scratch, so standing) Outcome {
 		p := &s.priced[i]
 		if fee := p.Peek(p.verdict(admits && so.allowed, othersAdmit)); fee > 0 {
 			charge := []account.Charge{p.feeCharge(fee)}
-			b.Store.Ask(now, charge)
-			p.result.Reading = charge[0].Reading
+			b.store.Ask(now, charge)
+			p.result.reading = charge[0].Reading
 		}
-		p.Describe(&p.result.Reading, p.result.Admits)
+		p.Describe(&p.result.reading, p.result.admits)
 	}
 	return outcomeOf(admits)
 }
@@ -68,11 +67,11 @@ func (b fairBackend) peek(now limit.Instant, s *Scratch, so standing) Outcome {
 // prepare replaces the costs of clients that share a rate by their prices, and makes the store deny those
 // for which the total bucket has no room. The store cannot deny a limit with charge: Always in this way, so
 // for such a limit prepare exempts the others, and returns blocked.
-func (b fairBackend) prepare(now limit.Instant, s *Scratch, allowed bool) (blocked bool) {
+func (b fairBackend) prepare(now limit.Instant, s *scratch, allowed bool) (blocked bool) {
 	s.findPriced()
 	for i := range s.priced {
 		if p := &s.priced[i]; p.Always {
-			b.checkRoom(now, s.Rules, p)
+			b.checkRoom(now, s.rules, p)
 			blocked = blocked || p.NoRoom() && !p.Shadow
 		}
 	}
@@ -80,7 +79,7 @@ func (b fairBackend) prepare(now limit.Instant, s *Scratch, allowed bool) (block
 	for i := range s.priced {
 		p := &s.priced[i]
 		if !p.Always {
-			b.checkRoom(now, s.Rules, p)
+			b.checkRoom(now, s.rules, p)
 		}
 		p.bucket.SetPrice(p.Price())
 	}
@@ -91,24 +90,24 @@ func (b fairBackend) prepare(now limit.Instant, s *Scratch, allowed bool) (block
 func (b fairBackend) checkRoom(now limit.Instant, rules *ruleset.Rules, p *pricedCharge) {
 	c := p.bucket
 	bucket := []account.Charge{{Key: c.Key, Meter: c.Meter, Cost: p.Quote(c.Cost, c.Tokens()), Work: c.Work}}
-	p.Claim(b.Store.Ask(now, bucket))
+	p.Claim(b.store.Ask(now, bucket))
 	total := []account.Charge{totalCharge(rules, p.meter, 0)}
-	b.Store.Ask(now, total)
+	b.store.Ask(now, total)
 	p.FindRoom(now, bucket[0].Reading.ResetAfter, total[0].Reading.ResetAfter)
 }
 
 // findPriced lists the charges of clients that share a rate.
-func (s *Scratch) findPriced() {
+func (s *scratch) findPriced() {
 	s.priced = s.priced[:0]
-	for i, r := range s.Counters {
-		m := &s.Matched[i]
-		if r.Kind != ruleset.InStore || m.Meter == match.OwnMeter {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if r.kind != ruleset.InStore || m.Meter == match.OwnMeter {
 			continue
 		}
-		if meter, c := &s.Rules.Snapshot.Meters[m.Meter], &s.charges[r.Index]; meter.Fair != nil {
+		if meter, c := &s.rules.Snapshot.Meters[m.Meter], &s.charges[r.index]; meter.Fair != nil {
 			c.SetCost(c.Tokens()) // a request that may wait has been priced before
 			s.priced = append(s.priced, pricedCharge{bucket: c, result: r, meter: meter, Charge: fair.Charge{
-				Capacity: s.Rules.Capacities[m.Limit], Client: c.Key, Variant: meter.Variant, Burst: meter.Quota.Burst,
+				Capacity: s.rules.Capacities[m.Limit], Client: c.Key, Variant: meter.Variant, Burst: meter.Quota.Burst,
 				Always: meter.Params.ChargesAlways() && c.Work != account.Reserved, Shadow: c.Shadow,
 			}})
 		}
@@ -117,11 +116,11 @@ func (s *Scratch) findPriced() {
 
 // verdict completes the decision of the store, which does not know the total bucket.
 func (p *pricedCharge) verdict(admitted, othersAdmit bool) fair.Verdict {
-	p.result.Admits = p.result.Admits && !p.NoRoom()
+	p.result.admits = p.result.admits && !p.NoRoom()
 	return fair.Verdict{BucketAdmits: p.bucket.Admitted, Admitted: admitted, OthersAdmit: othersAdmit}
 }
 
-func (s *Scratch) releaseClaims() {
+func (s *scratch) releaseClaims() {
 	for i := range s.priced {
 		s.priced[i].Release()
 	}
@@ -129,7 +128,7 @@ func (s *Scratch) releaseClaims() {
 
 // onlyTotalsDeny reports whether the store has denied no enforced charge, except for lack of room in a total
 // bucket.
-func (s *Scratch) onlyTotalsDeny() bool {
+func (s *scratch) onlyTotalsDeny() bool {
 	denials := 0
 	for i := range s.charges {
 		if c := &s.charges[i]; !c.Admitted && !c.Shadow {
@@ -153,18 +152,18 @@ func (p *pricedCharge) feeCharge(fee limit.Amount) account.Charge {
 
 // adjust implements backend. Stored counts are prices already, and the total bucket has its own. A reset
 // refills only the bucket of the client.
-func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why Cause) {
-	rules := b.Meters.Rules()
+func (b fairBackend) adjust(now limit.Instant, c counter, tokens limit.Amount, why cause) {
+	rules := b.meters.rules()
 	capacity := rules.Capacities[c.Limit]
-	if capacity == nil || why != Settled {
+	if capacity == nil || why != causeSettled {
 		b.storeBackend.adjust(now, c, tokens, why)
 		return
 	}
 	charge := []account.Charge{{Key: c.Key, Meter: c.ref, Cost: tokens, Work: account.Done}}
 	charge[0].SetPrice(capacity.Price(c.Variant, tokens))
-	b.Store.Charge(now, charge)
+	b.store.Charge(now, charge)
 	if c.meter != nil {
-		b.Store.Charge(now, []account.Charge{totalCharge(rules, c.meter, tokens)})
+		b.store.Charge(now, []account.Charge{totalCharge(rules, c.meter, tokens)})
 	}
 	capacity.Count(fair.Decision{Client: c.Key, Variant: c.Variant, Tokens: tokens, Left: charge[0].Reading.Remaining})
 }

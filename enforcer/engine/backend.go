@@ -1,0 +1,172 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+)
+
+// This file charges the counters of a request, all or none. Each way to count has a backend, which connects the results
+// of a request with the package that keeps the counters.
+
+// backendSet has all backends of a node, and the parts of it that keep counters. Methods that end in Locked need the lock of
+// the engine. The others are safe for concurrent use.
+type backendSet struct {
+	meters  *meterTable
+	store   *account.Store
+	lease   *lease.Node
+	records *record.Node
+	holds   *lockedHolds
+	waiting *waiting.Table
+
+	failOpen     bool // slots are granted in a minority, unless their policy sets onUnreachable
+	savesRecords bool // so KeepOwn omits their counters
+
+	all [ruleset.Backends]backend
+}
+
+// newBackendSet adds the backends to the other fields.
+func newBackendSet(parts backendSet) *backendSet {
+	b := &parts
+	b.all = [...]backend{
+		ruleset.InFlight: slotBackend{b}, ruleset.Exact: exactBackend{b}, ruleset.Recorded: recordBackend{b}, ruleset.InStore: fairBackend{storeBackend{b}},
+	}
+	return b
+}
+
+// backend decides one kind of limit. It uses only its own list of charges in the scratch, and writes a result for each of them.
+type backend interface {
+	// add appends the charge of s.matched[i] to the backend's list, and returns its position.
+	add(s *scratch, i int) int32
+
+	// take charges the request. If it denies or is pending, it leaves nothing to undo.
+	take(now limit.Instant, s *scratch, so standing, w lease.Waiter) outcome
+
+	// undo reverts an admitted take, because a later backend has denied the request.
+	undo(now limit.Instant, s *scratch)
+
+	// peek writes the results that take would, as far as this node knows. It changes nothing.
+	peek(now limit.Instant, s *scratch, so standing) outcome
+
+	// adjust changes a counter outside of a request. The tokens count in any case.
+	adjust(now limit.Instant, c counter, tokens limit.Amount, why cause)
+
+	// owner returns the only node that knows the count of a match, or "" if all nodes estimate it.
+	owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID
+}
+
+// outcome is the decision of a backend about all its enforced limits.
+type outcome uint8
+
+// The outcomes.
+const (
+	outcomeDenied outcome = iota
+	outcomeAdmitted
+	outcomePending // another node must answer first
+
+	// outcomeVetoed is a denial that the store completes. So all limits with sharing Gossip decide on the real cost, and each
+	// one that lacks tokens reports a denial.
+	outcomeVetoed
+)
+
+func outcomeOf(admits bool) outcome {
+	if admits {
+		return outcomeAdmitted
+	}
+	return outcomeDenied
+}
+
+// standing is what the earlier backends have decided.
+type standing struct {
+	allowed bool // without it, only shadow limits and costs that are already incurred are charged
+	vetoed  bool
+}
+
+// after returns the standing for the next backend.
+func (so standing) after(o outcome) standing {
+	return standing{allowed: so.allowed && o != outcomeDenied, vetoed: so.vetoed || o == outcomeVetoed}
+}
+
+// assign gives a match to the backend that its result names.
+func (b *backendSet) assign(s *scratch, i int) {
+	s.results[i].index = b.all[s.results[i].kind].add(s, i)
+}
+
+// takeAll charges a request, and writes the results. If an enforced limit denies, no enforced limit is charged. Shadow limits
+// are charged in any case, and so are limits with charge: Always. Allowed is false if a limit without a counter denies.
+func (b *backendSet) takeAll(now limit.Instant, s *scratch, allowed bool, w lease.Waiter) outcome {
+	so := standing{allowed: allowed}
+	for k, next := range b.all {
+		o := next.take(now, s, so, w)
+		if o == outcomePending {
+			return outcomePending
+		}
+		if o == outcomeDenied && so.allowed {
+			for _, earlier := range slices.Backward(b.all[:k]) {
+				earlier.undo(now, s)
+			}
+		}
+		so = so.after(o)
+	}
+	return outcomeOf(so.allowed)
+}
+
+// peekAll writes the results that takeAll would, as far as this node knows, and reports whether the request would be admitted.
+func (b *backendSet) peekAll(now limit.Instant, s *scratch, allowed bool) bool {
+	return peekWith(now, s, allowed, b.all[:])
+}
+
+func peekWith(now limit.Instant, s *scratch, allowed bool, backends []backend) bool {
+	so := standing{allowed: allowed}
+	for _, next := range backends {
+		so = so.after(next.peek(now, s, so))
+	}
+	return so.allowed
+}
+
+// probeRates is peekAll for the limits that count tokens, but asks their owners if it has to. It then returns true, and w is woken later.
+func (b *backendSet) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	if waits = (exactBackend{b}).probe(now, s, w); !waits {
+		peekWith(now, s, true, b.all[ruleset.Recorded:])
+	}
+	return waits
+}
+
+// peekRates is peekAll for the limits that count tokens.
+func (b *backendSet) peekRates(now limit.Instant, s *scratch) {
+	peekWith(now, s, true, b.all[ruleset.Exact:])
+}
+
+// ownerOf returns the only node that knows the count of a match, or "" if there is none.
+func (b *backendSet) ownerOf(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
+	if m.Deny || m.Unlimited || m.Meter == match.OwnMeter {
+		return ""
+	}
+	return b.all[rules.Kinds[m.Meter]].owner(rules, m)
+}
+
+// tokensLeft returns what the client of a match has left, as far as this node knows. If the owner of an Exact counter
+// has less, its answer lowers the result for the next attempt.
+func (b *backendSet) tokensLeft(now limit.Instant, rules *ruleset.Rules, m *match.Charge) limit.Amount {
+	switch meter, kind := &rules.Snapshot.Meters[m.Meter], rules.Kinds[m.Meter]; {
+	case meter.Fair != nil || m.Unlimited:
+		return m.Quota.Burst
+	case kind == ruleset.Exact:
+		c := leaseCharge(m.Key, meter, rules.RuleFor(m), 0)
+		b.lease.Look(now, &c)
+		return c.Reading.Remaining
+	case kind == ruleset.Recorded:
+		c := record.Charge{Key: m.Key, Rule: rules.RuleFor(m)}
+		b.records.Peek(now, &c)
+		return c.Reading.Remaining
+	}
+	c := []account.Charge{{Key: m.Key, Meter: rules.Refs[m.Meter]}}
+	b.store.Ask(now, c)
+	return c[0].Reading.Remaining
+}

@@ -1,0 +1,84 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// counter identifies a counter for backend.adjust.
+type counter struct {
+	estimate.ID
+	ref   account.Ref
+	meter *policy.Meter // nil for a limit that a caller sent
+	rule  *record.Rule  // nil without a record
+}
+
+// cause is the reason for adjustLocked.
+type cause uint8
+
+// The causes.
+const (
+	causeSettled  cause = iota // a hold has ended; tokens are the real cost less the reserved one
+	causeRestored              // tokens were stored before a restart of the pool
+	causeReset                 // an operator resets a client; tokens are 0
+)
+
+// adjustLocked changes the counter of a meter in the store.
+func (b *backendSet) adjustLocked(now limit.Instant, id estimate.ID, ref account.Ref, tokens limit.Amount, why cause) {
+	rules := b.meters.rules()
+	c, k := counter{ID: id, ref: ref, meter: rules.ByRef[ref]}, ruleset.InStore
+	if c.meter != nil {
+		k, c.rule = rules.KindOf(c.meter), b.records.LastKnown(now, id.Key, rules.RuleOf(c.meter.Limit, c.meter.Variant))
+	} else if c.rule = b.meters.recordRule(id.Limit, id.Variant); c.rule != nil {
+		k = ruleset.Recorded
+	}
+	b.all[k].adjust(now, c, tokens, why)
+}
+
+// correctLocked charges the difference between the real cost and the reserved one.
+func (b *backendSet) correctLocked(now limit.Instant, c hold.Correction) {
+	if isBillPart(c.Part) {
+		if rule := b.billRuleOf(c.Part); rule != nil {
+			b.records.Bill(now, c.Counter.Key, rule, c.Tokens)
+		}
+		return
+	}
+	id, ref, ok := b.meters.currentMeterLocked(c.Counter)
+	if !ok {
+		return // the limit is gone
+	}
+	if c.Tokens < 0 {
+		c.Tokens = -b.tokenParamsLocked(now, id, ref).Refundable(-c.Tokens, c.Since, now)
+	}
+	if c.Tokens != 0 {
+		b.adjustLocked(now, id, ref, c.Tokens, causeSettled)
+	}
+}
+
+// tokenParamsLocked returns the rate of a meter in tokens. The clients of a FairShare rate count prices, so for them it
+// returns the rate of the capacity.
+func (b *backendSet) tokenParamsLocked(now limit.Instant, id estimate.ID, ref account.Ref) *decide.Params {
+	rules := b.meters.rules()
+	if rule := b.records.LastKnown(now, id.Key, rules.RuleOf(id.Limit, id.Variant)); rule != nil {
+		return &rule.Params
+	}
+	if m := rules.ByRef[ref]; m != nil && m.CountsPrices() {
+		ref = rules.Refs[m.TotalMeter]
+	}
+	params, _ := b.store.Rule(ref)
+	return params
+}
+
+// keepOwn lists a change of a counter that is not in the store, unless its record is stored instead. Used is as in
+// account.Own.
+func (b *backendSet) keepOwn(key limit.Key, ref account.Ref, rule *record.Rule, tokens, used limit.Amount, why cause) {
+	if rule == nil || !b.savesRecords {
+		b.store.KeepOwn(key, ref, tokens, used, why == causeReset)
+	}
+}

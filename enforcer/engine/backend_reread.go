@@ -1,0 +1,79 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+)
+
+// A limit that admits a request has the reading after its cost. If another limit then denies the request, that cost is
+// not charged. These functions read such counters again, so that the answer has what is really left.
+
+// reread corrects the results of a denied request.
+func (b *backendSet) reread(now limit.Instant, s *scratch) {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		if !r.admits || r.incurred || m.Quota.Shadow {
+			continue
+		}
+		switch r.kind {
+		case ruleset.InFlight:
+			r.reading.Remaining = b.freeSlots(&s.slots[r.index])
+		case ruleset.Exact:
+			b.rereadExact(now, &s.exact[r.index], &r.reading)
+		case ruleset.Recorded:
+			c := s.recorded[r.index].Charge
+			c.Cost = 0
+			b.records.Peek(now, &c)
+			r.reading = c.Reading
+		case ruleset.InStore:
+			if c := &s.charges[r.index]; c.Cost != 0 && s.isRevocable(m, c) {
+				r.reading = b.readStore(now, c)
+				s.describePriced(m, r)
+			}
+		}
+	}
+}
+
+func (b *backendSet) freeSlots(c *slotCharge) limit.Amount {
+	b.holds.Lock()
+	defer b.holds.Unlock()
+	return max(0, c.ask.Most-b.holds.InUse(c.ask))
+}
+
+func (b *backendSet) rereadExact(now limit.Instant, x *exactCharge, reading *decide.Reading) {
+	if x.exempt || x.Cost <= 0 {
+		return
+	}
+	c := x.Charge
+	c.Cost = 0
+	b.lease.Look(now, &c)
+	c.Reading.Remaining = min(c.Reading.Remaining, reading.Remaining.Add(x.Cost)) // Look does not know a local share
+	*reading = c.Reading
+}
+
+// isRevocable reports whether a denied request leaves a counter of the store as it was.
+func (s *scratch) isRevocable(m *match.Charge, c *account.Charge) bool {
+	return m.Meter == match.OwnMeter || c.Work == account.Reserved || !s.rules.Meters[m.Meter].Params.ChargesAlways()
+}
+
+// describePriced converts a new reading to tokens, if its limit is a FairShare.
+func (s *scratch) describePriced(m *match.Charge, r *matchResult) {
+	if m.Meter == match.OwnMeter || s.rules.Snapshot.Meters[m.Meter].Fair == nil {
+		return
+	}
+	for i := range s.priced {
+		if p := &s.priced[i]; p.result == r {
+			p.Describe(&r.reading, r.admits)
+		}
+	}
+}
+
+// readStore returns the reading of a charge's counter.
+func (b *backendSet) readStore(now limit.Instant, c *account.Charge) decide.Reading {
+	read := [1]account.Charge{{Key: c.Key, Meter: c.Meter}}
+	b.store.Ask(now, read[:])
+	return read[0].Reading
+}

@@ -1,0 +1,216 @@
+package engine
+
+import (
+	"cmp"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// retryWhenFull is when a client should try again while all slots are in use. Only their callers
+// know when they return.
+const retryWhenFull = limit.Second
+
+// slotBackend decides limits on requests in flight, see package hold.
+type slotBackend struct{ *backendSet }
+
+// slotCharge is what a request needs from a limit on requests in flight.
+type slotCharge struct {
+	ask    hold.Ask
+	meter  *policy.Meter
+	result hold.Result
+	match  int // in decision.matched
+	shadow bool
+}
+
+// add implements backend. A request takes a slot only if it can return it: it reserves, or the limit
+// identifies it. Others only ask whether a slot is free.
+func (slotBackend) add(s *scratch, i int) int32 {
+	m := &s.matched[i]
+	meter := &s.rules.Snapshot.Meters[m.Meter]
+	a, tokens := countAsk(m.Key, meter), limit.Amount(1)
+	switch {
+	case s.hold != hold.ID{}:
+		a.Op, a.Hold.Lo, a.Timeout = hold.Take, s.hold.Lo, min(cmp.Or(s.slotTimeout, a.Timeout), s.maxDuration)
+	case m.Slot != 0 && m.Cost > 0:
+		a.Op, a.Hold.Lo = hold.Take, a.Hold.Lo^m.Slot
+	case m.Slot != 0 && m.Cost < 0:
+		a.Op, a.Hold.Lo, tokens = hold.Settle, a.Hold.Lo^m.Slot, 0
+	}
+	if a.Op == hold.Take && meter.Shadow != nil && s.turn != nil && s.hold != (hold.ID{}) {
+		a.CouldWait(min(s.turn.MaxWait, meter.Shadow.UpTo))
+	}
+	a.Number, s.results[i].tokens = askNumber(a.Op, a.Hold), tokens
+	s.slots = append(s.slots, slotCharge{ask: a, meter: meter, match: i, shadow: m.Quota.Shadow})
+	return int32(len(s.slots) - 1)
+}
+
+// countAsk returns the Ask whether a client has a free slot. Clients that share a capacity have one
+// counter, so the second half of the ID tells them apart.
+func countAsk(client limit.Key, meter *policy.Meter) hold.Ask {
+	a := hold.Ask{
+		Op: hold.Count, Hold: hold.Slot(client, 0), Most: meter.Params.Burst(), Timeout: meter.Params.Per(),
+		Parts: []hold.Part{{Counter: counterID(client, meter)}},
+	}
+	if meter.Fair != nil {
+		a.Hold = hold.Slot(hold.Capacity(meter.Limit), client.Lo)
+	}
+	return a
+}
+
+// readAsk returns the Ask that only reads how many slots a client has in use. Its number depends on the time, so it
+// does not get the remembered answer to an earlier Ask.
+func readAsk(now limit.Instant, client limit.Key, meter *policy.Meter) hold.Ask {
+	a := countAsk(client, meter)
+	a.Most, a.Number = 0, askNumber(a.Op, hold.ID{Hi: a.Hold.Hi + uint64(now), Lo: a.Hold.Lo})
+	return a
+}
+
+// take implements backend. A pending request keeps the slots that it has: its next attempt repeats the same Asks.
+func (b slotBackend) take(now limit.Instant, s *scratch, so standing, w lease.Waiter) outcome {
+	if len(s.slots) == 0 {
+		return outcomeAdmitted
+	}
+	b.holds.open(now)
+	defer b.holds.close()
+	admits, waits := so.allowed, false
+	for i := range s.slots {
+		c, free := &s.slots[i], true
+		if so.allowed || c.shadow { // otherwise another limit denies, so this one is not asked
+			c.result = b.askLocked(now, c, holdWaiter(w))
+			waits, free = waits || c.result == hold.Waiting, c.result == hold.Done || c.ask.Op == hold.Settle
+		}
+		c.write(s, free, b.holds.InUse(c.ask))
+		admits = admits && (free || c.shadow)
+	}
+	if waits {
+		return outcomePending
+	}
+	if !admits {
+		b.undoLocked(now, s)
+	}
+	return outcomeOf(admits)
+}
+
+// probeSlots is peekAll for the enforced limits on requests in flight at which a request cannot wait, but asks their owners.
+// While it has to wait for them, it returns true.
+func (b *backendSet) probeSlots(now limit.Instant, s *scratch, w lease.Waiter) (waits bool) {
+	for _, c := range s.slots {
+		if c.shadow || c.meter.Waits && s.hold != (hold.ID{}) {
+			continue
+		}
+		result := b.probeSlot(now, countAsk(s.matched[c.match].Key, c.meter), w)
+		s.results[c.match].admits = result != hold.Full || c.ask.Op == hold.Settle
+		waits = waits || result == hold.Waiting
+	}
+	return waits
+}
+
+func (b *backendSet) probeSlot(now limit.Instant, a hold.Ask, w lease.Waiter) hold.Result {
+	b.holds.Lock()
+	defer b.holds.close()
+	if b.holds.Unreachable(now, a.Hold) {
+		return hold.NoAnswer
+	}
+	a.Number = askNumber(hold.Count, a.Hold)
+	return b.holds.Do(now, a, w)
+}
+
+// onUnreachable returns what a limit does without the owner.
+func (b slotBackend) onUnreachable(c *slotCharge) policy.OnUnreachable {
+	if b.failOpen && c.meter.OnUnreachableUnset && b.holds.protocols.view.Minority {
+		return policy.Admit
+	}
+	return c.meter.OnUnreachable
+}
+
+// askLocked asks the owner for a slot. Without the owner, onUnreachable decides.
+func (b slotBackend) askLocked(now limit.Instant, c *slotCharge, w hold.Waiter) hold.Result {
+	mode := b.onUnreachable(c)
+	if mode == policy.Deny || c.ask.Op == hold.Settle {
+		return b.holds.Do(now, c.ask, w)
+	}
+	if b.holds.Unreachable(now, c.ask.Hold) && (mode == policy.Admit || b.holds.HasShare(c.ask)) && b.holds.GrantAlone(now, c.ask) {
+		return hold.Done
+	}
+	result := b.holds.Do(now, c.ask, w)
+	if result == hold.NoAnswer && mode == policy.Admit && b.holds.GrantAlone(now, c.ask) {
+		return hold.Done
+	}
+	return result
+}
+
+// write writes the result of the charge. Free is also true if the request has returned its slot.
+func (c *slotCharge) write(s *scratch, free bool, inUse limit.Amount) {
+	r := &s.results[c.match]
+	r.admits, r.reading = free, decide.Reading{Remaining: max(0, c.ask.Most-inUse)}
+	if !free {
+		r.reading = decide.Reading{RetryAfter: retryWhenFull}
+		r.unavailable = c.result == hold.NoAnswer || c.result == hold.Full && inUse < c.ask.Most // or the owner has no memory
+	}
+}
+
+func (b slotBackend) undo(now limit.Instant, s *scratch) {
+	if len(s.slots) == 0 {
+		return
+	}
+	b.holds.Lock()
+	defer b.holds.close()
+	b.undoLocked(now, s)
+}
+
+func (b slotBackend) undoLocked(now limit.Instant, s *scratch) {
+	for i := range s.slots {
+		if c := &s.slots[i]; c.ask.Op == hold.Take { // also of a shadow limit: a denied request is not in flight
+			if s.waited && c.result != hold.Full && c.result != hold.PushedOut { // an earlier attempt may have got the slot
+				c.result = hold.Done
+			}
+			b.holds.Cancel(now, c.ask, c.result, askNumber(hold.Settle, c.ask.Hold))
+		}
+	}
+}
+
+func (b slotBackend) peek(_ limit.Instant, s *scratch, _ standing) outcome {
+	if len(s.slots) == 0 {
+		return outcomeAdmitted
+	}
+	b.holds.Lock()
+	defer b.holds.Unlock()
+	admits := true
+	for i := range s.slots {
+		c := &s.slots[i]
+		inUse := b.holds.InUse(c.ask)
+		c.write(s, inUse < c.ask.Most, inUse)
+		admits = admits && (inUse < c.ask.Most || c.shadow)
+	}
+	return outcomeOf(admits)
+}
+
+// adjust implements backend. Slots have no tokens, so only a reset has an effect. The lock of the engine must be held.
+func (b slotBackend) adjust(now limit.Instant, c counter, _ limit.Amount, why cause) {
+	if why == causeReset {
+		b.holds.ReturnSlots(now, c.Key)
+	}
+}
+
+func (b slotBackend) owner(rules *ruleset.Rules, m *match.Charge) limit.NodeID {
+	return b.lease.Owner(limit.Key(countAsk(m.Key, &rules.Snapshot.Meters[m.Meter]).Hold))
+}
+
+// returnSlots gives up the slots that earlier attempts of a request may have got.
+func (b *backendSet) returnSlots(now limit.Instant, s *scratch) { slotBackend{b}.undo(now, s) }
+
+// appendSlots appends the slots that an admitted request has taken, as in hold.Handle.
+func (s *scratch) appendSlots(to []uint64) []uint64 {
+	for i := range s.slots {
+		if c := &s.slots[i]; s.results[c.match].admits {
+			to = append(to, c.ask.Hold.Hi)
+		}
+	}
+	return to
+}

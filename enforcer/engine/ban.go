@@ -1,0 +1,107 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+)
+
+// This file denies the clients that have used up a limit with a ban. Package record keeps the bans.
+
+// addBanShortages counts bans without room as a shortage of their limits.
+func addBanShortages(all map[uint64]room.Shortage, bans record.Bans) {
+	for id, ban := range bans {
+		if short, ok := all[ban.Limit]; ok {
+			own := all[id]
+			own.Lost, own.Last = own.Lost+short.Lost, max(own.Last, short.Last)
+			all[id] = own
+		}
+	}
+}
+
+// checkBan notes whether the client of a counter is banned, and reports that. A ban refuses no refund, and a cost that is
+// already incurred still counts.
+func (e *Engine) checkBan(now limit.Instant, s *decision, m *match.Charge, r *matchResult) bool {
+	ban := s.rules.Bans[m.Limit]
+	if ban == nil || !r.kind.CountsTokens() || m.Cost < 0 {
+		return false
+	}
+	if r.banLeft = e.records.Banned(now, m.Key, ban); r.banLeft == 0 {
+		return false
+	}
+	if incurred := m.Cost > 0 && !s.reservesFor(m) && e.paramsOf(r).ChargesAlways(); !incurred {
+		r.kind, r.rule = ruleset.Banned, nil
+	}
+	return true
+}
+
+// beginBans bans the client of each limit that a decided request has used up, or found used up.
+func (e *Engine) beginBans(now limit.Instant, s *decision, allowed bool) {
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		ban := s.rules.Bans[m.Limit]
+		if ban == nil || !r.kind.CountsTokens() || r.banLeft > 0 || r.unavailable || m.Cost < 0 {
+			continue
+		}
+		switch charged := r.incurred || r.admits && (allowed || m.Quota.Shadow); {
+		case r.rule == nil:
+			if e.looksUsedUp(now, s, m, r, charged) {
+				r.banLeft = e.records.BanDenied(now, m.Key, ban)
+			}
+		case charged && r.reading.Remaining == 0:
+			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
+		case charged, r.admits, r.reading.RetryAfter == limit.Forever: // a cost above the burst uses nothing up
+		case r.rule.Params.ChargesAlways(): // its cost is an estimate
+			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, 1)
+		case r.kind == ruleset.Exact && r.hold == nil && provesUsedUp(now, &r.rule.Params, r, m.Cost): // other holds may have the tokens of a reservation
+			r.banLeft = e.records.BanDenied(now, m.Key, ban)
+		default:
+			r.banLeft = e.records.BanIfUsedUp(now, m.Key, r.rule, ban, max(1, m.Cost))
+		}
+		showBan(r)
+	}
+}
+
+// looksUsedUp reports whether a decision begins a ban while a node of an earlier release keeps the limit from having records.
+// A counter without a record does not know its holds, so a denial counts even if they have caused it.
+func (e *Engine) looksUsedUp(now limit.Instant, s *decision, m *match.Charge, r *matchResult, charged bool) bool {
+	if charged {
+		return r.reading.Remaining == 0 && r.kind == ruleset.InStore && !s.reservesFor(m)
+	}
+	return !r.admits && r.reading.RetryAfter != limit.Forever && (r.kind != ruleset.Exact || provesUsedUp(now, e.paramsOf(r), r, m.Cost))
+}
+
+// paramsOf returns the rate of a result that counts tokens.
+func (e *Engine) paramsOf(r *matchResult) *decide.Params {
+	params, _ := e.store.Rule(r.ref)
+	return params
+}
+
+// provesUsedUp reports whether the denial of an Exact limit may begin a ban. If leases have the missing tokens, the wait is at
+// most their term, and the record shows later whether they were used. A limit that refills that fast never looks used up there.
+func provesUsedUp(now limit.Instant, p *decide.Params, r *matchResult, cost limit.Amount) bool {
+	empty := p.Debit(decide.State{}, now, p.Burst())
+	return r.reading.RetryAfter > lease.Term || p.Per() <= lease.Term || p.RetryAfter(empty, now, cost) <= lease.Term
+}
+
+// applyBans denies the matches that checkBan has found banned. Call it after the backends.
+func applyBans(s *decision) {
+	for _, r := range s.counters {
+		if r.banLeft > 0 {
+			r.admits, r.unavailable = false, false
+			showBan(r)
+		}
+	}
+}
+
+// showBan makes the reading say that no token is left until the ban ends.
+func showBan(r *matchResult) {
+	if r.banLeft > 0 {
+		r.reading.Remaining = 0
+		r.reading.RetryAfter, r.reading.ResetAfter = max(r.reading.RetryAfter, r.banLeft), max(r.reading.ResetAfter, r.banLeft)
+	}
+}

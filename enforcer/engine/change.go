@@ -1,0 +1,100 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// applyRulesLocked replaces the rules in force. It needs the lock of the engine.
+func (e *Engine) applyRulesLocked(now limit.Instant, next *ruleset.Rules) {
+	old := e.meters.rules()
+	next.HoldsMovedAt = old.HoldsMovedAt
+	for _, s := range planChange(old, next) {
+		switch s {
+		case noteMove:
+			next.HoldsMovedAt = now
+		case startAdopting, finishAdopting:
+			e.lease.SetAdopting(s == startAdopting)
+		case publish:
+			e.meters.publishLocked(next)
+		case moveToRecords:
+			e.beginRecording(now, gained(old, next))
+		case ignoreLate:
+			e.upgrade.ignoreLateGossip(now)
+		case moveToStore, moveToLeases:
+			e.endRecording(now, gained(next, old), s == moveToLeases)
+		case updateLeases:
+			e.lease.UpdateRules(now)
+		case moveHolds:
+			e.moveHolds(now, gained(next, old))
+		}
+	}
+}
+
+// beginRecording moves the counters of some limits into records.
+func (e *Engine) beginRecording(now limit.Instant, begins meterSelection) {
+	e.upgrade.changes, e.upgrade.quietUntil = e.upgrade.changes+1, 0
+	e.records.CloseCells(now)
+	rules := map[*decide.Params]*record.Rule{}
+	raise := func(id estimate.ID, p *decide.Params, s decide.State) {
+		if rules[p] == nil {
+			current := e.meters.recordRule(id.Limit, 0) // nil for a limit that callers send
+			rules[p] = record.NewRule(id.Limit, id.Variant, *p, current != nil && current.Exact)
+		}
+		e.records.Raise(now, id.Key, rules[p], s)
+	}
+	e.gossip.Withdraw(now, begins, raise)
+	e.store.Withdraw(now, begins, raise)
+	e.lease.UpdateRules(now)
+}
+
+// endRecording charges what the records of some limits have counted to counters without records: either to
+// those with sharing Exact, or to the others. A node that is just starting finds those counters in the pool.
+func (e *Engine) endRecording(now limit.Instant, ends meterSelection, exact bool) {
+	// Nodes get a new policy at different times. So none waits for the owner of the record: each continues with its copy.
+	joined, byCopies := e.gossip.Joined(), !exact && !e.upgrade.mixed
+	for s := range e.records.AllOf(now, func(id uint64) bool { return id == 0 || ends(id, 0) }) {
+		// A backup does too: its owner's copy of the ledger may have arrived before the policy, and so is in the record.
+		if !s.Owned && !byCopies && (!exact || !s.Kept) || !joined && !s.Written || !ends(s.Rule.Limit, s.Rule.Variant) {
+			continue
+		}
+		id, ref, ok := e.meters.successorLocked(now, s.Key, s.Rule)
+		m := e.meters.rules().ByRef[ref] // nil for a limit that callers send
+		if !ok || exact != (m != nil && m.Sharing == policy.Exact) {
+			continue
+		}
+		params, _ := e.store.Rule(ref)
+		switch state := decide.Rescale(s.State, now, &s.Rule.Params, params); {
+		case exact:
+			e.lease.Adopt(now, id, &m.Params, state)
+		case byCopies:
+			e.store.Raise(now, id.Key, ref, state)
+		default:
+			e.store.Charge(now, []account.Charge{{Key: id.Key, Meter: ref, Cost: params.Used(state, now), Work: account.Again}})
+		}
+	}
+}
+
+// moveHolds moves the holds whose estimates endRecording has charged.
+func (e *Engine) moveHolds(now limit.Instant, ends meterSelection) {
+	for _, h := range e.records.OwnedHolds(now, !e.gossip.Joined()) {
+		rule := h.Ticket.Rule()
+		id, _, ok := e.meters.successorLocked(now, h.Ticket.Key, rule)
+		if !ok || !ends(rule.Limit, rule.Variant) {
+			continue
+		}
+		ask := hold.Ask{Op: hold.Reserve, Hold: hold.ID(h.Ticket.ID()), Timeout: h.Deadline.Sub(now), Parts: []hold.Part{{Counter: id, Tokens: h.Ticket.Estimate()}}}
+		if h.Keeps {
+			ask.Parts = append(ask.Parts, hold.StaysCharged())
+		}
+		e.holds.protocols.start(now, hold.Version)
+		e.holds.GrantAlone(now, ask) // without room, the estimate stays charged
+		e.holds.sendLocked()
+	}
+}

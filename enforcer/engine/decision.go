@@ -1,0 +1,178 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+	"github.com/sluice-dev/sluice/enforcer/request"
+)
+
+// This file has the state of one request while it is decided: its matches, and the result of each. It builds the
+// answer from them.
+
+// decision is one request while it is decided. Its slices begin in buffers, so that two callers do not write to the same cache
+// line. Call init before its first use, and do not copy it.
+type decision struct {
+	// The policies of the request, and its domain. The next request probably has the same ones.
+	rules  *ruleset.Rules
+	domain *policy.Domain
+
+	matched []match.Charge
+	results []matchResult // one for each of Matched
+
+	// work is account.Reserved if the request reserves tokens.
+	work account.Work
+
+	firsts firsts
+	groups []int32 // those that the request matched, see numberOf
+
+	buffers struct {
+		_       [64]byte
+		matched [typicalLimits]match.Charge
+		groups  [typicalLimits]int32
+		results [typicalLimits]matchResult
+		_       [64]byte
+	}
+
+	// The terms for the slots of a reservation. The hold is zero for other requests.
+	hold        hold.ID
+	slotTimeout limit.Span // 0: that of each limit
+	maxDuration limit.Span // of the request; limit.Forever if unknown
+	waited      bool       // an earlier attempt was pending
+
+	// See wait.go.
+	turn          *waiting.Turn // nil unless the request may wait
+	stopPlan      []int         // the matches at whose owners it stops
+	slotsReturned bool          // so the next attempt needs other IDs for them
+	refusals      []refusal
+}
+
+// refusal is a match that denies whatever its counter has, because the request has not had its turn there.
+type refusal struct {
+	match      int
+	retryAfter limit.Span
+}
+
+// refuse adds a refusal.
+func (s *decision) refuse(i int, retryAfter limit.Span) {
+	s.refusals = append(s.refusals, refusal{i, retryAfter})
+}
+
+// typicalLimits is the number of limits for which a decision does not allocate memory.
+const typicalLimits = 8
+
+// matchResult is the decision on one match. Answers, holds and the usage read it.
+type matchResult struct {
+	kind  ruleset.Kind
+	index int32        // in the list of its backend
+	first int32        // the first match with the same counter; only its result has the fields below
+	ref   account.Ref  // meter that counts its usage
+	rule  *record.Rule // nil without a record
+	bill  *record.Rule // see ruleset.Rules.BillRule
+
+	// hold is nil unless the charge is to become a ticket. The backend fills it in.
+	hold *record.Hold
+
+	fromQueue   bool // the owner's queue charges the tokens, see wait.go
+	billsHold   bool // a settlement replaces what the bill gets
+	admits      bool // the limit has room for the request
+	unavailable bool // it does not admit, because it could not be checked
+	incurred    bool // the cost counts even if the request is denied
+	tokens      limit.Amount
+	reading     decide.Reading
+	banLeft     limit.Span // how much longer the client is banned
+}
+
+// noRef is the meter of a match whose usage is not counted.
+const noRef = ^account.Ref(0)
+
+// init prepares a new decision.
+func (s *decision) init() {
+	s.matched, s.results, s.groups = s.buffers.matched[:0], s.buffers.results[:0], s.buffers.groups[:0]
+}
+
+// reset forgets what an earlier request or attempt has found out about the matches.
+func (s *decision) reset() { s.results, s.groups, s.firsts.indexed = s.results[:0], s.groups[:0], 0 }
+
+// domainOf selects the policies of a request. It returns the limits of a domain, or nil if no policy has
+// this domain. The domain of a route is only for front ends that know routes.
+func (s *decision) domainOf(rules *ruleset.Rules, req *request.Request) *policy.Domain {
+	if s.rules == rules && s.domain != nil && s.domain.Name == req.Domain && !s.domain.Attached() {
+		return s.domain
+	}
+	if rules.Snapshot == nil {
+		return nil
+	}
+	s.rules, s.domain = rules, rules.Snapshot.Domain(req.Domain)
+	if s.domain != nil && s.domain.Attached() && !req.Attached() {
+		s.domain = nil
+	}
+	return s.domain
+}
+
+// reserves reports whether the request reserves tokens.
+func (s *decision) reserves() bool { return s.work == account.Reserved }
+
+// reservesFor reports whether the counter of a match takes its charge only if the request is admitted, even with charge: Always.
+func (s *decision) reservesFor(m *match.Charge) bool { return s.reserves() || m.ResponseCost }
+
+// counters yields the position and the result of the first match of each counter.
+func (s *decision) counters(yield func(int, *matchResult) bool) {
+	for i := range s.results {
+		if r := &s.results[i]; int(r.first) == i && !yield(i, r) {
+			return
+		}
+	}
+}
+
+// meterOf returns the meter of a match, or nil if it has none in the snapshot.
+func (s *decision) meterOf(m *match.Charge) *policy.Meter {
+	if m.Meter == match.OwnMeter || m.Deny || m.Unlimited {
+		return nil
+	}
+	return &s.rules.Snapshot.Meters[m.Meter]
+}
+
+// refusesRefunds reports whether the limit of a match refuses refunds. A limit that the caller sent has no policy, so
+// the other limits of its domain decide.
+func (s *decision) refusesRefunds(m *match.Charge) bool {
+	if m.Meter == match.OwnMeter {
+		return s.domain.RefusesRefunds()
+	}
+	return s.rules.Snapshot.Meters[m.Meter].RefusesRefunds
+}
+
+// countsAfterDenial reports whether the charge of a match stays if the second reservation of its request is denied.
+func (s *decision) countsAfterDenial(m *match.Charge) bool {
+	return m.Quota.Shadow || !m.ResponseCost && s.rules.Snapshot.Meters[m.Meter].Params.ChargesAlways()
+}
+
+// maxGroups is the number of groups for which a request counts. More are extremely rare.
+const maxGroups = 64
+
+// numberOf returns the number of a group in this request, for account.Charge.Group. It returns 0 for
+// group 0.
+func (s *decision) numberOf(group int32) uint8 {
+	if group == 0 {
+		return 0
+	}
+	if len(s.matched) == 1 {
+		return 1
+	}
+	for i, known := range s.groups {
+		if known == group {
+			return uint8(i + 1)
+		}
+	}
+	if len(s.groups) == maxGroups {
+		return 0
+	}
+	s.groups = append(s.groups, group)
+	return uint8(len(s.groups))
+}

@@ -1,0 +1,125 @@
+package engine
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/callerrate"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// This file finds the meter of a counter: under the policies in force, after a change of them, or for a limit that a
+// caller has sent.
+
+// meterTable has the rules in force, and keeps the meters of the store in step with them. Methods that end in Locked need the
+// lock of the engine. The others are safe for concurrent use.
+type meterTable struct {
+	current   atomic.Pointer[ruleset.Rules]
+	store     *account.Store
+	mu        *sync.Mutex // the lock of the engine
+	protocols *protocolList
+
+	_       [64]byte // each request reads rules, and some write to the lock of callers
+	callers callerMeters
+}
+
+// newMeterTable returns a meterTable without policies.
+func newMeterTable(store *account.Store, seed match.Seed, mu *sync.Mutex, protocols *protocolList) *meterTable {
+	t := &meterTable{store: store, mu: mu, protocols: protocols}
+	t.current.Store(&ruleset.Rules{Seed: seed})
+	return t
+}
+
+// rules returns the rules in force.
+func (t *meterTable) rules() *ruleset.Rules { return t.current.Load() }
+
+// publishLocked puts rules in force.
+func (t *meterTable) publishLocked(rules *ruleset.Rules) { t.current.Store(rules) }
+
+// recordRule returns the rule for the records of a limit's variant. It returns nil if there is no such variant, or
+// if the limit has no records now.
+func (t *meterTable) recordRule(id uint64, variant uint16) *record.Rule {
+	rules := t.rules()
+	if r, sent := callerrate.ByID(id, variant); sent && rules.Records(id, variant) {
+		return t.callers.rule(r)
+	}
+	return rules.RuleOf(id, variant)
+}
+
+// setMetersLocked gives the store the meters of the policies and those of callers. It returns the
+// Refs of the former.
+func (t *meterTable) setMetersLocked(now limit.Instant, policies []account.Meter) []account.Ref {
+	all := append(policies[:len(policies):len(policies)], t.callers.meters...)
+	return t.store.SetMeters(now, all)[:len(policies)]
+}
+
+// storedMeterLocked is currentMeterLocked, and also creates the meter of a limit that a caller has sent.
+func (t *meterTable) storedMeterLocked(now limit.Instant, id estimate.ID) (estimate.ID, account.Ref, bool) {
+	id, ref, ok := t.currentMeterLocked(id)
+	if r, sent := callerrate.ByID(id.Limit, id.Variant); !ok && sent {
+		ref, ok = t.addCallerMeterLocked(now, r)
+	}
+	return id, ref, ok
+}
+
+// currentMeterLocked returns the meter for a counter that was charged under an earlier policy, and the counter's ID
+// with that meter. It returns false if the limit is gone.
+//
+// A variant is the position of an override, so it may be gone although the client's override is not. The key is a
+// hash, and does not tell which override applies. The meter with the longest period then keeps the tokens. The
+// client's next request converts them to its own rate.
+func (t *meterTable) currentMeterLocked(id estimate.ID) (_ estimate.ID, ref account.Ref, ok bool) {
+	if ref, ok = t.store.Ref(id.Limit, id.Variant); ok {
+		return id, ref, true
+	}
+	rules := t.rules()
+	if ref, ok = t.store.Ref(id.Limit, 0); !ok || rules.ByRef[ref] == nil {
+		return id, 0, false
+	}
+	best := rules.ByRef[ref]
+	for i := range rules.Snapshot.Meters {
+		if m := &rules.Snapshot.Meters[i]; m.Limit == id.Limit && keepsMore(&m.Params, &best.Params) {
+			best, ref = m, rules.Refs[i]
+		}
+	}
+	return counterID(id.Key, best), ref, true
+}
+
+// keepsMore reports whether a has a longer period than b, or the same one with a larger burst.
+func keepsMore(a, b *decide.Params) bool {
+	return a.Per() > b.Per() || a.Per() == b.Per() && a.Burst() > b.Burst()
+}
+
+// successorLocked returns the counter that continues a record. It returns false if no counter does.
+func (t *meterTable) successorLocked(now limit.Instant, key limit.Key, rule *record.Rule) (estimate.ID, account.Ref, bool) {
+	id, ref, ok := t.currentMeterLocked(estimate.ID{Key: key, Limit: rule.Limit, Variant: rule.Variant})
+	if r, sent := callerrate.ByID(id.Limit, id.Variant); sent {
+		ref, ok = t.addCallerMeterLocked(now, r)
+	}
+	m := t.rules().ByRef[ref]
+	return id, ref, ok && (m == nil || !m.InFlight && m.Fair == nil)
+}
+
+// exactCounterID is IDOf for a limit with exact sharing. With algorithm FairShare, all its clients have one counter.
+func exactCounterID(key limit.Key, m *policy.Meter) estimate.ID {
+	if m.Fair != nil {
+		return estimate.ID{Key: hold.Capacity(m.Limit), Limit: m.Limit}
+	}
+	return counterID(key, m)
+}
+
+// isSharedRate reports whether a result of exactCounterID is the counter of all clients.
+func isSharedRate(id estimate.ID) bool { return id.Key == hold.Capacity(id.Limit) }
+
+// counterID returns the ID of a client's counter.
+func counterID(key limit.Key, m *policy.Meter) estimate.ID {
+	return estimate.ID{Key: key, Limit: m.Limit, Variant: m.Variant}
+}

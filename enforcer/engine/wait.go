@@ -1,0 +1,250 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+)
+
+// This file leads a request through the queues of its limits. Package waiting describes the whole mechanism.
+//
+// A request first waits for the token buckets that each node counts itself, in a line at this node. Then it makes a stop
+// at the owner of each other limit with a queue. At each stop it waits for its slot or tokens, which the owner then keeps
+// for it. All requests make their stops in the same order, so no two can block each other. Limits of one client come
+// first, so that a client over its own limit keeps nothing of a capacity.
+//
+// A request makes no stop for tokens until a bucket has denied it. If it finds that out late, it gives up all that it has,
+// and begins again.
+
+// queues lets the requests of a node wait. It is safe for concurrent use.
+type queues struct {
+	table       *waiting.Table
+	backends    *backendSet
+	store       *account.Store
+	requestTick func()
+}
+
+// waitPlace is where a request can wait for one of its limits.
+type waitPlace uint8
+
+const (
+	nowhere    waitPlace = iota
+	atThisNode           // in a line of this node
+	atOwner              // at a stop
+)
+
+// hasQueue reports whether a match has a counter with a queue.
+func hasQueue(s *scratch, m *match.Charge) bool {
+	meter := s.meterOf(m)
+	return meter != nil && meter.Waits
+}
+
+// placeOf returns where a request can wait for the limit of a match.
+func (q *queues) placeOf(s *scratch, i int) waitPlace {
+	m, kind := &s.matched[i], s.results[i].kind
+	switch {
+	case kind >= ruleset.Backends || !hasQueue(s, m):
+		return nowhere
+	case kind == ruleset.InFlight && s.hold != hold.ID{}:
+		return atOwner
+	case kind == ruleset.InFlight || m.Cost < 0 || m.Cost == 0 && !s.reservesFor(m): // it will take nothing
+		return nowhere
+	case m.Cost > m.Quota.Burst:
+		return nowhere
+	case kind == ruleset.Exact && q.backends.holds.AllKeep():
+		return atOwner
+	case m.Cost == 0: // it need not wait: a line at this node sets no tokens aside
+		return nowhere
+	}
+	return atThisNode // nodes of an earlier release would get no tokens from an owner with a queue
+}
+
+// awaitTurn lets a request with a Turn wait. If the outcome is pending, w is woken when the request should come again. Admitted
+// means that its turn has come at all limits. After a denial, it is decided like a request that cannot wait: gather its
+// matches again, with s.refusals.
+func (q *queues) awaitTurn(now limit.Instant, s *scratch, w lease.Waiter) outcome {
+	turn := s.turn
+	if turn.Stage == waiting.Refused {
+		return outcomeDenied
+	}
+	outcome := q.await(now, s, w)
+	switch outcome {
+	case outcomeAdmitted:
+		turn.Stage = waiting.Passed
+	case outcomeDenied:
+		turn.Stage = waiting.Refused
+		q.stopAsking(now, turn)
+	}
+	return outcome
+}
+
+func (q *queues) await(now limit.Instant, s *scratch, w lease.Waiter) outcome {
+	turn, mayWait := s.turn, holdWaiter(w) != nil
+	if turn.Stage == waiting.Arriving && mayWait && q.hasPlace(s) {
+		if outcome := q.checkLimits(now, s, w); outcome != outcomeAdmitted {
+			return outcome
+		}
+		if outcome := q.awaitHere(now, s, w); outcome != outcomeAdmitted {
+			return outcome
+		}
+	}
+	q.planStops(s)
+	if !followsPlan(s) {
+		return q.beginAgain(now, s, w)
+	}
+	if turn.Stage == waiting.Passed {
+		return outcomeAdmitted
+	}
+	return q.awaitStops(now, s, w)
+}
+
+// hasPlace reports whether a request can wait for any of its limits.
+func (q *queues) hasPlace(s *scratch) bool {
+	for i := range s.counters {
+		if q.placeOf(s, i) != nowhere {
+			return true
+		}
+	}
+	return false
+}
+
+// checkLimits finds out whether waiting can help a request, and charges nothing. The outcome is denied if a limit without a
+// queue denies, or a bucket that cannot be checked. Otherwise an outage would fill the line of a client within its rate.
+func (q *queues) checkLimits(now limit.Instant, s *scratch, w lease.Waiter) outcome {
+	turn := s.turn
+	pending := q.probeRates(now, s, w)
+	if len(turn.Stops) == 0 {
+		pending = q.backends.probeSlots(now, s, w) || pending
+	}
+	if pending {
+		return outcomePending
+	}
+	for i, r := range s.counters {
+		switch place := q.placeOf(s, i); {
+		case r.admits || s.matched[i].Quota.Shadow || r.kind >= ruleset.Backends:
+		case r.kind == ruleset.InFlight && (place == atOwner || len(turn.Stops) > 0): // it has not been asked
+		case place == nowhere || r.unavailable:
+			return outcomeDenied
+		}
+	}
+	return outcomeAdmitted
+}
+
+// probeRates writes the results of the limits that count tokens, and reports whether an owner has to answer first. As soon
+// as one bucket makes the request stop for tokens, the buckets of its other stops need no answer.
+func (q *queues) probeRates(now limit.Instant, s *scratch, w lease.Waiter) (pending bool) {
+	q.planStops(s)
+	pending = q.backends.probeRates(now, s, w)
+	if s.turn.StopsForTokens {
+		return pending
+	}
+	for i, r := range s.counters {
+		if r.kind == ruleset.Exact && !r.admits && !r.unavailable && q.placeOf(s, i) == atOwner {
+			s.turn.StopsForTokens = true
+			return q.probeRates(now, s, w)
+		}
+	}
+	return pending
+}
+
+// maxBeginnings bounds how often a request begins again. Only the first time is usual; the others need a change of the pool
+// or of the policy.
+const maxBeginnings = 4
+
+// beginAgain makes a request give up all that it has, and come again at once.
+func (q *queues) beginAgain(now limit.Instant, s *scratch, w lease.Waiter) outcome {
+	q.giveUpAll(now, s)
+	s.turn.Beginnings++
+	if holdWaiter(w) == nil {
+		return outcomeDenied
+	}
+	if s.turn.Beginnings > maxBeginnings {
+		s.turn.Stage = waiting.Refused
+	}
+	w.Wake()
+	return outcomePending
+}
+
+// giveUpAll returns the slots and tokens that earlier attempts of a request have got, and its place at an owner.
+func (q *queues) giveUpAll(now limit.Instant, s *scratch) {
+	if s.turn.Stage == waiting.Passed {
+		q.backends.returnSlots(now, s)
+	}
+	q.leaveStops(now, s.turn, waiting.Served)
+	s.turn.Stage, s.slotsReturned = waiting.Arriving, true
+}
+
+// waitsAgain reports whether a denied request goes back to waiting, because another one has been faster after its turn. It
+// does not if the decision has charged a limit in spite of the denial, because the next one would do so again.
+func (q *queues) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool {
+	if s.turn == nil || s.turn.Stage != waiting.Passed || holdWaiter(w) == nil {
+		return false
+	}
+	denier := -1
+	for i, r := range s.counters {
+		switch {
+		case s.matched[i].Quota.Shadow && r.kind != ruleset.InFlight || q.chargesAlways(r):
+			return false
+		case r.admits || s.matched[i].Quota.Shadow:
+		case r.unavailable || q.placeOf(s, i) == nowhere:
+			return false
+		case denier < 0:
+			denier = i
+		}
+	}
+	if denier < 0 {
+		return false
+	}
+	s.turn.Stage = waiting.Arriving // the denial has returned the slots
+	switch {
+	case q.placeOf(s, denier) == atThisNode:
+		return q.awaitTokens(now, s, denier, w) == outcomePending
+	case s.results[denier].kind == ruleset.InFlight:
+		s.turn.FullLimit = s.matched[denier].Limit
+	default:
+		s.turn.StopsForTokens = true
+	}
+	return q.beginAgain(now, s, w) == outcomePending
+}
+
+func (q *queues) chargesAlways(r *matchResult) bool {
+	if !r.kind.CountsTokens() {
+		return false
+	}
+	params, _ := q.store.Rule(r.ref)
+	return params.ChargesAlways()
+}
+
+// end counts how the wait of a decided request has ended, or that it could not wait.
+func (q *queues) end(now limit.Instant, s *scratch, admitted bool) {
+	end := waiting.Served
+	for i, r := range s.counters {
+		m := &s.matched[i]
+		switch {
+		case r.admits || r.kind >= ruleset.Backends || r.unavailable && s.turn == nil || !hasQueue(s, m):
+		case r.reading.RetryAfter == limit.Forever: // no wait would have helped
+		case s.turn == nil || q.placeOf(s, i) == nowhere:
+			q.table.NoteCouldNotWait(m.Limit)
+		case r.kind != ruleset.InFlight:
+			end = waiting.TimedOut
+		}
+	}
+	if s.turn == nil {
+		return
+	}
+	if admitted {
+		s.turn.Stops = nil // the request uses what they have kept
+	}
+	q.leave(now, s.turn, end)
+}
+
+// leave ends the wait of a request that will not be decided again.
+func (q *queues) leave(now limit.Instant, turn *waiting.Turn, end waiting.End) {
+	q.leaveStops(now, turn, end)
+	q.table.LeaveLine(now, turn, end)
+	turn.Stage = waiting.Refused
+}

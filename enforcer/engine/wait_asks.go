@@ -1,0 +1,79 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/policy"
+)
+
+// This file turns the stops of a waiting request into Asks, see wait.go.
+
+// holdFor returns the ID for a new stop at the limit of a match.
+func (b *backendSet) holdFor(s *scratch, i int) limit.Key {
+	r := &s.results[i]
+	if r.kind == ruleset.InFlight {
+		return limit.Key(s.slots[r.index].ask.Hold)
+	}
+	return limit.Key(hold.Slot(s.exact[r.index].ID.Key, b.waiting.NewNumber()))
+}
+
+// askOfStop returns the operation and the identity of the Ask that a stop is making.
+func askOfStop(stop *waiting.Stop) hold.Ask {
+	a := hold.Ask{Op: hold.Count, Hold: hold.ID(stop.Hold)}
+	switch {
+	case stop.ForSlot && stop.IsLast:
+		a.Op = hold.Take
+	case !stop.ForSlot && (stop.IsLast || stop.HadTurn):
+		a.Op = hold.Reserve
+	}
+	a.Number = askNumber(a.Op, a.Hold)
+	return a
+}
+
+// askAtStop asks the owner of a match for its slot or its tokens. The request may wait for some time.
+func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *waiting.Stop, wait limit.Span, w lease.Waiter) hold.Result {
+	b.holds.open(now)
+	defer b.holds.close()
+	a, minority := askOfStop(stop), b.holds.protocols.view.Minority
+	a.Wait = wait
+	if !stop.ForSlot {
+		if minority { // no owner would ever call it
+			return hold.NoAnswer
+		}
+		m := &s.matched[i]
+		return b.holds.Do(now, a.ForTokens(counterID(m.Key, s.meterOf(m)), max(1, m.Cost)), holdWaiter(w))
+	}
+	slots, c := slotBackend{b}, s.slots[s.results[i].index]
+	c.ask.Op, c.ask.Number, c.ask.Wait = a.Op, a.Number, a.Wait
+	if minority && slots.onUnreachable(&c) != policy.Deny {
+		w = nil
+	}
+	return slots.askLocked(now, &c, holdWaiter(w))
+}
+
+// leaveStop gives up the place of a request at a stop, or what it has got there.
+func (b *backendSet) leaveStop(now limit.Instant, stop *waiting.Stop) {
+	b.holds.Lock()
+	defer b.holds.close()
+	a, result := askOfStop(stop), hold.Done // the answer may be on its way
+	if stop.PushedOut {
+		result = hold.PushedOut
+	}
+	b.holds.Cancel(now, a, result, askNumber(hold.Settle, a.Hold))
+	for _, c := range b.holds.TakeCorrections() {
+		b.correctLocked(now, c)
+	}
+}
+
+// retryAfter returns when the bucket of a match with exact sharing has its tokens, as far as this node knows.
+func (b *backendSet) retryAfter(now limit.Instant, s *scratch, i int) limit.Span {
+	c := s.exact[s.results[i].index].Charge
+	b.lease.Look(now, &c)
+	if c.Outcome == lease.Admitted {
+		return 0
+	}
+	return c.Reading.RetryAfter
+}

@@ -1,0 +1,189 @@
+package engine
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/lease"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// planStops lists in s.stopPlan the matches at whose owners a request stops, in their order. It tells the backends which tokens
+// come from there.
+func (q *queues) planStops(s *scratch) {
+	s.stopPlan = s.stopPlan[:0]
+	for i, r := range s.counters {
+		r.fromQueue = false
+		if q.placeOf(s, i) == atOwner && (r.kind == ruleset.InFlight || s.turn.StopsForTokens) {
+			s.stopPlan = append(s.stopPlan, i)
+		}
+	}
+	slices.SortFunc(s.stopPlan, func(i, j int) int {
+		a, b := &s.matched[i], &s.matched[j]
+		return cmp.Or(cmp.Compare(rankOf(s, i), rankOf(s, j)), cmp.Compare(a.Limit, b.Limit), cmp.Compare(a.Key.Hi, b.Key.Hi))
+	})
+	if len(s.stopPlan) > 1 && !q.backends.holds.AllKeep() {
+		s.stopPlan = append(s.stopPlan[:0], onlyStop(s))
+	}
+	for _, i := range s.stopPlan {
+		s.results[i].fromQueue = s.results[i].kind == ruleset.Exact
+	}
+}
+
+// onlyStop selects one stop of the plan, for a pool with an earlier release: such an owner keeps nothing for a request.
+func onlyStop(s *scratch) int {
+	for _, i := range s.stopPlan {
+		if s.matched[i].Limit == s.turn.FullLimit {
+			return i
+		}
+	}
+	return s.stopPlan[len(s.stopPlan)-1]
+}
+
+// rankOf orders the stops. Tokens come before slots, because they lose nothing while they are kept.
+func rankOf(s *scratch, i int) (rank int) {
+	meter := s.meterOf(&s.matched[i])
+	if meter.ForAll {
+		rank += 2
+	}
+	if meter.InFlight {
+		rank++
+	}
+	return rank
+}
+
+// stopAt returns the stop at a position of the plan, without its hold.
+func stopAt(s *scratch, position int) waiting.Stop {
+	m := &s.matched[s.stopPlan[position]]
+	takes := m.Quota.InFlight || m.Cost > 0 // a reservation of 0 waits for one token, and leaves it
+	return waiting.Stop{Client: m.Key, ForSlot: m.Quota.InFlight, IsLast: takes && position == len(s.stopPlan)-1}
+}
+
+// followsPlan reports whether the stops that a request has made so far are those of its plan.
+func followsPlan(s *scratch) bool {
+	made := s.turn.Stops
+	if len(made) > len(s.stopPlan) || s.turn.Stage == waiting.Passed && len(made) < len(s.stopPlan) {
+		return false
+	}
+	for position, stop := range made {
+		planned := stopAt(s, position)
+		if stop.Client != planned.Client || stop.ForSlot != planned.ForSlot || stop.IsLast != planned.IsLast {
+			return false
+		}
+	}
+	return true
+}
+
+// awaitStops lets a request wait at one stop after another, and then takes the tokens that were kept for it.
+func (q *queues) awaitStops(now limit.Instant, s *scratch, w lease.Waiter) outcome {
+	for position := range s.stopPlan {
+		if position == len(s.turn.Stops) && !q.arrive(now, s, w) {
+			return outcomeDenied
+		}
+		if outcome := q.awaitStop(now, s, position, w); outcome != outcomeAdmitted {
+			return outcome
+		}
+	}
+	return q.takeKeptTokens(now, s, w)
+}
+
+// arrive begins the next stop. It returns false if the request cannot wait there.
+func (q *queues) arrive(now limit.Instant, s *scratch, w lease.Waiter) bool {
+	turn := s.turn
+	position := len(turn.Stops)
+	i := s.stopPlan[position]
+	if holdWaiter(w) == nil || !q.table.Arrive(now, turn, s.matched[i].Limit) {
+		return false
+	}
+	stop := stopAt(s, position)
+	stop.Hold = q.backends.holdFor(s, i)
+	turn.Stops = append(turn.Stops, stop)
+	return true
+}
+
+// awaitStop asks the owner at a position of the plan, unless the request has had its turn there.
+func (q *queues) awaitStop(now limit.Instant, s *scratch, position int, w lease.Waiter) outcome {
+	turn, i := s.turn, s.stopPlan[position]
+	stop := &turn.Stops[position]
+	if stop.HadTurn {
+		return outcomeAdmitted
+	}
+	switch q.backends.askAtStop(now, s, i, stop, max(1, turn.Left(now)), w) {
+	case hold.Waiting:
+		return outcomePending
+	case hold.Done:
+		stop.HadTurn = true
+		q.table.Depart(now, turn, waiting.Served)
+		return outcomeAdmitted
+	case hold.Queued:
+		q.refuse(now, s, i, waiting.TimedOut)
+	case hold.PushedOut:
+		stop.PushedOut = true
+		q.refuse(now, s, i, waiting.Full)
+	case hold.NoAnswer: // onUnreachable decides
+		q.table.Depart(now, turn, waiting.TimedOut)
+	default: // the owner has no queue, or no memory
+		q.table.Depart(now, turn, waiting.Full)
+	}
+	return outcomeDenied
+}
+
+// refuse makes the limit of a match deny a request that has not had its turn there.
+func (q *queues) refuse(now limit.Instant, s *scratch, i int, end waiting.End) {
+	q.table.Depart(now, s.turn, end)
+	if s.results[i].kind == ruleset.InFlight {
+		s.refuse(i, retryWhenFull)
+	} else {
+		s.refuse(i, max(refillTime(s, i), q.backends.retryAfter(now, s, i)))
+	}
+}
+
+// takeKeptTokens charges the tokens that were kept at earlier stops. The backend of slots takes the kept slots.
+func (q *queues) takeKeptTokens(now limit.Instant, s *scratch, w lease.Waiter) outcome {
+	outcome := outcomeAdmitted
+	for position, i := range s.stopPlan {
+		stop := &s.turn.Stops[position]
+		if stop.ForSlot || stop.IsLast || stop.Charged {
+			continue
+		}
+		if s.matched[i].Cost == 0 {
+			q.backends.leaveStop(now, stop)
+			stop.Charged = true
+			continue
+		}
+		switch q.backends.askAtStop(now, s, i, stop, 0, w) {
+		case hold.Waiting:
+			outcome = outcomePending
+		case hold.Done:
+			stop.Charged = true
+		case hold.NoAnswer:
+			return outcomeDenied
+		default: // the owner has changed
+			return q.beginAgain(now, s, w)
+		}
+	}
+	return outcome
+}
+
+// stopAsking prepares a request for a decision without its queues. That decision takes no tokens from them, but it asks for
+// the same slots.
+func (q *queues) stopAsking(now limit.Instant, turn *waiting.Turn) {
+	for i := range turn.Stops {
+		if stop := &turn.Stops[i]; !stop.ForSlot {
+			q.backends.leaveStop(now, stop)
+		}
+	}
+	turn.Stops = slices.DeleteFunc(turn.Stops, func(stop waiting.Stop) bool { return !stop.ForSlot })
+}
+
+// leaveStops gives up all that a request has at owners.
+func (q *queues) leaveStops(now limit.Instant, turn *waiting.Turn, end waiting.End) {
+	q.table.Depart(now, turn, end)
+	for i := range turn.Stops {
+		q.backends.leaveStop(now, &turn.Stops[i])
+	}
+	turn.Stops = nil
+}
