@@ -43,12 +43,6 @@ func (b *backendSet) adjustLocked(now limit.Instant, id estimate.ID, ref account
 
 // correctLocked charges the difference between the real cost and the reserved one.
 func (b *backendSet) correctLocked(now limit.Instant, c hold.Correction) {
-	if isBillPart(c.Part) {
-		if rule := b.billRuleOf(c.Part); rule != nil {
-			b.records.Bill(now, c.Counter.Key, rule, c.Tokens)
-		}
-		return
-	}
 	id, ref, ok := b.meters.currentMeterLocked(c.Counter)
 	if !ok {
 		return // the limit is gone

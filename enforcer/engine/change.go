@@ -90,10 +90,8 @@ func (e *Engine) moveHolds(now limit.Instant, ends meterSelection) {
 			continue
 		}
 		ask := hold.Ask{Op: hold.Reserve, Hold: hold.ID(h.Ticket.ID()), Timeout: h.Deadline.Sub(now), Parts: []hold.Part{{Counter: id, Tokens: h.Ticket.Estimate()}}}
-		if h.Keeps {
-			ask.Parts = append(ask.Parts, hold.StaysCharged())
-		}
-		e.holds.protocols.start(now, hold.Version)
+		ask.Terms.StaysCharged = h.Keeps
+		e.protocols.start(now, hold.Version)
 		e.holds.GrantAlone(now, ask) // without room, the estimate stays charged
 		e.holds.sendLocked()
 	}

@@ -25,8 +25,8 @@ func (e *Engine) EstimatedCosts() map[Estimates]uint64 {
 
 // Limits returns the IDs of the limits whose tokens are in the hold, without those of the tickets.
 func (r *Reservation) Limits() (ids []uint64) {
-	for i := range r.parts {
-		ids = append(ids, r.parts[i].Counter.Limit)
+	for i := range r.grant.parts {
+		ids = append(ids, r.grant.parts[i].Counter.Limit)
 	}
 	return ids
 }

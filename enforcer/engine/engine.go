@@ -1,7 +1,3 @@
-// Package engine is one node of a pool. It matches a request with the policies, decides it by the
-// counters, and shares the usage with the other nodes. It has no goroutines, clock or I/O:
-// drivers provide the time, the frames and the policies. So a pool runs on a network, and as well
-// in one goroutine with virtual time.
 package engine
 
 import (

@@ -9,7 +9,6 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -18,67 +17,13 @@ import (
 // ErrTooManyHolds means that a namespace has no room for another hold.
 var ErrTooManyHolds = errors.New("the pool has no memory for more holds of this namespace: settle them earlier, set a shorter timeout, or raise spec.maxKeys")
 
-// Reservation is a request that reserves tokens before its cost is known.
-type Reservation struct {
-	Hold    hold.ID // random
-	Timeout limit.Span
-
-	// SlotsOnly keeps only the slots of limits on requests in flight. The cost of the request is
-	// final.
-	SlotsOnly bool
-
-	// AwaitsResponse makes SlotsOnly reserve for limits with a response cost too, for the Timeout. It needs WantsTickets.
-	// Without SlotsOnly, they are always reserved.
-	AwaitsResponse bool
-
-	// SlotTimeout is when the slots return by themselves. With 0, the timeout of each limit applies.
-	SlotTimeout limit.Span
-
-	// WantsTickets keeps the holds of counters with a record in those records. Settle them with
-	// Engine.SettleTicket: Handle does not identify them.
-	WantsTickets bool
-
-	// KeepsEstimate leaves the reserved tokens charged if the hold expires.
-	KeepsEstimate bool
-
-	// MaxSlotTimeout shortens the timeout of the slots, for a caller that renews them. 0 means that it does not.
-	MaxSlotTimeout limit.Span
-
-	// Turn is as for DecideInTurn. While the request waits, Reserve may change Hold.
-	Turn *waiting.Turn
-
-	// Stage is nil unless the caller sees bodies.
-	Stage *Stage
-
-	tickets []record.Ticket
-	parts   []hold.Part // the other charges that a settlement replaces; nil before the decision
-	final   []hold.Part // the other charges
-	slots   []uint64    // see hold.Handle
-	limit   uint64      // a hold without parts takes the room of this limit; 0 in an unknown domain
-	waited  bool        // an attempt to decide it was pending
-
-	responses []ResponseHold
-	kept      int // the first responses, which their owners have
-}
-
-// Handle returns what the caller needs to settle the reservation.
-func (r *Reservation) Handle() hold.Handle { return hold.Handle{ID: r.Hold, Slots: r.slots} }
-
-// HasHold reports whether Handle.ID is a hold. Otherwise the reservation has only slots, tickets and response holds.
-func (r *Reservation) HasHold() bool {
-	return !r.SlotsOnly && (len(r.parts) > 0 || len(r.tickets)+len(r.responses) == 0)
-}
-
-// Tickets returns the holds of counters with a record, see WantsTickets.
-func (r *Reservation) Tickets() []record.Ticket { return r.tickets }
-
 // Reserve decides a request like DecideOrWait. If it is admitted, Reserve keeps its charges as a
 // hold. Settle replaces them by the real cost. The hold ends by itself after the timeout. While
 // Reserve returns true, call it again with the same arguments.
 //
 // If req.UnknownCost is set, each limit charges what its recent holds took.
 func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.Answer, r *Reservation, w lease.Waiter) (waits bool, err error) {
-	if r.parts == nil {
+	if r.state != reservationAdmitted {
 		waits, err = e.decideHold(now, req, ans, r, w)
 		if waits || err != nil || ans.Outcome == request.Denied {
 			return waits, err
@@ -94,26 +39,15 @@ func (e *Engine) Reserve(now limit.Instant, req *request.Request, ans *request.A
 	return result == hold.Waiting, nil
 }
 
-// ask returns the Ask that makes the hold of the parts.
-func (r *Reservation) ask() hold.Ask {
-	ask := hold.Ask{Op: hold.Reserve, Hold: r.Hold, Number: r.Hold.Lo | 2, Timeout: r.Timeout, Parts: r.parts}
-	switch {
-	case len(r.parts) == 0 && r.limit != 0:
-		ask.Parts = []hold.Part{hold.OfLimit(r.limit)}
-	case len(r.parts) > 0 && r.KeepsEstimate:
-		ask.Parts = append(slices.Clip(r.parts), hold.StaysCharged())
-	}
-	return ask
-}
-
 // keepResponseHolds is keepReservation for the response holds that are no tickets, one after another.
 func (e *Engine) keepResponseHolds(now limit.Instant, r *Reservation, w hold.Waiter) hold.Result {
-	for ; r.kept < len(r.responses); r.kept++ {
-		h := &r.responses[r.kept]
+	for ; r.grant.delivered < len(r.grant.responses); r.grant.delivered++ {
+		h := &r.grant.responses[r.grant.delivered]
 		if h.IsTicket {
 			continue
 		}
-		ask := hold.Ask{Op: hold.Reserve, Hold: h.ID, Number: askNumber(hold.Reserve, h.ID), Timeout: r.Timeout, Parts: []hold.Part{h.part, hold.StaysCharged()}}
+		ask := hold.Ask{Op: hold.Reserve, Hold: h.ID, Number: askNumber(hold.Reserve, h.ID), Timeout: r.Timeout, Parts: []hold.Part{h.charge.Part}}
+		ask.Terms.StaysCharged = true
 		if result := e.keepReservation(now, ask, w); result == hold.Waiting || result == hold.Full {
 			return result
 		}
@@ -130,20 +64,24 @@ func (e *Engine) refuseHold(now limit.Instant, r *Reservation) error {
 
 // undoAll returns all that an admitted reservation has taken.
 func (e *Engine) undoAll(now limit.Instant, r *Reservation) {
-	for i := range r.tickets {
-		e.SettleTicket(now, &r.tickets[i], 0, nil)
+	for i := range r.grant.tickets {
+		e.SettleTicket(now, &r.grant.tickets[i], 0, nil)
 	}
-	parts := slices.Concat(r.parts, r.final)
-	for i := range r.responses {
-		switch h := &r.responses[i]; {
+	var charges []charge
+	for _, p := range r.grant.parts {
+		charges = append(charges, charge{Part: p})
+	}
+	charges = append(charges, r.grant.final...)
+	for i := range r.grant.responses {
+		switch h := &r.grant.responses[i]; {
 		case h.IsTicket:
-		case i < r.kept:
+		case i < r.grant.delivered:
 			e.AskHold(now, hold.Ask{Op: hold.Settle, Hold: h.ID, Number: askNumber(hold.Settle, h.ID)}, nil)
 		default:
-			parts = append(parts, h.part)
+			charges = append(charges, h.charge)
 		}
 	}
-	e.undoReservation(now, parts, r.Handle())
+	e.undoReservation(now, charges, r.Handle())
 }
 
 // HoldStats counts reservations of tokens. A reservation has a hold for each limit with records, and one for all
@@ -194,8 +132,9 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		s.reset()
 	}
 	if waits {
-		r.waited = !s.slotsReturned
-		if s.slotsReturned {
+		r.state = reservationPending
+		if s.slotsReturned { // an owner remembers returned slots, so the next attempt needs other IDs
+			r.state = reservationNew
 			r.Hold.Lo = askNumber(hold.Take, r.Hold)
 		}
 		return true, nil
@@ -207,7 +146,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 		e.dropHolds(now, s, plans)
 		return false, nil
 	}
-	if e.noteCharges(now, s, req, r, plans); len(r.tickets) > 0 {
+	if e.noteCharges(now, s, req, r, plans); len(r.grant.tickets) > 0 {
 		r.Hold = hold.ID(e.records.MarkOrigin(limit.Key(r.Hold)))
 	}
 	return false, e.checkRoom(now, r)
@@ -215,7 +154,7 @@ func (e *Engine) decideHold(now limit.Instant, req *request.Request, ans *reques
 
 // beginReservation makes a scratch decide a reservation. Call endReservation before it decides another request.
 func (s *scratch) beginReservation(req *request.Request, r *Reservation) {
-	s.hold, s.slotTimeout, s.waited, s.turn, s.slotsReturned = r.Hold, r.SlotTimeout, r.waited, r.Turn, false
+	s.hold, s.slotTimeout, s.waited, s.turn, s.slotsReturned = r.Hold, r.SlotTimeout, r.state == reservationPending, r.Turn, false
 	s.maxDuration = min(cmp.Or(req.MaxDuration, limit.Forever), cmp.Or(r.MaxSlotTimeout, limit.Forever))
 	if r.Stage != nil {
 		s.expected = r.Stage.Expected
@@ -244,43 +183,26 @@ func (e *Engine) reserveMatches(now limit.Instant, s *scratch, req *request.Requ
 
 // checkRoom undoes an admitted reservation and returns an error, if its handle or this node has no room for its holds.
 func (e *Engine) checkRoom(now limit.Instant, r *Reservation) error {
-	held, most := len(r.parts)+len(r.tickets)+r.separateHolds(), r.maxParts()
-	if held > most || len(r.slots) > hold.MaxSlots {
+	held, most := len(r.grant.parts)+len(r.grant.tickets)+r.separateHolds(), r.maxParts()
+	if held > most || len(r.grant.slots) > hold.MaxSlots {
 		e.undoAll(now, r)
-		return fmt.Errorf("%d limits apply to this request: a hold can have %d", held+len(r.slots), most)
+		return fmt.Errorf("%d limits apply to this request: a hold can have %d", held+len(r.grant.slots), most)
 	}
-	if slices.ContainsFunc(r.tickets, func(t record.Ticket) bool { return !e.records.AdmitsHold(now, t.Rule()) }) {
+	if slices.ContainsFunc(r.grant.tickets, func(t record.Ticket) bool { return !e.records.AdmitsHold(now, t.Rule()) }) {
 		return e.refuseHold(now, r)
 	}
 	return nil
 }
 
-// separateHolds returns the number of response holds that are no tickets.
-func (r *Reservation) separateHolds() (n int) {
-	for i := range r.responses {
-		if !r.responses[i].IsTicket {
-			n++
-		}
-	}
-	return n
-}
-
-func (r *Reservation) maxParts() int {
-	if r.KeepsEstimate {
-		return hold.MaxParts - 1 // for hold.StaysCharged
-	}
-	return hold.MaxParts
-}
-
 // undoReservation returns the tokens and slots of a request whose hold cannot be made.
-func (e *Engine) undoReservation(now limit.Instant, parts []hold.Part, h hold.Handle) {
+func (e *Engine) undoReservation(now limit.Instant, charges []charge, h hold.Handle) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, id := range h.IDs()[1:] {
 		e.holds.Do(now, hold.Ask{Op: hold.Settle, Hold: id, Number: askNumber(hold.Settle, id)}, nil)
 	}
-	for _, p := range parts {
-		e.backends.correctLocked(now, hold.Correction{Part: hold.Part{Counter: p.Counter, Tokens: -p.Tokens}, Since: now})
+	for _, c := range charges {
+		e.addToChargeLocked(now, c, -c.Tokens)
 	}
 	e.holds.sendLocked()
 }
@@ -288,7 +210,7 @@ func (e *Engine) undoReservation(now limit.Instant, parts []hold.Part, h hold.Ha
 // RefundFinal refunds the charges of a granted reservation that no settlement changes. Call it once, if the
 // hold will never reach its caller, or if the second reservation of its request is denied.
 func (e *Engine) RefundFinal(now limit.Instant, r *Reservation) {
-	e.undoReservation(now, r.final, hold.Handle{})
+	e.undoReservation(now, r.grant.final, hold.Handle{})
 }
 
 // AskHold settles or renews a hold, see hold.Node.Do.

@@ -75,14 +75,15 @@ func (e *Engine) dropHolds(now limit.Instant, s *scratch, plans []holdPlan) {
 		case result.hold != nil:
 			e.records.Release(now, result.hold, 0)
 		case m.Quota.Shadow:
-			e.undoReservation(now, []hold.Part{s.partOf(m)}, hold.Handle{})
+			e.undoReservation(now, []charge{s.chargeOf(m)}, hold.Handle{})
 		}
 	}
 }
 
 // noteCharges notes in a reservation what its admitted request has taken.
 func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request, r *Reservation, plans []holdPlan) {
-	r.parts, r.limit = []hold.Part{}, s.firstLimit()
+	r.state = reservationAdmitted
+	r.grant.limit = s.firstLimit()
 	undoable := s.reserves() || r.Stage.defers() || slices.ContainsFunc(plans, func(p holdPlan) bool { return p.response })
 	for i, p := range plans {
 		m, result := &s.matched[i], &s.results[i]
@@ -93,28 +94,20 @@ func (e *Engine) noteCharges(now limit.Instant, s *scratch, req *request.Request
 				e.records.Reserve(now, m.Key, result.rule, 0, result.hold)
 			}
 			e.reserveRest(now, s, m, req, result.hold.Ticket)
-			if r.tickets = append(r.tickets, *result.hold.Ticket); p.response {
+			if r.grant.tickets = append(r.grant.tickets, *result.hold.Ticket); p.response {
 				r.noteResponseHold(s, m, result.hold.Ticket)
 			}
 		case p.response && r.WantsTickets:
 			r.noteResponseHold(s, m, nil)
 		case p.replaced:
-			r.parts = append(r.parts, s.partOf(m))
+			r.grant.parts = append(r.grant.parts, s.chargeOf(m).Part)
 		case r.Stage.defers() && s.countsAfterDenial(m):
 		case undoable:
-			r.final = append(r.final, s.partOf(m))
+			r.grant.final = append(r.grant.final, s.chargeOf(m))
 		}
 	}
 	e.noteBills(now, s, r, plans, undoable)
-	r.slots = s.appendSlots(r.slots)
-}
-
-// partOf returns the charge of a match.
-func (s *scratch) partOf(m *match.Charge) hold.Part {
-	if m.Unlimited {
-		return billPart(m)
-	}
-	return hold.Part{Counter: counterID(m.Key, s.meterOf(m)), Tokens: m.Cost}
+	r.grant.slots = s.appendSlots(r.grant.slots)
 }
 
 // takesSlots reports whether a limit on requests in flight applies.

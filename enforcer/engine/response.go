@@ -33,7 +33,7 @@ type ResponseHold struct {
 	// IsTicket means that the hold is among Reservation.Tickets.
 	IsTicket bool
 
-	part hold.Part // zero in a hold from a handle
+	charge charge // zero in a hold from a handle
 
 	// untallied means that the usage has only one token of the estimate, which is usually far above the real cost.
 	untallied bool
@@ -47,7 +47,7 @@ func (h *ResponseHold) formula() costs.Formula {
 func (h *ResponseHold) ReadsRequest() bool { return h.formula().ReadsRequest() }
 
 // ResponseHolds returns the holds of the limits with a response cost.
-func (r *Reservation) ResponseHolds() []ResponseHold { return r.responses }
+func (r *Reservation) ResponseHolds() []ResponseHold { return r.grant.responses }
 
 // HasResponseCosts reports whether a limit has a response cost. Then a caller that sees the response should use Reserve.
 func (e *Engine) HasResponseCosts() bool { return e.costs.FromResponses() }
@@ -134,14 +134,14 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 // noteResponseHold notes the hold of a match with a response cost. Ticket is nil if the limit has no records.
 func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *record.Ticket) {
 	at := slices.IndexFunc(s.domain.Limits, func(l *policy.CompiledLimit) bool { return l.ID == m.Limit })
-	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.domain.Limits[at], m), Descriptor: m.Descriptor, part: s.partOf(m)}
+	h := ResponseHold{LimitID: m.Limit, Estimate: m.Cost, Limit: limitFor(s.domain.Limits[at], m), Descriptor: m.Descriptor, charge: s.chargeOf(m)}
 	switch {
 	case ticket != nil && ticket.Rule().OnlyBills():
-		h.ID, h.IsTicket, h.part = hold.ID(ticket.ID()), true, billPart(m)
+		h.ID, h.IsTicket, h.charge = hold.ID(ticket.ID()), true, billCharge(m)
 	case ticket != nil:
 		h.ID, h.IsTicket, h.untallied = hold.ID(ticket.ID()), true, s.expects(m)
 	default:
-		h.ID = hold.ID{Hi: r.Hold.Hi + 1 + uint64(len(r.responses)), Lo: r.Hold.Lo}
+		h.ID = hold.ID{Hi: r.Hold.Hi + 1 + uint64(len(r.grant.responses)), Lo: r.Hold.Lo}
 	}
-	r.responses = append(r.responses, h)
+	r.grant.responses = append(r.grant.responses, h)
 }

@@ -3,7 +3,6 @@ package engine
 import (
 	"hash/fnv"
 
-	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -16,27 +15,27 @@ import (
 
 // ChargeResponse charges the cost of one more response to the counter of a hold, which stays open.
 func (e *Engine) ChargeResponse(now limit.Instant, h *ResponseHold, req *request.Request, resp *request.Response) {
-	part := hold.Part{Counter: h.part.Counter, Tokens: e.costs.Settle(h.LimitID, h.formula(), h.Estimate, req, resp)}
+	cost := e.costs.Settle(h.LimitID, h.formula(), h.Estimate, req, resp)
 	if h.IsTicket {
 		e.records.Fetch(now, h.Key(), nil) // for the next call of UsedUp
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.backends.correctLocked(now, hold.Correction{Part: part})
+	e.addToChargeLocked(now, h.charge, cost)
 	e.requestFlush()
 }
 
 // UsedUp reports whether the client of a hold has used its whole quota, as far as this node knows. Open holds do not
 // count if the limit has records.
 func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
-	rules, key := e.meters.rules(), h.part.Counter.Key
+	rules, key := e.meters.rules(), h.charge.Counter.Key
 	l := rules.Snapshot.BodyReaders[h.LimitID]
-	if l == nil || l.Shadow() || isBillPart(h.part) {
+	if l == nil || l.Shadow() || h.charge.onBill {
 		return false
 	}
 	m := match.Charge{Key: key, Meter: l.Meter}
 	for i := l.Meter; i < len(rules.Snapshot.Meters) && rules.Snapshot.Meters[i].Limit == l.ID; i++ {
-		if rules.Snapshot.Meters[i].Variant == h.part.Counter.Variant {
+		if rules.Snapshot.Meters[i].Variant == h.charge.Counter.Variant {
 			m.Meter = i
 		}
 	}
@@ -52,7 +51,7 @@ func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 }
 
 // Key returns the key of the hold's counter.
-func (h *ResponseHold) Key() limit.Key { return h.part.Counter.Key }
+func (h *ResponseHold) Key() limit.Key { return h.charge.Counter.Key }
 
 // deferRule returns the rule for the deferred costs of a hold, or nil if it cannot have any. The request that reads a
 // response differs from the one that has created it, so a cost that reads the request keeps its estimate.
@@ -60,10 +59,10 @@ func (e *Engine) deferRule(h *ResponseHold) *record.Rule {
 	if h.Limit.Needs.Usage == "" || h.ReadsRequest() {
 		return nil
 	}
-	if isBillPart(h.part) {
-		return e.backends.billRuleOf(h.part)
+	if h.charge.onBill {
+		return e.billRuleOf(h.charge)
 	}
-	return e.RecordRule(h.LimitID, h.part.Counter.Variant)
+	return e.RecordRule(h.LimitID, h.charge.Counter.Variant)
 }
 
 // Defer charges an estimate for a response in the background, outside of the hold, so that any node can find it by the
@@ -96,7 +95,7 @@ func (e *Engine) SettleDeferred(now limit.Instant, h *ResponseHold, resp *reques
 // nameOf returns the name of a deferred estimate. The one for a bill may be in the same record as that of the counter.
 func (h *ResponseHold) nameOf(id string) uint64 {
 	hash := fnv.New64a()
-	if hash.Write([]byte(id)); isBillPart(h.part) {
+	if hash.Write([]byte(id)); h.charge.onBill {
 		return ^hash.Sum64()
 	}
 	return hash.Sum64()

@@ -85,11 +85,11 @@ func (e *Engine) noteBills(now limit.Instant, s *scratch, r *Reservation, plans 
 		case result.billsHold:
 			h := record.Hold{Deadline: now.Add(r.Timeout), Keeps: r.KeepsEstimate || p.response}
 			e.records.Reserve(now, m.Key, result.bill, m.Cost, &h)
-			if r.tickets = append(r.tickets, *h.Ticket); p.response {
+			if r.grant.tickets = append(r.grant.tickets, *h.Ticket); p.response {
 				r.noteResponseHold(s, m, h.Ticket)
 			}
 		case undoable && (!r.Stage.defers() || !s.countsAfterDenial(m)):
-			r.final = append(r.final, billPart(m))
+			r.grant.final = append(r.grant.final, billCharge(m))
 		}
 	}
 }

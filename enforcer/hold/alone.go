@@ -30,6 +30,7 @@ func (n *Node) HasShare(a Ask) bool {
 
 // GrantAlone makes the hold of a Reserve or Take without the owner. It returns false if its limit has no room.
 func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
+	a.Parts = a.Terms.cutMarks(a.Parts)       // from the deprecated functions
 	asked := n.asks.byNumber[a.Number] != nil // so the owner may have the hold too
 	n.Drop(a.Number)
 	if r := n.records[a.Hold]; a.Op == Count || r != nil && r.open() {

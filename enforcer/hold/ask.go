@@ -28,6 +28,7 @@ type Ask struct {
 	Timeout limit.Span   // of a Reserve, Renew or Take
 	Most    limit.Amount // slots, for a Take or Count; with 0 none can be free, so the Ask only learns InUse
 	Parts   []Part       // at most MaxParts
+	Terms   Terms        // of a Reserve
 
 	// Wait is how long a Take, Count or Reserve may wait in the queue of its limit, see the package comment. The first half
 	// of Hold must be that of the counter, and the second half random.
@@ -119,6 +120,7 @@ func (s *asks) relist(a *pendingAsk) {
 // when Do should be called again with the same Ask. With a nil w the caller gives up: the result is
 // then NoAnswer or Queued, but the node goes on asking.
 func (n *Node) Do(now limit.Instant, a Ask, w Waiter) Result {
+	a.Parts = a.Terms.cutMarks(a.Parts) // from the deprecated functions
 	n.lastAsk = now
 	pending := n.asks.byNumber[a.Number]
 	if pending == nil {

@@ -29,7 +29,7 @@ import (
 //	Turn:    kind 1 | number 8 | round
 //	Poll:    kind 1
 //
-// Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens.
+// Parts are a count of 1 byte, and for each: key 16, limit 8, variant, tokens. The last ones may be marks, see Terms.
 //
 // A Settle has no timeout, so one above 0 stands for KeepEstimate. A Settle or Renew has no most, so one above 0 stands for
 // WithoutMemory. A Take has no cost, so that field has the time of CouldWait. Earlier releases ignore these marks.
@@ -80,6 +80,7 @@ type entry struct {
 	slot     bool
 	left     limit.Span
 	parts    []Part
+	terms    Terms
 	ask      Ask // an Answer has only the Number, and Queued and Turn also the round
 	result   Result
 	inUse    uint64
@@ -109,18 +110,22 @@ func (r *reader) span() limit.Span { return limit.Span(r.Uvarint(maxMillis)) * l
 
 func (r *reader) cost() limit.Amount { return limit.Amount(r.Uvarint(uint64(decide.MaxFixedRequests))) }
 
-func (r *reader) parts() (all []Part) {
+func (r *reader) parts() ([]Part, Terms) {
+	var all []Part
 	count := r.Byte()
 	r.Require(count <= MaxParts)
 	for range min(count, MaxParts) {
 		id := estimate.ID{Key: r.Key(), Limit: r.Uint64(), Variant: uint16(r.Uvarint(math.MaxUint16))}
 		all = append(all, Part{id, r.cost()})
 	}
-	return all
+	var terms Terms
+	charges := terms.cutMarks(all)
+	return charges, terms
 }
 
 func (r *reader) ask(waits bool) Ask {
-	a := Ask{Hold: ID(r.Key()), Number: r.Uint64(), Op: Op(r.Byte()), Cost: r.cost(), Timeout: r.span(), Most: r.cost(), Parts: r.parts()}
+	a := Ask{Hold: ID(r.Key()), Number: r.Uint64(), Op: Op(r.Byte()), Cost: r.cost(), Timeout: r.span(), Most: r.cost()}
+	a.Parts, a.Terms = r.parts()
 	r.Require(a.Number > expired && a.Op >= Reserve && a.Op <= Count)
 	if a.Op == Settle {
 		a.keepsEstimate, a.Timeout = a.Timeout > 0, 0
@@ -148,7 +153,7 @@ func (r *reader) entry() (e entry) {
 	switch e.kind {
 	case kindPut:
 		e.id, e.revision, e.endedBy, e.slot, e.left = ID(r.Key()), r.revision(), r.Uint64(), r.Byte() == 1, r.span()
-		e.parts = r.parts()
+		e.parts, e.terms = r.parts()
 		r.Require(e.revision > 0)
 	case kindAck:
 		e.id, e.revision = ID(r.Key()), r.revision()
@@ -183,18 +188,22 @@ func appendPut(b []byte, now limit.Instant, r *record) []byte {
 	b = binary.BigEndian.AppendUint64(b, r.endedBy)
 	b = append(b, byte(bit(r.slot)))
 	b = binary.AppendUvarint(b, millis(r.endsAt.Sub(now)))
-	return appendParts(b, r.parts)
+	return appendParts(b, r.parts, r.terms)
 }
 
-func appendParts(b []byte, parts []Part) []byte {
-	b = append(b, byte(len(parts)))
+func appendParts(b []byte, parts []Part, terms Terms) []byte {
+	b = append(b, byte(len(parts)+terms.marks()))
 	for _, p := range parts {
-		b = wire.AppendKey(b, p.Counter.Key)
-		b = binary.BigEndian.AppendUint64(b, p.Counter.Limit)
-		b = binary.AppendUvarint(b, uint64(p.Counter.Variant))
-		b = binary.AppendUvarint(b, uint64(p.Tokens))
+		b = appendPart(b, p)
 	}
-	return b
+	return terms.appendMarks(b)
+}
+
+func appendPart(b []byte, p Part) []byte {
+	b = wire.AppendKey(b, p.Counter.Key)
+	b = binary.BigEndian.AppendUint64(b, p.Counter.Limit)
+	b = binary.AppendUvarint(b, uint64(p.Counter.Variant))
+	return binary.AppendUvarint(b, uint64(p.Tokens))
 }
 
 func appendAck(b []byte, id ID, revision uint32) []byte {
@@ -219,7 +228,7 @@ func appendAsk(b []byte, a *Ask, waits bool) []byte {
 	b = binary.BigEndian.AppendUint64(b, a.Number)
 	b = binary.AppendUvarint(append(b, byte(a.Op)), cost)
 	b = binary.AppendUvarint(b, timeout)
-	b = appendParts(binary.AppendUvarint(b, most), a.Parts)
+	b = appendParts(binary.AppendUvarint(b, most), a.Parts, a.Terms)
 	if waits {
 		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(a.round)), millis(a.age))
 	}

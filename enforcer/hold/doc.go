@@ -5,7 +5,7 @@
 //   - a slot: one of the requests in flight that a limit allows. The caller returns it.
 //
 // Both work at any node. A hold that is not settled in time ends by itself: its slot returns, or
-// its tokens, unless it is marked with StaysCharged or comes from a file, see Restore.
+// its tokens, unless it has Terms.StaysCharged or comes from a file, see Restore.
 //
 // # Roles
 //

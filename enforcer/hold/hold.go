@@ -32,12 +32,6 @@ type Part struct {
 	Tokens  limit.Amount
 }
 
-// StaysCharged marks a reservation whose tokens stay charged if it expires. Append it to the Parts. It names no
-// limit, so an owner of an earlier release ignores it, and refunds the tokens.
-func StaysCharged() Part {
-	return Part{Counter: estimate.ID{Key: limit.Key{Lo: 1}}} // a frame with a zero key is malformed
-}
-
 // Correction is a charge that the engine has to make because a hold has ended. Tokens are negative
 // for a refund.
 type Correction struct {

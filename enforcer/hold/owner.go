@@ -126,7 +126,7 @@ func (n *Node) grant(now limit.Instant, a *Ask, from int32) Result {
 
 // newRecord returns the open hold of a Reserve or Take.
 func (n *Node) newRecord(now limit.Instant, a *Ask) *record {
-	r := &record{id: a.Hold, slot: a.Op == Take, parts: a.Parts, revision: 1, endsAt: now.Add(a.Timeout), since: now}
+	r := &record{id: a.Hold, slot: a.Op == Take, parts: a.Parts, terms: a.Terms, revision: 1, endsAt: now.Add(a.Timeout), since: now}
 	if old := n.records[a.Hold]; old != nil {
 		r.revision = old.revision + 1
 	}

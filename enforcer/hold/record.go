@@ -2,7 +2,6 @@ package hold
 
 import (
 	"container/heap"
-	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -11,8 +10,9 @@ import (
 // record is a hold, or the memory that it has ended.
 type record struct {
 	id       ID
-	slot     bool
 	parts    []Part
+	terms    Terms
+	slot     bool
 	revision uint32 // each change raises it
 	endedBy  uint64 // number of the Ask that ended the hold, or expired or unknown; 0 while it is open
 	endsAt   limit.Instant
@@ -59,10 +59,10 @@ const (
 func (r *record) open() bool { return r.endedBy == 0 }
 
 // hasTokens reports whether r is an open reservation that has charged a counter.
-func (r *record) hasTokens() bool { return !r.slot && len(r.parts) > 0 && !r.parts[0].isOfLimit() }
+func (r *record) hasTokens() bool { return !r.slot && len(r.parts) > 0 }
 
 // awaitsSettlement is hasTokens for a reservation that a caller has made. One from a queue only allows a refund.
-func (r *record) awaitsSettlement() bool { return r.hasTokens() && !isFromQueue(r.parts) }
+func (r *record) awaitsSettlement() bool { return r.hasTokens() && !r.terms.fromQueue }
 
 // table has the records of a node. Open and ended ones each have their own bound, so finished requests never
 // take the place of new ones.
@@ -106,6 +106,7 @@ func (n *Node) store(next *record, from int32) *record {
 	}
 	n.close(r)
 	r.slot, r.parts, r.revision, r.endedBy, r.endsAt = next.slot, next.parts, next.revision, next.endedBy, next.endsAt
+	r.terms = next.terms
 	r.endedAt, r.asker, r.number, r.alone = next.endedAt, next.asker, next.number, next.alone
 	r.confirmed, r.replicated = min(r.confirmed, r.revision-1), from != self
 	if r.open() {
@@ -175,8 +176,8 @@ func (n *Node) settle(now limit.Instant, r *record, a *Ask) {
 
 // end ends a hold with its real cost, and corrects the counters.
 func (n *Node) end(now limit.Instant, r *record, cost limit.Amount, by uint64) {
-	for i := 0; r.hasTokens() && i < len(r.parts); i++ {
-		if p := r.parts[i]; p != StaysCharged() && p != fromQueue() {
+	if r.hasTokens() {
+		for _, p := range r.parts {
 			n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost, r.since})
 		}
 	}
@@ -197,7 +198,7 @@ func (n *Node) expire(now limit.Instant) {
 			if r.awaitsSettlement() {
 				n.expiredHolds++
 			}
-			if r.hasTokens() && slices.Contains(r.parts, StaysCharged()) {
+			if r.hasTokens() && r.terms.StaysCharged {
 				r.parts = nil // nothing to correct
 			}
 			n.end(now, r, 0, expired)

@@ -61,8 +61,8 @@ func (n *Node) Restore(now limit.Instant, value []byte, age limit.Span) error {
 		return nil // a caller may have used the ID of this slot again
 	}
 	next.endsAt = max(next.endsAt, now)
-	if next.hasTokens() && len(next.parts) < MaxParts && !slices.Contains(next.parts, StaysCharged()) {
-		next.parts = append(next.parts, StaysCharged())
+	if next.hasTokens() && len(next.parts)+next.terms.marks() < MaxParts {
+		next.terms.StaysCharged = true
 	}
 	if n.merge(now, next, self) && n.records[e.id] != nil {
 		n.records[e.id].stray = true // a node that starts later may have it too

@@ -171,7 +171,7 @@ func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
 // record returns the content of a Put that was made at a time.
 func (e *entry) record(at limit.Instant) *record {
 	return &record{
-		id: e.id, slot: e.slot, parts: e.parts, revision: e.revision, endedBy: e.endedBy,
+		id: e.id, slot: e.slot, parts: e.parts, terms: e.terms, revision: e.revision, endedBy: e.endedBy,
 		endsAt: at.Add(e.left), endedAt: at.Add(min(0, e.left-endedTime)), since: at,
 	}
 }

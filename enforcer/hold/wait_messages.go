@@ -18,7 +18,7 @@ func (n *Node) AllKeep() bool { return !n.hasOlderPeer.Load() }
 
 // needsKeepRevision reports whether an older owner would reject or misread an Ask.
 func (a *Ask) needsKeepRevision() bool {
-	return a.Op == Count && a.Wait > 0 || isFromQueue(a.Parts)
+	return a.Op == Count && a.Wait > 0 || a.Terms.fromQueue
 }
 
 // waits is the state of the waiting Asks between this node and one peer.

@@ -131,7 +131,7 @@ func (n *Node) concernsQueue(a *Ask) bool {
 	case Count:
 		return a.Wait > 0
 	default:
-		return a.Op == Reserve && isFromQueue(a.Parts)
+		return a.Op == Reserve && a.Terms.fromQueue
 	}
 }
 
@@ -139,14 +139,10 @@ func (n *Node) concernsQueue(a *Ask) bool {
 func (a *Ask) ForTokens(client estimate.ID, cost limit.Amount) Ask {
 	marked := *a
 	marked.Timeout = refundTime
-	marked.Parts = []Part{{Counter: client, Tokens: cost}, StaysCharged(), fromQueue()}
+	marked.Parts = []Part{{Counter: client, Tokens: cost}}
+	marked.Terms = Terms{StaysCharged: true, fromQueue: true}
 	return marked
 }
-
-// fromQueue is the last Part of a reservation whose tokens the owner charges. Like StaysCharged, it names no limit.
-func fromQueue() Part { return Part{Counter: estimate.ID{Key: limit.Key{Lo: 3}}} }
-
-func isFromQueue(parts []Part) bool { return len(parts) > 0 && parts[len(parts)-1] == fromQueue() }
 
 // applyInQueue is apply for an Ask that concerns a queue. The result is Queued while it waits.
 func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {

@@ -286,7 +286,7 @@ func NewEnd(e *engine.Engine, holds Holds, cost limit.Amount, req *request.Reque
 
 // Needs returns the parts of the response that the holds of a reservation read.
 func (h Holds) Needs() request.Needs {
-	all := request.Needs{End: h.slots > 0}
+	all := request.Needs{End: len(h.slots) > 0}
 	for i := range h.responses {
 		all = union(all, h.responses[i].Limit.Needs)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
-// Holds is what one request has until it ends.
+// Holds is what one request has until it ends. The comment of package engine has a table of the kinds.
 //
 // Its handle, the text for the caller, is a hold.Handle. With tickets or response holds, a dot and signed bytes in base64
 // follow:
@@ -28,10 +28,9 @@ import (
 //
 //	their number 1 | for each: descriptor + 1 | position of its ticket + 1, or 0 | without a ticket: first half of its ID 8, limit 8, estimate
 type Holds struct {
-	ids     []hold.ID // the reservation of tokens without a record, the response holds that are no tickets, and the slots
+	tokens  []hold.ID // the token hold, if there is one, and the response holds without a ticket
+	slots   []hold.ID
 	tickets []record.Ticket
-	slots   int  // the number of the last IDs that are slots
-	noHold  bool // the first ID is a slot too
 
 	responses []engine.ResponseHold // from a handle, without their Limit
 
@@ -42,26 +41,24 @@ type Holds struct {
 var responseMark = make([]byte, 16)
 
 // IsZero reports whether there is nothing to end.
-func (h Holds) IsZero() bool { return len(h.ids)+len(h.tickets) == 0 }
+func (h Holds) IsZero() bool { return len(h.tokens)+len(h.slots)+len(h.tickets) == 0 }
 
 func holdsOf(handle hold.Handle, hasHold bool, tickets []record.Ticket, responses []engine.ResponseHold) Holds {
-	h := Holds{tickets: tickets, slots: len(handle.Slots), responses: responses}
+	h := Holds{tickets: tickets, slots: handle.IDs()[1:], responses: responses}
 	if hasHold {
-		h.ids = append(h.ids, handle.ID)
+		h.tokens = append(h.tokens, handle.ID)
 	}
 	for i := range responses {
 		if !responses[i].IsTicket {
-			h.ids = append(h.ids, responses[i].ID)
+			h.tokens = append(h.tokens, responses[i].ID)
 		}
 	}
-	h.noHold, h.ids = len(h.ids) == 0, append(h.ids, handle.IDs()[1:]...)
 	return h
 }
 
 // split returns the slots, and all other holds.
 func (h Holds) split() (slots, tokens Holds) {
-	at := len(h.ids) - h.slots
-	return Holds{ids: h.ids[at:], slots: h.slots, noHold: true}, Holds{ids: h.ids[:at], tickets: h.tickets}
+	return Holds{slots: h.slots}, Holds{tokens: h.tokens, tickets: h.tickets}
 }
 
 // handleOf returns the handle of a granted reservation.

@@ -48,7 +48,7 @@ func TestASettlementThatOvertakesItsHoldIsNotLost(t *testing.T) {
 func TestAHealthyPoolKnowsThatAHoldDoesNotExist(t *testing.T) {
 	p := newSimulatedPool(t, 3, compile(t, perMinute()))
 	for owner := range int32(3) {
-		holds := Holds{ids: []hold.ID{p.holdOwnedBy(owner)}}
+		holds := Holds{tokens: []hold.ID{p.holdOwnedBy(owner)}}
 		p.settleEverywhere(holds, 1, ErrHoldUnknown)
 		if err := p.run(NewRenew(p.nodes[0], holds, limit.Minute, p.Rand().Uint64())); !errors.Is(err, ErrHoldUnknown) {
 			t.Errorf("the renewal gets %v, want %v", err, ErrHoldUnknown)

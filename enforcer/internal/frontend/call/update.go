@@ -3,8 +3,6 @@ package call
 import (
 	"cmp"
 	"errors"
-	"iter"
-	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/engine"
@@ -39,12 +37,17 @@ type Update struct {
 	watch  stopwatch
 	terms
 
-	list   []reservation // those at their owners come first
-	noHold bool          // see Holds
+	numbers askNumbers
 
-	queries  []*record.Query // one for each reservation in a record
-	renewing bool            // these reservations are open, and the queries have their new deadline
-	attempt  int             // for the first reservation, see askOwner
+	owned []ownedHold // see update_owners.go
+
+	// See update_tickets.go.
+	tickets      []*record.Ticket // that are in their records
+	queries      []*record.Query  // one for each of those
+	renewing     bool             // the tickets are open, and the queries have their new deadline
+	toLocate     []doubtfulTicket // their owners have to answer before anything is written to a record
+	toNotify     []doubtfulTicket // they are among the tickets, and their owners are told in case that is wrong
+	movedResults []hold.Result    // of the tickets that their owners have
 }
 
 // terms say what an Update does.
@@ -61,25 +64,6 @@ type ownCosts map[hold.ID]limit.Amount
 // keepEstimate is the cost that leaves the reserved tokens charged.
 const keepEstimate limit.Amount = -1
 
-// reservation is one hold, slot or ticket of an Update.
-type reservation struct {
-	place  place
-	ticket *record.Ticket // nil at an owner
-	ask    hold.Ask       // zero if it was in its record from the start
-	result hold.Result    // of the ask
-}
-
-// place is where a reservation is kept. The hold of a ticket moves to an owner when its limit loses its records.
-type place uint8
-
-const (
-	atOwner        place = iota // in package hold
-	inRecord                    // in package record
-	mayBeUnseen                 // treated as in its record, but the owner is told too
-	mayHaveMoved                // the owner has to say first whether it has the hold
-	answeredAsHold              // the owner has not sent it back to its record
-)
-
 // NewSettle returns the Update for a caller's settlement. A cost of 0 is how callers return a slot, so it cancels only
 // a hold without one. Random identifies the call, so that it takes effect only once.
 func NewSettle(e *engine.Engine, holds Holds, cost limit.Amount, random uint64) *Update {
@@ -92,7 +76,7 @@ func newSettle(e *engine.Engine, holds Holds, cost limit.Amount, costs ownCosts,
 
 // callerCost returns what the cost that a caller has sent means.
 func (h Holds) callerCost(cost limit.Amount) limit.Amount {
-	if cost == 0 && h.slots > 0 {
+	if cost == 0 && len(h.slots) > 0 {
 		return keepEstimate
 	}
 	return realCost(cost)
@@ -107,27 +91,15 @@ func NewRenew(e *engine.Engine, holds Holds, timeout limit.Span, random uint64) 
 }
 
 func newUpdate(e *engine.Engine, holds Holds, t terms, random uint64) *Update {
-	u := &Update{engine: e, terms: t, noHold: holds.noHold, list: make([]reservation, 0, len(holds.ids)+len(holds.tickets))}
-	next := func(id hold.ID) hold.Ask {
-		ask := hold.Ask{Op: t.op, Timeout: t.timeout, Cost: t.costOf(id)}
-		if ask.Cost == keepEstimate {
-			ask = hold.KeepEstimate()
-		}
-		ask.Hold, ask.Number = id, random|2 // each needs its own, and 0 and 1 are reserved
-		random += 4
-		return ask
+	u := &Update{engine: e, terms: t, numbers: askNumbers(random), owned: make([]ownedHold, 0, len(holds.tokens)+len(holds.slots))}
+	for i, id := range holds.tokens {
+		u.owned = append(u.owned, ownedHold{ask: u.newAsk(id), isMain: i == 0})
 	}
-	for _, id := range holds.ids {
-		u.list = append(u.list, reservation{place: atOwner, ask: next(id)})
+	for _, id := range holds.slots {
+		u.owned = append(u.owned, ownedHold{ask: u.newAsk(id)})
 	}
 	for _, ticket := range holds.tickets {
-		r := reservation{place: inRecord, ticket: &ticket}
-		if e.MayHaveMoved(r.ticket) {
-			r.place, r.ask = mayHaveMoved, next(hold.ID(ticket.ID()))
-		} else if e.MayHaveMovedUnseen(r.ticket) {
-			r.place, r.ask = mayBeUnseen, next(hold.ID(ticket.ID()))
-		}
-		u.list = append(u.list, r)
+		u.addTicket(&ticket)
 	}
 	return u
 }
@@ -137,21 +109,6 @@ func (t *terms) costOf(id hold.ID) limit.Amount {
 		return realCost(cost)
 	}
 	return t.cost
-}
-
-// at yields the reservations at a place.
-func (u *Update) at(p place) iter.Seq2[int, *reservation] {
-	return func(yield func(int, *reservation) bool) {
-		for i := range u.list {
-			if u.list[i].place == p && !yield(i, &u.list[i]) {
-				return
-			}
-		}
-	}
-}
-
-func (u *Update) has(p place) bool {
-	return slices.ContainsFunc(u.list, func(r reservation) bool { return r.place == p })
 }
 
 // deferCosts charges the costs of some holds as the estimates of a response in the background, where that is possible.
@@ -169,140 +126,16 @@ func (u *Update) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 	if pending = u.locate(now, w); !pending {
 		pending, err = u.stepTickets(now, w)
 	}
-	for i, r := range u.at(atOwner) {
-		if r.result == hold.Waiting {
-			r.result = u.askOwner(now, r.ask, i == 0 && !u.noHold, w)
-			pending = pending || r.result == hold.Waiting
+	for i := range u.owned {
+		if h := &u.owned[i]; h.result == hold.Waiting {
+			h.result = u.askOwner(now, h, w)
+			pending = pending || h.result == hold.Waiting
 		}
 	}
 	if pending {
 		return true, nil
 	}
 	return false, cmp.Or(err, u.errorOfOwners())
-}
-
-// locate finds out which tickets are still in their records.
-func (u *Update) locate(now limit.Instant, w Waiter) (pending bool) {
-	for _, r := range u.at(mayBeUnseen) {
-		u.engine.NotifyMovedHold(now, r.ticket, r.ask)
-		r.place = inRecord
-	}
-	var answered []reservation // they go to the end, so the first answer decides the error
-	u.list = slices.DeleteFunc(u.list, func(r reservation) bool {
-		if r.place != mayHaveMoved {
-			return false
-		}
-		result, stayed := u.engine.AskMovedHold(now, r.ticket, r.ask, w)
-		if r.place, r.result = answeredAsHold, result; stayed {
-			r.place = inRecord
-		}
-		if result != hold.Waiting {
-			answered = append(answered, r)
-		}
-		return result != hold.Waiting
-	})
-	u.list = append(u.list, answered...)
-	return u.mustWait()
-}
-
-// errorOfOwners returns the error that the answers of the owners amount to. A slot may have ended early, and a ticket counts
-// even after its deadline. The update takes effect then, so only a missing answer is an error.
-func (u *Update) errorOfOwners() (err error) {
-	holdsDecide := !u.has(inRecord) || u.op == hold.Renew
-	for _, r := range u.at(answeredAsHold) {
-		if err == nil || r.result == hold.NoAnswer {
-			err = errorOf(u.op, r.result)
-		}
-	}
-	if !holdsDecide && !errors.Is(err, ErrNoAnswer) {
-		err = nil
-	}
-	for i, r := range u.at(atOwner) {
-		if i == 0 && holdsDecide && !u.noHold || r.result == hold.NoAnswer {
-			err = cmp.Or(err, errorOf(u.op, r.result))
-		}
-	}
-	return err
-}
-
-// askOwner performs an Ask. The owner may lack the hold of tokens if another node has granted it alone. So a
-// settlement that gets Unknown has the owner search, by a renewal that changes nothing, and is repeated if the hold arrives.
-func (u *Update) askOwner(now limit.Instant, r hold.Ask, hasTokens bool, w Waiter) hold.Result {
-	if !hasTokens || r.Op != hold.Settle {
-		return u.engine.AskHold(now, r, w)
-	}
-	attempts := [...]hold.Ask{r, {Op: hold.Renew, Hold: r.Hold, Number: r.Number ^ 1<<63}, r}
-	attempts[2].Number ^= 1 << 62
-	for ; ; u.attempt++ {
-		switch result := u.engine.AskHold(now, attempts[u.attempt], w); {
-		case u.attempt == 0 && result == hold.Unknown, u.attempt == 1 && result == hold.Done:
-		case result == hold.Full:
-			return hold.NoAnswer
-		default:
-			return result
-		}
-	}
-}
-
-// stepTickets is Step for the holds in records. A renewal first gets the records, to see that the holds are open.
-func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err error) {
-	if u.queries == nil {
-		if err := u.startTickets(now, w); err != nil {
-			return false, err
-		}
-	}
-	if pending, err := awaitQueries(u.queries, w, ErrNoAnswer); pending || err != nil {
-		return pending, err
-	}
-	if u.op != hold.Renew || u.renewing {
-		return false, nil
-	}
-	records := u.engine.Records()
-	for _, r := range u.at(inRecord) {
-		switch records.StateOf(now, r.ticket) {
-		case record.Settled:
-			return false, ErrHoldSettled
-		case record.Expired:
-			return false, errTicketExpired
-		case record.Open:
-		}
-	}
-	u.queries, u.renewing = u.queries[:0], true
-	for _, r := range u.at(inRecord) {
-		u.queries = append(u.queries, records.Renew(now, r.ticket, now.Add(u.timeout), w))
-	}
-	return u.stepTickets(now, w)
-}
-
-// awaitQueries is Step for some queries. It returns noAnswer if one has failed, or if the caller gives up.
-func awaitQueries(queries []*record.Query, w Waiter, noAnswer error) (pending bool, err error) {
-	for _, q := range queries {
-		switch result := q.Result(); {
-		case result == record.Waiting && w != nil:
-			return true, nil
-		case result != record.Done:
-			return false, noAnswer
-		}
-	}
-	return false, nil
-}
-
-func (u *Update) startTickets(now limit.Instant, w Waiter) error {
-	for _, r := range u.at(inRecord) {
-		t, cost := r.ticket, u.costOf(hold.ID(r.ticket.ID()))
-		if cost == keepEstimate {
-			cost = t.Estimate()
-		}
-		switch {
-		case t.Lapsed(now):
-			return errTicketLapsed
-		case u.op == hold.Renew:
-			u.queries = append(u.queries, u.engine.Records().Fetch(now, t.Key, w))
-		default:
-			u.queries = append(u.queries, u.engine.SettleTicket(now, t, cost, w))
-		}
-	}
-	return nil
 }
 
 // Timeout implements Operation.
@@ -318,7 +151,7 @@ func (u *Update) Expire(now limit.Instant) error {
 func (u *Update) Send(now limit.Instant) { _ = u.Expire(now) }
 
 // mustWait reports whether Send could lose a cost: an owner has to say first whether a hold has left its record.
-func (u *Update) mustWait() bool { return u.has(mayHaveMoved) }
+func (u *Update) mustWait() bool { return len(u.toLocate) > 0 }
 
 // Cancel implements Operation. The update is still sent, because the cost is real even if the
 // caller has left.

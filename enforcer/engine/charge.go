@@ -1,0 +1,46 @@
+package engine
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+	"github.com/sluice-dev/sluice/enforcer/match"
+)
+
+// charge is what a request has taken from one counter, or has added to one bill. The engine keeps it to undo or correct it later.
+type charge struct {
+	hold.Part
+	onBill  bool
+	billDay uint8 // as in match.Charge
+}
+
+// chargeOf returns the charge of a match. An unlimited client has no counter, so its charge is on its bill.
+func (s *scratch) chargeOf(m *match.Charge) charge {
+	if m.Unlimited {
+		return billCharge(m)
+	}
+	return charge{Part: hold.Part{Counter: counterID(m.Key, s.meterOf(m)), Tokens: m.Cost}}
+}
+
+// billCharge returns what a match adds to its client's bill.
+func billCharge(m *match.Charge) charge {
+	part := hold.Part{Counter: estimate.ID{Key: m.Key, Limit: m.Limit}, Tokens: m.Cost}
+	return charge{Part: part, onBill: true, billDay: m.BillDay}
+}
+
+// billRuleOf returns the rule for the bill of a charge, or nil if its limit is no longer billed.
+func (e *Engine) billRuleOf(c charge) *record.Rule {
+	return e.meters.rules().BillRuleOf(c.Counter.Limit, c.billDay)
+}
+
+// addToChargeLocked adds tokens to the counter or the bill of a charge. Negative tokens refund a charge that was made just now.
+func (e *Engine) addToChargeLocked(now limit.Instant, c charge, tokens limit.Amount) {
+	if !c.onBill {
+		e.backends.correctLocked(now, hold.Correction{Part: hold.Part{Counter: c.Counter, Tokens: tokens}, Since: now})
+		return
+	}
+	if rule := e.billRuleOf(c); rule != nil {
+		e.records.Bill(now, c.Counter.Key, rule, tokens)
+	}
+}

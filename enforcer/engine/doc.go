@@ -1,0 +1,53 @@
+// Package engine is one node of a pool. It finds the limits of a request, decides it by their counters, and shares the usage
+// with the other nodes.
+//
+// It has no goroutines, clock or I/O. A driver provides the time, the frames of peers and the policies, and calls Tick. So the
+// same pool can run on a network, or in one goroutine with virtual time. The engine never blocks either: if another node has
+// to answer first, a method says that the request waits, and wakes its caller to try again. Package call does that waiting.
+//
+// # An example
+//
+// Alice may send 10 requests a second with sharing Gossip, and 1,000 a month with sharing Exact. Her request takes these steps:
+//
+//  1. Engine.match finds both limits, and hashes her key for each. Each result is a match.
+//  2. Engine.gather gives each match to the backend for its kind of limit, see backend.go.
+//  3. The backend for Exact has no leased tokens of hers. It asks the counter's owner, and DecideOrWait returns true.
+//  4. The owner's answer arrives in Receive, which wakes the caller. The request begins again at step 1.
+//  5. Now both backends take a token. If the second had denied, the first would have undone its charge.
+//
+// Engine.decideMatches chooses between this path and two shortcuts for requests that need only the counters in the store.
+//
+// # A queued request
+//
+// A request with a Turn may wait at limits with the field wait. That happens between steps 2 and 3, in wait.go. It waits in
+// this node's line for a bucket that each node counts itself. For a slot or an Exact bucket, it waits in the queue of the
+// owner, which package hold keeps. Whenever it is woken, it begins again at step 1, and its Turn remembers how far it has come.
+//
+// # Reservations
+//
+// Reserve decides a request whose cost or end is not known yet. The Reservation then has any of these kinds of hold:
+//
+//	kind           for                                  kept by         if it expires             a later settlement
+//	token hold     all its limits without records       package hold    its tokens return (1)     changes nothing
+//	response hold  one such limit with a response cost  package hold    its tokens stay charged   changes nothing
+//	ticket         one limit with records               package record  its tokens return (1, 2)  counts (3)
+//	bill           billed usage that no counter keeps   package record  as a ticket               as a ticket
+//	slot           one limit on requests in flight      package hold    it returns                changes nothing
+//
+//	(1) They stay charged with Reservation.KeepsEstimate.
+//	(2) They also stay charged if the limit has a response cost. A ResponseHold then describes the ticket.
+//	(3) Up to record.SettleTime after the reservation.
+//
+// Each hold is open at first, and a renewal moves its deadline. It is settled by the first settlement, which replaces the
+// estimate by the real cost, or returns the slot. At its deadline, an open hold expires. Only a ticket or a bill can still go
+// from expired to settled.
+//
+// A settlement may arrive at any node. There call.Update uses AskHold for what package hold keeps: the hold's owner ends it, and
+// corrects the counters. It uses SettleTicket for the rest, which adds a receipt to the record, and needs no owner.
+// If a limit loses its records, its open tickets become token holds, see moved.go.
+//
+// # Locks
+//
+// Engine.mu guards the protocols, and methods that end in Locked need it. The store, the leases and the records have locks of
+// their own, so a decision without holds or slots does not take it.
+package engine

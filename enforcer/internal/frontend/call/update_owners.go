@@ -1,0 +1,104 @@
+package call
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// ownedHold is a token hold, a response hold or a slot in an Update. Its owner has to answer an Ask.
+type ownedHold struct {
+	ask    hold.Ask
+	result hold.Result // Waiting until the owner has answered
+
+	// isMain is true for the first hold of tokens. Its result is that of the Update.
+	isMain bool
+
+	// The owner lacks a hold that another node has granted without it. So if the main hold is unknown, its settlement goes on.
+	phase        settlePhase
+	searchNumber uint64 // of the Ask in the phase searching
+}
+
+// settlePhase is the progress of the main hold's settlement.
+type settlePhase uint8
+
+const (
+	settling      settlePhase = iota
+	searching                 // the owner lacks the hold, and a renewal that changes nothing makes it ask the other nodes
+	settlingAgain             // it has found the hold
+)
+
+// askOwner sends or repeats the Ask of a hold, and returns the result so far.
+func (u *Update) askOwner(now limit.Instant, h *ownedHold, w Waiter) hold.Result {
+	if !h.isMain || u.op != hold.Settle {
+		return u.engine.AskHold(now, h.ask, w)
+	}
+	result := u.settleOrSearch(now, h, w)
+	if result == hold.Full { // the owner cannot search now, so the caller should try again
+		return hold.NoAnswer
+	}
+	return result
+}
+
+// settleOrSearch goes through the phases as far as the owner has answered.
+func (u *Update) settleOrSearch(now limit.Instant, h *ownedHold, w Waiter) hold.Result {
+	if h.phase == settling {
+		if result := u.engine.AskHold(now, h.ask, w); result != hold.Unknown {
+			return result
+		}
+		h.phase = searching
+		h.searchNumber = u.numbers.next()
+	}
+	if h.phase == searching {
+		search := hold.Ask{Op: hold.Renew, Hold: h.ask.Hold, Number: h.searchNumber}
+		if result := u.engine.AskHold(now, search, w); result != hold.Done {
+			return result
+		}
+		h.phase = settlingAgain
+		h.ask.Number = u.numbers.next() // the old number would get the old answer
+	}
+	return u.engine.AskHold(now, h.ask, w)
+}
+
+// askNumbers is a sequence of different numbers for Asks. It begins at a random value.
+type askNumbers uint64
+
+// next returns a number whose second bit is set. Package hold keeps the others for itself.
+func (n *askNumbers) next() uint64 {
+	number := uint64(*n) | 2
+	*n += 4
+	return number
+}
+
+// newAsk returns the Ask that settles or renews one hold.
+func (u *Update) newAsk(id hold.ID) hold.Ask {
+	ask := hold.Ask{Op: u.op, Timeout: u.timeout, Cost: u.costOf(id)}
+	if ask.Cost == keepEstimate {
+		ask = hold.KeepEstimate()
+	}
+	ask.Hold = id
+	ask.Number = u.numbers.next()
+	return ask
+}
+
+// errorOfOwners returns the error that the answers of the owners amount to. A missing answer is always one. A slot that has
+// ended early is none. Nor is an expired hold beside a ticket, because the settlement of the ticket still counts.
+func (u *Update) errorOfOwners() (err error) {
+	holdsDecide := len(u.tickets) == 0 || u.op == hold.Renew
+	for _, result := range u.movedResults {
+		if result == hold.NoAnswer || err == nil {
+			err = errorOf(u.op, result)
+		}
+	}
+	if !holdsDecide && !errors.Is(err, ErrNoAnswer) {
+		err = nil
+	}
+	for i := range u.owned {
+		if h := &u.owned[i]; h.isMain && holdsDecide || h.result == hold.NoAnswer {
+			err = cmp.Or(err, errorOf(u.op, h.result))
+		}
+	}
+	return err
+}

@@ -1,0 +1,111 @@
+package call
+
+import (
+	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// If a limit loses its records, the holds of its tickets move to their owners in package hold. An Update has to find them.
+
+// doubtfulTicket is a ticket whose hold may have moved.
+type doubtfulTicket struct {
+	ticket *record.Ticket
+	ask    hold.Ask // for the owner that would have it
+}
+
+// addTicket sorts a ticket by what this node knows about its place.
+func (u *Update) addTicket(t *record.Ticket) {
+	id := hold.ID(t.ID())
+	if u.engine.MayHaveMoved(t) {
+		u.toLocate = append(u.toLocate, doubtfulTicket{t, u.newAsk(id)})
+		return
+	}
+	if u.engine.MayHaveMovedUnseen(t) {
+		u.toNotify = append(u.toNotify, doubtfulTicket{t, u.newAsk(id)})
+	}
+	u.tickets = append(u.tickets, t)
+}
+
+// locate sends the update to the owners that may have a ticket's hold. If such an owner lacks it, the ticket is in its record.
+func (u *Update) locate(now limit.Instant, w Waiter) (pending bool) {
+	for _, d := range u.toNotify {
+		u.engine.NotifyMovedHold(now, d.ticket, d.ask)
+	}
+	u.toNotify = nil
+	var unanswered []doubtfulTicket
+	for _, d := range u.toLocate {
+		result, inRecord := u.engine.AskMovedHold(now, d.ticket, d.ask, w)
+		switch {
+		case result == hold.Waiting:
+			unanswered = append(unanswered, d)
+		case inRecord:
+			u.tickets = append(u.tickets, d.ticket)
+		default:
+			u.movedResults = append(u.movedResults, result)
+		}
+	}
+	u.toLocate = unanswered
+	return u.mustWait()
+}
+
+// stepTickets settles or renews the tickets that are in their records. A renewal first gets the records, to see that the holds are open.
+func (u *Update) stepTickets(now limit.Instant, w Waiter) (pending bool, err error) {
+	if u.queries == nil {
+		if err := u.startTickets(now, w); err != nil {
+			return false, err
+		}
+	}
+	if pending, err := awaitQueries(u.queries, w, ErrNoAnswer); pending || err != nil {
+		return pending, err
+	}
+	if u.op != hold.Renew || u.renewing {
+		return false, nil
+	}
+	records := u.engine.Records()
+	for _, t := range u.tickets {
+		switch records.StateOf(now, t) {
+		case record.Settled:
+			return false, ErrHoldSettled
+		case record.Expired:
+			return false, errTicketExpired
+		case record.Open:
+		}
+	}
+	u.queries, u.renewing = u.queries[:0], true
+	for _, t := range u.tickets {
+		u.queries = append(u.queries, records.Renew(now, t, now.Add(u.timeout), w))
+	}
+	return u.stepTickets(now, w)
+}
+
+// awaitQueries is Step for some queries. It returns noAnswer if one has failed, or if the caller gives up.
+func awaitQueries(queries []*record.Query, w Waiter, noAnswer error) (pending bool, err error) {
+	for _, q := range queries {
+		switch result := q.Result(); {
+		case result == record.Waiting && w != nil:
+			return true, nil
+		case result != record.Done:
+			return false, noAnswer
+		}
+	}
+	return false, nil
+}
+
+func (u *Update) startTickets(now limit.Instant, w Waiter) error {
+	for _, t := range u.tickets {
+		cost := u.costOf(hold.ID(t.ID()))
+		if cost == keepEstimate {
+			cost = t.Estimate()
+		}
+		switch {
+		case t.Lapsed(now):
+			return errTicketLapsed
+		case u.op == hold.Renew:
+			u.queries = append(u.queries, u.engine.Records().Fetch(now, t.Key, w))
+		default:
+			u.queries = append(u.queries, u.engine.SettleTicket(now, t, cost, w))
+		}
+	}
+	return nil
+}
