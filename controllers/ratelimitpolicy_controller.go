@@ -3,7 +3,6 @@ package controllers
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -67,7 +66,7 @@ func (r *policyReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 	if again, err := r.statuses.write(ctx, &policy, policy.Status); err != nil || again > 0 {
 		return ctrl.Result{RequeueAfter: again}, client.IgnoreNotFound(err)
 	}
-	r.recordEvents(&policy, &before)
+	r.recordEvents(&policy, &before, &facts.outcome)
 	return result, nil
 }
 
@@ -122,10 +121,10 @@ func (r *policyReconciler) gather(ctx context.Context, policy *v1alpha1.RateLimi
 
 // recordEvents writes an event when the condition Accepted changes, and when all enforcers run a
 // generation for the first time. Enforcers that come and go cause events of the pool only.
-func (r *policyReconciler) recordEvents(policy *v1alpha1.RateLimitPolicy, before *v1alpha1.RateLimitPolicyStatus) {
+func (r *policyReconciler) recordEvents(policy *v1alpha1.RateLimitPolicy, before *v1alpha1.RateLimitPolicyStatus, outcome *assemble.Outcome) {
 	accepted := meta.FindStatusCondition(policy.Status.Conditions, v1alpha1.ConditionAccepted)
 	was := meta.FindStatusCondition(before.Conditions, v1alpha1.ConditionAccepted)
-	fine := accepted.Status == metav1.ConditionTrue && !strings.Contains(accepted.Message, assemble.WarningPrefix)
+	fine := accepted.Status == metav1.ConditionTrue && outcome.Warning == ""
 	if was == nil && !fine || was != nil && (was.Status != accepted.Status || was.Reason != accepted.Reason || was.Message != accepted.Message) {
 		kind := corev1.EventTypeWarning
 		if fine {

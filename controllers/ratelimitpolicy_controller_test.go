@@ -52,7 +52,7 @@ func TestPolicyEvents(t *testing.T) {
 		before := policy.Status
 		policy.Generation = step.generation
 		policy.Status = policyStatus(policy, policyFacts{poolExists: true, outcome: step.outcome, enforcers: step.enforcers}, time.Unix(1, 0))
-		r.recordEvents(policy, &before)
+		r.recordEvents(policy, &before, &step.outcome)
 		var got []string
 		for range len(recorder.Events) {
 			got = append(got, <-recorder.Events)

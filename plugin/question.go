@@ -71,7 +71,7 @@ func (q *Question) attachment(o *Options) (*attachment, error) {
 	case q.Policy+q.Request.Domain != "":
 		return nil, fmt.Errorf("%s selects the policies already: remove --domain", q.Target)
 	}
-	return parseTarget(q.Target, o.Namespace, q.Gateway)
+	return parseTarget(q.Target, o.Namespace, q.Gateway, ofFlags)
 }
 
 var errSeveralDomains = errors.New("select one with --domain, or write a policy or a route")

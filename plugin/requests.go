@@ -65,7 +65,7 @@ func (r *Requests) enforcers(ctx context.Context, o *Options, where pools) ([]en
 	if r.Target == "" {
 		return where.pool(ctx, true)
 	}
-	a, err := parseTarget(r.Target, o.Namespace, "")
+	a, err := parseTarget(r.Target, o.Namespace, "", ofFlags)
 	if err != nil {
 		return nil, err
 	}

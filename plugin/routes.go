@@ -21,23 +21,24 @@ type attachment struct {
 	kind, namespace, name, rule string // the namespace may be unknown
 	gateway                     string // of a route: NAMESPACE/NAME, or NAME in the route's namespace, or "" if unknown
 	anyGateway                  bool   // the command needs no Gateway
+	words                       *wording
 }
 
 // parseTarget reads KIND/NAME or KIND/NAME/RULE. Like kubectl, it accepts the kind in any case, in the plural and with its group.
-func parseTarget(text, namespace, gateway string) (*attachment, error) {
+func parseTarget(text, namespace, gateway string, words *wording) (*attachment, error) {
 	parts := strings.Split(text, "/")
 	kind, _, _ := strings.Cut(strings.ToLower(parts[0]), ".")
-	a := &attachment{kind: request.RouteKind(strings.TrimSuffix(kind, "s")), namespace: namespace, gateway: gateway}
+	a := &attachment{kind: request.RouteKind(strings.TrimSuffix(kind, "s")), namespace: namespace, gateway: gateway, words: words}
 	if kind == "gateway" || kind == "gateways" || kind == "gtw" {
 		a.kind = request.Gateway
 	}
 	switch {
 	case a.kind == "" || len(parts) < 2 || len(parts) > 3 || slices.Contains(parts, "") || strings.Contains(text, ":"):
-		return nil, fmt.Errorf("%s: write gateway/NAME, httproute/NAME, grpcroute/NAME or httproute/NAME/RULE, and the namespace with -n", text)
+		return nil, fmt.Errorf("%s: write gateway/NAME, httproute/NAME, grpcroute/NAME or httproute/NAME/RULE%s", text, words.andNamespace)
 	case a.kind == request.Gateway && (len(parts) == 3 || gateway != ""):
-		return nil, fmt.Errorf("%s: a Gateway has no rules, and needs no --gateway: write gateway/NAME, and the namespace with -n", text)
+		return nil, fmt.Errorf("%s: a Gateway has no rules, and needs no %s: write gateway/NAME%s", text, words.gateway, words.andNamespace)
 	case strings.Count(gateway, "/") > 1 || strings.Contains(gateway, ":"):
-		return nil, fmt.Errorf("--gateway %s: write NAMESPACE/NAME", gateway)
+		return nil, fmt.Errorf("%s %s: write NAMESPACE/NAME", words.gateway, gateway)
 	}
 	a.name, a.rule = parts[1], strings.Join(parts[2:], "")
 	return a, nil
@@ -45,7 +46,7 @@ func parseTarget(text, namespace, gateway string) (*attachment, error) {
 
 // IsTarget reports whether a text names a Gateway, a route or a rule, as Question.Target does.
 func IsTarget(text string) bool {
-	_, err := parseTarget(text, "", "")
+	_, err := parseTarget(text, "", "", ofFlags)
 	return err == nil
 }
 
@@ -87,9 +88,9 @@ func (a *attachment) complete(policies []report.Policy) error {
 	switch namespaces = distinct(namespaces); {
 	case a.namespace != "":
 	case len(namespaces) == 0:
-		return fmt.Errorf("no policy targets %s: correct the name, or add its namespace with -n", a)
+		return fmt.Errorf("no policy targets %s: correct the name, or add its namespace %s", a, a.words.withNamespace)
 	case len(namespaces) > 1:
-		return fmt.Errorf("policies in the namespaces %s target %s: select one with -n", strings.Join(namespaces, ", "), a)
+		return fmt.Errorf("policies in the namespaces %s target %s: select one %s", strings.Join(namespaces, ", "), a, a.words.withNamespace)
 	default:
 		a.namespace = namespaces[0]
 	}
@@ -101,7 +102,7 @@ func (a *attachment) selectGateway(gateways []string, format string) error {
 	switch gateways = distinct(gateways); {
 	case !a.lacksGateway():
 	case len(gateways) > 1:
-		return fmt.Errorf("%s: %s: select one with --gateway", a, fmt.Sprintf(format, strings.Join(gateways, ", ")))
+		return fmt.Errorf("%s: %s: select one %s", a, fmt.Sprintf(format, strings.Join(gateways, ", ")), a.words.withGateway)
 	case len(gateways) == 1:
 		a.gateway = gateways[0]
 	}

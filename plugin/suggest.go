@@ -47,7 +47,7 @@ func (c Suggest) run(ctx context.Context, o *Options) error {
 		Top: c.Top, MaxClients: c.MaxClients, HideKeys: c.HideKeys, SpareScripts: c.SpareScripts,
 	}
 	if c.Target != "" {
-		a, err := parseTarget(c.Target, o.Namespace, "")
+		a, err := parseTarget(c.Target, o.Namespace, "", ofFlags)
 		if err != nil {
 			return fmt.Errorf("--target %w", err)
 		}

@@ -16,28 +16,40 @@ func loadTables(ctx context.Context, o *Options, snapshot *policy.Snapshot, flag
 	if err != nil {
 		return nil, err
 	}
+	l := tableLoader{words: ofFlags, note: o.note, warn: o.note}
+	return l.load(ctx, snapshot, files)
+}
+
+// tableLoader fills the tables of some policies from files.
+type tableLoader struct {
+	words      *wording
+	note, warn func(text string)
+}
+
+// load returns the policies whose table has no file.
+func (l tableLoader) load(ctx context.Context, snapshot *policy.Snapshot, files []tablefile.File) (missing []*policy.Policy, _ error) {
 	all := snapshot.Document.TableNames()
 	readsOf := snapshot.TableReads()
 	for i, file := range files {
 		served := slices.DeleteFunc(slices.Clone(all), func(name table.Name) bool { return tablefile.Find(files, name) != i })
 		if len(served) == 0 {
-			return nil, fmt.Errorf("%s: no policy reads this table, they read %q: correct the name, or remove the flag", file.Flag(), all)
+			return nil, fmt.Errorf("%s: no policy reads this table, they read %q: correct the name, or remove %s", l.words.table+file.Name(), all, l.words.theTable)
 		}
 		rows, summary, err := file.Load(ctx)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file.Flag(), err)
+			return nil, fmt.Errorf("%s: %w", l.words.table+file.Name(), err)
 		}
 		var reads table.Reads
 		for _, name := range served {
 			reads = reads.Union(readsOf[name])
 			snapshot.Tables.Of(name).Store(rows)
-			o.note(fmt.Sprintf("Table %s has %s.", name, summary))
+			l.note(fmt.Sprintf("Table %s has %s.", name, summary))
 			if lacking := summary.Lacks(readsOf[name].Columns); len(lacking) > 0 {
-				o.note(fmt.Sprintf("Warning: limits read the columns %q, which are always empty because %s has only %.40q", lacking, file.Path, summary.Columns()))
+				l.warn(fmt.Sprintf("Warning: limits read the columns %q, which are always empty because %s has only %.40q", lacking, file.Path, summary.Columns()))
 			}
 		}
 		for _, warning := range summary.Warnings(reads) {
-			o.note("Warning: " + warning)
+			l.warn("Warning: " + warning)
 		}
 	}
 	for i := range snapshot.Document.Policies {

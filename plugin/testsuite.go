@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/enforcer/request"
+	"github.com/sluice-dev/sluice/internal/table/tablefile"
 	"github.com/sluice-dev/sluice/internal/testfile"
 	"github.com/sluice-dev/sluice/internal/textfile"
 )
@@ -40,7 +42,10 @@ func loadSuite(ctx context.Context, o *Options, path string) (*suite, error) {
 		}
 	}
 	if s.snapshot, err = loadPolicies(ctx, paths); err != nil {
-		return nil, s.Policies[0].Errorf("%s", strings.TrimPrefix(err.Error(), "policies: "))
+		if unreadable, ok := errors.AsType[*fs.PathError](errors.Unwrap(err)); ok { // the place already says "policies"
+			err = unreadable
+		}
+		return nil, s.Policies[0].Errorf("%w", err)
 	}
 	if err := s.loadTables(ctx, o); err != nil {
 		return nil, err
@@ -64,21 +69,20 @@ func pathOf(v testfile.Value) string {
 }
 
 // loadTables loads the tables as --table does, and shows only the warnings among its notes.
-func (s *suite) loadTables(ctx context.Context, o *Options) (err error) {
+func (s *suite) loadTables(ctx context.Context, o *Options) error {
 	var flags []string
 	for _, t := range s.Tables {
 		flags = append(flags, t.Name+"="+pathOf(t.Path))
 	}
-	var notes strings.Builder
-	if s.withoutTable, err = loadTables(ctx, &Options{Err: &notes}, s.snapshot, flags); err != nil {
+	files, err := tablefile.ParseFiles(flags)
+	if err == nil {
+		l := tableLoader{words: ofTestFile, note: func(string) {}, warn: func(text string) { o.note(printable(text)) }}
+		s.withoutTable, err = l.load(ctx, s.snapshot, files)
+	}
+	if err != nil {
 		at := s.Tables[0].Path.Place
 		at.Field = "tables"
-		return at.Errorf("%s", strings.NewReplacer("--table ", "", "the flag", "the table").Replace(err.Error()))
-	}
-	for line := range strings.Lines(notes.String()) {
-		if strings.HasPrefix(line, "Warning") {
-			o.note(printable(strings.TrimSpace(line)))
-		}
+		return at.Errorf("%w", err)
 	}
 	return nil
 }
@@ -192,11 +196,6 @@ func (s *suite) address(r *testfile.Request) (err error) {
 	return err
 }
 
-// fieldsForFlags rewrites the errors about a target for a test file, which has fields in place of flags.
-var fieldsForFlags = strings.NewReplacer(
-	", and the namespace with -n", "", "with -n", "with the field namespace", "with --gateway", "with the field gateway", "--gateway", "gateway",
-)
-
 // domainOf returns the domain of a request's target. If all policies are in one namespace, that is the default.
 func (s *suite) domainOf(r *testfile.Request) (string, error) {
 	var namespaces []string
@@ -209,12 +208,12 @@ func (s *suite) domainOf(r *testfile.Request) (string, error) {
 	if len(distinct(namespaces)) == 1 {
 		namespace = cmp.Or(namespace, namespaces[0])
 	}
-	a, err := parseTarget(r.Target, namespace, r.Gateway)
+	a, err := parseTarget(r.Target, namespace, r.Gateway, ofTestFile)
 	if err == nil {
 		err = a.complete(policies)
 	}
 	if err != nil {
-		return "", errors.New(fieldsForFlags.Replace(err.Error()))
+		return "", err
 	}
 	return a.route().Domain(), nil
 }

@@ -120,6 +120,9 @@ type Outcome struct {
 
 	// InForce is the generation of the policy in the document, or 0 if the document has none.
 	InForce int64
+
+	// Cause is the beginning of Message, if that goes on to say whether an earlier generation stays in force. It is "" otherwise.
+	Cause string
 }
 
 const validMessage = "the policy is valid"
@@ -183,6 +186,7 @@ func (in *Input) assemble() (_ Result, again bool) {
 			c.outcome.Unnotified = in.unnotified(c.version.Policy)
 			policies = append(policies, *c.version.Policy)
 			if !c.outcome.Accepted() {
+				c.outcome.Cause = c.outcome.Message
 				c.outcome.Message = fmt.Sprintf("%s; generation %d stays in force", c.outcome.Message, c.version.Generation)
 				if c.follows {
 					c.outcome.Message += frozenSlots

@@ -112,6 +112,7 @@ func (c *candidate) refuse(why string) {
 		}
 		c.outcome.Reason, c.outcome.Message = v1alpha1.ReasonDomainConflict, why+remedy
 	} else {
+		c.outcome.Cause = c.outcome.Message
 		c.outcome.Message = fmt.Sprintf("%s; generation %d is no longer in force: %s", c.outcome.Message, c.version.Generation, why)
 	}
 	c.version = nil

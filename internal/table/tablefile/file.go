@@ -34,18 +34,27 @@ func ParseName(text string) (table.Name, error) {
 }
 
 // ParseFlags parses values of --table: [NAMESPACE/]NAME[:KEY_COLUMN]=FILE.
-func ParseFlags(values []string) (files []File, _ error) {
+func ParseFlags(values []string) ([]File, error) {
+	files, err := ParseFiles(values)
+	if err != nil {
+		return nil, fmt.Errorf("--table %w", err)
+	}
+	return files, nil
+}
+
+// ParseFiles is ParseFlags for values from elsewhere. Its errors do not name the flag.
+func ParseFiles(values []string) (files []File, _ error) {
 	for _, value := range values {
 		name, path, _ := strings.Cut(value, "=")
 		name, key, _ := strings.Cut(name, ":")
 		parsed, err := ParseName(name)
 		switch {
 		case path == "":
-			return nil, fmt.Errorf("--table %q: write NAME=FILE, such as customers=customers.csv", value)
+			return nil, fmt.Errorf("%q: write NAME=FILE, such as customers=customers.csv", value)
 		case err != nil:
-			return nil, fmt.Errorf("--table %q: %w", value, err)
+			return nil, fmt.Errorf("%q: %w", value, err)
 		case slices.ContainsFunc(files, func(f File) bool { return f.Table == parsed }):
-			return nil, fmt.Errorf("--table %s is given twice: put all its rows into one file", name)
+			return nil, fmt.Errorf("%s is given twice: put all its rows into one file", name)
 		}
 		files = append(files, File{Table: parsed, Key: key, Path: path})
 	}
@@ -61,7 +70,10 @@ func Find(files []File, name table.Name) int {
 }
 
 // Flag returns the beginning of the flag, for messages.
-func (f File) Flag() string { return "--table " + strings.TrimPrefix(f.Table.String(), "/") }
+func (f File) Flag() string { return "--table " + f.Name() }
+
+// Name returns the name of the table, as the user has written it.
+func (f File) Name() string { return strings.TrimPrefix(f.Table.String(), "/") }
 
 // Load reads the file.
 func (f File) Load(ctx context.Context) (*table.Table, Summary, error) {

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -171,7 +170,7 @@ func (f *Files) assemble(policies []located) (*policy.Document, error) {
 		if outcome.Accepted() {
 			continue
 		}
-		message, _, _ := strings.Cut(outcome.Message, "; generation ") // files have none
+		message := cmp.Or(outcome.Cause, outcome.Message) // files have no generations
 		if err := fmt.Errorf("%s: %s: %s", policies[i].at, outcome.Reason, message); outcome.Reason == v1alpha1.ReasonBudgetExceeded {
 			overBudget = append(overBudget, err)
 		} else {
