@@ -39,7 +39,7 @@ linters:
             - "**/enforcer/policy/**"
             - "**/enforcer/decide/**"
             - "**/enforcer/internal/sharing/**"
-            - "**/enforcer/internal/core/**"
+            - "**/enforcer/internal/names/**"
             - "**/enforcer/ring/**"
             - "**/enforcer/match/**"
             - "**/enforcer/account/**"
@@ -97,12 +97,12 @@ linters:
   exclusions:
     rules:
       # Only the core must not read the clock. Programs may print.
-      - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|internal/core|ring|match|account|gossip|lease|engine)/
+      - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|internal/names|ring|match|account|gossip|lease|engine)/
         linters: [gochecknoglobals]
-      - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|internal/core|ring|match|account|gossip|lease|engine)/
+      - path-except: ^enforcer/(limit|request|expression|policy|decide|internal/sharing|internal/names|ring|match|account|gossip|lease|engine)/
         text: time is an argument
         linters: [forbidigo]
-      - path: ^enforcer/internal/sharing/waiting/
+      - path: ^enforcer/internal/sharing/queueing/
         text: ^Bounds is a global variable # a constant table
         linters: [gochecknoglobals]
       - path: ^(cmd|hack|test)/

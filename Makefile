@@ -199,7 +199,7 @@ fuzz: ## Run every fuzz target for FUZZTIME (10s); with SINCE=REVISION only in p
 
 .PHONY: sim
 sim: ## Simulate sharing and print the results with their goals; SIM=--short is quicker, SIM=--help lists the flags
-	go run ./enforcer/internal/sim/table $(SIM)
+	go run ./enforcer/internal/sim/accuracy $(SIM)
 
 .PHONY: keys
 keys: bin/local/suite ## Simulate exact limits of a million clients on a thousand enforcers (2 minutes, 4 GB)

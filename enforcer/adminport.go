@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/access"
 )
 
-// newAdmin returns the handler of the admin port. No gate limits it, so probes and operators always get an
+// newAdmin returns the handler of the admin port. No throttle limits it, so probes and operators always get an
 // answer.
 func (e *Enforcer) newAdmin(i admin.Inspector, stored iter.Seq[*inspect.Stored]) (http.Handler, error) {
 	guard, err := e.newAdminGuard()

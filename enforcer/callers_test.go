@@ -186,7 +186,7 @@ func TestCertificatesIdentifyCallers(t *testing.T) {
 	})
 }
 
-// This test uses real sockets, whose gate remembers the identity of a client.
+// This test uses real sockets, whose throttle remembers the identity of a client.
 func TestEachConnectionKeepsItsCaller(t *testing.T) {
 	t.Parallel()
 	authority := certtest.New(t)

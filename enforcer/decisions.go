@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/denials"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/traces"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/denialsync"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -43,7 +43,7 @@ func (e *Enforcer) runDenials(ctx context.Context) {
 	writing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 	if e.denialWriter != nil {
-		writer.Go(guard.Func(func() { e.denialWriter.Run(writing) }))
+		writer.Go(panics.Func(func() { e.denialWriter.Run(writing) }))
 	}
 	e.denials.Run(ctx)
 }

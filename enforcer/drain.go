@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // drain stops the front ends. They finish the calls in progress and accept no new ones. Calls that wait their turn end
@@ -29,7 +29,7 @@ func (e *Enforcer) drain(ctx context.Context) {
 	calls, cancel := context.WithTimeout(context.WithoutCancel(ctx), lifecycle.CallTime)
 	defer cancel()
 	if e.extProc != nil {
-		defer time.AfterFunc(lifecycle.StreamTime, guard.Func(e.extProc.EndStreams)).Stop()
+		defer time.AfterFunc(lifecycle.StreamTime, panics.Func(e.extProc.EndStreams)).Stop()
 	}
 	if err := e.http.Shutdown(calls); err != nil {
 		e.opts.Log.Warn("some HTTP calls were cut off", "error", err)
@@ -38,7 +38,7 @@ func (e *Enforcer) drain(ctx context.Context) {
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		defer guard.Recover()
+		defer panics.Recover()
 		e.grpc.GracefulStop()
 	}()
 	select {

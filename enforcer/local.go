@@ -4,7 +4,7 @@ import (
 	"context"
 
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/gate"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/overload"
 )
 
 // Check decides a request of this process, as the gRPC service Limits does. It returns UNAVAILABLE
@@ -12,7 +12,7 @@ import (
 // in client.Options.
 func (e *Enforcer) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.Decision, error) {
 	if !e.opened.Load() {
-		return nil, gate.ErrStarting
+		return nil, overload.ErrStarting
 	}
 	return e.limits.CheckOne(ctx, r), ctx.Err()
 }
@@ -20,7 +20,7 @@ func (e *Enforcer) Check(ctx context.Context, r *limitsv1.Request) (*limitsv1.De
 // Reserve decides a request, and keeps its charges until Settle.
 func (e *Enforcer) Reserve(ctx context.Context, r *limitsv1.ReserveRequest) (*limitsv1.ReserveResponse, error) {
 	if !e.opened.Load() {
-		return nil, gate.ErrStarting
+		return nil, overload.ErrStarting
 	}
 	return e.limits.Reserve(ctx, r)
 }
@@ -38,7 +38,7 @@ func (e *Enforcer) Renew(ctx context.Context, r *limitsv1.RenewRequest) (*limits
 // Balance returns the balances of the limits that apply to a request.
 func (e *Enforcer) Balance(ctx context.Context, r *limitsv1.BalanceRequest) (*limitsv1.BalanceResponse, error) {
 	if !e.opened.Load() {
-		return nil, gate.ErrStarting
+		return nil, overload.ErrStarting
 	}
 	return e.limits.Balance(ctx, r)
 }

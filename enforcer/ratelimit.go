@@ -18,7 +18,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin/xds"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/network"
 	"github.com/sluice-dev/sluice/internal/ratelimit"
@@ -185,12 +185,12 @@ func (m *dropInMode) Run(ctx context.Context) {
 	var parts sync.WaitGroup
 	defer parts.Wait()
 	if m.peers.Source != nil { // without a source, openSources has warned
-		parts.Go(guard.Func(func() { m.replicas.Watch(ctx) }))
+		parts.Go(panics.Func(func() { m.replicas.Watch(ctx) }))
 	}
 	if m.opts.Ratelimit.DebugListen != "" {
-		parts.Go(guard.Func(func() { m.serveDebug(ctx) }))
+		parts.Go(panics.Func(func() { m.serveDebug(ctx) }))
 	}
-	parts.Go(guard.Func(func() { m.loader.Service.Push(ctx, m.opts.Ratelimit.Metrics.interval()) }))
+	parts.Go(panics.Func(func() { m.loader.Service.Push(ctx, m.opts.Ratelimit.Metrics.interval()) }))
 	m.loader.Run(ctx)
 }
 
@@ -199,7 +199,7 @@ func (m *dropInMode) Run(ctx context.Context) {
 func (m *dropInMode) serveDebug(ctx context.Context) {
 	l, err := network.Listen(ctx, m.opts.Ratelimit.DebugListen)
 	if err == nil {
-		defer context.AfterFunc(ctx, guard.Func(func() { _ = m.debug.Close() }))()
+		defer context.AfterFunc(ctx, panics.Func(func() { _ = m.debug.Close() }))()
 		err = served("debug", m.debug.Serve(l))
 	}
 	if err != nil {
@@ -207,7 +207,7 @@ func (m *dropInMode) serveDebug(ctx context.Context) {
 	}
 }
 
-// newServers uses TLS only for gRPC. The gate does not limit the HTTP port, which also answers probes.
+// newServers uses TLS only for gRPC. The throttle does not limit the HTTP port, which also answers probes.
 func (m *dropInMode) newServers() error {
 	o, r := &m.opts, &m.opts.Ratelimit
 	record, observe := m.observer.Recorder("rls"), m.observer.Latency.Observer("rls")

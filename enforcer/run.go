@@ -14,7 +14,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/apiserver"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/dbsync"
 )
 
@@ -36,7 +36,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	g, background := errgroup.WithContext(background)
 	start := func(work func() error) {
 		g.Go(func() error {
-			defer guard.Recover()
+			defer panics.Recover()
 			return work()
 		})
 	}

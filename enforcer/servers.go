@@ -19,8 +19,8 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/caller"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/certificate"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/extproc"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/gate"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/limitsgrpc"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/overload"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/observe"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/state"
 	"github.com/sluice-dev/sluice/enforcer/rls"
@@ -78,28 +78,28 @@ func (e *Enforcer) newLimits(callers *caller.Frontend) *limitsgrpc.Service {
 	return service
 }
 
-// newGate returns the gate for all calls. An enforcer without ports never delays a call, which may be on a worker thread of Envoy.
-func (e *Enforcer) newGate() *gate.Gate {
-	calls := gate.New()
+// newGate returns the throttle for all calls. An enforcer without ports never delays a call, which may be on a worker thread of Envoy.
+func (e *Enforcer) newGate() *overload.Throttle {
+	calls := overload.New()
 	if e.listeners.rls != nil || e.listeners.http != nil {
 		e.runner.Yield = calls.Yield
 	}
 	return calls
 }
 
-func (e *Enforcer) admission(frontend string) *gate.Filter {
-	return gate.NewFilter(&e.opened, e.observer.Refused, frontend)
+func (e *Enforcer) admission(frontend string) *overload.Filter {
+	return overload.NewFilter(&e.opened, e.observer.Refused, frontend)
 }
 
-// newRLS creates the gRPC server behind a gate. A non-nil service answers Envoy in place of the policies.
-func (e *Enforcer) newRLS(calls *gate.Gate, service rlsv3.RateLimitServiceServer) {
+// newRLS creates the gRPC server behind a throttle. A non-nil service answers Envoy in place of the policies.
+func (e *Enforcer) newRLS(calls *overload.Throttle, service rlsv3.RateLimitServiceServer) {
 	o := rls.Options{
 		Decider: e.frontend("rls"), Service: service, TLS: e.callerTLS("h2"), OmitXRateLimit: e.opts.OmitXRateLimit,
 		Authorizer:    e.callers.Frontend("rls"),
 		NamesLimit:    e.denials.On,
 		Observe:       e.observer.Latency.Observer("rls"),
 		Report:        func(p rls.Problem, proxy netip.Addr) { e.observer.Problem(httpcheck.Problem(p), proxy) },
-		ServerOptions: []grpc.ServerOption{grpc.InTapHandle(gate.Tap(e.admission("rls"), e.admission("extproc")))},
+		ServerOptions: []grpc.ServerOption{grpc.InTapHandle(overload.Tap(e.admission("rls"), e.admission("extproc")))},
 	}
 	if e.listeners.rls != nil {
 		e.listeners.rls = calls.Listen(e.listeners.rls)
@@ -124,8 +124,8 @@ func (e *Enforcer) newExtProc() {
 	})
 }
 
-// newHTTP returns the server of the HTTP port, behind a gate.
-func (e *Enforcer) newHTTP(calls *gate.Gate) *http.Server {
+// newHTTP returns the server of the HTTP port, behind a throttle.
+func (e *Enforcer) newHTTP(calls *overload.Throttle) *http.Server {
 	config := e.callerTLS("h2", "http/1.1")
 	if e.listeners.http != nil {
 		e.listeners.http = calls.Listen(e.listeners.http)

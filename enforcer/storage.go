@@ -13,7 +13,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/lifecycle"
 	"github.com/sluice-dev/sluice/enforcer/internal/inspection/inspector"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/clock"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/counts"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/dbsync"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -104,7 +104,7 @@ func (s *storage) run(ctx context.Context, c *clock.Clock) {
 	var syncing sync.WaitGroup
 	defer syncing.Wait()
 	if s.syncer != nil {
-		syncing.Go(guard.Func(func() { s.syncer.Run(ctx) }))
+		syncing.Go(panics.Func(func() { s.syncer.Run(ctx) }))
 	}
 	s.store.Run(ctx, lifecycle.PollInterval, c.Now)
 }

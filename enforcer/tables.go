@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/tablefiles"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/tablesync"
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/internal/table"
@@ -152,8 +152,8 @@ func (t *tables) settled() bool {
 func (t *tables) run(ctx context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	all.Go(guard.Func(func() { t.files.Run(ctx) }))
-	all.Go(guard.Func(func() { t.days.catchUp(ctx) }))
+	all.Go(panics.Func(func() { t.files.Run(ctx) }))
+	all.Go(panics.Func(func() { t.days.catchUp(ctx) }))
 	if t.syncer != nil {
 		t.syncer.Run(ctx)
 	}

@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/internal/importer"
 	"github.com/sluice-dev/sluice/internal/textfile"
+	"github.com/sluice-dev/sluice/plugin/internal/importer"
 )
 
 // Import prints the limits of other products as RateLimitPolicies. It changes nothing.

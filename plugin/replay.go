@@ -11,7 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/files"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/replay"
-	"github.com/sluice-dev/sluice/internal/replay/page"
+	"github.com/sluice-dev/sluice/plugin/internal/page"
 )
 
 // The errors of a Replay with MaxDenied. The result has been written when they are returned.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/sluice-dev/sluice/enforcer/policy"
-	"github.com/sluice-dev/sluice/internal/replay/page"
 	"github.com/sluice-dev/sluice/internal/suggest"
+	"github.com/sluice-dev/sluice/plugin/internal/page"
 )
 
 // DefaultHeadroom is the value of Suggest.Headroom that kubectl sluice suggest uses.

@@ -10,7 +10,7 @@ import (
 )
 
 func TestImport(t *testing.T) {
-	t.Chdir("../internal/importer/testdata")
+	t.Chdir("../plugin/internal/importer/testdata")
 	want, _ := os.ReadFile("policies.yaml")
 	shows(t, plugin.Options{Namespace: "shop"}, plugin.Import{Files: []string{"sources"}}, "\n"+string(want))
 	if _, err := policyfiles.Load(t.Context(), "policies.yaml"); err != nil {
@@ -36,7 +36,7 @@ func TestImportFromAClusterWithoutTraefik(t *testing.T) {
 func TestCompare(t *testing.T) {
 	limiter := func(answer string) string { return serve(t, map[string]string{"POST /json": answer}).URL }
 	const denial = `429 {"overallCode": "OVER_LIMIT", "statuses": [{"code": "OVER_LIMIT"}]}`
-	c := plugin.Compare{Old: limiter(denial), New: limiter(denial), Config: "../internal/importer/testdata/sources/ratelimit.yaml", Count: 50}
+	c := plugin.Compare{Old: limiter(denial), New: limiter(denial), Config: "../plugin/internal/importer/testdata/sources/ratelimit.yaml", Count: 50}
 	shows(t, plugin.Options{}, c, `
      50 calls
      50 denied by both

@@ -1,7 +1,7 @@
 package account
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -10,20 +10,20 @@ import (
 // limited client.
 const sampleSize = 8
 
-// evict removes one counter to make room for a key of a meter. Package room says which limits have to give one up. Of
+// evict removes one counter to make room for a key of a meter. Package memquota says which limits have to give one up. Of
 // their counters, the one with the lowest priority in a random sample goes.
 func (s *Store) evict(sh *shard, rows []meterRow, now limit.Instant, key limit.Key, ref Ref) {
-	slots := room.Slots{
+	slots := memquota.Slots{
 		Len: int(sh.slots), Key: key, Sample: sampleSize,
-		Limit: func(slot int) *room.Limit {
+		Limit: func(slot int) *memquota.Limit {
 			if e := sh.at(uint32(slot)); !e.key.IsZero() {
-				return s.roomOf(rows, e.ref())
+				return s.memoryOf(rows, e.ref())
 			}
 			return nil
 		},
 		Worth: func(slot int) float64 { return evictionPriority(rows, sh.at(uint32(slot)), now) },
 	}
-	victim := s.counters.Victim(now, s.roomOf(rows, ref), &slots)
+	victim := s.counters.Victim(now, s.memoryOf(rows, ref), &slots)
 	if victim < 0 {
 		victim = slots.Largest()
 	}
@@ -34,8 +34,8 @@ func (s *Store) evict(sh *shard, rows []meterRow, now limit.Instant, key limit.K
 	sh.evicted++
 }
 
-// roomOf returns the part of the store that the counters of a meter use.
-func (s *Store) roomOf(rows []meterRow, ref Ref) *room.Limit {
+// memoryOf returns the part of the store that the counters of a meter use.
+func (s *Store) memoryOf(rows []meterRow, ref Ref) *memquota.Limit {
 	if paramsOf(rows, ref) == nil {
 		return s.counters.Of(0, 0)
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -55,7 +55,7 @@ type meterRow struct {
 	price    float64       // see SetPrices
 	retired  limit.Instant // when the meter was removed, or 0
 
-	counters, estimates *room.Limit
+	counters, estimates *memquota.Limit
 }
 
 // is reports whether the row has the settings of m.

@@ -10,7 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -35,7 +35,7 @@ const (
 	MostKeys = maxShards * maxSlots
 
 	// At most a quarter of the counters are shared at the same time, or minShared if that is
-	// more. A limit that exceeds this counts its other keys without reports, see room.Table.Admits.
+	// more. A limit that exceeds this counts its other keys without reports, see memquota.Table.Admits.
 	sharedPart, minShared = 4, 1024
 
 	minShards, maxShards = 64, 4096
@@ -64,7 +64,7 @@ type Options struct {
 	KeepOwn bool
 
 	// Room divides a full store among namespaces and limits. Without it, all limits are equal.
-	Room *room.Plan
+	Room *memquota.Plan
 }
 
 // Store holds the counters of one enforcer. It is safe for concurrent use. Each shard has a lock,
@@ -75,7 +75,7 @@ type Store struct {
 	shift    uint // Key.Hi >> shift is the number of the shard
 	perShard int
 
-	counters, estimates *room.Table
+	counters, estimates *memquota.Table
 
 	meters atomic.Pointer[meterTable]
 	expire atomic.Uint32 // number of the last shard that Expire examined

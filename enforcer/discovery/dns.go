@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // The times of DNS look-ups. With an SRV record for each enforcer, a pool of a hundred sends
@@ -240,7 +240,7 @@ func (s *dnsSource) resolve(ctx context.Context, hosts []string, known map[strin
 	all.SetLimit(dnsAtOnce)
 	for i, host := range hosts {
 		all.Go(func() error {
-			defer guard.Recover()
+			defer panics.Recover()
 			addrs[i], errs[i] = s.resolver.LookupNetIP(ctx, "ip", host)
 			return nil
 		})

@@ -3,9 +3,9 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/tally"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -70,14 +70,14 @@ func (p *fairProtocol) Tick(now limit.Instant, out pool.Outbox) limit.Span {
 	return p.due.Sub(now)
 }
 
-// tallyProtocol also requests a Tick for the first call after an idle time.
-type tallyProtocol struct {
-	*tally.Node
+// hitProtocol also requests a Tick for the first call after an idle time.
+type hitProtocol struct {
+	*hitcount.Node
 	engine *Engine
 }
 
-func (p tallyProtocol) Receive(now limit.Instant, from string, frame []byte, out pool.Outbox) error {
-	defer p.engine.wakeForTalliesLocked(now, p.HasWaiters(now))
+func (p hitProtocol) Receive(now limit.Instant, from string, frame []byte, out pool.Outbox) error {
+	defer p.engine.wakeForHitsLocked(now, p.HasWaiters(now))
 	return p.Node.Receive(now, from, frame, out)
 }
 

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -23,7 +23,7 @@ type backendSet struct {
 	lease   *lease.Node
 	records *record.Node
 	holds   *lockedHolds
-	waiting *waiting.Table
+	waiting *queueing.Table
 
 	failOpen     bool // slots are granted in a minority, unless their policy sets onUnreachable
 	savesRecords bool // so KeepOwn omits their counters

@@ -2,9 +2,9 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -13,7 +13,7 @@ import (
 // This file denies the clients that have used up a limit with a ban. Package record keeps the bans.
 
 // addBanShortages counts bans without room as a shortage of their limits.
-func addBanShortages(all map[uint64]room.Shortage, bans record.Bans) {
+func addBanShortages(all map[uint64]memquota.Shortage, bans record.Bans) {
 	for id, ban := range bans {
 		if short, ok := all[ban.Limit]; ok {
 			own := all[id]

@@ -3,7 +3,7 @@ package engine
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 

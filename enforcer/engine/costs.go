@@ -1,8 +1,8 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/costs"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -72,10 +72,10 @@ func (r EstimateReason) String() string {
 // never free. A front end that has seen both bodies has a better estimate, which may be lower.
 func (e *Engine) ResponseCost(h *ResponseHold, req *request.Request, resp *request.Response) limit.Amount {
 	cost := e.costs.Settle(h.LimitID, h.formula(), h.Estimate, req, resp)
-	if !h.untallied {
+	if !h.countedAsOne {
 		return cost
 	}
-	if ref, ok := e.store.Ref(h.LimitID, 0); ok { // the settlement tallies what is above the estimate
+	if ref, ok := e.store.Ref(h.LimitID, 0); ok { // the settlement counts what is above the estimate
 		e.store.TallyCall(ref, true, min(cost, h.Estimate)-1, false)
 	}
 	return cost

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -30,7 +30,7 @@ func (e *Engine) DecideOrWait(now limit.Instant, req *request.Request, ans *requ
 
 // DecideInTurn is DecideOrWait for a request that may also wait its turn. Pass the same Turn in each attempt, or nil if the
 // request must not wait. If you give it up before it is decided, call EndTurn.
-func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *request.Answer, turn *waiting.Turn, w lease.Waiter) (waits bool) {
+func (e *Engine) DecideInTurn(now limit.Instant, req *request.Request, ans *request.Answer, turn *queueing.Turn, w lease.Waiter) (waits bool) {
 	ans.Reset(len(req.Descriptors))
 	s, kept := ans.Work.(*scratch)
 	if !kept {
@@ -276,7 +276,7 @@ func (s *scratch) applyRefusal(i int) {
 }
 
 // EndTurn ends the wait of a request that will not be decided again.
-func (e *Engine) EndTurn(now limit.Instant, t *waiting.Turn, end waiting.End) {
+func (e *Engine) EndTurn(now limit.Instant, t *queueing.Turn, end queueing.End) {
 	e.queues.leave(now, t, end)
 }
 

@@ -3,10 +3,10 @@ package engine
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -47,9 +47,9 @@ type decision struct {
 	waited      bool       // an earlier attempt was pending
 
 	// See wait.go.
-	turn          *waiting.Turn // nil unless the request may wait
-	stopPlan      []int         // the matches at whose owners it stops
-	slotsReturned bool          // so the next attempt needs other IDs for them
+	turn          *queueing.Turn // nil unless the request may wait
+	stopPlan      []int          // the matches at whose owners it stops
+	slotsReturned bool           // so the next attempt needs other IDs for them
 	refusals      []refusal
 }
 

@@ -6,17 +6,17 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/costs"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/limitstats"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/internal/names"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/tally"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -92,7 +92,7 @@ type Options struct {
 type Engine struct {
 	savesRecords bool
 	store        *account.Store
-	room         *room.Plan
+	memory       *memquota.Plan
 	meters       *meterTable
 	index        ruleset.IndexCache
 	backends     *backendSet
@@ -123,7 +123,7 @@ type Engine struct {
 	lease     *lease.Node // Take, Undo and Look do not need mu
 	holds     *lockedHolds
 	fair      *fair.Node
-	tallies   *tally.Node
+	hitCounts *hitcount.Node
 	records   *record.Node // most methods do not need mu
 	upgrade   upgradeProgress
 
@@ -134,12 +134,12 @@ type Engine struct {
 
 // New returns an Engine without policies and peers.
 func New(o Options) (*Engine, error) {
-	plan := &room.Plan{}
+	plan := &memquota.Plan{}
 	store, err := account.New(account.Options{MaxKeys: o.MaxKeys, Wake: o.Wake, KeepOwn: o.KeepOwn, Room: plan})
 	if err != nil {
 		return nil, fmt.Errorf("engine: %w", err)
 	}
-	e := &Engine{store: store, room: plan, savesRecords: o.KeepRecords}
+	e := &Engine{store: store, memory: plan, savesRecords: o.KeepRecords}
 	e.scratches.New = func() any { return newScratch() }
 	e.meters = newMeterTable(store, o.Seed, &e.mu, &e.protocols)
 	e.gossip, err = gossip.New(gossip.Options{
@@ -165,20 +165,20 @@ func New(o Options) (*Engine, error) {
 	e.holds = &lockedHolds{Mutex: &e.mu, protocols: &e.protocols, requestTick: e.requestTick, requestFlush: e.requestFlush}
 	e.holds.Node = hold.New(hold.Options{Life: e.gossip.Life(), MaxHolds: exactKeys(store.Stats().MaxKeys), Room: plan, KeepChanges: o.KeepOwn})
 	e.fair = fair.NewNode(e.gossip.Life())
-	e.tallies = tally.New(store.Stats().MaxKeys)
+	e.hitCounts = hitcount.New(store.Stats().MaxKeys)
 	e.names = names.New(max(store.Stats().MaxKeys, minNames), plan)
 	if o.KeepNames {
 		e.noteName = e.names.Note
 	}
 	e.holds.SetBuckets(e.lease)
-	table := waiting.NewTable(plan, ring.Hash(limit.NodeID(fmt.Sprint(o.Node, "/", e.gossip.Life()))))
+	table := queueing.NewTable(plan, ring.Hash(limit.NodeID(fmt.Sprint(o.Node, "/", e.gossip.Life()))))
 	e.backends = newBackendSet(backendSet{
 		meters: e.meters, store: store, lease: e.lease, records: e.records, holds: e.holds, waiting: table, failOpen: o.FailOpen, savesRecords: o.KeepRecords,
 	})
 	e.queues = queues{table: table, backends: e.backends, store: store, requestTick: e.requestTick}
 	e.registerProtocols()
 	if o.Tallies {
-		e.protocols.start(o.Born, tally.Version)
+		e.protocols.start(o.Born, hitcount.Version)
 	}
 	return e, nil
 }
@@ -195,7 +195,7 @@ func orNothing(f func()) func() {
 func exactKeys(all int) int { return min(all, max(minExact, all/exactPart)) }
 
 // Room returns the plan by which namespaces and limits share the tables of this node.
-func (e *Engine) Room() *room.Plan { return e.room }
+func (e *Engine) Room() *memquota.Plan { return e.memory }
 
 // MayWait reports whether a limit needs the owner of its counters or has a queue, so that DecideInTurn may return
 // true.

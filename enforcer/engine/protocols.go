@@ -3,13 +3,13 @@ package engine
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/tally"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -22,7 +22,7 @@ func (e *Engine) registerProtocols() {
 		listedProtocol{version: lease.Version, Protocol: leaseProtocol{e.lease}},
 		listedProtocol{version: hold.Version, Protocol: holdProtocol{e.holds.Node, e}, onDemand: true},
 		listedProtocol{version: fair.Version, Protocol: &fairProtocol{Node: e.fair, engine: e}},
-		listedProtocol{version: tally.Version, Protocol: tallyProtocol{e.tallies, e}},
+		listedProtocol{version: hitcount.Version, Protocol: hitProtocol{e.hitCounts, e}},
 	)
 }
 

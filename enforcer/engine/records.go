@@ -3,8 +3,8 @@ package engine
 import (
 	"errors"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/core/callerrate"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/callerrate"
+	"github.com/sluice-dev/sluice/enforcer/internal/names"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -58,15 +58,15 @@ func RateNamed(id uint64, variant uint16) (request.Quota, bool) {
 	return request.Quota{Requests: p.Requests(), Burst: p.Burst(), Per: p.Per(), Calendar: p.Calendar().String()}, err == nil
 }
 
-// MergeStoredRecords merges rows that a database has under a hash seed, see record.Node.MergeStored. It has the errors
+// MergeStoredRecords merges entries that a database has under a hash seed, see record.Node.MergeStored. It has the errors
 // of RestoreRecords.
-func (e *Engine) MergeStoredRecords(now limit.Instant, seed match.Seed, rows []byte) error {
+func (e *Engine) MergeStoredRecords(now limit.Instant, seed match.Seed, entries []byte) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err := e.acceptRecordsLocked(now, seed); err != nil {
 		return err
 	}
-	return e.records.MergeStored(now, rows)
+	return e.records.MergeStored(now, entries)
 }
 
 // NoteStoredRecords says that the pool has all records that its database has under a hash seed, see record.Node.Lacking.
@@ -150,18 +150,18 @@ func (e *Engine) AdoptSeed(now limit.Instant, seed match.Seed) error {
 	return nil
 }
 
-// RestoreRecords merges rows from a backup with a hash seed, see record.Node.Restore. The pool keeps them even if
+// RestoreRecords merges entries from a backup with a hash seed, see record.Node.Restore. The pool keeps them even if
 // their policies come later.
-func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, rows []byte) (changed int, err error) {
+func (e *Engine) RestoreRecords(now limit.Instant, seed match.Seed, entries []byte) (changed int, err error) {
 	e.mu.Lock() // the seed must not change meanwhile
 	defer e.mu.Unlock()
 	if err := e.acceptRecordsLocked(now, seed); err != nil {
 		return 0, err
 	}
-	return e.records.Restore(now, rows)
+	return e.records.Restore(now, entries)
 }
 
-// acceptRecordsLocked prepares for rows from outside the pool, unless it cannot use them.
+// acceptRecordsLocked prepares for entries from outside the pool, unless it cannot use them.
 func (e *Engine) acceptRecordsLocked(now limit.Instant, seed match.Seed) error {
 	switch {
 	case e.upgrade.mixed:

@@ -7,10 +7,10 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/account"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/tally"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -48,7 +48,7 @@ type Report struct {
 	Refunds map[uint64]Refunds
 
 	// Shortages has the limits that have lacked room on this node, by policy.Meter.Limit.
-	Shortages map[uint64]room.Shortage
+	Shortages map[uint64]memquota.Shortage
 
 	// Banned has the number of banned clients that this node owns, for each limit with a ban, by policy.Meter.Limit.
 	Banned map[uint64]int
@@ -57,7 +57,7 @@ type Report struct {
 	Shares map[uint64]fair.Status
 
 	// Queues describes the requests that wait at this node, for each limit with wait, by policy.Meter.Limit.
-	Queues map[uint64]waiting.Stats
+	Queues map[uint64]queueing.Stats
 
 	// Failed is the number of errors of expressions during requests. In each case, the limit was
 	// applied.
@@ -80,7 +80,7 @@ func (e *Engine) Report() Report {
 	r := Report{
 		Snapshot: rules.Snapshot, Since: rules.Since,
 		Usage: map[uint64]account.Usage{}, Store: e.store.Stats(), Failed: e.failed.Load(), WithoutTable: e.withoutTable.Load(),
-		Refunds: map[uint64]Refunds{}, Shortages: e.room.Shortages(), Queues: e.queues.table.Stats(),
+		Refunds: map[uint64]Refunds{}, Shortages: e.memory.Shortages(), Queues: e.queues.table.Stats(),
 	}
 	addBanShortages(r.Shortages, rules.Bans)
 	e.store.Usage(func(id uint64, u account.Usage) { r.Usage[id] = u })
@@ -123,8 +123,8 @@ func (e *Engine) Report() Report {
 	e.holds.Statuses(addShares)
 	r.Lease = e.lease.Stats()
 	r.Store.Evicted += r.Lease.Evicted
-	if e.protocols.isRunning(tally.Version) {
-		r.Store.Keys, r.Store.Evicted, r.Lease.Late = e.tallies.Stats()
+	if e.protocols.isRunning(hitcount.Version) {
+		r.Store.Keys, r.Store.Evicted, r.Lease.Late = e.hitCounts.Stats()
 	}
 	r.Gossip, r.Joined, r.Peers = e.gossip.Stats(), e.gossip.Joined(), e.gossip.Peers(nil)
 	r.Records = e.records.Stats()
@@ -143,11 +143,11 @@ func (e *Engine) Report() Report {
 }
 
 // SlotClients describes the busiest clients of a limit with a queue, as far as this node owns their slots or tokens.
-func (e *Engine) SlotClients(now limit.Instant, limitID uint64, most int) []waiting.Client {
+func (e *Engine) SlotClients(now limit.Instant, limitID uint64, most int) []queueing.Client {
 	e.mu.Lock()
 	all := e.holds.Clients(now, limitID)
 	e.mu.Unlock()
-	slices.SortFunc(all, func(a, b waiting.Client) int {
+	slices.SortFunc(all, func(a, b queueing.Client) int {
 		return cmp.Or(cmp.Compare(b.InUse+b.Waiting, a.InUse+a.Waiting), cmp.Compare(a.Key.Hi, b.Key.Hi))
 	})
 	return all[:min(most, len(all))]

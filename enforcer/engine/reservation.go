@@ -2,8 +2,8 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -34,7 +34,7 @@ type Reservation struct {
 	MaxSlotTimeout limit.Span
 
 	// Turn is as for DecideInTurn. While the request waits, Reserve may change Hold.
-	Turn *waiting.Turn
+	Turn *queueing.Turn
 
 	// Stage is nil unless the caller sees bodies.
 	Stage *Stage

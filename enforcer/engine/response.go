@@ -3,9 +3,9 @@ package engine
 import (
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/costs"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -35,8 +35,8 @@ type ResponseHold struct {
 
 	charge charge // zero in a hold from a handle
 
-	// untallied means that the usage has only one token of the estimate, which is usually far above the real cost.
-	untallied bool
+	// countedAsOne means that the usage has only one token of the estimate, which is usually far above the real cost.
+	countedAsOne bool
 }
 
 func (h *ResponseHold) formula() costs.Formula {
@@ -125,7 +125,7 @@ func (e *Engine) shortenRetries(now limit.Instant, s *scratch) {
 			continue
 		}
 		r.reading.RetryAfter = retryWhileHeld
-		if r.kind == ruleset.Exact { // this node may lack rows, so it asks the owner for them
+		if r.kind == ruleset.Exact { // this node may lack entries, so it asks the owner for them
 			e.records.Take(now, &record.Charge{Key: m.Key, Rule: r.rule})
 		}
 	}
@@ -139,7 +139,7 @@ func (r *Reservation) noteResponseHold(s *scratch, m *match.Charge, ticket *reco
 	case ticket != nil && ticket.Rule().OnlyBills():
 		h.ID, h.IsTicket, h.charge = hold.ID(ticket.ID()), true, billCharge(m)
 	case ticket != nil:
-		h.ID, h.IsTicket, h.untallied = hold.ID(ticket.ID()), true, s.expects(m)
+		h.ID, h.IsTicket, h.countedAsOne = hold.ID(ticket.ID()), true, s.expects(m)
 	default:
 		h.ID = hold.ID{Hi: r.Hold.Hi + 1 + uint64(len(r.grant.responses)), Lo: r.Hold.Lo}
 	}

@@ -3,7 +3,7 @@ package engine
 import (
 	"hash/fnv"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/core/costs"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/costs"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -43,7 +43,7 @@ func (e *Engine) UsedUp(now limit.Instant, h *ResponseHold) bool {
 	if m.Quota = rules.Snapshot.Meters[m.Meter].Quota; rule == nil {
 		return e.read(now, rules, m).Remaining == 0
 	}
-	e.records.Take(now, &record.Charge{Key: key, Rule: rule}) // asks the owner for the rows of other nodes
+	e.records.Take(now, &record.Charge{Key: key, Rule: rule}) // asks the owner for the entries of other nodes
 	if ban := rules.Bans[l.ID]; ban != nil && e.records.Banned(now, key, ban) > 0 {
 		return true
 	}

@@ -1,9 +1,9 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -19,7 +19,7 @@ func (e *Engine) SetPolicy(now limit.Instant, snapshot *policy.Snapshot) {
 	rules := ruleset.New(now, snapshot, e.gossip.Seed().Value)
 	rules.Uncounted, rules.Capacities = e.losses.SetLimits(snapshot), e.setCapacitiesLocked(snapshot)
 	e.startedAt.CompareAndSwap(0, int64(now))
-	e.room.SetLimits(rules.Claims())
+	e.memory.SetLimits(rules.Claims())
 	e.setQueuesLocked(now, snapshot)
 	e.records.SetBans(rules.Bans)
 	e.records.SetOwnRules(rules.GlobalRules())

@@ -3,7 +3,7 @@ package engine_test
 import (
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -16,7 +16,7 @@ func (idleWaiter) Wake() {}
 func TestARequestThatMayWaitIsPricedOnce(t *testing.T) {
 	queue := perClient("queue", 1000, "1s", 0)
 	queue.Wait = &policy.Wait{UpTo: "5s", Requests: 10}
-	for _, turn := range []*waiting.Turn{nil, {Began: start, MaxWait: limit.Second}} {
+	for _, turn := range []*queueing.Turn{nil, {Began: start, MaxWait: limit.Second}} {
 		e, req := newEngine(t, compile(t, sharedRate(100), queue)), client("a")
 		var ans request.Answer
 		if req.Cost = 5; e.DecideInTurn(start, req, &ans, turn, idleWaiter{}) || ans.Outcome != request.Admitted {

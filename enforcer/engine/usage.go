@@ -1,8 +1,8 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/core/limitstats"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/limitstats"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
@@ -30,7 +30,7 @@ func (e *Engine) countUsage(now limit.Instant, s *scratch, admitted bool) {
 		}
 		takes, tokens := r.admits || r.incurred, r.tokens
 		if s.expected != nil && r.rule != nil && s.expects(m) {
-			tokens = 1 // see ResponseHold.untallied
+			tokens = 1 // see ResponseHold.countedAsOne
 		}
 		e.store.TallyCall(r.ref, takes, tokens, m.Group != 0)
 		if r.kind.CountsTokens() && takes {
@@ -61,7 +61,7 @@ func (e *Engine) countRefund(m *match.Charge, r *matchResult, admitted bool) {
 }
 
 // The usage of a long limit is billed from its counters. But an unlimited client has none, and the counter of a short
-// override forgets its usage. Their usage is recorded in rows that only bill, see record.Rule.ForBills.
+// override forgets its usage. Their usage is recorded in entries that only bill, see record.Rule.ForBills.
 
 // bill records the cost of a decided match, unless it becomes a hold. Admitted is the decision on the request.
 func (e *Engine) bill(now limit.Instant, s *scratch, m *match.Charge, r *matchResult, admitted bool) {

@@ -2,15 +2,15 @@ package engine
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/account"
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/match"
 )
 
-// This file leads a request through the queues of its limits. Package waiting describes the whole mechanism.
+// This file leads a request through the queues of its limits. Package queueing describes the whole mechanism.
 //
 // A request first waits for the token buckets that each node counts itself, in a line at this node. Then it makes a stop
 // at the owner of each other limit with a queue. At each stop it waits for its slot or tokens, which the owner then keeps
@@ -22,7 +22,7 @@ import (
 
 // queues lets the requests of a node wait. It is safe for concurrent use.
 type queues struct {
-	table       *waiting.Table
+	table       *queueing.Table
 	backends    *backendSet
 	store       *account.Store
 	requestTick func()
@@ -68,15 +68,15 @@ func (q *queues) placeOf(s *scratch, i int) waitPlace {
 // matches again, with s.refusals.
 func (q *queues) awaitTurn(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	turn := s.turn
-	if turn.Stage == waiting.Refused {
+	if turn.Stage == queueing.Refused {
 		return outcomeDenied
 	}
 	outcome := q.await(now, s, w)
 	switch outcome {
 	case outcomeAdmitted:
-		turn.Stage = waiting.Passed
+		turn.Stage = queueing.Passed
 	case outcomeDenied:
-		turn.Stage = waiting.Refused
+		turn.Stage = queueing.Refused
 		q.stopAsking(now, turn)
 	}
 	return outcome
@@ -84,7 +84,7 @@ func (q *queues) awaitTurn(now limit.Instant, s *scratch, w lease.Waiter) outcom
 
 func (q *queues) await(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	turn, mayWait := s.turn, holdWaiter(w) != nil
-	if turn.Stage == waiting.Arriving && mayWait && q.hasPlace(s) {
+	if turn.Stage == queueing.Arriving && mayWait && q.hasPlace(s) {
 		if outcome := q.checkLimits(now, s, w); outcome != outcomeAdmitted {
 			return outcome
 		}
@@ -96,7 +96,7 @@ func (q *queues) await(now limit.Instant, s *scratch, w lease.Waiter) outcome {
 	if !followsPlan(s) {
 		return q.beginAgain(now, s, w)
 	}
-	if turn.Stage == waiting.Passed {
+	if turn.Stage == queueing.Passed {
 		return outcomeAdmitted
 	}
 	return q.awaitStops(now, s, w)
@@ -163,7 +163,7 @@ func (q *queues) beginAgain(now limit.Instant, s *scratch, w lease.Waiter) outco
 		return outcomeDenied
 	}
 	if s.turn.Beginnings > maxBeginnings {
-		s.turn.Stage = waiting.Refused
+		s.turn.Stage = queueing.Refused
 	}
 	w.Wake()
 	return outcomePending
@@ -171,17 +171,17 @@ func (q *queues) beginAgain(now limit.Instant, s *scratch, w lease.Waiter) outco
 
 // giveUpAll returns the slots and tokens that earlier attempts of a request have got, and its place at an owner.
 func (q *queues) giveUpAll(now limit.Instant, s *scratch) {
-	if s.turn.Stage == waiting.Passed {
+	if s.turn.Stage == queueing.Passed {
 		q.backends.returnSlots(now, s)
 	}
-	q.leaveStops(now, s.turn, waiting.Served)
-	s.turn.Stage, s.slotsReturned = waiting.Arriving, true
+	q.leaveStops(now, s.turn, queueing.Served)
+	s.turn.Stage, s.slotsReturned = queueing.Arriving, true
 }
 
 // waitsAgain reports whether a denied request goes back to waiting, because another one has been faster after its turn. It
 // does not if the decision has charged a limit in spite of the denial, because the next one would do so again.
 func (q *queues) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool {
-	if s.turn == nil || s.turn.Stage != waiting.Passed || holdWaiter(w) == nil {
+	if s.turn == nil || s.turn.Stage != queueing.Passed || holdWaiter(w) == nil {
 		return false
 	}
 	denier := -1
@@ -199,7 +199,7 @@ func (q *queues) waitsAgain(now limit.Instant, s *scratch, w lease.Waiter) bool 
 	if denier < 0 {
 		return false
 	}
-	s.turn.Stage = waiting.Arriving // the denial has returned the slots
+	s.turn.Stage = queueing.Arriving // the denial has returned the slots
 	switch {
 	case q.placeOf(s, denier) == atThisNode:
 		return q.awaitTokens(now, s, denier, w) == outcomePending
@@ -221,7 +221,7 @@ func (q *queues) chargesAlways(r *matchResult) bool {
 
 // end counts how the wait of a decided request has ended, or that it could not wait.
 func (q *queues) end(now limit.Instant, s *scratch, admitted bool) {
-	end := waiting.Served
+	end := queueing.Served
 	for i, r := range s.counters {
 		m := &s.matched[i]
 		switch {
@@ -230,7 +230,7 @@ func (q *queues) end(now limit.Instant, s *scratch, admitted bool) {
 		case s.turn == nil || q.placeOf(s, i) == nowhere:
 			q.table.NoteCouldNotWait(m.Limit)
 		case r.kind != ruleset.InFlight:
-			end = waiting.TimedOut
+			end = queueing.TimedOut
 		}
 	}
 	if s.turn == nil {
@@ -243,8 +243,8 @@ func (q *queues) end(now limit.Instant, s *scratch, admitted bool) {
 }
 
 // leave ends the wait of a request that will not be decided again.
-func (q *queues) leave(now limit.Instant, turn *waiting.Turn, end waiting.End) {
+func (q *queues) leave(now limit.Instant, turn *queueing.Turn, end queueing.End) {
 	q.leaveStops(now, turn, end)
 	q.table.LeaveLine(now, turn, end)
-	turn.Stage = waiting.Refused
+	turn.Stage = queueing.Refused
 }

@@ -1,9 +1,9 @@
 package engine
 
 import (
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -21,7 +21,7 @@ func (b *backendSet) holdFor(s *scratch, i int) limit.Key {
 }
 
 // askOfStop returns the operation and the identity of the Ask that a stop is making.
-func askOfStop(stop *waiting.Stop) hold.Ask {
+func askOfStop(stop *queueing.Stop) hold.Ask {
 	a := hold.Ask{Op: hold.Count, Hold: hold.ID(stop.Hold)}
 	switch {
 	case stop.ForSlot && stop.IsLast:
@@ -34,7 +34,7 @@ func askOfStop(stop *waiting.Stop) hold.Ask {
 }
 
 // askAtStop asks the owner of a match for its slot or its tokens. The request may wait for some time.
-func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *waiting.Stop, wait limit.Span, w lease.Waiter) hold.Result {
+func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *queueing.Stop, wait limit.Span, w lease.Waiter) hold.Result {
 	b.holds.open(now)
 	defer b.holds.close()
 	a, minority := askOfStop(stop), b.holds.protocols.view.Minority
@@ -55,7 +55,7 @@ func (b *backendSet) askAtStop(now limit.Instant, s *scratch, i int, stop *waiti
 }
 
 // leaveStop gives up the place of a request at a stop, or what it has got there.
-func (b *backendSet) leaveStop(now limit.Instant, stop *waiting.Stop) {
+func (b *backendSet) leaveStop(now limit.Instant, stop *queueing.Stop) {
 	b.holds.Lock()
 	defer b.holds.close()
 	a, result := askOfStop(stop), hold.Done // the answer may be on its way

@@ -1,7 +1,7 @@
 package engine
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -23,7 +23,7 @@ func (q *queues) awaitHere(now limit.Instant, s *scratch, w lease.Waiter) outcom
 // must not take the tokens that others are waiting for.
 func (q *queues) awaitTokens(now limit.Instant, s *scratch, i int, w lease.Waiter) outcome {
 	m, r := &s.matched[i], &s.results[i]
-	b := waiting.Bucket{Limit: m.Limit, Counter: m.Key, Admits: r.admits, Retry: r.reading.RetryAfter, Refill: refillTime(s, i)}
+	b := queueing.Bucket{Limit: m.Limit, Counter: m.Key, Admits: r.admits, Retry: r.reading.RetryAfter, Refill: refillTime(s, i)}
 	waits, refused := q.table.AwaitTokens(now, s.turn, &b, w)
 	switch {
 	case waits:

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/sluice-dev/sluice/enforcer/engine/internal/ruleset"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/ruleset"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
@@ -56,16 +56,16 @@ func rankOf(s *scratch, i int) (rank int) {
 }
 
 // stopAt returns the stop at a position of the plan, without its hold.
-func stopAt(s *scratch, position int) waiting.Stop {
+func stopAt(s *scratch, position int) queueing.Stop {
 	m := &s.matched[s.stopPlan[position]]
 	takes := m.Quota.InFlight || m.Cost > 0 // a reservation of 0 waits for one token, and leaves it
-	return waiting.Stop{Client: m.Key, ForSlot: m.Quota.InFlight, IsLast: takes && position == len(s.stopPlan)-1}
+	return queueing.Stop{Client: m.Key, ForSlot: m.Quota.InFlight, IsLast: takes && position == len(s.stopPlan)-1}
 }
 
 // followsPlan reports whether the stops that a request has made so far are those of its plan.
 func followsPlan(s *scratch) bool {
 	made := s.turn.Stops
-	if len(made) > len(s.stopPlan) || s.turn.Stage == waiting.Passed && len(made) < len(s.stopPlan) {
+	if len(made) > len(s.stopPlan) || s.turn.Stage == queueing.Passed && len(made) < len(s.stopPlan) {
 		return false
 	}
 	for position, stop := range made {
@@ -116,23 +116,23 @@ func (q *queues) awaitStop(now limit.Instant, s *scratch, position int, w lease.
 		return outcomePending
 	case hold.Done:
 		stop.HadTurn = true
-		q.table.Depart(now, turn, waiting.Served)
+		q.table.Depart(now, turn, queueing.Served)
 		return outcomeAdmitted
 	case hold.Queued:
-		q.refuse(now, s, i, waiting.TimedOut)
+		q.refuse(now, s, i, queueing.TimedOut)
 	case hold.PushedOut:
 		stop.PushedOut = true
-		q.refuse(now, s, i, waiting.Full)
+		q.refuse(now, s, i, queueing.Full)
 	case hold.NoAnswer: // onUnreachable decides
-		q.table.Depart(now, turn, waiting.TimedOut)
+		q.table.Depart(now, turn, queueing.TimedOut)
 	default: // the owner has no queue, or no memory
-		q.table.Depart(now, turn, waiting.Full)
+		q.table.Depart(now, turn, queueing.Full)
 	}
 	return outcomeDenied
 }
 
 // refuse makes the limit of a match deny a request that has not had its turn there.
-func (q *queues) refuse(now limit.Instant, s *scratch, i int, end waiting.End) {
+func (q *queues) refuse(now limit.Instant, s *scratch, i int, end queueing.End) {
 	q.table.Depart(now, s.turn, end)
 	if s.results[i].kind == ruleset.InFlight {
 		s.refuse(i, retryWhenFull)
@@ -170,17 +170,17 @@ func (q *queues) takeKeptTokens(now limit.Instant, s *scratch, w lease.Waiter) o
 
 // stopAsking prepares a request for a decision without its queues. That decision takes no tokens from them, but it asks for
 // the same slots.
-func (q *queues) stopAsking(now limit.Instant, turn *waiting.Turn) {
+func (q *queues) stopAsking(now limit.Instant, turn *queueing.Turn) {
 	for i := range turn.Stops {
 		if stop := &turn.Stops[i]; !stop.ForSlot {
 			q.backends.leaveStop(now, stop)
 		}
 	}
-	turn.Stops = slices.DeleteFunc(turn.Stops, func(stop waiting.Stop) bool { return !stop.ForSlot })
+	turn.Stops = slices.DeleteFunc(turn.Stops, func(stop queueing.Stop) bool { return !stop.ForSlot })
 }
 
 // leaveStops gives up all that a request has at owners.
-func (q *queues) leaveStops(now limit.Instant, turn *waiting.Turn, end waiting.End) {
+func (q *queues) leaveStops(now limit.Instant, turn *queueing.Turn, end queueing.End) {
 	q.table.Depart(now, turn, end)
 	for i := range turn.Stops {
 		q.backends.leaveStop(now, &turn.Stops[i])

@@ -3,7 +3,7 @@ package files
 import (
 	"context"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sim/policytest"
+	"github.com/sluice-dev/sluice/enforcer/files/internal/policytest"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/testfile"
 )

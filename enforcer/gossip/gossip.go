@@ -7,8 +7,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -93,7 +93,7 @@ type Options struct {
 	MaxHomes int
 
 	// Room divides MaxHomes among namespaces and limits. Without it, all limits are equal.
-	Room *room.Plan
+	Room *memquota.Plan
 
 	// Guest makes this node use the counters of the pool without counting for the majority, so it may stop
 	// at any time. It owns no counters, unless the pool has nodes of revision 0.

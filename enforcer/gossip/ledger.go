@@ -3,7 +3,7 @@ package gossip
 import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -11,7 +11,7 @@ import (
 type ledger struct {
 	estimate.Ledger
 	estimate.ID
-	room          *room.Limit
+	memory        *memquota.Limit
 	dirty         bool    // it is in ledgers.dirty
 	unsaved       bool    // it is in ledgers.unsaved
 	index         int     // in ledgers.list
@@ -42,7 +42,7 @@ type moving struct {
 // ledgers are the counters that this node owns.
 type ledgers struct {
 	max    int // of list
-	room   *room.Table
+	memory *memquota.Table
 	byKey  map[limit.Key]*ledger
 	list   []*ledger
 	dirty  []*ledger // to check in the next Tick
@@ -55,13 +55,13 @@ type ledgers struct {
 	unchecked  int             // ledgers that the sweep has not visited since the ring changed
 }
 
-func newLedgers(max int, parts *room.Table) ledgers {
-	return ledgers{max: max, room: parts, byKey: map[limit.Key]*ledger{}}
+func newLedgers(max int, parts *memquota.Table) ledgers {
+	return ledgers{max: max, memory: parts, byKey: map[limit.Key]*ledger{}}
 }
 
 func (ls *ledgers) clear() {
-	ls.room.Clear()
-	*ls = newLedgers(ls.max, ls.room)
+	ls.memory.Clear()
+	*ls = newLedgers(ls.max, ls.memory)
 }
 
 func (ls *ledgers) has(k limit.Key) bool { return ls.byKey[k] != nil }
@@ -88,11 +88,11 @@ func (ls *ledgers) open(now limit.Instant, id estimate.ID, rep *estimate.Report,
 	if rep.Register || !rep.Fresh {
 		ready = now.Add(registerWait)
 	}
-	part := ls.room.Of(id.Limit, id.Variant)
+	part := ls.memory.Of(id.Limit, id.Variant)
 	if len(ls.list) >= ls.max && ls.evict(now, id.Key, part) && len(ls.list) >= ls.max {
 		ls.evict(now, id.Key, part) // the list has grown while its candidates were dirty
 	}
-	l = &ledger{Ledger: *estimate.NewLedger(rule, now, ready), ID: id, room: part, index: len(ls.list), levelFraction: 1}
+	l = &ledger{Ledger: *estimate.NewLedger(rule, now, ready), ID: id, memory: part, index: len(ls.list), levelFraction: 1}
 	part.Add(1)
 	ls.byKey[id.Key] = l
 	ls.list, ls.nextChecks = append(ls.list, l), append(ls.nextChecks, 0)
@@ -101,13 +101,13 @@ func (ls *ledgers) open(now limit.Instant, id estimate.ID, rep *estimate.Report,
 
 // evict deletes one ledger to make room for another, and reports whether it found one. Of the limits that have to give
 // one up, it is the nearest to full among a few. Nodes that use the counter continue with their estimates.
-func (ls *ledgers) evict(now limit.Instant, key limit.Key, part *room.Limit) bool {
+func (ls *ledgers) evict(now limit.Instant, key limit.Key, part *memquota.Limit) bool {
 	const sample = 8
-	i := ls.room.Victim(now, part, &room.Slots{
+	i := ls.memory.Victim(now, part, &memquota.Slots{
 		Len: len(ls.list), Key: key, Sample: sample,
-		Limit: func(i int) *room.Limit {
+		Limit: func(i int) *memquota.Limit {
 			if l := ls.list[i]; !l.dirty {
-				return l.room
+				return l.memory
 			}
 			return nil
 		},
@@ -117,14 +117,14 @@ func (ls *ledgers) evict(now limit.Instant, key limit.Key, part *room.Limit) boo
 		return false
 	}
 	if victim := ls.list[i]; victim.levelFraction < 1 {
-		victim.room.NoteLost(now)
+		victim.memory.NoteLost(now)
 	}
 	ls.close(ls.list[i])
 	return true
 }
 
 func (ls *ledgers) close(l *ledger) {
-	l.room.Add(-1)
+	l.memory.Add(-1)
 	delete(ls.byKey, l.Key)
 	end := len(ls.list) - 1
 	last := ls.list[end]

@@ -22,7 +22,7 @@ func (n *Node) withoutOwner(id ID) bool {
 // HasShare reports whether a slot is free for a Take or Count, if this node may grant only its share: 1/N of
 // the slots in a pool of N nodes, and at least one. It also counts the slots that it has copies of.
 func (n *Node) HasShare(a Ask) bool {
-	if r := n.records[a.Hold]; a.Op == Take && r != nil && r.open() {
+	if r := n.holds[a.Hold]; a.Op == Take && r != nil && r.open() {
 		return true
 	}
 	return limit.Amount(n.alone[a.Hold.Hi]) < max(1, a.Most/n.poolSize) && n.admits(a)
@@ -33,13 +33,13 @@ func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
 	a.Parts = a.Terms.cutMarks(a.Parts)       // from the deprecated functions
 	asked := n.asks.byNumber[a.Number] != nil // so the owner may have the hold too
 	n.Drop(a.Number)
-	if r := n.records[a.Hold]; a.Op == Count || r != nil && r.open() {
+	if r := n.holds[a.Hold]; a.Op == Count || r != nil && r.open() {
 		return true
 	}
 	if !n.mayGrant(now, &a) {
 		return false
 	}
-	r := n.newRecord(now, &a)
+	r := n.newHold(now, &a)
 	r.alone = true
 	n.store(r, self).offered = asked
 	return true
@@ -48,7 +48,7 @@ func (n *Node) GrantAlone(now limit.Instant, a Ask) bool {
 // settleAlone ends a hold without the owner, and reports whether it could. Any copy of a slot may end it. A
 // reservation corrects counters, so only a node that is sure to have the only copy may.
 func (n *Node) settleAlone(now limit.Instant, a *Ask) bool {
-	r := n.records[a.Hold]
+	r := n.holds[a.Hold]
 	if a.Op != Settle || r == nil || !r.open() {
 		return false
 	}

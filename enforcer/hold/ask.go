@@ -178,12 +178,12 @@ func (n *Node) Drop(number uint64) {
 // For a request that has waited, an earlier call of Do may have returned Done: pass that.
 func (n *Node) Cancel(now limit.Instant, take Ask, result Result, number uint64) {
 	asked := n.asks.byNumber[take.Number]
-	if n.Drop(take.Number); asked == nil && result != Done && n.records[take.Hold] == nil {
+	if n.Drop(take.Number); asked == nil && result != Done && n.holds[take.Hold] == nil {
 		return
 	}
 	settle := Ask{Op: Settle, Hold: take.Hold, Number: number}
 	if (result == Full || result == PushedOut) && (asked == nil || asked.sends <= 1) {
-		settle = settle.WithoutMemory() // only the network can repeat the Take, so the owner needs no record
+		settle = settle.WithoutMemory() // only the network can repeat the Take, so the owner needs no hold
 	}
 	n.Do(now, settle, nil)
 }
@@ -276,7 +276,7 @@ func (a *pendingAsk) leaveWindow() {
 func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *entry) {
 	if a := n.asks.byNumber[e.ask.Number]; a != nil && a.result == Waiting {
 		p.backoff.Answered(now, a.sentAt)
-		if r := n.records[a.Hold]; e.result == Unknown && r != nil && r.alone && r.open() && !r.slot {
+		if r := n.holds[a.Hold]; e.result == Unknown && r != nil && r.alone && r.open() && !r.slot {
 			return // the Ask has overtaken the hold, so it is repeated
 		}
 		n.finish(now, a, e.result, int(e.inUse))

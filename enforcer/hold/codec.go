@@ -182,7 +182,7 @@ func newHeader(incarnation uint64, seedTag uint32) []byte {
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64([]byte{Version}, incarnation), seedTag)
 }
 
-func appendPut(b []byte, now limit.Instant, r *record) []byte {
+func appendPut(b []byte, now limit.Instant, r *hold) []byte {
 	b = wire.AppendKey(append(b, byte(kindPut)), limit.Key(r.id))
 	b = binary.AppendUvarint(b, uint64(r.revision))
 	b = binary.BigEndian.AppendUint64(b, r.endedBy)

@@ -13,26 +13,26 @@ import (
 // version.
 func TestTheBytesOnTheWire(t *testing.T) {
 	const (
-		hold    = "4142434445464748" + "5152535455565758"
+		holdID  = "4142434445464748" + "5152535455565758"
 		counter = "3132333435363738" + "6162636465666768" + "7172737475767778" + "ac02"
 	)
 	id := ID{Hi: 0x4142434445464748, Lo: 0x5152535455565758}
 	parts := []Part{{estimate.ID{Key: limit.Key{Hi: 0x3132333435363738, Lo: 0x6162636465666768}, Limit: 0x7172737475767778, Variant: 300}, 500}}
 	now := limit.Instant(0).Add(limit.Second)
-	put := record{id: id, revision: 2, endedBy: 0x0102030405060708, slot: true, endsAt: now.Add(300 * limit.Millisecond), parts: parts}
+	put := hold{id: id, revision: 2, endedBy: 0x0102030405060708, slot: true, endsAt: now.Add(300 * limit.Millisecond), parts: parts}
 
 	for name, c := range map[string]struct {
 		got  []byte
 		want string
 	}{
 		"header": {newHeader(0x0102030405060708, 0x21222324), "82" + "0102030405060708" + "21222324"},
-		"a Put":  {appendPut(nil, now, &put), "01" + hold + "02" + "0102030405060708" + "01" + "ac02" + "01" + counter + "f403"},
-		"an Ack": {appendAck(nil, id, 300), "02" + hold + "ac02"},
-		"an Ask": {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Cost: 500, Timeout: limit.Second, Most: 3, Parts: parts}, false), "03" + hold + "0000000000000009" + "04" + "f403" + "e807" + "03" + "01" + counter + "f403"},
-		"a Wait": {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Most: 3, round: 2, age: limit.Second}, true), "07" + hold + "0000000000000009" + "04" + "00" + "00" + "03" + "00" + "02" + "e807"},
+		"a Put":  {appendPut(nil, now, &put), "01" + holdID + "02" + "0102030405060708" + "01" + "ac02" + "01" + counter + "f403"},
+		"an Ack": {appendAck(nil, id, 300), "02" + holdID + "ac02"},
+		"an Ask": {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Cost: 500, Timeout: limit.Second, Most: 3, Parts: parts}, false), "03" + holdID + "0000000000000009" + "04" + "f403" + "e807" + "03" + "01" + counter + "f403"},
+		"a Wait": {appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Take, Most: 3, round: 2, age: limit.Second}, true), "07" + holdID + "0000000000000009" + "04" + "00" + "00" + "03" + "00" + "02" + "e807"},
 		"a Wait for tokens": {
 			appendAsk(nil, &Ask{Hold: id, Number: 9, Op: Reserve, Parts: parts, Wait: limit.Second, round: 2}, true),
-			"07" + hold + "0000000000000009" + "01" + "00" + "00" + "00" + "01" + counter + "f403" + "02" + "00" + "e807",
+			"07" + holdID + "0000000000000009" + "01" + "00" + "00" + "00" + "01" + counter + "f403" + "02" + "00" + "e807",
 		},
 		"a Queued":  {appendQueued(nil, 9, 300, 7), "08" + "0000000000000009" + "ac02" + "00000007"},
 		"a Turn":    {appendTurn(nil, 9, 300), "09" + "0000000000000009" + "ac02"},

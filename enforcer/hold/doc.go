@@ -32,7 +32,7 @@
 //
 // # Waiting
 //
-// The owner of slots, or of a token bucket with exact sharing, also has their queue. Package waiting explains its parts.
+// The owner of slots, or of a token bucket with exact sharing, also has their queue. Package queueing explains its parts.
 // Three kinds of Ask may wait there:
 //
 //	Take     for a slot

@@ -99,7 +99,7 @@ func TestFinishedRequestsDoNotFillTheTable(t *testing.T) {
 		open++
 	}
 	if open != maxHolds || n.Len() > 2*maxHolds {
-		t.Errorf("the node has %d open holds and %d records, want %d and at most %d", open, n.Len(), maxHolds, 2*maxHolds)
+		t.Errorf("the node has %d open holds and %d holds, want %d and at most %d", open, n.Len(), maxHolds, 2*maxHolds)
 	}
 }
 

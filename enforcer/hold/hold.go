@@ -8,8 +8,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/wire"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -71,7 +71,7 @@ type Options struct {
 	MaxHolds int
 
 	// Room knows the namespace of each limit. Without it, each limit counts as a namespace.
-	Room *room.Plan
+	Room *memquota.Plan
 
 	// KeepChanges lists changed holds, for TakeChanges.
 	KeepChanges bool
@@ -82,7 +82,7 @@ type Options struct {
 type Node struct {
 	incarnation uint64
 	maxHolds    int
-	room        *room.Table
+	memory      *memquota.Table
 	seedTag     uint32
 	header      []byte // of each frame
 	message     []byte // reused for encoding
@@ -140,7 +140,7 @@ type peer struct {
 // New returns a Node without peers.
 func New(o Options) *Node {
 	n := &Node{
-		incarnation: o.Life, maxHolds: o.MaxHolds, room: o.Room.NewTable(), keepsChanges: o.KeepChanges, changes: map[ID]struct{}{}, searches: searches{},
+		incarnation: o.Life, maxHolds: o.MaxHolds, memory: o.Room.NewTable(), keepsChanges: o.KeepChanges, changes: map[ID]struct{}{}, searches: searches{},
 		owners: pool.Alone().Table(), poolSize: 1, asks: asks{byNumber: map[uint64]*pendingAsk{}}, message: make([]byte, 0, wire.MaxFrame),
 	}
 	n.forget()
@@ -149,7 +149,7 @@ func New(o Options) *Node {
 
 // forget removes all holds.
 func (n *Node) forget() {
-	n.room.Clear()
+	n.memory.Clear()
 	n.table, n.shares = newTable(), map[uint64]*fair.Slots{}
 	n.header = newHeader(n.incarnation, n.seedTag)
 	n.dropQueues()
@@ -249,13 +249,13 @@ func (n *Node) Prompt(now limit.Instant) bool {
 }
 
 // Len returns the number of holds that the node knows, including those that have ended.
-func (n *Node) Len() int { return len(n.records) }
+func (n *Node) Len() int { return len(n.holds) }
 
 // Left reports whether a node that leaves the pool has passed on all its holds and settlements. It is
 // also true if no node can take them.
 func (n *Node) Left() bool { return n.minority || n.asks.open == 0 && !n.sending() }
 
-// sending reports whether a peer still needs records.
+// sending reports whether a peer still needs holds.
 func (n *Node) sending() bool {
 	return slices.ContainsFunc(n.sorted, func(p *peer) bool { return !p.drained() })
 }

@@ -12,7 +12,7 @@ import (
 // apply performs an Ask at the owner. The result is Waiting if the owner is new, or if the backup
 // has to confirm a hold first.
 func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
-	r := n.records[a.Hold]
+	r := n.holds[a.Hold]
 	if a.Op == Settle || r != nil {
 		n.giveUp(a.Hold)
 	}
@@ -50,7 +50,7 @@ func (n *Node) apply(now limit.Instant, a *Ask, from int32) Result {
 	return Done
 }
 
-func (r *record) resultAfterEnd(a *Ask) Result {
+func (r *hold) resultAfterEnd(a *Ask) Result {
 	switch r.endedBy {
 	case a.Number: // repeated
 		return Done
@@ -68,7 +68,7 @@ func (n *Node) endInAdvance(now limit.Instant, a *Ask, from int32) {
 	switch {
 	case a.Op != Settle:
 	case !a.leavesNoTrace:
-		n.store(&record{id: a.Hold, slot: true, revision: 2, endedBy: unknown, endedAt: now, endsAt: now.Add(endedTime)}, self)
+		n.store(&hold{id: a.Hold, slot: true, revision: 2, endedBy: unknown, endedAt: now, endsAt: now.Add(endedTime)}, self)
 		n.forgetEnded(now)
 	case from != self:
 		n.canceled.add(now, a.Hold)
@@ -76,7 +76,7 @@ func (n *Node) endInAdvance(now limit.Instant, a *Ask, from int32) {
 }
 
 // canceled has the slots whose refused Take was canceled within the last lateTime. The network may repeat such a Take.
-// Refusals come in floods, so they get no record, and the backup does not learn of them.
+// Refusals come in floods, so they get no hold, and the backup does not learn of them.
 type canceled struct {
 	at      map[ID]limit.Instant
 	sweptAt limit.Instant
@@ -119,22 +119,22 @@ func (n *Node) grant(now limit.Instant, a *Ask, from int32) Result {
 	if !n.mayGrant(now, a) {
 		return Full
 	}
-	r := n.newRecord(now, a)
+	r := n.newHold(now, a)
 	r.asker, r.number = from, a.Number
 	return n.granted(n.store(r, self))
 }
 
-// newRecord returns the open hold of a Reserve or Take.
-func (n *Node) newRecord(now limit.Instant, a *Ask) *record {
-	r := &record{id: a.Hold, slot: a.Op == Take, parts: a.Parts, terms: a.Terms, revision: 1, endsAt: now.Add(a.Timeout), since: now}
-	if old := n.records[a.Hold]; old != nil {
+// newHold returns the open hold of a Reserve or Take.
+func (n *Node) newHold(now limit.Instant, a *Ask) *hold {
+	r := &hold{id: a.Hold, slot: a.Op == Take, parts: a.Parts, terms: a.Terms, revision: 1, endsAt: now.Add(a.Timeout), since: now}
+	if old := n.holds[a.Hold]; old != nil {
 		r.revision = old.revision + 1
 	}
 	return r
 }
 
 // granted returns Done when the backup has a hold, or if there is no backup.
-func (n *Node) granted(r *record) Result {
+func (n *Node) granted(r *hold) Result {
 	if n.peers[r.sentTo] != nil && r.confirmed < r.revision {
 		return Waiting
 	}
@@ -158,7 +158,7 @@ func (n *Node) receiveAsk(now limit.Instant, p *peer, a *Ask) {
 }
 
 // answerAsker answers the Ask for a hold that the backup has confirmed.
-func (n *Node) answerAsker(now limit.Instant, r *record) {
+func (n *Node) answerAsker(now limit.Instant, r *hold) {
 	if r.number == 0 || !r.open() || !n.owns(r.id) {
 		return
 	}

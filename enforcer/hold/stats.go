@@ -10,7 +10,7 @@ type owned struct {
 }
 
 // countSlot adds a slot to those of its counter, or subtracts it.
-func (n *Node) countSlot(r *record, by int) {
+func (n *Node) countSlot(r *hold, by int) {
 	c, existed := n.slots[r.id.Hi]
 	if !existed && len(r.parts) > 0 {
 		c.limit = r.parts[0].Counter.Limit
@@ -31,7 +31,7 @@ func (n *Node) countCounter(hi uint64, c slotCount, by int) {
 	}
 }
 
-func (n *Node) countReservation(r *record, by int) {
+func (n *Node) countReservation(r *hold, by int) {
 	if r.withTokens && n.owns(r.id) {
 		n.owned.reservations += by
 	}

@@ -19,7 +19,7 @@ func (n *Node) noteChange(id ID) {
 // nil if this node no longer has the hold, or need not store it.
 func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 	for id := range n.changes {
-		if r := n.records[id]; r != nil && r.needsStoring(now) {
+		if r := n.holds[id]; r != nil && r.needsStoring(now) {
 			f(id, appendPut(nil, now, r))
 		} else {
 			f(id, nil)
@@ -30,8 +30,8 @@ func (n *Node) TakeChanges(now limit.Instant, f func(id ID, value []byte)) {
 
 // unsavedHolds returns the holds that this node has granted alone, and that no storage has. A guest has no storage at all.
 // These holds must outlast a change of the seed, which is usual while the enforcers of a pool return.
-func (n *Node) unsavedHolds() []*record {
-	return slices.DeleteFunc(slices.Clone(n.all), func(r *record) bool {
+func (n *Node) unsavedHolds() []*hold {
+	return slices.DeleteFunc(slices.Clone(n.all), func(r *hold) bool {
 		_, changed := n.changes[r.id]
 		saved := n.keepsChanges && !changed
 		return saved || !r.alone || !r.open()
@@ -40,7 +40,7 @@ func (n *Node) unsavedHolds() []*record {
 
 // needsStoring reports whether a hold is open, or may still be open in the file of a node that has missed its end.
 // Only a stray hold is remembered for longer than endedTime, see Node.end.
-func (r *record) needsStoring(now limit.Instant) bool {
+func (r *hold) needsStoring(now limit.Instant) bool {
 	return r.open() || r.endsAt.Sub(now) > endedTime
 }
 
@@ -56,7 +56,7 @@ func (n *Node) Restore(now limit.Instant, value []byte, age limit.Span) error {
 		return fmt.Errorf("%w: a stored hold of %d bytes", ErrMalformed, len(value))
 	}
 	n.noteChange(e.id) // the file loses a hold that this node does not take
-	next := e.record(now.Add(-age))
+	next := e.hold(now.Add(-age))
 	if !next.open() && next.endsAt <= now {
 		return nil // a caller may have used the ID of this slot again
 	}
@@ -64,8 +64,8 @@ func (n *Node) Restore(now limit.Instant, value []byte, age limit.Span) error {
 	if next.hasTokens() && len(next.parts)+next.terms.marks() < MaxParts {
 		next.terms.StaysCharged = true
 	}
-	if n.merge(now, next, self) && n.records[e.id] != nil {
-		n.records[e.id].stray = true // a node that starts later may have it too
+	if n.merge(now, next, self) && n.holds[e.id] != nil {
+		n.holds[e.id].stray = true // a node that starts later may have it too
 	}
 	return nil
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-// This file copies records to the nodes that have to keep them: the owner and the backup.
+// This file copies holds to the nodes that have to keep them: the owner and the backup.
 
-// priority is the order in which the records for one peer are sent.
+// priority is the order in which the holds for one peer are sent.
 type priority uint8
 
 const (
@@ -20,26 +20,26 @@ const (
 	priorities = history + 1
 )
 
-// priority returns the priority of a record that has not just changed.
-func (r *record) priority() priority {
+// priority returns the priority of a hold that has not just changed.
+func (r *hold) priority() priority {
 	if !r.open() && r.replicated {
 		return history
 	}
 	return handOvers
 }
 
-// outbound has the records on their way to one peer.
+// outbound has the holds on their way to one peer.
 type outbound struct {
-	queues   [priorities][]*record
+	queues   [priorities][]*hold
 	inFlight []put // at most putWindow, the oldest first
 
-	// moving is the number of records that the peer needs as their new owner, and has not confirmed.
+	// moving is the number of holds that the peer needs as their new owner, and has not confirmed.
 	moving int
 }
 
 // put is a Put that may not be acknowledged yet.
 type put struct {
-	*record
+	*hold
 	revision uint32
 	at       limit.Instant
 }
@@ -58,16 +58,16 @@ func (n *Node) target(id ID) (to int32, keeps bool) {
 }
 
 // retarget forgets what another node has confirmed.
-func (n *Node) retarget(r *record, to int32) {
+func (n *Node) retarget(r *hold, to int32) {
 	if r.sentTo != to {
 		n.setMoving(r, false)
 		r.sentTo, r.confirmed = to, 0
 	}
 }
 
-// sync queues a record for the node that does not have its latest revision. If no node needs it, sync deletes a
-// record that this node need not keep. In a minority, records wait.
-func (n *Node) sync(r *record, prio priority) {
+// sync queues a hold for the node that does not have its latest revision. If no node needs it, sync deletes a
+// hold that this node need not keep. In a minority, holds wait.
+func (n *Node) sync(r *hold, prio priority) {
 	to, keeps := n.target(r.id)
 	n.retarget(r, to)
 	p, owns := n.peers[to], n.owns(r.id)
@@ -91,7 +91,7 @@ func (n *Node) sync(r *record, prio priority) {
 	}
 }
 
-func (n *Node) setMoving(r *record, moving bool) {
+func (n *Node) setMoving(r *hold, moving bool) {
 	switch p := n.peers[r.sentTo]; {
 	case r.moving == moving:
 	case moving:
@@ -102,8 +102,8 @@ func (n *Node) setMoving(r *record, moving bool) {
 	r.moving = moving
 }
 
-// resync queues the records after a change of the view. An acknowledgement is valid only while the keepers stay
-// the same. Otherwise two nodes that leave together could each delete a record because the other had it.
+// resync queues the holds after a change of the view. An acknowledgement is valid only while the keepers stay
+// the same. Otherwise two nodes that leave together could each delete a hold because the other had it.
 func (n *Node) resync(old *ring.Table, all bool) {
 	for _, p := range n.sorted {
 		p.outbound = outbound{}
@@ -111,7 +111,7 @@ func (n *Node) resync(old *ring.Table, all bool) {
 	for _, r := range n.all {
 		r.queued, r.moving = false, false
 	}
-	for _, r := range slices.Backward(n.all) { // sync may remove a record
+	for _, r := range slices.Backward(n.all) { // sync may remove a hold
 		owner, backup := old.At(r.id.partition())
 		if newOwner, newBackup := n.keepers(r.id); all || owner != newOwner || backup != newBackup {
 			r.confirmed = 0
@@ -131,8 +131,8 @@ func (n *Node) sendPuts(now limit.Instant, p *peer) {
 		if now.Sub(f.at) < timeout {
 			break
 		}
-		if f.record.revision == f.revision { // otherwise a later one is on its way
-			n.sync(f.record, f.priority())
+		if f.hold.revision == f.revision { // otherwise a later one is on its way
+			n.sync(f.hold, f.priority())
 		}
 	}
 	for prio := range p.queues {
@@ -148,7 +148,7 @@ func (n *Node) sendPuts(now limit.Instant, p *peer) {
 	}
 }
 
-// drained reports whether a peer has all records that it needs from this node.
+// drained reports whether a peer has all holds that it needs from this node.
 func (o *outbound) drained() bool {
 	return len(o.inFlight)+len(o.queues[changes])+len(o.queues[handOvers])+len(o.queues[history]) == 0
 }
@@ -159,7 +159,7 @@ func (o *outbound) drained() bool {
 // A keeper also acknowledges a hold for which it has no room. Otherwise the Puts of one full namespace would fill the
 // sender's window, and the holds of all others would wait.
 func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
-	n.merge(now, e.record(now), from.Number)
+	n.merge(now, e.hold(now), from.Number)
 	if n.owns(e.id) && n.takeover.awaits(e.id) {
 		n.takeover.handedOverAt = now
 	}
@@ -168,17 +168,17 @@ func (n *Node) receivePut(now limit.Instant, from *peer, e *entry) {
 	}
 }
 
-// record returns the content of a Put that was made at a time.
-func (e *entry) record(at limit.Instant) *record {
-	return &record{
+// hold returns the content of a Put that was made at a time.
+func (e *entry) hold(at limit.Instant) *hold {
+	return &hold{
 		id: e.id, slot: e.slot, parts: e.parts, terms: e.terms, revision: e.revision, endedBy: e.endedBy,
 		endsAt: at.Add(e.left), endedAt: at.Add(min(0, e.left-endedTime)), since: at,
 	}
 }
 
-// merge stores a record unless this node has a newer one. It returns false if there is no room for it.
-func (n *Node) merge(now limit.Instant, next *record, from int32) bool {
-	r := n.records[next.id]
+// merge stores a hold unless this node has a newer one. It returns false if there is no room for it.
+func (n *Node) merge(now limit.Instant, next *hold, from int32) bool {
+	r := n.holds[next.id]
 	if next.open() && (r == nil || !r.open()) && !n.mayKeep(now, next) {
 		return false
 	}
@@ -190,9 +190,9 @@ func (n *Node) merge(now limit.Instant, next *record, from int32) bool {
 	return true
 }
 
-// replaces reports whether a record is newer than another one of the same hold. Two nodes may have changed
+// replaces reports whether a hold is newer than another one of the same hold. Two nodes may have changed
 // it while they were apart. Then an end counts.
-func (r *record) replaces(old *record) bool {
+func (r *hold) replaces(old *hold) bool {
 	switch {
 	case old.endedBy == unknown && !r.slot:
 		return true // only slots are ended in advance: the cost of a reservation is missing
@@ -205,7 +205,7 @@ func (r *record) replaces(old *record) bool {
 }
 
 func (n *Node) receiveAck(now limit.Instant, from *peer, e *entry) {
-	r := n.records[e.id]
+	r := n.holds[e.id]
 	if r == nil || r.sentTo != from.Number || r.confirmed >= e.revision {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/hold"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -49,7 +49,7 @@ func BenchmarkGrant(b *testing.B) {
 			o := &busyOwner{Node: hold.New(hold.Options{Life: 1, MaxHolds: 10_000}), now: start}
 			o.SetCapacities(map[uint64]*fair.Rule{1: {Total: float64(c.slots), Classes: []fair.Class{{Weight: 1}}}})
 			o.SetQueues(o.now, map[uint64]hold.QueueRule{1: {
-				Rule: waiting.Rule{UpTo: limit.Minute, Requests: waiting.MaxRequests}, Most: map[uint16]limit.Amount{0: limit.Amount(c.slots)},
+				Rule: queueing.Rule{UpTo: limit.Minute, Requests: queueing.MaxRequests}, Most: map[uint16]limit.Amount{0: limit.Amount(c.slots)},
 			}})
 			for i := range c.clients * c.parallel {
 				o.take(limit.Key{Hi: uint64(1 + i%c.clients)}, c.slots)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -15,7 +15,7 @@ import (
 
 // QueueRule describes a limit whose Asks may wait.
 type QueueRule struct {
-	waiting.Rule
+	queueing.Rule
 
 	// Most has the slots of a counter, by variant. Without an entry, that of variant 0 applies. It is nil for a token bucket.
 	Most map[uint16]limit.Amount
@@ -31,12 +31,12 @@ type QueueRule struct {
 type queue struct {
 	QueueRule
 	limit    uint64
-	lines    *waiting.Lines[*queued]
+	lines    *queueing.Lines[*queued]
 	supplies map[limit.Key]*supply // by counter
 	keeping  []*queued             // with the status kept; some have left since
 
 	// Only if the clients share a capacity.
-	order    *waiting.Order
+	order    *queueing.Order
 	setAside map[limit.Key]int // slots, by client
 
 	usage   usage   // of a SharedRate
@@ -45,7 +45,7 @@ type queue struct {
 
 // queued is an Ask in a queue.
 type queued struct {
-	place  waiting.Place[*queued]
+	place  queueing.Place[*queued]
 	supply *supply
 	ask    Ask
 	asker  int32
@@ -73,8 +73,8 @@ type queues struct {
 	queueRules map[uint64]QueueRule // by limit
 	byLimit    map[uint64]*queue
 	byHold     map[ID]*queued
-	changed    []estimate.ID            // clients whose line or counter has changed since the last dispatch
-	refills    waiting.Ranking[*supply] // buckets with a line, by the time of their next turn
+	changed    []estimate.ID             // clients whose line or counter has changed since the last dispatch
+	refills    queueing.Ranking[*supply] // buckets with a line, by the time of their next turn
 	buckets    Buckets
 	sweptAt    limit.Instant
 }
@@ -112,9 +112,9 @@ func (n *Node) queueOf(id uint64) *queue {
 	if !ok {
 		return nil
 	}
-	q := &queue{QueueRule: rule, limit: id, lines: waiting.NewLines[*queued](), supplies: map[limit.Key]*supply{}}
+	q := &queue{QueueRule: rule, limit: id, lines: queueing.NewLines[*queued](), supplies: map[limit.Key]*supply{}}
 	if capacity := n.capacityOf(q); capacity != nil && !rule.Shadow {
-		q.order, q.setAside = waiting.NewOrder(capacity), map[limit.Key]int{}
+		q.order, q.setAside = queueing.NewOrder(capacity), map[limit.Key]int{}
 	}
 	n.byLimit[id] = q
 	return q
@@ -146,7 +146,7 @@ func (a *Ask) ForTokens(client estimate.ID, cost limit.Amount) Ask {
 
 // applyInQueue is apply for an Ask that concerns a queue. The result is Queued while it waits.
 func (n *Node) applyInQueue(now limit.Instant, a *Ask, from int32) Result {
-	r, q := n.records[a.Hold], n.queueOf(a.Parts[0].Counter.Limit)
+	r, q := n.holds[a.Hold], n.queueOf(a.Parts[0].Counter.Limit)
 	switch {
 	case r != nil && r.open():
 		return n.granted(r)

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -49,18 +49,18 @@ func (n *Node) withQueue(limitID uint64, s fair.Status) fair.Status {
 }
 
 // Clients describes the clients of a limit whose counters this node owns, in any order. It visits all open holds.
-func (n *Node) Clients(now limit.Instant, limitID uint64) []waiting.Client {
-	all := map[limit.Key]waiting.Client{}
+func (n *Node) Clients(now limit.Instant, limitID uint64) []queueing.Client {
+	all := map[limit.Key]queueing.Client{}
 	for _, r := range n.expiries {
 		if r.slot && len(r.parts) > 0 && r.parts[0].Counter.Limit == limitID && n.owns(r.id) {
 			id := r.parts[0].Counter
-			all[id.Key] = waiting.Client{Key: id.Key, Variant: id.Variant, InUse: all[id.Key].InUse + 1}
+			all[id.Key] = queueing.Client{Key: id.Key, Variant: id.Variant, InUse: all[id.Key].InUse + 1}
 		}
 	}
 	if q := n.byLimit[limitID]; q != nil {
 		for key, line := range q.lines.All {
 			e := line.Oldest.Value
-			all[key] = waiting.Client{Key: key, Variant: e.client().Variant, InUse: all[key].InUse, Waiting: line.Len, Wait: now.Sub(e.since)}
+			all[key] = queueing.Client{Key: key, Variant: e.client().Variant, InUse: all[key].InUse, Waiting: line.Len, Wait: now.Sub(e.since)}
 		}
 	}
 	return slices.Collect(maps.Values(all))

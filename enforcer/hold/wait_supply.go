@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -137,14 +137,14 @@ func (n *Node) noteClient(client estimate.ID) {
 }
 
 // noteSlot notes that a slot was taken or has returned.
-func (n *Node) noteSlot(r *record) {
+func (n *Node) noteSlot(r *hold) {
 	if len(n.byLimit) > 0 && len(r.parts) > 0 && n.byLimit[r.parts[0].Counter.Limit] != nil {
 		n.noteClient(r.parts[0].Counter)
 	}
 }
 
 // noteEnd tells the queue of a slot how long its request has taken.
-func (n *Node) noteEnd(now limit.Instant, r *record) {
+func (n *Node) noteEnd(now limit.Instant, r *hold) {
 	if len(n.byLimit) == 0 || !r.slot || len(r.parts) == 0 {
 		return
 	}
@@ -198,7 +198,7 @@ func (n *Node) doubtSlots() {
 	}
 }
 
-func (n *Node) setDoubted(r *record, doubted bool) {
+func (n *Node) setDoubted(r *hold, doubted bool) {
 	client, isShared := clientOf(r.id, r.parts)
 	if r.doubted == doubted || !r.slot || !isShared {
 		return
@@ -217,7 +217,7 @@ func (n *Node) tellOrder(now limit.Instant, q *queue, client estimate.ID) {
 	if q.order == nil {
 		return
 	}
-	d := waiting.Demand{Variant: client.Variant}
+	d := queueing.Demand{Variant: client.Variant}
 	if q.hasSlots() {
 		d.InUse = n.sharesOf(q.limit).InUse(client.Key) - n.doubted[client.Key] + q.setAside[client.Key]
 	}
@@ -281,7 +281,7 @@ func (n *Node) callForTokens(now limit.Instant, s *supply) bool {
 	if q.order != nil {
 		level, full := n.buckets.Level(now, q.counterOf(s.client))
 		free = level.Sub(s.aside)
-		key, missing = q.order.FirstForTokens(now, waiting.Tokens{Free: free, Overflows: full})
+		key, missing = q.order.FirstForTokens(now, queueing.Tokens{Free: free, Overflows: full})
 	}
 	e := q.lines.Of(key).Next().Value
 	left := n.timeUntil(now, q, e.client(), q.amountOf(&e.ask))
@@ -324,5 +324,5 @@ func (n *Node) withdrawPromises() {
 			}
 		}
 	}
-	n.refills = waiting.NewRanking(func(a, b *supply) bool { return a.refillAt < b.refillAt }, func(s *supply) *int { return &s.position })
+	n.refills = queueing.NewRanking(func(a, b *supply) bool { return a.refillAt < b.refillAt }, func(s *supply) *int { return &s.position })
 }

@@ -149,7 +149,7 @@ func TestABackupWithoutRoomDelaysNoOtherLimit(t *testing.T) {
 		tickAndDeliver(t, now, a, "a", b)
 		tickAndDeliver(t, now, b, "b", a)
 	}
-	if !a.Left() || b.records[other.Hold] == nil || b.Len() != 151 {
+	if !a.Left() || b.holds[other.Hold] == nil || b.Len() != 151 {
 		t.Errorf("Left is %v, and the peer has %d slots, want 150 and that of the other limit", a.Left(), b.Len())
 	}
 }

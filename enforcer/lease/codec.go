@@ -81,7 +81,7 @@ type entry struct {
 	kind    kind
 	id      estimate.ID // a Grant has only the key
 	ask     Ask
-	rows    []byte // with an Ask; valid as long as the frame
+	cells   []byte // with an Ask; valid as long as the frame
 	grant   Grant
 	summary summary // of a Copy or Handover
 
@@ -142,7 +142,7 @@ func (r *reader) entry() (e entry) {
 	case kindRecordedAsk, kindLongAsk:
 		e.id = r.id()
 		e.ask = r.ask()
-		e.ask.Recorded, e.rows = true, r.Bytes(int(r.Uvarint(maxAskRows)))
+		e.ask.Recorded, e.cells = true, r.Bytes(int(r.Uvarint(maxAskCells)))
 		e.ask.wantsLong, e.ask.requests, e.ask.startDay = e.kind == kindLongAsk, requests, startDay
 	case kindRecall:
 		e.id = r.id()
@@ -253,7 +253,7 @@ func (w *writer) ask(id estimate.ID, a *Ask) {
 	w.buf = binary.BigEndian.AppendUint32(w.buf, a.Stamp)
 }
 
-func (w *writer) recordedAsk(id estimate.ID, a *Ask, rows []byte) {
+func (w *writer) recordedAsk(id estimate.ID, a *Ask, cells []byte) {
 	if a.requests > 0 {
 		w.buf = append(binary.AppendUvarint(append(w.buf, byte(kindTerms)), amount(a.requests)), a.startDay)
 	}
@@ -262,8 +262,8 @@ func (w *writer) recordedAsk(id estimate.ID, a *Ask, rows []byte) {
 	if w.buf[start] = byte(kindRecordedAsk); a.wantsLong {
 		w.buf[start] = byte(kindLongAsk)
 	}
-	w.uvarints(uint64(len(rows)))
-	w.buf = append(w.buf, rows...)
+	w.uvarints(uint64(len(cells)))
+	w.buf = append(w.buf, cells...)
 }
 
 func (w *writer) grant(key limit.Key, g *Grant) {

@@ -34,7 +34,7 @@ func frameOf(acks []uint32, entries ...entry) []byte {
 		case kindRecall:
 			w.beginNamed(kindRecall, e.id)
 		case kindRecordedAsk, kindLongAsk:
-			w.recordedAsk(e.id, &e.ask, e.rows)
+			w.recordedAsk(e.id, &e.ask, e.cells)
 		case kindGrant:
 			w.grant(e.id.Key, &e.grant)
 		case kindCopy, kindHandover:
@@ -64,11 +64,11 @@ func TestTheBytesOnTheWire(t *testing.T) {
 		{"only acknowledgements", frameOf([]uint32{1, 2}), head + "02" + "00000001" + "00000002"},
 		{"an Ask", frameOf(nil, entry{kind: kindAsk, id: wireID, ask: wireAsk}), head + "00" + "01" + name + "0102ac020405060807" + "01" + "447a0000" + "61626364"},
 		{"an Ask with the terms of a client", frameOf(nil, entry{kind: kindRecordedAsk, id: wireID, ask: Ask{Life: 1, requests: 300, startDay: 15}}), head + "00" + "0a" + "ac02" + "0f" + "07" + name + "010000000000000000" + "00000000" + "00000000" + "00"},
-		{"an Ask for a long lease", frameOf(nil, entry{kind: kindLongAsk, id: wireID, ask: Ask{Life: 1, wantsLong: true}, rows: []byte{9}}), head + "00" + "08" + name + "010000000000000000" + "00000000" + "00000000" + "0109"},
+		{"an Ask for a long lease", frameOf(nil, entry{kind: kindLongAsk, id: wireID, ask: Ask{Life: 1, wantsLong: true}, cells: []byte{9}}), head + "00" + "08" + name + "010000000000000000" + "00000000" + "00000000" + "0109"},
 		{"a Recall", frameOf(nil, entry{kind: kindRecall, id: wireID}), head + "00" + "09" + name},
 		{"a Grant", frameOf(nil, entry{kind: kindGrant, id: wireID, grant: wireGrant}), head + "00" + "02" + key + "01ac0209" + "61626364" + "c0843d" + "e807" + "d00f" + "0a" + "b817"},
 		{"a Copy", frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{used: 5, leased: 300}}), head + "00" + "03" + name + "05ac0200"},
-		{"a Copy of a sliding window", frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{9, 300, pastUsage{2 * limit.Millisecond, [subWindows]limit.Amount{1, 2, 3}}}}), head + "00" + "03" + name + "09ac02d00f010203"},
+		{"a Copy of a sliding window", frameOf(nil, entry{kind: kindCopy, id: wireID, summary: summary{9, 300, windowState{2 * limit.Millisecond, [subWindows]limit.Amount{1, 2, 3}}}}), head + "00" + "03" + name + "09ac02d00f010203"},
 		{"a Handover", frameOf(nil, entry{kind: kindHandover, id: wireID, summary: summary{used: 5}}), head + "00" + "04" + name + "050000"},
 		{"a Confirm and a Claim", frameOf(nil, entry{kind: kindConfirm, epoch: 1, chunk: 2}, entry{kind: kindClaim, epoch: 3, chunk: 4, partitions: []uint16{5, 0xffff}}), head + "00" + "05" + "00000001" + "0002" + "06" + "00000003" + "0004" + "02" + "0005ffff"},
 	} {
@@ -134,7 +134,7 @@ func TestFramesArriveUnchanged(t *testing.T) {
 		if f.incarnation != 0x0102030405060708 || f.seedTag != 0x21222324 || f.seq != 0x11121314 {
 			t.Fatalf("the header is %x %x %x", f.incarnation, f.seedTag, f.seq)
 		}
-		if diff := cmp.Diff(want, append([]entry{}, f.entries...), cmp.AllowUnexported(Ask{}, entry{}, summary{}, pastUsage{})); diff != "" {
+		if diff := cmp.Diff(want, append([]entry{}, f.entries...), cmp.AllowUnexported(Ask{}, entry{}, summary{}, windowState{})); diff != "" {
 			t.Fatalf("entries (-sent +received):\n%s", diff)
 		}
 		if diff := cmp.Diff(acks, append([]uint32{}, f.acks...)); diff != "" {
@@ -194,7 +194,7 @@ func FuzzFrame(f *testing.F) {
 		if err := again.decode(frameOf(once.acks, once.entries...)); err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff(once.entries, again.entries, cmp.AllowUnexported(Ask{}, entry{}, summary{}, pastUsage{})); diff != "" {
+		if diff := cmp.Diff(once.entries, again.entries, cmp.AllowUnexported(Ask{}, entry{}, summary{}, windowState{})); diff != "" {
 			t.Fatalf("entries (-first +second):\n%s", diff)
 		}
 	})

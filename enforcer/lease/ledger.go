@@ -266,14 +266,14 @@ func (l *ledger) termEnd(now limit.Instant) limit.Instant {
 // their leases with a new owner.
 type summary struct {
 	used, leased limit.Amount
-	past         pastUsage // when used tokens leave a sliding window
+	past         windowState // when used tokens leave a sliding window
 }
 
 // summary returns the content to send.
 func (l *ledger) summary(now limit.Instant) summary {
 	l.expireLeases(now)
 	if l.rule != nil {
-		return summary{leased: l.leased.Add(l.params.Used(l.lapsed, now)), past: pastUsage{subWindowLeft: endsIn(l.params, now)}}
+		return summary{leased: l.leased.Add(l.params.Used(l.lapsed, now)), past: windowState{subWindowLeft: endsIn(l.params, now)}}
 	}
 	state := l.withoutCells(now)
 	return summary{l.params.Used(state, now), l.leased, pastUsageOf(l.params, state, now)}

@@ -8,9 +8,9 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -52,7 +52,7 @@ type Options struct {
 	MaxKeys int
 
 	// Room divides MaxKeys among namespaces and limits. Without it, all limits are equal.
-	Room *room.Plan
+	Room *memquota.Plan
 
 	// Wake makes the driver call Tick now. The node calls it when there is new work and the
 	// last Tick returned more than Interval. Wake may run under a lock, so it must not block
@@ -82,7 +82,7 @@ type Node struct {
 	maxKeys     int64
 	keepsLevels bool
 
-	ledgerRoom, holderRoom *room.Table
+	ledgerRoom, holderRoom *memquota.Table
 
 	shards       [shardCount]shard
 	ledgerCount  atomic.Int64  // in all shards
@@ -115,7 +115,7 @@ type Node struct {
 	unsent    []*peer // with an unfinished frame, or acknowledgements to send
 	sweeper   sweeper
 	received  frame
-	rows      []byte // reused for encoding
+	cells     []byte // reused for encoding
 	stats     Stats
 }
 

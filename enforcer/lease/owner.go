@@ -151,7 +151,7 @@ func (v *view) forgetUnneededAsks(now limit.Instant) {
 // counter of another node gets no answer: the sender asks again, and its view will have changed
 // by then.
 func (n *Node) receiveAsk(now limit.Instant, v *view, p *peer, e *entry, out Outbox) {
-	if len(e.rows) > 0 && (n.records == nil || n.records.Merge(now, p.Number, e.rows) != nil) {
+	if len(e.cells) > 0 && (n.records == nil || n.records.Merge(now, p.Number, e.cells) != nil) {
 		n.stats.Malformed++
 		return
 	}

@@ -17,10 +17,10 @@ import (
 // may lack. So a token stays leased until the owner's record has it.
 //
 // Lapsed are the tokens of leases that ended without a report. They count until the owner is sure that it has
-// all cells: some time has passed, and each node of the pool has sent its rows since.
+// all cells: some time has passed, and each node of the pool has sent its entries since.
 
-// maxAskRows is the room for cells in an Ask, in bytes.
-const maxAskRows = wire.MaxPayload - headerSize - 4*maxAcks - maxEntrySize - 2
+// maxAskCells is the room for cells in an Ask, in bytes.
+const maxAskCells = wire.MaxPayload - headerSize - 4*maxAcks - maxEntrySize - 2
 
 // ruleOf returns the rule of a counter with a record, or nil.
 func (n *Node) ruleOf(id estimate.ID) *record.Rule {
@@ -229,13 +229,13 @@ func (n *Node) writeAsk(now limit.Instant, p *peer, h *holder, out Outbox) (a As
 		a.requests, a.startDay, terms = h.rule.Params.Requests(), uint8(h.rule.Params.StartDay()), maxTermsSize
 	}
 	var fits bool
-	if n.rows, h.stamp, fits = n.records.AppendUndelivered(n.rows[:0], h.id.Key, maxAskRows-terms); !fits {
+	if n.cells, h.stamp, fits = n.records.AppendUndelivered(n.cells[:0], h.id.Key, maxAskCells-terms); !fits {
 		a.Settled, h.reported = min(a.Settled, reported), reported
 	}
-	if p.frame.entries > 0 && len(p.frame.buf)+len(n.rows)+2+maxEntrySize+terms > wire.MaxPayload {
+	if p.frame.entries > 0 && len(p.frame.buf)+len(n.cells)+2+maxEntrySize+terms > wire.MaxPayload {
 		n.send(p, out)
 	}
-	n.frameFor(p, out).recordedAsk(h.id, &a, n.rows)
+	n.frameFor(p, out).recordedAsk(h.id, &a, n.cells)
 	return a
 }
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/estimate"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -76,7 +76,7 @@ func (n *Node) full(total *atomic.Int64, inShard int) bool {
 }
 
 // makeRoom reports whether a shard can add a ledger of a limit.
-func (n *Node) makeRoom(now limit.Instant, sh *shard, k limit.Key, part *room.Limit) bool {
+func (n *Node) makeRoom(now limit.Instant, sh *shard, k limit.Key, part *memquota.Limit) bool {
 	if !n.full(&n.ledgerCount, sh.ledgers.len()) {
 		return true
 	}
@@ -92,17 +92,17 @@ func (n *Node) makeRoom(now limit.Instant, sh *shard, k limit.Key, part *room.Li
 // evict removes one ledger of the limits that have to give one up, and reports whether it found one. The ledger
 // with the smallest used part of its burst in a sample goes, or among equal ones the one that was used least
 // recently. Ledgers with leased tokens stay.
-func (n *Node) evict(now limit.Instant, sh *shard, k limit.Key, part *room.Limit) bool {
-	i := n.ledgerRoom.Victim(now, part, &room.Slots{
+func (n *Node) evict(now limit.Instant, sh *shard, k limit.Key, part *memquota.Limit) bool {
+	i := n.ledgerRoom.Victim(now, part, &memquota.Slots{
 		Len: sh.ledgers.slots, Key: k, Sample: evictionSample,
-		Limit: func(i int) *room.Limit {
+		Limit: func(i int) *memquota.Limit {
 			s := sh.ledgers.at(uint32(i))
-			if s.value.leased > 0 && !s.room.Deleted() {
+			if s.value.leased > 0 && !s.memory.Deleted() {
 				if s.value.expireLeases(now); s.value.leased > 0 {
 					return nil
 				}
 			}
-			return s.room
+			return s.memory
 		},
 		Worth: func(i int) float64 {
 			const perSecond = 1e-15 // less than any token
@@ -114,11 +114,11 @@ func (n *Node) evict(now limit.Instant, sh *shard, k limit.Key, part *room.Limit
 		return false
 	}
 	victim := sh.ledgers.at(uint32(i))
-	if victim.value.rule == nil && !victim.room.Deleted() {
+	if victim.value.rule == nil && !victim.memory.Deleted() {
 		sh.evicted++
 	}
 	if victim.value.usedPart(now) > 0 {
-		victim.room.NoteLost(now)
+		victim.memory.NoteLost(now)
 	}
 	sh.ledgers.remove(victim.key)
 	return true

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/keyindex"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -25,9 +25,9 @@ type table[T any] struct {
 
 // slot is the place of one value. A free slot has a zero key.
 type slot[T any] struct {
-	key   limit.Key
-	room  *room.Limit
-	value T
+	key    limit.Key
+	memory *memquota.Limit
+	value  T
 }
 
 func (t *table[T]) len() int { return t.index.Len() }
@@ -45,7 +45,7 @@ func (t *table[T]) find(k limit.Key) *T {
 }
 
 // add adds the zero value for a new key, whose limit has a part of the table.
-func (t *table[T]) add(k limit.Key, part *room.Limit) *T {
+func (t *table[T]) add(k limit.Key, part *memquota.Limit) *T {
 	i := uint32(t.slots)
 	if n := len(t.free); n > 0 {
 		i, t.free = t.free[n-1], t.free[:n-1]
@@ -57,7 +57,7 @@ func (t *table[T]) add(k limit.Key, part *room.Limit) *T {
 	}
 	s := t.at(i)
 	s.key = k
-	s.room = part
+	s.memory = part
 	t.index.Add(k, int(i))
 	part.Add(1)
 	t.added++
@@ -72,7 +72,7 @@ func (t *table[T]) remove(k limit.Key) {
 	}
 	t.index.Remove(k, i)
 	s := t.at(uint32(i))
-	s.room.Add(-1)
+	s.memory.Add(-1)
 	*s = slot[T]{}
 	t.free = append(t.free, uint32(i))
 	t.count(-1)
@@ -88,7 +88,7 @@ func (t *table[T]) count(n int64) {
 func (t *table[T]) clear() {
 	for i := range uint32(t.slots) {
 		if s := t.at(i); !s.key.IsZero() {
-			s.room.Add(-1)
+			s.memory.Add(-1)
 		}
 	}
 	t.count(-int64(t.len()))

@@ -8,7 +8,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer"
 	"github.com/sluice-dev/sluice/enforcer/expression"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/claims"
+	"github.com/sluice-dev/sluice/enforcer/internal/payload/claims"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 

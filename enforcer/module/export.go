@@ -36,7 +36,7 @@ import (
 	"unsafe"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -52,7 +52,7 @@ func newProcess() *process {
 		enabled: func(l slog.Level) bool { return bool(C.log_enabled(levelOf(l))) },
 		write:   func(l slog.Level, text string) { C.log_text(levelOf(l), viewOf(text)) },
 	})}
-	guard.OnPanic(p.fail)
+	panics.OnPanic(p.fail)
 	return p
 }
 
@@ -195,7 +195,7 @@ func sluiceResume(s *C.stream, event C.uint64_t) (result C.int) {
 //
 //export sluiceAbandon
 func sluiceAbandon(s *C.stream) {
-	defer guard.Recover()
+	defer panics.Recover()
 	w := unpause(s)
 	w.by.Cancel(&w.InlineCall)
 	w.dropRedirect()
@@ -263,7 +263,7 @@ func recoverTo(result *C.int, config *settings, s *C.stream) {
 	if s.waiting != 0 {
 		unpause(s)
 	}
-	host.fail(guard.ErrorOf(reason))
+	host.fail(panics.ErrorOf(reason))
 	*result = undecided(config, s)
 }
 
@@ -310,7 +310,7 @@ func takeHeld(s *C.stream) *held {
 //
 //export sluiceEnd
 func sluiceEnd(filter unsafe.Pointer, s *C.stream) C.bool {
-	defer guard.Recover()
+	defer panics.Recover()
 	if filter == nil {
 		return C.bool(takeHeld(s).end(nil))
 	}
@@ -321,7 +321,7 @@ func sluiceEnd(filter unsafe.Pointer, s *C.stream) C.bool {
 //
 //export sluiceRedirect
 func sluiceRedirect(filter unsafe.Pointer, s *C.stream) {
-	defer guard.Recover()
+	defer panics.Recover()
 	r := &redirected{held: takeHeld(s), replacesQuota: bool(s.replaces_quota)}
 	for _, id := range s.counted[:s.n_counted] {
 		r.counted = append(r.counted, uint32(id))

@@ -24,7 +24,7 @@ import (
 	"unsafe"
 
 	core "github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 func heldOf(s *C.stream) *held { return cgo.Handle(s.held).Value().(*held) }
@@ -33,7 +33,7 @@ func heldOf(s *C.stream) *held { return cgo.Handle(s.held).Value().(*held) }
 //
 //export sluicePrepareRequest
 func sluicePrepareRequest(filter unsafe.Pointer, s *C.stream) {
-	defer guard.Recover()
+	defer panics.Recover()
 	h := heldOf(s)
 	if h.download.AsksForUsage() {
 		C.set_header(filter, viewOf("accept-encoding"), viewOf("identity"))

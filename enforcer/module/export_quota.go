@@ -16,7 +16,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 )
 
@@ -27,7 +27,7 @@ const _ uint = C.max_fields - quotafields.MaxFields - 1
 //
 //export sluiceDropProviderQuota
 func sluiceDropProviderQuota(filter unsafe.Pointer) {
-	defer guard.Recover()
+	defer panics.Recover()
 	fields := make([]C.field, C.count_response_headers(filter))
 	if len(fields) == 0 || !C.list_response_headers(filter, &fields[0]) {
 		return

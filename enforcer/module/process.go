@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/internal/version"
 )
 
@@ -81,7 +81,7 @@ func (p *process) add(filter *settings) error {
 	p.settings, p.filters, p.stop, p.stopped = s, 1, stop, make(chan struct{})
 	go func() {
 		defer close(p.stopped)
-		defer guard.Recover()
+		defer panics.Recover()
 		p.supervise(ctx, s, e)
 	}()
 	p.awaitReady()
@@ -169,7 +169,7 @@ func (p *process) run(ctx context.Context, e *enforcer.Enforcer) error {
 	p.failure.Store(&cancel)
 	done := make(chan error, 1)
 	go func() {
-		defer guard.Recover()
+		defer panics.Recover()
 		done <- e.Run(running)
 	}()
 	p.current.Store(e.Inline())

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/internal/testkit/enforcertest"
 	"github.com/sluice-dev/sluice/internal/testkit/wait"
 )
@@ -78,7 +78,7 @@ func TestFiltersShareOneEnforcer(t *testing.T) {
 func TestAFailedEnforcerStartsAgain(t *testing.T) {
 	enforcertest.InMemory(t, func(t *testing.T) {
 		p, s := newTestProcess(t)
-		guard.OnPanic(p.fail)
+		panics.OnPanic(p.fail)
 		if err := p.add(s); err != nil {
 			t.Fatal(err)
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -75,7 +75,7 @@ func (p *parking) park(r *redirected) (token string) {
 	}
 	p.byToken[token] = r
 	p.size.Add(1)
-	r.expiry = time.AfterFunc(claimTime, guard.Func(func() {
+	r.expiry = time.AfterFunc(claimTime, panics.Func(func() {
 		if p.claim(token) != nil {
 			r.held.end(nil)
 		}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // waiter resumes a request when another enforcer has answered, or when a timeout has passed. Additional
@@ -42,7 +42,7 @@ func (w *waiter) pause(timeout time.Duration, resume func(late bool)) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.resume = resume
-	w.timer = time.AfterFunc(timeout, guard.Func(func() { w.wake(true) }))
+	w.timer = time.AfterFunc(timeout, panics.Func(func() { w.wake(true) }))
 	if w.woken {
 		resume(false)
 	}

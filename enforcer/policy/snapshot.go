@@ -4,7 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/expression"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/capability"
@@ -23,7 +23,7 @@ type Snapshot struct {
 	Meters []Meter
 
 	// Queues has the limits at which requests may wait for a slot or for tokens, by Meter.Limit.
-	Queues map[uint64]waiting.Rule
+	Queues map[uint64]queueing.Rule
 
 	// BodyReaders has the limits that read the body of a request, by Meter.Limit.
 	BodyReaders map[uint64]*CompiledLimit

@@ -7,7 +7,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -55,15 +55,15 @@ func (l *Limit) sharesRateWithWait() bool {
 func (l *Limit) QueuesForSharedRate() bool { return l.sharesRateWithWait() && l.waits() }
 
 // rule returns the compiled form. An invalid upTo becomes 0; checkWait reports it.
-func (w *Wait) rule() waiting.Rule {
+func (w *Wait) rule() queueing.Rule {
 	upTo, _, _ := ParsePer(w.UpTo)
-	return waiting.Rule{UpTo: upTo, Requests: int(cmp.Or(w.Requests, DefaultWaiting))}
+	return queueing.Rule{UpTo: upTo, Requests: int(cmp.Or(w.Requests, DefaultWaiting))}
 }
 
 // ShadowQueue is the queue of a limit in mode Shadow. No request waits in it, but the limit counts as admitted what the
 // queue would have served.
 type ShadowQueue struct {
-	waiting.Rule
+	queueing.Rule
 
 	// Params are those that the policy states. The Meter has a larger bucket.
 	Params decide.Params
@@ -98,7 +98,7 @@ func (s *Snapshot) addQueue(id uint64, l *Limit) {
 		return
 	}
 	if s.Queues == nil {
-		s.Queues = map[uint64]waiting.Rule{}
+		s.Queues = map[uint64]queueing.Rule{}
 	}
 	s.Queues[id] = l.Wait.rule()
 }

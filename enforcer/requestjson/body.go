@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/jsonbody"
+	"github.com/sluice-dev/sluice/enforcer/internal/payload/jsonbody"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 

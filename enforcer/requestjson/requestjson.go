@@ -19,7 +19,7 @@ import (
 
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/claims"
+	"github.com/sluice-dev/sluice/enforcer/internal/payload/claims"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"

@@ -58,8 +58,8 @@ func (ms moves) releasedNames(text string) string {
 
 var typeChange = regexp.MustCompile(`^\./([^.]+)\..*: changed from (.*) to (.*)$`)
 
-// internalFolders matches the folders between internal and a package. Other modules cannot name such a package.
-var internalFolders = regexp.MustCompile(`/internal/(\w+/)+`)
+// internalPackage matches the path of a package that other modules cannot name, so they do not notice if it moves.
+var internalPackage = regexp.MustCompile(regexp.QuoteMeta(module) + `(/\w+)*/internal(/\w+)+`)
 
 // explains reports whether a message of apidiff is only about the new location of moved types, or of internal packages.
 func (ms moves) explains(message string) bool {
@@ -70,7 +70,7 @@ func (ms moves) explains(message string) bool {
 	// Apidiff omits the path of the package that the message is about.
 	relative := strings.NewReplacer(module+"/"+parts[1]+".", "").Replace
 	from, to := parts[2], relative(ms.releasedNames(parts[3]))
-	if ungrouped := internalFolders.ReplaceAllString(to, "/internal/"); to != from && ungrouped == internalFolders.ReplaceAllString(from, "/internal/") {
+	if to != from && internalPackage.ReplaceAllString(to, "internal") == internalPackage.ReplaceAllString(from, "internal") {
 		return true
 	}
 	for _, m := range ms {

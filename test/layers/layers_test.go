@@ -20,70 +20,41 @@ import (
 
 const module = "github.com/sluice-dev/sluice/"
 
-// row is one layer. A package may import only packages of lower rows. A path that ends in "/..." is a group: it matches
-// a package and all below it, and these may import each other.
-type row struct {
-	packages []string
-	reason   string
+// floor is one layer. A package may import those of its own group, and those on lower floors.
+type floor struct {
+	reason string
+	groups []string // each lists packages, and includes those below them unless another group is more specific
 }
 
-// rows are the layers, lowest first.
-var rows = []row{
-	{[]string{"internal/textfile", "internal/plot", "internal/headers", "internal/maxwait", "internal/hook", "internal/table", "internal/denial"}, "rules that several programs share need no type of Sluice"},
-	{[]string{"internal/network"}, "tests replace the network of clients and enforcers alike"},
-	{[]string{"internal/table/tablefile"}, "enforcers and the plugin read a table's file alike"},
-	{[]string{"api/v1alpha1", "api/limits/v1", "config/crd"}, "clients of the API must not need the dependencies of the operator"},
-	{[]string{"client/..."}, "programs that ask for limits must not need the enforcer"},
-
-	// The core.
-	{[]string{"enforcer/limit", "enforcer/gossipkey"}, "basic types that all other packages use"},
-	{[]string{"enforcer/request", "enforcer/decide", "enforcer/ring"}, "requests, arithmetic and owners do not depend on each other"},
-	{[]string{"enforcer/internal/process/timezone"}, "policies and records find the same zone for a name"},
-	{[]string{"enforcer/internal/sharing/...", "internal/ratelimit", "internal/canonical"}, "sharing uses counters, not requests or policies"},
-	{[]string{"enforcer/expression"}, "expressions read only requests"},
-	{[]string{"internal/capability"}, "all programs compare limits and front ends alike"},
-	{[]string{"enforcer/policy"}, "a document compiles in the manager and in an enforcer"},
-	{[]string{"enforcer/match", "enforcer/account"}, "selecting the counters of a request is separate from storing them"},
-	{[]string{"enforcer/gossip", "enforcer/lease"}, "the two protocols for counters do not know each other"},
-	{[]string{"enforcer/hold", "enforcer/internal/sharing/tally"}, "holds and tallies see the pool as exact sharing does"},
-	{[]string{"enforcer/internal/core/..."}, "the parts of the engine do not know it"},
-	{[]string{"enforcer/engine"}, "one node, without I/O"},
-
-	// The edges of an enforcer.
-	{[]string{"enforcer/internal/process/...", "internal/heap", "internal/logging", "internal/version"}, "the clock, files and panics concern every edge"},
-	{[]string{"enforcer/internal/frontend/jsonscan"}, "all readers of usage split JSON alike"},
-	{[]string{"enforcer/internal/frontend/jsonbody", "enforcer/internal/frontend/claims", "internal/accesslog"}, "readers of requests need no server"},
-	{[]string{"enforcer/requestjson"}, "JSON format of a request"},
-	{[]string{"internal/testfile"}, "the format of a test does not depend on how it runs"},
-	{
-		[]string{
-			"enforcer/report", "enforcer/discovery", "enforcer/assemble", "enforcer/backup", "enforcer/configmap",
-			"enforcer/quotafields", "enforcer/inspect", "enforcer/jsonhttp",
-		},
-		"formats that enforcers share with other programs",
-	},
-	{[]string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "controllers/..."}, "servers and controllers do not import each other"},
-	{[]string{"enforcer/internal/frontend/...", "enforcer/internal/policies/...", "enforcer/internal/storage/..."}, "calls, policies and stored counts meet only in the engine"},
-	{[]string{"enforcer/internal/cluster/..."}, "a node remembers its peers beside its policies"},
-	{[]string{"enforcer/internal/inspection/..."}, "describes all other groups to operators"},
-	{[]string{"enforcer/internal/sim/..."}, "simulations assemble enforcers from the real parts"},
-	{[]string{"enforcer", "enforcer/files", "enforcer/tableload"}, "connects the edges with one engine, or reads policies, reaches a database and answers requests like it"},
-	{[]string{"enforcer/module"}, "a program: an enforcer inside Envoy"},
-
-	// The plugin, tools and tests.
-	{[]string{"internal/nginxconf"}, "the syntax of nginx does not depend on limits"},
-	{[]string{"internal/importer", "internal/replay"}, "translating limits does not depend on running a log through them"},
-	{[]string{"internal/suggest"}, "describes a log as a replay does"},
-	{[]string{"internal/replay/page"}, "shows the result of a replay or a suggestion in a browser"},
-	{[]string{"plugin"}, "a client of enforcers"},
-	{[]string{"internal/testkit/..."}, "the product does not import the support for tests"},
-	{[]string{"enforcer/internal/sim/robustness/..."}, "the checker of histories judges stalls as other tests do"},
-	{[]string{"test/frontends"}, "one table of behaviour, for a test and for the check with a real Envoy"},
-	{[]string{"cmd/...", "hack/...", "test/...", "enforcer/internal/sim/robustness/processes"}, "programs and tests"},
-	{[]string{"enforcer/share"}, "deprecated names are only for other modules"},
+// floors are the layers, lowest first.
+var floors = []floor{
+	{"rules and types that several programs share need no other part of Sluice", []string{
+		"api", "config/crd", "internal/textfile internal/table", "internal/plot", "internal/headers", "internal/maxwait", "internal/hook",
+		"internal/denial", "internal/network", "internal/heap", "internal/logging", "internal/version",
+	}},
+	{"programs that ask for limits must not need the enforcer", []string{"client"}},
+	{"requests, arithmetic and owners are plain values", []string{
+		"enforcer/limit enforcer/request enforcer/decide enforcer/ring enforcer/gossipkey internal/canonical internal/ratelimit",
+	}},
+	{"time zones, files and panics concern every group", []string{"enforcer/internal/process"}},
+	{"sharing uses counters, not policies", []string{"enforcer/internal/sharing enforcer/account enforcer/gossip enforcer/lease enforcer/hold"}},
+	{"a policy compiles in the manager and in an enforcer", []string{"enforcer/expression enforcer/policy enforcer/match internal/capability"}},
+	{"the engine is one node, without I/O", []string{"enforcer/engine enforcer/internal/names"}},
+	{"formats that enforcers share with other programs need no server", []string{
+		"enforcer/internal/payload enforcer/requestjson enforcer/report enforcer/inspect internal/testfile",
+		"enforcer/discovery", "enforcer/assemble", "enforcer/backup", "enforcer/configmap", "enforcer/quotafields", "enforcer/jsonhttp", "internal/accesslog",
+	}},
+	{"servers and controllers do not import each other", []string{"enforcer/rls", "enforcer/httpcheck", "enforcer/admin", "controllers"}},
+	{"calls, policies and stored counts meet only in the engine", []string{"enforcer/internal/frontend", "enforcer/internal/policies", "enforcer/internal/storage"}},
+	{"a node remembers its peers beside its policies", []string{"enforcer/internal/cluster"}},
+	{"inspection describes all other groups to operators", []string{"enforcer/internal/inspection"}},
+	{"these connect the groups with an engine", []string{"enforcer", "enforcer/files", "enforcer/tableload"}},
+	{"the plugin is a client of enforcers", []string{"plugin internal/replay internal/suggest"}},
+	{"the product does not import simulations or the support for tests", []string{"internal/testkit enforcer/internal/sim test/frontends"}},
+	{"nothing imports programs, tests or deprecated names", []string{"cmd", "hack", "test", "enforcer/module", "enforcer/share"}},
 }
 
-// only restricts the imports of a package further than its row.
+// only restricts the imports of a package further than its floor.
 var only = []struct {
 	importer string
 	allowed  []string
@@ -105,7 +76,7 @@ var only = []struct {
 	{"cmd/kubectl-sluice", []string{"enforcer/requestjson", "internal/version", "plugin"}, "main only: flags, Options, Run"},
 	{
 		"plugin",
-		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/capability", "internal/denial", "internal/importer", "internal/ratelimit", "internal/replay", "internal/replay/page", "internal/suggest", "internal/testfile", "internal/textfile"},
+		[]string{"api/v1alpha1", "enforcer/assemble", "enforcer/backup", "enforcer/expression", "enforcer/files", "enforcer/inspect", "enforcer/policy", "enforcer/report", "enforcer/request", "enforcer/tableload", "internal/table", "internal/table/tablefile", "internal/accesslog", "internal/capability", "internal/denial", "plugin/internal/importer", "internal/ratelimit", "internal/replay", "plugin/internal/page", "internal/suggest", "internal/testfile", "internal/textfile"},
 		"the plugin uses the answers of enforcers, not their implementation",
 	},
 	{"cmd/manager", []string{"api/v1alpha1", "controllers", "enforcer/discovery", "internal/heap", "internal/logging", "internal/version"}, "main only: flags, wiring, start"},
@@ -117,7 +88,7 @@ var only = []struct {
 // one process with virtual time, and a seed determines the result.
 var pure = []string{
 	"enforcer/limit", "enforcer/request", "enforcer/expression", "enforcer/policy", "enforcer/decide", "enforcer/ring", "enforcer/internal/sharing/...",
-	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/core/...", "enforcer/engine",
+	"enforcer/match", "enforcer/account", "enforcer/gossip", "enforcer/lease", "enforcer/hold", "enforcer/internal/names", "enforcer/engine/...",
 	"internal/canonical", "internal/capability", "internal/hook", "internal/table",
 }
 
@@ -131,27 +102,50 @@ type pkg struct {
 	Dir        string
 	GoFiles    []string
 	Imports    []string
+
+	TestGoFiles, XTestGoFiles []string
 }
 
 func (p pkg) name() string { return strings.TrimPrefix(p.ImportPath, module) }
 
-func TestPackagesImportOnlyFromLowerRows(t *testing.T) {
-	programs, _ := rowOf("cmd") // which are no groups
+func TestPackagesImportOnlyFromLowerFloors(t *testing.T) {
 	for _, p := range list(t) {
-		from, group := rowOf(p.name())
+		from, group := floorOf(p.name())
 		if from < 0 {
-			t.Errorf("%s is in no row: add it to rows in this test, with a reason", p.name())
+			t.Errorf("%s is on no floor: add it to floors in this test", p.name())
 			continue
 		}
 		for _, imported := range ours(p) {
-			to, itsGroup := rowOf(imported)
+			to, itsGroup := floorOf(imported)
 			switch {
-			case to < 0 || to < from || group == itsGroup && from < programs || sameTree(p.name(), imported):
+			case to < from || group == itsGroup:
 			case to == from:
-				t.Errorf("%s imports %s of its own row: %s", p.name(), imported, rows[from].reason)
+				t.Errorf("%s imports %s of another group on its floor: %s", p.name(), imported, floors[from].reason)
 			default:
-				t.Errorf("%s imports %s of a higher row: %s", p.name(), imported, rows[to].reason)
+				t.Errorf("%s imports %s of a higher floor: %s", p.name(), imported, floors[to].reason)
 			}
+		}
+	}
+}
+
+func TestAnInternalPackageHasTestsAndLivesBelowItsOnlyUser(t *testing.T) {
+	packages := list(t)
+	users := map[string][]string{}
+	for _, p := range packages {
+		for _, imported := range ours(p) {
+			users[imported] = append(users[imported], p.name())
+		}
+	}
+	support, _ := floorOf("internal/testkit")
+	for _, p := range packages {
+		if floor, _ := floorOf(p.name()); floor >= support || !strings.Contains(p.ImportPath, "/internal/") {
+			continue
+		}
+		if all := users[p.name()]; len(all) == 1 && !strings.HasPrefix(p.name(), all[0]+"/") {
+			t.Errorf("only %s uses %s: move it below that package", all[0], p.name())
+		}
+		if len(p.TestGoFiles)+len(p.XTestGoFiles) == 0 {
+			t.Errorf("%s has no tests: write some, or fold it into the package whose state it shares", p.name())
 		}
 	}
 }
@@ -213,12 +207,12 @@ func checkPureFile(t *testing.T, path string) {
 	})
 }
 
-// An enforcer inside Envoy must not end that process, so package guard handles the panics of all
+// An enforcer inside Envoy must not end that process, so package panics handles the panics of all
 // goroutines.
 func TestGoroutinesAreGuarded(t *testing.T) {
 	guarded := 0
 	for _, p := range list(t) {
-		if !strings.HasPrefix(p.name(), "enforcer") || strings.HasPrefix(p.name(), "enforcer/internal/sim") || p.name() == "enforcer/internal/process/guard" {
+		if !strings.HasPrefix(p.name(), "enforcer") || strings.HasPrefix(p.name(), "enforcer/internal/sim") || p.name() == "enforcer/internal/process/panics" {
 			continue
 		}
 		for _, file := range p.GoFiles {
@@ -230,7 +224,7 @@ func TestGoroutinesAreGuarded(t *testing.T) {
 	}
 }
 
-// checkGuards reports goroutines that do not use package guard, and returns the number of the others.
+// checkGuards reports goroutines that do not use package panics, and returns the number of the others.
 func checkGuards(t *testing.T, path string) (guarded int) {
 	t.Helper()
 	files := token.NewFileSet()
@@ -242,10 +236,10 @@ func checkGuards(t *testing.T, path string) (guarded int) {
 		if !startsGoroutine(n) {
 			return true
 		}
-		if usesPackage(n, "guard") {
+		if usesPackage(n, "panics") {
 			guarded++
 		} else {
-			t.Errorf("%s starts a goroutine: begin it with defer guard.Recover(), or wrap its function in guard.Func", files.Position(n.Pos()))
+			t.Errorf("%s starts a goroutine: begin it with defer panics.Recover(), or wrap its function in panics.Func", files.Position(n.Pos()))
 		}
 		return false
 	})
@@ -278,7 +272,7 @@ func usesPackage(n ast.Node, name string) (found bool) {
 // list returns the packages of this module that have non-test Go files.
 func list(t *testing.T) []pkg {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Dir,GoFiles,Imports", module+"...")
+	cmd := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Dir,GoFiles,Imports,TestGoFiles,XTestGoFiles", module+"...")
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
@@ -312,26 +306,26 @@ func ours(p pkg) []string {
 	return names
 }
 
-// rowOf returns the most specific pattern for a package, and its row or -1.
-func rowOf(name string) (found int, best string) {
-	found, longest := -1, 0
-	for i, r := range rows {
-		for _, pattern := range r.packages {
-			if n := len(strings.TrimSuffix(pattern, "/...")); matches(pattern, name) && n > longest {
-				found, best, longest = i, pattern, n
+// floorOf returns the group with the most specific path for a package, and its floor or -1.
+func floorOf(name string) (found int, group string) {
+	found = -1
+	longest := 0
+	for i, f := range floors {
+		for _, g := range f.groups {
+			for path := range strings.FieldsSeq(g) {
+				isBelow := path != "enforcer" && strings.HasPrefix(name, path+"/") // each of the enforcer's groups has its own floor
+				if (name == path || isBelow) && len(path) > longest {
+					found = i
+					group = g
+					longest = len(path)
+				}
 			}
 		}
 	}
-	return found, best
+	return found, group
 }
 
 func matches(pattern, name string) bool {
 	prefix, below := strings.CutSuffix(pattern, "/...")
 	return name == prefix || below && strings.HasPrefix(name, prefix+"/")
-}
-
-// sameTree reports whether one package is in a folder below the other. Such packages may import
-// each other.
-func sameTree(a, b string) bool {
-	return strings.HasPrefix(a, b+"/") || strings.HasPrefix(b, a+"/")
 }

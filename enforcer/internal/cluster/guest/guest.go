@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/names"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/internal/denial"
@@ -206,7 +206,7 @@ func (g *Guest) Flush() {
 	q := question{Guest: g.opts.State(), Usage: g.backlog.take(g.opts.Usage), Names: g.names.next(true), Denials: g.takeDenials()}
 	q.Received = q.Document
 	sent := make(chan error, 1)
-	go guard.Func(func() { sent <- g.opts.Send(host, q.encode()) })()
+	go panics.Func(func() { sent <- g.opts.Send(host, q.encode()) })()
 	var err error
 	select {
 	case err = <-sent:

@@ -3,7 +3,7 @@ package guest
 import (
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/core/names"
+	"github.com/sluice-dev/sluice/enforcer/internal/names"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 

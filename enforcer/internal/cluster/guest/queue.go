@@ -1,20 +1,20 @@
 package guest
 
 import (
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// QueueUsage has the counters of a waiting.Stats. It is immutable.
+// QueueUsage has the counters of a queueing.Stats. It is immutable.
 type QueueUsage struct {
-	Ended        [waiting.Ends]int64        `json:"ended,omitzero"`
-	Waits        [len(waiting.Bounds)]int64 `json:"waits,omitzero"`
-	WaitTime     int64                      `json:"waitTime,omitempty"` // in nanoseconds
-	CouldNotWait int64                      `json:"couldNotWait,omitempty"`
+	Ended        [queueing.Ends]int64        `json:"ended,omitzero"`
+	Waits        [len(queueing.Bounds)]int64 `json:"waits,omitzero"`
+	WaitTime     int64                       `json:"waitTime,omitempty"` // in nanoseconds
+	CouldNotWait int64                       `json:"couldNotWait,omitempty"`
 }
 
 // QueueUsageOf returns the counters of a queue.
-func QueueUsageOf(s *waiting.Stats) *QueueUsage {
+func QueueUsageOf(s *queueing.Stats) *QueueUsage {
 	q := &QueueUsage{WaitTime: int64(s.WaitTime), CouldNotWait: int64(s.CouldNotWait)}
 	for i, n := range s.Ended {
 		q.Ended[i] = int64(n)
@@ -51,7 +51,7 @@ func combineQueues(a, b *QueueUsage, f func(a, b int64) int64) *QueueUsage {
 }
 
 // AddTo adds the counters to those of a queue. Q may be nil.
-func (q *QueueUsage) AddTo(s *waiting.Stats) {
+func (q *QueueUsage) AddTo(s *queueing.Stats) {
 	if q == nil {
 		return
 	}

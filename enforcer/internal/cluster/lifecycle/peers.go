@@ -9,7 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // GossipPort is the name of the port for messages between enforcers, in the pool's
@@ -33,7 +33,7 @@ func (p *Peers) Watch(ctx context.Context, changed func([]discovery.Endpoint)) e
 		changed(saved)
 	}
 	timeout := time.AfterFunc(PeersTimeout, func() {
-		defer guard.Recover()
+		defer panics.Recover()
 		p.Log.Warn("the list of peers has not arrived yet; starting with those of the last run", "peers", len(saved))
 		p.Views.Release(nil)
 	})

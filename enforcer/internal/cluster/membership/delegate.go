@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // meta is the metadata that an enforcer announces to all others. The first byte is set if it
@@ -68,7 +68,7 @@ func (d *delegate) NotifyUpdate(n *memberlist.Node) { d.update(n, true) }
 func (d *delegate) NotifyLeave(n *memberlist.Node) { d.update(n, false) }
 
 func (d *delegate) update(n *memberlist.Node, alive bool) {
-	defer guard.Recover()
+	defer panics.Recover()
 	d.m.mu.Lock()
 	d.m.roster.update(n.Name, addressOf(n), alive, decodeMeta(n.Meta), time.Now())
 	d.m.mu.Unlock()
@@ -77,7 +77,7 @@ func (d *delegate) update(n *memberlist.Node, alive bool) {
 
 // NotifyConflict implements memberlist.ConflictDelegate.
 func (d *delegate) NotifyConflict(existing, other *memberlist.Node) {
-	defer guard.Recover()
+	defer panics.Recover()
 	now := time.Now()
 	d.m.mu.Lock()
 	err := d.m.conflicts.observe(existing.Name, addressOf(existing), addressOf(other), now)
@@ -93,7 +93,7 @@ func (d *delegate) NotifyConflict(existing, other *memberlist.Node) {
 
 // NodeMeta implements memberlist.Delegate.
 func (d *delegate) NodeMeta(int) []byte {
-	defer guard.Recover()
+	defer panics.Recover()
 	d.m.mu.Lock()
 	defer d.m.mu.Unlock()
 	return d.m.roster.self.encode(d.m.pad)
@@ -101,7 +101,7 @@ func (d *delegate) NodeMeta(int) []byte {
 
 // NotifyMsg implements memberlist.Delegate. Send uses streams, so the message is not reused.
 func (d *delegate) NotifyMsg(message []byte) {
-	defer guard.Recover()
+	defer panics.Recover()
 	d.m.opts.Message(message)
 }
 

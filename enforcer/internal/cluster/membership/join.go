@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 const (
@@ -163,7 +163,7 @@ func join(list *memberlist.Memberlist, targets []seed) {
 		for _, a := range target.addrs {
 			addrs = append(addrs, a.String())
 		}
-		all.Go(guard.Func(func() { _, _ = list.Join(addrs) })) // memberlist logs the errors
+		all.Go(panics.Func(func() { _, _ = list.Join(addrs) })) // memberlist logs the errors
 	}
 	all.Wait()
 }
@@ -181,7 +181,7 @@ func (m *Membership) lookup(ctx context.Context, seeds []seed) {
 		}
 		slots <- struct{}{}
 		all.Go(func() {
-			defer guard.Recover()
+			defer panics.Recover()
 			defer func() { <-slots }()
 			found, err := m.opts.Lookup(ctx, "ip", seeds[i].host)
 			if err != nil || len(found) == 0 {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // Leave announces that this enforcer will stop, so the others see it as Leaving. It keeps
@@ -75,7 +75,7 @@ func (m *Membership) broadcast(ctx context.Context, send func(*memberlist.Member
 	}
 	done := make(chan error, 1)
 	go func() {
-		defer guard.Recover()
+		defer panics.Recover()
 		<-m.listToken
 		defer signal(m.listToken)
 		if m.list == nil {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // Link transports the messages of membership. It authenticates and encrypts, so everything it
@@ -83,14 +83,14 @@ func adapt[P Packet](link Link[P], self netip.AddrPort) transport {
 // startReading passes the datagrams and streams of the link to memberlist, until Shutdown.
 func (a *adapter[P]) startReading() {
 	a.pumps.Go(func() {
-		defer guard.Recover()
+		defer panics.Recover()
 		pump(a.ctx, a.link.Packets(), a.packets, func(p P) *memberlist.Packet {
 			from := packet(p)
 			return &memberlist.Packet{Buf: from.Data, From: net.UDPAddrFromAddrPort(from.From), Timestamp: from.At}
 		})
 	})
 	a.pumps.Go(func() {
-		defer guard.Recover()
+		defer panics.Recover()
 		pump(a.ctx, a.link.Streams(), a.streams, a.closeOnShutdown)
 	})
 }
@@ -143,7 +143,7 @@ func (a *adapter[P]) DialTimeout(address string, timeout time.Duration) (net.Con
 
 // closeOnShutdown makes Shutdown close a stream, so that no reader waits for its deadline.
 func (a *adapter[P]) closeOnShutdown(c net.Conn) net.Conn {
-	return &stream{Conn: c, keepOpen: context.AfterFunc(a.ctx, guard.Func(func() { _ = c.Close() }))}
+	return &stream{Conn: c, keepOpen: context.AfterFunc(a.ctx, panics.Func(func() { _ = c.Close() }))}
 }
 
 type stream struct {

@@ -24,7 +24,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 const (
@@ -180,11 +180,11 @@ func (m *Membership) Run(ctx context.Context) error {
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(m.ctx, guard.Func(cancel))()
+	defer context.AfterFunc(m.ctx, panics.Func(cancel))()
 	tasks, ctx := errgroup.WithContext(ctx)
 	if m.opts.Source != nil {
 		tasks.Go(func() error {
-			defer guard.Recover()
+			defer panics.Recover()
 			if err := m.opts.Source.Watch(ctx, m.setSeeds); err != nil {
 				return fmt.Errorf("membership: the source of peers: %w", err)
 			}
@@ -192,7 +192,7 @@ func (m *Membership) Run(ctx context.Context) error {
 		})
 	}
 	tasks.Go(func() error {
-		defer guard.Recover()
+		defer panics.Recover()
 		self := m.ownAddress(ctx)
 		if ctx.Err() != nil {
 			return nil
@@ -202,7 +202,7 @@ func (m *Membership) Run(ctx context.Context) error {
 			return fmt.Errorf("membership: %w", err)
 		}
 		tasks.Go(func() error {
-			defer guard.Recover()
+			defer panics.Recover()
 			m.rejoin(ctx, list)
 			return nil
 		})

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/gossipkey"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // renewalTime is how long the key of a replaced secret still opens messages. Pods see a change of a
@@ -36,7 +36,7 @@ func OpenDerived(path string, log *slog.Logger) (*File, error) {
 			if forget != nil {
 				forget.Stop()
 			}
-			forget = time.AfterFunc(renewalTime, guard.Func(func() { _ = f.ring.Set([]gossipkey.Key{key}) })) // one key is valid
+			forget = time.AfterFunc(renewalTime, panics.Func(func() { _ = f.ring.Set([]gossipkey.Key{key}) })) // one key is valid
 			return []gossipkey.Key{key, old[0]}, err
 		}
 	}

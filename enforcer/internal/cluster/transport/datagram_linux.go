@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// datagrams reads and writes the socket with raw system calls, for the reason that package gate gives for its
+// datagrams reads and writes the socket with raw system calls, for the reason that package overload gives for its
 // connections. Waiting and deadlines still use the runtime's poller.
 type datagrams struct {
 	conn *net.UDPConn

@@ -12,7 +12,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 const (
@@ -73,7 +73,7 @@ func newDriver(t *Transport, linkCtx context.Context) *driver {
 
 // run drives the node until ctx ends or the socket fails.
 func (d *driver) run(ctx context.Context) error {
-	defer context.AfterFunc(ctx, guard.Func(d.interrupt))()
+	defer context.AfterFunc(ctx, panics.Func(d.interrupt))()
 	defer d.timer.Stop()
 	for ctx.Err() == nil {
 		runtime.Gosched()
@@ -260,7 +260,7 @@ func (d *driver) Send(to string, frame []byte) {
 	default:
 		if p.link == nil {
 			p.link = newLink(d.Transport, p.address)
-			d.streams.Go(guard.Func(func() { p.link.run(d.linkCtx) }))
+			d.streams.Go(panics.Func(func() { p.link.run(d.linkCtx) }))
 		}
 		if !p.link.enqueue(frame) {
 			d.counters.drop(queueFull)
@@ -281,7 +281,7 @@ func (d *driver) setPeers(list []string) {
 // closeLinks closes the links after they have sent their queues. After flushTime it calls
 // disconnect, which closes them at once.
 func (d *driver) closeLinks(disconnect func()) {
-	defer time.AfterFunc(flushTime, guard.Func(disconnect)).Stop()
+	defer time.AfterFunc(flushTime, panics.Func(disconnect)).Stop()
 	for _, p := range d.peers.byAddress {
 		if p.link != nil {
 			p.link.end()

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 const (
@@ -98,7 +98,7 @@ func (l *link) signal() {
 func (l *link) run(ctx context.Context) {
 	defer close(l.ended)
 	defer l.disconnect()
-	defer context.AfterFunc(ctx, guard.Func(l.signal))()
+	defer context.AfterFunc(ctx, panics.Func(l.signal))()
 	var sending queue
 	for {
 		l.mu.Lock()
@@ -178,7 +178,7 @@ func (l *link) connect(ctx context.Context) (isNew bool, err error) {
 	}
 	closed := &atomic.Bool{} // a new one for each connection, because watch may outlast it
 	l.backoff, l.conn, l.peerClosed = 0, conn, closed
-	l.t.streams.Go(guard.Func(func() { watch(conn, closed) }))
+	l.t.streams.Go(panics.Func(func() { watch(conn, closed) }))
 	return true, nil
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/internal/network"
 )
 
@@ -84,7 +84,7 @@ func (t *Transport) dial(ctx context.Context, channel seal.Channel, address stri
 	if c == nil {
 		return nil, net.ErrClosed
 	}
-	stop := context.AfterFunc(ctx, guard.Func(func() { _ = c.SetDeadline(longAgo) }))
+	stop := context.AfterFunc(ctx, panics.Func(func() { _ = c.SetDeadline(longAgo) }))
 	stream, err := seal.Client(c, t.opts.Keys, channel, local.Port())
 	if !stop() {
 		err = errors.Join(ctx.Err(), err)
@@ -143,7 +143,7 @@ func (t *Transport) startStream(conn net.Conn) {
 		t.counters.drop(tooManyConnections)
 		return
 	}
-	t.streams.Go(guard.Func(func() { t.serveStream(c) }))
+	t.streams.Go(panics.Func(func() { t.serveStream(c) }))
 }
 
 // serveStream does the handshake of an incoming stream, and then receives its frames. It passes

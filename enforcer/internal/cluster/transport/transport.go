@@ -24,7 +24,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/gossip"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/seal"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/network"
 )
@@ -248,12 +248,12 @@ func (t *Transport) Run(ctx context.Context) error {
 	disconnect := func() { cancel(); t.disconnect() }
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		defer guard.Recover()
+		defer panics.Recover()
 		t.accept(ctx)
 		return nil
 	})
 	g.Go(func() error {
-		defer guard.Recover()
+		defer panics.Recover()
 		d := newDriver(t, linkCtx)
 		defer func() { // also after a panic
 			close(t.ended)

@@ -9,8 +9,8 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/expression"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/jsonbody"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/modelusage"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call/modelusage"
+	"github.com/sluice-dev/sluice/enforcer/internal/payload/jsonbody"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"

@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/jsonbody"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/modelusage"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call/modelusage"
+	"github.com/sluice-dev/sluice/enforcer/internal/payload/jsonbody"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 

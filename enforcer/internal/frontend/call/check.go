@@ -2,7 +2,7 @@ package call
 
 import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/lease"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -39,7 +39,7 @@ type Check struct {
 
 	watch   stopwatch
 	stepped limit.Instant // the time of the last step
-	turn    waiting.Turn
+	turn    queueing.Turn
 }
 
 // timing describes a request that has ended.
@@ -57,7 +57,7 @@ func (c *Check) Step(now limit.Instant, w Waiter) (pending bool, err error) {
 
 // start is the beginning of each step. It returns the Turn of a request that may wait, and otherwise nil. The wait leaves
 // a part of the caller's deadline to ask the owners of other limits.
-func (c *Check) start(now limit.Instant) *waiting.Turn {
+func (c *Check) start(now limit.Instant) *queueing.Turn {
 	if c.Request.MaxWait > 0 && !c.watch.running {
 		timeout := c.callerTimeout()
 		c.turn.Began, c.turn.MaxWait = now, min(c.Request.MaxWait, timeout-min(lease.Patience, timeout/returnDivisor))
@@ -73,7 +73,7 @@ func (c *Check) start(now limit.Instant) *waiting.Turn {
 // endTurn is the end of each step. A decided request still has a place only if its limit has gone.
 func (c *Check) endTurn(now limit.Instant, pending bool) {
 	if !pending && c.turn.MaxWait > 0 {
-		c.Engine.EndTurn(now, &c.turn, waiting.Served)
+		c.Engine.EndTurn(now, &c.turn, queueing.Served)
 		c.Answer.Waited = c.turn.Waited
 	}
 }
@@ -136,7 +136,7 @@ func (c *Check) Cancel(now limit.Instant) {
 // leave frees the place of a request whose caller has left.
 func (c *Check) leave(now limit.Instant) {
 	if c.turn.Waits() {
-		c.Engine.EndTurn(now, &c.turn, waiting.Left)
+		c.Engine.EndTurn(now, &c.turn, queueing.Left)
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -199,7 +199,7 @@ func (x *Exchange) renew(holds Holds, timeout limit.Span, stop *atomic.Bool) {
 	}
 	at, pause := len(x.renewals), max(timeout.Duration()/renewalsPerTimeout, minRenewalPause)
 	x.renewals = append(x.renewals, time.AfterFunc(pause, func() {
-		defer guard.Recover()
+		defer panics.Recover()
 		if stop != nil && stop.Load() || !x.scheduleRenewal(at, pause) {
 			return
 		}

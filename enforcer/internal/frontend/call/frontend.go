@@ -10,7 +10,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/hold"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -188,7 +188,7 @@ func (f *Frontend) runDetached(op Operation) {
 	c := &Call{Operation: op}
 	if pending, _ := f.Runner.Start(c); pending {
 		go func() {
-			defer guard.Recover()
+			defer panics.Recover()
 			_ = f.Runner.Wait(c)
 		}()
 	}

@@ -3,7 +3,7 @@
 //
 // It has three layers:
 //
-//   - An Operation is one check, reservation, settlement, renewal, balance or tally. It has no clock,
+//   - An Operation is one check, reservation, settlement, renewal, balance or hit count. It has no clock,
 //     goroutine or randomness, so a simulation can drive it in virtual time.
 //   - A Runner drives Operations in real time: Run blocks, and Step does not.
 //   - A Frontend builds the Operations for one front end, and records their results.

@@ -7,14 +7,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
 
 // maxWaiting is the maximum number of calls that wait for other enforcers, across all front ends.
 // A waiting call uses no CPU, but about 16 KB. Further calls expire at once. Calls that wait their turn
-// do not count, or one long queue would deny the requests of all other limits. Package waiting bounds them.
+// do not count, or one long queue would deny the requests of all other limits. Package queueing bounds them.
 const maxWaiting = 2048
 
 // ErrCallerLeft means that an operation was canceled because its caller had left.
@@ -120,7 +120,7 @@ func (r *Runner) admit(now limit.Instant, c *Call, w Waiter) (pending bool, err 
 	c.runner = r
 	queued := c.waitsItsTurn()
 	if queued && c.ignoreDrain == nil {
-		c.ignoreDrain = context.AfterFunc(r.serving, guard.Func(w.Wake))
+		c.ignoreDrain = context.AfterFunc(r.serving, panics.Func(w.Wake))
 	}
 	switch {
 	case queued && r.serving.Err() != nil:

@@ -17,8 +17,7 @@ type ownedHold struct {
 	isMain bool
 
 	// The owner lacks a hold that another node has granted without it. So if the main hold is unknown, its settlement goes on.
-	phase        settlePhase
-	searchNumber uint64 // of the Ask in the phase searching
+	phase settlePhase
 }
 
 // settlePhase is the progress of the main hold's settlement.
@@ -44,22 +43,29 @@ func (u *Update) askOwner(now limit.Instant, h *ownedHold, w Waiter) hold.Result
 
 // settleOrSearch goes through the phases as far as the owner has answered.
 func (u *Update) settleOrSearch(now limit.Instant, h *ownedHold, w Waiter) hold.Result {
-	if h.phase == settling {
-		if result := u.engine.AskHold(now, h.ask, w); result != hold.Unknown {
+	for {
+		result := u.engine.AskHold(now, h.askOfPhase(), w)
+		switch {
+		case h.phase == settling && result == hold.Unknown:
+			h.phase = searching
+		case h.phase == searching && result == hold.Done:
+			h.phase = settlingAgain
+		default:
 			return result
 		}
-		h.phase = searching
-		h.searchNumber = u.numbers.next()
 	}
+}
+
+// phaseSalts give each phase a number of its own, far from all others of the Update. The same number would get the same answer.
+var phaseSalts = [...]uint64{settling: 0, searching: 1 << 63, settlingAgain: 1 << 62}
+
+func (h *ownedHold) askOfPhase() hold.Ask {
+	ask := h.ask
 	if h.phase == searching {
-		search := hold.Ask{Op: hold.Renew, Hold: h.ask.Hold, Number: h.searchNumber}
-		if result := u.engine.AskHold(now, search, w); result != hold.Done {
-			return result
-		}
-		h.phase = settlingAgain
-		h.ask.Number = u.numbers.next() // the old number would get the old answer
+		ask = hold.Ask{Op: hold.Renew, Hold: h.ask.Hold}
 	}
-	return u.engine.AskHold(now, h.ask, w)
+	ask.Number = h.ask.Number ^ phaseSalts[h.phase]
+	return ask
 }
 
 // askNumbers is a sequence of different numbers for Asks. It begins at a random value.

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -55,13 +55,13 @@ func TestQueuesHaveABoundOfTheirOwn(t *testing.T) {
 		const tooMany = 10
 		f, wait := fullCapacity(t)
 		var all sync.WaitGroup
-		for range waiting.MaxRequests + tooMany {
+		for range queueing.MaxRequests + tooMany {
 			all.Go(func() { wait(t.Context()) })
 		}
 		synctest.Wait()
 		for _, s := range f.Engine.Report().Queues {
-			if s.Waiting != waiting.MaxRequests || s.Ended[waiting.Full] != tooMany {
-				t.Errorf("%d requests wait, and %d found no room", s.Waiting, s.Ended[waiting.Full])
+			if s.Waiting != queueing.MaxRequests || s.Ended[queueing.Full] != tooMany {
+				t.Errorf("%d requests wait, and %d found no room", s.Waiting, s.Ended[queueing.Full])
 			}
 		}
 		if n := f.Runner.waiting.Load(); n != 0 {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -86,7 +86,7 @@ func TestALineForTokensHasAnOrderAndAnEnd(t *testing.T) {
 			t.Errorf("a request got %+v after %v", v.Answer.Verdict, v.took)
 		}
 	}
-	if want := [waiting.Ends]uint64{waiting.Served: 9, waiting.Full: 5, waiting.Left: 1}; c.stats().Ended != want {
+	if want := [queueing.Ends]uint64{queueing.Served: 9, queueing.Full: 5, queueing.Left: 1}; c.stats().Ended != want {
 		t.Errorf("the waits ended as %v, want %v", c.stats().Ended, want)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/gate"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/overload"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/token"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/canonical"
@@ -75,7 +75,7 @@ func (f *Frontend) GRPC(ctx context.Context) Caller {
 // useCertificate reports whether the certificate of a connection has a binding. Tokens are ignored
 // then: the proxy sends none, so a token is from its client.
 func (c *Caller) useCertificate(local net.Addr) bool {
-	c.certificate, _ = gate.Attached(local).(*certificate)
+	c.certificate, _ = overload.Attached(local).(*certificate)
 	return c.certificate != nil && len(c.certificate.namespaces) > 0
 }
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/gate"
+	"github.com/sluice-dev/sluice/enforcer/internal/frontend/overload"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/token"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -84,7 +84,7 @@ func New(o Options) *Guard {
 // its names are looked up once for all calls.
 func (g *Guard) Verified(local net.Addr, leaf *x509.Certificate) {
 	if g.checks {
-		gate.Attach(local, g.Bindings.certificateOf(leaf))
+		overload.Attach(local, g.Bindings.certificateOf(leaf))
 	}
 }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/dropin/statsd"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/tally"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/hitcount"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 	"github.com/sluice-dev/sluice/internal/ratelimit"
@@ -78,10 +78,10 @@ func New(o Options) *Service {
 // decision is a request with the rules of its descriptors.
 type decision struct {
 	*request.Request
-	now   limit.Instant
-	known bool    // the configuration has the domain
-	rules []*rule // by descriptor; nil without a limit
-	tally call.Tally
+	now      limit.Instant
+	known    bool    // the configuration has the domain
+	rules    []*rule // by descriptor; nil without a limit
+	hitCount call.CountHits
 
 	refunded []uint64 // by descriptor: the hits that were given back; nil if all are 0
 	shadowed bool     // only Options.Shadow admits the call
@@ -186,7 +186,7 @@ func (s *Service) prepare(c *decision) {
 			c.rules[i] = nil
 		default:
 			id := s.idOf(c.now, c.Domain, c.Descriptors[i].Entries, r)
-			hit := tally.Hit{ID: id, Hits: uint64(max(0, c.cost(i))), Limit: uint64(r.RequestsPerUnit)}
+			hit := hitcount.Hit{ID: id, Hits: uint64(max(0, c.cost(i))), Limit: uint64(r.RequestsPerUnit)}
 			if refunded := s.refunded(id); refunded > 0 {
 				c.setRefunded(i, refunded)
 				hit.Limit += refunded
@@ -194,7 +194,7 @@ func (s *Service) prepare(c *decision) {
 			if c.cost(i) < 0 {
 				hit.Limit = math.MaxUint64 // a refund needs the exact total
 			}
-			c.tally.Call.Hits = append(c.tally.Call.Hits, hit)
+			c.hitCount.Call.Hits = append(c.hitCount.Call.Hits, hit)
 		}
 	}
 }
@@ -207,9 +207,9 @@ func (c *decision) cost(i int) limit.Amount {
 	return c.Cost
 }
 
-// idOf returns the tally of a descriptor. The number of the limit is no part of it, so a client keeps its
+// idOf returns the hit count of a descriptor. The number of the limit is no part of it, so a client keeps its
 // count when its limit changes.
-func (s *Service) idOf(now limit.Instant, domain string, entries []request.Entry, r *rule) tally.ID {
+func (s *Service) idOf(now limit.Instant, domain string, entries []request.Entry, r *rule) hitcount.ID {
 	parts := append(make([]string, 0, 16), domain)
 	for i, e := range entries {
 		if i < len(r.Path) && r.Path[i].Shared {
@@ -217,7 +217,7 @@ func (s *Service) idOf(now limit.Instant, domain string, entries []request.Entry
 		}
 		parts = append(parts, e.Key, e.Value)
 	}
-	return tally.ID{Key: s.options.Tallies.Key(r.quota.Per, parts), Ends: uint64((limit.Span(now) + r.resetAfter(now)) / limit.Second)}
+	return hitcount.ID{Key: s.options.Tallies.Key(r.quota.Per, parts), Ends: uint64((limit.Span(now) + r.resetAfter(now)) / limit.Second)}
 }
 
 func (r *rule) resetAfter(now limit.Instant) limit.Span {
@@ -225,13 +225,13 @@ func (r *rule) resetAfter(now limit.Instant) limit.Span {
 }
 
 // counted yields the index and the hit of each descriptor that has one.
-func (c *decision) counted(yield func(int, *tally.Hit) bool) {
+func (c *decision) counted(yield func(int, *hitcount.Hit) bool) {
 	next := 0
 	for i, r := range c.rules {
 		if r == nil || r.Unlimited {
 			continue
 		}
-		if !yield(i, &c.tally.Call.Hits[next]) {
+		if !yield(i, &c.hitCount.Call.Hits[next]) {
 			return
 		}
 		next++

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/peer"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // This file notices a frozen Envoy, whose slots the enforcer would otherwise renew forever. Its kernel still acknowledges
@@ -50,7 +50,7 @@ func (h handshaker) ServerHandshake(raw net.Conn) (net.Conn, credentials.AuthInf
 		return nil, nil, err
 	}
 	c := &connection{Conn: conn, frames: frameWriter{to: conn}, closed: make(chan struct{})}
-	c.ignoreStop = context.AfterFunc(h.server.closeOthers.due, guard.Func(c.closeUnlessWatched))
+	c.ignoreStop = context.AfterFunc(h.server.closeOthers.due, panics.Func(c.closeUnlessWatched))
 	return c, info, nil
 }
 
@@ -107,7 +107,7 @@ func watchProxy(stream context.Context) {
 	}
 	address, ok := from.Addr.(proxyAddress)
 	if ok && !address.conn.watched.Swap(true) {
-		go guard.Func(address.conn.watch)()
+		go panics.Func(address.conn.watch)()
 	}
 }
 
@@ -126,7 +126,7 @@ func (c *connection) watch() {
 			continue
 		}
 		silent++
-		go guard.Func(c.frames.ping)() // it blocks if the proxy's buffers are full
+		go panics.Func(c.frames.ping)() // it blocks if the proxy's buffers are full
 	}
 	_ = c.Close()
 }

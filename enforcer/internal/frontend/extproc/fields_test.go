@@ -9,7 +9,7 @@ import (
 
 	extprocv3 "github.com/envoyproxy/go-control-plane/envoy/service/ext_proc/v3"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/jsonbody"
+	"github.com/sluice-dev/sluice/enforcer/internal/payload/jsonbody"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/claims"
+	"github.com/sluice-dev/sluice/enforcer/internal/payload/claims"
 	"github.com/sluice-dev/sluice/internal/canonical"
 )
 

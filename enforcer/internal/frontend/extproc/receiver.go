@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/mem"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 const (
@@ -85,7 +85,7 @@ func receiveAll(ctx context.Context, large *queue) <-chan *arrival {
 	arrivals := make(chan *arrival)
 	r := receiver{from: grpc.ServerTransportStreamFromContext(ctx).(transport), large: large}
 	go func() {
-		defer guard.Recover()
+		defer panics.Recover()
 		defer close(arrivals)
 		for more := true; more; {
 			a := new(arrival)
@@ -145,7 +145,7 @@ func (r *receiver) receiveLarge(ctx context.Context, a *arrival, size int) error
 	a.room = r.large
 	m, done := new(message), make(chan error, 1)
 	go func() {
-		defer guard.Recover()
+		defer panics.Recover()
 		done <- r.read(m, size)
 	}()
 	timer := time.NewTimer(time.Until(deadline))

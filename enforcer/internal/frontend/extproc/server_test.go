@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/frontend/claims"
+	"github.com/sluice-dev/sluice/enforcer/internal/payload/claims"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )

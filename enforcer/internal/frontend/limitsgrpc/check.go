@@ -18,7 +18,7 @@ import (
 	limitsv1 "github.com/sluice-dev/sluice/api/limits/v1"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/call"
 	"github.com/sluice-dev/sluice/enforcer/internal/frontend/caller"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/quotafields"
 	"github.com/sluice-dev/sluice/enforcer/request"
@@ -98,7 +98,7 @@ func (s *Service) Check(in *limitsv1.CheckRequest, stream grpc.ServerStreamingSe
 		}
 		waiting++
 		go func() {
-			defer guard.Recover()
+			defer panics.Recover()
 			c.hold = s.frontend.Finish(pending)
 			late <- s.end(c, i)
 		}()

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 const (
@@ -52,7 +52,7 @@ func (b *budget) allow(source string, now time.Time) bool {
 func (v *Verifier) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	for range reviewers {
-		running.Go(guard.Func(func() {
+		running.Go(panics.Func(func() {
 			for {
 				select {
 				case e := <-v.reviews:

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/jsonhttp"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -139,7 +139,7 @@ func (c *Console) shares(ctx context.Context) []Share {
 	for _, p := range own.Peers {
 		waiting[p.Node] = true
 		go func() {
-			defer guard.Recover()
+			defer panics.Recover()
 			if c.opts.Send(p.Node, encode(&message{From: own.Node})) != nil {
 				failed <- p.Node
 			}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // positionError is how far two enforcers may disagree on a position, because their questions took
@@ -86,7 +86,7 @@ func (c *Console) addPlots(ctx context.Context, f *Figures, shares []Share) {
 			continue
 		}
 		go func() {
-			defer guard.Recover()
+			defer panics.Recover()
 			_ = c.opts.Send(node, encode(&message{From: f.Node, AskPast: q})) // the next call asks again
 		}()
 	}

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
@@ -18,21 +18,21 @@ type impatience struct {
 	limits map[uint64]denials // by policy.Meter.Limit; guarded by mu
 }
 
-// denials has the last waiting.Stats.CouldNotWait of a limit, and the time until which its growth counts.
+// denials has the last queueing.Stats.CouldNotWait of a limit, and the time until which its growth counts.
 type denials struct {
 	count uint64
 	until limit.Instant
 }
 
 // NoteQueues looks for callers that cannot wait in the queues of an engine.Report. Unsupplied has them for ten minutes.
-func (o *Observer) NoteQueues(queues map[uint64]waiting.Stats) {
+func (o *Observer) NoteQueues(queues map[uint64]queueing.Stats) {
 	for _, u := range waitWarnings(o.engine.Snapshot(), o.impatient.update(o.now(), queues)) {
 		o.warn(u.String())
 	}
 }
 
 // update stores the counts of all queues, and returns the limits whose warning begins.
-func (m *impatience) update(now limit.Instant, queues map[uint64]waiting.Stats) (begun map[uint64]bool) {
+func (m *impatience) update(now limit.Instant, queues map[uint64]queueing.Stats) (begun map[uint64]bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	before := m.limits

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
 
@@ -21,7 +21,7 @@ func TestTheWarningAboutCallersThatCannotWaitEnds(t *testing.T) {
 			warned bool
 		}{{0, 0, false}, {time.Second, 2, true}, {9 * time.Minute, 2, true}, {time.Minute, 2, false}, {time.Second, 3, true}} {
 			time.Sleep(step.after) // in virtual time
-			o.NoteQueues(map[uint64]waiting.Stats{id: {CouldNotWait: step.denied}})
+			o.NoteQueues(map[uint64]queueing.Stats{id: {CouldNotWait: step.denied}})
 			got := o.Unsupplied()
 			if warned := len(got) == 1 && strings.Contains(got[0].Message, "?wait="); warned != step.warned {
 				t.Errorf("%+v: the warnings are %v", step, got)

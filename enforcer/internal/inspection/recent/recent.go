@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/inspect"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/request"
 )
@@ -127,7 +127,7 @@ type allowance struct {
 func (s *allowance) take() bool {
 	left := s.room.Add(-1)
 	if left == kept-1 {
-		time.AfterFunc(refillEvery, guard.Func(s.refill))
+		time.AfterFunc(refillEvery, panics.Func(s.refill))
 	}
 	return left >= 0
 }
@@ -141,7 +141,7 @@ func (s *allowance) refill() {
 			continue
 		}
 		if more < kept {
-			time.AfterFunc(refillEvery, guard.Func(s.refill))
+			time.AfterFunc(refillEvery, panics.Func(s.refill))
 		}
 		return
 	}

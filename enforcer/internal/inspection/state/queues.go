@@ -4,7 +4,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/admin"
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/internal/cluster/guest"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/waiting"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/queueing"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/enforcer/report"
 )
@@ -16,8 +16,8 @@ func queueOf(r *engine.Report, id uint64, l *policy.Limit) *report.Queue {
 	}
 	s := r.Queues[id]
 	return &report.Queue{
-		Waiting: int64(s.Waiting), Served: int64(s.Ended[waiting.Served]), TimedOut: int64(s.Ended[waiting.TimedOut]),
-		Full: int64(s.Ended[waiting.Full]), Left: int64(s.Ended[waiting.Left]), CouldNotWait: int64(s.CouldNotWait),
+		Waiting: int64(s.Waiting), Served: int64(s.Ended[queueing.Served]), TimedOut: int64(s.Ended[queueing.TimedOut]),
+		Full: int64(s.Ended[queueing.Full]), Left: int64(s.Ended[queueing.Left]), CouldNotWait: int64(s.CouldNotWait),
 	}
 }
 
@@ -43,11 +43,11 @@ func queuesOf(r *engine.Report) (all []admin.Queue) {
 }
 
 // cumulative returns the waits as the buckets of a histogram.
-func cumulative(s *waiting.Stats) map[float64]uint64 {
+func cumulative(s *queueing.Stats) map[float64]uint64 {
 	buckets, sum := make(map[float64]uint64, len(s.Waits)), uint64(0)
 	for i, n := range s.Waits {
 		sum += n
-		buckets[waiting.Bounds[i].Duration().Seconds()] = sum
+		buckets[queueing.Bounds[i].Duration().Seconds()] = sum
 	}
 	return buckets
 }
@@ -55,7 +55,7 @@ func cumulative(s *waiting.Stats) map[float64]uint64 {
 // addGuestQueues adds the requests that wait at guests, and those that have waited there.
 func addGuestQueues(r *engine.Report, usage map[uint64]guest.LimitUsage, now map[uint64]int64) {
 	if r.Queues == nil {
-		r.Queues = map[uint64]waiting.Stats{}
+		r.Queues = map[uint64]queueing.Stats{}
 	}
 	for id, hosted := range usage {
 		if hosted.Queue != nil || now[id] > 0 {

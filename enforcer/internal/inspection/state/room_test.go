@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -24,7 +24,7 @@ func TestAQuotaThatResetsClientsSaysSo(t *testing.T) {
 	var log strings.Builder
 	now := limit.Instant(limit.Day)
 	e := &Reporter{Now: func() limit.Instant { return now }, Log: slog.New(slog.NewTextHandler(&log, nil))}
-	r := &engine.Report{Snapshot: snapshot, Shortages: map[uint64]room.Shortage{
+	r := &engine.Report{Snapshot: snapshot, Shortages: map[uint64]memquota.Shortage{
 		snapshot.Meters[0].Limit: {Lost: 3, Last: now}, snapshot.Meters[1].Limit: {Lost: 3, Last: now}, snapshot.Meters[2].Limit: {Refused: 3, Last: now},
 	}}
 	e.noteResets(r)

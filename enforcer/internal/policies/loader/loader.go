@@ -16,7 +16,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/journal"
 	"github.com/sluice-dev/sluice/enforcer/internal/policies/source"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 )
@@ -162,7 +162,7 @@ func (l *Loader) Run(ctx context.Context) {
 	l.beginsToWait = make(chan struct{}, 1)
 	var waiter sync.WaitGroup
 	defer waiter.Wait()
-	waiter.Go(guard.Func(func() { l.awaitTables(ctx) }))
+	waiter.Go(panics.Func(func() { l.awaitTables(ctx) }))
 	l.source.Run(ctx, l.update)
 }
 

@@ -16,7 +16,7 @@ import (
 	"github.com/sluice-dev/sluice/api/v1alpha1"
 	"github.com/sluice-dev/sluice/config/crd"
 	"github.com/sluice-dev/sluice/enforcer/assemble"
-	"github.com/sluice-dev/sluice/enforcer/internal/policies/schema"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/source/schema"
 	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
 	"github.com/sluice-dev/sluice/enforcer/policy"
 	"github.com/sluice-dev/sluice/internal/textfile"

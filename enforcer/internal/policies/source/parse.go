@@ -15,7 +15,7 @@ import (
 	yamlreader "k8s.io/apimachinery/pkg/util/yaml"
 
 	"github.com/sluice-dev/sluice/api/v1alpha1"
-	"github.com/sluice-dev/sluice/enforcer/internal/policies/schema"
+	"github.com/sluice-dev/sluice/enforcer/internal/policies/source/schema"
 )
 
 // located is a policy and its origin: "FILE, document N".

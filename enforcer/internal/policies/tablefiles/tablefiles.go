@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/process/follow"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/report"
 	"github.com/sluice-dev/sluice/internal/table"
 	"github.com/sluice-dev/sluice/internal/table/tablefile"
@@ -151,7 +151,7 @@ func (f *Files) Has(name table.Name) bool { return tablefile.Find(f.flags, name)
 func (f *Files) Run(ctx context.Context) {
 	var all sync.WaitGroup
 	for i, watcher := range f.watchers {
-		all.Go(guard.Func(func() {
+		all.Go(panics.Func(func() {
 			watcher.Run(ctx, func() {
 				if err := f.load(ctx, i); err != nil && ctx.Err() == nil {
 					f.reject(i, err)

@@ -1,4 +1,4 @@
-// Package clock reads the time. No other package of an enforcer does.
+// Package clock provides the time by which an enforcer decides requests.
 package clock
 
 import (

@@ -12,7 +12,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/tools/cache"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // Resource is the part of a client for one kind of object, whose lists have the type L.
@@ -43,7 +43,7 @@ func Run[T any, L runtime.Object](ctx context.Context, name string, client kuber
 	})
 	stopped := make(chan struct{})
 	go func() {
-		defer guard.Recover()
+		defer panics.Recover()
 		defer close(stopped)
 		reflector.RunWithContext(ctx)
 	}()

@@ -7,7 +7,7 @@ import "github.com/sluice-dev/sluice/enforcer/limit"
 // limit.Span are in seconds.
 //
 // After a change, run `make sim`: it compares accuracy and traffic with the goals. For a first look, these
-// are results of `go run ./enforcer/internal/sim/table --short --rows steady,step10`. The columns are the
+// are results of `go run ./enforcer/internal/sim/accuracy --short --rows steady,step10`. The columns are the
 // mean excess in the worst second of a steady load, and the mean time to settle after a step to ten times
 // the limit.
 //

@@ -8,12 +8,12 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Combine merges the results of AppendPart from several nodes, so that each row appears once. It orders the records
+// Combine merges the results of AppendPart from several nodes, so that each entry appears once. It orders the records
 // by their keys, and returns their number.
 func Combine(copies ...[]byte) (b []byte, records int, err error) {
-	all := map[limit.Key]rows{}
+	all := map[limit.Key]entries{}
 	for _, c := range copies {
-		err := decodeGroups(c, func(key limit.Key, in rows, _ []byte) {
+		err := decodeGroups(c, func(key limit.Key, in entries, _ []byte) {
 			rs := all[key]
 			for i := range in {
 				rs.merge(&in[i])
@@ -30,14 +30,14 @@ func Combine(copies ...[]byte) (b []byte, records int, err error) {
 	return b, len(all), nil
 }
 
-// Split calls f for each group of rows. A group is valid input for Restore, and a large record has several.
+// Split calls f for each group of entries. A group is valid input for Restore, and a large record has several.
 func Split(b []byte, f func(key limit.Key, group []byte)) error {
-	return decodeGroups(b, func(key limit.Key, _ rows, group []byte) { f(key, group) })
+	return decodeGroups(b, func(key limit.Key, _ entries, group []byte) { f(key, group) })
 }
 
-func decodeGroups(b []byte, f func(key limit.Key, in rows, group []byte)) error {
+func decodeGroups(b []byte, f func(key limit.Key, in entries, group []byte)) error {
 	var d decoder
-	var in rows
+	var in entries
 	for r := wire.NewReader(b); r.Len() > 0; {
 		var key limit.Key
 		start := len(b) - r.Len()

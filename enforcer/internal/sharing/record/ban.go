@@ -96,12 +96,12 @@ func (n *Node) usedUp(now limit.Instant, r *record, rule *Rule, cost limit.Amoun
 		return rule.Params.Burst().Sub(rule.Params.Used(l.state, now)) < cost
 	}
 	l := n.read(now, r)
-	return lacks(l) && (l.validUntil == limit.Never || lacks(r.rows.withoutOpenHolds(now).read(now, limit.Never, n.own.Load())))
+	return lacks(l) && (l.validUntil == limit.Never || lacks(r.entries.withoutOpenHolds(now).read(now, limit.Never, n.own.Load())))
 }
 
-// banAfterMerge begins a ban if new rows have used up a counter. Parallel requests may each be settled at another
+// banAfterMerge begins a ban if new entries have used up a counter. Parallel requests may each be settled at another
 // node, and then only the keepers of the record see all of them.
-func (n *Node) banAfterMerge(now limit.Instant, sh *shard, r *record, in rows) {
+func (n *Node) banAfterMerge(now limit.Instant, sh *shard, r *record, in entries) {
 	ban := (*n.bans.Load())[in[len(in)-1].rule.Limit]
 	if ban == nil {
 		return
@@ -110,16 +110,16 @@ func (n *Node) banAfterMerge(now limit.Instant, sh *shard, r *record, in rows) {
 	if rule == nil || !n.usedUp(now, r, rule, 1) {
 		return
 	}
-	// The rows may be old ones from a hand-over. The cells of a bucket do not say when they last changed.
+	// The entries may be old ones from a hand-over. The cells of a bucket do not say when they last changed.
 	since := now
 	if rule.Params.Algorithm() != decide.Bucket {
-		since = min(now, r.rows.lastUse())
+		since = min(now, r.entries.lastUse())
 	}
 	n.beginBan(now, sh, r.key, ban, since)
 }
 
-// lastUse returns the time of the latest request or settlement in the rows of a window.
-func (rs rows) lastUse() (last limit.Instant) {
+// lastUse returns the time of the latest request or settlement in the entries of a window.
+func (rs entries) lastUse() (last limit.Instant) {
 	for i := range rs {
 		if last = max(last, rs[i].at); rs[i].kind == receipt && rs[i].version == settled {
 			last = max(last, rs[i].time)
@@ -131,15 +131,15 @@ func (rs rows) lastUse() (last limit.Instant) {
 // beginBan bans the client of a counter from an instant on, unless it is banned. It returns the rest of the ban.
 func (n *Node) beginBan(now limit.Instant, sh *shard, counter limit.Key, ban *Rule, since limit.Instant) limit.Span {
 	r := sh.find(banKey(counter))
-	lifted := r != nil && now.Sub(r.rows.resetAt()) < liftedTime
+	lifted := r != nil && now.Sub(r.entries.resetAt()) < liftedTime
 	if left := n.banLeft(now, r, ban); left > 0 || lifted || now.Sub(since) >= ban.Params.Per() {
 		return left
 	}
 	r = n.open(now, sh, banKey(counter), ban)
 	sh.activate(r)
 	r.usedAt, r.tellAll = now, true
-	after := max(now, r.rows.coveredUntil())
+	after := max(now, r.entries.coveredUntil())
 	empty := &details{state: ban.Params.Debit(decide.State{}, since, 1)}
-	n.merge(now, sh, r, rows{{kind: checkpoint, rule: ban, since: after, time: after, at: now, details: empty}}, self)
+	n.merge(now, sh, r, entries{{kind: checkpoint, rule: ban, since: after, time: after, at: now, details: empty}}, self)
 	return n.banLeft(now, r, ban)
 }

@@ -31,9 +31,9 @@ func BenchmarkMerge(b *testing.B) {
 				writer := lone(1 + i)
 				now = start.Add(limit.Span(i/3) * day)
 				writer.Add(now, key, rule, 1)
-				n.learn(now, writer.rowsOf(key))
+				n.learn(now, writer.entriesOf(key))
 			}
-			in, sh := n.rowsOf(key)[cells-1:], n.shardOf(key)
+			in, sh := n.entriesOf(key)[cells-1:], n.shardOf(key)
 			for b.Loop() {
 				in[0].version++
 				n.merge(now, sh, sh.find(key), in, 1)

@@ -7,9 +7,9 @@ import (
 )
 
 // A bill has more than the level of a counter: the part of a refund that the level cannot take, and the usage under an
-// override that forgets it. Such tokens are in rows that only bill. No level reads them, and no checkpoint replaces them.
+// override that forgets it. Such tokens are in entries that only bill. No level reads them, and no checkpoint replaces them.
 //
-// Flags in the variant of their rule mark these rows. Release 0.3 does not know the flags. So their cells have all
+// Flags in the variant of their rule mark these entries. Release 0.3 does not know the flags. So their cells have all
 // tokens twice, as charged and as refunded, which leaves its levels as they are.
 const (
 	// BillVariant is the variant of the rule that Rule.ForBills returns for a limit's own rate.
@@ -17,8 +17,8 @@ const (
 
 	refundVariant = 1 << 13 // beside BillVariant
 
-	// maxBills bounds the rows of a record that only bill. Above it, the older half goes.
-	maxBills = maxRows / 2
+	// maxBills bounds the entries of a record that only bill. Above it, the older half goes.
+	maxBills = maxEntries / 2
 )
 
 // ForBills returns the rule for usage that is billed in the periods of r, but does not count against the limit.
@@ -29,7 +29,7 @@ func (r *Rule) ForBills() *Rule {
 	return r.bills.Load()
 }
 
-// OnlyBills reports whether the rows of a rule affect no level.
+// OnlyBills reports whether the entries of a rule affect no level.
 func (r *Rule) OnlyBills() bool { return r.Variant&BillVariant != 0 }
 
 func (r *Rule) withVariant(variant uint16) *Rule {
@@ -68,8 +68,8 @@ func (n *Node) bill(now limit.Instant, sh *shard, r *record, rule *Rule, tokens 
 	n.changed(now, sh, r, c, 0)
 }
 
-// billedTokens returns what a row adds to the bill, without its open holds.
-func (r *row) billedTokens() limit.Amount {
+// billedTokens returns what an entry adds to the bill, without its open holds.
+func (r *entry) billedTokens() limit.Amount {
 	switch {
 	case !r.rule.OnlyBills():
 		return r.net()
@@ -79,10 +79,10 @@ func (r *row) billedTokens() limit.Amount {
 	return r.charged
 }
 
-func onlyBills(r row) bool { return r.rule.OnlyBills() }
+func onlyBills(r entry) bool { return r.rule.OnlyBills() }
 
-// withoutBills returns the rows that affect the level. The result may be rs itself.
-func (rs rows) withoutBills() rows {
+// withoutBills returns the entries that affect the level. The result may be rs itself.
+func (rs entries) withoutBills() entries {
 	for i := range rs {
 		if rs[i].rule.OnlyBills() {
 			return slices.DeleteFunc(slices.Clone(rs), onlyBills)
@@ -91,15 +91,15 @@ func (rs rows) withoutBills() rows {
 	return rs
 }
 
-// dropBills removes the slices of rows that only bill, once they cannot change and the database has them.
+// dropBills removes the slices of entries that only bill, once they cannot change and the database has them.
 func (n *Node) dropBills(now limit.Instant, r *record) {
-	if !slices.ContainsFunc(r.rows, onlyBills) {
+	if !slices.ContainsFunc(r.entries, onlyBills) {
 		return
 	}
 	until, keptFrom, count := n.storedUntil(now, r), limit.Never, 0
-	for i := range r.rows {
-		if c := &r.rows[i]; c.rule.OnlyBills() {
-			if count++; until < r.rows.neededUntil(c, false) || !r.quiet() && c.stamp > r.delivered {
+	for i := range r.entries {
+		if c := &r.entries[i]; c.rule.OnlyBills() {
+			if count++; until < r.entries.neededUntil(c, false) || !r.quiet() && c.stamp > r.delivered {
 				keptFrom = min(keptFrom, c.end)
 			}
 		}
@@ -109,7 +109,7 @@ func (n *Node) dropBills(now limit.Instant, r *record) {
 		excess = count / 2
 		n.noteUnwritten(now, n.shardOf(r.key), r)
 	}
-	r.rows = slices.DeleteFunc(r.rows, func(c row) bool {
+	r.entries = slices.DeleteFunc(r.entries, func(c entry) bool {
 		if !onlyBills(c) {
 			return false
 		}

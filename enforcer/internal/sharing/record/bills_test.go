@@ -39,14 +39,14 @@ func TestAnUndoneRefundIsNotBilled(t *testing.T) {
 	}
 }
 
-// Release 0.3 reads the rows as if their rule had no flags.
-func TestRowsThatOnlyBillChangeNoLevelOfRelease03(t *testing.T) {
+// Release 0.3 reads the entries as if their rule had no flags.
+func TestEntriesThatOnlyBillChangeNoLevelOfRelease03(t *testing.T) {
 	n, rule := lone(0), monthly(100)
 	n.take(start, rule, 10)
 	n.Bill(start, key, rule, -500)
 	n.Bill(start, key, rule, 70)
 	n.Settle(start, n.reserve(start, key, rule.ForBills(), 5, minute, false), 8, nil)
-	old := n.rowsOf(key)
+	old := n.entriesOf(key)
 	for i := range old {
 		ours := old[i].export(key)
 		old[i].rule = rule
@@ -59,7 +59,7 @@ func TestRowsThatOnlyBillChangeNoLevelOfRelease03(t *testing.T) {
 	}
 }
 
-func TestRowsThatOnlyBillDoNotDelayCheckpoints(t *testing.T) {
+func TestEntriesThatOnlyBillDoNotDelayCheckpoints(t *testing.T) {
 	n, short, long, now := lone(0), bucket(100, sec), monthly(100), start
 	for range 3000 {
 		now = now.Add(100 * ms)
@@ -68,12 +68,12 @@ func TestRowsThatOnlyBillDoNotDelayCheckpoints(t *testing.T) {
 		n.Bill(now, key, long, 1)
 		n.Tick(now, &recorder{})
 	}
-	if rows := len(n.rowsOf(key)); rows > 150 || n.billed() != 3000 {
-		t.Errorf("the record has %d rows, and bills %d tokens", rows, n.billed())
+	if entries := len(n.entriesOf(key)); entries > 150 || n.billed() != 3000 {
+		t.Errorf("the record has %d entries, and bills %d tokens", entries, n.billed())
 	}
 }
 
-func TestRowsThatOnlyBillWaitForTheDatabase(t *testing.T) {
+func TestEntriesThatOnlyBillWaitForTheDatabase(t *testing.T) {
 	n, rule, later := lone(0), monthly(100), start.Add(2*day+2*hour)
 	n.Bill(start, key, rule, 7)
 	n.take(later, rule, 1)
@@ -83,7 +83,7 @@ func TestRowsThatOnlyBillWaitForTheDatabase(t *testing.T) {
 	}{{later.Add(-2 * hour), 8}, {later.Add(2 * hour), 1}} {
 		n.SetStored(&Stored{Pool: c.stored})
 		if n.sweepAt(max(later, c.stored)); n.billed() != c.want {
-			t.Errorf("the rows have %d tokens, want %d", n.billed(), c.want)
+			t.Errorf("the entries have %d tokens, want %d", n.billed(), c.want)
 		}
 	}
 }
@@ -93,8 +93,8 @@ func TestHugeRefundsDoNotFillARecord(t *testing.T) {
 	for range maxBills + 1 {
 		n.take(start, monthly(100), -limit.MaxAmount)
 	}
-	if n.sweepAt(start); len(n.rowsOf(key)) > maxBills {
-		t.Errorf("the record has %d rows", len(n.rowsOf(key)))
+	if n.sweepAt(start); len(n.entriesOf(key)) > maxBills {
+		t.Errorf("the record has %d entries", len(n.entriesOf(key)))
 	}
 }
 
@@ -105,9 +105,9 @@ func TestAGlobalSettlementWaitsForAnEarlierOne(t *testing.T) {
 	us.Settle(start.Add(ms), ticket, 40, nil)
 	eu.Settle(start.Add(2*ms), ticket, 70, nil)
 	eu.Tick(start.Add(sec), &recorder{})
-	eu.learn(start.Add(sec), us.rowsOf(key))
+	eu.learn(start.Add(sec), us.entriesOf(key))
 	eu.sweepAt(start)
-	if rs := eu.rowsOf(key); len(rs) != 1 || eu.billed() != 40 {
-		t.Errorf("%d rows bill %d tokens, want 1 and 40", len(rs), eu.billed())
+	if rs := eu.entriesOf(key); len(rs) != 1 || eu.billed() != 40 {
+		t.Errorf("%d entries bill %d tokens, want 1 and 40", len(rs), eu.billed())
 	}
 }

@@ -6,14 +6,14 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// This file has the two ways in which a record changes: in a cell of this process, and by rows that arrive.
+// This file has the two ways in which a record changes: in a cell of this process, and by entries that arrive.
 
 // ownCell returns the cell to which this process adds usage now. It has room for another hold.
-func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row {
+func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *entry {
 	covered := n.cellsBeginAt(r, rule)
-	for i := len(r.rows) - 1; i >= 0 && r.rows[i].end > now; i-- {
-		if c := &r.rows[i]; c.own && c.since >= covered && c.rule.equal(rule) && c.hasRoom() {
-			if r.rows.hides(now, c) {
+	for i := len(r.entries) - 1; i >= 0 && r.entries[i].end > now; i-- {
+		if c := &r.entries[i]; c.own && c.since >= covered && c.rule.equal(rule) && c.hasRoom() {
+			if r.entries.hides(now, c) {
 				break
 			}
 			return c
@@ -25,23 +25,23 @@ func (n *Node) ownCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row
 // cellsBeginAt returns the earliest beginning of a cell that can still take usage.
 func (n *Node) cellsBeginAt(r *record, rule *Rule) limit.Instant {
 	if rule.OnlyBills() {
-		return r.rows.resetAt()
+		return r.entries.resetAt()
 	}
-	return max(r.rows.coveredUntil(), limit.Instant(n.cellsFrom.Load()))
+	return max(r.entries.coveredUntil(), limit.Instant(n.cellsFrom.Load()))
 }
 
 // newCell adds an empty cell of this process to a record.
-func (n *Node) newCell(now limit.Instant, sh *shard, r *record, rule *Rule) *row {
-	rule = r.rows.shared(rule)
+func (n *Node) newCell(now limit.Instant, sh *shard, r *record, rule *Rule) *entry {
+	rule = r.entries.shared(rule)
 	sh.since = max(now, n.cellsBeginAt(r, rule), sh.since+1, imported+1)
-	c := row{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: n.writer, at: now, own: true}
-	i, _ := r.rows.find(&c)
-	r.rows = slices.Insert(r.rows, i, c)
-	return &r.rows[i]
+	c := entry{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: n.writer, at: now, own: true}
+	i, _ := r.entries.find(&c)
+	r.entries = slices.Insert(r.entries, i, c)
+	return &r.entries[i]
 }
 
-// changed notes that this process has changed a row. Tokens is the rough size of the change, for its urgency.
-func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *row, tokens limit.Amount) {
+// changed notes that this process has changed an entry. Tokens is the rough size of the change, for its urgency.
+func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *entry, tokens limit.Amount) {
 	sh.activate(r)
 	sh.stamp++
 	changed.stamp, changed.from = sh.stamp, self
@@ -51,8 +51,8 @@ func (n *Node) changed(now limit.Instant, sh *shard, r *record, changed *row, to
 }
 
 // noteChange lists a record for the disk, the database and the sweep.
-func (n *Node) noteChange(sh *shard, r *record, changed *row) {
-	if !r.rows.onlyLastLonger(changed) {
+func (n *Node) noteChange(sh *shard, r *record, changed *entry) {
+	if !r.entries.onlyLastLonger(changed) {
 		r.checkAt = 0
 	}
 	if n.saves && !r.unsaved {
@@ -62,28 +62,28 @@ func (n *Node) noteChange(sh *shard, r *record, changed *row) {
 	sh.trackHolds(r, changed)
 }
 
-// onlyLastLonger reports whether a changed row is ordinary usage, which gives the sweep nothing to do before its next check.
-func (rs rows) onlyLastLonger(changed *row) bool {
+// onlyLastLonger reports whether a changed entry is ordinary usage, which gives the sweep nothing to do before its next check.
+func (rs entries) onlyLastLonger(changed *entry) bool {
 	isUsage := changed.kind == cell && changed.details == nil && changed.refunded == 0
-	return isUsage && len(rs) <= crowdedRows && changed.rule.equal(rs[0].rule)
+	return isUsage && len(rs) <= crowdedEntries && changed.rule.equal(rs[0].rule)
 }
 
-func (sh *shard) trackHolds(r *record, changed *row) {
+func (sh *shard) trackHolds(r *record, changed *entry) {
 	if !r.holding && (len(changed.openHolds()) > 0 || changed.kind == receipt) {
 		r.holding, sh.holding = true, append(sh.holding, r)
 	}
 }
 
-// merge adds rows of another node, or receipts and resets of this one. It passes on what has changed.
-func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int32) (changed bool) {
+// merge adds entries of another node, or receipts and resets of this one. It passes on what has changed.
+func (n *Node) merge(now limit.Instant, sh *shard, r *record, in entries, from int32) (changed bool) {
 	sum := limit.Amount(0)
 	for i := range in {
-		row := &in[i]
-		row.stamp, row.from, row.rule = sh.stamp+1, from, r.rows.shared(row.rule)
-		n.keepVoided(sh, r, row, from != database)
-		tokens, isNew := r.rows.merge(row)
-		if from != self && row.kind == cell && row.end > now && (isNew && row.since < r.rows.coveredUntil() && !row.rule.OnlyBills() || row.since < r.rows.resetAt()) {
-			n.correctWriter(sh, r, row, from)
+		entry := &in[i]
+		entry.stamp, entry.from, entry.rule = sh.stamp+1, from, r.entries.shared(entry.rule)
+		n.keepVoided(sh, r, entry, from != database)
+		tokens, isNew := r.entries.merge(entry)
+		if from != self && entry.kind == cell && entry.end > now && (isNew && entry.since < r.entries.coveredUntil() && !entry.rule.OnlyBills() || entry.since < r.entries.resetAt()) {
+			n.correctWriter(sh, r, entry, from)
 		}
 		if !isNew {
 			continue
@@ -91,10 +91,10 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 		sh.activate(r)
 		sh.stamp++
 		changed, sum, r.cached.rule = true, sum.Add(tokens), nil
-		r.tellAll = r.tellAll || row.kind == reset
-		n.noteChange(sh, r, row)
-		if row.kind == receipt && !n.awaitsOtherPools(now, r, row) {
-			n.absorb(now, sh, r, row, 0)
+		r.tellAll = r.tellAll || entry.kind == reset
+		n.noteChange(sh, r, entry)
+		if entry.kind == receipt && !n.awaitsOtherPools(now, r, entry) {
+			n.absorb(now, sh, r, entry, 0)
 		}
 	}
 	if changed {
@@ -113,7 +113,7 @@ func (n *Node) merge(now limit.Instant, sh *shard, r *record, in rows, from int3
 
 // correctWriter sends a record to a peer that still writes to a cell from before a reset or checkpoint. Such a cell
 // no longer adds to the level.
-func (n *Node) correctWriter(sh *shard, r *record, c *row, from int32) {
+func (n *Node) correctWriter(sh *shard, r *record, c *entry, from int32) {
 	if p := n.peer(from); p != nil && p.writer == c.writer {
 		p.enqueue(sh, r, 0, false)
 	}

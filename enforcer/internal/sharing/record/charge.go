@@ -75,7 +75,7 @@ func (n *Node) Take(now limit.Instant, c *Charge) {
 	urgent := withheld > 0 || r.refund != nil
 	if urgent && !v.owns(c.Key) || now.Sub(r.askedAt) > refreshTime && !v.keeps(c.Key) {
 		r.asks = true
-		n.markDirty(sh, r, r.dueAt(now, c.Rule, urgent || len(r.rows) == 0))
+		n.markDirty(sh, r, r.dueAt(now, c.Rule, urgent || len(r.entries) == 0))
 	}
 }
 
@@ -136,7 +136,7 @@ func (n *Node) add(now limit.Instant, sh *shard, r *record, rule *Rule, tokens l
 func (n *Node) refundable(now limit.Instant, r *record, rule *Rule) limit.Amount {
 	l := r.cached
 	if l.validUntil != limit.Never {
-		l = r.rows.withoutOpenHolds(now).read(now, limit.Never, n.own.Load())
+		l = r.entries.withoutOpenHolds(now).read(now, limit.Never, n.own.Load())
 		l.convert(rule, now)
 	}
 	return rule.Params.Used(l.state, now).Add(rule.Params.Aside(l.state, now))
@@ -148,8 +148,8 @@ func (n *Node) Revert(now limit.Instant, key limit.Key, rule *Rule, tokens limit
 		return
 	}
 	n.with(key, func(sh *shard, r *record) {
-		for i := len(r.rows) - 1; i >= 0 && r.rows[i].end > now; i-- { // a reset may have removed the cell
-			if c := &r.rows[i]; c.own && c.rule.equal(rule) && c.charged >= tokens && c.refunded >= -tokens {
+		for i := len(r.entries) - 1; i >= 0 && r.entries[i].end > now; i-- { // a reset may have removed the cell
+			if c := &r.entries[i]; c.own && c.rule.equal(rule) && c.charged >= tokens && c.refunded >= -tokens {
 				c.version, c.charged, c.refunded = c.version+1, c.charged-max(0, tokens), c.refunded-max(0, -tokens)
 				n.changed(now, sh, r, c, -tokens)
 				r.cached.rule = nil
@@ -202,10 +202,10 @@ func (n *Node) Reset(now limit.Instant, key limit.Key, rule *Rule) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	r, since := n.open(now, sh, key, rule), max(now, imported+1)
-	for i := range r.rows {
-		since = max(since, r.rows[i].since+1) // the clock of its writer may be ahead
+	for i := range r.entries {
+		since = max(since, r.entries[i].since+1) // the clock of its writer may be ahead
 	}
-	n.merge(now, sh, r, rows{{kind: reset, rule: rule, since: since, at: now}}, self)
+	n.merge(now, sh, r, entries{{kind: reset, rule: rule, since: since, at: now}}, self)
 	r.refund = nil
 }
 
@@ -222,8 +222,8 @@ func (n *Node) Raise(now limit.Instant, key limit.Key, rule *Rule, s decide.Stat
 	if !rule.Params.ChargesAlways() { // cells of the previous window would count on top of s; only a debt may
 		since = max(since, rule.Params.WindowStart(now))
 	}
-	c := row{kind: checkpoint, rule: rule, since: since, time: since, at: now, details: &details{state: s}}
-	n.merge(now, sh, n.open(now, sh, key, rule), rows{c}, self)
+	c := entry{kind: checkpoint, rule: rule, since: since, time: since, at: now, details: &details{state: s}}
+	n.merge(now, sh, n.open(now, sh, key, rule), entries{c}, self)
 }
 
 // Balance is the account of one counter.
@@ -236,7 +236,7 @@ type Balance struct {
 func (n *Node) Balance(now limit.Instant, key limit.Key, rule *Rule) Balance {
 	var l, without reading
 	n.inspect(key, func(_ *shard, r *record) {
-		l, without = r.rows.read(now, limit.Never, n.own.Load()), r.rows.withoutOpenHolds(now).read(now, limit.Never, n.own.Load())
+		l, without = r.entries.read(now, limit.Never, n.own.Load()), r.entries.withoutOpenHolds(now).read(now, limit.Never, n.own.Load())
 	})
 	l.convert(rule, now)
 	without.convert(rule, now)

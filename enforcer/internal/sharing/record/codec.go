@@ -11,10 +11,10 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Frames, files, backups and tickets all consist of groups. A group has some rows of one record:
+// Frames, files, backups and tickets all consist of groups. A group has some entries of one record:
 //
-//	group       key (16 bytes), number of rows (1), rows
-//	row         kind, plus withRule and withHolds (1); a rule unless it is that of the row before; since (8); at
+//	group       key (16 bytes), number of entries (1), entries
+//	entry         kind, plus withRule and withHolds (1); a rule unless it is that of the entry before; since (8); at
 //	checkpoint  time, three words of the state
 //	cell        writer (8), end, version, charged, refunded; with holds their number (1) and the holds
 //	hold        number × 2 + keeps, estimate, deadline
@@ -31,13 +31,13 @@ const (
 	maxTokens, maxExtendedTokens = 1 << 53, 1 << 62 // see Rule.maxCount
 	maxTime                      = 1 << 62
 
-	// maxGroup is the size of the largest group. It leaves room for the header of a frame and an entry.
+	// maxGroup is the size of the largest group. It leaves room for the header of a frame and a message.
 	maxGroup = wire.MaxPayload - 100
 
 	maxKnownRules = 4096
 )
 
-// ErrMalformed means that bytes are no valid rows.
+// ErrMalformed means that bytes are no valid entries.
 var ErrMalformed = errors.New("malformed usage record")
 
 func appendRule(b []byte, r *Rule) []byte {
@@ -68,7 +68,7 @@ func appendUvarints(b []byte, values ...uint64) []byte {
 	return b
 }
 
-func appendRow(b []byte, r *row, previous *Rule) []byte {
+func appendEntry(b []byte, r *entry, previous *Rule) []byte {
 	at := len(b)
 	b = append(b, byte(r.kind))
 	if !r.rule.equal(previous) {
@@ -109,9 +109,9 @@ func appendRow(b []byte, r *row, previous *Rule) []byte {
 	return b
 }
 
-// appendGroup appends a group with as many of the rows as fit, of those for which wanted is nil or returns
-// true. The group may have no row. AppendGroup returns the rows that it has not looked at.
-func appendGroup(b []byte, key limit.Key, rs rows, wanted func(*row) bool) (_ []byte, rest rows) {
+// appendGroup appends a group with as many of the entries as fit, of those for which wanted is nil or returns
+// true. The group may have no entry. AppendGroup returns the entries that it has not looked at.
+func appendGroup(b []byte, key limit.Key, rs entries, wanted func(*entry) bool) (_ []byte, rest entries) {
 	start := len(b)
 	b = append(wire.AppendKey(b, key), 0)
 	var previous *Rule
@@ -119,18 +119,18 @@ func appendGroup(b []byte, key limit.Key, rs rows, wanted func(*row) bool) (_ []
 		if wanted != nil && !wanted(&rs[0]) {
 			continue
 		}
-		longer := appendRow(b, &rs[0], previous)
+		longer := appendEntry(b, &rs[0], previous)
 		if len(longer)-start > maxGroup {
 			return longer[:len(b)], rs
 		}
 		b, previous = longer, rs[0].rule
-		b[start+wire.KeySize]++ // a row has at least 10 bytes, so this cannot overflow
+		b[start+wire.KeySize]++ // an entry has at least 10 bytes, so this cannot overflow
 	}
 	return b, nil
 }
 
-// appendGroups appends all wanted rows, in as many groups as they need.
-func appendGroups(b []byte, key limit.Key, rs rows, wanted func(*row) bool) []byte {
+// appendGroups appends all wanted entries, in as many groups as they need.
+func appendGroups(b []byte, key limit.Key, rs entries, wanted func(*entry) bool) []byte {
 	for len(rs) > 0 {
 		start := len(b)
 		if b, rs = appendGroup(b, key, rs, wanted); b[start+wire.KeySize] == 0 {
@@ -146,8 +146,8 @@ type decoder struct {
 	last  *Rule
 }
 
-// group appends the rows of the next group. After an error, r has failed.
-func (d *decoder) group(r *wire.Reader, rs rows) (limit.Key, rows) {
+// group appends the entries of the next group. After an error, r has failed.
+func (d *decoder) group(r *wire.Reader, rs entries) (limit.Key, entries) {
 	key := r.Key()
 	var rule *Rule
 	for count := r.Byte(); count > 0 && !r.Failed(); count-- {
@@ -156,14 +156,14 @@ func (d *decoder) group(r *wire.Reader, rs rows) (limit.Key, rows) {
 			rule = d.rule(r)
 		}
 		if r.Require(rule != nil); !r.Failed() {
-			rs = append(rs, row{kind: kind(head &^ (withRule | withHolds)), rule: rule})
-			readRow(r, &rs[len(rs)-1], head&withHolds != 0)
+			rs = append(rs, entry{kind: kind(head &^ (withRule | withHolds)), rule: rule})
+			readEntry(r, &rs[len(rs)-1], head&withHolds != 0)
 		}
 	}
 	return key, rs
 }
 
-func readRow(r *wire.Reader, out *row, hasHolds bool) {
+func readEntry(r *wire.Reader, out *entry, hasHolds bool) {
 	since := r.Uint64()
 	r.Require(since > 0 && since <= maxTime && out.kind <= receipt && (!hasHolds || out.kind == cell))
 	out.since = limit.Instant(since)

@@ -58,16 +58,16 @@ func unhex(s string) []byte {
 	return b
 }
 
-// sampleRows has each kind of row, each algorithm, and each flag.
-func sampleRows() rows {
+// sampleEntries has each kind of entry, each algorithm, and each flag.
+func sampleEntries() entries {
 	b, s, f, m := ruleOf(decide.TokenBucket(7, hour, 20)), exact(sliding(100, hour)), budget(fixed(100, hour)), NewRule(0xa1, 300, monthly(1000).Params, false)
-	checkpointOf := func(rule *Rule, since limit.Instant) row {
+	checkpointOf := func(rule *Rule, since limit.Instant) entry {
 		state := rule.Params.Debit(decide.State{}, start, 5)
-		return row{kind: checkpoint, rule: rule, since: since, at: start, time: start, details: &details{state: state}}
+		return entry{kind: checkpoint, rule: rule, since: since, at: start, time: start, details: &details{state: state}}
 	}
 	since, end := start.Add(sec), start.Add(day)
 	holds := &details{holds: []hold{{2, true, 40, since.Add(minute)}, {3, false, 50, since.Add(hour)}}}
-	return rows{
+	return entries{
 		{kind: reset, rule: b, since: start, at: start - 1},
 		checkpointOf(b, start+1), checkpointOf(s, start+2), checkpointOf(f, start+3), checkpointOf(m, start+4),
 		{kind: cell, rule: m, end: end, since: since, writer: 0xaa, version: 1, at: since, charged: 300, refunded: 2},
@@ -78,16 +78,16 @@ func sampleRows() rows {
 }
 
 func TestTheFormatOfGroups(t *testing.T) {
-	want := sampleRows()
+	want := sampleEntries()
 	if got := appendGroups(nil, sampleKey, want, nil); !bytes.Equal(got, unhex(goldenGroup)) {
 		t.Errorf("the format has changed: %x", got)
 	}
 	n := lone(0)
-	if err := n.Load(start, unhex(goldenGroup)); err != nil || !reflect.DeepEqual(n.rowsOf(sampleKey), want) {
-		t.Errorf("got %+v and error %v, want %+v", n.rowsOf(sampleKey), err, want)
+	if err := n.Load(start, unhex(goldenGroup)); err != nil || !reflect.DeepEqual(n.entriesOf(sampleKey), want) {
+		t.Errorf("got %+v and error %v, want %+v", n.entriesOf(sampleKey), err, want)
 	}
 	if got := n.Balance(start.Add(minute), sampleKey, want[5].rule); got.Used != 312 || got.Held != 50 {
-		t.Errorf("the rows now mean %+v, want 312 used and 50 held tokens", got)
+		t.Errorf("the entries now mean %+v, want 312 used and 50 held tokens", got)
 	}
 }
 
@@ -118,7 +118,7 @@ func pairView(isGuest bool) *pool.View {
 	}
 }
 
-// conversation returns the frames of a guest and its enforcer. They have each kind of entry.
+// conversation returns the frames of a guest and its enforcer. They have each kind of message.
 func conversation(t testing.TB) (frames recorder) {
 	nodes, now := [2]*Node{lone(0), lone(1)}, start
 	for i, n := range nodes {
@@ -144,9 +144,9 @@ func conversation(t testing.TB) (frames recorder) {
 	return frames
 }
 
-// If a node has reason to send other entries, keep the old frames for the second half of this test.
+// If a node has reason to send other messages, keep the old frames for the second half of this test.
 func TestTheFormatOfFrames(t *testing.T) {
-	golden, got, kinds := strings.Split(goldenFrames, ","), conversation(t), map[entryKind]bool{}
+	golden, got, kinds := strings.Split(goldenFrames, ","), conversation(t), map[messageKind]bool{}
 	if !slices.EqualFunc(got, golden, func(b []byte, s string) bool { return bytes.Equal(b, unhex(s)) }) {
 		t.Errorf("the frames have changed: %x", got)
 	}
@@ -155,12 +155,12 @@ func TestTheFormatOfFrames(t *testing.T) {
 		if err := f.decode(&decoder{}, unhex(s)); err != nil {
 			t.Fatal(err)
 		}
-		for _, e := range f.entries {
+		for _, e := range f.messages {
 			kinds[e.kind] = true
 		}
 	}
 	if len(kinds) != int(kindSynced) {
-		t.Errorf("the frames have only these kinds of entries: %v", kinds)
+		t.Errorf("the frames have only these kinds of messages: %v", kinds)
 	}
 }
 
@@ -178,7 +178,7 @@ func TestBadFramesHaveNoEffect(t *testing.T) {
 		{"another seed", "peer", with(9, 0), pool.ErrStranger},
 		{"another version", "peer", with(0, Version+1), ErrMalformed},
 		{"a missing byte", "peer", good[:len(good)-1], ErrMalformed},
-		{"an unknown entry", "peer", append(slices.Clone(good), 99), ErrMalformed},
+		{"an unknown message", "peer", append(slices.Clone(good), 99), ErrMalformed},
 	} {
 		if err := n.Receive(start, c.from, c.frame, &recorder{}); !errors.Is(err, c.want) || n.Len() > 0 {
 			t.Errorf("%s: error %v and %d records, want %v and none", c.name, err, n.Len(), c.want)

@@ -11,7 +11,7 @@ import (
 )
 
 // compacted returns a copy of a record after a sweep.
-func (rs rows) compacted(now limit.Instant) rows {
+func (rs entries) compacted(now limit.Instant) entries {
 	out := slices.Clone(rs)
 	if before := out.horizon(now, true); before > 0 {
 		out.compact(now, before, nil)
@@ -34,15 +34,15 @@ func TestCompactionKeepsTheLevel(t *testing.T) {
 }
 
 // Without refunds and kept estimates, an old version or a partial copy never has more tokens than the record.
-func TestOldRowsAndOtherCheckpointsAddNothing(t *testing.T) {
+func TestOldEntriesAndOtherCheckpointsAddNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := drawHistory(t, charges, charges, exchanges, reserves, compacts)
-		cells := merged(slices.DeleteFunc(slices.Clone(h.versions), func(r row) bool { return r.kind == checkpoint }))
+		cells := merged(slices.DeleteFunc(slices.Clone(h.versions), func(r entry) bool { return r.kind == checkpoint }))
 		got := cells.compacted(h.now)
 		for range 4 {
 			h.now = h.now.Add(drawPause(t, h.rule))
-			drawn := rapid.SliceOfN(rapid.IntRange(0, 1000), 0, 20).Draw(t, "rows")
-			var partial rows
+			drawn := rapid.SliceOfN(rapid.IntRange(0, 1000), 0, 20).Draw(t, "entries")
+			var partial entries
 			for i := 0; i < len(drawn) && len(h.versions) > 0; i++ {
 				partial = merged(partial, h.versions[drawn[i]%len(h.versions):][:1])
 			}
@@ -59,10 +59,10 @@ func TestACheckpointSplitsNoSlice(t *testing.T) {
 	a.Add(start, key, rule, 1)
 	b.Add(start.Add(hour), key, rule, 100)
 	b.reserve(start.Add(hour), key, rule, 5, 3*day, false)
-	a.learn(start.Add(2*hour), b.rowsOf(key))
+	a.learn(start.Add(2*hour), b.entriesOf(key))
 	a.Add(start.Add(2*hour), key, rule, -60)
 	now := start.Add(60 * hour)
-	if got := a.rowsOf(key).compacted(now).used(now, rule); got != 46 {
+	if got := a.entriesOf(key).compacted(now).used(now, rule); got != 46 {
 		t.Errorf("%d tokens count, want 46", got)
 	}
 }
@@ -75,23 +75,23 @@ func TestABucketThatIsNeverFullKeepsItsFractions(t *testing.T) {
 			t.Fatalf("after %v, one counter says admitted = %v", now.Sub(start).Duration(), admitted)
 		}
 		n.Tick(now.Add(hour), nil)
-		if rs := n.rowsOf(key); len(rs) > 8 {
-			t.Fatalf("the record has %d rows", len(rs))
+		if rs := n.entriesOf(key); len(rs) > 8 {
+			t.Fatalf("the record has %d entries", len(rs))
 		}
 	}
 }
 
 // The writer is cut off from the keepers, so it absorbs none of the receipts of its cell.
-func TestTooManyRowsGetACheckpoint(t *testing.T) {
+func TestTooManyEntriesGetACheckpoint(t *testing.T) {
 	rule, writer, n := monthly(1_000_000), lone(0), lone(1)
-	for range maxRows + 1 {
+	for range maxEntries + 1 {
 		ticket := writer.reserve(start, key, rule, 10, minute, false)
 		writer.Settle(start, ticket, 2, nil)
 		n.Settle(start, ticket, 2, nil)
 	}
 	n.Tick(start.Add(sweepTime), nil)
-	if expectUsed(t, n, start.Add(sweepTime), rule, 2*(maxRows+1)); len(n.rowsOf(key)) > maxRows/2+1 {
-		t.Errorf("the record still has %d rows", len(n.rowsOf(key)))
+	if expectUsed(t, n, start.Add(sweepTime), rule, 2*(maxEntries+1)); len(n.entriesOf(key)) > maxEntries/2+1 {
+		t.Errorf("the record still has %d entries", len(n.entriesOf(key)))
 	}
 }
 
@@ -104,14 +104,14 @@ func TestDeletingARecordChangesNoLevel(t *testing.T) {
 		}
 		n := lone(9)
 		n.Add(now, key, h.rule, drawCost(t, h.rule))
-		expectSameLevel(t, now, h.rule, merged(rs, n.rowsOf(key)), n.rowsOf(key))
+		expectSameLevel(t, now, h.rule, merged(rs, n.entriesOf(key)), n.entriesOf(key))
 		if r := rs.read(now, limit.Never, nil); r.open > 0 {
 			t.Fatalf("%d holds are open", r.open)
 		}
 	})
 }
 
-// Without the later row, an old copy would bring the tokens back.
+// Without the later entry, an old copy would bring the tokens back.
 func TestARecordOutlivesTheUsageThatItCancels(t *testing.T) {
 	rule := monthly(1000)
 	for name, cancel := range map[string]func(*Node, *Ticket){
@@ -121,11 +121,11 @@ func TestARecordOutlivesTheUsageThatItCancels(t *testing.T) {
 	} {
 		n := lone(0)
 		ticket := n.reserve(start, key, rule, 400, minute, true)
-		old := n.rowsOf(key)
+		old := n.entriesOf(key)
 		cancel(n, ticket)
 		n.Tick(start.Add(2*hour), nil)
 		n.Tick(start.Add(3*hour), nil)
-		if got := merged(n.rowsOf(key), old).used(start.Add(3*hour), rule); got != 0 {
+		if got := merged(n.entriesOf(key), old).used(start.Add(3*hour), rule); got != 0 {
 			t.Errorf("after %s, an old copy brings back %d tokens", name, got)
 		}
 		for _, days := range []limit.Span{29, 30, 31} {

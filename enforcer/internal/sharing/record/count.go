@@ -3,7 +3,7 @@ package record
 import (
 	"sync/atomic"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 )
 
 // maxCounted is the largest table that Counts examines. Operators and the manager call it every few seconds, and a pass
@@ -15,15 +15,15 @@ type Count struct{ All, Owned int }
 
 // census has the counts of the sweep's rounds.
 type census struct {
-	current map[*room.Limit]*Count // belongs to the driver
-	last    atomic.Pointer[map[*room.Limit]*Count]
+	current map[*memquota.Limit]*Count // belongs to the driver
+	last    atomic.Pointer[map[*memquota.Limit]*Count]
 }
 
 // add counts the record in a slot for the current round. Of a large limit it takes a sample, because finding the owner of each
 // record would be most of the sweep's work.
 func (c *census) add(v *view, sh *shard, slot int) {
 	const sampleFrom, samplePart = 100_000, 16
-	part := sh.roomAt(slot)
+	part := sh.memoryAt(slot)
 	n := c.current[part]
 	if n == nil {
 		n = &Count{}
@@ -41,7 +41,7 @@ func (c *census) add(v *view, sh *shard, slot int) {
 func (c *census) finishRound() {
 	done := c.current
 	c.last.Store(&done)
-	c.current = map[*room.Limit]*Count{}
+	c.current = map[*memquota.Limit]*Count{}
 }
 
 // Counts returns the records with usage, by limit. For a large table it estimates them: it includes those without usage, and
@@ -51,7 +51,7 @@ func (n *Node) Counts() map[uint64]Count {
 		return n.CountAll()
 	}
 	counts, last := map[uint64]Count{}, *n.census.last.Load()
-	n.recordRoom.Each(func(l *room.Limit, records int) {
+	n.recordRoom.Each(func(l *memquota.Limit, records int) {
 		owned := 1 / float64(min(2, n.view.Load().nodes)) // an owner and a backup have each record
 		if seen := last[l]; seen != nil {
 			owned = float64(seen.Owned) / float64(seen.All)
@@ -69,15 +69,15 @@ func (n *Node) CountAll() map[uint64]Count {
 		sh.mu.Lock()
 		for i := range sh.slots {
 			r := sh.peek(i)
-			last := len(r.rows) - 1
-			if last < 0 || r.rows[last].kind == reset {
+			last := len(r.entries) - 1
+			if last < 0 || r.entries[last].kind == reset {
 				continue
 			}
-			c := counts[r.rows[last].rule.Limit]
+			c := counts[r.entries[last].rule.Limit]
 			if c.All++; v.owns(r.key) {
 				c.Owned++
 			}
-			counts[r.rows[last].rule.Limit] = c
+			counts[r.entries[last].rule.Limit] = c
 		}
 		sh.mu.Unlock()
 	}

@@ -6,7 +6,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// A node does not remember which thresholds a client has crossed. It replays the rows of the record, which stay until the
+// A node does not remember which thresholds a client has crossed. It replays the entries of the record, which stay until the
 // database has them. So the answer is the same after a crash, after the end of the period, and after the quota has changed.
 
 // CrossingID identifies a Crossing. A new quota arms the thresholds again.
@@ -54,11 +54,11 @@ func (n *Node) FindCrossings(w *Watch, part int, wanted func(limit.Key) bool) {
 }
 
 func (w *Watch) check(r *record, own *OwnRules) {
-	if len(w.Thresholds) == 0 || len(r.rows) == 0 {
+	if len(w.Thresholds) == 0 || len(r.entries) == 0 {
 		return
 	}
-	if w.key, w.percents, w.first = r.key, w.Thresholds[r.rows[0].rule.Limit], len(w.Found); len(w.percents) > 0 {
-		r.rows.replay(w.Now, limit.Never, own, w)
+	if w.key, w.percents, w.first = r.key, w.Thresholds[r.entries[0].rule.Limit], len(w.Found); len(w.percents) > 0 {
+		r.entries.replay(w.Now, limit.Never, own, w)
 	}
 }
 

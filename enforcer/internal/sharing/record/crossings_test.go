@@ -56,12 +56,12 @@ func TestCrossings(t *testing.T) {
 		"a refund at another node in between": {func(n *Node) {
 			other := lone(2)
 			n.take(at(1), hundred, 70)
-			other.learn(at(2), n.rowsOf(key))
+			other.learn(at(2), n.entriesOf(key))
 			other.Add(at(2), key, hundred, -30)
-			n.learn(at(2), other.rowsOf(key))
+			n.learn(at(2), other.entriesOf(key))
 			n.take(at(3), hundred, 20)
 			other.take(at(4), hundred, 1)
-			n.learn(at(4), other.rowsOf(key))
+			n.learn(at(4), other.entriesOf(key))
 		}, ""},
 	} {
 		n, w := lone(1), watchAt(at(40*24))

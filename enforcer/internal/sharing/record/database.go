@@ -7,13 +7,13 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
 
-// A database is one more copy of the records, which several pools may share. This file lists the rows that it lacks,
-// and keeps rows in memory until it has them.
+// A database is one more copy of the records, which several pools may share. This file lists the entries that it lacks,
+// and keeps entries in memory until it has them.
 
-// database is the sender of rows from MergeStored.
+// database is the sender of entries from MergeStored.
 const database = -2
 
-// Stored says which rows a database has. It is immutable.
+// Stored says which entries a database has. It is immutable.
 type Stored struct {
 	// Name is that of the pool in the database.
 	Name string
@@ -22,10 +22,10 @@ type Stored struct {
 	// all records afterwards.
 	Lists bool
 
-	// Behind means that the database may lack other rows than the listed ones.
+	// Behind means that the database may lack other entries than the listed ones.
 	Behind bool
 
-	// The database has all rows that this pool made before Pool. This node also has all that other pools made before Global.
+	// The database has all entries that this pool made before Pool. This node also has all that other pools made before Global.
 	Pool, Global limit.Instant
 
 	// GlobalLimits are the limits whose records other pools add to.
@@ -47,13 +47,13 @@ func (n *Node) SetLacking(lacking bool) { n.lacking.Store(lacking) }
 // voided is a cell or receipt that a reset has removed. It no longer counts against the limit, but it is still billed.
 type voided struct {
 	key      limit.Key
-	row      row
+	entry    entry
 	voidedAt limit.Instant
 	listed   bool // for TakeChanges
 }
 
-// RepeatVoided lists the rows again that resets have removed. Call it with each new connection: nodes do not pass such
-// rows on, and Export omits them.
+// RepeatVoided lists the entries again that resets have removed. Call it with each new connection: nodes do not pass such
+// entries on, and Export omits them.
 func (n *Node) RepeatVoided() {
 	for i := range n.shards {
 		sh := &n.shards[i]
@@ -72,8 +72,8 @@ func (n *Node) listChange(sh *shard, r *record) {
 	}
 }
 
-// TakeChanges appends the rows of one of the Parts that have changed since its last call. It omits rows from the
-// database, and those from their owner. So the writer of a row and its owner each pass it on, in case the other fails.
+// TakeChanges appends the entries of one of the Parts that have changed since its last call. It omits entries from the
+// database, and those from their owner. So the writer of an entry and its owner each pass it on, in case the other fails.
 // It adds the crossings of the changed records that this node owns to w.
 func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 	sh, v := &n.shards[part], n.view.Load()
@@ -87,21 +87,21 @@ func (n *Node) TakeChanges(out []Row, part int, w *Watch) []Row {
 		}
 		out = sh.appendUnexported(out, r, owner)
 	}
-	out = append(out, sh.evictedRows...)
-	sh.evictedRows = nil
+	out = append(out, sh.evictedEntries...)
+	sh.evictedEntries = nil
 	for i := range sh.voided {
 		if c := &sh.voided[i]; c.listed {
-			c.listed, out = false, append(out, c.row.export(c.key))
+			c.listed, out = false, append(out, c.entry.export(c.key))
 		}
 	}
 	sh.unexported, sh.exported = nil, sh.stamp
 	return out
 }
 
-// appendUnexported appends the rows of one record for TakeChanges.
+// appendUnexported appends the entries of one record for TakeChanges.
 func (sh *shard) appendUnexported(out []Row, r *record, owner int32) []Row {
-	for i := range r.rows {
-		if c := &r.rows[i]; c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self) {
+	for i := range r.entries {
+		if c := &r.entries[i]; c.stamp > sh.exported && c.from != database && (c.from != owner || owner == self) {
 			out = append(out, c.export(r.key))
 		}
 	}
@@ -109,23 +109,23 @@ func (sh *shard) appendUnexported(out []Row, r *record, owner int32) []Row {
 }
 
 // keepChanges keeps the billed changes of a record for TakeChanges, because the record is about to be evicted. It counts
-// the record as unwritten if the database may still lack rows.
+// the record as unwritten if the database may still lack entries.
 func (n *Node) keepChanges(sh *shard, r *record) {
 	s := n.stored.Load()
-	if s == nil || !r.rows.billed() {
+	if s == nil || !r.entries.billed() {
 		return
 	}
 	owner, _ := n.view.Load().table.Owner(r.key)
-	hasRoom := len(sh.evictedRows) < maxEvictedRows
+	hasRoom := len(sh.evictedEntries) < maxEvictedEntries
 	if r.unexported && hasRoom {
-		sh.evictedRows = sh.appendUnexported(sh.evictedRows, r, owner)
+		sh.evictedEntries = sh.appendUnexported(sh.evictedEntries, r, owner)
 	}
 	if owner == self && (s.Behind || r.unexported && !hasRoom) {
 		sh.unwritten++
 	}
 }
 
-// Export appends all rows of the wanted keys in one of the Parts.
+// Export appends all entries of the wanted keys in one of the Parts.
 func (n *Node) Export(out []Row, part int, wanted func(limit.Key) bool) []Row {
 	sh := &n.shards[part]
 	sh.mu.Lock()
@@ -135,8 +135,8 @@ func (n *Node) Export(out []Row, part int, wanted func(limit.Key) bool) []Row {
 			continue
 		}
 		r := sh.peek(slot)
-		for i := range r.rows {
-			out = append(out, r.rows[i].export(r.key))
+		for i := range r.entries {
+			out = append(out, r.entries[i].export(r.key))
 		}
 	}
 	return out
@@ -161,36 +161,36 @@ func Owned(t *ring.Table) *Partitions {
 	return s
 }
 
-// MergeStored merges rows from a database, and passes them on. It belongs to the driver.
+// MergeStored merges entries from a database, and passes them on. It belongs to the driver.
 func (n *Node) MergeStored(now limit.Instant, b []byte) error {
-	return n.eachGroup(now, b, nil, func(sh *shard, r *record, in rows) {
+	return n.eachGroup(now, b, nil, func(sh *shard, r *record, in entries) {
 		n.merge(now, sh, r, in, database)
 	})
 }
 
-// keepVoided saves the rows that merging a row is going to void, which may be that row itself. Listed says whether
+// keepVoided saves the entries that merging an entry is going to void, which may be that entry itself. Listed says whether
 // the database may lack them.
-func (n *Node) keepVoided(sh *shard, r *record, in *row, listed bool) {
+func (n *Node) keepVoided(sh *shard, r *record, in *entry, listed bool) {
 	if n.stored.Load() == nil {
 		return
 	}
-	if at := r.rows.resetAt(); in.since < at {
+	if at := r.entries.resetAt(); in.since < at {
 		sh.addVoided(voided{r.key, *in, at, listed})
 	}
-	for i := 0; in.kind == reset && i < len(r.rows); i++ {
-		if c := &r.rows[i]; c.since < in.since {
+	for i := 0; in.kind == reset && i < len(r.entries); i++ {
+		if c := &r.entries[i]; c.since < in.since {
 			sh.addVoided(voided{r.key, *c, in.since, listed || c.stamp > sh.exported})
 		}
 	}
 }
 
 func (sh *shard) addVoided(in voided) {
-	if in.row.kind < cell || !in.row.rule.IsLong() {
+	if in.entry.kind < cell || !in.entry.rule.IsLong() {
 		return
 	}
-	switch i := slices.IndexFunc(sh.voided, func(v voided) bool { return v.key == in.key && v.row.compare(&in.row) == 0 }); {
+	switch i := slices.IndexFunc(sh.voided, func(v voided) bool { return v.key == in.key && v.entry.compare(&in.entry) == 0 }); {
 	case i >= 0:
-		if in.row.replaces(&sh.voided[i].row) {
+		if in.entry.replaces(&sh.voided[i].entry) {
 			sh.voided[i] = in
 		}
 	case len(sh.voided) < maxVoided:
@@ -203,47 +203,47 @@ func (sh *shard) addVoided(in voided) {
 	}
 }
 
-// dropVoided removes the voided rows that the database has had for as long as other rows stay.
+// dropVoided removes the voided entries that the database has had for as long as other entries stay.
 func (n *Node) dropVoided(now limit.Instant, sh *shard) {
 	if s := n.stored.Load(); s != nil {
 		before := max(s.Pool, now.Add(-maxOutage)).Add(-repairTime)
-		sh.voided = slices.DeleteFunc(sh.voided, func(v voided) bool { return v.voidedAt.Add(v.row.rule.keptFor()) < before })
+		sh.voided = slices.DeleteFunc(sh.voided, func(v voided) bool { return v.voidedAt.Add(v.entry.rule.keptFor()) < before })
 	}
 }
 
 // billed reports whether a record has usage that a database bills.
-func (rs rows) billed() bool {
+func (rs entries) billed() bool {
 	last := len(rs) - 1
 	return last >= 0 && rs[last].kind >= cell && rs[last].rule.IsLong()
 }
 
-// storedUntil returns the time by which to judge whether the rows of a record are old enough to go. A checkpoint
-// must wait for the rows of other pools, or it would hide them. And the database must get the rows that a checkpoint replaces.
+// storedUntil returns the time by which to judge whether the entries of a record are old enough to go. A checkpoint
+// must wait for the entries of other pools, or it would hide them. And the database must get the entries that a checkpoint replaces.
 func (n *Node) storedUntil(now limit.Instant, r *record) limit.Instant {
 	s := n.stored.Load()
-	if s == nil || !r.rows.billed() || len(r.rows) > maxUnstoredRows {
+	if s == nil || !r.entries.billed() || len(r.entries) > maxUnstoredEntries {
 		return now
 	}
 	until := s.Pool
-	if s.GlobalLimits[r.rows[len(r.rows)-1].rule.Limit] {
+	if s.GlobalLimits[r.entries[len(r.entries)-1].rule.Limit] {
 		until = min(until, s.Global)
 	}
 	return min(max(until, now.Add(-maxOutage)), now).Add(-repairTime)
 }
 
-// noteUnwritten counts a record that is about to lose old rows which the database may lack.
+// noteUnwritten counts a record that is about to lose old entries which the database may lack.
 func (n *Node) noteUnwritten(now limit.Instant, sh *shard, r *record) {
 	s := n.stored.Load()
-	if s == nil || !r.rows.billed() || !n.view.Load().owns(r.key) {
+	if s == nil || !r.entries.billed() || !n.view.Load().owns(r.key) {
 		return
 	}
-	forced := len(r.rows) > maxUnstoredRows || s.Pool != 0 && now.Sub(s.Pool) > maxOutage
+	forced := len(r.entries) > maxUnstoredEntries || s.Pool != 0 && now.Sub(s.Pool) > maxOutage
 	if s.Behind && forced {
 		sh.unwritten++
 	}
 }
 
-// Unwritten returns how often a record has lost rows that the database may lack.
+// Unwritten returns how often a record has lost entries that the database may lack.
 func (n *Node) Unwritten() (count uint64) {
 	for i := range n.shards {
 		sh := &n.shards[i]

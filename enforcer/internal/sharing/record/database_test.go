@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// table merges rows as a database does.
+// table merges entries as a database does.
 type table map[RowID]Row
 
 func (db table) put(rs ...Row) {
@@ -62,7 +62,7 @@ func storedUntil(pool, global limit.Instant) *Stored {
 	return &Stored{Lists: true, Pool: pool, Global: global, GlobalLimits: map[uint64]bool{1: true}}
 }
 
-func TestADatabaseMergesRowsLikeANode(t *testing.T) {
+func TestADatabaseMergesEntriesLikeANode(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h, db := drawHistory(t, allActions...), table{}
 		for _, r := range rapid.Permutation(h.versions).Draw(t, "order") {
@@ -72,16 +72,16 @@ func TestADatabaseMergesRowsLikeANode(t *testing.T) {
 		if err := n.MergeStored(h.now, db.data()); err != nil {
 			t.Fatal(err)
 		}
-		expectSameLevel(t, h.now, h.rule, n.rowsOf(key), merged(h.versions))
+		expectSameLevel(t, h.now, h.rule, n.entriesOf(key), merged(h.versions))
 	})
 }
 
-func TestAnExpiredRowCountsNothing(t *testing.T) {
+func TestAnExpiredEntryCountsNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := drawHistory(t, allActions...)
 		for _, r := range h.versions {
-			if used := (rows{r}).used(r.expires(), h.rule); used != 0 {
-				t.Fatalf("%d tokens of a row of kind %d count when it expires", used, r.kind)
+			if used := (entries{r}).used(r.expires(), h.rule); used != 0 {
+				t.Fatalf("%d tokens of an entry of kind %d count when it expires", used, r.kind)
 			}
 		}
 	})
@@ -101,14 +101,14 @@ func TestBillingPeriods(t *testing.T) {
 	} {
 		n := lone(0)
 		n.Add(at, key, c.rule, 1)
-		got := n.rowsOf(key)[0].export(key)
+		got := n.entriesOf(key)[0].export(key)
 		if c.end == 0 && got.PeriodEnd != 0 || c.end != 0 && (got.PeriodStart != start.Add(c.start) || got.PeriodEnd != start.Add(c.end)) {
 			t.Errorf("%s: billed from %v to %v", name, got.PeriodStart.Time(), got.PeriodEnd.Time())
 		}
 	}
 }
 
-func TestTheWriterAndTheOwnerListARow(t *testing.T) {
+func TestTheWriterAndTheOwnerListAnEntry(t *testing.T) {
 	c, rule := newCluster(t, 1, 3, goodLink), monthly(100)
 	roles := c.roles(key)
 	for _, m := range roles {
@@ -118,7 +118,7 @@ func TestTheWriterAndTheOwnerListARow(t *testing.T) {
 	writer.take(c.Now(), rule, 7)
 	c.Run(sec)
 	if o, b, w := len(owner.changes()), len(backup.changes()), len(writer.changes()); o != 1 || b != 0 || w != 1 {
-		t.Errorf("the owner lists %d rows, the backup %d and the writer %d, want 1, 0 and 1", o, b, w)
+		t.Errorf("the owner lists %d entries, the backup %d and the writer %d, want 1, 0 and 1", o, b, w)
 	}
 
 	other, db := lone(9), table{}
@@ -131,7 +131,7 @@ func TestTheWriterAndTheOwnerListARow(t *testing.T) {
 	c.Run(sec)
 	for _, m := range roles {
 		if used, listed := m.used(key, rule), len(m.changes()); used != 67 || listed != 0 {
-			t.Errorf("after a row of another pool, %s counts %d tokens and lists %d rows, want 67 and none", m.name, used, listed)
+			t.Errorf("after an entry of another pool, %s counts %d tokens and lists %d entries, want 67 and none", m.name, used, listed)
 		}
 	}
 }
@@ -152,13 +152,13 @@ func TestACheckpointWaitsForOtherPools(t *testing.T) {
 	later := start.Add(2*day + 5*hour) // without a database, the cell would be gone for four hours
 	here.SetStored(storedUntil(later, start))
 	here.sweepAt(later)
-	here.learn(later, there.rowsOf(key))
+	here.learn(later, there.entriesOf(key))
 	expectUsed(t, here, later, rule, 50)
 
 	here.SetStored(storedUntil(later, later))
 	here.sweepAt(later.Add(2 * hour))
-	if rs := here.rowsOf(key); len(rs) != 1 || rs[0].kind != checkpoint {
-		t.Errorf("after the outage the record has %d rows, want one checkpoint", len(rs))
+	if rs := here.entriesOf(key); len(rs) != 1 || rs[0].kind != checkpoint {
+		t.Errorf("after the outage the record has %d entries, want one checkpoint", len(rs))
 	}
 	expectUsed(t, here, later.Add(3*hour), rule, 50)
 }
@@ -190,10 +190,10 @@ func TestAnOutageLeavesARecordBounded(t *testing.T) {
 	for now := start; now < start.Add(2*hour); now = now.Add(4 * sec) {
 		n.take(now, rule, 40)
 		n.Tick(now, &recorder{})
-		most = max(most, len(n.shardOf(key).look(key).rows))
+		most = max(most, len(n.shardOf(key).look(key).entries))
 	}
-	if most < maxUnstoredRows || most > 2*maxUnstoredRows || n.Unwritten() == 0 {
-		t.Errorf("the record had up to %d rows, and was unwritten %d times", most, n.Unwritten())
+	if most < maxUnstoredEntries || most > 2*maxUnstoredEntries || n.Unwritten() == 0 {
+		t.Errorf("the record had up to %d entries, and was unwritten %d times", most, n.Unwritten())
 	}
 }
 
@@ -203,7 +203,7 @@ func TestAResetErasesNothingFromTheBill(t *testing.T) {
 	n.take(start, rule, 30)
 	late.take(start, rule, 5)
 	n.Reset(start.Add(sec), key, rule)
-	n.learn(start.Add(2*sec), late.rowsOf(key))
+	n.learn(start.Add(2*sec), late.entriesOf(key))
 	n.take(start.Add(3*sec), rule, 1)
 	expectUsed(t, n, start.Add(3*sec), rule, 1)
 
@@ -215,7 +215,7 @@ func TestAResetErasesNothingFromTheBill(t *testing.T) {
 	}
 	n.SetStored(storedUntil(start.Add(2*day), start))
 	if n.sweepAt(start.Add(2 * day)); len(n.shardOf(key).voided) != 0 {
-		t.Error("the void rows stay for ever")
+		t.Error("the void entries stay for ever")
 	}
 }
 
@@ -243,7 +243,7 @@ func TestAFullTableErasesNothingFromTheBill(t *testing.T) {
 		loses   bool
 	}{
 		"ten times its size between two writes": {10 * Parts, false},
-		"a larger backlog is reported":          {2 * maxEvictedRows * Parts, true},
+		"a larger backlog is reported":          {2 * maxEvictedEntries * Parts, true},
 	} {
 		n := New(Options{Name: "n", MaxRecords: Parts, Wake: func() {}})
 		n.SetStored(&Stored{Lists: true})
@@ -251,11 +251,11 @@ func TestAFullTableErasesNothingFromTheBill(t *testing.T) {
 		for i := range c.clients {
 			n.Add(start, keyOf(i), rule, 1)
 		}
-		var rows []Row
+		var entries []Row
 		for part := range 2 * Parts { // the second round must repeat nothing
-			rows = n.TakeChanges(rows, part%Parts, &Watch{})
+			entries = n.TakeChanges(entries, part%Parts, &Watch{})
 		}
-		if lost := c.clients - len(rows); lost != int(n.Unwritten()) || (lost > 0) != c.loses {
+		if lost := c.clients - len(entries); lost != int(n.Unwritten()) || (lost > 0) != c.loses {
 			t.Errorf("%s: the database lacks %d of %d clients, and %d count as unwritten", name, lost, c.clients, n.Unwritten())
 		}
 	}

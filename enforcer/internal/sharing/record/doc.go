@@ -2,17 +2,17 @@
 // and computes the level of a counter from that. Copies of a record merge in any order and any number of
 // times. So a backup, a hand-over, loading a file and restoring a backup are the same operation.
 //
-// # Rows
+// # Entries
 //
 // Time is cut into slices: a thirtieth of the time in which a bucket refills, or a window or its step, and at
-// most a day. The record of a counter has four kinds of rows:
+// most a day. The record of a counter has four kinds of entries:
 //
-//	row         says                                            merges by
+//	entry         says                                            merges by
 //	cell        what one process has charged, refunded and      the higher version
 //	            reserved in one slice
 //	receipt     the real cost of a hold, or its new deadline    the first settlement, or the later deadline
 //	checkpoint  the level after all cells that began earlier    the lower level
-//	reset       all rows that began earlier are void            the later time
+//	reset       all entries that began earlier are void            the later time
 //
 // Only the process that has made a cell changes it. After a restart it makes another one.
 //
@@ -23,7 +23,7 @@
 //
 // # Checkpoints
 //
-// Old rows are replaced by a checkpoint, see compact.go. If such rows arrive again, the lower of the two
+// Old entries are replaced by a checkpoint, see compact.go. If such entries arrive again, the lower of the two
 // levels counts: both describe the same usage. The level of a counter from before it had a record is a
 // checkpoint too.
 //
@@ -33,19 +33,19 @@
 // too strict by the refill of one slice. A cell does not say when within its slice a refund was made. So after a
 // refund, a bucket may also be too lenient by that much, and tokens may leave a sliding window early.
 //
-// A checkpoint cannot tell new rows from repeated ones. So usage that first arrives after its checkpoint may be
+// A checkpoint cannot tell new entries from repeated ones. So usage that first arrives after its checkpoint may be
 // lost. And an old copy from before a refund or a settlement counts if it has more tokens than the checkpoint.
 //
 // # Replication
 //
 // The keepers of a record are the owner and the backup of its key (see ring.Table).
 //
-//	Rows     any node to the owner       changed rows; the owner answers with those that the node lacks
-//	         owner to the backup         changed rows
-//	         owner to all                changed rows, if the counter is Gossip and its level has changed much
+//	Entries     any node to the owner       changed entries; the owner answers with those that the node lacks
+//	         owner to the backup         changed entries
+//	         owner to all                changed entries, if the counter is Gossip and its level has changed much
 //	         owner to a writer           receipts for its holds
-//	         owner to some               changed rows, if their copies have open holds and all are now settled
-//	Ack      answer to a frame of Rows
+//	         owner to some               changed entries, if their copies have open holds and all are now settled
+//	Ack      answer to a frame of Entries
 //	Query    to some or all enforcers    a receipt to keep, or a request for the whole record
 //	Answer   answer to a Query
 //	Sync     any node to all enforcers   "Have you sent all that I need in this view?"
@@ -53,7 +53,7 @@
 //
 // When the view changes, each node sends its records to their new keepers. Until all have answered Sync, the
 // owner of an Exact counter asks for its record before it grants. A node deletes a record that it does not keep
-// only after the view has been stable for a while, and the owner has acknowledged all rows.
+// only after the view has been stable for a while, and the owner has acknowledged all entries.
 //
 // A database is one more copy, see database.go. Pools that share it may have different versions of a limit, see versions.go.
 //
@@ -63,7 +63,7 @@
 // is to its limit, the sooner nodes send their changes. With sharing Exact, package lease decides, and reads
 // and writes the record.
 //
-// A ban is a record too, see ban.go. Some rows are only for the bill, see bills.go. For notifyAt, see crossings.go.
+// A ban is a record too, see ban.go. Some entries are only for the bill, see bills.go. For notifyAt, see crossings.go.
 //
 // # Memory
 //

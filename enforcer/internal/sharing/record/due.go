@@ -22,7 +22,7 @@ func (n *Node) schedule(now limit.Instant, sh *shard, r *record, rule *Rule, tok
 	n.markDirty(sh, r, r.dueAt(now, rule, urgent))
 }
 
-// scheduleMerged plans to pass on rows that have arrived.
+// scheduleMerged plans to pass on entries that have arrived.
 func (n *Node) scheduleMerged(now limit.Instant, sh *shard, r *record, rule *Rule, tokens limit.Amount, from int32) {
 	v := n.view.Load()
 	switch owner, backup := v.table.Owner(r.key); {
@@ -80,14 +80,14 @@ func (n *Node) left(now limit.Instant, r *record) limit.Amount {
 
 // untoldReaches reports whether the untold tokens are at least a part of those that are left.
 func (n *Node) untoldReaches(now limit.Instant, r *record, part limit.Amount) bool {
-	if r.untold == 0 || r.cached.rule == nil && r.untold < r.rows.leastLeft()/part {
+	if r.untold == 0 || r.cached.rule == nil && r.untold < r.entries.leastLeft()/part {
 		return false
 	}
 	return r.untold >= n.left(now, r)/part
 }
 
 // leastLeft returns a number that is at most the tokens left. It takes much less time than the level.
-func (rs rows) leastLeft() limit.Amount {
+func (rs entries) leastLeft() limit.Amount {
 	if len(rs) == 0 || rs[0].rule.OnlyBills() {
 		return 0
 	}
@@ -103,7 +103,7 @@ func (rs rows) leastLeft() limit.Amount {
 
 // concernsAll reports whether nodes without requests need the record, in case its client comes to them.
 func (n *Node) concernsAll(now limit.Instant, r *record) bool {
-	return len(r.rows) > 0 && !r.rows.latestRule().Exact && n.usedPart(now, r) > 1.0/untoldPart
+	return len(r.entries) > 0 && !r.entries.latestRule().Exact && n.usedPart(now, r) > 1.0/untoldPart
 }
 
 // mustTellAll reports whether the copies at other nodes have become too wrong.
@@ -172,7 +172,7 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	ownerNumber, backupNumber := v.table.Owner(r.key)
 	owner, backup := n.peer(ownerNumber), n.peer(backupNumber)
 	replacesOwner := owner == nil || owner.backoff.Silence(now) > silentAfter
-	if len(r.rows) > maxRows && v.keeps(r.key) {
+	if len(r.entries) > maxEntries && v.keeps(r.key) {
 		n.compact(now, v, sh, r)
 	}
 	if owner != nil {
@@ -184,7 +184,7 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 	if backup != nil && replacesOwner {
 		backup.enqueue(sh, r, r.sent, owner != nil)
 	}
-	if (ownerNumber == self || backupNumber == self && replacesOwner) && len(r.rows) > 0 && n.mustTellAll(now, r, r.rows.latestRule()) {
+	if (ownerNumber == self || backupNumber == self && replacesOwner) && len(r.entries) > 0 && n.mustTellAll(now, r, r.entries.latestRule()) {
 		for _, p := range n.peers {
 			if p != backup {
 				p.enqueue(sh, r, r.told, false)
@@ -207,20 +207,20 @@ func (n *Node) queue(now limit.Instant, v *view, sh *shard, r *record) {
 
 // tellLeases lists an Exact counter for TakeKnown if the level that its leases are based on has become too wrong.
 func (n *Node) tellLeases(now limit.Instant, r *record) {
-	if len(r.rows) > 0 && r.rows.latestRule().Exact && n.untoldReaches(now, r, leasedPart) {
+	if len(r.entries) > 0 && r.entries.latestRule().Exact && n.untoldReaches(now, r, leasedPart) {
 		r.untold, n.queries.known = 0, append(n.queries.known, r.key)
 	}
 }
 
 // queueReceipts queues new receipts for the writers of their cells, which absorb them.
 func (n *Node) queueReceipts(sh *shard, r *record) {
-	for i := range r.rows {
-		row := &r.rows[i]
-		if row.kind != receipt || row.stamp <= r.sent {
+	for i := range r.entries {
+		entry := &r.entries[i]
+		if entry.kind != receipt || entry.stamp <= r.sent {
 			continue
 		}
-		if at := slices.IndexFunc(n.peers, func(p *peer) bool { return p.writer == row.writer }); at >= 0 {
-			n.peers[at].enqueue(sh, r, row.stamp-1, false)
+		if at := slices.IndexFunc(n.peers, func(p *peer) bool { return p.writer == entry.writer }); at >= 0 {
+			n.peers[at].enqueue(sh, r, entry.stamp-1, false)
 		}
 	}
 }

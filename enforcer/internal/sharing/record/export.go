@@ -10,9 +10,9 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// This file describes rows for a database, which merges them and sums them up without the code of this package.
+// This file describes entries for a database, which merges them and sums them up without the code of this package.
 
-// RowID is the same for all versions of a row. A database cannot compare the levels of two checkpoints, so
+// RowID is the same for all versions of an entry. A database cannot compare the levels of two checkpoints, so
 // different checkpoints and resets have different IDs.
 type RowID struct {
 	Key        limit.Key
@@ -35,25 +35,25 @@ func LastKeyOf(part int) limit.Key {
 	return limit.Key{Hi: uint64(part+1)<<(64-partBits) - 1, Lo: math.MaxUint64}
 }
 
-// Row is a copy of a row for a database.
+// Row is a copy of an entry for a database.
 type Row struct {
 	RowID
 	Limit uint64
 	Long  bool // see Rule.IsLong
 
-	// Of two versions of a row, the one with the higher Rank wins, as bytes.Compare orders them.
+	// Of two versions of an entry, the one with the higher Rank wins, as bytes.Compare orders them.
 	Rank []byte
 
-	// Data is the whole row, for AppendData.
+	// Data is the whole entry, for AppendData.
 	Data []byte
 
-	// Expires is the time after which the row affects no level.
+	// Expires is the time after which the entry affects no level.
 	Expires limit.Instant
 
-	// CoversFrom is the earliest Since of the rows that a reset or checkpoint replaces.
+	// CoversFrom is the earliest Since of the entries that a reset or checkpoint replaces.
 	CoversFrom limit.Instant
 
-	// PeriodStart and PeriodEnd say where the usage of a cell or receipt is billed. They are 0 for other rows, and for
+	// PeriodStart and PeriodEnd say where the usage of a cell or receipt is billed. They are 0 for other entries, and for
 	// limits that refill within a minute.
 	PeriodStart, PeriodEnd limit.Instant
 
@@ -76,8 +76,8 @@ func AppendData(b []byte, key limit.Key, data []byte) []byte {
 // IsLong reports whether a limit takes more than a minute to refill. A database bills only such limits.
 func (r *Rule) IsLong() bool { return r.Params.Period() > limit.Minute }
 
-func (r *row) export(key limit.Key) Row {
-	data := appendRow(append(make([]byte, 0, 64), 1), r, nil)
+func (r *entry) export(key limit.Key) Row {
+	data := appendEntry(append(make([]byte, 0, 64), 1), r, nil)
 	out := Row{
 		RowID: RowID{Key: key, End: r.end, Since: r.since, Writer: r.writer, Hold: r.number},
 		Limit: r.rule.Limit, Long: r.rule.IsLong(), Rank: r.rank(), Data: data, Expires: r.expires(), Tokens: r.billedTokens(), Version: r.version,
@@ -101,8 +101,8 @@ func (r *row) export(key limit.Key) Row {
 	return out
 }
 
-// rank orders the versions of a row as replaces does.
-func (r *row) rank() []byte {
+// rank orders the versions of an entry as replaces does.
+func (r *entry) rank() []byte {
 	b := binary.BigEndian.AppendUint32(make([]byte, 0, 12), r.version)
 	switch {
 	case r.kind < cell:
@@ -117,12 +117,12 @@ func (r *row) rank() []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, ^uint64(r.time)), uint64(r.charged))
 }
 
-// expires returns when a row no longer affects a level. The tokens of a busy bucket wait for those of earlier
-// rows, so a row lasts at least until a checkpoint has replaced it.
-func (r *row) expires() limit.Instant {
+// expires returns when an entry no longer affects a level. The tokens of a busy bucket wait for those of earlier
+// entries, so an entry lasts at least until a checkpoint has replaced it.
+func (r *entry) expires() limit.Instant {
 	p := &r.rule.Params
 	end := max(r.since, r.end, r.rule.refilledAt(r.at))
-	switch tokens := rows(nil).weigh(r); {
+	switch tokens := entries(nil).weigh(r); {
 	case r.rule.OnlyBills():
 		end = r.end
 	case r.kind == checkpoint:

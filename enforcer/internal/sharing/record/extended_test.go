@@ -36,7 +36,7 @@ const goldenExtended = `
 func TestTheFormatOfExtendedRules(t *testing.T) {
 	logins, spend := strictWindow(100, hour), inZone(large, decide.Month, 31, "Asia/Kathmandu")
 	state := logins.Params.Debit(logins.Params.Debit(decide.State{}, start.Add(-50*minute), 60), start, 31)
-	want := rows{
+	want := entries{
 		{kind: checkpoint, rule: logins, since: start, time: start, at: start, details: &details{state: state}},
 		{
 			kind: cell, rule: spend, end: spend.sliceEnd(start), since: start, writer: 1, version: 1, at: start, charged: 10 * large,
@@ -47,8 +47,8 @@ func TestTheFormatOfExtendedRules(t *testing.T) {
 		t.Errorf("the format has changed: %x", got)
 	}
 	n := lone(0)
-	if err := n.Load(start, unhex(goldenExtended)); err != nil || !reflect.DeepEqual(n.rowsOf(key), want) {
-		t.Errorf("got %+v and error %v, want %+v", n.rowsOf(key), err, want)
+	if err := n.Load(start, unhex(goldenExtended)); err != nil || !reflect.DeepEqual(n.entriesOf(key), want) {
+		t.Errorf("got %+v and error %v, want %+v", n.entriesOf(key), err, want)
 	}
 }
 
@@ -57,8 +57,8 @@ func TestTheLargestCellFitsIntoAFrame(t *testing.T) {
 	for range maxHolds {
 		n.reserve(start, key, rule, large, 1000*day, true)
 	}
-	if got := n.rowsOf(key); len(got) != 1 || got.used(start, rule) != maxHolds*large {
-		t.Errorf("%d rows have %d tokens, want one with %d", len(got), got.used(start, rule), maxHolds*large)
+	if got := n.entriesOf(key); len(got) != 1 || got.used(start, rule) != maxHolds*large {
+		t.Errorf("%d entries have %d tokens, want one with %d", len(got), got.used(start, rule), maxHolds*large)
 	}
 }
 
@@ -100,13 +100,13 @@ func TestAnotherZoneKeepsTheUsedTokens(t *testing.T) {
 	a.Add(at(20), key, old, 60)
 	b.Add(at(21), key, next, 10)
 	a.Add(at(22), key, old, 5)
-	a.learn(at(23), b.rowsOf(key))
+	a.learn(at(23), b.entriesOf(key))
 	a.Add(at(23), key, next, 1)
 	expectUsed(t, a, at(31), next, 76)
 	expectUsed(t, a, at(32), next, 0)
 }
 
-// Several nodes charge, reserve and settle, and old rows get checkpoints. The model stores each request.
+// Several nodes charge, reserve and settle, and old entries get checkpoints. The model stores each request.
 func TestAStrictRecordAgreesWithALogOfRequests(t *testing.T) {
 	type use struct {
 		at     limit.Instant
@@ -116,7 +116,7 @@ func TestAStrictRecordAgreesWithALogOfRequests(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		burst := rapid.SampledFrom([]limit.Amount{5, 100, 1_000_000}).Draw(t, "requests")
 		per := rapid.SampledFrom([]limit.Span{20 * ms, sec, 10 * minute, 90 * day}).Draw(t, "per")
-		rule, nodes, now, all := strictWindow(burst, per), []*Node{lone(0), lone(1), lone(2)}, start, rows{}
+		rule, nodes, now, all := strictWindow(burst, per), []*Node{lone(0), lone(1), lone(2)}, start, entries{}
 		var log []use
 		var highest limit.Amount
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
@@ -133,7 +133,7 @@ func TestAStrictRecordAgreesWithALogOfRequests(t *testing.T) {
 			case n.take(now, rule, u.tokens):
 				log = append(log, u)
 			}
-			all = n.rowsOf(key)
+			all = n.entriesOf(key)
 			var least, most limit.Amount
 			for _, u := range log {
 				if now.Sub(u.at) < per {
@@ -155,7 +155,7 @@ func TestAStrictRecordAgreesWithALogOfRequests(t *testing.T) {
 	})
 }
 
-// A node of an earlier release would drop each frame with such a rule, and with it the rows of other limits.
+// A node of an earlier release would drop each frame with such a rule, and with it the entries of other limits.
 func TestOnlyNewNodesGetExtendedRules(t *testing.T) {
 	for revision, want := range map[uint8]limit.Amount{extendedRevision - 1: 0, extendedRevision: 7} {
 		c := newCluster(t, 1, 2, goodLink)

@@ -84,7 +84,7 @@ func (w *workload) enforcer() *member {
 	}
 }
 
-// finish waits until the next day, and checks where the rows are.
+// finish waits until the next day, and checks where the entries are.
 func (w *workload) finish() {
 	w.t.Helper()
 	w.Run(sec)
@@ -93,7 +93,7 @@ func (w *workload) finish() {
 	for i, rule := range w.rules {
 		w.expectKept(keyOf(i), rule, w.truth[i]-w.mayLose[i], w.truth[i])
 		for _, m := range w.roles(keyOf(i))[2:] {
-			if r := (record{rows: m.rowsOf(keyOf(i))}); len(r.rows) > 0 && !m.concernsAll(m.now(), &r) {
+			if r := (record{entries: m.entriesOf(keyOf(i))}); len(r.entries) > 0 && !m.concernsAll(m.now(), &r) {
 				w.t.Fatalf("%s still has a copy of key %d", m.name, i)
 			}
 		}

@@ -11,10 +11,10 @@ import (
 )
 
 // A frame is Version, the sender's incarnation (8 bytes), the seed tag (4), the number of the frame (4), and
-// entries. Only frames with Rows have a number above 0. An entry begins with its kind:
+// messages. Only frames with Entries have a number above 0. A message begins with its kind:
 //
-//	Rows    stamp after which the rows are complete, stamp of the last one, group
-//	Ask     the stamp up to which the sender has the receiver's rows, group; like Rows, but wants the others
+//	Entries    stamp after which the entries are complete, stamp of the last one, group
+//	Ask     the stamp up to which the sender has the receiver's entries, group; like Entries, but wants the others
 //	Ack     number of a frame (4)
 //	Query   number, 1 for the whole record or 0, group
 //	Answer  number of the Query, position, 1 for the last position or 0, group
@@ -26,10 +26,10 @@ const (
 	numberOffset = 1 + 8 + 4
 )
 
-type entryKind uint8
+type messageKind uint8
 
 const (
-	kindRows entryKind = 1 + iota
+	kindEntries messageKind = 1 + iota
 	kindAsk
 	kindAck
 	kindQuery
@@ -38,13 +38,13 @@ const (
 	kindSynced
 )
 
-type entry struct {
-	kind entryKind
+type message struct {
+	kind messageKind
 
 	key      limit.Key
-	from, to int // of frame.rows
+	from, to int // of frame.entries
 
-	after, stamp uint64 // of Rows and Ask
+	after, stamp uint64 // of Entries and Ask
 	number       uint64 // of an Ack, Query or Answer
 	position     uint64 // of an Answer
 	flag         bool   // of a Query or Answer
@@ -55,8 +55,8 @@ type entry struct {
 type frame struct {
 	incarnation     uint64
 	seedTag, number uint32
-	entries         []entry
-	rows            rows
+	messages        []message
+	entries         entries
 }
 
 func newHeader(incarnation uint64, seedTag uint32) []byte {
@@ -64,18 +64,18 @@ func newHeader(incarnation uint64, seedTag uint32) []byte {
 	return append(binary.BigEndian.AppendUint32(b, seedTag), 0, 0, 0, 0)
 }
 
-func appendSync(b []byte, k entryKind, epoch uint32, digest uint64) []byte {
+func appendSync(b []byte, k messageKind, epoch uint32, digest uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(append(b, byte(k)), epoch), digest)
 }
 
 func (f *frame) decode(d *decoder, b []byte) error {
 	r := wire.NewReader(b)
 	r.Require(r.Byte() == Version)
-	f.incarnation, f.seedTag, f.number, f.entries, f.rows = r.Uint64(), r.Uint32(), r.Uint32(), f.entries[:0], f.rows[:0]
+	f.incarnation, f.seedTag, f.number, f.messages, f.entries = r.Uint64(), r.Uint32(), r.Uint32(), f.messages[:0], f.entries[:0]
 	for r.Len() > 0 {
-		e, hasGroup := entry{kind: entryKind(r.Byte())}, true
+		e, hasGroup := message{kind: messageKind(r.Byte())}, true
 		switch e.kind {
-		case kindRows:
+		case kindEntries:
 			e.after, e.stamp = r.Uvarint(math.MaxUint64), r.Uvarint(math.MaxUint64)
 		case kindAsk:
 			e.stamp = r.Uvarint(math.MaxUint64)
@@ -90,14 +90,14 @@ func (f *frame) decode(d *decoder, b []byte) error {
 		default:
 			r.Require(false)
 		}
-		if e.from = len(f.rows); hasGroup {
-			e.key, f.rows = d.group(&r, f.rows)
+		if e.from = len(f.entries); hasGroup {
+			e.key, f.entries = d.group(&r, f.entries)
 		}
-		e.to = len(f.rows)
-		f.entries = append(f.entries, e)
+		e.to = len(f.entries)
+		f.messages = append(f.messages, e)
 	}
 	if r.Failed() {
-		return fmt.Errorf("%w: entry %d of a frame", ErrMalformed, len(f.entries))
+		return fmt.Errorf("%w: message %d of a frame", ErrMalformed, len(f.messages))
 	}
 	return nil
 }
@@ -112,17 +112,17 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out pool.Out
 		return pool.ErrStranger
 	}
 	n.watchPauses(now)
-	for i := range f.entries {
-		switch e := &f.entries[i]; e.kind {
-		case kindRows, kindAsk:
-			n.receiveRows(now, p, e, f.rows[e.from:e.to])
+	for i := range f.messages {
+		switch e := &f.messages[i]; e.kind {
+		case kindEntries, kindAsk:
+			n.receiveEntries(now, p, e, f.entries[e.from:e.to])
 		case kindAck:
 			n.receiveAck(now, p, uint32(e.number))
 		case kindQuery:
-			n.receiveRows(now, p, e, f.rows[e.from:e.to])
+			n.receiveEntries(now, p, e, f.entries[e.from:e.to])
 			n.answer(now, p, e, out)
 		case kindAnswer:
-			n.receiveRows(now, p, e, f.rows[e.from:e.to])
+			n.receiveEntries(now, p, e, f.entries[e.from:e.to])
 			n.receiveAnswer(now, p, e)
 		default:
 			n.receiveSync(now, p, e)
@@ -134,8 +134,8 @@ func (n *Node) Receive(now limit.Instant, from string, data []byte, out pool.Out
 	return nil
 }
 
-// receiveRows merges the rows of an entry. For an Ask, it queues the rows that the peer lacks.
-func (n *Node) receiveRows(now limit.Instant, p *peer, e *entry, in rows) {
+// receiveEntries merges the entries of a message. For an Ask, it queues the entries that the peer lacks.
+func (n *Node) receiveEntries(now limit.Instant, p *peer, e *message, in entries) {
 	sh := n.shardOf(e.key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
@@ -154,7 +154,7 @@ func (n *Node) receiveRows(now limit.Instant, p *peer, e *entry, in rows) {
 	case e.kind == kindAnswer: // otherwise the sweep might remove this copy before the caller of Fetch has read it
 		sh.activate(r)
 		r.usedAt = now
-	case e.kind == kindRows && r.activity != nil:
+	case e.kind == kindEntries && r.activity != nil:
 		if r.haveFrom != p.Number {
 			r.have, r.haveFrom = 0, p.Number
 		}
@@ -162,8 +162,8 @@ func (n *Node) receiveRows(now limit.Instant, p *peer, e *entry, in rows) {
 			r.have = max(r.have, e.stamp)
 		}
 	case e.kind == kindAsk:
-		for i := range r.rows {
-			if row := &r.rows[i]; row.isNews(p, e.stamp) && (row.from != p.Number || row.stamp <= before) {
+		for i := range r.entries {
+			if entry := &r.entries[i]; entry.isNews(p, e.stamp) && (entry.from != p.Number || entry.stamp <= before) {
 				p.enqueue(sh, r, e.stamp, false)
 				break
 			}
@@ -172,7 +172,7 @@ func (n *Node) receiveRows(now limit.Instant, p *peer, e *entry, in rows) {
 	n.putAwayEarly(now, sh, r)
 }
 
-// isNews reports whether a peer that has all rows up to a stamp may lack r. The stamp 0 means that it has none.
-func (r *row) isNews(p *peer, after uint64) bool {
+// isNews reports whether a peer that has all entries up to a stamp may lack r. The stamp 0 means that it has none.
+func (r *entry) isNews(p *peer, after uint64) bool {
 	return (after == 0 || r.stamp > after && r.from != p.Number) && r.rule.readableBy(p)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// exercise reads, changes and compacts all records of a node. It panics if the node writes rows that it cannot read.
+// exercise reads, changes and compacts all records of a node. It panics if the node writes entries that it cannot read.
 func exercise(n *Node) {
 	other := bucket(10, hour)
 	for i := range n.shards {
@@ -20,24 +20,24 @@ func exercise(n *Node) {
 			for _, now := range []limit.Instant{start, start.Add(hour), start.Add(40 * day)} {
 				n.sweepRecords(now, n.view.Load(), sh)
 				r := sh.find(slot.key)
-				if r == nil || len(r.rows) == 0 {
+				if r == nil || len(r.entries) == 0 {
 					break
 				}
-				for _, rule := range []*Rule{r.rows.latestRule(), other} {
+				for _, rule := range []*Rule{r.entries.latestRule(), other} {
 					n.Balance(now, r.key, rule)
 					n.Take(now, &Charge{Key: r.key, Rule: rule, Cost: -1})
 					n.Settle(now, n.reserve(now, r.key, rule, 1, minute, false), 1, nil)
 				}
-				n.rowsOf(r.key)
+				n.entriesOf(r.key)
 			}
 			n.Reset(start, slot.key, other)
-			n.rowsOf(slot.key)
+			n.entriesOf(slot.key)
 		}
 	}
 }
 
 // A fuzzer hardly finds the bounds of several numbers at once.
-func TestRowsWithExtremeValues(t *testing.T) {
+func TestEntriesWithExtremeValues(t *testing.T) {
 	times := rapid.SampledFrom([]limit.Instant{imported, 2, start.Add(-day), start, start.Add(day), maxTime})
 	tokens := rapid.SampledFrom([]limit.Amount{0, 1, decide.MaxRequests, maxTokens})
 	numbers := rapid.SampledFrom([]uint32{1, 2, math.MaxUint32})
@@ -48,8 +48,8 @@ func TestRowsWithExtremeValues(t *testing.T) {
 	})
 	rapid.Check(t, func(t *rapid.T) {
 		n := lone(0)
-		for range rapid.IntRange(1, 6).Draw(t, "rows") {
-			r := row{
+		for range rapid.IntRange(1, 6).Draw(t, "entries") {
+			r := entry{
 				kind: kind(rapid.IntRange(0, int(receipt)).Draw(t, "kind")), rule: rules.Draw(t, "rule"),
 				end: times.Draw(t, "end"), since: times.Draw(t, "since"), at: times.Draw(t, "at"), time: times.Draw(t, "time"),
 				version: numbers.Draw(t, "version"), number: numbers.Draw(t, "number"),
@@ -59,7 +59,7 @@ func TestRowsWithExtremeValues(t *testing.T) {
 				holds: []hold{{r.number, true, min(r.charged, decide.MaxRequests), r.time}},
 				state: r.rule.Params.Debit(decide.State{}, r.at, r.charged),
 			}
-			_ = n.Load(start, appendGroups(nil, key, rows{r}, nil)) // some rows are invalid
+			_ = n.Load(start, appendGroups(nil, key, entries{r}, nil)) // some entries are invalid
 		}
 		exercise(n)
 	})
@@ -67,12 +67,12 @@ func TestRowsWithExtremeValues(t *testing.T) {
 
 func FuzzLoad(f *testing.F) {
 	f.Add(unhex(goldenGroup))
-	for _, r := range sampleRows() {
-		f.Add(appendGroups(nil, sampleKey, rows{r}, nil))
+	for _, r := range sampleEntries() {
+		f.Add(appendGroups(nil, sampleKey, entries{r}, nil))
 	}
 	f.Fuzz(func(_ *testing.T, b []byte) {
 		n := lone(0)
-		_ = n.Load(start, b) // the rows before an error stay
+		_ = n.Load(start, b) // the entries before an error stay
 		exercise(n)
 	})
 }

@@ -69,21 +69,21 @@ func lone(number int) *Node {
 	return New(Options{Name: limit.NodeID(fmt.Sprint("node-", number)), Incarnation: 1, MaxRecords: 1 << 20, Wake: func() {}, Hurry: func() {}})
 }
 
-// rowsOf returns a copy of the rows of a counter, as another node would receive them.
-func (n *Node) rowsOf(k limit.Key) (out rows) {
+// entriesOf returns a copy of the entries of a counter, as another node would receive them.
+func (n *Node) entriesOf(k limit.Key) (out entries) {
 	var d decoder
 	n.inspect(k, func(_ *shard, r *record) {
-		for b := wire.NewReader(appendGroups(nil, k, r.rows, nil)); b.Len() > 0; {
+		for b := wire.NewReader(appendGroups(nil, k, r.entries, nil)); b.Len() > 0; {
 			if _, out = d.group(&b, out); b.Failed() {
-				panic("a node cannot read its own rows")
+				panic("a node cannot read its own entries")
 			}
 		}
 	})
 	return out
 }
 
-// learn merges rows of the counter key.
-func (n *Node) learn(now limit.Instant, rs rows) {
+// learn merges entries of the counter key.
+func (n *Node) learn(now limit.Instant, rs entries) {
 	if _, err := n.Restore(now, appendGroups(nil, key, rs, nil)); err != nil {
 		panic(err)
 	}
@@ -102,7 +102,7 @@ func (n *Node) reserve(now limit.Instant, k limit.Key, rule *Rule, estimate limi
 	return h.Ticket
 }
 
-func merged(all ...rows) (out rows) {
+func merged(all ...entries) (out entries) {
 	for _, r := range slices.Concat(all...) {
 		out.merge(&r)
 	}
@@ -110,22 +110,22 @@ func merged(all ...rows) (out rows) {
 }
 
 // used returns the tokens that count under a rule, without any cache.
-func (rs rows) used(now limit.Instant, rule *Rule) limit.Amount {
+func (rs entries) used(now limit.Instant, rule *Rule) limit.Amount {
 	r := rs.read(now, limit.Never, nil)
 	r.convert(rule, now)
 	return rule.Params.Used(r.state, now)
 }
 
-// expectUsed checks the tokens that count for the counter key, both at a node and in a copy of its rows.
+// expectUsed checks the tokens that count for the counter key, both at a node and in a copy of its entries.
 func expectUsed(t *testing.T, n *Node, now limit.Instant, rule *Rule, want limit.Amount) {
 	t.Helper()
-	if here, copied := rule.Params.Used(n.Look(now, key, rule), now), n.rowsOf(key).used(now, rule); here != want || copied != want {
+	if here, copied := rule.Params.Used(n.Look(now, key, rule), now), n.entriesOf(key).used(now, rule); here != want || copied != want {
 		t.Errorf("after %v, %d tokens count at the node and %d in a copy, want %d", now.Sub(start).Duration(), here, copied, want)
 	}
 }
 
 // expectSameLevel checks that two records have the same level from now on.
-func expectSameLevel(t *rapid.T, now limit.Instant, rule *Rule, got, want rows) {
+func expectSameLevel(t *rapid.T, now limit.Instant, rule *Rule, got, want entries) {
 	t.Helper()
 	for _, tenths := range []limit.Span{0, 1, 4, 8, 11, 25} {
 		at := now.Add(rule.Params.Period() / 10 * tenths)

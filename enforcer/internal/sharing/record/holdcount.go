@@ -3,14 +3,14 @@ package record
 import (
 	"slices"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
 // holdCount has the numbers of open holds in a shard. Holds expire without an event, so the sweep counts them again.
 type holdCount struct {
-	own       map[*room.Limit]int // of this process
-	owned     int                 // of the records that this node owns
+	own       map[*memquota.Limit]int // of this process
+	owned     int                     // of the records that this node owns
 	countedAt limit.Instant
 }
 
@@ -31,7 +31,7 @@ func (n *Node) AdmitsHold(now limit.Instant, rule *Rule) bool {
 // countHold adds open holds of this process, or subtracts them.
 func (n *Node) countHold(sh *shard, rule *Rule, by int) {
 	if sh.holds.own == nil {
-		sh.holds.own = map[*room.Limit]int{}
+		sh.holds.own = map[*memquota.Limit]int{}
 	}
 	part := n.holdRoom.Of(rule.Limit, rule.Variant)
 	sh.holds.own[part] += by
@@ -49,7 +49,7 @@ func (n *Node) countHolds(now limit.Instant, v *view, sh *shard) {
 	clear(sh.holds.own)
 	n.stats.OpenHolds, sh.holds.owned = n.stats.OpenHolds-sh.holds.owned, 0
 	sh.holding = slices.DeleteFunc(sh.holding, func(r *record) bool {
-		if crowded && r.index >= 0 && r.room.Deleted() {
+		if crowded && r.index >= 0 && r.memory.Deleted() {
 			n.remove(sh, r)
 		}
 		waits := n.absorbDue(now, sh, r)
@@ -61,7 +61,7 @@ func (n *Node) countHolds(now limit.Instant, v *view, sh *shard) {
 
 // countHoldsOf is countHolds for one record. It reports whether the record has an open hold.
 func (n *Node) countHoldsOf(now limit.Instant, sh *shard, r *record, owned bool) (holding bool) {
-	for c, h := range r.rows.unsettled {
+	for c, h := range r.entries.unsettled {
 		open := now < h.deadline
 		if holding = holding || open; c.own && open {
 			n.countHold(sh, c.rule, 1)
@@ -72,7 +72,7 @@ func (n *Node) countHoldsOf(now limit.Instant, sh *shard, r *record, owned bool)
 			sh.holds.owned++
 		case h.deadline > sh.holds.countedAt && sh.holds.countedAt != 0:
 			if n.stats.ExpiredHolds++; h.keeps {
-				n.listChange(sh, r) // no row has changed, but the estimate now counts for notifyAt
+				n.listChange(sh, r) // no entry has changed, but the estimate now counts for notifyAt
 			}
 		}
 	}

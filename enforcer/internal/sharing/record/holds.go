@@ -11,7 +11,7 @@ import (
 // Ticket identifies the hold of one counter. It has all that any node needs to settle the hold.
 type Ticket struct {
 	Key     limit.Key
-	receipt row // with the estimate in charged, and the deadline in time
+	receipt entry // with the estimate in charged, and the deadline in time
 }
 
 // Rule returns the limit of the reservation.
@@ -39,7 +39,7 @@ func (t *Ticket) Lapsed(now limit.Instant) bool {
 }
 
 // AppendTicket appends the binary form of a ticket.
-func AppendTicket(b []byte, t *Ticket) []byte { return appendGroups(b, t.Key, rows{t.receipt}, nil) }
+func AppendTicket(b []byte, t *Ticket) []byte { return appendGroups(b, t.Key, entries{t.receipt}, nil) }
 
 // ParseTickets reverses AppendTicket, for any number of tickets.
 func ParseTickets(b []byte) (all []Ticket, err error) {
@@ -86,8 +86,8 @@ func (n *Node) addHold(now limit.Instant, sh *shard, r *record, rule *Rule, esti
 	n.countHold(sh, rule, 1)
 }
 
-func newTicket(key limit.Key, c *row, h *hold, reservedAt limit.Instant) *Ticket {
-	return &Ticket{key, row{
+func newTicket(key limit.Key, c *entry, h *hold, reservedAt limit.Instant) *Ticket {
+	return &Ticket{key, entry{
 		kind: receipt, rule: c.rule, end: c.end, since: c.since, writer: c.writer, number: h.number, version: settled,
 		at: reservedAt, charged: h.estimate, time: h.deadline,
 	}}
@@ -96,7 +96,7 @@ func newTicket(key limit.Key, c *row, h *hold, reservedAt limit.Instant) *Ticket
 // Grow raises the estimate of a hold whose ticket has not left this process yet, even beyond the tokens that are left.
 func (n *Node) Grow(now limit.Instant, t *Ticket, estimate limit.Amount) {
 	n.with(t.Key, func(sh *shard, r *record) {
-		c := r.rows.sibling(&t.receipt, 0)
+		c := r.entries.sibling(&t.receipt, 0)
 		if c == nil || c.hold(t.receipt.number) == nil { // a reset has voided it
 			return
 		}
@@ -116,20 +116,20 @@ func (n *Node) Defer(now limit.Instant, key limit.Key, rule *Rule, name uint64, 
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	r := n.use(now, sh, key, rule)
-	if slices.ContainsFunc(r.rows, func(c row) bool { return c.writer == name }) {
+	if slices.ContainsFunc(r.entries, func(c entry) bool { return c.writer == name }) {
 		return false
 	}
-	sh.since = max(now, r.rows.coveredUntil(), limit.Instant(n.cellsFrom.Load()), sh.since+1, imported+1)
-	c := row{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: name, at: now, version: 1}
+	sh.since = max(now, r.entries.coveredUntil(), limit.Instant(n.cellsFrom.Load()), sh.since+1, imported+1)
+	c := entry{kind: cell, rule: rule, end: rule.sliceEnd(now), since: sh.since, writer: name, at: now, version: 1}
 	c.details = &details{holds: []hold{{c.version, true, min(estimate, rule.maxEstimate()), now}}}
-	return n.merge(now, sh, r, rows{c}, self)
+	return n.merge(now, sh, r, entries{c}, self)
 }
 
 // Deferred returns the ticket for an estimate of Defer, or nil if this node does not have it.
 func (n *Node) Deferred(key limit.Key, name uint64) (t *Ticket) {
 	n.inspect(key, func(_ *shard, r *record) {
-		for i := range r.rows {
-			if c := &r.rows[i]; c.kind == cell && c.writer == name && len(c.openHolds()) > 0 {
+		for i := range r.entries {
+			if c := &r.entries[i]; c.kind == cell && c.writer == name && len(c.openHolds()) > 0 {
 				t = newTicket(key, c, &c.holds[0], c.at)
 			}
 		}
@@ -168,17 +168,17 @@ func (n *Node) Renew(now limit.Instant, t *Ticket, deadline limit.Instant, w Wai
 	return q
 }
 
-func (n *Node) writeReceipt(now limit.Instant, key limit.Key, in row, w Waiter) (q *Query, isNew bool) {
+func (n *Node) writeReceipt(now limit.Instant, key limit.Key, in entry, w Waiter) (q *Query, isNew bool) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	r := n.open(now, sh, key, in.rule)
 	sh.activate(r)
 	r.usedAt = now
-	isNew = n.merge(now, sh, r, rows{in}, self)
-	send := rows{in}
-	if known := r.rows.sibling(&in, in.number); known != nil {
+	isNew = n.merge(now, sh, r, entries{in}, self)
+	send := entries{in}
+	if known := r.entries.sibling(&in, in.number); known != nil {
 		send[0] = *known
-	} else if c := r.rows.sibling(&in, 0); c != nil { // it has absorbed the first settlement
+	} else if c := r.entries.sibling(&in, 0); c != nil { // it has absorbed the first settlement
 		send[0] = *c
 	}
 	group, _ := appendGroup(nil, key, send, nil)
@@ -187,8 +187,8 @@ func (n *Node) writeReceipt(now limit.Instant, key limit.Key, in row, w Waiter) 
 }
 
 // absorb replaces a hold of this process by its settlement. Tokens is as for changed.
-func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row, tokens limit.Amount) {
-	c := r.rows.sibling(in, 0)
+func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *entry, tokens limit.Amount) {
+	c := r.entries.sibling(in, 0)
 	if in.version != settled || c == nil || !c.own || c.hold(in.number) == nil {
 		return
 	}
@@ -197,28 +197,28 @@ func (n *Node) absorb(now limit.Instant, sh *shard, r *record, in *row, tokens l
 	c.charge(in.charged)
 	n.countHold(sh, c.rule, -1)
 	n.changed(now, sh, r, c, tokens)
-	i, _ := r.rows.find(c)
-	r.rows.dropAbsorbed(i)
+	i, _ := r.entries.find(c)
+	r.entries.dropAbsorbed(i)
 }
 
 // otherPoolsTime is how long a settlement takes at most from another pool to the writer of its hold, without faults.
 const otherPoolsTime = 2 * limit.Second
 
 // awaitsOtherPools reports whether it is too early to absorb a settlement, which makes it final: another pool may have an
-// earlier one. A cell that fills up does not wait, so that a busy client needs no more rows.
-func (n *Node) awaitsOtherPools(now limit.Instant, r *record, in *row) bool {
+// earlier one. A cell that fills up does not wait, so that a busy client needs no more entries.
+func (n *Node) awaitsOtherPools(now limit.Instant, r *record, in *entry) bool {
 	s := n.stored.Load()
 	if s == nil || !s.Shared || !s.GlobalLimits[in.rule.Limit] || now.Sub(in.time) >= otherPoolsTime {
 		return false
 	}
-	c := r.rows.sibling(in, 0)
+	c := r.entries.sibling(in, 0)
 	return c != nil && len(c.openHolds()) < maxHolds
 }
 
 // absorbDue absorbs the settlements that have waited for other pools, and reports whether any still wait.
 func (n *Node) absorbDue(now limit.Instant, sh *shard, r *record) (waits bool) {
-	for i := len(r.rows) - 1; i >= 0; i-- { // absorb removes the receipt
-		in := r.rows[i]
+	for i := len(r.entries) - 1; i >= 0; i-- { // absorb removes the receipt
+		in := r.entries[i]
 		if in.kind != receipt || in.version != settled || in.writer != n.writer {
 			continue
 		}
@@ -245,11 +245,11 @@ const (
 func (n *Node) StateOf(now limit.Instant, t *Ticket) HoldState {
 	state, deadline := Open, t.receipt.time
 	n.inspect(t.Key, func(_ *shard, r *record) {
-		c, known := r.rows.sibling(&t.receipt, 0), r.rows.sibling(&t.receipt, t.receipt.number)
+		c, known := r.entries.sibling(&t.receipt, 0), r.entries.sibling(&t.receipt, t.receipt.number)
 		switch {
 		case c != nil && c.absorbed(t.receipt.number), known != nil && known.version == settled:
 			state = Settled
-		case c == nil && !t.Rule().OnlyBills() && r.rows.inCheckpoint(&t.receipt) && now < deadline: // an open hold would have kept its cell
+		case c == nil && !t.Rule().OnlyBills() && r.entries.inCheckpoint(&t.receipt) && now < deadline: // an open hold would have kept its cell
 			state = Settled
 		case known != nil:
 			deadline = max(deadline, known.time)
@@ -269,8 +269,8 @@ func (n *Node) OwnedHolds(now limit.Instant, onlyOwn bool) (all []Hold) {
 		sh := &n.shards[i]
 		sh.mu.Lock()
 		for _, r := range sh.holding {
-			for c, h := range r.rows.unsettled {
-				if now < h.deadline && v.owns(r.key) && (c.own || !onlyOwn) && c.since >= r.rows.coveredUntil() && !c.rule.OnlyBills() {
+			for c, h := range r.entries.unsettled {
+				if now < h.deadline && v.owns(r.key) && (c.own || !onlyOwn) && c.since >= r.entries.coveredUntil() && !c.rule.OnlyBills() {
 					all = append(all, Hold{h.deadline, h.keeps, newTicket(r.key, c, &h, c.at)})
 				}
 			}
@@ -281,7 +281,7 @@ func (n *Node) OwnedHolds(now limit.Instant, onlyOwn bool) (all []Hold) {
 }
 
 // withoutOpenHolds returns a copy without the holds that have not expired.
-func (rs rows) withoutOpenHolds(now limit.Instant) rows {
+func (rs entries) withoutOpenHolds(now limit.Instant) entries {
 	out := slices.Clone(rs)
 	for i := range out {
 		if c := &out[i]; len(c.openHolds()) > 0 {
@@ -295,7 +295,7 @@ func (rs rows) withoutOpenHolds(now limit.Instant) rows {
 }
 
 // unsettled yields each hold that is not settled, with its cell and its latest deadline.
-func (rs rows) unsettled(yield func(*row, hold) bool) {
+func (rs entries) unsettled(yield func(*entry, hold) bool) {
 	for i := range rs {
 		for _, h := range rs[i].openHolds() {
 			var open bool

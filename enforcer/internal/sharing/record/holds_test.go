@@ -9,22 +9,22 @@ import (
 func TestASettlementCountsOnceAtAnyNode(t *testing.T) {
 	rule, writer, other := monthly(1000), lone(0), lone(1)
 	ticket := writer.reserve(start, key, rule, 400, minute, false)
-	open := writer.rowsOf(key)
+	open := writer.entriesOf(key)
 	expectUsed(t, writer, start, rule, 400)
 	if _, isNew := other.Settle(start, ticket, 50, nil); !isNew {
 		t.Error("the first settlement is not new")
 	}
-	receipt := other.rowsOf(key)
+	receipt := other.entriesOf(key)
 	expectUsed(t, other, start, rule, 50) // without the cell
 	for _, n := range []*Node{writer, other} {
-		for _, rs := range []rows{open, receipt, writer.rowsOf(key), receipt, open} {
+		for _, rs := range []entries{open, receipt, writer.entriesOf(key), receipt, open} {
 			n.learn(start, rs)
 		}
 		if _, isNew := n.Settle(start.Add(sec), ticket, 70, nil); isNew {
 			t.Error("a retry is new")
 		}
-		if expectUsed(t, n, start.Add(sec), rule, 50); len(n.rowsOf(key)) != 1 || n.StateOf(start.Add(sec), ticket) != Settled {
-			t.Errorf("%d rows and state %d, want only the cell, and a settled hold", len(n.rowsOf(key)), n.StateOf(start.Add(sec), ticket))
+		if expectUsed(t, n, start.Add(sec), rule, 50); len(n.entriesOf(key)) != 1 || n.StateOf(start.Add(sec), ticket) != Settled {
+			t.Errorf("%d entries and state %d, want only the cell, and a settled hold", len(n.entriesOf(key)), n.StateOf(start.Add(sec), ticket))
 		}
 	}
 }
@@ -43,13 +43,13 @@ func TestAnExpiredHoldCanBeSettledFor24Hours(t *testing.T) {
 	for keeps, expired := range map[bool]limit.Amount{false: 0, true: 400} {
 		rule, n, reservedAt := monthly(1000), lone(0), start.Add(day-sec)
 		ticket := n.reserve(reservedAt, key, rule, 400, minute, keeps)
-		for i := range limit.Span(crowdedRows) { // so that the record gets its checkpoints early
+		for i := range limit.Span(crowdedEntries) { // so that the record gets its checkpoints early
 			other := lone(1 + int(i))
 			other.Add(start.Add(i*hour), key, rule, 1)
-			n.learn(reservedAt, other.rowsOf(key))
+			n.learn(reservedAt, other.entriesOf(key))
 		}
-		expectUsed(t, n, reservedAt.Add(minute-1), rule, crowdedRows+400)
-		expectUsed(t, n, reservedAt.Add(minute), rule, crowdedRows+expired)
+		expectUsed(t, n, reservedAt.Add(minute-1), rule, crowdedEntries+400)
+		expectUsed(t, n, reservedAt.Add(minute), rule, crowdedEntries+expired)
 		last := reservedAt.Add(SettleTime)
 		for now := reservedAt; now <= last; now = now.Add(hour) {
 			n.Tick(now, nil)
@@ -58,7 +58,7 @@ func TestAnExpiredHoldCanBeSettledFor24Hours(t *testing.T) {
 			t.Errorf("state %d, lapsed %v, then %v; want an expired hold that lapses after 24 hours", state, ticket.Lapsed(last), ticket.Lapsed(last+1))
 		}
 		n.Settle(last, ticket, 50, nil)
-		expectUsed(t, n, last, rule, crowdedRows+50)
+		expectUsed(t, n, last, rule, crowdedEntries+50)
 	}
 }
 
@@ -80,7 +80,7 @@ func TestASettledHoldStaysSettledInACheckpoint(t *testing.T) {
 	ticket := n.reserve(start, key, rule, 50, hour, false)
 	n.Settle(start, ticket, 2000, nil)
 	now := start.Add(5 * minute)
-	if n.Tick(now, nil); n.rowsOf(key)[0].kind != checkpoint {
+	if n.Tick(now, nil); n.entriesOf(key)[0].kind != checkpoint {
 		t.Fatal("the record has no checkpoint")
 	}
 	if state := n.StateOf(now, ticket); state != Settled {
@@ -101,8 +101,8 @@ func TestManyHoldsSpreadOverCells(t *testing.T) {
 		n.Settle(start, ticket, 1, nil)
 		n.Settle(start, n.reserve(start, key, rule, 10, minute, false), 1, nil)
 	}
-	if expectUsed(t, n, start, rule, 6*maxHolds); len(n.rowsOf(key)) != 3 {
-		t.Errorf("the record has %d rows, want 3 cells", len(n.rowsOf(key)))
+	if expectUsed(t, n, start, rule, 6*maxHolds); len(n.entriesOf(key)) != 3 {
+		t.Errorf("the record has %d entries, want 3 cells", len(n.entriesOf(key)))
 	}
 }
 

@@ -24,12 +24,12 @@ func (n *Node) AddLeased(now limit.Instant, key limit.Key, rule *Rule, tokens li
 	}
 }
 
-// AppendUndelivered appends the rows of this process whose latest version the owner may lack, for Merge. It
-// returns a stamp for Delivered, or false if the rows need more than room bytes.
+// AppendUndelivered appends the entries of this process whose latest version the owner may lack, for Merge. It
+// returns a stamp for Delivered, or false if the entries need more than room bytes.
 func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, stamp uint64, fits bool) {
 	start := len(b)
 	n.ifActive(key, func(sh *shard, r *record) {
-		stamp, b = sh.stamp, appendGroups(b, key, r.rows, func(c *row) bool { return c.from == self && c.stamp > r.delivered })
+		stamp, b = sh.stamp, appendGroups(b, key, r.entries, func(c *entry) bool { return c.from == self && c.stamp > r.delivered })
 		if len(b)-start > room {
 			r.waitUntil = 0
 		}
@@ -40,7 +40,7 @@ func (n *Node) AppendUndelivered(b []byte, key limit.Key, room int) (_ []byte, s
 	return b, stamp, true
 }
 
-// Delivered notes that the owner has the rows of AppendUndelivered.
+// Delivered notes that the owner has the entries of AppendUndelivered.
 func (n *Node) Delivered(now limit.Instant, key limit.Key, stamp uint64) {
 	n.ifActive(key, func(sh *shard, r *record) {
 		if stamp == 0 || r.resends {
@@ -53,19 +53,19 @@ func (n *Node) Delivered(now limit.Instant, key limit.Key, stamp uint64) {
 	})
 }
 
-// Merge adds rows that a peer has sent in a frame of another protocol.
+// Merge adds entries that a peer has sent in a frame of another protocol.
 func (n *Node) Merge(now limit.Instant, from int32, b []byte) error {
 	for r := wire.NewReader(b); r.Len() > 0; {
 		var key limit.Key
-		if key, n.received.rows = n.decoder.group(&r, n.received.rows[:0]); r.Failed() {
+		if key, n.received.entries = n.decoder.group(&r, n.received.entries[:0]); r.Failed() {
 			return ErrMalformed
 		}
-		if len(n.received.rows) == 0 {
+		if len(n.received.entries) == 0 {
 			continue
 		}
 		sh := n.shardOf(key)
 		sh.mu.Lock()
-		n.merge(now, sh, n.open(now, sh, key, n.received.rows[0].rule), n.received.rows, from)
+		n.merge(now, sh, n.open(now, sh, key, n.received.entries[0].rule), n.received.entries, from)
 		sh.mu.Unlock()
 	}
 	return nil

@@ -8,11 +8,11 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// level is the state of a counter after some rows. The zero value is a counter without usage.
+// level is the state of a counter after some entries. The zero value is a counter without usage.
 type level struct {
 	rule  *Rule
 	state decide.State
-	at    limit.Instant // of the last row
+	at    limit.Instant // of the last entry
 }
 
 // convert changes the rule at an instant. Used tokens stay used, see decide.Rescale.
@@ -42,11 +42,11 @@ func (l *level) raise(theirs level) bool {
 
 // use is the usage of one cell, including its holds.
 type use struct {
-	*row
+	*entry
 	tokens limit.Amount
 }
 
-// reading is what the rows of a record say at one instant.
+// reading is what the entries of a record say at one instant.
 type reading struct {
 	level
 	now        limit.Instant
@@ -55,13 +55,13 @@ type reading struct {
 	validUntil limit.Instant // when the next hold expires
 }
 
-// read computes the level from the rows that began before an instant, which may be limit.Never. Own may be nil.
-func (rs rows) read(now, before limit.Instant, own *OwnRules) reading {
+// read computes the level from the entries that began before an instant, which may be limit.Never. Own may be nil.
+func (rs entries) read(now, before limit.Instant, own *OwnRules) reading {
 	return rs.replay(now, before, own, nil)
 }
 
 // replay is read. With a Watch, it leaves the open holds out, and shows the Watch each level on the way.
-func (rs rows) replay(now, before limit.Instant, own *OwnRules, w *Watch) reading {
+func (rs entries) replay(now, before limit.Instant, own *OwnRules, w *Watch) reading {
 	var v *versions
 	if own != nil && !rs.haveOneRate() && own.limits[rs[0].rule.Limit] {
 		v = &versions{OwnRules: own}
@@ -85,7 +85,7 @@ func (rs rows) replay(now, before limit.Instant, own *OwnRules, w *Watch) readin
 //
 // That is the order of their slices, unless the rate has changed: a short slice of the new rate may end before
 // the last slice of the old one.
-func (r *reading) addCells(rs rows, from, before limit.Instant, v *versions, w *Watch) {
+func (r *reading) addCells(rs entries, from, before limit.Instant, v *versions, w *Watch) {
 	var room [8]use
 	uses, oneRate := room[:0], rs.haveOneRate()
 	for len(rs) > 0 {
@@ -104,7 +104,7 @@ func (r *reading) addCells(rs rows, from, before limit.Instant, v *versions, w *
 	}
 }
 
-func (rs rows) haveOneRate() bool {
+func (rs entries) haveOneRate() bool {
 	var first *Rule
 	for i := range rs {
 		switch rule := rs[i].rule; {
@@ -119,7 +119,7 @@ func (rs rows) haveOneRate() bool {
 }
 
 // tokens returns the usage of a cell and its receipts. Receipts also count without their cell.
-func (r *reading) tokens(rs rows, withOpenHolds bool) (sum limit.Amount) {
+func (r *reading) tokens(rs entries, withOpenHolds bool) (sum limit.Amount) {
 	for i := range rs {
 		sum = sum.Add(rs[i].net())
 	}
@@ -138,7 +138,7 @@ func (r *reading) tokens(rs rows, withOpenHolds bool) (sum limit.Amount) {
 }
 
 // deadline returns when a hold of a cell expires. Open is false if the hold is settled.
-func (rs rows) deadline(c *row, h *hold) (deadline limit.Instant, open bool) {
+func (rs entries) deadline(c *entry, h *hold) (deadline limit.Instant, open bool) {
 	if len(rs) == 1 {
 		return h.deadline, true
 	}

@@ -12,7 +12,7 @@ import (
 // rounding is the error of a bucket's level, in tokens: a cell has its time in whole nanoseconds.
 const rounding = 0.001
 
-func (rs rows) level(now limit.Instant, rule *Rule) float64 {
+func (rs entries) level(now limit.Instant, rule *Rule) float64 {
 	r := rs.read(now, limit.Never, nil)
 	r.convert(rule, now)
 	return rule.Params.Level(r.state, now)
@@ -28,7 +28,7 @@ func TestOneWriterDecidesLikeOneCounter(t *testing.T) {
 			if want, admitted = p.Take(want, now, cost); n.take(now, rule, cost) != admitted {
 				t.Fatalf("one counter says admitted = %v for a cost of %d", admitted, cost)
 			}
-			if d := p.Level(want, now) - n.rowsOf(key).level(now, rule); d < -rounding || d > rounding {
+			if d := p.Level(want, now) - n.entriesOf(key).level(now, rule); d < -rounding || d > rounding {
 				t.Fatalf("the record has %g tokens fewer than one counter", d)
 			}
 		}
@@ -39,7 +39,7 @@ func TestOneWriterDecidesLikeOneCounter(t *testing.T) {
 // lenient by that much, because a cell does not say when within its slice the bucket was full.
 func TestSeveralWritersCountLikeOneCounter(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		rule, nodes, now, want, all := drawRule(t), []*Node{lone(0), lone(1), lone(2)}, start, decide.State{}, rows{}
+		rule, nodes, now, want, all := drawRule(t), []*Node{lone(0), lone(1), lone(2)}, start, decide.State{}, entries{}
 		p, refunds := &rule.Params, rule.Params.Algorithm() != decide.Sliding && rapid.Bool().Draw(t, "refunds")
 		strict, lenient := rounding, rounding
 		if p.Algorithm() == decide.Bucket {
@@ -57,7 +57,7 @@ func TestSeveralWritersCountLikeOneCounter(t *testing.T) {
 			if want, admitted = p.Take(want, now, cost); admitted || p.ChargesAlways() {
 				n.Add(now, key, rule, cost)
 			}
-			all = n.rowsOf(key)
+			all = n.entriesOf(key)
 			if d := p.Level(want, now) - all.level(now, rule); d < -lenient || d > strict {
 				t.Fatalf("the record has %g tokens fewer than one counter, want %g to %g", d, -lenient, strict)
 			}
@@ -79,7 +79,7 @@ func TestDebtsCarryOverWindows(t *testing.T) {
 			a, b := lone(0), lone(1)
 			a.Add(start, key, c.rule, 90)
 			b.Add(start, key, c.rule, 260)
-			a.learn(start, b.rowsOf(key))
+			a.learn(start, b.entriesOf(key))
 			for i, want := range c.want {
 				expectUsed(t, a, start.Add(limit.Span(i)*hour), c.rule, want)
 			}
@@ -104,7 +104,7 @@ func TestAChangeOfTheRateConvertsLikeOneCounter(t *testing.T) {
 					n.Add(now, key, rule, cost)
 				}
 				// A conversion rounds up to whole tokens.
-				if d := rule.Params.Level(want, now) - n.rowsOf(key).level(now, rule); d < -rounding || d > 1+rounding {
+				if d := rule.Params.Level(want, now) - n.entriesOf(key).level(now, rule); d < -rounding || d > 1+rounding {
 					t.Fatalf("in phase %d, the record has %g tokens fewer than one counter", phase, d)
 				}
 			}
@@ -129,7 +129,7 @@ func TestARateThatReturnsRefillsAsBefore(t *testing.T) {
 	n.take(start.Add(sec), fast, 0)
 	n.take(start.Add(2*sec), slow, 0)
 	// The true count is 2280. A cell that is resumed may lose the refill of its slice, a thirtieth.
-	if got := n.rowsOf(key).used(start.Add(hour), slow); got < 2280 || got > 2280+80 {
+	if got := n.entriesOf(key).used(start.Add(hour), slow); got < 2280 || got > 2280+80 {
 		t.Errorf("%d tokens count after an hour, want 2280 to 2360", got)
 	}
 }
@@ -140,8 +140,8 @@ func TestAlternatingRatesNeedOneCellEach(t *testing.T) {
 	for i := range 100 {
 		n.take(start.Add(limit.Span(i)*sec), rules[i%2], 3)
 	}
-	if expectUsed(t, n, start.Add(hour), rules[0], 300); len(n.rowsOf(key)) != 2 {
-		t.Errorf("the record has %d rows, want 2", len(n.rowsOf(key)))
+	if expectUsed(t, n, start.Add(hour), rules[0], 300); len(n.entriesOf(key)) != 2 {
+		t.Errorf("the record has %d entries, want 2", len(n.entriesOf(key)))
 	}
 }
 
@@ -195,7 +195,7 @@ func TestLeastLeftIsNeverAboveTheTokensLeft(t *testing.T) {
 		h := drawHistory(t, allActions...)
 		for _, n := range h.nodes {
 			n.inspect(key, func(_ *shard, r *record) {
-				if least, left := r.rows.leastLeft(), n.left(h.now, r); least > left {
+				if least, left := r.entries.leastLeft(), n.left(h.now, r); least > left {
 					t.Fatalf("at least %d tokens are left, but the level has %d", least, left)
 				}
 			})

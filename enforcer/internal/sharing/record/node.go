@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/pool"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/ring"
 )
@@ -19,9 +19,9 @@ const Revision = 2
 // Options configure a Node.
 type Options struct {
 	Name        limit.NodeID
-	Incarnation uint64     // differs for each start of the node
-	MaxRecords  int        // also bounds the open holds of this process
-	Room        *room.Plan // divides MaxRecords among namespaces and limits; may be nil
+	Incarnation uint64         // differs for each start of the node
+	MaxRecords  int            // also bounds the open holds of this process
+	Room        *memquota.Plan // divides MaxRecords among namespaces and limits; may be nil
 
 	// Saves lists the changed records for AppendChanges.
 	Saves bool
@@ -40,7 +40,7 @@ type Node struct {
 	saves               bool
 	wake, hurry         func()
 
-	recordRoom, holdRoom *room.Table
+	recordRoom, holdRoom *memquota.Table
 
 	shards    [Parts]shard
 	count     atomic.Int64 // records in all shards
@@ -117,7 +117,7 @@ func (n *Node) Clear() {
 			n.remove(sh, sh.unpack(sh.len()-1))
 		}
 		sh.voided = nil
-		sh.evictedRows = nil
+		sh.evictedEntries = nil
 		sh.mu.Unlock()
 	}
 }
@@ -154,7 +154,7 @@ func (n *Node) Flush(now limit.Instant, out pool.Outbox) {
 	n.queueDue(now, v)
 	n.sendQueries(now, v, out)
 	for _, p := range n.peers {
-		n.sendRows(now, v, p, out)
+		n.sendEntries(now, v, p, out)
 		n.sendSync(now, v, p, out)
 		n.sendAcks(now, p, out)
 		n.finishFrame(now, p, out)

@@ -3,14 +3,14 @@ package record
 import (
 	"encoding/binary"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// packedRecords has the bytes of a store's packed records. Unlike a group (see codec.go), they have every field of a row, and
+// packedRecords has the bytes of a store's packed records. Unlike a group (see codec.go), they have every field of an entry, and
 // never leave the process. A record is
 //
-//	size of the rest, number of rows, the numbers of each row's rule and writer, the fields of the record, the fields of each row
+//	size of the rest, number of entries, the numbers of each entry's rule and writer, the fields of the record, the fields of each entry
 type packedRecords struct {
 	bytes  []byte
 	unused int // bytes of records that have been unpacked
@@ -22,41 +22,41 @@ type packedRecords struct {
 
 // ruleKey identifies a rule, and the room of the records that have it.
 type ruleKey struct {
-	code string
-	room *room.Limit
+	code   string
+	memory *memquota.Limit
 }
 
-// The flags of a packed row, beside its kind. Most rows are cells without details, whose slices end at a whole second.
+// The flags of a packed entry, beside its kind. Most entries are cells without details, whose slices end at a whole second.
 const (
-	ownRow       = 1 << (2 + iota)
-	endInSeconds // relative to the row before
+	ownEntry     = 1 << (2 + iota)
+	endInSeconds // relative to the entry before
 	withNumberAndTime
 	withDetails
 
-	kindBits = ownRow - 1
+	kindBits = ownEntry - 1
 )
 
 // add appends a record. It returns its place, and the number of one of its rules. It may move the packed records of the slots.
 func (p *packedRecords) add(r *record, slots []slot) (place, rule uint32) {
-	b := binary.AppendUvarint(p.buffer[:0], uint64(len(r.rows)))
-	for i := range r.rows {
-		row := &r.rows[i]
-		rule = p.rules.use(ruleKey{row.rule.code, r.room}, row.rule)
-		writer := p.writers.use(row.writer, struct{}{})
+	b := binary.AppendUvarint(p.buffer[:0], uint64(len(r.entries)))
+	for i := range r.entries {
+		entry := &r.entries[i]
+		rule = p.rules.use(ruleKey{entry.rule.code, r.memory}, entry.rule)
+		writer := p.writers.use(entry.writer, struct{}{})
 		b = appendUvarints(b, uint64(rule), uint64(writer))
 	}
 	b = appendUvarints(b, uint64(r.untold), r.told, uint64(r.paceSecond))
 	previousEnd := limit.Instant(0)
-	for i := range r.rows {
-		b = packRow(b, &r.rows[i], previousEnd)
-		previousEnd = r.rows[i].end
+	for i := range r.entries {
+		b = packEntry(b, &r.entries[i], previousEnd)
+		previousEnd = r.entries[i].end
 	}
 	if needed := binary.MaxVarintLen32 + len(b); needed > cap(p.bytes)-len(p.bytes) {
 		p.compact(slots, needed)
 	}
 	place = uint32(len(p.bytes))
 	p.bytes = append(binary.AppendUvarint(p.bytes, uint64(len(b))), b...)
-	if len(r.rows) <= crowdedStoredRows {
+	if len(r.entries) <= crowdedStoredEntries {
 		p.buffer = b
 	}
 	return place, rule
@@ -102,28 +102,28 @@ func (p *packedRecords) free(place uint32) {
 func (p *packedRecords) read(place uint32, r *record) {
 	_, u := p.at(place)
 	count := int(u.uvarint())
-	r.rows = r.rows[:0]
-	if cap(r.rows) < count {
-		r.rows = make(rows, 0, count+1) // the next change often adds a cell
+	r.entries = r.entries[:0]
+	if cap(r.entries) < count {
+		r.entries = make(entries, 0, count+1) // the next change often adds a cell
 	}
 	for range count {
-		rule := p.rules.entries[u.uvarint()].value
-		writer := p.writers.entries[u.uvarint()].key
-		r.rows = append(r.rows, row{rule: rule, writer: writer})
+		rule := p.rules.items[u.uvarint()].value
+		writer := p.writers.items[u.uvarint()].key
+		r.entries = append(r.entries, entry{rule: rule, writer: writer})
 	}
 	r.untold = limit.Amount(u.uvarint())
 	r.told = u.uvarint()
 	r.paceSecond = uint32(u.uvarint())
 	previousEnd := limit.Instant(0)
-	for i := range r.rows {
-		u.row(&r.rows[i], previousEnd)
-		previousEnd = r.rows[i].end
+	for i := range r.entries {
+		u.entry(&r.entries[i], previousEnd)
+		previousEnd = r.entries[i].end
 	}
 }
 
-// packRow appends a row without its rule and writer. Times are differences, which wrap around if they must.
-func packRow(b []byte, r *row, previousEnd limit.Instant) []byte {
-	flags := byte(r.kind) | flagIf(r.own, ownRow) | flagIf(r.number != 0 || r.time != 0, withNumberAndTime) | flagIf(r.details != nil, withDetails)
+// packEntry appends an entry without its rule and writer. Times are differences, which wrap around if they must.
+func packEntry(b []byte, r *entry, previousEnd limit.Instant) []byte {
+	flags := byte(r.kind) | flagIf(r.own, ownEntry) | flagIf(r.number != 0 || r.time != 0, withNumberAndTime) | flagIf(r.details != nil, withDetails)
 	end := limit.Span(r.end - previousEnd)
 	if end%limit.Second == 0 {
 		flags |= endInSeconds
@@ -171,11 +171,11 @@ func (u *unpacker) varint() int64 {
 	return int64(zigzag>>1) ^ -int64(zigzag&1)
 }
 
-// row reverses packRow.
-func (u *unpacker) row(r *row, previousEnd limit.Instant) {
+// entry reverses packEntry.
+func (u *unpacker) entry(r *entry, previousEnd limit.Instant) {
 	flags := u.uvarint()
 	r.kind = kind(flags & kindBits)
-	r.own = flags&ownRow != 0
+	r.own = flags&ownEntry != 0
 	end := limit.Span(u.varint())
 	if flags&endInSeconds != 0 {
 		end *= limit.Second

@@ -3,7 +3,7 @@ package record
 import "github.com/sluice-dev/sluice/enforcer/limit"
 
 // With rate.from, each client has its own number and start day, and only a request says which. Its rule carries them into the
-// rows. Code that has only a key, such as a hand-over, takes them from the latest row.
+// entries. Code that has only a key, such as a hand-over, takes them from the latest entry.
 
 // With returns a fixed window with another number and start day. It returns r itself if that is what it has.
 func (r *Rule) With(requests limit.Amount, startDay int) *Rule {
@@ -44,9 +44,9 @@ func (r *Rule) sameWindows(o *Rule) bool {
 	return p.IsFixed() && p.With(q.Requests(), p.StartDay()) == *q
 }
 
-// shared returns a rule of the rows that equals another one, or else that one. Otherwise each row of a client with its own
+// shared returns a rule of the entries that equals another one, or else that one. Otherwise each entry of a client with its own
 // number would keep a copy.
-func (rs rows) shared(rule *Rule) *Rule {
+func (rs entries) shared(rule *Rule) *Rule {
 	if len(rs) > 0 && rs[len(rs)-1].rule.equal(rule) {
 		return rs[len(rs)-1].rule
 	}

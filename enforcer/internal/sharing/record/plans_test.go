@@ -30,7 +30,7 @@ func TestABucketRefillsByItsSmallerPlan(t *testing.T) {
 		if n.take(now, small, 1) {
 			admitted++
 		}
-		n.with(key, func(_ *shard, r *record) { r.cached.rule = nil }) // as after rows of another node
+		n.with(key, func(_ *shard, r *record) { r.cached.rule = nil }) // as after entries of another node
 	}
 	if admitted != 10 {
 		t.Errorf("%d requests were admitted in 10 minutes, want 10", admitted)
@@ -80,7 +80,7 @@ func TestTheLargestPlanCountsAllUsage(t *testing.T) {
 		}
 		largest := &plans[2].Params
 		here := largest.Used(n.Look(now, key, plans[2]), now)
-		copied := n.rowsOf(key).used(now, plans[2])
+		copied := n.entriesOf(key).used(now, plans[2])
 		if want := min(used, 100); min(here, 100) != want || min(copied, 100) != want {
 			t.Fatalf("%d tokens count at the node and %d in a copy, want %d", here, copied, want)
 		}

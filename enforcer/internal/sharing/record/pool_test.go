@@ -195,7 +195,7 @@ func (m *member) used(k limit.Key, rule *Rule) limit.Amount {
 	return rule.Params.Used(m.Look(m.now(), k, rule), m.now())
 }
 
-// expectKept checks that the keepers of a counter have the same rows, and how many tokens count.
+// expectKept checks that the keepers of a counter have the same entries, and how many tokens count.
 func (c *cluster) expectKept(k limit.Key, rule *Rule, least, most limit.Amount) {
 	c.t.Helper()
 	all := c.roles(k)
@@ -203,12 +203,12 @@ func (c *cluster) expectKept(k limit.Key, rule *Rule, least, most limit.Amount) 
 	if got := owner.used(k, rule); got < least || got > most {
 		c.t.Fatalf("%d tokens count at the owner, want %d to %d", got, least, most)
 	}
-	if a, b := owner.rowsOf(k), backup.rowsOf(k); !bytes.Equal(appendGroups(nil, k, a, nil), appendGroups(nil, k, b, nil)) {
-		c.t.Fatalf("the keepers differ: %d rows with %d tokens, and %d rows with %d", len(a), owner.used(k, rule), len(b), backup.used(k, rule))
+	if a, b := owner.entriesOf(k), backup.entriesOf(k); !bytes.Equal(appendGroups(nil, k, a, nil), appendGroups(nil, k, b, nil)) {
+		c.t.Fatalf("the keepers differ: %d entries with %d tokens, and %d entries with %d", len(a), owner.used(k, rule), len(b), backup.used(k, rule))
 	}
 }
 
-// expectIdle checks that no node sends anything, or has state beside its rows.
+// expectIdle checks that no node sends anything, or has state beside its entries.
 func (c *cluster) expectIdle() {
 	c.t.Helper()
 	frames := c.Frames
@@ -225,13 +225,13 @@ func (c *cluster) expectIdle() {
 			left += len(sh.dirty) + len(sh.unsaved)
 			for _, r := range sh.unpacked {
 				// The owner remembers stale copies while a hold is open, as it is if a crash has lost its settlement.
-				if r.activity != nil && (len(r.copies) == 0 || !r.rows.hasOpenHold(m.now())) {
+				if r.activity != nil && (len(r.copies) == 0 || !r.entries.hasOpenHold(m.now())) {
 					left++
 				}
 			}
 		}
 		if s := m.Status(); left > 0 || !s.Joined || !s.Drained {
-			c.t.Errorf("%s has %d entries in its queues, and status %+v", m.name, left, s)
+			c.t.Errorf("%s has %d messages in its queues, and status %+v", m.name, left, s)
 		}
 	}
 }

@@ -20,10 +20,10 @@ type Waiter interface {
 type purpose uint8
 
 const (
-	toKeep    purpose = iota // one keeper must have its rows
-	toRead                   // all enforcers should send their rows, and one keeper must
+	toKeep    purpose = iota // one keeper must have its entries
+	toRead                   // all enforcers should send their entries, and one keeper must
 	toGrant                  // the same for Known, which goes on without those that do not answer
-	toConfirm                // all nodes must send their rows, guests too
+	toConfirm                // all nodes must send their entries, guests too
 )
 
 // Result is the state of a Query.
@@ -95,12 +95,12 @@ type queries struct {
 	known    []limit.Key   // for TakeKnown
 }
 
-// Fetch gets the rows of a counter from all enforcers. W is woken when the Query has ended.
+// Fetch gets the entries of a counter from all enforcers. W is woken when the Query has ended.
 func (n *Node) Fetch(now limit.Instant, key limit.Key, w Waiter) *Query {
 	return n.ask(now, &Query{key: key, purpose: toRead, waiter: w})
 }
 
-// Known reports whether this node, the owner of a key, has all its rows. If not, it gets them, and TakeKnown
+// Known reports whether this node, the owner of a key, has all its entries. If not, it gets them, and TakeKnown
 // then lists the key.
 func (n *Node) Known(now limit.Instant, key limit.Key, rule *Rule) bool {
 	v := n.view.Load()
@@ -120,7 +120,7 @@ func (n *Node) Known(now limit.Instant, key limit.Key, rule *Rule) bool {
 	return r.fetched == v.epoch
 }
 
-// Confirmed reports whether all reachable nodes have sent their rows of a counter since an instant, and in this
+// Confirmed reports whether all reachable nodes have sent their entries of a counter since an instant, and in this
 // view. If not, it asks them.
 func (n *Node) Confirmed(now limit.Instant, key limit.Key, rule *Rule, since limit.Instant) bool {
 	sh, v := n.shardOf(key), n.view.Load()
@@ -243,19 +243,19 @@ func (n *Node) finishQuery(now limit.Instant, v *view, q *Query) bool {
 }
 
 // answer answers the Query of a peer.
-func (n *Node) answer(now limit.Instant, p *peer, e *entry, out pool.Outbox) {
+func (n *Node) answer(now limit.Instant, p *peer, e *message, out pool.Outbox) {
 	n.queries.lastAt = now
 	sh := n.shardOf(e.key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	var rest rows
+	var rest entries
 	if r := sh.look(e.key); r != nil && e.flag {
-		rest = r.rows
+		rest = r.entries
 	}
 	for position := uint64(0); position == 0 || len(rest) > 0; position++ {
 		b := appendUvarints(append(n.buffer[:0], byte(kindAnswer)), e.number, position, 0)
 		last := len(b) - 1
-		if n.buffer, rest = appendGroup(b, e.key, rest, func(r *row) bool { return r.rule.readableBy(p) }); len(rest) == 0 {
+		if n.buffer, rest = appendGroup(b, e.key, rest, func(r *entry) bool { return r.rule.readableBy(p) }); len(rest) == 0 {
 			n.buffer[last] = 1
 		}
 		n.send(now, p, n.buffer, out)
@@ -263,7 +263,7 @@ func (n *Node) answer(now limit.Instant, p *peer, e *entry, out pool.Outbox) {
 }
 
 // receiveAnswer notes a part of an answer. If one is missing, the next attempt gets all parts again.
-func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *entry) {
+func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *message) {
 	q := n.queries.byNumber[e.number]
 	if q != nil && q.key == e.key && !slices.Contains(q.answered, p.Number) && q.addPart(p, e) {
 		q.answered = append(q.answered, p.Number)
@@ -272,7 +272,7 @@ func (n *Node) receiveAnswer(now limit.Instant, p *peer, e *entry) {
 }
 
 // addPart reports whether all parts of a peer's answer have arrived, in any order.
-func (q *Query) addPart(p *peer, e *entry) (complete bool) {
+func (q *Query) addPart(p *peer, e *message) (complete bool) {
 	if e.position == 0 && e.flag {
 		return true
 	}

@@ -24,7 +24,7 @@ func isExtended(p *decide.Params) bool {
 // hasOwnStart reports whether the periods of a calendar window differ from the default ones.
 func hasOwnStart(p *decide.Params) bool { return p.StartDay() != 1 || p.Zone() != nil }
 
-// Rule is the limit under which tokens were used. Each row has its own, so a record can be read without the
+// Rule is the limit under which tokens were used. Each entry has its own, so a record can be read without the
 // policies, and after they have changed. A Rule is immutable. Make one with NewRule.
 type Rule struct {
 	Limit   uint64
@@ -32,7 +32,7 @@ type Rule struct {
 	Params  decide.Params
 	Exact   bool
 
-	// PerClient marks the rules of a rate with rate.from, see perclient.go. Rules from rows never have it.
+	// PerClient marks the rules of a rate with rate.from, see perclient.go. Rules from entries never have it.
 	PerClient bool
 
 	code string // in a frame; equal rules have equal codes
@@ -55,7 +55,7 @@ func (r *Rule) readableBy(p *peer) bool {
 	return p.Revision >= extendedRevision || !isExtended(&r.Params)
 }
 
-// maxCount returns the highest count of a row. Nodes before extendedRevision read no more than maxTokens.
+// maxCount returns the highest count of an entry. Nodes before extendedRevision read no more than maxTokens.
 func (r *Rule) maxCount() limit.Amount {
 	if isExtended(&r.Params) {
 		return maxExtendedTokens
@@ -89,7 +89,7 @@ func (r *Rule) sliceEnd(at limit.Instant) limit.Instant {
 	return min(r.Params.StepEnd(at), at.Add(length-limit.Span(at)%length))
 }
 
-// keptFor returns how long rows stay after their slice or their holds have ended.
+// keptFor returns how long entries stay after their slice or their holds have ended.
 func (r *Rule) keptFor() limit.Span {
 	return min(max(keptPeriods*r.Params.Period(), minKept), maxKept)
 }

@@ -24,7 +24,7 @@ type peer struct {
 	frame   []byte       // unfinished
 	pending []delivery   // in that frame
 	spare   [][]delivery // of acknowledged frames, to use again
-	number  uint32       // of the last frame with Rows
+	number  uint32       // of the last frame with Entries
 	unacked []sentFrame  // the oldest first
 	acks    []uint32     // to send
 	backoff pool.Backoff
@@ -35,13 +35,13 @@ type peer struct {
 	asked  syncRequest
 }
 
-// delivery is a task: send a peer the latest version of each row that has changed after a stamp.
+// delivery is a task: send a peer the latest version of each entry that has changed after a stamp.
 type delivery struct {
 	*record // nil for a part of a scan that has been sent, because that does not keep its record unpacked
 	key     limit.Key
 	after   uint64
 	number  uint64 // see peer.enqueued; 0 for a part of a scan
-	asks    bool   // this node wants the peer's rows too
+	asks    bool   // this node wants the peer's entries too
 	tracked bool   // counts in activity.inFlight
 }
 
@@ -158,7 +158,7 @@ func (n *Node) receiveAck(now limit.Instant, p *peer, number uint32) {
 	}
 }
 
-// resendLost queues the deliveries of lost frames again. A large record is in several frames in a row, and is
+// resendLost queues the deliveries of lost frames again. A large record is in several frames in an entry, and is
 // queued only once for all of them. Otherwise each retransmission would multiply the frames.
 func (n *Node) resendLost(now limit.Instant, p *peer) {
 	var previous delivery
@@ -194,8 +194,8 @@ func (n *Node) requeue(now limit.Instant, sh *shard, p *peer, lost delivery) {
 	}
 }
 
-// sendRows sends what a peer needs, as far as its window allows. Changes come before a hand-over.
-func (n *Node) sendRows(now limit.Instant, v *view, p *peer, out pool.Outbox) {
+// sendEntries sends what a peer needs, as far as its window allows. Changes come before a hand-over.
+func (n *Node) sendEntries(now limit.Instant, v *view, p *peer, out pool.Outbox) {
 	sent := 0
 	for ; sent < len(p.queue) && len(p.unacked) < window; sent++ {
 		d := p.queue[sent]
@@ -248,17 +248,17 @@ func (n *Node) scanned(now limit.Instant, v *view, s *scan, sh *shard) *record {
 	if !wanted && !told {
 		return nil
 	}
-	if r := sh.peek(s.left - 1); len(r.rows) > 0 && (wanted || n.concernsAll(now, r)) {
+	if r := sh.peek(s.left - 1); len(r.entries) > 0 && (wanted || n.concernsAll(now, r)) {
 		return r
 	}
 	return nil
 }
 
-// deliver puts the rows of a delivery into frames. The lock of the record must be held.
+// deliver puts the entries of a delivery into frames. The lock of the record must be held.
 func (n *Node) deliver(now limit.Instant, sh *shard, p *peer, d delivery, out pool.Outbox) {
-	isNews := func(r *row) bool { return r.isNews(p, d.after) }
-	for rest, first := d.rows, true; first || len(rest) > 0; first = false {
-		b := appendUvarints(append(n.buffer[:0], byte(kindRows)), d.after, sh.stamp)
+	isNews := func(r *entry) bool { return r.isNews(p, d.after) }
+	for rest, first := d.entries, true; first || len(rest) > 0; first = false {
+		b := appendUvarints(append(n.buffer[:0], byte(kindEntries)), d.after, sh.stamp)
 		if d.asks && first {
 			have := uint64(0)
 			if d.haveFrom == p.Number {
@@ -283,15 +283,15 @@ func (n *Node) deliver(now limit.Instant, sh *shard, p *peer, d delivery, out po
 	d.release(true)
 }
 
-// send adds an entry to the next frame for a peer.
-func (n *Node) send(now limit.Instant, p *peer, entry []byte, out pool.Outbox) {
-	if len(p.frame)+len(entry) > wire.MaxPayload {
+// send adds a message to the next frame for a peer.
+func (n *Node) send(now limit.Instant, p *peer, message []byte, out pool.Outbox) {
+	if len(p.frame)+len(message) > wire.MaxPayload {
 		n.finishFrame(now, p, out)
 	}
 	if len(p.frame) == 0 {
 		p.frame = append(p.frame, n.header...)
 	}
-	p.frame = append(p.frame, entry...)
+	p.frame = append(p.frame, message...)
 }
 
 func (n *Node) sendAcks(now limit.Instant, p *peer, out pool.Outbox) {

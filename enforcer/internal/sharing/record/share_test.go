@@ -10,7 +10,7 @@ import (
 	"github.com/sluice-dev/sluice/internal/testkit/suite"
 )
 
-func TestKnownIsTrueOnlyWithAllRows(t *testing.T) {
+func TestKnownIsTrueOnlyWithAllEntries(t *testing.T) {
 	const keys = 3000
 	c, rule := newCluster(t, 1, 3, goodLink), exact(monthly(1000))
 	for i := range keys {
@@ -47,7 +47,7 @@ func TestAnOwnerAsksAgainAfterAPause(t *testing.T) {
 	owner.host.Pause(sec)
 	c.Run(sec + ms/4)
 	if owner.Known(c.Now(), key, rule) {
-		t.Error("the owner trusts its rows after a pause")
+		t.Error("the owner trusts its entries after a pause")
 	}
 	c.await("the key is known", 50*ms, func() bool { return owner.Known(c.Now(), key, rule) })
 }
@@ -174,8 +174,8 @@ func TestTheCopyOfABusyCounterStaysSmall(t *testing.T) {
 	m := c.roles(key)[2]
 	c.Every(c.Now(), 2*ms, func() bool { m.take(c.Now(), rule, 3); return true })
 	c.Run(90 * sec)
-	if got, most := len(m.rowsOf(key)), 30; got > most {
-		t.Errorf("the copy has %d rows, want at most %d, for two sweeps and the kept periods", got, most)
+	if got, most := len(m.entriesOf(key)), 30; got > most {
+		t.Errorf("the copy has %d entries, want at most %d, for two sweeps and the kept periods", got, most)
 	}
 }
 
@@ -185,7 +185,7 @@ func TestANodeKeepsItsCopyUntilTheHandOverIsAcknowledged(t *testing.T) {
 	m := all[2]
 	c.Run(stableTime)
 	writer.Add(start, key, rule, 5)
-	if err := m.Load(c.Now(), appendGroups(nil, key, writer.rowsOf(key), nil)); err != nil {
+	if err := m.Load(c.Now(), appendGroups(nil, key, writer.entriesOf(key), nil)); err != nil {
 		t.Fatal(err)
 	}
 	// The last frame of a long hand-over is lost just before the sweep.
@@ -208,8 +208,8 @@ func TestAnAskCarriesTheCellsThatANewOwnerMayLack(t *testing.T) {
 		t.Helper()
 		b, _, fits := m.AppendUndelivered(nil, key, maxGroup)
 		owner := lone(9)
-		if err := owner.Merge(c.Now(), 1, b); err != nil || !fits || owner.rowsOf(key).used(c.Now(), rule) != want {
-			t.Errorf("%s: %d tokens, fits %v, error %v; want %d tokens", when, owner.rowsOf(key).used(c.Now(), rule), fits, err, want)
+		if err := owner.Merge(c.Now(), 1, b); err != nil || !fits || owner.entriesOf(key).used(c.Now(), rule) != want {
+			t.Errorf("%s: %d tokens, fits %v, error %v; want %d tokens", when, owner.entriesOf(key).used(c.Now(), rule), fits, err, want)
 		}
 	}
 	m.Add(c.Now(), key, rule, 5)

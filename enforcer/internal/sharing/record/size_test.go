@@ -34,7 +34,7 @@ func (o lockstepOutbox) Send(to string, frame []byte) {
 	o.frames = append(o.frames, lockstepFrame{o.from, int(to[0] - '0'), append([]byte(nil), frame...)})
 }
 
-// restart replaces some nodes by new ones without rows.
+// restart replaces some nodes by new ones without entries.
 func (l *lockstep) restart(nodes ...int) {
 	for _, i := range nodes {
 		l.starts[i]++
@@ -88,11 +88,11 @@ func (l *lockstep) run(d limit.Span) {
 
 // watched is a counter, its true state, and the largest size of its record at any node.
 type watched struct {
-	name        string
-	rule        *Rule
-	mostRows    int
-	want        decide.State
-	rows, bytes int
+	name           string
+	rule           *Rule
+	mostEntries    int
+	want           decide.State
+	entries, bytes int
 }
 
 // use charges the counter at each node. One reservation in ten is never settled.
@@ -111,7 +111,7 @@ func (w *watched) use(l *lockstep, k limit.Key, step int) {
 func (w *watched) measure(l *lockstep, k limit.Key) {
 	for _, n := range l.nodes {
 		n.with(k, func(_ *shard, r *record) {
-			w.rows, w.bytes = max(w.rows, len(r.rows)), max(w.bytes, len(appendGroups(nil, k, r.rows, nil)))
+			w.entries, w.bytes = max(w.entries, len(r.entries)), max(w.bytes, len(appendGroups(nil, k, r.entries, nil)))
 		})
 	}
 }
@@ -124,10 +124,10 @@ func TestAMonthWith100RolloutsKeepsRecordsSmall(t *testing.T) {
 	const rollouts, stepsPerRollout = 100, 12
 	const pause = 30*day/(rollouts*stepsPerRollout) - sec
 	counters := []*watched{
-		{name: "monthly window", rule: monthly(1_000_000), mostRows: 50},
-		{name: "bucket of 30 days", rule: ruleOf(decide.TokenBucket(20_000, 30*day, 100_000)), mostRows: 50},
-		{name: "sliding window of 7 days", rule: sliding(1_000_000, 7*day), mostRows: 50},
-		{name: "budget per minute", rule: budget(fixed(1000, minute)), mostRows: 50},
+		{name: "monthly window", rule: monthly(1_000_000), mostEntries: 50},
+		{name: "bucket of 30 days", rule: ruleOf(decide.TokenBucket(20_000, 30*day, 100_000)), mostEntries: 50},
+		{name: "sliding window of 7 days", rule: sliding(1_000_000, 7*day), mostEntries: 50},
+		{name: "budget per minute", rule: budget(fixed(1000, minute)), mostEntries: 50},
 	}
 	l := &lockstep{now: start, views: map[[4]int32]*pool.View{}}
 	l.restart(0, 1, 2)
@@ -152,9 +152,9 @@ func TestAMonthWith100RolloutsKeepsRecordsSmall(t *testing.T) {
 	}
 	step(0, 31*sec)
 	for i, w := range counters {
-		t.Logf("%s: at most %d rows and %d bytes", w.name, w.rows, w.bytes)
-		if w.rows > w.mostRows {
-			t.Errorf("%s: %d rows, want at most %d", w.name, w.rows, w.mostRows)
+		t.Logf("%s: at most %d entries and %d bytes", w.name, w.entries, w.bytes)
+		if w.entries > w.mostEntries {
+			t.Errorf("%s: %d entries, want at most %d", w.name, w.entries, w.mostEntries)
 		}
 		want := w.rule.Params.Used(w.want, l.now)
 		for _, n := range l.nodes {
@@ -185,7 +185,7 @@ func TestTheMemoryOfACounterThatWasUsedOnce(t *testing.T) {
 	n.Tick(start.Add(activeTime), nil)
 	n.Tick(start.Add(activeTime+releaseInterval), nil) // drops the spare memory
 	idle := float64(memory.Live()-empty) / counters
-	t.Logf("%.0f bytes of heap while active, then %.0f; %d bytes in a file", active, idle, len(appendGroups(nil, key, n.rowsOf(key), nil)))
+	t.Logf("%.0f bytes of heap while active, then %.0f; %d bytes in a file", active, idle, len(appendGroups(nil, key, n.entriesOf(key), nil)))
 	if idle > 130 || n.Len() != counters {
 		t.Errorf("each of %d counters needs %.0f bytes, want at most 130", n.Len(), idle)
 	}

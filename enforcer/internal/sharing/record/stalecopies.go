@@ -18,7 +18,7 @@ type staleCopy struct {
 	stamp uint64 // of the shard when the node got the first of them
 }
 
-// noteCopy remembers a peer that has just got the rows of a delivery, if they have open holds of other nodes. The lock of the
+// noteCopy remembers a peer that has just got the entries of a delivery, if they have open holds of other nodes. The lock of the
 // record must be held.
 func (n *Node) noteCopy(now limit.Instant, p *peer, d delivery) {
 	if !d.holding || d.activity == nil {
@@ -29,7 +29,7 @@ func (n *Node) noteCopy(now limit.Instant, p *peer, d delivery) {
 	if owner != self || backup == p.Number || slices.ContainsFunc(d.copies, isPeer) {
 		return
 	}
-	for c, h := range d.rows.unsettled {
+	for c, h := range d.entries.unsettled {
 		if now < h.deadline && c.writer != p.writer && c.isNews(p, d.after) { // a writer gets its receipts in any case
 			d.copies = append(d.copies, staleCopy{p.Number, n.shardOf(d.key).stamp})
 			return
@@ -40,7 +40,7 @@ func (n *Node) noteCopy(now limit.Instant, p *peer, d delivery) {
 // refreshCopies queues the changes of an active record for its stale copies, unless a hold is still open. The lock of the record
 // must be held.
 func (n *Node) refreshCopies(now limit.Instant, sh *shard, r *record) {
-	if len(r.copies) == 0 || r.rows.hasOpenHold(now) {
+	if len(r.copies) == 0 || r.entries.hasOpenHold(now) {
 		return
 	}
 	for _, c := range r.copies {
@@ -52,7 +52,7 @@ func (n *Node) refreshCopies(now limit.Instant, sh *shard, r *record) {
 }
 
 // hasOpenHold reports whether any hold is neither settled nor expired.
-func (rs rows) hasOpenHold(now limit.Instant) bool {
+func (rs entries) hasOpenHold(now limit.Instant) bool {
 	for _, h := range rs.unsettled {
 		if now < h.deadline {
 			return true

@@ -57,7 +57,7 @@ func (l *level) noteHiddenUses(uses []use) {
 const hiddenTime = limit.Minute
 
 // hides reports whether a cell has to be replaced, because a database would take the start day of a later one for the client's.
-func (rs rows) hides(now limit.Instant, c *row) bool {
+func (rs entries) hides(now limit.Instant, c *entry) bool {
 	if c.rule.Params.Calendar() == 0 {
 		return false
 	}
@@ -77,7 +77,7 @@ func (n *Node) Keeps(key limit.Key) bool { return n.view.Load().keeps(key) }
 // RuleInUse is LatestRule, but returns nil if no usage counts, and no hold can still be settled.
 func (n *Node) RuleInUse(now limit.Instant, key limit.Key) (rule *Rule) {
 	n.inspect(key, func(_ *shard, r *record) {
-		mayBeSettled := slices.ContainsFunc(r.rows, func(c row) bool { return len(c.openHolds()) > 0 })
+		mayBeSettled := slices.ContainsFunc(r.entries, func(c entry) bool { return len(c.openHolds()) > 0 })
 		if l := n.read(now, r); l.rule != nil && (mayBeSettled || l.rule.Params.IdleAt(l.state) > now) {
 			rule = l.rule
 		}

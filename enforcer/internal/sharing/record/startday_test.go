@@ -81,12 +81,12 @@ func TestUsageGoesOnAfterTheOldDayWhicheverCellIsUsedLast(t *testing.T) {
 	midnight := start.Add(9 * day)
 	n.take(january(5), fromDay(10), 900)
 	n.MoveStartDay(midnight.Add(-minute), key, 20, true)
-	other.learn(midnight, n.rowsOf(key))
+	other.learn(midnight, n.entriesOf(key))
 	other.take(midnight.Add(minute), fromDay(20), 10)
-	n.learn(midnight.Add(minute), other.rowsOf(key))
+	n.learn(midnight.Add(minute), other.entriesOf(key))
 	n.with(key, func(_ *shard, r *record) { // in a zone other than UTC, its slice goes on after midnight
-		for i := range r.rows {
-			if marker := &r.rows[i]; marker.own && marker.rule.Params.StartDay() == 20 {
+		for i := range r.entries {
+			if marker := &r.entries[i]; marker.own && marker.rule.Params.StartDay() == 20 {
 				marker.add(midnight.Add(2*minute), 10)
 			}
 		}
@@ -120,7 +120,7 @@ func TestADayThatReturnsGetsANewCell(t *testing.T) {
 		n.take(january(12).Add(sec), fromDay(20), 1)
 		n.take(january(12).Add(sec+pause), fromDay(10), 1)
 		n.take(january(12).Add(2*sec+pause), fromDay(10), 1)
-		if got := len(n.rowsOf(key)); got != want {
+		if got := len(n.entriesOf(key)); got != want {
 			t.Errorf("after %v, the record has %d cells, want %d", pause, got, want)
 		}
 	}

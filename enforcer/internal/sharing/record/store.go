@@ -4,12 +4,12 @@ import (
 	"math"
 
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/keyindex"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
 // Most clients of a quota are quiet most of the time. So a record is an object only while something happens to it. Otherwise
-// it is packed: about 25 bytes for each row, in memory without pointers, which the garbage collector does not read.
+// it is packed: about 25 bytes for each entry, in memory without pointers, which the garbage collector does not read.
 //
 // A pointer to a record is valid until the record is packed, because another one then reuses its memory. A record that is in
 // any queue is never packed, see record.atRest.
@@ -113,7 +113,7 @@ func (s *store) read(i int, r *record) {
 	slot := &s.slots[i]
 	r.key = slot.key
 	r.index = int32(i)
-	r.room = s.roomAt(i)
+	r.memory = s.memoryAt(i)
 	r.checkAt = startOf(slot.checkSecond)
 	r.epoch = slot.epoch
 	s.packed.read(slot.place, r)
@@ -127,12 +127,12 @@ func secondOf(t limit.Instant) uint32 {
 // startOf reverses secondOf.
 func startOf(second uint32) limit.Instant { return limit.Instant(limit.Span(second) * limit.Second) }
 
-// roomAt returns the room of the record in a slot.
-func (s *store) roomAt(i int) *room.Limit {
+// memoryAt returns the room of the record in a slot.
+func (s *store) memoryAt(i int) *memquota.Limit {
 	if r := s.unpackedAt(i); r != nil {
-		return r.room
+		return r.memory
 	}
-	return s.packed.rules.entries[s.slots[i].rule].key.room
+	return s.packed.rules.items[s.slots[i].rule].key.memory
 }
 
 // lastCheck returns checkAt and epoch of the record in a slot.
@@ -145,7 +145,7 @@ func (s *store) lastCheck(i int) (checkAt limit.Instant, epoch uint32) {
 
 // atRest reports whether a record can be packed.
 func (r *record) atRest() bool {
-	return r.index >= 0 && len(r.rows) > 0 && r.activity == nil && !r.holding && !r.unsaved && !r.unexported
+	return r.index >= 0 && len(r.entries) > 0 && r.activity == nil && !r.holding && !r.unsaved && !r.unexported
 }
 
 // pack packs a record if it is at rest. The caller must not use it afterwards.
@@ -160,7 +160,7 @@ func (s *store) pack(r *record) {
 	slot.rule = rule
 	slot.checkSecond = secondOf(r.checkAt)
 	slot.epoch = r.epoch
-	if cap(r.rows) <= crowdedRows {
+	if cap(r.entries) <= crowdedEntries {
 		s.spare = append(s.spare, r)
 	}
 }
@@ -174,7 +174,7 @@ func (s *store) newRecord() *record {
 	r := s.spare[last]
 	s.spare[last] = nil
 	s.spare = s.spare[:last]
-	*r = record{rows: r.rows[:0]}
+	*r = record{entries: r.entries[:0]}
 	return r
 }
 
@@ -213,10 +213,10 @@ func (s *store) unlistUnpacked(r *record) {
 }
 
 // add adds an empty record for a new key.
-func (s *store) add(key limit.Key, part *room.Limit) *record {
+func (s *store) add(key limit.Key, part *memquota.Limit) *record {
 	r := s.newRecord()
 	r.key = key
-	r.room = part
+	r.memory = part
 	r.index = int32(len(s.slots))
 	s.index.Add(key, len(s.slots))
 	s.slots = append(s.slots, slot{key: key})
@@ -238,5 +238,5 @@ func (s *store) delete(r *record) {
 	}
 	s.slots = s.slots[:last]
 	r.index = -1
-	r.rows = nil
+	r.entries = nil
 }

@@ -7,15 +7,15 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// drawRow returns a row with any values, also ones that no frame could carry.
-func drawRow(t *rapid.T) row {
+// drawEntry returns an entry with any values, also ones that no frame could carry.
+func drawEntry(t *rapid.T) entry {
 	instant := func(name string) limit.Instant { return limit.Instant(rapid.Int64().Draw(t, name)) }
 	amount := func(name string) limit.Amount { return limit.Amount(rapid.Int64().Draw(t, name)) }
-	r := row{
+	r := entry{
 		rule: monthly(limit.Amount(rapid.IntRange(1, 3).Draw(t, "quota"))),
 		kind: rapid.SampledFrom([]kind{reset, checkpoint, cell, receipt}).Draw(t, "kind"),
 		end:  instant("end"), since: instant("since"), at: instant("at"), time: instant("time"),
@@ -39,7 +39,7 @@ func drawRow(t *rapid.T) row {
 }
 
 func TestPackingCoversAllFields(t *testing.T) {
-	for value, want := range map[reflect.Type]int{reflect.TypeFor[row](): 15, reflect.TypeFor[details](): 2, reflect.TypeFor[hold](): 4, reflect.TypeFor[record](): 13} {
+	for value, want := range map[reflect.Type]int{reflect.TypeFor[entry](): 15, reflect.TypeFor[details](): 2, reflect.TypeFor[hold](): 4, reflect.TypeFor[record](): 13} {
 		if value.NumField() != want {
 			t.Errorf("%v has %d fields, and had %d: pack the new one in packed.go, and draw it in this file", value, value.NumField(), want)
 		}
@@ -49,7 +49,7 @@ func TestPackingCoversAllFields(t *testing.T) {
 // storeModel compares a store with a map.
 type storeModel struct {
 	store
-	rooms *room.Table
+	rooms *memquota.Table
 	want  map[limit.Key]record
 }
 
@@ -63,14 +63,14 @@ func (m *storeModel) change(t *rapid.T) {
 	if r == nil {
 		r = m.add(key, m.rooms.Of(rapid.Uint64Range(1, 2).Draw(t, "limit"), 0))
 	}
-	r.rows = append(r.rows, drawRow(t))
+	r.entries = append(r.entries, drawEntry(t))
 	r.untold = limit.Amount(rapid.Int64().Draw(t, "untold"))
 	r.told = rapid.Uint64().Draw(t, "told")
 	r.paceSecond = rapid.Uint32().Draw(t, "changed")
 	r.epoch = rapid.Uint32().Draw(t, "epoch")
 	r.checkAt = startOf(rapid.Uint32().Draw(t, "check"))
 	want := *r
-	want.rows = slices.Clone(r.rows)
+	want.entries = slices.Clone(r.entries)
 	m.want[key] = want
 	if rapid.Bool().Draw(t, "packs") {
 		m.pack(r)
@@ -94,31 +94,31 @@ func (m *storeModel) check(t *rapid.T) {
 	if m.len() != len(m.want) {
 		t.Fatalf("%d records, want %d", m.len(), len(m.want))
 	}
-	var packedRows, withRule, withWriter int
+	var packedEntries, withRule, withWriter int
 	for key, want := range m.want {
 		got := m.look(key)
 		want.index = int32(m.slotOf(key))
-		if got == nil || got.room != want.room || !reflect.DeepEqual(*got, want) {
+		if got == nil || got.memory != want.memory || !reflect.DeepEqual(*got, want) {
 			t.Fatalf("got %+v, want %+v", got, want)
 		}
 		if got == &m.peeked {
-			packedRows += len(got.rows)
+			packedEntries += len(got.entries)
 		}
 	}
-	for _, e := range m.packed.rules.entries {
-		withRule += e.rows
+	for _, e := range m.packed.rules.items {
+		withRule += e.entries
 	}
-	for _, e := range m.packed.writers.entries {
-		withWriter += e.rows
+	for _, e := range m.packed.writers.items {
+		withWriter += e.entries
 	}
-	if withRule != packedRows || withWriter != packedRows {
-		t.Fatalf("the rules count %d rows and the writers %d, want %d", withRule, withWriter, packedRows)
+	if withRule != packedEntries || withWriter != packedEntries {
+		t.Fatalf("the rules count %d entries and the writers %d, want %d", withRule, withWriter, packedEntries)
 	}
 }
 
 func TestAStoreKeepsItsRecordsWhole(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		m := &storeModel{rooms: new(room.Plan).NewTable(), want: map[limit.Key]record{}}
+		m := &storeModel{rooms: new(memquota.Plan).NewTable(), want: map[limit.Key]record{}}
 		t.Repeat(map[string]func(*rapid.T){"change": m.change, "add": m.change, "remove": m.remove, "pack": m.packAll, "": m.check})
 	})
 }

@@ -11,14 +11,14 @@ import (
 // This file has what storage and backups need. The results of AppendChanges and AppendPart may be joined, and
 // loaded in any order and any number of times. Their keys are valid for one hash seed.
 
-// AppendChanges appends the rows that have changed since its last call. It needs Options.Saves.
+// AppendChanges appends the entries that have changed since its last call. It needs Options.Saves.
 func (n *Node) AppendChanges(b []byte) []byte {
 	for i := range n.shards {
 		sh := &n.shards[i]
 		sh.mu.Lock()
 		for _, r := range sh.unsaved {
 			r.unsaved = false
-			b = appendGroups(b, r.key, r.rows, func(c *row) bool { return c.stamp > sh.saved })
+			b = appendGroups(b, r.key, r.entries, func(c *entry) bool { return c.stamp > sh.saved })
 		}
 		sh.unsaved, sh.saved = nil, sh.stamp
 		sh.mu.Unlock()
@@ -33,20 +33,20 @@ func (n *Node) AppendPart(b []byte, part int) []byte {
 	defer sh.mu.Unlock()
 	for i := range sh.slots {
 		r := sh.peek(i)
-		b = appendGroups(b, r.key, r.rows, nil)
+		b = appendGroups(b, r.key, r.entries, nil)
 	}
 	return b
 }
 
-// Load merges rows from this node's disk, before the node has peers. It neither sends nor saves them again.
+// Load merges entries from this node's disk, before the node has peers. It neither sends nor saves them again.
 func (n *Node) Load(now limit.Instant, b []byte) error { return n.LoadParts(now, b, nil) }
 
 // LoadParts is Load for the parts for which wanted is nil or returns true.
 func (n *Node) LoadParts(now limit.Instant, b []byte, wanted func(part int) bool) error {
-	return n.eachGroup(now, b, wanted, func(sh *shard, r *record, in rows) {
+	return n.eachGroup(now, b, wanted, func(sh *shard, r *record, in entries) {
 		for i := range in {
 			n.keepVoided(sh, r, &in[i], false)
-			if _, changed := r.rows.merge(&in[i]); changed {
+			if _, changed := r.entries.merge(&in[i]); changed {
 				sh.trackHolds(r, &in[i])
 			}
 		}
@@ -56,10 +56,10 @@ func (n *Node) LoadParts(now limit.Instant, b []byte, wanted func(part int) bool
 	})
 }
 
-// Restore merges rows from a backup, and sends them to their keepers. It returns how many groups of rows had
-// anything new. After an error, a part of the rows may be merged.
+// Restore merges entries from a backup, and sends them to their keepers. It returns how many groups of entries had
+// anything new. After an error, a part of the entries may be merged.
 func (n *Node) Restore(now limit.Instant, b []byte) (changed int, err error) {
-	err = n.eachGroup(now, b, nil, func(sh *shard, r *record, in rows) {
+	err = n.eachGroup(now, b, nil, func(sh *shard, r *record, in entries) {
 		if n.merge(now, sh, r, in, self) {
 			changed++
 		}
@@ -67,8 +67,8 @@ func (n *Node) Restore(now limit.Instant, b []byte) (changed int, err error) {
 	return changed, err
 }
 
-func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool, f func(*shard, *record, rows)) error {
-	return decodeGroups(b, func(key limit.Key, in rows, _ []byte) {
+func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool, f func(*shard, *record, entries)) error {
+	return decodeGroups(b, func(key limit.Key, in entries, _ []byte) {
 		if len(in) == 0 || wanted != nil && !wanted(PartOf(key)) {
 			return
 		}
@@ -77,7 +77,7 @@ func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool
 		defer sh.mu.Unlock()
 		r := n.open(now, sh, key, in[0].rule)
 		f(sh, r, in)
-		if len(r.rows) <= crowdedStoredRows { // a larger one may have many more groups
+		if len(r.entries) <= crowdedStoredEntries { // a larger one may have many more groups
 			n.putAway(now, sh, r)
 		}
 	})
@@ -87,20 +87,20 @@ func (n *Node) eachGroup(now limit.Instant, b []byte, wanted func(part int) bool
 // time. File identifies the file. Importing a count again replaces it if it is newer, and otherwise changes nothing.
 func (n *Node) Import(now limit.Instant, key limit.Key, rule *Rule, file uint64, at limit.Instant, tokens limit.Amount) {
 	at = max(at, imported)
-	c := row{
+	c := entry{
 		kind: cell, rule: rule, end: rule.sliceEnd(at), since: imported, writer: file, at: at,
 		charged: min(max(0, tokens), maxTokens), refunded: min(max(0, -tokens), maxTokens),
 	}
 	sh := n.shardOf(key)
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	n.merge(now, sh, n.open(now, sh, key, rule), rows{c}, self)
+	n.merge(now, sh, n.open(now, sh, key, rule), entries{c}, self)
 }
 
 // Summary describes one record.
 type Summary struct {
 	Key     limit.Key
-	Rule    *Rule         // of the latest rows
+	Rule    *Rule         // of the latest entries
 	State   decide.State  // under Rule
 	Changed limit.Instant // about the time of the last request
 	Rows    int
@@ -135,13 +135,13 @@ func (n *Node) summarize(now limit.Instant, sh *shard, wanted func(uint64) bool,
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	for i := range sh.slots {
-		if !wanted(sh.roomAt(i).ID()) {
+		if !wanted(sh.memoryAt(i).ID()) {
 			continue
 		}
 		r := sh.peek(i)
 		if l := n.read(now, r); l.rule != nil && l.rule.Params.IdleAt(l.state) > now {
-			written := slices.ContainsFunc(r.rows, func(c row) bool { return c.own })
-			out = append(out, Summary{Written: written, Key: r.key, Rule: l.rule, State: l.state, Changed: l.at, Rows: len(r.rows), Owned: v.owns(r.key), Kept: v.keeps(r.key)})
+			written := slices.ContainsFunc(r.entries, func(c entry) bool { return c.own })
+			out = append(out, Summary{Written: written, Key: r.key, Rule: l.rule, State: l.state, Changed: l.at, Rows: len(r.entries), Owned: v.owns(r.key), Kept: v.keeps(r.key)})
 		}
 	}
 	return out

@@ -9,11 +9,11 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// Level is the stored row of a counter without a record. Like a checkpoint, it merges by the lower level. Its binary form is
+// Level is the stored entry of a counter without a record. Like a checkpoint, it merges by the lower level. Its binary form is
 //
-//	key (16 bytes), rule as in a row, flags (1), at (8), three words of the state, unshared as a float (8) if the flags say so
+//	key (16 bytes), rule as in an entry, flags (1), at (8), three words of the state, unshared as a float (8) if the flags say so
 type Level struct {
-	Rule  *Rule // nil: there is no row
+	Rule  *Rule // nil: there is no entry
 	State decide.State
 	At    limit.Instant // of the last change
 
@@ -33,7 +33,7 @@ type Source uint8
 // The sources.
 const (
 	Estimated Source = iota // a node's view of a shared counter: the lower level wins
-	Known                   // replaces the row
+	Known                   // replaces the entry
 	AtOwner                 // the owner's level, which replaces State
 	Charged                 // adds Unshared, and has the pool's usage in Used
 )
@@ -46,7 +46,7 @@ type LevelChange struct {
 	Used   limit.Amount
 }
 
-// Apply changes a row, which may be empty.
+// Apply changes an entry, which may be empty.
 func (l *Level) Apply(c *LevelChange) {
 	l.advance(c.Rule, c.At, float64(c.Used)-c.Unshared)
 	switch l.Local = c.Local; c.Source {
@@ -62,7 +62,7 @@ func (l *Level) Apply(c *LevelChange) {
 	}
 }
 
-// Lower takes the State of another row if more of it is used.
+// Lower takes the State of another entry if more of it is used.
 func (l *Level) Lower(o *Level) {
 	if l.Rule == nil || o.At > l.At {
 		l.advance(o.Rule, o.At, 0)
@@ -73,7 +73,7 @@ func (l *Level) Lower(o *Level) {
 	l.State = mine.state
 }
 
-// advance gives a row a later time and another rule. Used is as in unsharedAt.
+// advance gives an entry a later time and another rule. Used is as in unsharedAt.
 func (l *Level) advance(rule *Rule, now limit.Instant, used float64) {
 	if now = max(now, l.At); l.Rule != nil {
 		l.Unshared = l.unsharedAt(now, used)
@@ -111,7 +111,7 @@ func (l *Level) unsharedAt(now limit.Instant, used float64) float64 {
 	return l.Unshared
 }
 
-// Ends returns when no token of the row counts any more.
+// Ends returns when no token of the entry counts any more.
 func (l *Level) Ends() limit.Instant {
 	p := &l.Rule.Params
 	return p.IdleAt(p.Debit(l.State, l.At, limit.Amount(math.Abs(math.Round(l.Unshared)))))
@@ -120,7 +120,7 @@ func (l *Level) Ends() limit.Instant {
 // The flags of a Level.
 const withUnshared, ownFlag, localFlag = 1, 2, 4
 
-// AppendLevel appends the binary form of a row.
+// AppendLevel appends the binary form of an entry.
 func AppendLevel(b []byte, key limit.Key, l *Level) []byte {
 	flags := flagIf(l.Unshared != 0, withUnshared) | flagIf(l.Own, ownFlag) | flagIf(l.Local, localFlag)
 	b = append(append(wire.AppendKey(b, key), l.Rule.code...), flags)

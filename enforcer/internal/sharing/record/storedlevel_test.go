@@ -11,7 +11,7 @@ import (
 
 const storedAt = limit.Instant(1_800_000_000 * limit.Second)
 
-// storedLevels returns a row of each algorithm, for 100 tokens a minute.
+// storedLevels returns an entry of each algorithm, for 100 tokens a minute.
 func storedLevels(t testing.TB, at limit.Instant, used limit.Amount) (all []Level) {
 	t.Helper()
 	add := func(p decide.Params, err error) {
@@ -37,7 +37,7 @@ func TestTheLowerLevelWinsInAnyOrder(t *testing.T) {
 				merged.Lower(l)
 			}
 			if got, want := p.Used(merged.State, later), p.Used(low.State, later); got != want {
-				t.Errorf("algorithm %d: %d rows have %d tokens, want %d", p.Algorithm(), len(order), got, want)
+				t.Errorf("algorithm %d: %d entries have %d tokens, want %d", p.Algorithm(), len(order), got, want)
 			}
 		}
 	}
@@ -70,7 +70,7 @@ func TestTheStoredFormOfALevel(t *testing.T) {
 	}
 }
 
-// FuzzDecodeLevels checks that a row is written again as it was read, and can be merged.
+// FuzzDecodeLevels checks that an entry is written again as it was read, and can be merged.
 func FuzzDecodeLevels(f *testing.F) {
 	for i, l := range storedLevels(f, storedAt, 60) {
 		l.Unshared, l.Own, l.Local = float64(i), i == 1, i == 2

@@ -74,10 +74,10 @@ func (n *Node) sweepRecords(now limit.Instant, v *view, sh *shard) {
 	}
 }
 
-// check removes a record that has ended, or else the rows that it no longer needs. It sets the time of the next check. Stable
+// check removes a record that has ended, or else the entries that it no longer needs. It sets the time of the next check. Stable
 // means that the keepers of all records have them.
 func (n *Node) check(now limit.Instant, v *view, sh *shard, r *record, stable bool) {
-	endsAt := r.rows.endsAt(now, n.own.Load())
+	endsAt := r.entries.endsAt(now, n.own.Load())
 	r.checkAt = endsAt
 	if stable {
 		r.epoch = v.epoch
@@ -96,15 +96,15 @@ func (n *Node) check(now limit.Instant, v *view, sh *shard, r *record, stable bo
 	}
 }
 
-// lags reports whether a peer may lack rows that this node has had for a while.
+// lags reports whether a peer may lack entries that this node has had for a while.
 func (p *peer) lags() bool { return len(p.queue) > 0 || p.awaitsHandOver() }
 
 // trimCopy removes what this node does not need of a record that it does not keep. It needs its current cells,
 // or each request would begin another one.
 func (n *Node) trimCopy(now limit.Instant, sh *shard, r *record) {
 	needed := limit.Instant(0)
-	for i := range r.rows {
-		if c := &r.rows[i]; c.own {
+	for i := range r.entries {
+		if c := &r.entries[i]; c.own {
 			needed = max(needed, c.end)
 		}
 	}
@@ -113,44 +113,44 @@ func (n *Node) trimCopy(now limit.Instant, sh *shard, r *record) {
 		return
 	}
 	r.checkAt = min(r.checkAt, max(needed, now.Add(limit.Minute)))
-	first := r.rows.firstCell()
-	if first == 0 || r.rows[first-1].kind != checkpoint { // only keepers decide when rows are old enough
+	first := r.entries.firstCell()
+	if first == 0 || r.entries[first-1].kind != checkpoint { // only keepers decide when entries are old enough
 		return
 	}
-	before := r.rows[first-1].since
-	undelivered := func(c row) bool { return c.since < before && c.stamp > r.delivered }
-	if !r.quiet() && slices.ContainsFunc(r.rows[first:], undelivered) {
+	before := r.entries[first-1].since
+	undelivered := func(c entry) bool { return c.since < before && c.stamp > r.delivered }
+	if !r.quiet() && slices.ContainsFunc(r.entries[first:], undelivered) {
 		r.checkAt = 0
-	} else if first > 2 || r.rows.horizon(now, true) > 0 {
+	} else if first > 2 || r.entries.horizon(now, true) > 0 {
 		n.replace(now, r, before)
 	}
 }
 
-// compact replaces the old rows of a record that this node keeps by a checkpoint.
+// compact replaces the old entries of a record that this node keeps by a checkpoint.
 func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
-	if n.dropBills(now, r); len(r.rows) == 0 {
+	if n.dropBills(now, r); len(r.entries) == 0 {
 		return
 	}
-	rule, stableFor := r.rows.latestRule(), now.Sub(n.changedAt)
+	rule, stableFor := r.entries.latestRule(), now.Sub(n.changedAt)
 	complete := n.synced && v.nodes >= n.pool.Expected && !slices.ContainsFunc(n.peers, func(p *peer) bool { return p.backoff.Silence(now) > silentAfter })
 	wait := incompleteTime
 	if complete {
 		wait = settledTime
 	}
-	mayLackRows := stableFor < wait && rule.keptFor() > wait
+	mayLackEntries := stableFor < wait && rule.keptFor() > wait
 	r.checkAt = min(r.checkAt, now.Add(min(rule.keptFor(), limit.Hour)))
-	if len(r.rows) > crowdedRows || mayLackRows {
+	if len(r.entries) > crowdedEntries || mayLackEntries {
 		r.checkAt = min(r.checkAt, now.Add(min(rule.sliceLength(), settledTime)))
 	}
-	if mayLackRows && len(r.rows) <= maxRows {
+	if mayLackEntries && len(r.entries) <= maxEntries {
 		return
 	}
-	until, billed := now, r.rows.withoutBills().billed()
+	until, billed := now, r.entries.withoutBills().billed()
 	if billed {
 		until = n.storedUntil(now, r)
 	}
-	early := complete && stableFor >= stableTime && (until == now || len(r.rows) > crowdedStoredRows)
-	before := r.rows.horizon(until, early)
+	early := complete && stableFor >= stableTime && (until == now || len(r.entries) > crowdedStoredEntries)
+	before := r.entries.horizon(until, early)
 	if before == 0 {
 		return
 	}
@@ -162,10 +162,10 @@ func (n *Node) compact(now limit.Instant, v *view, sh *shard, r *record) {
 	}
 }
 
-// replace replaces the rows that began before an instant, and returns their checkpoint.
-func (n *Node) replace(now limit.Instant, r *record, before limit.Instant) *row {
+// replace replaces the entries that began before an instant, and returns their checkpoint.
+func (n *Node) replace(now limit.Instant, r *record, before limit.Instant) *entry {
 	if r.activity != nil {
 		r.cached.rule = nil
 	}
-	return r.rows.compact(now, before, n.own.Load())
+	return r.entries.compact(now, before, n.own.Load())
 }

@@ -5,20 +5,20 @@ import (
 	"sync/atomic"
 
 	"github.com/sluice-dev/sluice/enforcer/decide"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// record is this node's copy of the rows of one counter.
+// record is this node's copy of the entries of one counter.
 type record struct {
 	key       limit.Key
-	rows      rows
-	room      *room.Limit
+	entries   entries
+	memory    *memquota.Limit
 	*activity // nil while nothing happens
 
 	// untold is how many tokens have changed since the owner last sent the record to all nodes, or told package lease.
 	untold limit.Amount
-	told   uint64 // stamp of the last row that it sent then
+	told   uint64 // stamp of the last entry that it sent then
 
 	paceSecond uint32 // in seconds since 1970, see pace.go
 
@@ -33,25 +33,25 @@ type record struct {
 
 // activity is the state of a record that is in use, or on its way to another node.
 type activity struct {
-	cached  reading       // its rule is nil if the rows have changed
+	cached  reading       // its rule is nil if the entries have changed
 	usedAt  limit.Instant // of the last request
 	firstAt limit.Instant // of the first request
 
 	dirty    bool // is in shard.dirty
 	asks     bool // the next round asks the owner for news
 	tellAll  bool // the next round sends the changes to all nodes
-	resends  bool // the next round sends all rows, because the owner has changed
+	resends  bool // the next round sends all entries, because the owner has changed
 	answered bool // the owner has acknowledged a frame
 	inFlight int32
 
 	unsent          limit.Amount // tokens that have changed since the last round
-	sent, delivered uint64       // stamps up to which rows are queued, and acknowledged
+	sent, delivered uint64       // stamps up to which entries are queued, and acknowledged
 	latest          uint64       // stamp of the last change
 	sentAt          limit.Instant
 	askedAt         limit.Instant // when this node last asked the owner for news
 	waitUntil       limit.Instant // before then, only package lease sends the changes; see AddLeased
 
-	// have is the stamp up to which this node has the rows of the keeper haveFrom.
+	// have is the stamp up to which this node has the entries of the keeper haveFrom.
 	have     uint64
 	haveFrom int32
 
@@ -70,24 +70,24 @@ type shard struct {
 	mu sync.Mutex
 	store
 
-	stamp uint64        // counts the changes of rows
+	stamp uint64        // counts the changes of entries
 	since limit.Instant // of the newest cell of this process, so that no two are equal
 
 	dirty   []*record // with changes for other nodes
 	holding []*record // with open holds
 	unsaved []*record
-	saved   uint64       // stamp up to which AppendChanges has returned the rows
+	saved   uint64       // stamp up to which AppendChanges has returned the entries
 	dueAt   atomic.Int64 // when to send the dirty records; limit.Never without any
 
 	releaseAt limit.Instant // when the sweep next looks for activities to release
 	refunds   bool          // a record has asked its owner because of a pending refund, so the sweep must repeat that
 
 	// For a database.
-	unexported  []*record
-	exported    uint64 // stamp up to which TakeChanges has returned the rows
-	voided      []voided
-	evictedRows []Row // for TakeChanges
-	unwritten   uint64
+	unexported     []*record
+	exported       uint64 // stamp up to which TakeChanges has returned the entries
+	voided         []voided
+	evictedEntries []Row // for TakeChanges
+	unwritten      uint64
 
 	holds   holdCount
 	evicted uint64
@@ -108,7 +108,7 @@ func (n *Node) with(key limit.Key, f func(*shard, *record)) {
 	}
 }
 
-// inspect is with for a function that changes no rows. It leaves a packed record packed.
+// inspect is with for a function that changes no entries. It leaves a packed record packed.
 func (n *Node) inspect(key limit.Key, f func(*shard, *record)) {
 	sh := n.shardOf(key)
 	sh.mu.Lock()
@@ -147,7 +147,7 @@ func (n *Node) open(now limit.Instant, sh *shard, key limit.Key, rule *Rule) *re
 func (n *Node) remove(sh *shard, r *record) {
 	sh.delete(r)
 	n.count.Add(-1)
-	r.room.Add(-1)
+	r.memory.Add(-1)
 }
 
 // full reports whether a shard may not grow. One with less than its equal part always may.
@@ -157,16 +157,16 @@ func (n *Node) full(sh *shard) bool {
 
 // evict makes room for a key, and reports whether it removed a record. Of the limits that have to give one up, the record
 // with the smallest used part of its burst in a sample goes. Records that other nodes keep count less.
-func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *room.Limit) bool {
+func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *memquota.Limit) bool {
 	const copyWeight = 1.0 / untoldPart
 	if n.recordRoom.Spares(now, n.count.Load()-n.maxRecords) {
 		return false
 	}
 	v := n.view.Load()
 	isCopy := func(r *record) bool { return !v.keeps(r.key) && r.quiet() }
-	slots := room.Slots{
+	slots := memquota.Slots{
 		Len: sh.len(), Key: key, Sample: evictionSample,
-		Limit: sh.roomAt,
+		Limit: sh.memoryAt,
 		Worth: func(i int) float64 {
 			r := sh.peek(i)
 			if isCopy(r) {
@@ -183,9 +183,9 @@ func (n *Node) evict(now limit.Instant, sh *shard, key limit.Key, part *room.Lim
 		return false
 	}
 	victim := sh.unpack(i)
-	if !victim.room.Deleted() && !isCopy(victim) && n.usedPart(now, victim) > 0 {
+	if !victim.memory.Deleted() && !isCopy(victim) && n.usedPart(now, victim) > 0 {
 		sh.evicted++
-		victim.room.NoteLost(now)
+		victim.memory.NoteLost(now)
 	}
 	n.keepChanges(sh, victim)
 	n.remove(sh, victim)
@@ -206,7 +206,7 @@ func (r *record) quiet() bool {
 	return r.activity == nil || !r.dirty && r.inFlight == 0 && r.refund == nil
 }
 
-// activate gives a record an activity. Its rows count as delivered: hand-overs send those that are not.
+// activate gives a record an activity. Its entries count as delivered: hand-overs send those that are not.
 func (sh *shard) activate(r *record) {
 	if r.activity == nil {
 		r.activity = sh.newActivity()
@@ -228,7 +228,7 @@ func (n *Node) putAway(now limit.Instant, sh *shard, r *record) {
 	if r.activity != nil {
 		sh.dropActivity(r)
 	}
-	if len(r.rows) == 0 {
+	if len(r.entries) == 0 {
 		n.remove(sh, r)
 	} else {
 		sh.pack(r)
@@ -240,18 +240,18 @@ func (n *Node) putAway(now limit.Instant, sh *shard, r *record) {
 //   - One that is sent to all nodes, because its activity limits how often.
 //   - One that this node does not keep. Its view may be about to change, and until then only the activity protects the record.
 func (n *Node) putAwayEarly(now limit.Instant, sh *shard, r *record) {
-	if len(r.rows) <= crowdedRows && r.told == 0 && n.view.Load().keeps(r.key) {
+	if len(r.entries) <= crowdedEntries && r.told == 0 && n.view.Load().keeps(r.key) {
 		n.putAway(now, sh, r)
 	}
 }
 
-// read returns the level of a record, under the rule of its latest rows.
+// read returns the level of a record, under the rule of its latest entries.
 func (n *Node) read(now limit.Instant, r *record) reading {
 	if r.activity == nil {
-		return r.rows.read(now, limit.Never, n.own.Load())
+		return r.entries.read(now, limit.Never, n.own.Load())
 	}
 	if r.cached.rule == nil || now >= r.cached.validUntil {
-		r.cached = r.rows.read(now, limit.Never, n.own.Load())
+		r.cached = r.entries.read(now, limit.Never, n.own.Load())
 	}
 	return r.cached
 }

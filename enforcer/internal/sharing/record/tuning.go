@@ -21,43 +21,43 @@ const (
 	// SettleTime is how long after a reservation its settlement counts.
 	SettleTime = 24 * limit.Hour
 
-	// Rows stay for keptPeriods of their limit, within these bounds. Larger: more memory. Smaller: usage
+	// Entries stay for keptPeriods of their limit, within these bounds. Larger: more memory. Smaller: usage
 	// that arrives late after a split, and late settlements, are lost sooner.
 	keptPeriods      = 2
 	minKept, maxKept = 2 * limit.Second, SettleTime + limit.Hour
 
-	// A record with more than crowdedRows gets its checkpoint early if the pool is complete: one slice later,
+	// A record with more than crowdedEntries gets its checkpoint early if the pool is complete: one slice later,
 	// or crowdedKept if that is shorter. Larger: more memory. Smaller: more work.
-	crowdedRows, crowdedKept = 12, 10 * limit.Minute
+	crowdedEntries, crowdedKept = 12, 10 * limit.Minute
 
-	// maxRows bounds a record. Above it, a checkpoint replaces the older half of its rows in any case.
-	maxRows = 2048
+	// maxEntries bounds a record. Above it, a checkpoint replaces the older half of its entries in any case.
+	maxEntries = 2048
 
-	// Rows of long limits get a checkpoint only when the view has been stable for settledTime, or for
-	// incompleteTime if nodes are missing. Smaller: rows that a returning node has stored may count less.
+	// Entries of long limits get a checkpoint only when the view has been stable for settledTime, or for
+	// incompleteTime if nodes are missing. Smaller: entries that a returning node has stored may count less.
 	settledTime, incompleteTime = limit.Minute, limit.Hour
 )
 
 // With a database.
 const (
-	// repairTime is how much longer rows stay, so that they can repair a database that has lost its latest
+	// repairTime is how much longer entries stay, so that they can repair a database that has lost its latest
 	// writes. Larger: more memory.
 	repairTime = 10 * limit.Minute
 
-	// Rows wait for the database, or for another pool, for at most maxOutage, and only in a record of at most
-	// maxUnstoredRows. Larger: more memory in an outage. Smaller: usage is lost after a shorter outage.
-	maxOutage, maxUnstoredRows = 25 * limit.Hour, 256
+	// Entries wait for the database, or for another pool, for at most maxOutage, and only in a record of at most
+	// maxUnstoredEntries. Larger: more memory in an outage. Smaller: usage is lost after a shorter outage.
+	maxOutage, maxUnstoredEntries = 25 * limit.Hour, 256
 
-	// crowdedStoredRows replaces crowdedRows. Several pools write more cells, and the rows of yesterday repair the
+	// crowdedStoredEntries replaces crowdedEntries. Several pools write more cells, and the entries of yesterday repair the
 	// restore of a nightly backup.
-	crowdedStoredRows = 64
+	crowdedStoredEntries = 64
 
-	// maxVoided is the number of rows in each part of the table that stay after their reset.
+	// maxVoided is the number of entries in each part of the table that stay after their reset.
 	maxVoided = 256
 
-	// maxEvictedRows is the number of rows in each part that wait for the database after their record was evicted. Larger: more
+	// maxEvictedEntries is the number of entries in each part that wait for the database after their record was evicted. Larger: more
 	// memory. Smaller: a flood loses billed usage while the database is slow.
-	maxEvictedRows = 256
+	maxEvictedEntries = 256
 )
 
 // When changes are sent.

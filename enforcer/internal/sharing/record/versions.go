@@ -5,7 +5,7 @@ import (
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
-// A level usually follows the rule of each new row, because a new rule means that the policy has changed. But pools that
+// A level usually follows the rule of each new entry, because a new rule means that the policy has changed. But pools that
 // share a Global limit may have different versions of it, for example during a staged rollout. A version that refills
 // sooner must not return tokens in the other pool. So once a level has a rule of this pool, it keeps that rule, and
 // counts the cells of other versions by it. Each pool also makes its own checkpoints.
@@ -65,7 +65,7 @@ func (o *OwnRules) has(r *Rule) bool { return o.codes[r.code] || o.perClient[r.r
 // SetOwnRules says which version of the Global limits this pool has.
 func (n *Node) SetOwnRules(o *OwnRules) { n.own.Store(o) }
 
-// keeps reports whether a level keeps its current rule, which may be nil, at a row with another one. A higher quota
+// keeps reports whether a level keeps its current rule, which may be nil, at an entry with another one. A higher quota
 // with the same refill returns no tokens, so the level follows it.
 func (o *OwnRules) keeps(current, next *Rule) bool {
 	if current == nil || current.Params == next.Params || o.has(next) {
@@ -82,7 +82,7 @@ type versions struct {
 }
 
 // addCheckpoint is level.raise, except that the rule of this pool wins.
-func (v *versions) addCheckpoint(l *level, c *row) {
+func (v *versions) addCheckpoint(l *level, c *entry) {
 	theirs := level{c.rule, c.state, c.at}
 	switch {
 	case v == nil || l.rule == nil:

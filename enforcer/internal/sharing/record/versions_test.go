@@ -16,10 +16,10 @@ func poolWith(number int, rules ...*Rule) *Node {
 	return n
 }
 
-// exchange gives each of two pools the rows of the other.
+// exchange gives each of two pools the entries of the other.
 func exchange(now limit.Instant, a, b *Node) {
-	a.learn(now, b.rowsOf(key))
-	b.learn(now, a.rowsOf(key))
+	a.learn(now, b.entriesOf(key))
+	b.learn(now, a.entriesOf(key))
 }
 
 func expectCounted(t *testing.T, n *Node, now limit.Instant, rule *Rule, want limit.Amount) {
@@ -48,7 +48,7 @@ func TestAnotherVersionResetsNoQuota(t *testing.T) {
 				now = now.Add(2 * hour)
 				expectCounted(t, eu, now, month, 1000)
 
-				stored := slices.Concat(us.rowsOf(key), eu.rowsOf(key))
+				stored := slices.Concat(us.entriesOf(key), eu.entriesOf(key))
 				for range 2 {
 					restarted := poolWith(2, month)
 					restarted.learn(now, stored)
@@ -81,9 +81,9 @@ func TestEachPoolCountsAllUsageByItsOwnVersion(t *testing.T) {
 	// The other version leaves no debt. And a refund of tokens that did not count returns none.
 	step(7*hour, us, hourly, 500, 1000, 500)
 	second := poolWith(2, hourly)
-	second.learn(start.Add(7*hour), us.rowsOf(key))
+	second.learn(start.Add(7*hour), us.entriesOf(key))
 	second.take(start.Add(7*hour), hourly, -500)
-	eu.learn(start.Add(7*hour), second.rowsOf(key))
+	eu.learn(start.Add(7*hour), second.entriesOf(key))
 	expectCounted(t, eu, start.Add(7*hour), month, 1000)
 	expectCounted(t, eu, start.Add(31*day), month, 0)
 }
@@ -99,7 +99,7 @@ func TestAChangeOfAGlobalLimitConvertsLikeAnyOther(t *testing.T) {
 				cost := drawCost(t, rule)
 				global.take(now, rule, cost)
 				plain.take(now, rule, cost)
-				got, want := global.rowsOf(key).read(now, limit.Never, global.own.Load()), plain.rowsOf(key).read(now, limit.Never, nil)
+				got, want := global.entriesOf(key).read(now, limit.Never, global.own.Load()), plain.entriesOf(key).read(now, limit.Never, nil)
 				if got.state != want.state {
 					t.Fatalf("the state is %v, want %v", got.state, want.state)
 				}

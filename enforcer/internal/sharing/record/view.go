@@ -24,7 +24,7 @@ type view struct {
 	epoch   uint32 // of the view
 	leaving bool   // this node is going to stop, so no change waits
 
-	// complete has the partitions of which this node has all rows, if it is their owner.
+	// complete has the partitions of which this node has all entries, if it is their owner.
 	complete *pool.Partitions
 }
 
@@ -83,7 +83,7 @@ func (n *Node) peer(number int32) *peer {
 }
 
 // planHandOvers notes which peers need the records of which partitions. Partitions that this node goes on
-// owning stay complete, unless a peer may bring other rows.
+// owning stay complete, unless a peer may bring other entries.
 func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
 	var recent [64]*peer // by the last bits of the number: searching for each partition would take most of the time
 	for i := range ring.Partitions {
@@ -103,7 +103,7 @@ func (n *Node) planHandOvers(old, next *view, stayComplete bool) {
 			p = n.peer(to)
 			recent[to&63] = p
 		}
-		// The backup sends its rows to a new owner, so it may have more than that owner. The reverse is not true.
+		// The backup sends its entries to a new owner, so it may have more than that owner. The reverse is not true.
 		if p != nil && (p.scan.fresh || to != oldOwner && (to != oldBackup || oldOwner != self)) {
 			p.scan.wanted.Add(partition)
 			p.scan.restart()
@@ -138,7 +138,7 @@ func (n *Node) greetAgain(now limit.Instant, old, next *view) {
 	}
 }
 
-// resendActive sends the rows of active records again if their owner has changed. The old one may have crashed
+// resendActive sends the entries of active records again if their owner has changed. The old one may have crashed
 // before it passed them on.
 func (n *Node) resendActive(now limit.Instant, old, next *view) {
 	for i := range n.shards {
@@ -208,7 +208,7 @@ type syncRequest struct {
 	until  uint64 // the deliveries with a lower number must be acknowledged first; 0: not known yet
 }
 
-func (n *Node) receiveSync(now limit.Instant, p *peer, e *entry) {
+func (n *Node) receiveSync(now limit.Instant, p *peer, e *message) {
 	switch {
 	case e.kind == kindSynced:
 		p.synced = p.synced || e.epoch == n.view.Load().epoch

@@ -14,7 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 	bbolterrors "go.etcd.io/bbolt/errors"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // lockTime is how long to wait for another process that has a file open.
@@ -175,7 +175,7 @@ func (f *boltFile) size() int64 {
 
 func (f *boltFile) close() error {
 	if db := f.db; f.damaged {
-		go guard.Func(func() { _ = db.Close() })() // it may block forever after a panic
+		go panics.Func(func() { _ = db.Close() })() // it may block forever after a panic
 		return nil
 	}
 	return f.db.Close()

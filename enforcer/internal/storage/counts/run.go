@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -16,7 +16,7 @@ func (s *Store) Run(ctx context.Context, interval time.Duration, now func() limi
 	var writer sync.WaitGroup
 	defer writer.Wait()
 	defer close(due)
-	writer.Go(guard.Func(func() {
+	writer.Go(panics.Func(func() {
 		for range due {
 			s.Write(now())
 		}

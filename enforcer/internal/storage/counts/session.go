@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 )
 
@@ -73,7 +73,7 @@ func (s *session) connect(ctx context.Context, patience time.Duration) error {
 func (s *session) startDial(ctx context.Context, patience time.Duration) *dial {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx)) // Connect has timeouts
 	d := &dial{waitUntil: time.Now().Add(patience), cancel: cancel, done: make(chan struct{})}
-	go guard.Func(func() {
+	go panics.Func(func() {
 		defer close(d.done)
 		defer cancel()
 		if d.conn, d.err = s.source.Connect(ctx); d.err != nil {
@@ -90,7 +90,7 @@ func (s *session) send(size int, b *pgx.Batch) error {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	s.timer = time.AfterFunc(s.timeouts.answer+time.Duration(size)*timePerByte, guard.Func(cancel))
+	s.timer = time.AfterFunc(s.timeouts.answer+time.Duration(size)*timePerByte, panics.Func(cancel))
 	defer s.timer.Stop()
 	err := postgres.Send(ctx, s.conn, b)
 	if err != nil {

@@ -189,7 +189,7 @@ func (s *Store) follow(now limit.Instant) {
 		s.records.leave(s.keys, requested)
 		s.keys, s.followed, s.counts.loaded, s.records.loaded = seed.Value, seed, false, false
 		s.mu.Lock()
-		parts := s.table.room
+		parts := s.table.memory
 		s.table, s.holds, s.old, s.seed, s.loads = newTable(s.table.max), newHolds(), nil, gossip.Seed{}, s.loads+1
 		s.table.useRoom(parts)
 		s.mu.Unlock()

@@ -3,8 +3,8 @@ package counts
 import (
 	"math"
 
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
-	"github.com/sluice-dev/sluice/enforcer/internal/sharing/room"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 )
 
@@ -15,7 +15,7 @@ type table struct {
 	perLimit map[uint64]int // len by limit
 	swept    int            // part from which takeChanges has last removed ended rows
 	max      int
-	room     *room.Table            // divides max among namespaces and limits
+	memory   *memquota.Table        // divides max among namespaces and limits
 	latest   limit.Instant          // of the last change
 	ends     limit.Instant          // of the row that lasts longest
 	changed  map[limit.Key]struct{} // not in the file yet
@@ -28,7 +28,7 @@ type keyedLevel struct {
 }
 
 func newTable(maxRows int) *table {
-	t := &table{max: maxRows, room: (*room.Plan)(nil).NewTable(), perLimit: map[uint64]int{}, changed: map[limit.Key]struct{}{}}
+	t := &table{max: maxRows, memory: (*memquota.Plan)(nil).NewTable(), perLimit: map[uint64]int{}, changed: map[limit.Key]struct{}{}}
 	for i := range t.parts {
 		t.parts[i] = map[limit.Key]record.Level{}
 	}
@@ -37,18 +37,18 @@ func newTable(maxRows int) *table {
 
 func partOf(k limit.Key) int { return record.PartOf(k) }
 
-// useRoom makes the table count its entries in another room.Table.
-func (t *table) useRoom(parts *room.Table) {
-	t.room = parts
+// useRoom makes the table count its entries in another memquota.Table.
+func (t *table) useRoom(parts *memquota.Table) {
+	t.memory = parts
 	parts.Clear()
 	for _, part := range t.parts {
 		for _, l := range part {
-			t.roomOf(l.Rule).Add(1)
+			t.memoryOf(l.Rule).Add(1)
 		}
 	}
 }
 
-func (t *table) roomOf(r *record.Rule) *room.Limit { return t.room.Of(r.Limit, r.Variant) }
+func (t *table) memoryOf(r *record.Rule) *memquota.Limit { return t.memory.Of(r.Limit, r.Variant) }
 
 // makeRoom reports whether a new row has a place. A full table first removes one of a deleted limit.
 func (t *table) makeRoom(now limit.Instant, key limit.Key, rule *record.Rule) bool {
@@ -58,7 +58,7 @@ func (t *table) makeRoom(now limit.Instant, key limit.Key, rule *record.Rule) bo
 	}
 	seen := 0
 	for k, l := range t.parts[partOf(key)] {
-		if t.roomOf(l.Rule).Deleted() {
+		if t.memoryOf(l.Rule).Deleted() {
 			t.remove(k, &l)
 			return true
 		}
@@ -66,8 +66,8 @@ func (t *table) makeRoom(now limit.Instant, key limit.Key, rule *record.Rule) bo
 			break
 		}
 	}
-	part := t.roomOf(rule)
-	admits := t.room.Admits(now, part, t.len, t.max)
+	part := t.memoryOf(rule)
+	admits := t.memory.Admits(now, part, t.len, t.max)
 	if !admits {
 		part.NoteLost(now)
 	}
@@ -152,7 +152,7 @@ func (t *table) set(k limit.Key, l record.Level) {
 	if part[k] = l; len(part) > before {
 		t.len++
 		t.perLimit[l.Rule.Limit]++
-		t.roomOf(l.Rule).Add(1)
+		t.memoryOf(l.Rule).Add(1)
 	}
 	t.latest, t.ends, t.own = max(t.latest, l.At), max(t.ends, l.Ends()), t.own || l.Own
 }
@@ -169,7 +169,7 @@ func (t *table) removeEnded(part int, now limit.Instant) {
 func (t *table) remove(k limit.Key, l *record.Level) {
 	delete(t.parts[partOf(k)], k)
 	t.len--
-	t.roomOf(l.Rule).Add(-1)
+	t.memoryOf(l.Rule).Add(-1)
 	if t.perLimit[l.Rule.Limit]--; t.perLimit[l.Rule.Limit] == 0 {
 		delete(t.perLimit, l.Rule.Limit)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/enforcer/policy"
@@ -86,7 +86,7 @@ func (s *session) run(ctx context.Context) error {
 	defer stop()
 	for _, step := range []func(context.Context) (bool, error){s.write, s.poll, s.tend} {
 		loops.Go(func() error {
-			defer guard.Recover()
+			defer panics.Recover()
 			defer stop()
 			err := repeat(running, step)
 			if err != nil && !errors.Is(err, errChanged) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/sluice-dev/sluice/enforcer/engine"
 	"github.com/sluice-dev/sluice/enforcer/gossip"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/internal/sharing/record"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/enforcer/limit"
@@ -146,7 +146,7 @@ func (s *Syncer) Run(ctx context.Context) {
 	defer s.Close()
 	var cleaner sync.WaitGroup
 	defer cleaner.Wait()
-	cleaner.Go(guard.Func(func() { s.cleanUp(ctx) }))
+	cleaner.Go(panics.Func(func() { s.cleanUp(ctx) }))
 	tried := false
 	for ctx.Err() == nil {
 		delay := syncInterval / 10

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // CallTimeout bounds each call of a Connection. Larger: a silent database delays the start and the next attempt for
@@ -64,7 +64,7 @@ func (c *Connection) Read(ctx context.Context, b *pgx.Batch) error {
 	}
 	call, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c.timer = time.AfterFunc(CallTimeout, guard.Func(cancel))
+	c.timer = time.AfterFunc(CallTimeout, panics.Func(cancel))
 	defer c.timer.Stop()
 	err := Send(call, c.Conn, b)
 	if err != nil && call.Err() != nil && ctx.Err() == nil {

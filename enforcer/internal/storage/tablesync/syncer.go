@@ -16,7 +16,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/enforcer/internal/storage/postgres"
 	"github.com/sluice-dev/sluice/enforcer/limit"
 	"github.com/sluice-dev/sluice/internal/table"
@@ -112,7 +112,7 @@ func New(o Options) *Syncer {
 func (s *Syncer) Run(ctx context.Context) {
 	var loads sync.WaitGroup
 	defer loads.Wait()
-	loads.Go(guard.Func(func() { s.loadQueued(ctx) }))
+	loads.Go(panics.Func(func() { s.loadQueued(ctx) }))
 	defer s.poller.Close()
 	for ctx.Err() == nil {
 		delay := pollInterval

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/statsd_exporter/pkg/exporter"
 	"github.com/prometheus/statsd_exporter/pkg/mapper"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 )
 
 // mapped is the Sink for Prometheus.
@@ -54,7 +54,7 @@ func (m *mapped) Flush() {
 	if m.batches == nil {
 		batches := make(chan event.Events)
 		m.batches = batches
-		m.listening.Go(guard.Func(func() { m.exporter.Listen(batches) }))
+		m.listening.Go(panics.Func(func() { m.exporter.Listen(batches) }))
 	}
 	m.batches <- m.batch
 	m.batch = nil

@@ -13,7 +13,7 @@ import (
 	discoveryv3 "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	configv3 "github.com/envoyproxy/go-control-plane/ratelimit/config/ratelimit/v3"
 
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/internal/ratelimit"
 )
 
@@ -34,7 +34,7 @@ func (c *Client) WatchConfig(ctx context.Context, update func([]ratelimit.Config
 		if err != nil {
 			return err
 		}
-		defer time.AfterFunc(emptyAfter, guard.Func(func() { first.Do(func() { update(nil, nil) }) })).Stop()
+		defer time.AfterFunc(emptyAfter, panics.Func(func() { first.Do(func() { update(nil, nil) }) })).Stop()
 		// Versions have no order, so each stream begins without one. The client acknowledges every
 		// answer, because Envoy Gateway repeats a refused one at once.
 		for version, nonce := "", ""; ; {

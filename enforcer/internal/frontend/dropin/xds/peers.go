@@ -14,7 +14,7 @@ import (
 	discoveryv3 "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 
 	"github.com/sluice-dev/sluice/enforcer/discovery"
-	"github.com/sluice-dev/sluice/enforcer/internal/process/guard"
+	"github.com/sluice-dev/sluice/enforcer/internal/process/panics"
 	"github.com/sluice-dev/sluice/internal/ratelimit"
 )
 
@@ -104,7 +104,7 @@ func (p *Peers) Watch(ctx context.Context, changed func([]discovery.Endpoint)) e
 func (p *Peers) watch(ctx context.Context, server ads, gateway string, changed func([]discovery.Endpoint)) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	late := time.AfterFunc(answerTime, guard.Func(func() { stop(fmt.Errorf("%s has no endpoints, as in Envoy Gateway before 1.9.1", limiterCluster)) }))
+	late := time.AfterFunc(answerTime, panics.Func(func() { stop(fmt.Errorf("%s has no endpoints, as in Envoy Gateway before 1.9.1", limiterCluster)) }))
 	defer late.Stop()
 	stream, err := server.DeltaAggregatedResources(ctx)
 	if err != nil {

@@ -1,0 +1,248 @@
+package hold
+
+import (
+	"container/heap"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/memquota"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// hold is a hold, or the memory that it has ended.
+type hold struct {
+	id       ID
+	parts    []Part
+	terms    Terms
+	slot     bool
+	revision uint32 // each change raises it
+	endedBy  uint64 // number of the Ask that ended the hold, or expired or unknown; 0 while it is open
+	endsAt   limit.Instant
+	endedAt  limit.Instant // at the latest; only valid after the end
+	since    limit.Instant // see Correction.Since
+
+	position  int // in Node.all; -1 after its removal
+	heapIndex int // in Node.expiries, while it is open
+
+	// The room that the hold takes while it is open.
+	memory     *memquota.Limit
+	weight     uint8
+	withTokens bool // awaitsSettlement when it was opened
+
+	// The node that has to have the hold, see Node.target.
+	sentTo     int32
+	sentAt     limit.Instant // of the last Put
+	confirmed  uint32        // revision that this node has
+	replicated bool          // two nodes have had this revision
+	queued     bool          // is in a queue of that node
+	moving     bool          // counts in its peer.moving
+
+	// stray means that a node that was cut off, or has crashed, may have a copy, and bring it back at any time.
+	stray bool
+
+	// doubted means that a node has crashed since the last change of this slot, so its request may be gone.
+	doubted bool
+
+	// alone means that this node has granted the hold without the owner, which does not have it yet.
+	// Offered means that a Put was sent.
+	alone, offered bool
+
+	// The Ask for this hold. Its answer waits until the backup has the hold.
+	asker  int32 // self for an Ask of this node
+	number uint64
+}
+
+// The values of hold.endedBy that are no number of an Ask.
+const (
+	expired = 1
+	unknown = 4 // a caller has settled the hold before the owner had it, if it ever existed
+)
+
+func (r *hold) open() bool { return r.endedBy == 0 }
+
+// hasTokens reports whether r is an open reservation that has charged a counter.
+func (r *hold) hasTokens() bool { return !r.slot && len(r.parts) > 0 }
+
+// awaitsSettlement is hasTokens for a reservation that a caller has made. One from a queue only allows a refund.
+func (r *hold) awaitsSettlement() bool { return r.hasTokens() && !r.terms.fromQueue }
+
+// table has the holds of a node. Open and ended ones each have their own bound, so finished requests never
+// take the place of new ones.
+type table struct {
+	holds    map[ID]*hold
+	all      []*hold // in an order that makes simulations repeatable
+	expiries expiryHeap
+	occupied int     // sum of the weights of the open holds
+	ended    []*hold // the oldest first; some are removed or open again
+
+	slots map[uint64]slotCount // by the first half of their IDs
+	alone map[uint64]int       // slots with hold.alone
+	owned owned
+
+	doubted map[limit.Key]int // slots of capacities with hold.doubted, by client
+}
+
+// slotCount has the slots of one counter.
+type slotCount struct {
+	inUse int
+	limit uint64
+}
+
+func newTable() table {
+	return table{
+		holds: map[ID]*hold{}, slots: map[uint64]slotCount{}, alone: map[uint64]int{}, owned: owned{counters: map[uint64]int{}},
+		doubted: map[limit.Key]int{},
+	}
+}
+
+// store adds a hold, or replaces the content of the one with its ID. It sends the result to the node
+// that needs it. From is a node that has this revision, or self.
+func (n *Node) store(next *hold, from int32) *hold {
+	r := n.holds[next.id]
+	if r == nil {
+		r = &hold{id: next.id, position: len(n.all), endedBy: expired}
+		n.holds[r.id], n.all = r, append(n.all, r)
+	}
+	if !r.open() {
+		r.since = next.since
+	}
+	n.close(r)
+	r.slot, r.parts, r.revision, r.endedBy, r.endsAt = next.slot, next.parts, next.revision, next.endedBy, next.endsAt
+	r.terms = next.terms
+	r.endedAt, r.asker, r.number, r.alone = next.endedAt, next.asker, next.number, next.alone
+	r.confirmed, r.replicated = min(r.confirmed, r.revision-1), from != self
+	if r.open() {
+		heap.Push(&n.expiries, r)
+		n.occupy(r)
+		n.count(r, 1)
+	} else {
+		n.ended = append(n.ended, r)
+	}
+	n.noteChange(r.id)
+	if to, _ := n.target(r.id); from != self && to == from {
+		n.retarget(r, to)
+		r.confirmed = r.revision
+	}
+	n.sync(r, changes)
+	return r
+}
+
+// close undoes what an open hold counts for.
+func (n *Node) close(r *hold) {
+	if r.open() {
+		heap.Remove(&n.expiries, r.heapIndex)
+		n.vacate(r)
+		n.count(r, -1)
+		n.setDoubted(r, false)
+	}
+}
+
+// count adds an open slot to those in use, or subtracts it.
+func (n *Node) count(r *hold, by int) {
+	if !r.slot {
+		return
+	}
+	if c, ok := clientOf(r.id, r.parts); ok {
+		n.sharesOf(c.Limit).Add(c.Key, c.Variant, by)
+	}
+	n.countSlot(r, by)
+	n.noteSlot(r)
+	if r.alone {
+		addTo(n.alone, r.id.Hi, by)
+	}
+}
+
+func addTo[K comparable](counts map[K]int, key K, by int) {
+	if counts[key] += by; counts[key] == 0 {
+		delete(counts, key)
+	}
+}
+
+func (n *Node) remove(r *hold) {
+	n.close(r)
+	n.setMoving(r, false)
+	last := n.all[len(n.all)-1]
+	n.all[r.position], last.position = last, r.position
+	n.all, r.position = n.all[:len(n.all)-1], -1
+	delete(n.holds, r.id)
+	n.noteChange(r.id)
+}
+
+// settle ends a hold as a Settle says.
+func (n *Node) settle(now limit.Instant, r *hold, a *Ask) {
+	if a.keepsEstimate && !r.slot {
+		r.parts = nil // nothing to correct
+	}
+	n.end(now, r, a.Cost, a.Number)
+}
+
+// end ends a hold with its real cost, and corrects the counters.
+func (n *Node) end(now limit.Instant, r *hold, cost limit.Amount, by uint64) {
+	if r.hasTokens() {
+		for _, p := range r.parts {
+			n.corrected = append(n.corrected, Correction{Part{p.Counter, cost - p.Tokens}, cost, r.since})
+		}
+	}
+	n.noteEnd(now, r)
+	forgetAt := now.Add(endedTime)
+	if r.stray && r.endsAt > now { // until that copy has expired too
+		forgetAt = r.endsAt.Add(endedTime)
+	}
+	n.store(&hold{id: r.id, slot: r.slot, revision: r.revision + 1, endedBy: by, endedAt: now, endsAt: forgetAt}, self)
+	n.forgetEnded(now)
+}
+
+// expire ends the holds of this node whose time is over.
+func (n *Node) expire(now limit.Instant) {
+	for len(n.expiries) > 0 && n.expiries[0].endsAt <= now {
+		switch r := n.expiries[0]; {
+		case n.decides(now, r.id), r.alone && !r.offered:
+			if r.awaitsSettlement() {
+				n.expiredHolds++
+			}
+			if r.hasTokens() && r.terms.StaysCharged {
+				r.parts = nil // nothing to correct
+			}
+			n.end(now, r, 0, expired)
+		default: // the owner ends it
+			r.endsAt = now.Add(expiryRetry)
+			heap.Fix(&n.expiries, 0)
+		}
+	}
+}
+
+// forgetEnded removes the holds that ended long ago, and the oldest ones above the bound.
+func (n *Node) forgetEnded(now limit.Instant) {
+	for ; len(n.ended) > 0; n.ended = n.ended[1:] {
+		switch r := n.ended[0]; {
+		case r.position < 0 || r.open():
+		case r.endsAt > now && len(n.ended) <= n.maxHolds:
+			return
+		default:
+			n.remove(r)
+		}
+	}
+}
+
+// expiryHeap has the open holds, ordered by their ends.
+type expiryHeap []*hold
+
+func (h expiryHeap) Len() int           { return len(h) }
+func (h expiryHeap) Less(i, j int) bool { return h[i].endsAt < h[j].endsAt }
+
+func (h expiryHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].heapIndex, h[j].heapIndex = i, j
+}
+
+// Push implements heap.Interface.
+func (h *expiryHeap) Push(x any) {
+	r := x.(*hold)
+	r.heapIndex, *h = len(*h), append(*h, r)
+}
+
+// Pop implements heap.Interface.
+func (h *expiryHeap) Pop() any {
+	end := len(*h) - 1
+	last := (*h)[end]
+	(*h)[end], *h = nil, (*h)[:end]
+	return last
+}

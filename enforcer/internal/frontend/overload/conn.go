@@ -1,0 +1,146 @@
+package overload
+
+import (
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Listen returns a listener whose TCP connections wait at the throttle.
+func (g *Throttle) Listen(l net.Listener) net.Listener { return &listener{l, g} }
+
+type listener struct {
+	net.Listener
+	throttle *Throttle
+}
+
+// Accept implements net.Listener.
+func (l *listener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	tcp, ok := c.(*net.TCPConn)
+	if !ok {
+		return ungated{c, &address{c.LocalAddr(), new(conn)}}, nil
+	}
+	setUserTimeout(tcp)
+	return &conn{TCPConn: tcp, io: newIO(tcp), throttle: l.throttle}, nil
+}
+
+// ungated is a connection without a socket, as in tests. It never waits, but Attach works for it.
+type ungated struct {
+	net.Conn
+	local *address
+}
+
+// LocalAddr implements net.Conn.
+func (c ungated) LocalAddr() net.Addr { return c.local }
+
+// leastCall is the size in bytes of the smallest call. HTTP/2 acknowledgements are smaller.
+// So is the one byte that net/http reads to learn whether a client has left.
+const leastCall = 40
+
+// conn is a connection whose data waits at the throttle.
+type conn struct {
+	*net.TCPConn
+	io       io.ReadWriter // reads and writes TCPConn
+	throttle *Throttle
+
+	// A proxy sends many calls over one connection. While it sends faster than they are
+	// read, calls wait in the socket. Everything there arrived after emptyAt.
+	mu      sync.Mutex // guards emptyAt and stale
+	emptyAt time.Time
+	stale   int // bytes in the socket that have waited too long
+	late    atomic.Bool
+
+	extraPatience atomic.Int64 // nanoseconds, see SetPatience
+	attached      atomic.Value
+}
+
+// Read implements net.Conn.
+func (c *conn) Read(p []byte) (int, error) {
+	n, err := c.io.Read(p)
+	if n >= leastCall {
+		behind, late := c.throttle.wait(n, c.patience())
+		c.late.Store(c.overdue(n, behind && n == len(p)) || late)
+	}
+	return n, err
+}
+
+func (c *conn) patience() time.Duration { return patience + time.Duration(c.extraPatience.Load()) }
+
+// Write implements net.Conn.
+func (c *conn) Write(p []byte) (int, error) { return c.io.Write(p) }
+
+// overdue reports whether n bytes that were read have waited in the socket for too long.
+// More of them may wait there if the process is behind and the read filled its buffer.
+func (c *conn) overdue(n int, more bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.stale > 0 {
+		c.stale -= n
+		return true
+	}
+	if !more {
+		c.emptyAt = time.Time{}
+		return false
+	}
+	now := c.throttle.now()
+	if c.emptyAt.IsZero() {
+		c.emptyAt = now
+	}
+	if now.Sub(c.emptyAt) <= c.patience() {
+		return false
+	}
+	c.stale, c.emptyAt = unread(c.TCPConn), now
+	return true
+}
+
+// LocalAddr implements net.Conn. HTTP and gRPC servers hand this address to their handlers.
+func (c *conn) LocalAddr() net.Addr { return &address{c.TCPConn.LocalAddr(), c} }
+
+type address struct {
+	net.Addr
+	conn *conn
+}
+
+// Late reports whether the call that was read last from the connection with this local
+// address has waited too long, and should be refused.
+func Late(local net.Addr) bool {
+	a, ok := local.(*address)
+	return ok && a.conn.late.Load()
+}
+
+// SetPatience sets how long calls may wait on the connection with this local address, for a client with a long
+// timeout. If that changes the time, the call that was read last is not late.
+func SetPatience(local net.Addr, d time.Duration) {
+	a, ok := local.(*address)
+	if !ok || a.conn.patience() == d {
+		return
+	}
+	c := a.conn
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.extraPatience.Store(int64(d - patience))
+	c.stale = 0
+	c.late.Store(false)
+}
+
+// Attach stores a value with the connection that has this local address, such as the identity of its
+// client. All values must have the same type.
+func Attach(local net.Addr, value any) {
+	if a, ok := local.(*address); ok {
+		a.conn.attached.Store(value)
+	}
+}
+
+// Attached returns the value of Attach, or nil.
+func Attached(local net.Addr) any {
+	if a, ok := local.(*address); ok {
+		return a.conn.attached.Load()
+	}
+	return nil
+}

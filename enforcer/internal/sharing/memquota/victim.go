@@ -1,0 +1,126 @@
+package memquota
+
+import "github.com/sluice-dev/sluice/enforcer/limit"
+
+const (
+	// maxDraws bounds the random draws for one sample. If they find no candidate, all slots are examined.
+	maxDraws = 128
+
+	// Entries of deleted limits are searched for until they are less than 1/deletedPart of the table. Larger: the search
+	// takes longer. Smaller: more counts are lost while such entries remain.
+	deletedPart = 256
+)
+
+// Slots is the part of a table in which a new entry needs a place.
+type Slots struct {
+	Len int
+
+	// Key is that of the new entry, and selects the sample. It is a secret hash, so clients cannot choose their victims.
+	Key limit.Key
+
+	// Sample is the number of candidates to compare.
+	Sample int
+
+	// Limit returns the limit of the entry in a slot, or nil if the slot is free or its entry must stay.
+	Limit func(slot int) *Limit
+
+	// Worth says what is lost with an entry. The lowest goes.
+	Worth func(slot int) float64
+}
+
+// Victim returns the slot whose entry has to make way for a new one of a limit. It returns -1 if the slots have no entry of
+// the limits that use too much.
+func (t *Table) Victim(now limit.Instant, l *Limit, s *Slots) int {
+	fresh := t.refresh(now)
+	if slot := t.deletedSlot(s); slot >= 0 {
+		return slot
+	}
+	for !t.outranked(l) {
+		if slot := s.choose(l.mayEvict); slot >= 0 || fresh {
+			return slot
+		}
+		t.rank(now)
+		fresh = true
+	}
+	return -1
+}
+
+// mayEvict reports whether a new entry of l may replace one of another limit, or of l.
+func (l *Limit) mayEvict(other *Limit) bool {
+	switch n := l.namespace.Load(); {
+	case other.Deleted():
+		return true
+	case n == nil:
+		return false
+	case l.yields():
+		return other == l
+	case n.floor.Load() != safe:
+		return other.namespace.Load() == n && other.yields()
+	}
+	return other.yields()
+}
+
+// Deleted returns a slot with an entry of a deleted limit, or -1.
+func (t *Table) Deleted(now limit.Instant, s *Slots) int {
+	t.refresh(now)
+	return t.deletedSlot(s)
+}
+
+func (t *Table) deletedSlot(s *Slots) int {
+	if deleted := t.deleted.Load(); deleted == 0 || deleted < t.total.Load()/deletedPart {
+		return -1
+	}
+	return s.first(s.Key.Lo, (*Limit).Deleted)
+}
+
+// Largest returns a slot of the largest limit that the slots have, or of a lower tier of its namespace. It returns -1 if no
+// entry may go. Use it if Victim finds none, and the slots cannot grow.
+func (s *Slots) Largest() int {
+	var largest *Limit
+	for slot := range s.Len {
+		if l := s.Limit(slot); l != nil && (largest == nil || l.size.Load() > largest.size.Load()) {
+			largest = l
+		}
+	}
+	victim := largest
+	for slot := 0; largest != nil && largest.below.Load() > 0 && slot < s.Len; slot++ {
+		if l := s.Limit(slot); l != nil && l.precedes(victim) {
+			victim = l
+		}
+	}
+	return s.choose(func(l *Limit) bool { return l == victim })
+}
+
+// choose returns the slot with the lowest worth in a random sample of the candidates, or -1 without any.
+func (s *Slots) choose(isCandidate func(*Limit) bool) int {
+	victim, least, random := -1, 0.0, s.Key.Hi^s.Key.Lo
+	for draws, seen := 0, 0; draws < maxDraws && seen < s.Sample && s.Len > 0; draws++ {
+		random = random*6364136223846793005 + 1442695040888963407 // Knuth's generator
+		slot := int((random >> 32) * uint64(s.Len) >> 32)
+		switch l := s.Limit(slot); {
+		case l == nil || !isCandidate(l):
+		case l.Deleted():
+			return slot
+		default:
+			if worth := s.Worth(slot); victim < 0 || worth < least {
+				victim, least = slot, worth
+			}
+			seen++
+		}
+	}
+	if victim < 0 {
+		return s.first(random>>32, isCandidate)
+	}
+	return victim
+}
+
+// first returns the first candidate from a random slot on, or -1.
+func (s *Slots) first(random uint64, isCandidate func(*Limit) bool) int {
+	for i := range s.Len {
+		slot := int((random>>1 + uint64(i)) % uint64(s.Len))
+		if l := s.Limit(slot); l != nil && isCandidate(l) {
+			return slot
+		}
+	}
+	return -1
+}

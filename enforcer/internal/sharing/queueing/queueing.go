@@ -1,0 +1,87 @@
+// Package queueing has the queues of the limits with the field wait. It is one of three parts:
+//
+//   - Package engine leads a request through the queues of its limits, one after another.
+//   - Package hold keeps each queue at the owner of its slots or tokens, and carries the messages.
+//   - This package has what they are made of. A queue has a Line for each client, and with algorithm FairShare an Order
+//     among them. The Table has the requests that wait at one node, and a Turn is the state of one of them.
+//
+// # The order
+//
+// A free slot goes to the waiting client that comes first by these rules:
+//
+//  1. It is below its minimum.
+//  2. It has the higher priority.
+//  3. It has fewer slots than its share. Shares follow the weights, and what one client does not want goes to the others.
+//  4. It has had less service: its slot time divided by its weight. Running requests count, unless no other client
+//     was waiting when they began.
+//  5. It has waited longer.
+//
+// Rule 3 keeps a client with long requests from taking many slots before their length shows. Rule 4 decides if there are
+// more clients than slots. For a rate, the service is the cost of the requests, and rule 3 holds for every client.
+//
+// A client that begins to wait is raised to the floor, which is the least service of the waiting clients at the last
+// grant. So a pause earns no credit.
+//
+// That alone would starve regular clients in a crowd: each visitor would begin at the floor, leave after one request, and
+// so never raise it. Therefore a newcomer begins at the door, which is never below the floor. The first request of each
+// newcomer raises the door as if all newcomers were one client with the sum of their weights. So a crowd pays for itself.
+// Rare newcomers go first, because together they count for at least 30 % of the weight. A newcomer of weight 10
+// begins at a tenth of the way from the floor to the door.
+//
+// # Costly requests
+//
+// A bucket may need minutes to save up for the first request. Cheaper ones pass it meanwhile, if their clients are within
+// their shares. The front decides that: it is the service that each client would have if they all got their shares of each
+// token as it refills. A client may pass if its service is not beyond the front. So the bucket saves the share of the costly
+// request, and the tokens that the others leave.
+// For a costly request within a minimum, it saves that minimum.
+package queueing
+
+import "github.com/sluice-dev/sluice/enforcer/limit"
+
+// Rule is the field wait of a limit.
+type Rule struct {
+	UpTo     limit.Span
+	Requests int // of all clients together
+}
+
+// End is how a wait has ended.
+type End uint8
+
+// The ends. Their number is Ends.
+const (
+	Served   End = iota // the request has got what it waited for
+	TimedOut            // it has waited as long as the limit or its caller allow
+	Full                // the queue was full, when it arrived or later
+	Left                // its caller has left
+
+	Ends = Left + 1
+)
+
+// Bounds are the upper bounds of Stats.Waits. No wait is longer than the last one by more than a timer's delay.
+var Bounds = [...]limit.Span{
+	10 * limit.Millisecond, 25 * limit.Millisecond, 50 * limit.Millisecond, 100 * limit.Millisecond, 250 * limit.Millisecond,
+	500 * limit.Millisecond, limit.Second, 2500 * limit.Millisecond, 5 * limit.Second, 10 * limit.Second, 30 * limit.Second, limit.Minute,
+}
+
+// Stats describes the requests of one limit at one node. The sums over all nodes describe the pool.
+type Stats struct {
+	Waiting int          // now
+	Ended   [Ends]uint64 // since the start of the node
+
+	// Waits counts the Served requests by their first bound that is not below their wait. WaitTime is the sum of these waits.
+	// They include the requests that could have waited at an owner, and were served at once.
+	Waits    [len(Bounds)]uint64
+	WaitTime limit.Span
+
+	// CouldNotWait counts requests that the limit denied at once, because their callers had declared no time to wait.
+	CouldNotWait uint64
+}
+
+// Client describes one client of a limit, as the owner of its counter sees it.
+type Client struct {
+	Key            limit.Key
+	Variant        uint16
+	InUse, Waiting int
+	Wait           limit.Span // of its oldest waiting request
+}

@@ -1,0 +1,178 @@
+package queueing
+
+import (
+	"math"
+	"slices"
+
+	"github.com/sluice-dev/sluice/enforcer/internal/sharing/fair"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// This file has what the Order does only for a rate, see "Costly requests" in the package comment.
+
+// minimumCredit is how much of its minimum rate a client can catch up on. Larger: a client that returns from a pause
+// delays the others for longer. Smaller than the refill of another client's cost: it gets less than its minimum.
+const minimumCredit = limit.Second
+
+// Tokens describes the bucket of a shared rate.
+type Tokens struct {
+	Free      limit.Amount // neither used nor set aside; may be negative
+	Overflows bool         // with those that are set aside, it is full
+}
+
+// FirstForTokens returns the client that gets the next tokens. At least one must wait.
+//
+// If missing is above 0, no client can be served before the bucket has that many more. The client is then the one for which it saves up.
+func (o *Order) FirstForTokens(now limit.Instant, bucket Tokens) (key limit.Key, missing limit.Amount) {
+	canPay := func(c *contender) bool { return c.isOwed(now) && c.Cost <= bucket.Free }
+	if c := o.firstBelowMinimum(canPay); c != nil {
+		return c.key, 0
+	}
+	free := float64(bucket.Free)
+	missing = math.MaxInt64
+	for _, c := range o.withMinimum {
+		if c.isOwed(now) {
+			free -= min(float64(c.Cost), c.class.Minimum*c.savingTime(now).Duration().Seconds())
+			missing = min(missing, c.Cost.Sub(bucket.Free))
+		}
+	}
+	priority := fair.High
+	for !o.tiers[priority-fair.Low].isContended() {
+		priority--
+	}
+	c, lack := o.tiers[priority-fair.Low].firstForTokens(free, bucket.Overflows)
+	if lack < float64(missing) {
+		missing = limit.Amount(math.Ceil(max(0, lack)))
+	}
+	return c.key, missing
+}
+
+// isOwed reports whether a client is below its minimum rate.
+func (c *contender) isOwed(now limit.Instant) bool { return c.class.Minimum > 0 && c.owedAt <= now }
+
+// savingTime returns for how long the bucket has been saving a client's minimum for its request.
+func (c *contender) savingTime(now limit.Instant) limit.Span {
+	return now.Sub(max(c.owedAt, c.waitsSince))
+}
+
+// firstForTokens is FirstForTokens without the minimums. Nothing is missing if the number is 0 or less.
+func (t *tier) firstForTokens(free float64, overflows bool) (_ *contender, missing float64) {
+	weight := t.front.advance(free, t.waitingWeight)
+	if c := t.urgent; c != nil && c.Waits && slices.Contains(t.waiting, c.lane) {
+		return c, float64(c.Cost) - free
+	}
+	t.urgent = nil
+	first := t.first()
+	missing = float64(first.Cost) - free
+	if missing <= 0 {
+		return first, missing
+	}
+	var passing *contender
+	for _, l := range t.waiting {
+		c := l.clients.First()
+		if c == nil || c == first {
+			continue
+		}
+		lack := max(float64(c.Cost)-free, (c.service-t.front.at)*weight)
+		missing = min(missing, lack)
+		if lack <= 0 && (passing == nil || c.service < passing.service) {
+			passing = c
+		}
+	}
+	if passing != nil {
+		return passing, missing
+	}
+	if overflows { // it lacks only tokens that are set aside, and requests that pass would go on setting some aside
+		t.urgent = first
+	}
+	return first, missing
+}
+
+// GrantTokens notes that the client from FirstForTokens gets its tokens. Call Set afterwards.
+func (o *Order) GrantTokens(now limit.Instant, key limit.Key) {
+	c := o.clients[key]
+	t := o.tierOf(c)
+	tokens := float64(c.Cost)
+	t.raiseFloor(now)
+	o.welcome(now, c, tokens)
+	if t.urgent == c {
+		t.urgent = nil
+	}
+	if !c.isOwed(now) { // the minimum leaves no debt
+		t.charge(c, o.rule.Burst)
+	}
+	if c.class.Minimum > 0 {
+		seconds := min(tokens/c.class.Minimum, limit.Hour.Duration().Seconds())
+		refill := limit.Span(seconds * float64(limit.Second))
+		credit := minimumCredit + min(refill, now.Sub(c.waitsSince))
+		c.owedAt = min(max(c.owedAt, now.Add(-credit)), now).Add(refill)
+	}
+}
+
+// charge adds the cost of a client's request to its service. The client may lag behind the front by at most one burst.
+// With more credit, it could turn to cheap requests and delay all others for long.
+func (t *tier) charge(c *contender, burst float64) {
+	tokens := float64(c.Cost)
+	t.front.noteGrant(tokens, t.floor)
+	c.service = max(c.service+tokens/c.class.Weight, t.front.at-burst/c.class.Weight)
+	t.waiting.put(c)
+	// The floor has stood still while the bucket saved up for this request.
+	t.floor = max(t.floor, min(t.front.at, t.first().service))
+}
+
+// front is the service that each client of a tier would have, if they all got their shares of each token as it refills.
+type front struct {
+	at float64
+
+	free      float64 // tokens of the bucket that it has handed out in this way
+	knowsFree bool
+
+	// The clients that do not wait, but have had more than that. They are still getting their shares.
+	ahead       Ranking[*contender]
+	aheadWeight float64
+}
+
+func newFront() front {
+	before := func(a, b *contender) bool { return a.service < b.service }
+	return front{ahead: NewRanking(before, func(c *contender) *int { return &c.aheadPosition })}
+}
+
+// resume restarts the front when a client waits after a pause. It ignores how the bucket has changed during that pause.
+func (f *front) resume(floor float64) {
+	f.at = max(f.at, floor)
+	f.knowsFree = false
+}
+
+// advance hands out what the bucket has gained. It returns the weight of the clients that share the next tokens.
+func (f *front) advance(free, waitingWeight float64) float64 {
+	if f.knowsFree {
+		f.at += (free - f.free) / (waitingWeight + f.aheadWeight)
+	}
+	f.free = free
+	f.knowsFree = true
+	for c := f.ahead.First(); c != nil && c.service <= f.at; c = f.ahead.First() {
+		f.drop(c)
+	}
+	return waitingWeight + f.aheadWeight
+}
+
+// noteGrant notes that tokens go to a client of this tier. Tokens that go elsewhere move the front back.
+func (f *front) noteGrant(tokens, floor float64) {
+	f.free -= tokens
+	f.at = max(f.at, floor)
+}
+
+// follow keeps a client that has stopped waiting in the sum of weights, until the front has reached it.
+func (f *front) follow(c *contender) {
+	if c.service > f.at {
+		f.ahead.Put(c)
+		f.aheadWeight += c.class.Weight
+	}
+}
+
+func (f *front) drop(c *contender) {
+	if c.aheadPosition > 0 {
+		f.ahead.Drop(c)
+		f.aheadWeight -= c.class.Weight
+	}
+}

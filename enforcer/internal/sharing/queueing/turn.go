@@ -1,0 +1,81 @@
+package queueing
+
+import "github.com/sluice-dev/sluice/enforcer/limit"
+
+// Waiter is woken when its request should be decided again. Wake must not block, and must not call the Table.
+type Waiter interface{ Wake() }
+
+// Turn is what one request remembers while it waits, see package wait. Only the goroutine that decides the request may use it.
+type Turn struct {
+	// Began is when the request arrived, and MaxWait how long its caller lets it wait from then on.
+	Began   limit.Instant
+	MaxWait limit.Span
+
+	// Bytes is the size of the request's headers and other texts.
+	Bytes int
+
+	// Waited is the time from Began to the end of the last wait.
+	Waited limit.Span
+
+	Stage      Stage
+	Stops      []Stop // the stops that it has reached
+	Beginnings int    // how often it has given up all stops, and begun again
+
+	StopsForTokens bool   // a bucket with exact sharing has denied it
+	FullLimit      uint64 // the limit on requests in flight that has last denied it, or 0
+
+	atStop, inLine seat
+	sleeper
+}
+
+// Stage is how far a request has come.
+type Stage uint8
+
+// The stages.
+const (
+	Arriving Stage = iota // it may have to wait
+	Passed                // it has had its turn at all limits, and is being decided
+	Refused               // waiting cannot help it any more
+)
+
+// Stop is a request in the queue at the owner of a counter.
+type Stop struct {
+	Client limit.Key
+	Hold   limit.Key
+
+	ForSlot bool // otherwise it is for tokens
+	IsLast  bool // so the request takes at once what it gets
+
+	HadTurn   bool
+	Charged   bool // the tokens that were kept for it
+	PushedOut bool
+}
+
+// seat is the room that a request takes in the queue of a limit.
+type seat struct {
+	queue    *queue // nil: it has none
+	deadline limit.Instant
+}
+
+// sleeper is a request in the line of a token bucket at this node. Table.mu guards it.
+type sleeper struct {
+	place     Place[*Turn]
+	counter   limit.Key
+	waiter    Waiter
+	wakeAt    limit.Instant // only for the oldest of a line
+	position  int           // in Table.alarms
+	pushedOut bool
+}
+
+// Waits reports whether the request has a place in a queue.
+func (t *Turn) Waits() bool { return t.atStop.queue != nil || t.inLine.queue != nil }
+
+// Left returns how much longer a request that Waits may do so.
+func (t *Turn) Left(now limit.Instant) limit.Span {
+	if t.atStop.queue != nil {
+		return max(0, t.atStop.deadline.Sub(now))
+	}
+	return max(0, t.inLine.deadline.Sub(now))
+}
+
+func (t *Turn) deadline(r Rule) limit.Instant { return t.Began.Add(min(t.MaxWait, r.UpTo)) }

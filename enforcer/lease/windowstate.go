@@ -1,0 +1,134 @@
+package lease
+
+import (
+	"cmp"
+
+	"github.com/sluice-dev/sluice/enforcer/decide"
+	"github.com/sluice-dev/sluice/enforcer/limit"
+)
+
+// subWindows is the number of sub-windows in a sliding window, without the one that is
+// sliding out.
+const subWindows = 3
+
+// windowState says when the used tokens of a sliding window expire, so that the window goes on
+// unchanged at another node. For example, {2 s, [5, 0, 20]} means: 5 tokens expire within the
+// next 2 s, none in the sub-window after that, and 20 in the one after that.
+//
+// Other algorithms send their set-aside tokens (see decide.Params.SetAside) in subWindowLeft. Without any, a fixed window
+// that is about to end sends the time until then, see arrived.
+type windowState struct {
+	subWindowLeft limit.Span // time until the present sub-window ends, or the result of setAside
+	expiring      [subWindows]limit.Amount
+}
+
+// asideFlag marks set-aside tokens in subWindowLeft. It is larger than any part of a
+// sub-window. Frames carry the field in microseconds.
+const (
+	asideFlag   = microsecond << decide.AsideCodeBits
+	microsecond = limit.Millisecond / 1000
+)
+
+// setAside returns the set-aside tokens of a counter as a value for subWindowLeft, or 0.
+func setAside(p *decide.Params, s decide.State, now limit.Instant) limit.Span {
+	code := p.AsideCode(s, now)
+	if code == 0 {
+		return 0
+	}
+	return asideFlag + limit.Span(code)*microsecond
+}
+
+// edge returns how near to the border of two fixed windows a ledger may cross it on its way to another node.
+func edge(p *decide.Params) limit.Span { return min(p.Per()/4, Term) }
+
+// endsIn returns the time until a fixed window ends, or 0 if that is not soon.
+func endsIn(p *decide.Params, now limit.Instant) limit.Span {
+	if end := p.WindowEnd(now); end <= now.Add(edge(p)) {
+		return max(end.Sub(now), microsecond)
+	}
+	return 0
+}
+
+// arrived returns a summary as it counts at the node that receives it. If its fixed window has ended meanwhile, so have the
+// leases, and only a debt remains.
+func (s summary) arrived(p *decide.Params, now limit.Instant) summary {
+	start := p.WindowStart(now)
+	if left := s.past.subWindowLeft; !p.IsFixed() || left == 0 || left > edge(p) || now.Sub(start) > edge(p) {
+		return s
+	}
+	return summary{used: p.Used(p.Debit(decide.State{}, start.Add(-1), s.used.Add(s.leased)), now)}
+}
+
+// subWindow returns the length of a sub-window, and the time until the present one ends. If the
+// window is not divisible by three, some sub-windows are a nanosecond longer.
+func subWindow(p *decide.Params, now limit.Instant) (length, left limit.Span) {
+	per, at := p.Per(), limit.Span(now)%p.Per()
+	end := per
+	for n := limit.Span(subWindows - 1); n > 0; n-- {
+		if begin := (n*per + subWindows - 1) / subWindows; at < begin {
+			end = begin
+		}
+	}
+	return per / subWindows, end - at
+}
+
+// pastUsageOf returns the past usage of a counter.
+func pastUsageOf(p *decide.Params, s decide.State, now limit.Instant) (past windowState) {
+	used := p.Used(s, now)
+	switch {
+	case p.Algorithm() != decide.Sliding:
+		return windowState{subWindowLeft: cmp.Or(setAside(p, s, now), endsIn(p, now))}
+	case used == 0:
+		return windowState{}
+	}
+	_, past.subWindowLeft = subWindow(p, now)
+	until := now
+	for i := range past.expiring {
+		_, toEnd := subWindow(p, until) // a nanosecond before that end, one more token would count
+		until = until.Add(toEnd)
+		left := p.Used(s, until)
+		past.expiring[i], used = used-left, left
+	}
+	return past
+}
+
+// state returns the state of a counter with this past and some used tokens, at the node that
+// receives it.
+//
+// The two nodes' clocks differ, and the message takes time. If both together are below the
+// tolerance, the window goes on unchanged. Otherwise tokens expire up to one sub-window late.
+func (past *windowState) state(p *decide.Params, used limit.Amount, now limit.Instant) (s decide.State) {
+	if p.Algorithm() != decide.Sliding {
+		if past.subWindowLeft >= asideFlag {
+			s = p.SetAside(s, now, uint64((past.subWindowLeft-asideFlag)/microsecond))
+		}
+		return p.Debit(s, now, used)
+	}
+	if past.subWindowLeft == 0 || past.subWindowLeft >= asideFlag {
+		return p.Debit(s, now, used)
+	}
+	length, left := subWindow(p, now)
+	tolerance := min(max(maxClockDifference, p.Per()/clockMargin), p.Per()/clockFraction)
+	oldest := limit.Span(subWindows) // age of the first entry of expiring, in sub-windows
+	switch passed := past.subWindowLeft - left; {
+	case passed > tolerance:
+		oldest--
+	case passed <= tolerance-length: // the sub-window has ended in the meantime
+		oldest++
+	}
+	for i, expiring := range past.expiring {
+		age := oldest - limit.Span(i)
+		used -= expiring
+		switch {
+		case age == subWindows && i == 0:
+			// Part of this sub-window had expired. Debit the whole, of which the same part
+			// expires. If less of it has expired here, that must not add tokens. The sender has rounded up already.
+			rest := max(past.subWindowLeft, left)
+			expiring = limit.Amount(min(float64(expiring)*float64(length+1)/float64(rest), float64(p.Burst())))
+		case age > subWindows: // all of it has expired
+			continue
+		}
+		s = p.Debit(s, now.Add(-age*length), expiring)
+	}
+	return p.Debit(s, now.Add(-max(0, oldest-subWindows)*length), max(0, used))
+}
